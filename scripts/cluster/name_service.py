@@ -25,15 +25,17 @@ _SLOW_SECONDS = 3.0
 
 
 class Names:
-    """What /etc/hosts and the name servers say, to all processes of this mount namespace."""
+    """What /etc/hosts and the name servers say, to all processes of this mount namespace. Nobody
+    else is asked, such as multicast DNS where it is installed."""
 
-    _FILES = ("hosts", "resolv.conf")
+    _FILES = ("hosts", "resolv.conf", "nsswitch.conf")
 
     def __init__(self, folder: pathlib.Path) -> None:
-        self._hosts, self._servers = (folder / name for name in self._FILES)
+        self._hosts, self._servers, order = (folder / name for name in self._FILES)
+        order.write_text("hosts: files dns\n")
         self.hosts("127.0.0.1 localhost")
         self.servers("127.0.0.1")
-        for file in (self._hosts, self._servers):
+        for file in (self._hosts, self._servers, order):
             subprocess.run(["mount", "--bind", file, f"/etc/{file.name}"], check=True)
 
     def hosts(self, *lines: str) -> None:
