@@ -9,12 +9,11 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_join.h"
 #include "base/mutex.h"
+#include "base/name_book.h"
 
 namespace flotilla::server {
 
 namespace {
-
-constexpr size_t kNamesMax = 1000;
 
 bool IsSame(const std::vector<std::string>& one, const std::vector<std::string>& other) {
   // Name servers shuffle.
@@ -34,7 +33,7 @@ class LastingNames::Record {
     if (!text.ok()) return;
     MutexLock lock(mu_);
     std::istringstream lines(*text);
-    for (std::string line; known_.size() < kNamesMax && std::getline(lines, line);) {
+    for (std::string line; known_.size() < NameBook::kNamesMax && std::getline(lines, line);) {
       std::istringstream words(line);
       std::string name;
       words >> name;
@@ -52,7 +51,8 @@ class LastingNames::Record {
   bool Note(const std::string& name, const std::vector<std::string>& addresses) {
     MutexLock lock(mu_);
     const auto found = known_.find(name);
-    if (found == known_.end() ? known_.size() >= kNamesMax : IsSame(found->second, addresses)) {
+    if (found == known_.end() ? known_.size() >= NameBook::kNamesMax
+                              : IsSame(found->second, addresses)) {
       return false;
     }
     known_[name] = addresses;
