@@ -37,7 +37,6 @@ class Cluster(abc.ABC):
     """A context manager: nodes run inside, and nothing of them is left behind it."""
 
     target: str
-    unreachable: set[int]  # processes that stand still or have no network
     wires: Wires
     callers_address: str  # where callers of this process come from, as the nodes see it
     client: Client  # the command-line client, beside the nodes

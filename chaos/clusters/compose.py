@@ -30,7 +30,6 @@ class DockerCluster(Cluster):
             raise OSError("Docker does not answer, or docker-compose is not installed")
         self._nodes = ComposeCluster(compose, f"flotilla-chaos-{os.getpid()}", PROGRAMS)
         self._machines: dict[int, Machine] = {}
-        self.unreachable = set()
         self.wires = Wires(self._enter, lambda number: self._machines[number].address)
 
     def __enter__(self) -> DockerCluster:
@@ -65,19 +64,15 @@ class DockerCluster(Cluster):
 
     def pause(self, number: int) -> None:
         docker("pause", self._nodes.container(number))
-        self.unreachable.add(number)
 
     def resume(self, number: int) -> None:
         docker("unpause", self._nodes.container(number))
-        self.unreachable.discard(number)
 
     def unplug(self, number: int) -> None:
         self._nodes.cut(number)
-        self.unreachable.add(number)
 
     def plug_in(self, number: int) -> None:
         self._nodes.mend(number)
-        self.unreachable.discard(number)
         self._meet(number)
 
     def is_ready(self, number: int) -> bool:

@@ -70,7 +70,6 @@ class NamespaceCluster(Cluster):
 
     def __init__(self, folder: pathlib.Path, count: int, flags: Iterable[str] = ()) -> None:
         self._folder = folder
-        self.unreachable = set()
         self._nodes = _Nodes(folder, count, flags)
         self.wires = Wires(lambda number: ["nsenter", f"--net={self._nodes.network_of(number)}"],
                            lambda number: str(self._nodes.nodes[number].host))
@@ -108,19 +107,15 @@ class NamespaceCluster(Cluster):
 
     def pause(self, number: int) -> None:
         self._nodes.signal(number, signal.SIGSTOP)
-        self.unreachable.add(number)
 
     def resume(self, number: int) -> None:
         self._nodes.signal(number, signal.SIGCONT)
-        self.unreachable.discard(number)
 
     def unplug(self, number: int) -> None:
         self._nodes.cut(number)
-        self.unreachable.add(number)
 
     def plug_in(self, number: int) -> None:
         self._nodes.mend(number)
-        self.unreachable.discard(number)
 
     def is_ready(self, number: int) -> bool:
         return bool(self._nodes.nodes[number].is_ready())

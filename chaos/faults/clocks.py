@@ -9,7 +9,6 @@ from chaos.faults.fault import Fault
 from chaos.faults.scene import Scene
 
 _HOUR_NS = 3600 * 10**9
-_NOTICE_SECONDS = 5.0
 
 
 class _Clocks(Fault):
@@ -29,11 +28,7 @@ class _Clocks(Fault):
         raise NotImplementedError
 
     def holds(self) -> bool:
-        # A process that stands still does not look at the clock.
-        hit = [self.cluster.hardware(node) for node in self._nodes if self.scene.run([node])]
-        before = [clock.wrong_times for clock in hit]
-        return self.scene.wait(lambda: all(clock.wrong_times > count for clock, count
-                                           in zip(hit, before)), _NOTICE_SECONDS)
+        return self.scene.is_felt(self._nodes, "wrong_times")
 
     def end(self) -> None:
         for node in self._nodes:

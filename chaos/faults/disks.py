@@ -40,10 +40,7 @@ class Slow(_Disks):
         return {"sync_ms": sync_ms, "write_ms": write_ms, "nodes": self.cluster.names(self._nodes)}
 
     def holds(self) -> bool:
-        hit = [self.cluster.hardware(node) for node in self._hit()]
-        before = [disk.delayed for disk in hit]
-        return self.scene.wait(lambda: all(disk.delayed > count for disk, count
-                                           in zip(hit, before)), _NOTICE_SECONDS)
+        return self.scene.is_felt(self._nodes, "delayed")
 
     def end(self) -> None:
         for node in self._nodes:

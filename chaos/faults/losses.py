@@ -81,7 +81,6 @@ class Unreadable(_Loss):
     def end(self) -> None:
         if self._node:
             self.cluster.hardware(self._node).fails = 0
-        super().end()
 
 
 class Lost(_Loss):

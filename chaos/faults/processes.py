@@ -84,12 +84,14 @@ class Pause(OfNodes):
 
     def harm(self, node: int) -> None:
         self.cluster.pause(node)
+        self.scene.lost.add(node)
 
     def holds(self) -> bool:
         return not any(self.cluster.is_ready(node) for node in self.nodes)
 
     def mend(self, node: int) -> None:
         self.cluster.resume(node)
+        self.scene.lost.discard(node)
 
 
 class Unplug(OfNodes):
@@ -99,12 +101,14 @@ class Unplug(OfNodes):
 
     def harm(self, node: int) -> None:
         self.cluster.unplug(node)
+        self.scene.lost.add(node)
 
     def holds(self) -> bool:
         return not any(self.cluster.is_ready(node) for node in self.nodes)
 
     def mend(self, node: int) -> None:
         self.cluster.plug_in(node)
+        self.scene.lost.discard(node)
 
 
 class RollingRestart(OfNodes):

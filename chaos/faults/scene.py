@@ -16,6 +16,7 @@ from chaos.connectivity import all_have_majorities
 
 HEAL_SECONDS_MAX = 120.0
 _LOOK_SECONDS = 0.1
+_FELT_SECONDS = 5.0
 
 
 class Scene:
@@ -26,7 +27,8 @@ class Scene:
         self.random = random.Random(seed)
         # Nodes of which another fault has the process: none kills what another has paused.
         self._taken: set[int] = set()
-        # Nodes that run, but have not been told where the others are.
+        # Nodes that run, and are of no use to the others: they stand still, have no network, or
+        # have not been told where the others are.
         self.lost: set[int] = set()
 
     @property
@@ -54,7 +56,7 @@ class Scene:
 
     def have_majorities(self, shards: list[dict[str, Any]]) -> bool:
         """Whether each of these shards can decide something now."""
-        alive = self.cluster.running() - self.cluster.unreachable - self.lost
+        alive = self.cluster.running() - self.lost
         return all_have_majorities(shards, alive, self.cluster.wires.hears)
 
     def minority(self) -> int:
@@ -76,6 +78,14 @@ class Scene:
         leaders = collections.Counter(shard["leader_node_id"] for shard in self.shards())
         leaders.pop(0, None)
         return leaders.most_common(1)[0][0] if leaders else None
+
+    def is_felt(self, nodes: Iterable[int], counter: str) -> bool:
+        """Whether the hardware of all these nodes goes on counting what is wrong with it. Of a
+        process that another fault has, it tells nothing."""
+        hit = [self.cluster.hardware(node) for node in nodes if self.run([node])]
+        before = [getattr(hardware, counter) for hardware in hit]
+        return self.wait(lambda: all(getattr(hardware, counter) > count for hardware, count
+                                     in zip(hit, before)), _FELT_SECONDS)
 
     def wait(self, condition: Callable[[], Any], seconds: float = HEAL_SECONDS_MAX) -> bool:
         """Whether it came true in time."""

@@ -41,7 +41,7 @@ class ComposeCluster:
     mean nothing outside.
     """
 
-    def __init__(self, compose, project, programs=("history_recorder",)):
+    def __init__(self, compose, project, programs):
         """`programs`: what is to run beside the nodes."""
         self._compose, self._project, self._programs = compose, project, programs
         ports = addresses.free_ports(HOST, len(PUBLISHED))
@@ -85,10 +85,6 @@ class ComposeCluster:
         """How to run a program beside the nodes."""
         return ["docker", "exec", "--interactive", self._bystander, program]
 
-    def fetch(self, path, target):
-        """Copies a file that such a program wrote."""
-        docker("cp", "--quiet", f"{self._bystander}:{path}", str(target))
-
     def kill(self, node_id):
         docker("kill", "--signal", "KILL", self.container(node_id))
 
@@ -103,13 +99,6 @@ class ComposeCluster:
         """Gives it back, perhaps with another address, under the same name."""
         docker("network", "connect", "--alias", NODES[node_id], self._network,
                self.container(node_id))
-
-    def run_inside(self, node_id, *command):
-        """The exit code of a command in the node's own container, and what it wrote."""
-        result = subprocess.run(["docker", "exec", self.container(node_id), *command],
-                                check=False, text=True, stdout=subprocess.PIPE,
-                                stderr=subprocess.STDOUT, timeout=60)
-        return result.returncode, result.stdout
 
     def wait_healthy(self, node_id):
         def healthy():
