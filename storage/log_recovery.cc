@@ -147,6 +147,8 @@ absl::Status LogScan::ScanBatches(SegmentReader& reader, SegmentNumber number, b
     }
     FLOTILLA_ASSIGN_OR_RETURN(const Evidence evidence, LookAhead(reader, offset));
     if (is_last && expected_ > evidence.durable_lsn && !HidesBatches(reader, offset)) {
+      FLOTILLA_ASSIGN_OR_RETURN(const bool truncated, reader.IsTruncatedAt(offset));
+      if (truncated) return absl::DataLossError("the file was cut short: its end is lost");
       FLOTILLA_ASSIGN_OR_RETURN(log_.recovery.torn_bytes, reader.TornBytesAt(offset));
       log_.tail = OpenTail{.segment = number, .salt = *reader.salt(), .offset = offset};
       return absl::OkStatus();

@@ -140,4 +140,17 @@ absl::StatusOr<uint64_t> SegmentReader::TornBytesAt(uint64_t offset) {
   return std::min(ClaimedBatchBytes(start, *salt_).value_or(0), file_bytes_ - offset);
 }
 
+absl::StatusOr<bool> SegmentReader::IsTruncatedAt(uint64_t offset) {
+  if (offset + kLogBlockBytes > file_bytes_) return true;
+  if (!salt_.has_value()) return false;
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string_view start, Window(offset, kBatchHeaderBytes));
+  if (ClaimedBatchBytes(start, *salt_).value_or(0) <= file_bytes_ - offset) return false;
+  // The claim itself may be what is damaged. A whole file ends with a footer or the header's copy.
+  if (static_cast<BatchKind>(start[0]) == BatchKind::kFooter) return false;
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string_view last,
+                            Window(HeaderCopyOffset(file_bytes_), kLogBlockBytes));
+  const absl::StatusOr<SegmentHeader> copy = DecodeSegmentHeader(last);
+  return !copy.ok() || copy->salt != *salt_;
+}
+
 }  // namespace flotilla::storage

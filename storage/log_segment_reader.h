@@ -47,6 +47,9 @@ class SegmentReader {
   // What the start of a batch at `offset` claims to span although it is not whole; 0 when nothing
   // there looks like the start of a batch.
   absl::StatusOr<uint64_t> TornBytesAt(uint64_t offset);
+  // Whether the file ends before the batch or footer at `offset` could. A segment has its full size
+  // before its first batch, so this is damage and never the trace of a crash.
+  absl::StatusOr<bool> IsTruncatedAt(uint64_t offset);
 
   // Blocks that the disk could not read, so far.
   const std::set<uint64_t>& unreadable() const { return unreadable_; }

@@ -472,33 +472,38 @@ TEST_F(LogDamageTest, AnImageOfTheLogInsideAValueIsNotTakenForTheLog) {
   EXPECT_FALSE(rig_.recovered(kOther).suspect);
 }
 
-// raft-engine: tail_corruption; LogCabin: loadOpenSegment_{corruptDelete,truncateZeroAndOk};
-// tan: RecoverLastPartialBlock.
-TEST_F(LogDamageTest, ALogCutAtAnyByteOfItsLastBatchesHoldsAllThatCameBefore) {
+// A crash never shortens a segment. A file system's repair or an interrupted copy does, and takes
+// acknowledged batches along with those that vouched for them.
+TEST_F(LogDamageTest, ATruncatedSegmentLosesNothingSilently) {
   WriteSmallLog();
-  StopUnvouched();
-  const std::vector<BatchPlace> batches = Batches();
-  for (size_t back = 1; back <= 3; ++back) {
-    const BatchPlace& batch = batches[batches.size() - back];
-    ASSERT_EQ(batch.path, batches.back().path);
-    const std::string before = history_.After(history_.size() - back).Describe();
-    const std::string after = history_.After(history_.size() - back + 1).Describe();
-    for (uint64_t size = batch.offset; size < batch.offset + batch.bytes; ++size) {
+  Write(kGroup, Append(11, 400, 2));
+  StopVouched();
+  const Recovery truth = Undamaged();
+  uint64_t largest = 0;
+  for (const BatchPlace& batch : Batches()) {
+    largest = std::max(largest, batch.bytes);
+    for (uint64_t size = batch.offset; size <= batch.offset + batch.bytes; size += 32) {
       const auto disk = rig_.disk().CloneAfterCrash(1, {});
       ASSERT_TRUE((*disk->Open(batch.path, OpenMode::kReadWrite))->Truncate(size).ok());
-      const auto log = ReadLog(rig_.options(), *disk);
-      ASSERT_TRUE(log.ok()) << log.status();
-      // A file that ends inside the padding is not what this log writes.
-      ASSERT_EQ(Describe(log->recovery), before) << "cut at " << size;
-      if (size > batch.offset + 64 && size % 16 != 0) size += 13;
+      ASSERT_EQ(SilentLoss(ReadLog(rig_.options(), *disk), truth), "")
+          << batch.path << " cut at " << size;
     }
-    const auto disk = rig_.disk().CloneAfterCrash(1, {});
-    const auto file = disk->Open(batch.path, OpenMode::kReadWrite);
-    ASSERT_TRUE((*file)->Truncate(batch.offset + batch.bytes).ok());
-    EXPECT_EQ(Describe(ReadLog(rig_.options(), *disk)->recovery), after);
   }
+  EXPECT_GT(largest, kLogBlockBytes) << "a cut between two blocks of one batch";
 }
 
+TEST_F(LogDamageTest, ASegmentThatLostOnlyUnusedBlocksIsWhole) {
+  WriteSmallLog();
+  StopVouched();
+  const Recovery truth = Undamaged();
+  const BatchPlace last = Batches().back();
+  const auto file = rig_.disk().Open(last.path, OpenMode::kReadWrite);
+  ASSERT_TRUE((*file)->Truncate(last.offset + last.bytes + kLogBlockBytes).ok());
+  EXPECT_EQ(Describe(Undamaged()), Describe(truth));
+}
+
+// raft-engine: tail_corruption; LogCabin: loadOpenSegment_{corruptDelete,truncateZeroAndOk};
+// tan: RecoverLastPartialBlock.
 TEST_F(LogDamageTest, ATornBatchIsCutWhateverItsMissingPartHolds) {
   WriteSmallLog();
   StopUnvouched();
