@@ -10,12 +10,11 @@ from __future__ import annotations
 import dataclasses
 import json
 import shutil
-import sys
 from collections.abc import Callable
 from typing import Any
 
 from cluster import processes
-from cluster.compose_cluster import NODES, compose_program
+from cluster.compose_cluster import NODES
 
 from chaos import run
 from chaos.faults.processes import Kill, OfNodes, Unplug
@@ -48,7 +47,7 @@ def break_everything(schedule: Schedule) -> None:
 
 def last_line(summary: dict[str, Any]) -> dict[str, Any]:
     steady = summary["steady"]
-    return {"nodes": len(NODES), "acked": summary["ok"], "lost": steady["lost"],
+    return {"nodes": len(NODES), "acked": summary["ok"] + steady["acked"], "lost": steady["lost"],
             "repeated": steady["repeated"], "kills": summary["faults"].get(Kill.kind, 0),
             "cuts": summary["faults"].get(Unplug.kind, 0),
             "recovery_ms_max": round(max(episode["recovery_ms"]
@@ -57,10 +56,6 @@ def last_line(summary: dict[str, Any]) -> dict[str, Any]:
 
 
 def main() -> int:
-    if not compose_program():
-        print("compose-test: Docker does not answer, or docker-compose is not installed",
-              file=sys.stderr)
-        return run.NO_TARGET
     options = dataclasses.replace(run.read_options(), target="compose")
     run.prepare(options)
     folder = options.folder / "compose-test"

@@ -74,15 +74,12 @@ def run_summary(folder: pathlib.Path, options: Options, schedule: Schedule, serv
     found = list(demands.findings(schedule.episodes, steady, end))
     judged["findings"] += map(dataclasses.asdict, found)
     judged["workloads"][demands.STEADY] = worst(["valid", *(each.verdict for each in found)])
-    judged["operations"] += steady["acked"] + steady["unknown"]
-    judged["ok"] += steady["acked"]
-    judged["info"] += steady["unknown"]
     gaps = service.recoveries(schedule.episodes)
     told = told_by_nodes.marks(folder / "logs", history.read_header(path)["started"], end)
     return judged | told | {
         "verdict": worst(judged["workloads"].values()),
         "target": options.target, "seed": options.seed, "seconds": options.seconds,
-        "faults": schedule.counts(), "steady": steady,
+        "faults": schedule.counts(), "steady": steady, "steady_writes": steady["acked"],
         "skipped": [f"{kind}: {why}" for kind, why in schedule.skipped.items()],
         "recovery_ms": {name: percentiles(each) for name, each in gaps.items()},
         "availability": service.availability(schedule.episodes),

@@ -45,11 +45,19 @@ class Options:
         target = environment.get("TARGET") or "netns"
         if target not in TARGETS:
             raise BadOption(f"TARGET={target}: it is one of {', '.join(TARGETS)}")
+        for name in ("NODES", "FLAGS"):
+            if target == "compose" and environment.get(name):
+                raise BadOption(f"{name}= is for TARGET=netns: containers are as their compose "
+                                "file says")
+        nodes = int(_number(environment, "NODES", 5 if target == "netns" else 3))
+        if nodes < 3:
+            raise BadOption(f"NODES={nodes}: it takes 3 to survive a fault")
         return Options(
             target=target,
             seconds=60 * _number(environment, "MINUTES", 5),
             seed=int(_number(environment, "SEED", time.time_ns() // 1_000_000 % 1_000_000_000)),
-            nodes=int(_number(environment, "NODES", 5 if target == "netns" else 3)),
+            nodes=nodes,
+            flags=tuple(environment.get("FLAGS", "").split()),
             rate=_number(environment, "RATE", 500),
             faults=_chosen(environment, "FAULTS", KINDS),
             workloads=_chosen(environment, "WORKLOADS", WORKLOADS),

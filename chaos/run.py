@@ -20,6 +20,7 @@ from typing import Any
 
 import python_api
 from cluster import network_cluster, processes
+from cluster.compose_cluster import compose_program
 from cluster.local_cluster import temporary_parent
 
 from chaos import judge, report
@@ -119,6 +120,9 @@ def prepare(options: Options) -> None:
     modules = tempfile.mkdtemp(prefix="flotilla-api.")
     atexit.register(shutil.rmtree, modules)
     python_api.generate(pathlib.Path(modules))
+    if options.target == "compose" and not compose_program():
+        print("chaos: Docker does not answer, or docker-compose is not installed", file=sys.stderr)
+        sys.exit(NO_TARGET)
     if options.target == "netns":
         try:
             network_cluster.enter_new_network()

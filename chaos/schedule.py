@@ -1,4 +1,4 @@
-"""Which faults come when: alone, or several at a time, with quiet in between."""
+"""Carries faults out in episodes, and waits after each until the cluster has recovered."""
 
 from __future__ import annotations
 
@@ -9,10 +9,13 @@ from collections.abc import Callable, Sequence
 from chaos.faults.fault import Fault
 from chaos.faults.scene import Scene
 from chaos.history import Recorder
+from chaos.mixes import draw_mixes
 
 FaultKind = type[Fault]
 # Makes a fault when its time has come; a kind of faults is one.
 Maker = Callable[[Scene], Fault]
+# From the end of one fault to the beginning of the next, at least.
+QUIET_SECONDS = 2.0
 
 
 @dataclasses.dataclass
@@ -46,12 +49,9 @@ class Schedule:
 
     def run(self, until: float, at_once: int = 3) -> None:
         """New episodes until time.monotonic() says so; the last one is brought to its end."""
+        mixes = draw_mixes(self._kinds, at_once, self._scene.random)
         while self._kinds and time.monotonic() < until:
-            # Half of them alone, so that it can be told what recovers how fast.
-            count = 1 if self._scene.random.random() < 0.5 else \
-                self._scene.random.randint(1, at_once)
-            kinds = self._scene.random.sample(self._kinds, min(count, len(self._kinds)))
-            self.episode(self._survivable(kinds), self._scene.random.uniform(2, 8))
+            self.episode(self._survivable(next(mixes)), self._scene.random.uniform(2, 8))
 
     def _survivable(self, kinds: Sequence[FaultKind]) -> Sequence[FaultKind]:
         """Without those that could take the last copy of something: one node at a time loses what
@@ -78,13 +78,18 @@ class Schedule:
         for fault in reversed(faults):
             fault.end()
         episode.end = self._recorder.now()
-        for fault in faults:
+        # Replacing a node needs the others: those that were drained serve again first.
+        for fault in sorted(faults, key=lambda fault: fault.loses_data):
             fault.recover()
         for fault in faults:
             mended = fault.is_mended()
             self._recorder.note(f"{fault.kind}-stop", None, mended)
+            if not mended:
+                self._say(f"{fault.kind}: its healing was not observed")
             self._may_lose_data &= mended or not fault.loses_data
         episode.healed = self._scene.wait(self._scene.all_serve)
+        # Callers that still back off belong to this episode, and the next fault would hide them.
+        time.sleep(max(0.0, self._recorder.seconds(episode.end) + QUIET_SECONDS - time.monotonic()))
         episode.recovered = self._recorder.now()
         self.episodes.append(episode)
         if not episode.healed:

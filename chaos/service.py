@@ -54,8 +54,15 @@ class Service:
                 gaps["leader_kill"].append(self.gap_ms(*while_broken))
             elif episode.kinds == ["partition: leader"]:
                 gaps["leader_cut"].append(self.gap_ms(*while_broken))
-                gaps["partition_heal"].append(self.gap_ms(episode.end, episode.end + _WATCH_NS))
+            if episode.kinds[0].startswith("partition"):
+                gaps["partition_heal"].append(self._wait_after_ms(episode))
         return gaps
+
+    def _wait_after_ms(self, episode: Episode) -> float:
+        """The longest wait from the healing on: until then a shard may have lacked its majority."""
+        wait: float = self._load.longest_wait_ms(self._recorder.seconds(episode.end),
+                                                 self._recorder.seconds(episode.recovered))
+        return wait
 
     def availability(self, episodes: Iterable[Episode]) -> float | None:
         """The share of seconds in which every part of the ring acknowledged something, of those in

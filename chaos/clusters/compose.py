@@ -57,10 +57,12 @@ class DockerCluster(Cluster):
         self._meet(number)
 
     def kill(self, number: int) -> None:
-        self._nodes.kill(number)
+        with self.wires.lock:
+            self._nodes.kill(number)
 
     def stop(self, number: int) -> None:
-        docker("stop", self._nodes.container(number))
+        with self.wires.lock:
+            docker("stop", self._nodes.container(number))
 
     def pause(self, number: int) -> None:
         docker("pause", self._nodes.container(number))
@@ -93,8 +95,9 @@ class DockerCluster(Cluster):
     def why_not(self, ability: str) -> str | None:
         return f"docker-compose.yml has no {ability}"
 
-    def _enter(self, number: int) -> list[str]:
-        return ["nsenter", "--net", f"--target={self._inspect(number)['State']['Pid']}"]
+    def _enter(self, number: int) -> list[str] | None:
+        process = self._inspect(number)["State"]["Pid"]
+        return ["nsenter", "--net", f"--target={process}"] if process else None
 
     def _meet(self, number: int) -> None:
         """It has a new network: perhaps with another address, and without rules."""

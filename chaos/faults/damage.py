@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import os
 import pathlib
 import random
 import struct
@@ -51,9 +52,13 @@ def _flip(path: pathlib.Path, offset: int) -> str:
     return f"byte {offset} of {path.name} is another one"
 
 
-def _flip_log(data: pathlib.Path, chance: random.Random) -> str | None:
-    """Only in what a later batch vouches for: nobody can tell damage behind that from a write that
-    the end of the process has torn."""
+def _cut(path: pathlib.Path, size: int) -> str:
+    os.truncate(path, size)
+    return f"{path.name} ends at byte {size}"
+
+
+def _place_in_log(data: pathlib.Path, chance: random.Random) -> tuple[pathlib.Path, int] | None:
+    """A byte that a later batch vouches for. Damage behind that looks like a torn write."""
     batches = [batch for segment in sorted((data / "log").glob("segment-*"))
                for batch in _batches(segment)]
     vouched = max((batch.durable_lsn for batch in batches), default=0)
@@ -62,7 +67,17 @@ def _flip_log(data: pathlib.Path, chance: random.Random) -> str | None:
         return None
     batch = chance.choice(whole)
     offset = _BATCH_HEADER_BYTES + chance.randrange(batch.item_bytes)
-    return _flip(batch.path, batch.offset + offset)
+    return batch.path, batch.offset + offset
+
+
+def _flip_log(data: pathlib.Path, chance: random.Random) -> str | None:
+    place = _place_in_log(data, chance)
+    return _flip(*place) if place else None
+
+
+def _cut_log(data: pathlib.Path, chance: random.Random) -> str | None:
+    place = _place_in_log(data, chance)
+    return _cut(*place) if place else None
 
 
 def _any_of(data: pathlib.Path, pattern: str, chance: random.Random) -> pathlib.Path | None:
@@ -78,12 +93,7 @@ def _flip_table(data: pathlib.Path, chance: random.Random) -> str | None:
 
 def _cut_table(data: pathlib.Path, chance: random.Random) -> str | None:
     table = _any_of(data, "*.ldb", chance)
-    if table is None:
-        return None
-    size = chance.randrange(table.stat().st_size)
-    with table.open("r+b") as file:
-        file.truncate(size)
-    return f"{table.name} ends at byte {size}"
+    return _cut(table, chance.randrange(table.stat().st_size)) if table else None
 
 
 def _flip_manifest(data: pathlib.Path, chance: random.Random) -> str | None:
@@ -93,6 +103,6 @@ def _flip_manifest(data: pathlib.Path, chance: random.Random) -> str | None:
 
 def damage(data: pathlib.Path, chance: random.Random) -> str | None:
     """Changes one file of a data folder and says how; None when there is nothing yet to damage."""
-    kinds = [_flip_log, _flip_table, _cut_table, _flip_manifest]
+    kinds = [_flip_log, _cut_log, _flip_table, _cut_table, _flip_manifest]
     chance.shuffle(kinds)
     return next((done for kind in kinds if (done := kind(data, chance))), None)

@@ -51,7 +51,7 @@ class _Loss(Order):
 
 
 class Damaged(_Loss):
-    """A byte of the log, of a table or of its MANIFEST has changed, or a table was cut."""
+    """A byte of the log, of a table or of its MANIFEST has changed, or a file was cut short."""
 
     kind = "disk: damaged"
 

@@ -15,6 +15,7 @@ class Loss(Fault):
     """Some of the packets to some nodes vanish."""
 
     kind = "loss"
+    _NOTICE_SECONDS = 2.0
 
     def __init__(self, scene: Scene) -> None:
         super().__init__(scene)
@@ -28,8 +29,9 @@ class Loss(Fault):
         return {"percent": self._percent, "nodes": self.cluster.names(self._nodes)}
 
     def holds(self) -> bool:
-        return all(self.cluster.wires.packets_lost(node) > 0 for node in self._nodes
-                   if self.scene.run([node]))
+        hit = [node for node in self._nodes if self.scene.run([node])]
+        return self.scene.wait(lambda: all(map(self.cluster.wires.packets_lost, hit)),
+                               self._NOTICE_SECONDS)
 
     def end(self) -> None:
         self.cluster.wires.mend(self)

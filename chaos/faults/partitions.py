@@ -101,7 +101,7 @@ class Ring(Partition):
 
     def choose(self) -> tuple[set[tuple[int, int]], Any]:
         ring = self._shuffled()
-        reach = len(ring) // 4 + 1 if len(ring) > 3 else 1
+        reach = (len(ring) // 2 + 1) // 2  # to each side
         pairs = set()
         for (i, a), (j, b) in itertools.permutations(enumerate(ring), 2):
             if min((i - j) % len(ring), (j - i) % len(ring)) > reach:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import concurrent.futures
 import subprocess
 from typing import Any
 
 from chaos.clusters.cluster import SPARE_NODES
 from chaos.faults.fault import Fault
+from chaos.faults.scene import Scene
 
 _SHARDS_MAX = 32
 _COMMAND_SECONDS_MAX = 60.0
@@ -32,15 +34,22 @@ class Order(Fault):
         except subprocess.SubprocessError:
             self._done = False
 
-    def replace(self, lost: int) -> None:
-        """A new node, with an empty disk, for one that is down and does not come back."""
+    def add_node(self) -> int:
+        """Starts a new node with an empty disk."""
+        number = max(self.scene.numbers) + 1
         try:
-            self.cluster.add(max(self.scene.numbers) + 1)
+            self.cluster.add(number)
+            self._done = True
         except TimeoutError:
             self._done = False  # it runs, and counts as a node that does not serve
-            return
-        self.order("node", "remove", lost)
-        self.cluster.forget(lost)
+        return number
+
+    def replace(self, lost: int) -> None:
+        """Adds a node for one that is down and stays down."""
+        self.add_node()
+        if self._done:
+            self.order("node", "remove", lost)
+            self.cluster.forget(lost)
 
 
 class Split(Order):
@@ -103,11 +112,13 @@ class Drain(Order):
 
     def begin(self) -> Any:
         self._node = self.scene.random.choice(self.scene.numbers)
-        self.order("node", "drain", self._node, "--wait")
+        # The replicas leave during the episode; another fault may hold them up until its end.
+        self.order("node", "drain", self._node)
         return self.cluster.machines[self._node].name
 
     def recover(self) -> None:
-        self.order("node", "serve", self._node)
+        if self._node in self.cluster.machines:
+            self.order("node", "serve", self._node)
 
 
 class Replace(Order):
@@ -137,4 +148,57 @@ class Replace(Order):
         return self._done or not self._lost
 
 
-PLACEMENT_FAULTS: tuple[type[Fault], ...] = (Split, Move, Transfer, Drain, Replace)
+class AddAndRemove(Order):
+    """A new node joins and gets its share; then an old one is removed while it runs."""
+
+    kind = "add and remove"
+    needs = "new nodes"
+    loses_data = True
+
+    def begin(self) -> Any:
+        self._old = self.scene.random.choice(self.scene.numbers)
+        return {"added": f"node{self.add_node()}", "removed": f"node{self._old}"}
+
+    def recover(self) -> None:
+        self.order("node", "remove", self._old)
+        if self._done:
+            self.cluster.stop(self._old)
+            self.cluster.forget(self._old)
+
+    def is_mended(self) -> bool:
+        return self._done
+
+
+class Reshard(Fault):
+    """Several operators at once: a node joins, another is drained, shards split and move."""
+
+    kind = "reshard: all at once"
+    needs = "new nodes"
+    loses_data = True
+
+    def __init__(self, scene: Scene) -> None:
+        super().__init__(scene)
+        self._orders = [Split(scene), Move(scene), Transfer(scene), Drain(scene),
+                        AddAndRemove(scene)]
+
+    def begin(self) -> Any:
+        with concurrent.futures.ThreadPoolExecutor(len(self._orders)) as operators:
+            return dict(operators.map(lambda order: (order.kind, order.begin()), self._orders))
+
+    def holds(self) -> bool:
+        """The cluster may refuse an order that contradicts another one."""
+        return sum(order.holds() for order in self._orders) > len(self._orders) // 2
+
+    def end(self) -> None:
+        """What was asked for stays."""
+
+    def recover(self) -> None:
+        for order in self._orders:
+            order.recover()
+
+    def is_mended(self) -> bool:
+        return all(order.is_mended() for order in self._orders)
+
+
+PLACEMENT_FAULTS: tuple[type[Fault], ...] = (
+    Split, Move, Transfer, Drain, Replace, AddAndRemove, Reshard)

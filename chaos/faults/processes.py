@@ -115,6 +115,8 @@ class RollingRestart(OfNodes):
     """Each node is stopped in order and started again, as for a new version."""
 
     kind = "rolling restart"
+    # Another fault may keep a node from getting ready for as long as this one waits.
+    _PATIENCE_SECONDS = 5.0
 
     def choose(self) -> list[int]:
         return self.scene.take(len(self.scene.numbers))
@@ -122,7 +124,7 @@ class RollingRestart(OfNodes):
     def harm(self, node: int) -> None:
         self.cluster.stop(node)
         self.cluster.start(node)
-        self.scene.wait(lambda: self.cluster.is_ready(node))
+        self.scene.wait(lambda: self.cluster.is_ready(node), self._PATIENCE_SECONDS)
 
     def holds(self) -> bool:
         return bool(self.nodes)

@@ -88,6 +88,12 @@ class ReshardLoad:
                             for other_begin, other_end in without)]
         return round(1000 * max(gaps), 1) if gaps else SHORTEST_GAP_MS
 
+    def longest_wait_ms(self, begin: float, end: float) -> float:
+        """The longest gap of any arc that reaches into this time, counted from `begin` on."""
+        waits = [1000 * (until - max(since, begin)) for _, since, until, _ in self._gaps
+                 if since < end and until > begin]
+        return round(max([SHORTEST_GAP_MS, *waits]), 1)
+
     def served_share(self, without=()):
         """Of all whole seconds, those in which every arc acknowledged something; None: there are
         none. Seconds that touch one of the times `without` do not count."""

@@ -143,7 +143,8 @@ def test_options_name_what_there_is() -> None:
     assert options.faults == (KINDS["kill"], KINDS["pause"])
     assert options.workloads == (WORKLOADS["bank"],)
     assert options.seconds == 30
-    for wrong in ({"FAULTS": "kil"}, {"TARGET": "moon"}, {"MINUTES": "-1"}, {"RATE": "fast"}):
+    for wrong in ({"FAULTS": "kil"}, {"TARGET": "moon"}, {"MINUTES": "-1"}, {"RATE": "fast"},
+                  {"NODES": "2"}, {"TARGET": "compose", "FLAGS": "--shards=1"}):
         with pytest.raises(BadOption):
             Options.read(wrong)
 

@@ -27,12 +27,16 @@ def test_what_nobody_vouches_for_stays_whole(tmp_path: pathlib.Path) -> None:
     (tmp_path / "shards").mkdir()
     head = struct.pack("<24xQ", 7).ljust(BLOCK, b"\0")
     whole = head + batch(1, 0, 5000) + batch(2, 1, 100) + batch(3, 1, 100) + batch(4, 3, 1, salt=6)
+    was_cut = set()
     for seed in range(50):
         segment.write_bytes(whole)
         assert damage(tmp_path, random.Random(seed))
-        changed = [i for i, (a, b) in enumerate(zip(whole, segment.read_bytes())) if a != b]
+        left = segment.read_bytes()
+        changed = [i for i, (a, b) in enumerate(zip(whole, left)) if a != b] or [len(left)]
+        was_cut.add(len(left) < len(whole))
         assert len(changed) == 1
         assert BLOCK + 64 <= changed[0] < BLOCK + 64 + 5000
+    assert was_cut == {True, False}
     segment.write_bytes(head + batch(1, 0, 100))
     assert damage(tmp_path, random.Random(1)) is None
 
