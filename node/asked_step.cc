@@ -39,7 +39,7 @@ absl::Status CheckSource(NodeId from, const ShardClaim& shard) {
 }
 
 // Of what is left, a majority must be up, or the shard stands still until it is. Its leader has the
-// last word (raft/leader_membership.cc), but then the operation would only wait.
+// last word (raft/roles/leader_membership.cc), but then the operation would only wait.
 absl::Status CheckRest(NodeId from, const ShardReport& shard,
                        absl::FunctionRef<bool(NodeId)> is_up) {
   if (IsLearner(from, shard.claim)) return absl::OkStatus();

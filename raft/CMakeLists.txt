@@ -1,55 +1,55 @@
 flotilla_library(raft
   SOURCES
-    campaign_order.cc
-    candidate.cc
     configuration.cc
-    configuration_history.cc
-    core_impl.cc
-    entry_fetch.cc
-    follower.cc
-    forwarded_reads.cc
-    inflights.cc
-    invariants.cc
-    leader.cc
-    leader_membership.cc
-    leader_reads.cc
-    leader_replication.cc
-    member_state.cc
     message_codec.cc
-    persistence.cc
-    progress.cc
     quorum.cc
-    raft_core.cc
-    raft_log.cc
-    read_queue.cc
     types.cc
-    vote_tally.cc
-    voting.cc
-    well_formed.cc
+    core/core_impl.cc
+    core/invariants.cc
+    core/raft_core.cc
+    core/voting.cc
+    core/well_formed.cc
+    member/configuration_history.cc
+    member/entry_fetch.cc
+    member/member_state.cc
+    member/persistence.cc
+    member/raft_log.cc
+    roles/campaign_order.cc
+    roles/candidate.cc
+    roles/follower.cc
+    roles/forwarded_reads.cc
+    roles/inflights.cc
+    roles/leader.cc
+    roles/leader_membership.cc
+    roles/leader_reads.cc
+    roles/leader_replication.cc
+    roles/progress.cc
+    roles/read_queue.cc
+    roles/vote_tally.cc
   HEADERS
-    campaign_order.h
-    candidate.h
     configuration.h
-    configuration_history.h
-    core_impl.h
-    entry_fetch.h
-    follower.h
-    forwarded_reads.h
-    inflights.h
-    invariants.h
-    leader.h
-    member_state.h
     message_codec.h
     messages.h
-    persistence.h
-    progress.h
     quorum.h
     raft_core.h
-    raft_log.h
-    read_queue.h
     types.h
-    vote_tally.h
-    well_formed.h
+    core/core_impl.h
+    core/invariants.h
+    core/well_formed.h
+    member/configuration_history.h
+    member/entry_fetch.h
+    member/member_state.h
+    member/persistence.h
+    member/raft_log.h
+    roles/campaign_order.h
+    roles/candidate.h
+    roles/follower.h
+    roles/forwarded_reads.h
+    roles/inflights.h
+    roles/leader.h
+    roles/progress.h
+    roles/read_queue.h
+    roles/vote_tally.h
   DEPS
     flotilla::base
     absl::function_ref

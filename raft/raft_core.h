@@ -53,7 +53,7 @@ struct RaftOptions {
   // once and serve nothing until then. Heartbeats tell, so it covers what is written between two.
   uint64_t max_transfer_unapplied = 2048;
 
-  // Compare the state before and after every input (raft/invariants.h). Cheap, but not free.
+  // Compare the state before and after every input (raft/core/invariants.h). Cheap, but not free.
   bool check_invariants = true;
 
   // Broken on purpose, for tests that are to notice it: a leader takes what it has itself for what

@@ -39,7 +39,7 @@ class Mutant:
 # The consensus core checks every one of its steps. Where that would be the first to notice, a
 # mutant takes the checks out: what watches from outside must notice too.
 NO_SELF_CHECK = Change(
-    "raft/core_impl.cc",
+    "raft/core/core_impl.cc",
     "if (impl.state_.options.check_invariants) before_ = impl.View();",
     "before_ = std::nullopt;")
 

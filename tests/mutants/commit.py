@@ -7,7 +7,7 @@ MUTANTS = [
         name="older_term_committed_by_counting",
         wrong="A leader commits entries of earlier terms by counting (thesis figure 3.7).",
         changes=(
-            Change("raft/leader.cc",
+            Change("raft/roles/leader.cc",
                    "if (agreed <= log.commit() || agreed < first_own_index_) "
                    "return Verdict::kStays;",
                    "if (agreed <= log.commit()) return Verdict::kStays;"),
@@ -21,11 +21,11 @@ MUTANTS = [
         name="heartbeat_commits_what_was_not_compared",
         wrong="A heartbeat carries the whole commit, and a follower takes it for its own log.",
         changes=(
-            Change("raft/leader_replication.cc",
+            Change("raft/roles/leader_replication.cc",
                    "  const LogIndex commit = std::min(state_.log().commit(), progress.match());\n"
                    "  state_.Send(",
                    "  const LogIndex commit = state_.log().commit();\n  state_.Send("),
-            Change("raft/follower.cc",
+            Change("raft/roles/follower.cc",
                    "  if (heartbeat.commit > state_.log().last_index()) {\n"
                    "    state_.outputs.data_loss = \"the log lacks entries that this replica has "
                    "acknowledged\";\n"
@@ -40,7 +40,7 @@ MUTANTS = [
         name="learner_counted",
         wrong="What learners hold counts towards the commit as if they were voters.",
         changes=(
-            Change("raft/leader.cc",
+            Change("raft/roles/leader.cc",
                    "  const LogIndex agreed(QuorumValue(state_.configuration(), "
                    "[this](ReplicaId replica) {",
                    "  Configuration counted = state_.configuration();\n"
@@ -73,7 +73,7 @@ MUTANTS = [
         name="leader_counts_itself_too_early",
         wrong="A leader counts itself for entries that its own disk does not have yet.",
         changes=(
-            Change("raft/leader.cc",
+            Change("raft/roles/leader.cc",
                    "return state_.persistence().durable().value();",
                    "return state_.log().last_index().value();"),
         ),
@@ -83,7 +83,7 @@ MUTANTS = [
         name="removed_voter_counted",
         wrong="A voter that was removed counts until the leader has forgotten it.",
         changes=(
-            Change("raft/leader.cc",
+            Change("raft/roles/leader.cc",
                    "  const LogIndex agreed(QuorumValue(state_.configuration(), "
                    "[this](ReplicaId replica) {",
                    "  Configuration counted = state_.configuration();\n"
@@ -99,7 +99,7 @@ MUTANTS = [
         name="configuration_counts_from_commit_on",
         wrong="A new configuration takes effect when it is committed, not when it is appended.",
         changes=(
-            Change("raft/leader.cc",
+            Change("raft/roles/leader.cc",
                    "  const LogIndex agreed(QuorumValue(state_.configuration(), "
                    "[this](ReplicaId replica) {",
                    "  const Configuration& counted = "

@@ -55,7 +55,7 @@ MUTANTS = [
         name="append_answered_before_durable",
         wrong="A follower acknowledges entries before its disk has them.",
         changes=(
-            Change("raft/follower.cc",
+            Change("raft/roles/follower.cc",
                    "state_.SendWhenDurable(leader, last, AppendResponse{last, "
                    "request.read_counter, std::nullopt});",
                    "state_.Send(leader, AppendResponse{last, request.read_counter, "
@@ -66,15 +66,15 @@ MUTANTS = [
         name="applied_before_durable",
         wrong="A leader applies entries that its own disk does not have.",
         changes=(
-            Change("raft/member_state.cc",
+            Change("raft/member/member_state.cc",
                    "  return log_.TakeCommitted(ApplyLimit(), options.max_apply_batch_bytes);",
                    "  return log_.TakeCommitted(log_.last_index(), "
                    "options.max_apply_batch_bytes);"),
-            Change("raft/member_state.h",
+            Change("raft/member/member_state.h",
                    "  bool HasCommitted() const { return log_.HasCommitted(ApplyLimit()); }",
                    "  bool HasCommitted() const { return "
                    "log_.HasCommitted(log_.last_index()); }"),
-            Change("raft/invariants.cc",
+            Change("raft/core/invariants.cc",
                    "  FLOTILLA_CHECK_LE(view.applying, view.durable);\n", ""),
         ),
         expected=("applies what is not durable",)),

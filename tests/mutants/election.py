@@ -7,11 +7,11 @@ MUTANTS = [
         name="votes_twice_in_a_term",
         wrong="A vote that was given does not keep a member from giving another in the same term.",
         changes=(
-            Change("raft/voting.cc",
+            Change("raft/core/voting.cc",
                    "  if (!state_.vote().is_none()) "
                    "return state_.vote() == message.from.replica;\n",
                    ""),
-            Change("raft/member_state.cc",
+            Change("raft/member/member_state.cc",
                    "  FLOTILLA_CHECK(vote_.is_none() || vote_ == candidate);\n", ""),
             NO_SELF_CHECK,
         ),
@@ -20,7 +20,7 @@ MUTANTS = [
         name="votes_for_a_shorter_log",
         wrong="A vote is given whatever the candidate's log holds.",
         changes=(
-            Change("raft/voting.cc",
+            Change("raft/core/voting.cc",
                    "  if (!state_.log().IsCoveredBy({request.last_index, request.last_term})) "
                    "return false;\n",
                    "  (void)request;\n"),
@@ -30,7 +30,7 @@ MUTANTS = [
         name="votes_for_an_older_log",
         wrong="Logs are compared by their length alone, not by their last term first.",
         changes=(
-            Change("raft/raft_log.cc",
+            Change("raft/member/raft_log.cc",
                    "  if (last.term != last_term()) return last.term > last_term();\n", ""),
         ),
         expected=("leader completeness", "persistence"),
@@ -39,7 +39,7 @@ MUTANTS = [
         name="vote_answered_before_durable",
         wrong="A vote leaves before the disk has it, so a restarted member may give another.",
         changes=(
-            Change("raft/voting.cc",
+            Change("raft/core/voting.cc",
                    "state_.SendWhenDurable(message.from, LogIndex(), response);",
                    "state_.Send(message.from, response);"),
         ),
@@ -48,7 +48,7 @@ MUTANTS = [
         name="vote_requested_before_durable",
         wrong="A candidate asks for votes before its own is on its disk.",
         changes=(
-            Change("raft/candidate.cc",
+            Change("raft/roles/candidate.cc",
                    "state_.SendWhenDurable(voter, log.last_index(), request);",
                    "state_.Send(voter, request);"),
         ),
@@ -58,7 +58,7 @@ MUTANTS = [
         name="vote_not_persisted",
         wrong="The hard state that is written has no vote.",
         changes=(
-            Change("raft/persistence.cc",
+            Change("raft/member/persistence.cc",
                    "    request.hard_state = now;\n",
                    "    request.hard_state = now;\n    request.hard_state->vote = ReplicaId();\n"),
         ),
@@ -67,7 +67,7 @@ MUTANTS = [
         name="term_not_persisted",
         wrong="A new term is written only once a vote is given in it.",
         changes=(
-            Change("raft/persistence.cc",
+            Change("raft/member/persistence.cc",
                    "return a.term == b.term && a.vote == b.vote;",
                    "return (a.term == b.term || b.vote.is_none()) && a.vote == b.vote;"),
         ),

@@ -7,7 +7,7 @@ MUTANTS = [
         name="no_pre_vote",
         wrong="A member that hears nobody campaigns again and again, each time in a new term.",
         changes=(
-            Change("raft/voting.cc",
+            Change("raft/core/voting.cc",
                    "if (kind == Candidate::Kind::kPreVote && !state_.options.pre_vote) "
                    "kind = Candidate::Kind::kVote;",
                    "if (kind == Candidate::Kind::kPreVote) kind = Candidate::Kind::kVote;"),
@@ -18,7 +18,7 @@ MUTANTS = [
         name="no_check_quorum",
         wrong="A leader that hears nobody goes on leading those that hear it.",
         changes=(
-            Change("raft/leader.cc",
+            Change("raft/roles/leader.cc",
                    "if (state_.options.check_quorum && !HasActiveQuorum()) "
                    "return Verdict::kStepsDown;",
                    "if (peers_.size() > 1'000 && !HasActiveQuorum()) "
@@ -30,11 +30,11 @@ MUTANTS = [
         name="neither_pre_vote_nor_stickiness",
         wrong="Whoever cannot hear its leader deposes it with ever higher terms.",
         changes=(
-            Change("raft/voting.cc",
+            Change("raft/core/voting.cc",
                    "if (kind == Candidate::Kind::kPreVote && !state_.options.pre_vote) "
                    "kind = Candidate::Kind::kVote;",
                    "if (kind == Candidate::Kind::kPreVote) kind = Candidate::Kind::kVote;"),
-            Change("raft/voting.cc",
+            Change("raft/core/voting.cc",
                    "if (request != nullptr && !request->transfer && "
                    "state_.options.check_quorum) {",
                    "if (request != nullptr && request->pre && state_.options.check_quorum) {"),
@@ -45,11 +45,11 @@ MUTANTS = [
         name="no_random_election_timeout",
         wrong="All members time out after the same time, and outvote each other for ever.",
         changes=(
-            Change("raft/member_state.cc",
+            Change("raft/member/member_state.cc",
                    "return static_cast<int>(random_.Between(ticks, 2 * ticks - 1));",
                    "return static_cast<int>(ticks);"),
             # That alone would do no harm: who asks for votes together does not split them.
-            Change("raft/voting.cc",
+            Change("raft/core/voting.cc",
                    "} else if (candidate->GivesWayTo(rival, request)) {",
                    "} else if (false && candidate->GivesWayTo(rival, request)) {"),
         ),
@@ -58,7 +58,7 @@ MUTANTS = [
         name="next_index_never_backs_off",
         wrong="A leader whose append is refused sends the same one again.",
         changes=(
-            Change("raft/progress.cc",
+            Change("raft/roles/progress.cc",
                    "next_ = std::max(std::min(refused, hint.next()), match_.next());",
                    "next_ = std::max(refused.next(), std::min(hint, match_).next());"),
         ),
@@ -67,7 +67,7 @@ MUTANTS = [
         name="snapshot_never_retried",
         wrong="A leader whose snapshot did not arrive waits for it for ever.",
         changes=(
-            Change("raft/leader.cc",
+            Change("raft/roles/leader.cc",
                    "  if (peer == nullptr || peer->progress.state() != "
                    "Progress::State::kSnapshot) return;\n",
                    "  if (peer == nullptr || peer->progress.state() != "
@@ -79,7 +79,7 @@ MUTANTS = [
         name="lost_probe_never_repeated",
         wrong="A leader waits for the answer to a probe that was lost.",
         changes=(
-            Change("raft/progress.cc",
+            Change("raft/roles/progress.cc",
                    "  if (state_ == State::kProbe) probe_sent_ = false;\n", ""),
         ),
         expected=("liveness",)),
@@ -87,7 +87,7 @@ MUTANTS = [
         name="lost_append_never_repeated",
         wrong="A leader waits for the answer to an append that was lost.",
         changes=(
-            Change("raft/progress.cc",
+            Change("raft/roles/progress.cc",
                    "wants_empty_append_ = waits && match_ == match_at_heartbeat_;",
                    "wants_empty_append_ = waits && match_ > match_at_heartbeat_;"),
         ),
@@ -96,7 +96,7 @@ MUTANTS = [
         name="transfer_never_given_up",
         wrong="A leader waits for ever for the one that it hands over to, and takes no writes.",
         changes=(
-            Change("raft/leader_membership.cc",
+            Change("raft/roles/leader_membership.cc",
                    "if (++transfer_->elapsed_ticks >= state_.options.election_timeout_ticks) "
                    "transfer_.reset();",
                    "++transfer_->elapsed_ticks;"),
@@ -115,7 +115,7 @@ MUTANTS = [
         name="silent_during_a_snapshot",
         wrong="A peer that is sent a snapshot gets no heartbeats.",
         changes=(
-            Change("raft/leader_replication.cc",
+            Change("raft/roles/leader_replication.cc",
                    "  if (NeedsHeartbeat(progress)) SendHeartbeat(progress);\n",
                    "  if (progress.state() != Progress::State::kSnapshot && "
                    "NeedsHeartbeat(progress)) {\n    SendHeartbeat(progress);\n  }\n"),
@@ -155,10 +155,10 @@ MUTANTS = [
         name="who_hears_the_leader_votes_against_it",
         wrong="A member that does not hear the leader is elected by those that do.",
         changes=(
-            Change("raft/follower.cc",
+            Change("raft/roles/follower.cc",
                    "  return elapsed_ticks_ + 1 < Patience();\n",
                    "  return elapsed_ticks_ + 1 < 0;\n"),
-            Change("raft/voting.cc",
+            Change("raft/core/voting.cc",
                    "  return leader().replica.is_none();\n", "  return true;\n"),
         ),
         expected=("liveness",),

@@ -7,7 +7,7 @@ MUTANTS = [
         name="no_truncation_on_conflict",
         wrong="A follower keeps an entry that conflicts with the leader's, and acknowledges.",
         changes=(
-            Change("raft/member_state.cc",
+            Change("raft/member/member_state.cc",
                    "return !log_.Contains({entry.index, entry.term});",
                    "return entry.index > log_.last_index();"),
         ),
@@ -16,7 +16,7 @@ MUTANTS = [
         name="truncation_on_a_short_append",
         wrong="A late append without news cuts off what came after it.",
         changes=(
-            Change("raft/member_state.cc",
+            Change("raft/member/member_state.cc",
                    "  if (news == entries.end()) return;\n",
                    "  if (news == entries.end()) {\n"
                    "    if (entries.empty() || entries.back().index < log_.commit() ||\n"
@@ -36,7 +36,7 @@ MUTANTS = [
         name="previous_term_not_checked",
         wrong="A follower appends behind any entry at the right index, whatever its term.",
         changes=(
-            Change("raft/follower.cc",
+            Change("raft/roles/follower.cc",
                    "if (log.Contains({request.prev_index, request.prev_term})) {",
                    "if (request.prev_index <= log.last_index()) {"),
         ),
@@ -45,7 +45,7 @@ MUTANTS = [
         name="probe_beyond_the_hint",
         wrong="A refused leader tries again one entry behind the place that the follower named.",
         changes=(
-            Change("raft/progress.cc",
+            Change("raft/roles/progress.cc",
                    "next_ = std::max(std::min(refused, hint.next()), match_.next());",
                    "next_ = std::max(hint.next().next(), match_.next());"),
         ),
@@ -54,7 +54,7 @@ MUTANTS = [
         name="refused_entries_acknowledged",
         wrong="A follower that cannot place an append acknowledges it all the same.",
         changes=(
-            Change("raft/follower.cc",
+            Change("raft/roles/follower.cc",
                    "    Reject(leader, request);\n",
                    "    state_.SendWhenDurable(leader, log.last_index(),\n"
                    "                           AppendResponse{request.prev_index, "

@@ -16,7 +16,7 @@ MUTANTS = [
         name="joint_until_everybody_knows",
         wrong="A change of members is completed only once every voter has heard of it.",
         changes=(
-            Change("raft/leader_membership.cc",
+            Change("raft/roles/leader_membership.cc",
                    "  if (configuration.IsJoint()) {\n    AppendConfiguration",
                    "  for (const Peer& peer : peers_) {\n"
                    "    const bool knows = peer.progress.match() >= "

@@ -7,7 +7,7 @@ MUTANTS = [
         name="two_changes_at_once",
         wrong="A second change of the configuration begins before the first is committed.",
         changes=(
-            Change("raft/leader_membership.cc",
+            Change("raft/roles/leader_membership.cc",
                    "  if (pending || state_.configuration().IsJoint()) {",
                    "  if (pending && state_.configuration().IsJoint()) {"),
             Change("raft/configuration.cc",
@@ -57,7 +57,7 @@ MUTANTS = [
         name="configuration_of_the_old_log_kept",
         wrong="A snapshot replaces the log, but not the configurations in it (scylladb#9551).",
         changes=(
-            Change("raft/member_state.cc",
+            Change("raft/member/member_state.cc",
                    "    configurations_.Reset({meta.configuration_index, meta.configuration});",
                    "    configurations_.CompactTo(meta.index);"),
         ),
@@ -66,7 +66,7 @@ MUTANTS = [
         name="truncated_configuration_kept",
         wrong="A configuration stays in force although its entry was cut off.",
         changes=(
-            Change("raft/member_state.cc",
+            Change("raft/member/member_state.cc",
                    "    if (configurations_.active_index() >= first) "
                    "configurations_.TruncateFrom(first);\n",
                    ""),

@@ -7,7 +7,7 @@ MUTANTS = [
         name="read_without_a_quorum",
         wrong="A leader answers reads without asking whether it still leads.",
         changes=(
-            Change("raft/leader_reads.cc",
+            Change("raft/roles/leader_reads.cc",
                    "    return peer == nullptr ? 0 : peer->progress.acknowledged();\n",
                    "    return peer == nullptr ? 0 : reads_.counter();\n"),
         ),
@@ -17,10 +17,10 @@ MUTANTS = [
         name="read_before_the_own_term_commits",
         wrong="A new leader answers reads before it knows what its predecessor committed.",
         changes=(
-            Change("raft/leader_reads.cc",
+            Change("raft/roles/leader_reads.cc",
                    "  const ReadId read = state_.NextReadId();\n  if (OwnTermIsCommitted()) {",
                    "  const ReadId read = state_.NextReadId();\n  if (reads_.counter() + 1 > 0) {"),
-            Change("raft/leader_reads.cc",
+            Change("raft/roles/leader_reads.cc",
                    "  } else if (OwnTermIsCommitted()) {",
                    "  } else if (reads_.counter() + 1 > 0) {"),
         ),
@@ -38,7 +38,7 @@ MUTANTS = [
         name="any_answer_confirms_a_round",
         wrong="An answer to an older message confirms the newest round of reads (etcd#20418).",
         changes=(
-            Change("raft/leader_reads.cc",
+            Change("raft/roles/leader_reads.cc",
                    "progress.OnHeard(counter <= reads_.counter() ? counter : 0);",
                    "progress.OnHeard(counter <= reads_.counter() ? reads_.counter() : 0);"),
         ),
@@ -48,7 +48,7 @@ MUTANTS = [
         name="read_joins_a_round_under_way",
         wrong="A read is confirmed by a round that began before it came.",
         changes=(
-            Change("raft/read_queue.cc",
+            Change("raft/roles/read_queue.cc",
                    "waiting_.push_back({reader, commit, counter_ + 1});",
                    "waiting_.push_back({reader, commit, counter_ + (counter_ == 0 ? 1 : 0)});"),
         ),

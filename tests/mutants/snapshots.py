@@ -7,14 +7,14 @@ MUTANTS = [
         name="snapshot_moves_state_backwards",
         wrong="A snapshot is installed although the state is further already.",
         changes=(
-            Change("raft/core_impl.cc",
+            Change("raft/core/core_impl.cc",
                    "  return meta.index > state_.log().commit() && "
                    "!state_.log().Contains({meta.index, meta.term});",
                    "  return meta.index > state_.log().base().index;"),
-            Change("raft/core_impl.cc",
+            Change("raft/core/core_impl.cc",
                    "  if (meta.index <= state_.log().commit()) {",
                    "  if (meta.index <= state_.log().base().index) {"),
-            Change("raft/raft_log.cc", "  FLOTILLA_CHECK_GT(base.index, commit_);\n", ""),
+            Change("raft/member/raft_log.cc", "  FLOTILLA_CHECK_GT(base.index, commit_);\n", ""),
             NO_SELF_CHECK,
         ),
         expected=("goes back",)),
@@ -22,7 +22,7 @@ MUTANTS = [
         name="snapshot_over_what_is_there",
         wrong="A snapshot that the core refuses is put in the state's place all the same.",
         changes=(
-            Change("raft/core_impl.cc",
+            Change("raft/core/core_impl.cc",
                    "  return meta.index > state_.log().commit() && "
                    "!state_.log().Contains({meta.index, meta.term});",
                    "  return meta.index > state_.log().base().index;"),
@@ -44,7 +44,7 @@ MUTANTS = [
         name="conflicting_suffix_survives_snapshot",
         wrong="What follows a snapshot's index in the log stays, whether it belongs there or not.",
         changes=(
-            Change("raft/raft_log.cc",
+            Change("raft/member/raft_log.cc",
                    "  if (Contains(base)) {\n    base_offset_ = EndOffset(base.index);",
                    "  if (base.index <= last_index()) {\n"
                    "    base_offset_ = EndOffset(base.index);"),

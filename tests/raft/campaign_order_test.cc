@@ -1,4 +1,4 @@
-#include "raft/campaign_order.h"
+#include "raft/roles/campaign_order.h"
 
 #include <optional>
 #include <set>

@@ -1,4 +1,4 @@
-#include "raft/configuration_history.h"
+#include "raft/member/configuration_history.h"
 
 #include "tests/raft/test_network.h"
 #include <gtest/gtest.h>

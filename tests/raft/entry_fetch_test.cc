@@ -1,8 +1,8 @@
-#include "raft/entry_fetch.h"
+#include "raft/member/entry_fetch.h"
 
 #include <vector>
 
-#include "raft/raft_log.h"
+#include "raft/member/raft_log.h"
 #include "tests/raft/core_driver.h"
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // The checks must fail on what they are there for.
-#include "raft/invariants.h"
+#include "raft/core/invariants.h"
 
-#include "raft/member_state.h"
+#include "raft/member/member_state.h"
 #include "tests/raft/core_driver.h"
 #include "tests/raft/test_network.h"
 #include <gtest/gtest.h>

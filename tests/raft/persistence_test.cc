@@ -1,11 +1,11 @@
-#include "raft/persistence.h"
+#include "raft/member/persistence.h"
 
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "raft/raft_log.h"
+#include "raft/member/raft_log.h"
 #include "tests/raft/core_driver.h"
 #include "tests/raft/message_text.h"
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
-#include "raft/progress.h"
+#include "raft/roles/progress.h"
 
-#include "raft/inflights.h"
+#include "raft/roles/inflights.h"
 #include "tests/raft/core_driver.h"
 #include <gtest/gtest.h>
 

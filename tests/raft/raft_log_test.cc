@@ -1,4 +1,4 @@
-#include "raft/raft_log.h"
+#include "raft/member/raft_log.h"
 
 #include <cstdint>
 #include <optional>

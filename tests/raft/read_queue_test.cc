@@ -1,9 +1,9 @@
-#include "raft/read_queue.h"
+#include "raft/roles/read_queue.h"
 
 #include <cstdint>
 #include <vector>
 
-#include "raft/forwarded_reads.h"
+#include "raft/roles/forwarded_reads.h"
 #include "tests/raft/core_driver.h"
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "raft/well_formed.h"
+#include "raft/core/well_formed.h"
 
 #include <string>
 #include <vector>
