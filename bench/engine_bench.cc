@@ -12,7 +12,7 @@
 #include "base/posix_disk.h"
 #include "base/random.h"
 #include "benchmark/benchmark.h"
-#include "storage/leveldb_engine_source.h"
+#include "storage/leveldb/leveldb_engine_source.h"
 
 namespace flotilla::storage {
 namespace {

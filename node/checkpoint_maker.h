@@ -12,7 +12,7 @@
 #include "node/applier.h"
 #include "node/leaving_folders.h"
 #include "node/replica_context.h"
-#include "storage/snapshot_files.h"
+#include "storage/snapshot/snapshot_files.h"
 
 namespace flotilla::node {
 

@@ -18,7 +18,7 @@
 #include "node/leaving_folders.h"
 #include "node/replica_context.h"
 #include "node/transfer_slots.h"
-#include "storage/snapshot_files.h"
+#include "storage/snapshot/snapshot_files.h"
 
 namespace flotilla::node {
 

@@ -29,7 +29,7 @@
 #include "node/transfer_meter.h"
 #include "node/transfer_slots.h"
 #include "raft/raft_core.h"
-#include "storage/snapshot_files.h"
+#include "storage/snapshot/snapshot_files.h"
 
 namespace flotilla::node {
 

@@ -10,9 +10,9 @@
 #include "base/disk.h"
 #include "base/posix_disk.h"
 #include "server/server_options.h"
-#include "storage/forgetful_disk.h"
-#include "storage/never_syncing_disk.h"
-#include "storage/reserved_disk.h"
+#include "storage/disks/forgetful_disk.h"
+#include "storage/disks/never_syncing_disk.h"
+#include "storage/disks/reserved_disk.h"
 
 namespace flotilla::server {
 

@@ -34,7 +34,7 @@
 #include "server/stage_log.h"
 #include "server/status_board.h"
 #include "server/version.h"
-#include "storage/leveldb_engine_source.h"
+#include "storage/leveldb/leveldb_engine_source.h"
 
 namespace flotilla::server {
 namespace {

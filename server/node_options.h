@@ -8,7 +8,7 @@
 #include "server/peer_environment.h"
 #include "server/request_codec.h"
 #include "server/server_options.h"
-#include "storage/leveldb_engine.h"
+#include "storage/leveldb/leveldb_engine.h"
 
 namespace flotilla::server {
 

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
 #include "sharding/slot.h"
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 
 namespace flotilla::server {
 namespace {

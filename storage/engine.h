@@ -1,6 +1,6 @@
 // The ordered key-value engine that holds one replica's applied state. Two implementations under
-// one contract: LevelDB (storage/leveldb_engine.h) and an ordered map for the simulator
-// (storage/map_engine.h), held to it by one model test, crashes included.
+// one contract: LevelDB (storage/leveldb/leveldb_engine.h) and an ordered map for the simulator
+// (tests/support/map_engine.h), held to it by one model test, crashes included.
 //
 // The Raft log is the engine's only write-ahead log: a write is *not* durable when Write returns.
 // After a crash the engine holds the state after some prefix of the batches, not older than the

@@ -16,6 +16,12 @@ set_source_files_properties(support/source_path.cc PROPERTIES
 target_include_directories(flotilla_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(flotilla_test_main PUBLIC GTest::gmock GTest::gtest GTest::gtest_main)
 
+# An ordered map that stands in for LevelDB, and behaves as badly.
+flotilla_library(map_engine
+  SOURCES support/map_engine.cc support/map_rows.cc support/map_state_store.cc
+  HEADERS support/map_engine.h support/map_rows.h support/map_state_store.h
+  DEPS flotilla::storage)
+
 set(flotilla_test_folders
   support base raft storage sharding kv proto node server client bench simulation integration)
 foreach(folder IN LISTS flotilla_test_folders)

@@ -4,7 +4,7 @@
 
 #include "base/posix_disk.h"
 #include "base/status_macros.h"
-#include "storage/log_dump.h"
+#include "storage/wal/log_dump.h"
 
 namespace flotilla::client::cli {
 

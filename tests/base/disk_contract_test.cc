@@ -14,8 +14,8 @@
 
 #include "base/disk.h"
 #include "base/posix_disk.h"
-#include "storage/forgetful_disk.h"
-#include "storage/never_syncing_disk.h"
+#include "storage/disks/forgetful_disk.h"
+#include "storage/disks/never_syncing_disk.h"
 #include "tests/simulation/sim_disk.h"
 #include <gtest/gtest.h>
 

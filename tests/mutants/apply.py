@@ -55,7 +55,7 @@ MUTANTS = [
                    "state.machine->applied().index.prev());\n"),
             Change("kv/state_machine.cc",
                    "    FLOTILLA_CHECK_EQ(entry.index, applied_.index.next());\n", ""),
-            Change("storage/map_engine.cc",
+            Change("tests/support/map_engine.cc",
                    "  FLOTILLA_CHECK_GE(applied, applied_);\n", ""),
             Change("kv/sessions.cc", "  FLOTILLA_CHECK_GT(entry, entry_);\n", ""),
         ),

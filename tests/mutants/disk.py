@@ -8,20 +8,20 @@ MUTANTS = [
     Mutant(
         name="acknowledged_before_sync",
         wrong="Records count as durable once they are written, synced or not.",
-        changes=(Change("storage/log_write_job.cc", SYNC, ""),),
+        changes=(Change("storage/wal/log_write_job.cc", SYNC, ""),),
         expected=("persistence", "votes twice in term", "leader completeness")),
     Mutant(
         name="sync_error_ignored",
         wrong="A sync that fails counts as one that did not.",
         changes=(
-            Change("storage/log_write_job.cc", SYNC, "  job.file->Sync().IgnoreError();\n"),
+            Change("storage/wal/log_write_job.cc", SYNC, "  job.file->Sync().IgnoreError();\n"),
         ),
         expected=("persistence", "votes twice in term", "leader completeness")),
     Mutant(
         name="sync_retried",
         wrong="A sync that fails is tried again, which says nothing about what it had to write.",
         changes=(
-            Change("storage/log_write_job.cc", SYNC,
+            Change("storage/wal/log_write_job.cc", SYNC,
                    "  if (!job.file->Sync().ok()) "
                    "FLOTILLA_RETURN_IF_ERROR(job.file->Sync());\n"),
         ),
@@ -30,7 +30,7 @@ MUTANTS = [
         name="write_error_ignored",
         wrong="A write that fails counts as one that did not.",
         changes=(
-            Change("storage/log_write_job.cc",
+            Change("storage/wal/log_write_job.cc",
                    "  FLOTILLA_RETURN_IF_ERROR(job.file->Write(job.offset, job.bytes));\n",
                    "  job.file->Write(job.offset, job.bytes).IgnoreError();\n"),
         ),
@@ -39,7 +39,7 @@ MUTANTS = [
         name="folder_not_synced",
         wrong="A new segment's name is not made durable before records in it are acknowledged.",
         changes=(
-            Change("storage/log_write_job.cc",
+            Change("storage/wal/log_write_job.cc",
                    "  return disk.SyncDir(rotation.folder);\n", "  return absl::OkStatus();\n"),
         ),
         expected=("persistence", "votes twice in term", "leader completeness")),
@@ -47,7 +47,7 @@ MUTANTS = [
         name="footer_not_synced",
         wrong="A segment has a successor before the footer that ends it is durable.",
         changes=(
-            Change("storage/log_write_job.cc",
+            Change("storage/wal/log_write_job.cc",
                    "    FLOTILLA_RETURN_IF_ERROR(rotation.old_file->Sync());\n", ""),
         ),
         expected=("suspect", "stopped itself")),

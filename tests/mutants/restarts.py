@@ -16,7 +16,7 @@ MUTANTS = [
         name="page_cache_relied_on",
         wrong="After a failed sync a restart takes for durable what only the page cache holds.",
         changes=(
-            Change("storage/log_recovery.cc",
+            Change("storage/wal/log_recovery.cc",
                    "  return file->DropCache();", "  return absl::OkStatus();"),
         ),
         expected=("persistence", "acknowledged")),
@@ -24,10 +24,10 @@ MUTANTS = [
         name="recovered_log_not_synced",
         wrong="A restart relies on what the process before it had written, and never synced.",
         changes=(
-            Change("storage/log_recovery.cc",
+            Change("storage/wal/log_recovery.cc",
                    "  FLOTILLA_RETURN_IF_ERROR(file->Sync());\n  return file->DropCache();",
                    "  return absl::OkStatus();"),
-            Change("storage/log_recovery.cc",
+            Change("storage/wal/log_recovery.cc",
                    "  FLOTILLA_RETURN_IF_ERROR(file->Sync());\n"
                    "  if (log.tail.has_value()) FLOTILLA",
                    "  if (log.tail.has_value()) FLOTILLA"),

@@ -64,9 +64,9 @@ MUTANTS = [
         name="snapshot_files_not_synced",
         wrong="The files of a received snapshot are named by the log before they are durable.",
         changes=(
-            Change("storage/snapshot_files.cc",
+            Change("storage/snapshot/snapshot_files.cc",
                    "    FLOTILLA_RETURN_IF_ERROR(open_file_->Sync());\n", ""),
-            Change("storage/map_state_store.cc",
+            Change("tests/support/map_state_store.cc",
                    "  FLOTILLA_RETURN_IF_ERROR(Synced(file->Sync()));\n"
                    "  FLOTILLA_RETURN_IF_ERROR(Synced(disk_.SyncDir(folder_)));\n"
                    "  FLOTILLA_ASSIGN_OR_RETURN(",

@@ -48,6 +48,7 @@ flotilla_test(node
     node_rig.h
     snapshot_rig.h
   DEPS
+    flotilla::map_engine
     flotilla::node
     flotilla::simulation
     flotilla::simulation_transport

@@ -12,7 +12,6 @@
 
 #include "kv/command.h"
 #include "node/node.h"
-#include "storage/map_engine.h"
 #include "tests/node/failing_engine.h"
 #include "tests/node/held_sequences.h"
 #include "tests/simulation/sim_machine.h"
@@ -20,6 +19,7 @@
 #include "tests/simulation/sim_transport.h"
 #include "tests/simulation/sim_world.h"
 #include "tests/support/event_counter.h"
+#include "tests/support/map_engine.h"
 
 namespace flotilla::node {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "storage/snapshot_files.h"
+#include "storage/snapshot/snapshot_files.h"
 #include "tests/simulation/sim_transport.h"
 #include <gtest/gtest.h>
 

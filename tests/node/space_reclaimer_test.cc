@@ -7,9 +7,9 @@
 
 #include "node/node.h"
 #include "node/sweep_pace.h"
-#include "storage/map_engine.h"
 #include "tests/node/failing_engine.h"
 #include "tests/node/snapshot_rig.h"
+#include "tests/support/map_engine.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {

@@ -186,6 +186,7 @@ flotilla_library(simulation_worlds
   DEPS
     flotilla::client_core
     flotilla::history
+    flotilla::map_engine
     flotilla::raft
     flotilla::server_gateway
     flotilla::simulation

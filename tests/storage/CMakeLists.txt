@@ -19,6 +19,7 @@ flotilla_test(storage
     snapshot_manifest_test.cc
   DEPS
     flotilla::base
+    flotilla::map_engine
     flotilla::simulation
     flotilla::storage
 )

@@ -8,7 +8,7 @@
 #include "base/posix_background_pool.h"
 #include "base/posix_clock.h"
 #include "base/posix_disk.h"
-#include "storage/leveldb_engine_source.h"
+#include "storage/leveldb/leveldb_engine_source.h"
 #include "tests/simulation/sim_clock.h"
 #include "tests/simulation/sim_executor.h"
 #include "tests/simulation/sim_world.h"

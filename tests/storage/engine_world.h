@@ -13,9 +13,9 @@
 #include "base/disk.h"
 #include "base/mutex.h"
 #include "storage/engine.h"
-#include "storage/leveldb_engine.h"
-#include "storage/map_engine.h"
+#include "storage/leveldb/leveldb_engine.h"
 #include "tests/simulation/sim_disk.h"
+#include "tests/support/map_engine.h"
 
 namespace flotilla::storage {
 

@@ -1,6 +1,6 @@
 // What a process leaves that is killed on a ForgetfulDisk. What every disk does is in
 // tests/base/disk_contract_test.cc.
-#include "storage/forgetful_disk.h"
+#include "storage/disks/forgetful_disk.h"
 
 #include <map>
 #include <memory>
@@ -11,7 +11,7 @@
 
 #include "base/posix_disk.h"
 #include "base/random.h"
-#include "storage/never_syncing_disk.h"
+#include "storage/disks/never_syncing_disk.h"
 #include "tests/simulation/sim_disk.h"
 #include <gtest/gtest.h>
 

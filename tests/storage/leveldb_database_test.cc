@@ -1,4 +1,4 @@
-#include "storage/leveldb_database.h"
+#include "storage/leveldb/leveldb_database.h"
 
 #include <string>
 

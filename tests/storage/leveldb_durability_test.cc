@@ -1,4 +1,4 @@
-#include "storage/leveldb_durability.h"
+#include "storage/leveldb/leveldb_durability.h"
 
 #include <gtest/gtest.h>
 

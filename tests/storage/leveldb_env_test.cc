@@ -1,5 +1,5 @@
 // The rules by which LevelDB's crash holes are closed, one by one.
-#include "storage/leveldb_env.h"
+#include "storage/leveldb/leveldb_env.h"
 
 #include <memory>
 #include <string>

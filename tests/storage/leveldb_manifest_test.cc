@@ -1,4 +1,4 @@
-#include "storage/leveldb_manifest.h"
+#include "storage/leveldb/leveldb_manifest.h"
 
 #include <algorithm>
 #include <string>

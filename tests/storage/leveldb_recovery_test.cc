@@ -1,8 +1,8 @@
-#include "storage/leveldb_recovery.h"
+#include "storage/leveldb/leveldb_recovery.h"
 
 #include <string>
 
-#include "storage/leveldb_manifest.h"
+#include "storage/leveldb/leveldb_manifest.h"
 #include "tests/simulation/sim_disk.h"
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
-#include "storage/log_dump.h"
+#include "storage/wal/log_dump.h"
 
 #include <algorithm>
 #include <string>
 
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 #include "tests/storage/log_rig.h"
 #include <gtest/gtest.h>
 

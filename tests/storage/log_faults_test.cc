@@ -5,8 +5,8 @@
 
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "storage/log_format.h"
-#include "storage/log_segment_reader.h"
+#include "storage/wal/log_format.h"
+#include "storage/wal/log_segment_reader.h"
 #include "tests/storage/log_rig.h"
 #include <gtest/gtest.h>
 

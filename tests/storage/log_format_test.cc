@@ -1,12 +1,12 @@
 // The bytes of the log: golden files that every later build must read, and what a reader makes of
 // bytes that are not a log.
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 
 #include <string>
 #include <vector>
 
 #include "base/random.h"
-#include "storage/log_items.h"
+#include "storage/wal/log_items.h"
 #include "tests/storage/log_rig.h"
 #include "tests/support/golden_file.h"
 #include <gtest/gtest.h>

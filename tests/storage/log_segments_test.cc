@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "storage/log_format.h"
-#include "storage/log_recovery.h"
-#include "storage/log_segment_reader.h"
+#include "storage/wal/log_format.h"
+#include "storage/wal/log_recovery.h"
+#include "storage/wal/log_segment_reader.h"
 #include "tests/storage/log_rig.h"
 #include <gtest/gtest.h>
 

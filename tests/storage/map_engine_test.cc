@@ -1,18 +1,18 @@
 // How badly the simulator's engine behaves, on purpose.
-#include "storage/map_engine.h"
+#include "tests/support/map_engine.h"
 
 #include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "storage/map_state_store.h"
 #include "tests/simulation/sim_clock.h"
 #include "tests/simulation/sim_disk.h"
 #include "tests/simulation/sim_executor.h"
 #include "tests/simulation/sim_world.h"
 #include "tests/storage/engine_world.h"
 #include "tests/support/golden_file.h"
+#include "tests/support/map_state_store.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {

@@ -1,4 +1,4 @@
-#include "storage/map_rows.h"
+#include "tests/support/map_rows.h"
 
 #include <string>
 

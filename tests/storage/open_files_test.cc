@@ -1,5 +1,5 @@
 // More files than may be open: what is read, and how many descriptors that takes.
-#include "storage/open_files.h"
+#include "storage/leveldb/open_files.h"
 
 #include <stdlib.h>
 
@@ -15,8 +15,8 @@
 #include "base/posix_clock.h"
 #include "base/posix_disk.h"
 #include "base/random.h"
-#include "storage/leveldb_engine_source.h"
-#include "storage/leveldb_recovery.h"
+#include "storage/leveldb/leveldb_engine_source.h"
+#include "storage/leveldb/leveldb_recovery.h"
 #include "tests/simulation/sim_disk.h"
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/reserved_disk.h"
+#include "storage/disks/reserved_disk.h"
 
 #include <memory>
 #include <string>

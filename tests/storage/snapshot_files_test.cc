@@ -1,4 +1,4 @@
-#include "storage/snapshot_files.h"
+#include "storage/snapshot/snapshot_files.h"
 
 #include <algorithm>
 #include <string>

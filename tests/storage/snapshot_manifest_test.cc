@@ -2,7 +2,7 @@
 
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "storage/snapshot_files.h"
+#include "storage/snapshot/snapshot_files.h"
 #include "tests/simulation/sim_disk.h"
 #include "tests/support/golden_file.h"
 #include <gtest/gtest.h>

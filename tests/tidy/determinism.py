@@ -19,10 +19,9 @@ SHELLS = (
     "client/grpc_",
     "client/threads_",
     "server/",
-    "storage/forgetful_",  # a whole process writes through it
-    "storage/leveldb_",  # LevelDB has threads of its own
-    "storage/open_files",  # on which it reads tables
-    "storage/reserved_disk",  # and writes them
+    "storage/disks/forgetful_",  # a whole process writes through it
+    "storage/leveldb/",  # LevelDB has threads of its own
+    "storage/disks/reserved_disk",  # on which it writes tables
     "tests/",
 )
 

@@ -15,7 +15,6 @@
 #include "node/authorizer.h"
 #include "node/node.h"
 #include "sharding/shard_descriptor.h"
-#include "storage/map_engine.h"
 #include "tests/simulation/cluster/cluster_oracle.h"
 #include "tests/simulation/cluster/sim_front_door.h"
 #include "tests/simulation/cluster/watched_engine.h"
@@ -25,6 +24,7 @@
 #include "tests/simulation/sim_network.h"
 #include "tests/simulation/sim_transport.h"
 #include "tests/simulation/sim_world.h"
+#include "tests/support/map_engine.h"
 
 namespace flotilla::simulation {
 

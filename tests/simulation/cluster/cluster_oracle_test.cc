@@ -7,8 +7,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/map_engine.h"
 #include "tests/simulation/sim_disk.h"
+#include "tests/support/map_engine.h"
 
 namespace flotilla::simulation {
 namespace {

@@ -18,7 +18,6 @@
 
 #include "base/random.h"
 #include "node/node.h"
-#include "storage/map_engine.h"
 #include "tests/simulation/cluster/cluster_host.h"
 #include "tests/simulation/cluster/crash_at_line.h"
 #include "tests/simulation/cluster/cut_at_snapshot.h"
@@ -33,6 +32,7 @@
 #include "tests/simulation/run_record.h"
 #include "tests/simulation/sim_network.h"
 #include "tests/simulation/sim_world.h"
+#include "tests/support/map_engine.h"
 
 namespace flotilla::simulation {
 

@@ -7,7 +7,7 @@
 
 #include "kv/directory.h"
 #include "kv/rows.h"
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 #include "tests/simulation/cluster/cluster_world.h"
 
 namespace flotilla::simulation {

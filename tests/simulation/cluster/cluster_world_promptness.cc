@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "raft/quorum.h"
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 #include "tests/simulation/cluster/cluster_world.h"
 
 namespace flotilla::simulation {

@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 
 namespace flotilla::simulation {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 #include "tests/simulation/cluster/quiet_world.h"
 #include <gtest/gtest.h>
 

@@ -1,0 +1,271 @@
+#include "storage/disks/forgetful_disk.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/status_macros.h"
+
+namespace flotilla::storage {
+namespace {
+
+absl::Status NoSuchFile(const std::string& path) {
+  return absl::NotFoundError(path + ": no such file or folder");
+}
+
+std::string WithoutSlashes(std::string folder) {
+  while (folder.size() > 1 && folder.back() == '/') folder.pop_back();
+  return folder;
+}
+
+}  // namespace
+
+class ForgetfulDisk::OpenFile : public File {
+ public:
+  // `file` has what is synced.
+  OpenFile(ForgetfulNode::Ptr node, std::unique_ptr<File> file, bool writable)
+      : node_(std::move(node)), file_(std::move(file)), writable_(writable) {}
+
+  absl::StatusOr<std::string> Read(uint64_t offset, size_t size) const override {
+    FLOTILLA_RETURN_IF_ERROR(CheckOpen());
+    {
+      MutexLock lock(node_->mu);
+      if (!node_->contents->empty()) return node_->contents->Read(*file_, offset, size);
+    }
+    // Without the lock, for several may read a table at the same time.
+    return file_->Read(offset, size);
+  }
+
+  absl::Status Write(uint64_t offset, std::string_view data) override {
+    FLOTILLA_RETURN_IF_ERROR(CheckWritable());
+    MutexLock lock(node_->mu);
+    UnsyncedContents& contents = *node_->contents;
+    if (offset + data.size() > contents.synced_size()) {
+      FLOTILLA_RETURN_IF_ERROR(CheckSpace(contents.held_bytes() + data.size()));
+    }
+    contents.Write(offset, data);
+    return absl::OkStatus();
+  }
+
+  absl::Status Sync() override {
+    FLOTILLA_RETURN_IF_ERROR(CheckOpen());
+    FLOTILLA_RETURN_IF_ERROR(HandOnContents());
+    return file_->Sync();
+  }
+
+  absl::Status DropCache() override {
+    FLOTILLA_RETURN_IF_ERROR(CheckOpen());
+    return file_->DropCache();
+  }
+
+  absl::Status Truncate(uint64_t size) override {
+    FLOTILLA_RETURN_IF_ERROR(CheckWritable());
+    MutexLock lock(node_->mu);
+    node_->contents->Truncate(size);
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<uint64_t> Size() const override {
+    FLOTILLA_RETURN_IF_ERROR(CheckOpen());
+    MutexLock lock(node_->mu);
+    return node_->contents->size();
+  }
+
+  absl::Status Close() override {
+    const std::unique_ptr<File> file = std::move(file_);
+    return file == nullptr ? absl::OkStatus() : file->Close();
+  }
+
+ private:
+  absl::Status CheckOpen() const {
+    return file_ == nullptr ? absl::InternalError("the file is closed") : absl::OkStatus();
+  }
+  absl::Status CheckWritable() const {
+    FLOTILLA_RETURN_IF_ERROR(CheckOpen());
+    return writable_ ? absl::OkStatus()
+                     : absl::PermissionDeniedError("the file was opened for reading only");
+  }
+  // What finds none when it is synced would be fatal.
+  absl::Status CheckSpace(uint64_t bytes) const {
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free,
+                              node_->disk.FreeBytes(ParentFolder(node_->attic_path)));
+    return bytes <= free ? absl::OkStatus()
+                         : absl::ResourceExhaustedError("write: no space left on disk");
+  }
+  absl::Status HandOnContents() {
+    MutexLock lock(node_->mu);
+    if (node_->contents->empty()) return absl::OkStatus();
+    if (writable_) return node_->contents->MoveInto(*file_);
+    // Whoever syncs a file syncs it for all who have written to it.
+    FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> writable,
+                              node_->disk.Open(node_->attic_path, OpenMode::kReadWrite));
+    return node_->contents->MoveInto(*writable);
+  }
+
+  const ForgetfulNode::Ptr node_;
+  std::unique_ptr<File> file_;  // null once it is closed
+  const bool writable_;
+};
+
+ForgetfulDisk::ForgetfulDisk(Disk& disk, std::string folder)
+    : disk_(disk), folder_(WithoutSlashes(std::move(folder))) {}
+
+std::optional<std::string_view> ForgetfulDisk::Inside(std::string_view path) const {
+  if (!path.starts_with(folder_)) return std::nullopt;
+  path.remove_prefix(folder_.size());
+  if (!path.empty() && path.front() != '/') return std::nullopt;
+  return path.substr(std::min(path.find_first_not_of('/'), path.size()));
+}
+
+absl::StatusOr<ForgetfulTree*> ForgetfulDisk::Tree() {
+  if (tree_ == nullptr) {
+    FLOTILLA_ASSIGN_OR_RETURN(tree_, ForgetfulTree::Load(disk_, folder_));
+  }
+  return tree_.get();
+}
+
+absl::StatusOr<ForgetfulNode::Ptr> ForgetfulDisk::FindFile(std::string_view path, OpenMode mode) {
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
+  ForgetfulNode::Ptr node = tree->Find(path);
+  const bool may_create = mode == OpenMode::kCreate || mode == OpenMode::kCreateOrReuse;
+  if (node == nullptr && may_create) return tree->CreateFile(path);
+  if (node == nullptr) return NoSuchFile(std::string(path));
+  if (node->is_folder) return absl::InvalidArgumentError(std::string(path) + ": is a folder");
+  if (mode == OpenMode::kCreate) return absl::AlreadyExistsError(std::string(path) + ": exists");
+  return node;
+}
+
+absl::StatusOr<std::unique_ptr<File>> ForgetfulDisk::Open(const std::string& path, OpenMode mode) {
+  const auto inside = Inside(path);
+  if (!inside.has_value()) return disk_.Open(path, mode);
+  FLOTILLA_ASSIGN_OR_RETURN(ForgetfulNode::Ptr node, FindFile(*inside, mode));
+  const bool writable = mode != OpenMode::kReadOnly;
+  FLOTILLA_ASSIGN_OR_RETURN(
+      std::unique_ptr<File> file,
+      disk_.Open(node->attic_path, writable ? OpenMode::kReadWrite : OpenMode::kReadOnly));
+  {
+    MutexLock lock(node->mu);
+    if (!node->contents.has_value()) {
+      FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+      node->contents.emplace(size);
+    }
+  }
+  return std::make_unique<OpenFile>(std::move(node), std::move(file), writable);
+}
+
+absl::StatusOr<bool> ForgetfulDisk::Exists(const std::string& path) {
+  const auto inside = Inside(path);
+  if (!inside.has_value() || inside->empty()) return disk_.Exists(path);
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(const ForgetfulTree* const tree, Tree());
+  return tree->Find(*inside) != nullptr;
+}
+
+absl::StatusOr<std::vector<std::string>> ForgetfulDisk::List(const std::string& folder) {
+  const auto inside = Inside(folder);
+  if (!inside.has_value()) return disk_.List(folder);
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(const ForgetfulTree* const tree, Tree());
+  const ForgetfulNode::Ptr node = tree->Find(*inside);
+  if (node == nullptr) return NoSuchFile(folder);
+  if (!node->is_folder) return absl::InvalidArgumentError(folder + ": is not a folder");
+  std::vector<std::string> names;
+  for (const auto& [name, child] : node->names) names.push_back(name);
+  return names;
+}
+
+absl::Status ForgetfulDisk::Remove(const std::string& path) {
+  const auto inside = Inside(path);
+  if (!inside.has_value()) return disk_.Remove(path);
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
+  return tree->Remove(*inside);
+}
+
+absl::Status ForgetfulDisk::RemoveTree(const std::string& folder) {
+  const auto inside = Inside(folder);
+  if (!inside.has_value()) return disk_.RemoveTree(folder);
+  MutexLock lock(mu_);
+  if (inside->empty()) {
+    tree_.reset();
+    return disk_.RemoveTree(folder);
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
+  return tree->RemoveTree(*inside);
+}
+
+absl::Status ForgetfulDisk::Rename(const std::string& from, const std::string& to) {
+  const auto source = Inside(from);
+  const auto target = Inside(to);
+  if (!source.has_value() && !target.has_value()) return disk_.Rename(from, to);
+  if (!source.has_value() || !target.has_value()) return NoSuchFile(to);
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
+  return tree->Rename(*source, *target);
+}
+
+absl::Status ForgetfulDisk::Link(const std::string& from, const std::string& to) {
+  const auto source = Inside(from);
+  const auto target = Inside(to);
+  if (!source.has_value() && !target.has_value()) return disk_.Link(from, to);
+  if (!source.has_value() || !target.has_value()) return NoSuchFile(to);
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
+  return tree->Link(*source, *target);
+}
+
+absl::Status ForgetfulDisk::CreateFolder(const std::string& folder) {
+  const auto inside = Inside(folder);
+  if (!inside.has_value() || inside->empty()) return disk_.CreateFolder(folder);
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
+  return tree->CreateFolder(*inside);
+}
+
+absl::StatusOr<std::string> ForgetfulDisk::HandOnNames(std::string_view folder) {
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
+  const ForgetfulNode::Ptr node = tree->Find(folder);
+  if (node == nullptr || !node->is_folder) return NoSuchFile(std::string(folder));
+  FLOTILLA_RETURN_IF_ERROR(tree->HandOnNames(*node));
+  return node->FolderPath();
+}
+
+absl::Status ForgetfulDisk::SyncDir(const std::string& folder) {
+  const auto inside = Inside(folder);
+  if (!inside.has_value()) return disk_.SyncDir(folder);
+  std::string before;
+  for (;;) {
+    FLOTILLA_ASSIGN_OR_RETURN(std::string path, HandOnNames(*inside));
+    absl::Status synced = disk_.SyncDir(path);
+    // Where it was not found it may have moved from: its own name became durable meanwhile.
+    if (!absl::IsNotFound(synced) || path == before) return synced;
+    before = std::move(path);
+  }
+}
+
+absl::StatusOr<uint64_t> ForgetfulDisk::FreeBytes(const std::string& folder) {
+  const auto inside = Inside(folder);
+  if (!inside.has_value() || inside->empty()) return disk_.FreeBytes(folder);
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(const ForgetfulTree* const tree, Tree());
+  if (tree->Find(*inside) == nullptr) return NoSuchFile(folder);
+  return disk_.FreeBytes(tree->attic());
+}
+
+absl::StatusOr<std::unique_ptr<FileLock>> ForgetfulDisk::Lock(const std::string& path) {
+  MutexLock lock(mu_);
+  const auto inside = Inside(path);
+  // The first one is to be had before anything is read.
+  if (!inside.has_value() || tree_ == nullptr) return disk_.Lock(path);
+  const std::string parent = ParentFolder(*inside);
+  const ForgetfulNode::Ptr folder = tree_->Find(parent);
+  if (folder == nullptr || !folder->is_folder) return NoSuchFile(path);
+  const std::string name(inside->substr(inside->rfind('/') + 1));
+  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<FileLock> held,
+                            disk_.Lock(JoinPath(folder->FolderPath(), name)));
+  if (!folder->names.contains(name)) FLOTILLA_RETURN_IF_ERROR(tree_->Adopt(*folder, name));
+  return held;
+}
+
+}  // namespace flotilla::storage

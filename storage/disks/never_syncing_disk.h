@@ -1,0 +1,52 @@
+// A Disk that says of everything that it is synced, and syncs nothing: a store on it promises what
+// it cannot keep. For tests that are to notice it.
+//
+// As thread-safe as the disk below.
+#ifndef FLOTILLA_STORAGE_DISKS_NEVER_SYNCING_DISK_H_
+#define FLOTILLA_STORAGE_DISKS_NEVER_SYNCING_DISK_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/disk.h"
+
+namespace flotilla::storage {
+
+class NeverSyncingDisk : public Disk {
+ public:
+  // `disk` outlives this.
+  explicit NeverSyncingDisk(Disk& disk) : disk_(disk) {}
+
+  absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
+  absl::Status SyncDir(const std::string& folder) override;
+
+  absl::StatusOr<bool> Exists(const std::string& path) override { return disk_.Exists(path); }
+  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) override {
+    return disk_.List(folder);
+  }
+  absl::Status Remove(const std::string& path) override { return disk_.Remove(path); }
+  absl::Status RemoveTree(const std::string& folder) override { return disk_.RemoveTree(folder); }
+  absl::Status Rename(const std::string& from, const std::string& to) override {
+    return disk_.Rename(from, to);
+  }
+  absl::Status Link(const std::string& from, const std::string& to) override {
+    return disk_.Link(from, to);
+  }
+  absl::Status CreateFolder(const std::string& folder) override {
+    return disk_.CreateFolder(folder);
+  }
+  absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) override {
+    return disk_.FreeBytes(folder);
+  }
+  absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
+    return disk_.Lock(path);
+  }
+
+ private:
+  Disk& disk_;
+};
+
+}  // namespace flotilla::storage
+
+#endif  // FLOTILLA_STORAGE_DISKS_NEVER_SYNCING_DISK_H_

@@ -1,0 +1,202 @@
+#include "storage/disks/reserved_disk.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/status_macros.h"
+
+namespace flotilla::storage {
+namespace {
+
+// Others may take what was given up before it is used, or something else than space is missing.
+constexpr int kTries = 5;
+constexpr uint64_t kBlockBytes = 4096;
+// A name, a folder, a few blocks of the file system's own.
+constexpr uint64_t kNameBytes = kBlockBytes;
+// With less than this, space may be what is missing.
+constexpr uint64_t kLittleBytes = 1 << 20;
+
+// What is given up for a write of so many bytes when it finds no space for the `i`-th time. No more
+// than it needs, for others may take the rest; but what a file system needs besides, and how much
+// it gives back of a file that is cut, is its own affair.
+constexpr uint64_t PieceFor(uint64_t bytes, int i) {
+  const uint64_t blocks = (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
+  return i == 0 ? blocks : blocks + (uint64_t{16} << (2 * i)) * kBlockBytes;
+}
+
+const absl::Status& StatusOf(const absl::Status& status) { return status; }
+template <typename Value>
+const absl::Status& StatusOf(const absl::StatusOr<Value>& value) {
+  return value.status();
+}
+
+}  // namespace
+
+// Nobody else of this process gives up or takes back meanwhile.
+template <typename Write>
+auto ReservedDisk::WithSpace(uint64_t bytes, uint64_t leave, Write write) {
+  auto result = write();
+  if (!absl::IsResourceExhausted(StatusOf(result))) return result;
+  MutexLock lock(mu_);
+  const uint64_t before = FreeNow();
+  for (int i = 0; i < kTries && absl::IsResourceExhausted(StatusOf(result)); ++i) {
+    if (!GiveUp(PieceFor(bytes, i), leave)) break;
+    result = write();
+  }
+  TakeBack(before);
+  return result;
+}
+
+template <typename Free>
+absl::Status ReservedDisk::KeepingSpace(Free free) {
+  std::optional<uint64_t> before;
+  {
+    MutexLock lock(mu_);
+    if (Missing() > 0) before = FreeNow();
+  }
+  absl::Status done = free();
+  if (before.has_value()) {
+    MutexLock lock(mu_);
+    TakeBack(*before);
+  }
+  return done;
+}
+
+class ReservedDisk::GrowingFile : public File {
+ public:
+  GrowingFile(ReservedDisk& disk, std::unique_ptr<File> file, uint64_t leave)
+      : disk_(disk), file_(std::move(file)), leave_(leave) {}
+
+  absl::StatusOr<std::string> Read(uint64_t offset, size_t size) const override {
+    return file_->Read(offset, size);
+  }
+  absl::Status Write(uint64_t offset, std::string_view data) override {
+    return disk_.WithSpace(data.size(), leave_, [&] { return file_->Write(offset, data); });
+  }
+  absl::Status Sync() override { return file_->Sync(); }
+  absl::Status DropCache() override { return file_->DropCache(); }
+  absl::Status Truncate(uint64_t size) override {
+    return disk_.KeepingSpace([&] { return file_->Truncate(size); });
+  }
+  absl::StatusOr<uint64_t> Size() const override { return file_->Size(); }
+  absl::Status Close() override { return file_->Close(); }
+
+ private:
+  ReservedDisk& disk_;
+  const std::unique_ptr<File> file_;
+  const uint64_t leave_;
+};
+
+ReservedDisk::ReservedDisk(Disk& disk, std::string path, uint64_t bytes, Allocate allocate)
+    : disk_(disk), path_(std::move(path)), bytes_(bytes), allocate_(std::move(allocate)) {}
+
+// --- The file.
+
+absl::StatusOr<uint64_t> ReservedDisk::Size() {
+  if (size_.has_value()) return *size_;
+  const absl::StatusOr<std::unique_ptr<File>> file = disk_.Open(path_, OpenMode::kReadOnly);
+  if (absl::IsNotFound(file.status())) return uint64_t{0};
+  FLOTILLA_RETURN_IF_ERROR(file.status());
+  FLOTILLA_ASSIGN_OR_RETURN(size_, (*file)->Size());
+  return *size_;
+}
+
+absl::Status ReservedDisk::SetSize(uint64_t bytes) {
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t before, Size());
+  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                            disk_.Open(path_, OpenMode::kCreateOrReuse));
+  const bool grows = bytes > before && allocate_ != nullptr;
+  const absl::Status done = grows ? allocate_(path_, bytes) : file->Truncate(bytes);
+  size_.reset();
+  FLOTILLA_RETURN_IF_ERROR(done);
+  size_ = bytes;
+  // Some file systems give space back only then. What it holds is nobody's loss.
+  file->Sync().IgnoreError();
+  return absl::OkStatus();
+}
+
+bool ReservedDisk::GiveUp(uint64_t bytes, uint64_t leave) {
+  const uint64_t size = Size().value_or(0);
+  return size > leave && SetSize(size - std::min(size - leave, bytes)).ok();
+}
+
+uint64_t ReservedDisk::Missing() {
+  const uint64_t size = Size().value_or(bytes_);
+  return size_.has_value() && size < bytes_ ? bytes_ - size : 0;
+}
+
+void ReservedDisk::TakeBack(uint64_t before) {
+  const uint64_t missing = Missing();
+  if (missing == 0) return;
+  const uint64_t now = FreeNow();
+  const uint64_t more = std::min(missing, now - std::min(now, before));
+  // What others were faster to take is lost; and some file systems need a few blocks for themselves
+  // before they give away the last ones.
+  for (uint64_t part = more; part >= kBlockBytes; part /= 2) {
+    const uint64_t wanted = bytes_ - missing + part;
+    if (Size().value_or(wanted) >= wanted || SetSize(wanted).ok()) return;
+  }
+}
+
+absl::Status ReservedDisk::Refill() {
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, Size());
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk_.FreeBytes(ParentFolder(path_)));
+  const uint64_t wanted = std::min(bytes_, (size + free) / 2);
+  // Not for every block that comes and goes.
+  if (wanted < size + std::max(bytes_ / 16, uint64_t{1})) return absl::OkStatus();
+  return SetSize(wanted);
+}
+
+absl::StatusOr<uint64_t> ReservedDisk::FreeBytes(const std::string& folder) {
+  // What it cannot have now comes later.
+  if (JoinPath(folder, path_.substr(path_.rfind('/') + 1)) == path_) Refill().IgnoreError();
+  // Together, for space goes from one to the other.
+  MutexLock lock(mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk_.FreeBytes(folder));
+  return free + Size().value_or(0);
+}
+
+// --- What may need space.
+
+absl::StatusOr<std::unique_ptr<File>> ReservedDisk::Open(const std::string& path, OpenMode mode) {
+  if (mode == OpenMode::kReadOnly) return disk_.Open(path, mode);
+  auto file = disk_.Open(path, mode);
+  // It may be a descriptor that is missing.
+  if (absl::IsResourceExhausted(file.status()) &&
+      disk_.FreeBytes(ParentFolder(path)).value_or(0) < kLittleBytes) {
+    file = WithSpace(kNameBytes, 0, [&] { return disk_.Open(path, mode); });
+  }
+  FLOTILLA_RETURN_IF_ERROR(file.status());
+  // A table can be written later. Without the rest a shard cannot even be opened.
+  const uint64_t leave = path.ends_with(".ldb") ? bytes_ / 4 : 0;
+  return std::make_unique<GrowingFile>(*this, *std::move(file), leave);
+}
+
+absl::Status ReservedDisk::Remove(const std::string& path) {
+  return KeepingSpace([&] { return disk_.Remove(path); });
+}
+
+absl::Status ReservedDisk::RemoveTree(const std::string& folder) {
+  return KeepingSpace([&] { return disk_.RemoveTree(folder); });
+}
+
+absl::Status ReservedDisk::Rename(const std::string& from, const std::string& to) {
+  // It may replace a file.
+  return KeepingSpace(
+      [&] { return WithSpace(kNameBytes, 0, [&] { return disk_.Rename(from, to); }); });
+}
+
+absl::Status ReservedDisk::Link(const std::string& from, const std::string& to) {
+  return WithSpace(kNameBytes, 0, [&] { return disk_.Link(from, to); });
+}
+
+absl::Status ReservedDisk::CreateFolder(const std::string& folder) {
+  return WithSpace(kNameBytes, 0, [&] { return disk_.CreateFolder(folder); });
+}
+
+absl::StatusOr<std::unique_ptr<FileLock>> ReservedDisk::Lock(const std::string& path) {
+  return WithSpace(kNameBytes, 0, [&] { return disk_.Lock(path); });
+}
+
+}  // namespace flotilla::storage

@@ -1,0 +1,85 @@
+// The implementation of Log: what is known of each group and where its entries lie, on top of the
+// write path (LogWriter).
+#ifndef FLOTILLA_STORAGE_WAL_LOG_GROUP_COMMIT_H_
+#define FLOTILLA_STORAGE_WAL_LOG_GROUP_COMMIT_H_
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "storage/log.h"
+#include "storage/wal/log_entry_reader.h"
+#include "storage/wal/log_group.h"
+#include "storage/wal/log_recovery.h"
+#include "storage/wal/log_rewrites.h"
+#include "storage/wal/log_segment_map.h"
+#include "storage/wal/log_writer.h"
+
+namespace flotilla::storage {
+
+class GroupCommitLog : public Log {
+ public:
+  GroupCommitLog(const LogOptions& options, Disk& disk, Clock& clock, Executor& home,
+                 SequenceSource& sequences, Random random, Logger& logger,
+                 absl::AnyInvocable<void(absl::Status)> on_fatal, RecoveredLog recovered);
+
+  void Append(ShardId group, LogRecord record, Task durable) override;
+  void Submit() override { writer_.Submit(); }
+  void ReadEntries(ShardId group, LogIndex first, LogIndex last, size_t max_bytes,
+                   ReadDone done) override;
+  absl::StatusOr<std::vector<raft::Entry>> LoadEntries(ShardId group, LogIndex first,
+                                                       LogIndex last) override;
+  std::optional<RecalledGroup> Recall(ShardId group) const override;
+  std::vector<ShardId> GroupsPinningOldest() const override;
+  void Rewrite(ShardId group, Task durable) override;
+  void Close(Task done) override { writer_.Close(std::move(done)); }
+  LogStatus Status() const override;
+
+ private:
+  struct Read;
+
+  void Record(ShardId id, const AppendRecord& record, Task durable);
+  void Record(ShardId id, CompactRecord record, Task durable);
+  void Record(ShardId id, SnapshotRecord record, Task durable);
+  void Record(ShardId id, const TombstoneRecord& record, Task durable);
+  void Record(ShardId id, const SuspectRecord& record, Task durable);
+  // After a record that replaces everything of the group.
+  void Replaced(ShardId id, Task durable);
+
+  void OnDurable();
+  void OnMarker();
+  void WantCensus();
+  void TakeCensus();
+  SegmentNumber FirstNeeded();
+  void ReleaseSegments();
+
+  absl::StatusOr<std::vector<EntryRun>> Plan(ShardId id, LogIndex first, LogIndex last,
+                                             uint64_t max_bytes);
+  void StartRead(ShardId id, std::vector<EntryRun> runs, ReadDone done);
+  void FinishRead(Read& read);
+  void StartReadyRewrites();
+  void FinishRewrite(Rewrites::Ready rewrite, absl::StatusOr<std::vector<raft::Entry>> read);
+
+  const LogOptions options_;
+  Disk& disk_;
+  Logger& logger_;
+  // Ordered: what is named first to the outside must not depend on addresses.
+  std::map<ShardId, LogGroup> groups_;
+  SegmentMap segments_;
+  // Of what an earlier process left, the newest segment with damage. Its groups are moved out.
+  const SegmentNumber last_damaged_;
+  Rewrites rewrites_;
+  // A batch from here on is to hold a census.
+  Lsn next_census_{1};
+  // Something was superseded since the oldest needed segment was last computed.
+  bool superseded_ = true;
+
+  LogWriter writer_;
+  // Destroyed first: its job ends before what it works for.
+  std::unique_ptr<Sequence> read_sequence_;
+};
+
+}  // namespace flotilla::storage
+
+#endif  // FLOTILLA_STORAGE_WAL_LOG_GROUP_COMMIT_H_
