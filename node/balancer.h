@@ -26,7 +26,7 @@
 #include "node/plan_basis.h"
 #include "node/shard_order.h"
 #include "node/step_end.h"
-#include "sharding/planner.h"
+#include "sharding/planner/planner.h"
 
 namespace flotilla::node {
 

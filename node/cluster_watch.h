@@ -11,7 +11,7 @@
 #include "kv/directory.h"
 #include "node/directory_keeper.h"
 #include "node/plan_progress.h"
-#include "sharding/cluster_view.h"
+#include "sharding/planner/cluster_view.h"
 
 namespace flotilla::node {
 

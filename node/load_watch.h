@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "node/directory_messages.h"
-#include "sharding/cluster_view.h"
+#include "sharding/planner/cluster_view.h"
 
 namespace flotilla::node {
 

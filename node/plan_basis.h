@@ -13,8 +13,8 @@
 #include "kv/directory.h"
 #include "node/plan_preview.h"
 #include "node/plan_progress.h"
-#include "sharding/cluster_view.h"
-#include "sharding/planner.h"
+#include "sharding/planner/cluster_view.h"
+#include "sharding/planner/planner.h"
 
 namespace flotilla::node {
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "sharding/movement.h"
 #include "sharding/node_record.h"
-#include "sharding/planner.h"
+#include "sharding/planner/movement.h"
+#include "sharding/planner/planner.h"
 
 namespace flotilla::node {
 

@@ -1,54 +1,54 @@
 flotilla_library(sharding
   SOURCES
     arc_cover.cc
-    byte_balance.cc
-    drain.cc
-    leader_balance.cc
-    level_balance.cc
-    load_balance.cc
-    movement.cc
     node_record.cc
     page_token.cc
-    placement.cc
-    placement_rules.cc
-    plan_limits.cc
     plan_step.cc
-    planner.cc
-    relocation.cc
-    repair.cc
-    replica_balance.cc
     scan_merge.cc
     shard_claim.cc
     shard_map.cc
     shard_map_codec.cc
-    shard_split.cc
-    share_balance.cc
     slot.cc
     slot_ring.cc
+    planner/byte_balance.cc
+    planner/drain.cc
+    planner/leader_balance.cc
+    planner/level_balance.cc
+    planner/load_balance.cc
+    planner/movement.cc
+    planner/placement.cc
+    planner/placement_rules.cc
+    planner/plan_limits.cc
+    planner/planner.cc
+    planner/relocation.cc
+    planner/repair.cc
+    planner/replica_balance.cc
+    planner/shard_split.cc
+    planner/share_balance.cc
   HEADERS
     arc_cover.h
-    cluster_view.h
-    fair_share.h
-    level_balance.h
-    movement.h
     node_record.h
     page_token.h
-    placement.h
-    plan_limits.h
     plan_step.h
-    planner.h
-    planner_phases.h
-    relocation.h
     replica_count.h
     scan_merge.h
     shard_claim.h
     shard_descriptor.h
     shard_map.h
     shard_map_codec.h
-    shard_split.h
-    share_balance.h
     slot.h
     slot_ring.h
+    planner/cluster_view.h
+    planner/fair_share.h
+    planner/level_balance.h
+    planner/movement.h
+    planner/placement.h
+    planner/plan_limits.h
+    planner/planner.h
+    planner/planner_phases.h
+    planner/relocation.h
+    planner/shard_split.h
+    planner/share_balance.h
   DEPS
     flotilla::base
     absl::function_ref

@@ -44,7 +44,7 @@ MUTANTS = [
         name="planner_oscillates",
         wrong="A replica is moved although nothing gets more even by it, and back again.",
         changes=(
-            Change("sharding/fair_share.h",
+            Change("sharding/planner/fair_share.h",
                    "return (2 * from.count - 1) * to.weight > (2 * to.count + 1) * from.weight;",
                    "return (2 * from.count - 1) * to.weight >= (2 * to.count + 1) * from.weight;"),
         ),
@@ -53,11 +53,11 @@ MUTANTS = [
         name="hot_leaders_passed_around",
         wrong="A leader is handed over for its load to where it makes the same too much, at once.",
         changes=(
-            Change("sharding/level_balance.cc",
+            Change("sharding/planner/level_balance.cc",
                    "    if (gain <= 0 || gain * kLeastGain < moved || highest_other > highest_) "
                    "return;\n",
                    "    if (gain <= 0 || gain * kLeastGain < moved) return;\n"),
-            Change("sharding/load_balance.cc",
+            Change("sharding/planner/load_balance.cc",
                    "    if (shard.view->leader_settled) continue;\n", ""),
         ),
         expected=("leaders or members change", "nodes do not catch up")),

@@ -121,7 +121,7 @@ MUTANTS = [
         name="hot_slot_cut_free_of_nothing",
         wrong="A shard of which one slot has all the load is split, and its halves again.",
         changes=(
-            Change("sharding/shard_split.cc",
+            Change("sharding/planner/shard_split.cc",
                    "  if (!helps) return std::nullopt;\n", "  (void)helps;\n"),
         ),
         expected=("leaves a side without any",)),

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/random.h"
-#include "sharding/cluster_view.h"
 #include "sharding/plan_step.h"
-#include "sharding/planner.h"
+#include "sharding/planner/cluster_view.h"
+#include "sharding/planner/planner.h"
 
 namespace flotilla::sharding {
 

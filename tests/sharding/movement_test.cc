@@ -1,11 +1,11 @@
 // What plans cost, at the size of a large cluster.
-#include "sharding/movement.h"
+#include "sharding/planner/movement.h"
 
 #include <cstdint>
 #include <vector>
 
 #include "base/random.h"
-#include "sharding/planner.h"
+#include "sharding/planner/planner.h"
 #include "tests/sharding/cluster_model.h"
 #include <gtest/gtest.h>
 

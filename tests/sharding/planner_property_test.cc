@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "sharding/planner.h"
+#include "sharding/planner/planner.h"
 #include "tests/sharding/cluster_model.h"
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 // lab 5A (shard controller: Basic, Concurrent leave/join, Minimal transfers, Multi-group
 // join/leave) are named Mit5A; its joins and leaves come through a log, so here they come all
 // before one plan.
-#include "sharding/planner.h"
+#include "sharding/planner/planner.h"
 
 #include <algorithm>
 #include <set>
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "sharding/movement.h"
+#include "sharding/planner/movement.h"
 #include "tests/sharding/cluster_model.h"
 #include <gtest/gtest.h>
 

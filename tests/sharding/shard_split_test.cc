@@ -1,4 +1,4 @@
-#include "sharding/shard_split.h"
+#include "sharding/planner/shard_split.h"
 
 #include <vector>
 

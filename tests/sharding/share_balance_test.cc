@@ -1,4 +1,4 @@
-#include "sharding/share_balance.h"
+#include "sharding/planner/share_balance.h"
 
 #include <map>
 #include <optional>

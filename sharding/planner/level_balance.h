@@ -1,13 +1,13 @@
 // Evens out amounts, bytes or load, by exchanges that keep the numbers of what is exchanged.
-#ifndef FLOTILLA_SHARDING_LEVEL_BALANCE_H_
-#define FLOTILLA_SHARDING_LEVEL_BALANCE_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_LEVEL_BALANCE_H_
+#define FLOTILLA_SHARDING_PLANNER_LEVEL_BALANCE_H_
 
 #include <cstdint>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "sharding/placement.h"
 #include "sharding/plan_step.h"
+#include "sharding/planner/placement.h"
 
 namespace flotilla::sharding {
 
@@ -46,4 +46,4 @@ StepGroup Exchange(const std::vector<Vessel>& vessels, const Tolerance& allowed,
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_LEVEL_BALANCE_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_LEVEL_BALANCE_H_

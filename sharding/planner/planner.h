@@ -7,8 +7,8 @@
 // load. No step undoes what a more urgent concern has reached, and each strictly improves its own,
 // so there is an end. A limit cuts this sequence off and never chooses from it: whatever the
 // limits, carrying out plans until none is left leads to the same placement.
-#ifndef FLOTILLA_SHARDING_PLANNER_H_
-#define FLOTILLA_SHARDING_PLANNER_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_PLANNER_H_
+#define FLOTILLA_SHARDING_PLANNER_PLANNER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -17,8 +17,8 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
-#include "sharding/cluster_view.h"
 #include "sharding/plan_step.h"
+#include "sharding/planner/cluster_view.h"
 
 namespace flotilla::sharding {
 
@@ -81,4 +81,4 @@ Plan MakeWholePlan(const ClusterView& view, PlannerOptions options);
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_PLANNER_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_PLANNER_H_

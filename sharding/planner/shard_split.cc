@@ -1,11 +1,11 @@
-#include "sharding/shard_split.h"
+#include "sharding/planner/shard_split.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <tuple>
 #include <vector>
 
-#include "sharding/planner_phases.h"
+#include "sharding/planner/planner_phases.h"
 
 namespace flotilla::sharding {
 

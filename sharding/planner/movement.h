@@ -1,13 +1,13 @@
 // What a plan costs, and how even a cluster is: for dry runs, status and tests.
-#ifndef FLOTILLA_SHARDING_MOVEMENT_H_
-#define FLOTILLA_SHARDING_MOVEMENT_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_MOVEMENT_H_
+#define FLOTILLA_SHARDING_PLANNER_MOVEMENT_H_
 
 #include <cstdint>
 #include <span>
 
 #include "base/clock.h"
-#include "sharding/cluster_view.h"
 #include "sharding/plan_step.h"
+#include "sharding/planner/cluster_view.h"
 
 namespace flotilla::sharding {
 
@@ -38,4 +38,4 @@ Imbalance ImbalanceOf(const ClusterView& view, Duration dead_after);
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_MOVEMENT_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_MOVEMENT_H_

@@ -1,8 +1,8 @@
-#include "sharding/relocation.h"
+#include "sharding/planner/relocation.h"
 
 #include <algorithm>
 
-#include "sharding/fair_share.h"
+#include "sharding/planner/fair_share.h"
 
 namespace flotilla::sharding {
 

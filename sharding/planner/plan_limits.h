@@ -1,14 +1,14 @@
 // How much may be under way at a time.
-#ifndef FLOTILLA_SHARDING_PLAN_LIMITS_H_
-#define FLOTILLA_SHARDING_PLAN_LIMITS_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_PLAN_LIMITS_H_
+#define FLOTILLA_SHARDING_PLANNER_PLAN_LIMITS_H_
 
 #include <cstdint>
 #include <map>
 
 #include "base/ids.h"
-#include "sharding/cluster_view.h"
 #include "sharding/plan_step.h"
-#include "sharding/planner.h"
+#include "sharding/planner/cluster_view.h"
+#include "sharding/planner/planner.h"
 
 namespace flotilla::sharding {
 
@@ -42,4 +42,4 @@ class PlanLimits {
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_PLAN_LIMITS_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_PLAN_LIMITS_H_

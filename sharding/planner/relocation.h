@@ -1,14 +1,14 @@
 // Where a replica should go: the choice that repair, drain and zone rules share.
-#ifndef FLOTILLA_SHARDING_RELOCATION_H_
-#define FLOTILLA_SHARDING_RELOCATION_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_RELOCATION_H_
+#define FLOTILLA_SHARDING_PLANNER_RELOCATION_H_
 
 #include <cstdint>
 #include <limits>
 #include <optional>
 #include <vector>
 
-#include "sharding/placement.h"
 #include "sharding/plan_step.h"
+#include "sharding/planner/placement.h"
 
 namespace flotilla::sharding {
 
@@ -28,4 +28,4 @@ std::optional<Step> BestRelocation(const Placement& placement,
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_RELOCATION_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_RELOCATION_H_

@@ -1,4 +1,4 @@
-#include "sharding/plan_limits.h"
+#include "sharding/planner/plan_limits.h"
 
 #include <algorithm>
 #include <utility>

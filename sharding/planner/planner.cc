@@ -1,14 +1,14 @@
-#include "sharding/planner.h"
+#include "sharding/planner/planner.h"
 
 #include <limits>
 #include <set>
 #include <utility>
 #include <vector>
 
-#include "sharding/placement.h"
-#include "sharding/plan_limits.h"
-#include "sharding/planner_phases.h"
-#include "sharding/relocation.h"
+#include "sharding/planner/placement.h"
+#include "sharding/planner/plan_limits.h"
+#include "sharding/planner/planner_phases.h"
+#include "sharding/planner/relocation.h"
 
 namespace flotilla::sharding {
 

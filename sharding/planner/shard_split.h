@@ -1,10 +1,10 @@
 // Where to cut an arc.
-#ifndef FLOTILLA_SHARDING_SHARD_SPLIT_H_
-#define FLOTILLA_SHARDING_SHARD_SPLIT_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_SHARD_SPLIT_H_
+#define FLOTILLA_SHARDING_PLANNER_SHARD_SPLIT_H_
 
 #include <optional>
 
-#include "sharding/cluster_view.h"
+#include "sharding/planner/cluster_view.h"
 
 namespace flotilla::sharding {
 
@@ -18,4 +18,4 @@ std::optional<Slot> SplitPoint(const ShardView& shard, SplitBy by);
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_SHARD_SPLIT_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_SHARD_SPLIT_H_

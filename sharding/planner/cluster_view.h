@@ -1,7 +1,7 @@
 // What the planner looks at: the nodes, the shards on them and the rules, as of one moment. Plain
 // values without a clock; who builds a view says how long a node has been away.
-#ifndef FLOTILLA_SHARDING_CLUSTER_VIEW_H_
-#define FLOTILLA_SHARDING_CLUSTER_VIEW_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_CLUSTER_VIEW_H_
+#define FLOTILLA_SHARDING_PLANNER_CLUSTER_VIEW_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -104,4 +104,4 @@ struct ClusterView {
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_CLUSTER_VIEW_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_CLUSTER_VIEW_H_

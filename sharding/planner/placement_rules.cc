@@ -5,8 +5,8 @@
 #include <tuple>
 #include <vector>
 
-#include "sharding/planner_phases.h"
-#include "sharding/relocation.h"
+#include "sharding/planner/planner_phases.h"
+#include "sharding/planner/relocation.h"
 
 namespace flotilla::sharding {
 

@@ -1,7 +1,7 @@
 // The planner's scratch copy of a cluster: a view by index, with tallies per node, on which steps
 // are tried out.
-#ifndef FLOTILLA_SHARDING_PLACEMENT_H_
-#define FLOTILLA_SHARDING_PLACEMENT_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_PLACEMENT_H_
+#define FLOTILLA_SHARDING_PLANNER_PLACEMENT_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -12,8 +12,8 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
-#include "sharding/cluster_view.h"
 #include "sharding/plan_step.h"
+#include "sharding/planner/cluster_view.h"
 
 namespace flotilla::sharding {
 
@@ -133,4 +133,4 @@ uint64_t Affinity(const PlacedShard& shard, const PlacedNode& node);
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_PLACEMENT_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_PLACEMENT_H_

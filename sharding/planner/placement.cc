@@ -1,4 +1,4 @@
-#include "sharding/placement.h"
+#include "sharding/planner/placement.h"
 
 #include <algorithm>
 #include <set>

@@ -1,9 +1,9 @@
 // Bytes: replicas of different sizes change places. Numbers of replicas and of leaders stay.
 #include <vector>
 
-#include "sharding/fair_share.h"
-#include "sharding/level_balance.h"
-#include "sharding/planner_phases.h"
+#include "sharding/planner/fair_share.h"
+#include "sharding/planner/level_balance.h"
+#include "sharding/planner/planner_phases.h"
 
 namespace flotilla::sharding {
 

@@ -4,13 +4,13 @@
 //
 // That planning ends rests on this: each step makes its own concern strictly better and leaves
 // those before it as they are. What each of them lowers is named here.
-#ifndef FLOTILLA_SHARDING_PLANNER_PHASES_H_
-#define FLOTILLA_SHARDING_PLANNER_PHASES_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_PLANNER_PHASES_H_
+#define FLOTILLA_SHARDING_PLANNER_PLANNER_PHASES_H_
 
-#include "sharding/placement.h"
 #include "sharding/plan_step.h"
-#include "sharding/planner.h"
-#include "sharding/shard_split.h"
+#include "sharding/planner/placement.h"
+#include "sharding/planner/planner.h"
+#include "sharding/planner/shard_split.h"
 
 namespace flotilla::sharding {
 
@@ -41,4 +41,4 @@ StepGroup NextLoadBalance(const Placement& placement, const PlannerOptions& opti
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_PLANNER_PHASES_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_PLANNER_PHASES_H_

@@ -1,9 +1,9 @@
 // Load: who leads a hot shard and who leads a cold one change places. No data moves.
 #include <vector>
 
-#include "sharding/fair_share.h"
-#include "sharding/level_balance.h"
-#include "sharding/planner_phases.h"
+#include "sharding/planner/fair_share.h"
+#include "sharding/planner/level_balance.h"
+#include "sharding/planner/planner_phases.h"
 
 namespace flotilla::sharding {
 

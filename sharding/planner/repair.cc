@@ -4,8 +4,8 @@
 #include <optional>
 #include <vector>
 
-#include "sharding/planner_phases.h"
-#include "sharding/relocation.h"
+#include "sharding/planner/planner_phases.h"
+#include "sharding/planner/relocation.h"
 #include "sharding/replica_count.h"
 
 namespace flotilla::sharding {

@@ -1,4 +1,4 @@
-#include "sharding/level_balance.h"
+#include "sharding/planner/level_balance.h"
 
 #include <algorithm>
 #include <optional>

@@ -4,8 +4,8 @@
 #include <tuple>
 #include <vector>
 
-#include "sharding/planner_phases.h"
-#include "sharding/share_balance.h"
+#include "sharding/planner/planner_phases.h"
+#include "sharding/planner/share_balance.h"
 
 namespace flotilla::sharding {
 

@@ -1,10 +1,10 @@
-#include "sharding/movement.h"
+#include "sharding/planner/movement.h"
 
 #include <algorithm>
 #include <cmath>
 
 #include "absl/functional/function_ref.h"
-#include "sharding/placement.h"
+#include "sharding/planner/placement.h"
 
 namespace flotilla::sharding {
 

@@ -1,8 +1,8 @@
 // How evenly things that cannot be divided, replicas or leaders, are spread by weight: the method
 // of Webster and Sainte-Lague, which parliaments use for seats. With equal weights it ends with
 // numbers that differ by one at most.
-#ifndef FLOTILLA_SHARDING_FAIR_SHARE_H_
-#define FLOTILLA_SHARDING_FAIR_SHARE_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_FAIR_SHARE_H_
+#define FLOTILLA_SHARDING_PLANNER_FAIR_SHARE_H_
 
 #include <cstdint>
 
@@ -33,4 +33,4 @@ inline bool LeavesAsEven(const Share& from, const Share& to) {
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_FAIR_SHARE_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_FAIR_SHARE_H_

@@ -1,15 +1,15 @@
 // Evens out things that cannot be divided, replicas or leaders, by moving as few as possible.
-#ifndef FLOTILLA_SHARDING_SHARE_BALANCE_H_
-#define FLOTILLA_SHARDING_SHARE_BALANCE_H_
+#ifndef FLOTILLA_SHARDING_PLANNER_SHARE_BALANCE_H_
+#define FLOTILLA_SHARDING_PLANNER_SHARE_BALANCE_H_
 
 #include <cstddef>
 #include <optional>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "sharding/fair_share.h"
-#include "sharding/placement.h"
 #include "sharding/plan_step.h"
+#include "sharding/planner/fair_share.h"
+#include "sharding/planner/placement.h"
 
 namespace flotilla::sharding {
 
@@ -29,4 +29,4 @@ StepGroup EvenOut(std::vector<Holder> holders, size_t longest, FindStep find_ste
 
 }  // namespace flotilla::sharding
 
-#endif  // FLOTILLA_SHARDING_SHARE_BALANCE_H_
+#endif  // FLOTILLA_SHARDING_PLANNER_SHARE_BALANCE_H_

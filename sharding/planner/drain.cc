@@ -3,9 +3,9 @@
 #include <optional>
 #include <vector>
 
-#include "sharding/fair_share.h"
-#include "sharding/planner_phases.h"
-#include "sharding/relocation.h"
+#include "sharding/planner/fair_share.h"
+#include "sharding/planner/planner_phases.h"
+#include "sharding/planner/relocation.h"
 
 namespace flotilla::sharding {
 
