@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
-#include "node/address_codec.h"
+#include "node/peer/address_codec.h"
 
 namespace flotilla::node {
 

@@ -24,8 +24,8 @@
 #include "base/executor.h"
 #include "base/logger.h"
 #include "base/random.h"
-#include "node/data_folder.h"
-#include "node/peer_transport.h"
+#include "node/api/peer_transport.h"
+#include "node/state/data_folder.h"
 
 namespace flotilla::node {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "node/node_impl.h"
-#include "node/replica_start.h"
+#include "node/replica/replica_start.h"
 
 namespace flotilla::node {
 

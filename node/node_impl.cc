@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/status_macros.h"
-#include "node/address_codec.h"
-#include "node/errors.h"
+#include "node/api/errors.h"
+#include "node/peer/address_codec.h"
 
 namespace flotilla::node {
 

@@ -11,23 +11,23 @@
 #include <utility>
 #include <vector>
 
-#include "node/balancer.h"
+#include "node/api/node_metrics.h"
 #include "node/cluster_join.h"
-#include "node/data_folder.h"
-#include "node/directory_keeper.h"
-#include "node/directory_reporter.h"
-#include "node/divided_get.h"
-#include "node/forwarder.h"
 #include "node/node.h"
-#include "node/node_metrics.h"
-#include "node/outbox.h"
-#include "node/replica.h"
-#include "node/replica_context.h"
-#include "node/replica_reopen.h"
-#include "node/replica_start.h"
-#include "node/request_budget.h"
-#include "node/request_keeper.h"
-#include "node/snapshot_limits.h"
+#include "node/peer/outbox.h"
+#include "node/placement/balancer.h"
+#include "node/placement/directory_keeper.h"
+#include "node/placement/directory_reporter.h"
+#include "node/replica/replica.h"
+#include "node/replica/replica_context.h"
+#include "node/replica/replica_reopen.h"
+#include "node/replica/replica_start.h"
+#include "node/replica/snapshot_limits.h"
+#include "node/requests/divided_get.h"
+#include "node/requests/forwarder.h"
+#include "node/requests/request_budget.h"
+#include "node/requests/request_keeper.h"
+#include "node/state/data_folder.h"
 
 namespace flotilla::node {
 

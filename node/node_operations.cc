@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "node/node_impl.h"
 
 namespace flotilla::node {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "node/node_impl.h"
-#include "node/plan_basis.h"
+#include "node/placement/plan_basis.h"
 
 namespace flotilla::node {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "node/node_impl.h"
 
 namespace flotilla::node {

@@ -4,9 +4,9 @@
 #include "base/status_macros.h"
 #include "kv/command.h"
 #include "kv/directory.h"
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "node/node_impl.h"
-#include "node/request_keys.h"
+#include "node/requests/request_keys.h"
 
 namespace flotilla::node {
 

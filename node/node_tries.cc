@@ -7,9 +7,9 @@
 
 #include "base/check.h"
 #include "kv/command.h"
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "node/node_impl.h"
-#include "node/request_keys.h"
+#include "node/requests/request_keys.h"
 
 namespace flotilla::node {
 

@@ -10,7 +10,7 @@
 #include <variant>
 
 #include "base/clock.h"
-#include "node/request.h"
+#include "node/api/request.h"
 
 namespace flotilla::server {
 

@@ -9,7 +9,7 @@
 
 #include "base/status_macros.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "server/cluster_codec.h"
 #include "server/error_codec.h"
 #include "server/grpc_status.h"

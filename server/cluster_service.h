@@ -7,7 +7,7 @@
 
 #include "base/executor.h"
 #include "base/name_resolver.h"
-#include "node/authorizer.h"
+#include "node/api/authorizer.h"
 #include "node/node.h"
 
 namespace grpc {

@@ -3,7 +3,7 @@
 #define FLOTILLA_SERVER_ERROR_CODEC_H_
 
 #include "kv/result.h"
-#include "node/request.h"
+#include "node/api/request.h"
 #include "server/client_operation.h"
 
 namespace flotilla::v1 {

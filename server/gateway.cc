@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "server/reply_codec.h"
 
 namespace flotilla::server {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/name_resolver.h"
-#include "node/peer_transport.h"
+#include "node/api/peer_transport.h"
 #include "server/peer_environment.h"
 #include "server/peer_link.h"
 

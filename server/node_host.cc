@@ -13,7 +13,7 @@
 #include "base/posix_sequence.h"
 #include "base/status_macros.h"
 #include "grpcpp/impl/codegen/service_type.h"
-#include "node/authorizer.h"
+#include "node/api/authorizer.h"
 #include "node/node.h"
 #include "server/cluster_service.h"
 #include "server/credentials.h"

@@ -10,7 +10,7 @@
 #include "kv/command.h"
 #include "kv/limits.h"
 #include "kv/read.h"
-#include "node/request.h"
+#include "node/api/request.h"
 
 namespace flotilla::v1 {
 class PipelineOperation;

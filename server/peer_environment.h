@@ -15,7 +15,7 @@
 #include "base/metrics.h"
 #include "base/mutex.h"
 #include "base/random.h"
-#include "node/peer_transport.h"
+#include "node/api/peer_transport.h"
 #include "server/credentials.h"
 #include "server/peer_names.h"
 

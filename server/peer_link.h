@@ -10,7 +10,7 @@
 #include "base/executor.h"
 #include "base/ids.h"
 #include "base/metrics.h"
-#include "node/peer_transport.h"
+#include "node/api/peer_transport.h"
 #include "server/peer_environment.h"
 #include "server/peer_stream.h"
 

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "base/ids.h"
 #include "base/name_resolver.h"
-#include "node/peer_transport.h"
+#include "node/api/peer_transport.h"
 #include "server/peer_environment.h"
 
 namespace flotilla::server {

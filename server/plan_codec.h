@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/plan_preview.h"
+#include "node/api/plan_preview.h"
 
 namespace flotilla::v1 {
 class PlanChangesRequest;

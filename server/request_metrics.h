@@ -5,7 +5,7 @@
 #include <array>
 
 #include "base/metrics.h"
-#include "node/request.h"
+#include "node/api/request.h"
 #include "server/client_operation.h"
 
 namespace flotilla::server {

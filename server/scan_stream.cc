@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "flotilla/v1/kv.pb.h"
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "server/error_codec.h"
 #include "server/grpc_status.h"
 #include "server/reply_codec.h"

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "base/logger.h"
-#include "node/stage_observer.h"
+#include "node/api/stage_observer.h"
 
 namespace flotilla::server {
 

@@ -9,7 +9,7 @@ MUTANTS = [
         changes=(
             Change("kv/state_machine.cc",
                    "  rows.Put(AppliedRowKey(), EncodeAppliedRow(applied_));\n", ""),
-            Change("node/applier.cc",
+            Change("node/state/applier.cc",
                    "  FLOTILLA_RETURN_IF_ERROR(holder.engine->Write(holder.batch, "
                    "state.index));\n",
                    "  FLOTILLA_RETURN_IF_ERROR(holder.engine->Write(holder.batch, "
@@ -17,7 +17,7 @@ MUTANTS = [
                    "  storage::WriteBatch second;\n"
                    "  second.Put(kv::AppliedRowKey(), kv::EncodeAppliedRow(state));\n"
                    "  FLOTILLA_RETURN_IF_ERROR(holder.engine->Write(second, state.index));\n"),
-            Change("node/applier.cc",
+            Change("node/state/applier.cc",
                    "#include \"base/status_macros.h\"\n",
                    "#include \"base/status_macros.h\"\n#include \"kv/rows.h\"\n"),
         ),
@@ -26,7 +26,7 @@ MUTANTS = [
         name="entry_applied_in_halves",
         wrong="The rows of an entry reach the engine in two steps, a crash may fall between.",
         changes=(
-            Change("node/applier.cc",
+            Change("node/state/applier.cc",
                    "  FLOTILLA_RETURN_IF_ERROR(holder.engine->Write(holder.batch, "
                    "state.index));\n",
                    "  storage::WriteBatch halves[2];\n"
@@ -48,7 +48,7 @@ MUTANTS = [
         name="entry_applied_twice_after_restart",
         wrong="After a restart the last entry that was applied is applied once more.",
         changes=(
-            Change("node/replica_start.cc",
+            Change("node/replica/replica_start.cc",
                    "  start.raft.applied = state.machine->applied().index;\n",
                    "  start.raft.applied =\n"
                    "      std::max(group.snapshot.index, "
@@ -110,7 +110,7 @@ MUTANTS = [
         name="unknown_reported_as_not_applied",
         wrong="Who waits for a write when leadership is lost hears that it did not happen.",
         changes=(
-            Change("node/replica.cc",
+            Change("node/replica/replica.cc",
                    "  writes_.FailProposed(LeadershipLost(Outcome::kUnknown));\n",
                    "  writes_.FailProposed(LeadershipLost(Outcome::kNotApplied));\n"),
         ),
@@ -119,7 +119,7 @@ MUTANTS = [
         name="late_write_reported_as_not_applied",
         wrong="A write that is under way at its deadline is reported as one that did not happen.",
         changes=(
-            Change("node/pending_writes.cc",
+            Change("node/requests/pending_writes.cc",
                    "Fail(write, DeadlineExceeded(Outcome::kUnknown));",
                    "Fail(write, DeadlineExceeded(Outcome::kNotApplied));"),
         ),
@@ -128,7 +128,7 @@ MUTANTS = [
         name="acknowledged_before_applied",
         wrong="A write is answered with success when its deadline comes, applied or not.",
         changes=(
-            Change("node/pending_writes.cc",
+            Change("node/requests/pending_writes.cc",
                    "Fail(write, DeadlineExceeded(Outcome::kUnknown));",
                    "write.Answer({.error = {}, .result = {.version = 1}});"),
         ),

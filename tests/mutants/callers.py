@@ -2,7 +2,7 @@
 
 from mutants import Change, Mutant
 
-KEEPER = "node/request_keeper.cc"
+KEEPER = "node/requests/request_keeper.cc"
 TOLD = ("a caller who names no shard is told",)
 LATE = ("a caller who names no shard has no answer by his deadline",)
 
@@ -36,7 +36,7 @@ MUTANTS = [
         name="lost_answer_awaited_beyond_the_deadline",
         wrong="Who waits for another node's answer hears nothing at his deadline.",
         changes=(
-            Change("node/forwarder.cc",
+            Change("node/requests/forwarder.cc",
                    "  timer_ = executor_.PostAt(when, [this] { OnTimer(); });\n",
                    "  timer_ = executor_.PostAt(when + std::chrono::milliseconds(50), "
                    "[this] { OnTimer(); });\n"),

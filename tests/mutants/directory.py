@@ -7,10 +7,10 @@ MUTANTS = [
         name="reports_never_repeated",
         wrong="A node reports once and never again.",
         changes=(
-            Change("node/directory_reporter.cc",
+            Change("node/placement/directory_reporter.cc",
                    "  const bool due = leader_.is_none() || now >= sent_at_ + kReportInterval;\n",
                    "  const bool due = leader_.is_none();\n"),
-            Change("node/directory_reporter.cc",
+            Change("node/placement/directory_reporter.cc",
                    "if (!due && !moved && last_.has_value() && !IsNews(report, *last_)) return;",
                    "if (!due && !moved && last_.has_value() && "
                    "(IsNews(report, *last_) || true)) return;"),
@@ -20,7 +20,7 @@ MUTANTS = [
         name="map_news_not_taken_over",
         wrong="A node hears what is new in the shard map, and keeps its old copy.",
         changes=(
-            Change("node/directory_reporter.cc",
+            Change("node/placement/directory_reporter.cc",
                    "const absl::Status applied = map_.Apply(update.news->shards);",
                    "const absl::Status applied = map_.version() > 0 ? absl::OkStatus() "
                    ": map_.Apply(update.news->shards);"),
@@ -65,14 +65,14 @@ MUTANTS = [
         name="learners_left_behind",
         wrong="A replica that was being filled when the directory's leader died stays a learner.",
         changes=(
-            Change("node/balancer.cc", "    AdoptLearners(sight, shards, view);\n", ""),
+            Change("node/placement/balancer.cc", "    AdoptLearners(sight, shards, view);\n", ""),
         ),
         expected=("nodes do not catch up", "leaders or members change")),
     Mutant(
         name="operation_never_ends",
         wrong="An operation that is done is not recorded as ended.",
         changes=(
-            Change("node/step_end.cc",
+            Change("node/placement/step_end.cc",
                    "  if (IsDone(under_way, shard->claim)) return StepEnd"
                    "{OperationState::kSucceeded, \"\"};\n",
                    "  if (IsDone(under_way, shard->claim)) return std::nullopt;\n"),
@@ -82,7 +82,7 @@ MUTANTS = [
         name="operation_not_resumed",
         wrong="What the last leader of the directory had begun, the next one leaves alone.",
         changes=(
-            Change("node/balancer.cc",
+            Change("node/placement/balancer.cc",
                    "    if (!record.has_ended()) TakeUp(record, sight, shards);\n",
                    "    const auto known = under_way_.find(ShardOf(record.step));\n"
                    "    if (!record.has_ended() && known != under_way_.end()) "
@@ -93,7 +93,7 @@ MUTANTS = [
         name="operation_ordered_before_it_is_recorded",
         wrong="The first order goes out while the operation is still being written down.",
         changes=(
-            Change("node/plan_progress.cc",
+            Change("node/placement/plan_progress.cc",
                    "  return !under_way.operation.is_none() || "
                    "std::holds_alternative<TransferLeader>(under_way.step);\n",
                    "  return true;\n"),
@@ -103,7 +103,7 @@ MUTANTS = [
         name="cancelled_operation_leaves_its_learner",
         wrong="A learner that was added stays when the operation is cancelled.",
         changes=(
-            Change("node/plan_progress.cc",
+            Change("node/placement/plan_progress.cc",
                    "    const bool there = StandingOf(node, shard.claim) == Standing::kLearner;\n",
                    "    const bool there = StandingOf(node, shard.claim) == Standing::kVoter;\n"),
         ),
@@ -112,7 +112,7 @@ MUTANTS = [
         name="cancelled_split_may_still_happen",
         wrong="A split counts as cancelled while an order for it is on its way.",
         changes=(
-            Change("node/plan_progress.cc",
+            Change("node/placement/plan_progress.cc",
                    "  bool operator()(const SplitShard&) const {\n"
                    "    return shard.descriptor.version > under_way.shard_version;\n"
                    "  }\n",
@@ -123,7 +123,7 @@ MUTANTS = [
         name="cancelled_operation_begun_again",
         wrong="What was cancelled is planned again at once.",
         changes=(
-            Change("node/balancer.cc",
+            Change("node/placement/balancer.cc",
                    "  if (record.state != kv::OperationState::kCancelled) return false;\n",
                    "  if (record.state != kv::OperationState::kFailed || "
                    "record.has_ended()) return false;\n"),
@@ -133,12 +133,12 @@ MUTANTS = [
         name="lost_directory_leader_never_left",
         wrong="A node reports for ever to a leader of the directory that does not answer.",
         changes=(
-            Change("node/directory_reporter.cc",
+            Change("node/placement/directory_reporter.cc",
                    "if (unanswered_since_.has_value() && now - *unanswered_since_ > kPatience) "
                    "leader_ = NodeId();",
                    "if (unanswered_since_.has_value() && now < *unanswered_since_ + kPatience * 0) "
                    "leader_ = NodeId();"),
-            Change("node/directory_reporter.cc",
+            Change("node/placement/directory_reporter.cc",
                    "  if (leader_ == node) leader_ = NodeId();\n", "  (void)node;\n"),
         ),
         expected=("nodes do not catch up", "requests are not answered")),

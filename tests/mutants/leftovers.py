@@ -7,7 +7,7 @@ MUTANTS = [
         name="replaced_state_left",
         wrong="The state that a snapshot has replaced stays on the disk.",
         changes=(
-            Change("node/replica_install.cc",
+            Change("node/replica/replica_install.cc",
                    "  if (!replaced.is_none()) {\n", "  if (replaced > generation_) {\n"),
         ),
         expected=("leftover",)),
@@ -24,7 +24,7 @@ MUTANTS = [
         name="checkpoint_left",
         wrong="The copy of a state that was made to be sent stays on the disk.",
         changes=(
-            Change("node/snapshot_sender.cc", "  checkpoints_.Remove(transfer.folder);\n", ""),
+            Change("node/replica/snapshot_sender.cc", "  checkpoints_.Remove(transfer.folder);\n", ""),
         ),
         expected=("leftover",)),
 ]

@@ -106,7 +106,7 @@ MUTANTS = [
         name="deadline_never_fires",
         wrong="A request that cannot be served is not answered at its deadline.",
         changes=(
-            Change("node/replica_requests.cc",
+            Change("node/replica/replica_requests.cc",
                    "  writes_.Expire(Now(), WhyWaiting());\n"
                    "  reads_.Expire(Now(), WhyWaiting());\n", ""),
         ),
@@ -126,7 +126,7 @@ MUTANTS = [
         name="removed_member_not_told",
         wrong="A member that was removed while it was away never hears of it.",
         changes=(
-            Change("node/replica_membership.cc",
+            Change("node/replica/replica_membership.cc",
                    "  return removed ? std::optional(answer) : std::nullopt;",
                    "  return removed && answer.group.is_none() ? std::optional(answer) "
                    ": std::nullopt;"),
@@ -136,7 +136,7 @@ MUTANTS = [
         name="failed_replica_not_replaced",
         wrong="A replica that lost its log is never replaced.",
         changes=(
-            Change("node/replica_membership.cc",
+            Change("node/replica/replica_membership.cc",
                    "    repairs_.Requested(request.failed, Now());\n",
                    "    Touch();\n"),
         ),

@@ -7,7 +7,7 @@ MUTANTS = [
         name="split_waits_for_everybody",
         wrong="A shard is split only once all members have prepared themselves, the dead as well.",
         changes=(
-            Change("node/replica_split.cc",
+            Change("node/replica/replica_split.cc",
                    "if (all || is_enough) ProposeSplit();",
                    "if (all && is_enough) ProposeSplit();"),
         ),
@@ -30,7 +30,7 @@ MUTANTS = [
         name="dead_replica_cannot_be_moved",
         wrong="A replica is moved only while the node that it is on answers.",
         changes=(
-            Change("node/step_end.cc",
+            Change("node/placement/step_end.cc",
                    "  const NodeId to = BeneficiaryOf(under_way.step);\n",
                    "  NodeId to = BeneficiaryOf(under_way.step);\n"
                    "  const NodeId from = SourceOf(under_way.step);\n"

@@ -77,7 +77,7 @@ MUTANTS = [
         name="promoted_without_catching_up",
         wrong="A learner becomes a voter however far it is behind.",
         changes=(
-            Change("node/repairs.cc",
+            Change("node/replica/repairs.cc",
                    "    return peer.member == learner && !peer.match.is_none() && "
                    "peer.recently_active &&\n"
                    "           !peer.snapshot_pending && peer.match + kEntriesBehind >= "

@@ -29,7 +29,7 @@ MUTANTS = [
         name="follower_reads_without_asking",
         wrong="A follower answers a linearizable read from what it has.",
         changes=(
-            Change("node/replica_requests.cc",
+            Change("node/replica/replica_requests.cc",
                    "if (read.request.level == ReadLevel::kLinearizable) {",
                    "if (read.request.level == ReadLevel::kLinearizable && IsLeader()) {"),
         ),
@@ -58,7 +58,7 @@ MUTANTS = [
         name="read_before_the_state_is_there",
         wrong="A confirmed read is executed before the state has reached its index.",
         changes=(
-            Change("node/pending_reads.cc",
+            Change("node/requests/pending_reads.cc",
                    "while (!confirmed_.empty() && confirmed_.begin()->first <= applied) {",
                    "while (!confirmed_.empty() && applied >= LogIndex()) {"),
         ),
@@ -67,7 +67,7 @@ MUTANTS = [
         name="stale_lag_understated",
         wrong="A stale read calls a state fresh that has yet to reach the confirmed index.",
         changes=(
-            Change("node/freshness.cc",
+            Change("node/replica/freshness.cc",
                    "  if (index <= applied) {",
                    "  if (index <= applied || !waiting_.has_value()) {"),
         ),

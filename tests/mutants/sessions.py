@@ -84,7 +84,7 @@ MUTANTS = [
         name="forwarded_write_sent_twice",
         wrong="A write that a node passes on reaches the leader twice, with or without a session.",
         changes=(
-            Change("node/forwarder.cc",
+            Change("node/requests/forwarder.cc",
                    "  outbox.Add(to, item);\n",
                    "  outbox.Add(to, item);\n  outbox.Add(to, item);\n"),
         ),

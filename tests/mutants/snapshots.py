@@ -32,7 +32,7 @@ MUTANTS = [
         name="snapshot_live_before_durable",
         wrong="A snapshot is live, and the old state gone, before the log names it.",
         changes=(
-            Change("node/replica_install.cc",
+            Change("node/replica/replica_install.cc",
                    "  context_.log.Append(shard_, std::move(record),\n"
                    "                      Alive([this, replaced = generation_] "
                    "{ OnSnapshotDurable(replaced); }));\n",
@@ -55,7 +55,7 @@ MUTANTS = [
         name="log_forgotten_before_state_durable",
         wrong="The log forgets entries that the engine has applied, but not made durable.",
         changes=(
-            Change("node/replica_storage.cc",
+            Change("node/replica/replica_storage.cc",
                    "LogIndex upto = std::min(durable_.index, SpareableByPeers());",
                    "LogIndex upto = std::min(applied_.index, SpareableByPeers());"),
         ),
@@ -77,7 +77,7 @@ MUTANTS = [
         name="snapshot_over_work_under_way",
         wrong="A snapshot becomes live while entries are still being written and applied.",
         changes=(
-            Change("node/replica.cc",
+            Change("node/replica/replica.cc",
                    "  if (install_.has_value() && !installing_ && quiet) BeginInstall();",
                    "  (void)quiet;\n"
                    "  if (install_.has_value() && !installing_) BeginInstall();"),
@@ -87,11 +87,11 @@ MUTANTS = [
         name="log_never_forgotten",
         wrong="The log is never compacted.",
         changes=(
-            Change("node/replica_storage.cc",
+            Change("node/replica/replica_storage.cc",
                    "  if (upto >= compacted_ + context_.options.compact_log_entries) "
                    "Compact(upto);\n",
                    "  if (upto < compacted_) Compact(upto);\n"),
-            Change("node/replica_storage.cc",
+            Change("node/replica/replica_storage.cc",
                    "  if (compacted_ < upto) {\n",
                    "  if (upto < compacted_) {\n"),
         ),
@@ -100,11 +100,11 @@ MUTANTS = [
         name="snapshot_resumed_where_the_sender_was",
         wrong="After an interruption the sender goes on behind what the receiver lacks.",
         changes=(
-            Change("node/snapshot_sender.cc",
+            Change("node/replica/snapshot_sender.cc",
                    "  if (offset < transfer.acknowledged) transfer.next = offset;\n", ""),
-            Change("node/snapshot_sender.cc",
+            Change("node/replica/snapshot_sender.cc",
                    "      if (!transfer.busy) transfer.next = transfer.acknowledged;\n", ""),
-            Change("node/snapshot_sender.cc",
+            Change("node/replica/snapshot_sender.cc",
                    "  transfer.next = transfer.acknowledged;\n"
                    "  const LogIndex index", "  const LogIndex index"),
         ),
@@ -113,12 +113,12 @@ MUTANTS = [
         name="snapshot_of_another_goes_on",
         wrong="The bytes of one snapshot are taken for the rest of another.",
         changes=(
-            Change("node/snapshot_receiver.cc",
+            Change("node/replica/snapshot_receiver.cc",
                    "  return transfer_->id == offer.transfer && "
                    "transfer_->from == offer.from.node &&\n"
                    "         transfer_->manifest == manifest;",
                    "  return offer.group == group_ && manifest.group == group_;"),
-            Change("node/snapshot_receiver.cc",
+            Change("node/replica/snapshot_receiver.cc",
                    "      transfer_->term = std::max(transfer_->term, offer.term);\n",
                    "      transfer_->term = std::max(transfer_->term, offer.term);\n"
                    "      transfer_->id = offer.transfer;\n"
@@ -129,7 +129,7 @@ MUTANTS = [
         name="queued_snapshot_never_begins",
         wrong="Whoever waits for a snapshot's slot waits for ever.",
         changes=(
-            Change("node/transfer_slots.cc",
+            Change("node/replica/transfer_slots.cc",
                    "    --state_->taken;\n    state_->GrantNext();\n",
                    "    --state_->taken;\n"),
         ),

@@ -50,7 +50,7 @@ MUTANTS = [
         name="child_log_begins_late",
         wrong="A child's log begins one entry behind its state.",
         changes=(
-            Change("node/replica_split.cc",
+            Change("node/replica/replica_split.cc",
                    "  start.raft.snapshot = applied_.Meta();\n",
                    "  start.raft.snapshot = applied_.Meta();\n  ++start.raft.snapshot.index;\n"),
         ),
@@ -59,7 +59,7 @@ MUTANTS = [
         name="child_led_by_whoever_leads_the_parent",
         wrong="A leader elected since the split leads the child in the term of the one before.",
         changes=(
-            Change("node/replica_split.cc",
+            Change("node/replica/replica_split.cc",
                    "  if (core_.term() == applied_.term) {\n",
                    "  if (core_.term() >= applied_.term) {\n"),
         ),
@@ -68,7 +68,7 @@ MUTANTS = [
         name="child_copied_before_the_flush",
         wrong="The copy that becomes the child's state lacks what was not flushed.",
         changes=(
-            Change("node/replica_split.cc",
+            Change("node/replica/replica_split.cc",
                    "  if (!flushed) return;\n", "  (void)flushed;\n"),
         ),
         expected=("stopped itself", "the states of machines")),
@@ -76,7 +76,7 @@ MUTANTS = [
         name="draft_named_before_it_is_durable",
         wrong="The child's replica is named in the log before its state is durable.",
         changes=(
-            Change("node/child_preparation.cc",
+            Change("node/replica/child_preparation.cc",
                    "  if (durable.index < index) return std::nullopt;\n", "  (void)index;\n"),
         ),
         expected=("stopped itself",)),
@@ -84,7 +84,7 @@ MUTANTS = [
         name="draft_of_what_was_flushed_before",
         wrong="The draft of a child lacks what was applied and not flushed when it was begun.",
         changes=(
-            Change("node/replica_split.cc",
+            Change("node/replica/replica_split.cc",
                    "  if (EnsureFlushed(*upto)) child_.Flushed();\n", "  child_.Flushed();\n"),
         ),
         expected=("CHECK failed",)),
@@ -92,11 +92,11 @@ MUTANTS = [
         name="child_made_twice",
         wrong="A replica that began empty is replaced by the one that its parent's replica makes.",
         changes=(
-            Change("node/replica.h",
+            Change("node/replica/replica.h",
                    "    return applied_.index > index || "
                    "(applied_.index == index && !OwesChild());\n",
                    "    return applied_.index >= index;\n"),
-            Change("node/replica_split.cc",
+            Change("node/replica/replica_split.cc",
                    "         !context_.is_settled(applied_.last_split->child.shard, "
                    "self_.replica);\n",
                    "         (making_child_ || !context_.is_settled("
@@ -129,7 +129,7 @@ MUTANTS = [
         name="load_of_the_whole_counts_for_its_half",
         wrong="What was measured of a shard before it was split counts for what is left of it.",
         changes=(
-            Change("node/load_watch.cc",
+            Change("node/placement/load_watch.cc",
                    "  if (!(claim.descriptor.arc == measured.arc)) "
                    "measured = {.arc = claim.descriptor.arc};\n",
                    "  measured.arc = claim.descriptor.arc;\n"),

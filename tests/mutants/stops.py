@@ -27,7 +27,7 @@ MUTANTS = [
         wrong="A write that was proposed is reported as one that did not happen when its node "
               "stops.",
         changes=(
-            Change("node/replica.cc",
+            Change("node/replica/replica.cc",
                    "  unknown.outcome = Outcome::kUnknown;\n",
                    "  unknown.outcome = Outcome::kNotApplied;\n"),
         ),
@@ -37,7 +37,7 @@ MUTANTS = [
         wrong="A write that was passed on is reported as one that did not happen when the node "
               "that passed it on stops.",
         changes=(
-            Change("node/forwarder.cc",
+            Change("node/requests/forwarder.cc",
                    "  unknown.outcome = Outcome::kUnknown;\n",
                    "  unknown.outcome = Outcome::kNotApplied;\n"),
         ),
@@ -46,7 +46,7 @@ MUTANTS = [
         name="write_repeated_after_a_stop",
         wrong="A write that a stopping leader may have proposed is sent to the next leader.",
         changes=(
-            Change("node/request_keeper.cc",
+            Change("node/requests/request_keeper.cc",
                    "  if (refusal.outcome != Outcome::kNotApplied) return false;\n",
                    "  if (refusal.reason == Reason::kShuttingDown) return true;\n"
                    "  if (refusal.outcome != Outcome::kNotApplied) return false;\n"),

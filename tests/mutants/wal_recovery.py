@@ -54,7 +54,7 @@ MUTANTS = [
         name="suspect_replica_runs",
         wrong="A replica that lacks acknowledged records takes part as if nothing had happened.",
         changes=(
-            Change("node/replica_start.cc",
+            Change("node/replica/replica_start.cc",
                    "  if (group.suspect) {\n",
                    "  if (group.suspect && group.entries.size() > 1'000'000) {\n"),
         ),

@@ -1,52 +1,52 @@
 flotilla_test(node
   SOURCES
-    any_node_test.cc
     cluster_join_test.cc
-    cluster_watch_test.cc
-    data_folder_test.cc
-    balancer_rig.cc
-    balancer_test.cc
-    directory_reporter_test.cc
-    directory_test.cc
-    divided_get_test.cc
-    envelope_test.cc
-    forwarder_test.cc
-    freshness_test.cc
-    golden_test.cc
-    held_sequences.cc
-    load_balance_test.cc
-    load_meter_test.cc
-    load_rig.cc
-    load_watch_test.cc
-    membership_test.cc
-    node_rig.cc
-    node_freshness_test.cc
-    node_requests_test.cc
-    node_test.cc
-    operations_test.cc
-    pending_reads_test.cc
-    pending_writes_test.cc
-    plan_preview_test.cc
-    repairs_test.cc
-    replica_reopen_test.cc
-    request_budget_test.cc
-    request_keeper_test.cc
-    request_rate_test.cc
-    rest_test.cc
-    retired_states_test.cc
-    snapshot_limits_test.cc
-    snapshot_rig.cc
-    snapshot_test.cc
-    space_reclaimer_test.cc
-    split_test.cc
-    transfer_meter_test.cc
-    balancer_rig.h
     failing_engine.h
     fake_transport.h
+    held_sequences.cc
     held_sequences.h
-    load_rig.h
+    node_rig.cc
     node_rig.h
-    snapshot_rig.h
+    node_test.cc
+    transfer_meter_test.cc
+    peer/envelope_test.cc
+    peer/golden_test.cc
+    placement/balancer_rig.cc
+    placement/balancer_rig.h
+    placement/balancer_test.cc
+    placement/cluster_watch_test.cc
+    placement/directory_reporter_test.cc
+    placement/directory_test.cc
+    placement/load_balance_test.cc
+    placement/load_rig.cc
+    placement/load_rig.h
+    placement/load_watch_test.cc
+    placement/operations_test.cc
+    placement/plan_preview_test.cc
+    replica/freshness_test.cc
+    replica/load_meter_test.cc
+    replica/membership_test.cc
+    replica/node_freshness_test.cc
+    replica/repairs_test.cc
+    replica/replica_reopen_test.cc
+    replica/rest_test.cc
+    replica/snapshot_limits_test.cc
+    replica/snapshot_rig.cc
+    replica/snapshot_rig.h
+    replica/snapshot_test.cc
+    replica/split_test.cc
+    requests/any_node_test.cc
+    requests/divided_get_test.cc
+    requests/forwarder_test.cc
+    requests/node_requests_test.cc
+    requests/pending_reads_test.cc
+    requests/pending_writes_test.cc
+    requests/request_budget_test.cc
+    requests/request_keeper_test.cc
+    requests/request_rate_test.cc
+    state/data_folder_test.cc
+    state/retired_states_test.cc
+    state/space_reclaimer_test.cc
   DEPS
     flotilla::map_engine
     flotilla::node

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "node/address_codec.h"
+#include "node/peer/address_codec.h"
 #include "tests/node/fake_transport.h"
 #include "tests/simulation/sim_clock.h"
 #include "tests/simulation/sim_disk.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "node/peer_transport.h"
+#include "node/api/peer_transport.h"
 
 namespace flotilla::node {
 

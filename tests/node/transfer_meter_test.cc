@@ -1,5 +1,5 @@
 // How far a replica is that is being filled.
-#include "node/transfer_meter.h"
+#include "node/api/transfer_meter.h"
 
 #include <gtest/gtest.h>
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "node/node.h"
 
 namespace flotilla::server {

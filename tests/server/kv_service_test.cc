@@ -17,7 +17,7 @@
 #include "gmock/gmock.h"
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "server/credentials.h"
 #include "server/grpc_endpoint.h"
 #include "server/pipeline_stream.h"

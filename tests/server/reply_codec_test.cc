@@ -6,7 +6,7 @@
 #include "flotilla/v1/kv.pb.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/errors.h"
+#include "node/api/errors.h"
 #include "sharding/page_token.h"
 
 namespace flotilla::server {

@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 #include "base/executor.h"
-#include "node/peer_transport.h"
+#include "node/api/peer_transport.h"
 #include "tests/simulation/sim_network.h"
 
 namespace flotilla::simulation {

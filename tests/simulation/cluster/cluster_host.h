@@ -12,7 +12,7 @@
 
 #include "absl/status/status.h"
 #include "base/logger.h"
-#include "node/authorizer.h"
+#include "node/api/authorizer.h"
 #include "node/node.h"
 #include "sharding/shard_descriptor.h"
 #include "tests/simulation/cluster/cluster_oracle.h"

@@ -5,7 +5,7 @@
 #include <sstream>
 #include <variant>
 
-#include "node/envelope.h"
+#include "node/peer/envelope.h"
 #include "tests/simulation/cluster/watched_engine.h"
 #include "tests/simulation/cluster/watched_transport.h"
 

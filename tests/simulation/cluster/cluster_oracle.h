@@ -15,8 +15,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "base/ids.h"
-#include "node/peer_transport.h"
-#include "node/shard_order.h"
+#include "node/api/peer_transport.h"
+#include "node/peer/shard_order.h"
 #include "raft/messages.h"
 #include "raft/raft_core.h"
 #include "storage/engine.h"

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "kv/directory.h"
-#include "node/asked_step.h"
-#include "node/balancer.h"
+#include "node/placement/balancer.h"
+#include "node/placement/requested_step.h"
 #include "tests/simulation/cluster/cluster_world.h"
 
 namespace flotilla::simulation {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "node/request.h"
+#include "node/api/request.h"
 #include "tests/simulation/cluster/cluster_host.h"
 #include "tests/simulation/sim_world.h"
 

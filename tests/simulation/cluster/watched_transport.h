@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "node/peer_transport.h"
+#include "node/api/peer_transport.h"
 
 namespace flotilla::simulation {
 

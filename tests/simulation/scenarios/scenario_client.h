@@ -15,7 +15,7 @@
 #include "base/random.h"
 #include "kv/command.h"
 #include "kv/read.h"
-#include "node/request.h"
+#include "node/api/request.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/sim_world.h"
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/envelope.h"
+#include "node/peer/envelope.h"
 #include "tests/simulation/sim_network.h"
 
 namespace flotilla::simulation {

@@ -1,0 +1,107 @@
+#include "node/placement/directory_reporter.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/status_macros.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// Collecting a report costs a little for every shard that is led here.
+constexpr Duration kLookInterval = std::chrono::milliseconds(100);
+constexpr Duration kReportInterval = std::chrono::seconds(1);
+// Every report is answered. Whoever has not answered one for so long is not asked alone any more.
+constexpr Duration kPatience = std::chrono::milliseconds(500);
+// A report is a question as well, and not a small one.
+constexpr size_t kAskedAtOnce = 3;
+
+// What must be told at once. Counters and learners' progress change all the time, and can wait.
+bool IsNews(DirectoryReport now, DirectoryReport before) {
+  for (DirectoryReport* report : {&now, &before}) {
+    report->map_version = 0;
+    for (ShardReport& shard : report->shards) {
+      shard.claim.counters = {};
+      shard.learners.clear();
+      shard.load_sample = {};
+    }
+  }
+  return now != before;
+}
+
+}  // namespace
+
+std::vector<NodeId> DirectoryReporter::ChooseTargets(NodeId leader,
+                                                     std::span<const NodeId> others) {
+  if (!leader.is_none()) leader_ = leader;
+  if (!leader_.is_none()) return {leader_};
+  std::vector<NodeId> targets;
+  while (targets.size() < std::min(kAskedAtOnce, others.size())) {
+    targets.push_back(others[next_other_++ % others.size()]);
+  }
+  return targets;
+}
+
+void DirectoryReporter::Tick(NodeId leader, std::span<const NodeId> others,
+                             absl::FunctionRef<DirectoryReport()> make_report) {
+  const MonoTime now = clock_.Now();
+  if (now < looked_at_ + kLookInterval) return;
+  looked_at_ = now;
+  if (unanswered_since_.has_value() && now - *unanswered_since_ > kPatience) leader_ = NodeId();
+  DirectoryReport report = make_report();
+  const bool due = leader_.is_none() || now >= sent_at_ + kReportInterval;
+  const bool moved = !leader.is_none() && leader != leader_;
+  if (!due && !moved && last_.has_value() && !IsNews(report, *last_)) return;
+  const std::vector<NodeId> targets = ChooseTargets(leader, others);
+  if (targets.empty()) return;
+  sent_at_ = now;
+  if (!unanswered_since_.has_value()) unanswered_since_ = now;
+  report.map_version = map_.version();
+  last_ = report;
+  for (const NodeId target : targets) send_(target, report);
+}
+
+void DirectoryReporter::OnPeerLost(NodeId node) {
+  if (leader_ == node) leader_ = NodeId();
+}
+
+void DirectoryReporter::OnLeaderNamed(ShardId shard, NodeId leader) {
+  const sharding::MappedShard* const known = map_.FindShard(shard);
+  if (known == nullptr || leader.is_none()) return;
+  named_leaders_[shard] = {.node = leader, .after = known->claim.leader.term};
+}
+
+NodeId DirectoryReporter::LeaderOf(const sharding::MappedShard& shard) const {
+  const auto named = named_leaders_.find(shard.claim.descriptor.shard);
+  const bool is_later =
+      named != named_leaders_.end() && shard.claim.leader.term <= named->second.after;
+  return is_later ? named->second.node : shard.claim.leader.node;
+}
+
+void DirectoryReporter::OnUpdate(const DirectoryUpdate& update) {
+  // Who points at us, who know better, or at nobody, has told nothing.
+  if (update.leader.is_none() || (update.leader == self_ && !update.news.has_value())) return;
+  // Word of mouth alone does not keep a leader alive.
+  if (update.news.has_value() || update.leader != leader_) unanswered_since_.reset();
+  // It has not heard of this node yet.
+  if (update.leader != leader_ && !update.news.has_value()) sent_at_ = MonoTime();
+  leader_ = update.leader;
+  if (!update.news.has_value()) return;
+  // A copy that is too old for the delta asks again, by its version.
+  const absl::Status applied = map_.Apply(update.news->shards);
+  if (!applied.ok() && !absl::IsFailedPrecondition(applied)) {
+    logger_.Error("directory_update_refused",
+                  {{"leader", update.leader}, {"error", std::string(StdView(applied.message()))}});
+    map_ = {};  // the whole map comes with the next update
+  }
+  nodes_.clear();
+  for (const sharding::NodeRecord& node : update.news->nodes) nodes_.emplace(node.node, node);
+  std::erase_if(named_leaders_, [this](const auto& named) {
+    const sharding::MappedShard* const shard = map_.FindShard(named.first);
+    return shard == nullptr || shard->claim.leader.term > named.second.after;
+  });
+}
+
+}  // namespace flotilla::node

@@ -1,0 +1,25 @@
+#include "node/requests/pending_request.h"
+
+#include <utility>
+
+#include "node/requests/request_keeper.h"
+
+namespace flotilla::node {
+
+namespace {
+
+template <typename Pending, typename Reply>
+void AnswerOrKeep(Pending& pending, Reply reply) {
+  RequestKeeper* const keeper = pending.pursuit.keeper;
+  if (keeper != nullptr && !reply.error.ok() && keeper->Take(pending, reply.error)) return;
+  pending.share.GiveBack();
+  std::exchange(pending.done, nullptr)(std::move(reply));
+}
+
+}  // namespace
+
+void PendingWrite::Answer(WriteReply reply) { AnswerOrKeep(*this, std::move(reply)); }
+
+void PendingRead::Answer(ReadReply reply) { AnswerOrKeep(*this, std::move(reply)); }
+
+}  // namespace flotilla::node

@@ -1,0 +1,257 @@
+#include "node/state/applier.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "base/status_macros.h"
+#include "kv/rows.h"
+
+namespace flotilla::node {
+
+namespace {
+
+size_t BytesOf(const kv::ReadResult& result) {
+  size_t bytes = 0;
+  for (const std::optional<kv::Row>& row : result.rows) {
+    if (row.has_value()) bytes += row->key.size() + row->value.size();
+  }
+  return bytes;
+}
+
+uint64_t CountDeletedData(const storage::WriteBatch& batch) {
+  static const std::string kFirst = kv::AllDataRowsBegin();
+  return static_cast<uint64_t>(std::count_if(
+      batch.operations().begin(), batch.operations().end(),
+      [](const auto& each) { return !each.value.has_value() && each.key >= kFirst; }));
+}
+
+}  // namespace
+
+Applier::Applier(ShardId shard, ReplicaState state, SequenceSource& sequences, Executor& home,
+                 DurableListener on_durable, RetiredStates& retired)
+    : shard_(shard),
+      home_(home),
+      on_durable_(std::move(on_durable)),
+      retired_(retired),
+      folder_(std::move(state.folder)),
+      holder_(std::make_shared<Holder>()),
+      apply_(sequences.NewSequence(SequenceSource::Use::kApply, home)),
+      read_(sequences.NewSequence(SequenceSource::Use::kRead, home)),
+      bulk_(sequences.NewSequence(SequenceSource::Use::kBulk, home)) {
+  holder_->engine = std::move(state.engine);
+  holder_->machine = std::move(state.machine);
+  if (has_state()) Listen();
+}
+
+// Nobody is told anything any more. What runs is not waited for: it ends, and then all is closed.
+Applier::~Applier() {
+  for (auto& [generation, drafting] : drafts_) {
+    const std::string folder = drafting->folder;
+    retired_.Close(folder, std::move(drafting));
+    retired_.RemoveFolder(folder);
+  }
+  for (auto& [folder, writing] : checkpoints_) {
+    retired_.Close(folder, std::move(writing));
+    retired_.RemoveFolder(folder);
+  }
+  if (next_state_.second != nullptr) {
+    retired_.Close(next_state_.first, std::move(next_state_.second));
+  }
+  if (!has_state()) return;
+  std::vector<std::unique_ptr<Sequence>> sequences;
+  for (auto* sequence : {&apply_, &read_, &bulk_}) sequences.push_back(std::move(*sequence));
+  std::shared_ptr<storage::Engine> engine = holder_->engine;
+  holder_.reset();
+  retired_.Close(std::move(folder_), std::move(engine), std::move(sequences));
+}
+
+std::function<std::shared_ptr<storage::Engine>()> Applier::StateInUse() const {
+  return [this, alive = std::weak_ptr<bool>(alive_)] {
+    return alive.expired() ? nullptr : holder_->engine;
+  };
+}
+
+void Applier::Listen() {
+  // The engine calls from whatever thread proved it. What an engine that was replaced since has to
+  // report no longer matters.
+  storage::Engine* source = holder_->engine.get();
+  source->SetDurableListener([this, &home = home_, alive = std::weak_ptr<bool>(alive_),
+                              source](storage::DurablePoint point) {
+    home.Post([this, alive, source, point = std::move(point)]() mutable {
+      if (!alive.expired() && holder_->engine.get() == source) on_durable_(std::move(point));
+    });
+  });
+}
+
+absl::Status Applier::ApplyNow(Holder& holder, std::vector<raft::Entry> entries) {
+  Applied& applied = holder.applied;
+  applied = {};
+  holder.batch = {};
+  const absl::Status done =
+      holder.machine->Apply(*holder.engine, entries, &holder.batch, &applied.results);
+  // The machine has stopped half-way: that is not a write that could be tried again.
+  if (absl::IsResourceExhausted(done)) return absl::UnavailableError(done.message());
+  FLOTILLA_RETURN_IF_ERROR(done);
+  FollowWithDraft(holder, std::span(entries).first(applied.results.size()));
+  const auto rest = entries.begin() + static_cast<std::ptrdiff_t>(applied.results.size());
+  for (auto entry = entries.begin(); entry != rest; ++entry) applied.log_bytes += entry->ByteSize();
+  applied.rest.assign(std::make_move_iterator(rest), std::make_move_iterator(entries.end()));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Applier::Applied> Applier::WriteNow(Holder& holder) {
+  const kv::AppliedState& state = holder.machine->applied();
+  FLOTILLA_RETURN_IF_ERROR(holder.engine->Write(holder.batch, state.index));
+  holder.applied.state = state;
+  holder.applied.stats = holder.engine->Stats();
+  holder.applied.deleted_rows = CountDeletedData(holder.batch);
+  if (state.StandsAtSplit()) holder.applied.draft = TakeDraftAtSplit(holder);
+  return std::move(holder.applied);
+}
+
+void Applier::RunWrite(absl::AnyInvocable<absl::Status(Holder&)> prepare, ApplyDone done) {
+  auto result = std::make_shared<absl::StatusOr<Applied>>();
+  apply_->Run(
+      [holder = holder_, result, prepare = std::move(prepare)]() mutable {
+        const absl::Status prepared = prepare(*holder);
+        *result = prepared.ok() ? WriteNow(*holder) : prepared;
+      },
+      [this, alive = std::weak_ptr<bool>(alive_), result, done = std::move(done)]() mutable {
+        if (alive.expired()) return;
+        if (absl::IsResourceExhausted(result->status())) {
+          retry_ = std::move(done);
+        } else {
+          done(std::move(*result));
+        }
+      });
+}
+
+void Applier::Apply(std::vector<raft::Entry> entries, ApplyDone done) {
+  FLOTILLA_CHECK(has_state());
+  RunWrite([entries = std::move(entries)](
+               Holder& holder) mutable { return ApplyNow(holder, std::move(entries)); },
+           std::move(done));
+}
+
+void Applier::RetryApply() {
+  FLOTILLA_CHECK(waits_for_space());
+  RunWrite([](Holder&) { return absl::OkStatus(); }, std::exchange(retry_, nullptr));
+}
+
+struct Applier::Reading {
+  ShardId shard;
+  std::shared_ptr<storage::Engine> engine;
+  std::vector<kv::ReadRequest> reads;
+  absl::AnyInvocable<void(ReadResults)> done;  // only on the executor
+  size_t executed = 0;                         // of the reads
+  ReadResults results;                         // of those that were executed last
+};
+
+std::shared_ptr<const std::vector<kv::ReadRequest>> Applier::Read(
+    std::vector<kv::ReadRequest> reads, absl::AnyInvocable<void(ReadResults)> done) {
+  FLOTILLA_CHECK(has_state());
+  auto reading = std::make_shared<Reading>();
+  reading->shard = shard_;
+  reading->engine = holder_->engine;
+  reading->reads = std::move(reads);
+  reading->done = std::move(done);
+  RunRead(reading);
+  return {reading, &reading->reads};
+}
+
+void Applier::ReadNow(Reading& reading) {
+  const auto view = reading.engine->OpenView();
+  // Where the view stands is looked up once for all its reads.
+  const auto as_of = view.ok() ? kv::LoadApplied(**view, reading.shard) : view.status();
+  reading.results.reserve(reading.reads.size() - reading.executed);
+  size_t bytes = 0;
+  while (reading.executed < reading.reads.size() && bytes < kReadResultBytes) {
+    const kv::ReadRequest& read = reading.reads[reading.executed++];
+    reading.results.push_back(as_of.ok() ? kv::ExecuteRead(**view, *as_of, read) : as_of.status());
+    if (reading.results.back().ok()) bytes += BytesOf(*reading.results.back());
+  }
+}
+
+void Applier::RunRead(const std::shared_ptr<Reading>& reading) {
+  read_->Run([reading] { ReadNow(*reading); },
+             [this, alive = std::weak_ptr<bool>(alive_), reading] {
+               if (alive.expired()) return;
+               ReadResults results = std::exchange(reading->results, {});
+               // First, because `done` may be the end of the applier.
+               if (reading->executed < reading->reads.size()) RunRead(reading);
+               reading->done(std::move(results));
+             });
+}
+
+void Applier::Flush(absl::AnyInvocable<void(absl::Status)> on_error) {
+  FLOTILLA_CHECK(has_state());
+  auto result = std::make_shared<absl::Status>();
+  // On the apply sequence: what was applied before the call is in it.
+  apply_->Run(
+      [holder = holder_, result] { *result = holder->engine->Flush(); },
+      [alive = std::weak_ptr<bool>(alive_), result, on_error = std::move(on_error)]() mutable {
+        if (!alive.expired() && !result->ok()) on_error(*result);
+      });
+}
+
+// Where the copy stands only the copy itself knows: the engine goes on while it is made.
+absl::StatusOr<Applier::Copy> Applier::CheckpointNow(storage::Engine& engine,
+                                                     storage::EngineSource& engines,
+                                                     const std::string& folder, ShardId shard) {
+  Copy copy;
+  FLOTILLA_ASSIGN_OR_RETURN(copy.note, engine.Checkpoint(folder));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<storage::StateReader> rows,
+                            engines.OpenReadOnly(folder, copy.note));
+  FLOTILLA_ASSIGN_OR_RETURN(copy.state, kv::LoadApplied(*rows, shard));
+  return copy;
+}
+
+void Applier::Checkpoint(storage::EngineSource& engines, const std::string& folder,
+                         absl::AnyInvocable<void(absl::StatusOr<Copy>)> done) {
+  FLOTILLA_CHECK(has_state());
+  auto result = std::make_shared<absl::StatusOr<Copy>>();
+  const std::shared_ptr<void> writing = checkpoints_[folder] = std::make_shared<bool>();
+  bulk_->Run(
+      [engine = holder_->engine, &engines, folder, shard = shard_, writing,
+       alive = std::weak_ptr<bool>(alive_), result] {
+        if (!alive.expired()) *result = CheckpointNow(*engine, engines, folder, shard);
+      },
+      [this, folder, alive = std::weak_ptr<bool>(alive_), result,
+       done = std::move(done)]() mutable {
+        if (alive.expired()) return;
+        checkpoints_.erase(folder);
+        done(std::move(*result));
+      });
+}
+
+void Applier::Replace(std::string folder, Opener open,
+                      absl::AnyInvocable<void(absl::StatusOr<kv::AppliedState>)> done) {
+  auto opened = std::make_shared<absl::StatusOr<ReplicaState>>();
+  next_state_ = {std::move(folder), opened};
+  apply_->Run(
+      [holder = holder_, open = std::move(open), opened]() mutable {
+        GiveUpDraft(*holder);
+        *opened = open();
+      },
+      [this, alive = std::weak_ptr<bool>(alive_), opened, done = std::move(done)]() mutable {
+        if (alive.expired()) return;
+        next_state_ = {};
+        if (!opened->ok()) {
+          done(opened->status());
+          return;
+        }
+        // Reads may still be going on in the old one.
+        if (has_state()) retired_.Close(std::move(folder_), std::move(holder_->engine));
+        folder_ = std::move((*opened)->folder);
+        holder_->engine = std::move((*opened)->engine);
+        holder_->machine = std::move((*opened)->machine);
+        Listen();
+        done(holder_->machine->applied());
+      });
+}
+
+}  // namespace flotilla::node
