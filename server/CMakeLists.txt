@@ -1,18 +1,18 @@
 # How a node is configured: a table of settings, without gRPC.
 flotilla_library(server_config
   SOURCES
-    breakage.cc
-    config_file.cc
-    configuration.cc
-    server_options.cc
-    settings.cc
-    value_text.cc
+    config/breakage.cc
+    config/config_file.cc
+    config/configuration.cc
+    config/server_options.cc
+    config/settings.cc
+    config/value_text.cc
   HEADERS
-    breakage.h
-    configuration.h
-    server_options.h
-    settings.h
-    value_text.h
+    config/breakage.h
+    config/configuration.h
+    config/server_options.h
+    config/settings.h
+    config/value_text.h
   DEPS
     absl::statusor
     flotilla::base
@@ -25,17 +25,17 @@ flotilla_library(server_config
 # that simulated clients speak real bytes too.
 flotilla_library(server_codec
   SOURCES
-    client_operation.cc
-    error_codec.cc
-    operation_codec.cc
-    reply_codec.cc
-    request_codec.cc
+    codec/client_operation.cc
+    codec/error_codec.cc
+    codec/operation_codec.cc
+    codec/reply_codec.cc
+    codec/request_codec.cc
   HEADERS
-    client_operation.h
-    error_codec.h
-    operation_codec.h
-    reply_codec.h
-    request_codec.h
+    codec/client_operation.h
+    codec/error_codec.h
+    codec/operation_codec.h
+    codec/reply_codec.h
+    codec/request_codec.h
   DEPS
     absl::statusor
     flotilla::base
@@ -49,19 +49,19 @@ flotilla_library(server_codec
 # gRPC: the simulator links it too.
 flotilla_library(server_gateway
   SOURCES
-    cluster_codec.cc
-    gateway.cc
-    merged_scan.cc
-    plan_codec.cc
-    request_metrics.cc
+    api/gateway.cc
+    api/merged_scan.cc
+    api/request_metrics.cc
+    codec/cluster_codec.cc
+    codec/plan_codec.cc
   HEADERS
-    answer_budget.h
-    cluster_codec.h
-    gateway.h
-    log_limit.h
-    merged_scan.h
-    plan_codec.h
-    request_metrics.h
+    api/answer_budget.h
+    api/gateway.h
+    api/log_limit.h
+    api/merged_scan.h
+    api/request_metrics.h
+    codec/cluster_codec.h
+    codec/plan_codec.h
   DEPS
     flotilla::base
     flotilla::node
@@ -74,94 +74,94 @@ flotilla_library(server_gateway
 # The process: services and transport over gRPC, threads, HTTP.
 flotilla_library(server
   SOURCES
-    call_info.cc
-    callback_threads.cc
-    cluster_service.cc
-    credentials.cc
-    descriptor_budget.cc
-    doorman.cc
-    doors.cc
-    failure.cc
-    grpc_endpoint.cc
-    grpc_peer_transport.cc
-    grpc_status.cc
-    health_pages.cc
-    health_service.cc
-    http_endpoint.cc
-    http_message.cc
-    json_logger.cc
-    kv_service.cc
-    last_words.cc
-    lasting_names.cc
-    listeners.cc
-    log_writer.cc
-    memory_trimmer.cc
-    metrics_page.cc
     node_disks.cc
     node_host.cc
     node_options.cc
-    peer_dialer.cc
-    peer_link.cc
-    peer_names.cc
-    peer_service.cc
-    peer_stream.cc
-    pipeline_stream.cc
-    process_stats.cc
-    scan_stream.cc
-    send_queue.cc
-    send_window.cc
-    signals.cc
-    stage_log.cc
-    status_board.cc
-    unary_call.cc
-    unknown_calls.cc
-    version.cc
+    ports.cc
+    api/call_info.cc
+    api/cluster_service.cc
+    api/health_service.cc
+    api/kv_service.cc
+    api/pipeline_stream.cc
+    api/scan_stream.cc
+    api/unary_call.cc
+    codec/grpc_status.cc
+    http/health_pages.cc
+    http/http_endpoint.cc
+    http/http_message.cc
+    http/metrics_page.cc
+    http/status_board.cc
+    logging/json_logger.cc
+    logging/log_writer.cc
+    logging/stage_log.cc
+    net/bound_sockets.cc
+    net/credentials.cc
+    net/grpc_endpoint.cc
+    net/listener.cc
+    net/unknown_calls.cc
+    peer/callback_threads.cc
+    peer/grpc_peer_transport.cc
+    peer/lasting_names.cc
+    peer/peer_dialer.cc
+    peer/peer_link.cc
+    peer/peer_names.cc
+    peer/peer_service.cc
+    peer/peer_stream.cc
+    peer/send_queue.cc
+    peer/send_window.cc
+    process/descriptor_budget.cc
+    process/failure.cc
+    process/last_words.cc
+    process/memory_trimmer.cc
+    process/process_stats.cc
+    process/signals.cc
+    process/version.cc
   HEADERS
-    call_info.h
-    callback_threads.h
-    cluster_service.h
-    credentials.h
-    descriptor.h
-    descriptor_budget.h
-    doorman.h
-    doors.h
-    failure.h
-    grpc_endpoint.h
-    grpc_peer_transport.h
-    grpc_status.h
-    health_pages.h
-    health_service.h
-    http_endpoint.h
-    http_message.h
-    json_logger.h
-    kv_service.h
-    last_words.h
-    lasting_names.h
-    listeners.h
-    log_queue.h
-    log_writer.h
-    memory_trimmer.h
-    metrics_page.h
     node_disks.h
     node_host.h
     node_options.h
-    peer_dialer.h
-    peer_environment.h
-    peer_link.h
-    peer_names.h
-    peer_service.h
-    peer_stream.h
-    pipeline_stream.h
-    process_stats.h
-    scan_stream.h
-    send_queue.h
-    send_window.h
-    signals.h
-    stage_log.h
-    status_board.h
-    unary_call.h
-    unknown_calls.h
-    version.h
+    ports.h
+    api/call_info.h
+    api/cluster_service.h
+    api/health_service.h
+    api/kv_service.h
+    api/pipeline_stream.h
+    api/scan_stream.h
+    api/unary_call.h
+    codec/grpc_status.h
+    http/health_pages.h
+    http/http_endpoint.h
+    http/http_message.h
+    http/metrics_page.h
+    http/status_board.h
+    logging/json_logger.h
+    logging/log_queue.h
+    logging/log_writer.h
+    logging/stage_log.h
+    net/bound_sockets.h
+    net/credentials.h
+    net/descriptor.h
+    net/grpc_endpoint.h
+    net/listener.h
+    net/unknown_calls.h
+    peer/callback_threads.h
+    peer/grpc_peer_transport.h
+    peer/lasting_names.h
+    peer/peer_dialer.h
+    peer/peer_environment.h
+    peer/peer_link.h
+    peer/peer_names.h
+    peer/peer_service.h
+    peer/peer_stream.h
+    peer/send_queue.h
+    peer/send_window.h
+    process/descriptor_budget.h
+    process/failure.h
+    process/last_words.h
+    process/memory_trimmer.h
+    process/process_stats.h
+    process/signals.h
+    process/version.h
   DEPS
     absl::statusor
     flotilla::base
@@ -183,7 +183,7 @@ flotilla_library(server
     gRPC::grpc++_reflection
     nlohmann_json::nlohmann_json
 )
-set_source_files_properties(version.cc PROPERTIES
+set_source_files_properties(process/version.cc PROPERTIES
   COMPILE_DEFINITIONS FLOTILLA_VERSION="${PROJECT_VERSION}")
 
 flotilla_executable(flotillad SOURCES main.cc DEPS flotilla::server flotilla::server_config)

@@ -8,13 +8,13 @@
 
 #include "base/posix_clock.h"
 #include "base/status_macros.h"
-#include "server/configuration.h"
-#include "server/failure.h"
-#include "server/json_logger.h"
-#include "server/last_words.h"
+#include "server/config/configuration.h"
+#include "server/logging/json_logger.h"
 #include "server/node_host.h"
-#include "server/signals.h"
-#include "server/version.h"
+#include "server/process/failure.h"
+#include "server/process/last_words.h"
+#include "server/process/signals.h"
+#include "server/process/version.h"
 
 namespace flotilla::server {
 namespace {

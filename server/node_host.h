@@ -8,9 +8,9 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
-#include "server/failure.h"
-#include "server/json_logger.h"
-#include "server/server_options.h"
+#include "server/config/server_options.h"
+#include "server/logging/json_logger.h"
+#include "server/process/failure.h"
 
 namespace flotilla::server {
 

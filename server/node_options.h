@@ -3,11 +3,11 @@
 #define FLOTILLA_SERVER_NODE_OPTIONS_H_
 
 #include "node/node.h"
-#include "server/descriptor_budget.h"
-#include "server/gateway.h"
-#include "server/peer_environment.h"
-#include "server/request_codec.h"
-#include "server/server_options.h"
+#include "server/api/gateway.h"
+#include "server/codec/request_codec.h"
+#include "server/config/server_options.h"
+#include "server/peer/peer_environment.h"
+#include "server/process/descriptor_budget.h"
 #include "storage/leveldb/leveldb_engine.h"
 
 namespace flotilla::server {

@@ -1,12 +1,12 @@
 flotilla_test(server
   SOURCES
+    bound_sockets_test.cc
     configuration_test.cc
     descriptor_budget_test.cc
-    doorman_test.cc
     fake_node.h
     last_words_test.cc
     lasting_names_test.cc
-    listeners_test.cc
+    listener_test.cc
     log_limit_test.cc
     log_writer_test.cc
     pages_test.cc

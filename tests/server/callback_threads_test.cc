@@ -1,4 +1,4 @@
-#include "server/callback_threads.h"
+#include "server/peer/callback_threads.h"
 
 #include <future>
 #include <memory>

@@ -1,5 +1,5 @@
 // ClusterService over a real connection, in front of a node that does as the test says.
-#include "server/cluster_service.h"
+#include "server/api/cluster_service.h"
 
 #include <memory>
 #include <optional>
@@ -16,8 +16,8 @@
 #include "kv/directory.h"
 #include "node/api/authorizer.h"
 #include "node/api/errors.h"
-#include "server/credentials.h"
-#include "server/grpc_endpoint.h"
+#include "server/net/credentials.h"
+#include "server/net/grpc_endpoint.h"
 #include "tests/server/fake_node.h"
 #include "tests/support/fixed_names.h"
 

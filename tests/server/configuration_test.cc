@@ -1,4 +1,4 @@
-#include "server/configuration.h"
+#include "server/config/configuration.h"
 
 #include <string>
 #include <vector>
@@ -6,7 +6,7 @@
 #include "base/status_macros.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/settings.h"
+#include "server/config/settings.h"
 
 namespace flotilla::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/descriptor_budget.h"
+#include "server/process/descriptor_budget.h"
 
 #include <gtest/gtest.h>
 

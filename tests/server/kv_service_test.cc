@@ -1,5 +1,5 @@
 // KvService over a real connection, in front of a node that does as the test says.
-#include "server/kv_service.h"
+#include "server/api/kv_service.h"
 
 #include <algorithm>
 #include <future>
@@ -18,9 +18,9 @@
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
 #include "node/api/errors.h"
-#include "server/credentials.h"
-#include "server/grpc_endpoint.h"
-#include "server/pipeline_stream.h"
+#include "server/api/pipeline_stream.h"
+#include "server/net/credentials.h"
+#include "server/net/grpc_endpoint.h"
 #include "tests/server/fake_node.h"
 
 namespace flotilla::server {

@@ -1,5 +1,5 @@
 // What a process says when it ends in an unusual way, and what others in it say.
-#include "server/last_words.h"
+#include "server/process/last_words.h"
 
 #include <unistd.h>
 

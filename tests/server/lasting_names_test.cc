@@ -1,4 +1,4 @@
-#include "server/lasting_names.h"
+#include "server/peer/lasting_names.h"
 
 #include <map>
 #include <string>

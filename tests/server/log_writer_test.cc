@@ -1,5 +1,5 @@
 // Lines on their way to a reader that is slow, hangs, or is gone.
-#include "server/log_writer.h"
+#include "server/logging/log_writer.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -15,7 +15,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/log_queue.h"
+#include "server/logging/log_queue.h"
 
 namespace flotilla::server {
 namespace {

@@ -11,11 +11,11 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "nlohmann/json.hpp"
-#include "server/health_pages.h"
-#include "server/http_endpoint.h"
-#include "server/json_logger.h"
-#include "server/metrics_page.h"
-#include "server/status_board.h"
+#include "server/http/health_pages.h"
+#include "server/http/http_endpoint.h"
+#include "server/http/metrics_page.h"
+#include "server/http/status_board.h"
+#include "server/logging/json_logger.h"
 #include "tests/server/fake_node.h"
 #include <httplib.h>
 

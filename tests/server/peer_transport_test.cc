@@ -12,8 +12,8 @@
 #include "base/posix_executor.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/grpc_endpoint.h"
-#include "server/grpc_peer_transport.h"
+#include "server/net/grpc_endpoint.h"
+#include "server/peer/grpc_peer_transport.h"
 #include "tests/support/fixed_names.h"
 
 namespace flotilla::server {

@@ -1,4 +1,4 @@
-#include "server/reply_codec.h"
+#include "server/codec/reply_codec.h"
 
 #include <string>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/request_codec.h"
+#include "server/codec/request_codec.h"
 
 #include <string>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/send_queue.h"
+#include "server/peer/send_queue.h"
 
 #include <deque>
 #include <string>

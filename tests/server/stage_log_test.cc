@@ -1,4 +1,4 @@
-#include "server/stage_log.h"
+#include "server/logging/stage_log.h"
 
 #include <string>
 #include <variant>

@@ -1,4 +1,4 @@
-#include "server/value_text.h"
+#include "server/config/value_text.h"
 
 #include <string>
 #include <vector>

@@ -6,8 +6,8 @@
 
 #include "flotilla/v1/cluster.pb.h"
 #include "flotilla/v1/kv.pb.h"
-#include "server/cluster_codec.h"
-#include "server/reply_codec.h"
+#include "server/codec/cluster_codec.h"
+#include "server/codec/reply_codec.h"
 
 namespace flotilla::simulation {
 

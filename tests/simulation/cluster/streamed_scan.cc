@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "flotilla/v1/kv.pb.h"
-#include "server/reply_codec.h"
+#include "server/codec/reply_codec.h"
 
 namespace flotilla::simulation {
 

@@ -8,9 +8,9 @@
 #include <memory>
 
 #include "base/clock.h"
-#include "server/gateway.h"
-#include "server/merged_scan.h"
-#include "server/request_codec.h"
+#include "server/api/gateway.h"
+#include "server/api/merged_scan.h"
+#include "server/codec/request_codec.h"
 
 namespace flotilla::simulation {
 

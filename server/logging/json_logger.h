@@ -1,0 +1,42 @@
+// Log lines as JSON, one object a line: ts, level, node, event, then the event's own fields.
+#ifndef FLOTILLA_SERVER_LOGGING_JSON_LOGGER_H_
+#define FLOTILLA_SERVER_LOGGING_JSON_LOGGER_H_
+
+#include <string>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "base/logger.h"
+#include "server/logging/log_writer.h"
+
+namespace flotilla::server {
+
+// Never waits for who reads it (log_writer.h).
+class JsonLogger : public Logger {
+ public:
+  // `clock` outlives the logger; `descriptor` stays open.
+  JsonLogger(Clock& clock, NodeId node, LogLevel least, int descriptor);
+
+  bool Enabled(LogLevel level) const override { return level >= least_; }
+  void Write(LogLevel level, std::string_view event,
+             std::initializer_list<LogField> fields) override;
+
+  // What is not JSON, for people, in its place among the lines.
+  void Say(std::string text) { writer_.Write(std::move(text)); }
+  // Before the process ends.
+  void Flush() { writer_.Flush(); }
+  const LogWriter& writer() const { return writer_; }
+
+ private:
+  std::string MakeLine(LogLevel level, std::string_view event,
+                       std::initializer_list<LogField> fields) const;
+
+  Clock& clock_;
+  const NodeId node_;
+  const LogLevel least_;
+  LogWriter writer_;
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_LOGGING_JSON_LOGGER_H_

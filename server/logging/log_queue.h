@@ -1,0 +1,67 @@
+// Lines on their way to whoever reads the log: in order, and never more than a budget of them. A
+// reader that is slow or gone costs the oldest lines, and the next one that it gets says how many.
+#ifndef FLOTILLA_SERVER_LOGGING_LOG_QUEUE_H_
+#define FLOTILLA_SERVER_LOGGING_LOG_QUEUE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <utility>
+
+namespace flotilla::server {
+
+// For one thread at a time.
+class LogQueue {
+ public:
+  // Whole lines, one after the other.
+  struct Piece {
+    uint64_t lost = 0;  // lines that were pushed out before these
+    uint64_t lines = 0;
+    std::string text;
+  };
+
+  explicit LogQueue(size_t max_bytes) : max_bytes_(max_bytes) {}
+
+  // Pushes out the oldest lines where there is no room; returns how many.
+  uint64_t Add(std::string line) {
+    bytes_ += CostOf(line);
+    lines_.push_back(std::move(line));
+    uint64_t lost = 0;
+    for (; bytes_ > max_bytes_; ++lost) PopFront();
+    lost_ += lost;
+    return lost;
+  }
+
+  bool empty() const { return lines_.empty() && lost_ == 0; }
+
+  // The oldest lines, as many as `max_bytes` hold together; a longer one comes alone.
+  Piece Take(size_t max_bytes) {
+    Piece piece{.lost = std::exchange(lost_, 0), .lines = 0, .text = {}};
+    while (!lines_.empty()) {
+      if (piece.lines > 0 && piece.text.size() + lines_.front().size() > max_bytes) break;
+      piece.text += lines_.front();
+      ++piece.lines;
+      PopFront();
+    }
+    return piece;
+  }
+
+ private:
+  // With what the memory of a short line takes besides its text.
+  static size_t CostOf(const std::string& line) { return line.size() + 64; }
+
+  void PopFront() {
+    bytes_ -= CostOf(lines_.front());
+    lines_.pop_front();
+  }
+
+  const size_t max_bytes_;
+  std::deque<std::string> lines_;
+  size_t bytes_ = 0;
+  uint64_t lost_ = 0;  // since the last Take
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_LOGGING_LOG_QUEUE_H_

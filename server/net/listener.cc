@@ -1,0 +1,108 @@
+#include "server/net/listener.h"
+
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "base/status_macros.h"
+
+namespace flotilla::server {
+namespace {
+
+void Count(Counter* counter) {
+  if (counter != nullptr) counter->Add();
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Doorman>> Doorman::Listen(const Address& address, Options options) {
+  FLOTILLA_ASSIGN_OR_RETURN(Listeners listeners, server::Listen(address));
+  Descriptor wake(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
+  Descriptor spare(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+  if (wake.get() < 0 || spare.get() < 0) {
+    return absl::InternalError(
+        absl::StrCat("cannot listen on ", FormatValue(address), ": ", std::strerror(errno)));
+  }
+  return std::unique_ptr<Doorman>(
+      new Doorman(std::move(listeners), options, std::move(wake), std::move(spare)));
+}
+
+Doorman::Doorman(Listeners listeners, Options options, Descriptor wake, Descriptor spare)
+    : listeners_(std::move(listeners)),
+      options_(options),
+      wake_(std::move(wake)),
+      spare_(std::move(spare)) {}
+
+Doorman::~Doorman() { Close(); }
+
+void Doorman::Open(Welcome welcome) {
+  FLOTILLA_CHECK(!thread_.joinable());
+  welcome_ = std::move(welcome);
+  thread_ = std::thread([this] { Run(); });
+}
+
+void Doorman::Close() {
+  closing_.store(true);
+  ::eventfd_write(wake_.get(), 1);
+  if (thread_.joinable()) thread_.join();
+  listeners_.sockets.clear();
+}
+
+void Doorman::Run() {
+  std::vector<pollfd> events;
+  for (const Descriptor& listener : listeners_.sockets) {
+    events.push_back({listener.get(), POLLIN, 0});
+  }
+  events.push_back({wake_.get(), POLLIN, 0});
+  while (!closing_.load()) {
+    if (::poll(events.data(), events.size(), -1) <= 0) continue;
+    for (size_t i = 0; i < listeners_.sockets.size(); ++i) {
+      if ((events[i].revents & POLLIN) != 0) AcceptAll(listeners_.sockets[i]);
+    }
+  }
+}
+
+void Doorman::AcceptAll(const Descriptor& listener) {
+  while (!closing_.load()) {
+    Descriptor connection(
+        ::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    if (connection.get() < 0) {
+      if (errno == EAGAIN) return;
+      // All else are connections that died in the backlog.
+      if (errno == EMFILE || errno == ENFILE) TurnOneAway(listener);
+      continue;
+    }
+    if (connection.get() >= options_.descriptor_limit) {
+      Count(options_.turned_away);
+      continue;
+    }
+    const int on = 1;
+    ::setsockopt(connection.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    Count(options_.accepted);
+    welcome_(connection.Release());
+  }
+}
+
+void Doorman::TurnOneAway(const Descriptor& listener) {
+  spare_ = Descriptor();
+  const Descriptor refused(::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC));
+  if (refused.get() >= 0) {
+    Count(options_.turned_away);
+  } else {
+    // Another thread was faster to take the spare descriptor; waiting beats spinning.
+    ::poll(nullptr, 0, 10);
+  }
+  spare_ = Descriptor(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,46 @@
+#include "server/peer/peer_dialer.h"
+
+#include <chrono>
+
+#include "grpcpp/channel.h"
+#include "grpcpp/create_channel.h"
+#include "grpcpp/support/channel_arguments.h"
+#include "server/peer/callback_threads.h"
+
+namespace flotilla::server {
+namespace {
+
+constexpr Duration kKeepalive = std::chrono::seconds(20);
+
+int Millis(Duration duration) {
+  return static_cast<int>(std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
+}
+
+}  // namespace
+
+std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const DialTarget& target) {
+  KeepCallbackThreads();
+  const PeerOptions& options = environment.options;
+  grpc::ChannelArguments arguments;
+  // Without it all channels to one address share one connection, and bulk delays heartbeats.
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  // Despite its name this is also how long one attempt to connect may take.
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, Millis(options.connect_timeout));
+  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, Millis(options.redial_least));
+  arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, Millis(options.redial_most));
+  // PeerLink finds out who is dead. gRPC would take a node behind a slow line for one: it counts
+  // nothing but the answer to a ping, which waits behind all that was sent before it.
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, Millis(kKeepalive));
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, Millis(kKeepalive));
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
+  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  // gRPC is given addresses only: it would look up the name within the time for connecting, and
+  // anew for every connection.
+  arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, target.endpoint);
+  arguments.SetMaxReceiveMessageSize(static_cast<int>(options.max_message_bytes));
+  arguments.SetMaxSendMessageSize(static_cast<int>(options.max_message_bytes));
+  return grpc::CreateCustomChannel(target.uri, environment.credentials.ForDialer(), arguments);
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,21 @@
+// gRPC channels to other nodes: each with a TCP connection of its own, quick to give up.
+#ifndef FLOTILLA_SERVER_PEER_PEER_DIALER_H_
+#define FLOTILLA_SERVER_PEER_PEER_DIALER_H_
+
+#include <memory>
+
+#include "base/name_resolver.h"
+#include "server/peer/peer_environment.h"
+
+namespace grpc {
+class Channel;
+}  // namespace grpc
+
+namespace flotilla::server {
+
+// `target` is known. From any thread.
+std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const DialTarget& target);
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_PEER_PEER_DIALER_H_

@@ -1,0 +1,195 @@
+#include "server/peer/peer_link.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
+
+namespace flotilla::server {
+namespace {
+
+// How often a name that is being looked up is looked at.
+constexpr Duration kNameInterval = std::chrono::milliseconds(20);
+
+// Of Watch, in PeerOptions::silence.
+constexpr int kTurnsPerSilence = 4;
+constexpr int kSilentTurnsMax = 2 * kTurnsPerSilence;
+// The question may have left later than the silence began.
+constexpr int kLeastUnansweredTurns = kTurnsPerSilence;
+// A connection can be dead though others to the peer are alive. On a slow line an answer may take
+// its time.
+constexpr int kUnansweredTurnsMax = 20 * kTurnsPerSilence;
+constexpr int kTurnsBetweenQuestions = 4 * kTurnsPerSilence;
+
+}  // namespace
+
+std::string_view ToString(node::PeerChannel channel) {
+  switch (channel) {
+    case node::PeerChannel::kUrgent:
+      return "urgent";
+    case node::PeerChannel::kAppend:
+      return "append";
+    case node::PeerChannel::kBulk:
+      return "bulk";
+  }
+  return "unknown";
+}
+
+PeerLink::PeerLink(PeerEnvironment& environment, NodeId peer, node::PeerChannel channel,
+                   std::string address, const PeerLinkMetrics& metrics)
+    : environment_(environment),
+      peer_(peer),
+      channel_(channel),
+      address_(std::move(address)),
+      metrics_(metrics),
+      pulse_(environment.PulseOf(peer)) {}
+
+void PeerLink::Start() { Dial(); }
+
+void PeerLink::Dial() {
+  if (closed_) return;
+  target_ = environment_.names.Find(address_);
+  if (!target_.is_known()) return AwaitName();
+  gave_up_.clear();
+  const std::weak_ptr<PeerLink> weak = weak_from_this();
+  Executor& executor = environment_.executor;
+  // The events name their stream, so that a late one of a former stream is told apart.
+  const auto name = std::make_shared<const PeerStream*>(nullptr);
+  PeerStream::Events events{.up =
+                                [weak, name, &executor](NodeId node) {
+                                  executor.Post([weak, name, node] {
+                                    if (const auto link = weak.lock()) link->OnUp(*name, node);
+                                  });
+                                },
+                            .down =
+                                [weak, name, &executor](const absl::Status& why) {
+                                  executor.Post([weak, name, why] {
+                                    if (const auto link = weak.lock()) link->OnDown(*name, why);
+                                  });
+                                }};
+  stream_ = PeerStream::Open(environment_, target_, channel_, environment_.events->LocalHello(),
+                             pulse_, std::move(events));
+  *name = stream_.get();
+  // A peer whose process hangs takes the connection but never answers the hello.
+  const Duration patience = 2 * environment_.options.connect_timeout;
+  timer_ = executor.PostAt(environment_.clock.Now() + patience, [weak] {
+    if (const auto link = weak.lock()) link->GiveUp("it does not answer");
+  });
+}
+
+void PeerLink::AwaitName() {
+  if (!target_.complaint.empty()) LogChange(absl::UnavailableError(target_.DescribeFailure()));
+  timer_ = environment_.executor.PostAt(environment_.clock.Now() + kNameInterval,
+                                        [weak = weak_from_this()] {
+                                          if (const auto link = weak.lock()) link->Dial();
+                                        });
+}
+
+void PeerLink::GiveUp(std::string why) {
+  if (stream_ == nullptr) return;
+  gave_up_ = std::move(why);
+  stream_->Close();
+}
+
+// Whatever the peer says, on whichever connection, shows that it lives: on a slow line the answer
+// to a question may wait behind megabytes.
+void PeerLink::Watch() {
+  if (stream_ == nullptr) return;
+  const uint64_t beats = pulse_->beats();
+  silent_turns_ = beats == std::exchange(beats_, beats) ? silent_turns_ + 1 : 0;
+  const uint64_t question = stream_->OpenQuestion();
+  const bool unanswered = question != 0 && question == std::exchange(question_, question);
+  unanswered_turns_ = unanswered ? unanswered_turns_ + 1 : 0;
+  if (silent_turns_ >= kSilentTurnsMax && unanswered_turns_ >= kLeastUnansweredTurns) {
+    return GiveUp("nothing is heard of it");
+  }
+  if (unanswered_turns_ >= kUnansweredTurnsMax) return GiveUp("the connection is dead");
+  if (silent_turns_ > 0 || ++turns_since_question_ >= kTurnsBetweenQuestions) {
+    turns_since_question_ = 0;
+    stream_->Ask();
+  }
+  timer_ = environment_.executor.PostAt(
+      environment_.clock.Now() + environment_.options.silence / kTurnsPerSilence,
+      [weak = weak_from_this()] {
+        if (const auto link = weak.lock()) link->Watch();
+      });
+}
+
+void PeerLink::OnUp(const PeerStream* stream, NodeId node) {
+  if (closed_ || stream != stream_.get()) return;
+  if (node != peer_) {
+    environment_.logger.Warning("peer_is_another_node",
+                                {{"peer", peer_}, {"address", address_}, {"actual", node}});
+    environment_.names.ReportUnreachable(target_);
+    return stream_->Close();
+  }
+  environment_.executor.Cancel(timer_);
+  up_ = true;
+  silent_turns_ = unanswered_turns_ = turns_since_question_ = 0;
+  Watch();
+  failures_ = 0;
+  last_complaint_.clear();
+  metrics_.connects->Add();
+  metrics_.connected->Set(1);
+  if (channel_ != node::PeerChannel::kUrgent) return;
+  environment_.events->OnPeerConnected(peer_);
+}
+
+void PeerLink::OnDown(const PeerStream* stream, const absl::Status& why) {
+  if (closed_ || stream != stream_.get()) return;
+  environment_.executor.Cancel(timer_);
+  stream_.reset();
+  if (!up_) environment_.names.ReportUnreachable(target_);
+  LogChange(gave_up_.empty() ? why : absl::DeadlineExceededError(gave_up_));
+  ReportLost();
+  RedialLater();
+}
+
+void PeerLink::ReportLost() {
+  metrics_.connected->Set(0);
+  if (!std::exchange(up_, false) || channel_ != node::PeerChannel::kUrgent) return;
+  if (environment_.events != nullptr) environment_.events->OnPeerLost(peer_);
+}
+
+// Once per reason, not once per attempt.
+void PeerLink::LogChange(const absl::Status& why) {
+  const std::string complaint = std::string(StdView(why.message()));
+  if (channel_ != node::PeerChannel::kUrgent || complaint == last_complaint_) return;
+  last_complaint_ = complaint;
+  environment_.logger.Warning(up_ ? "peer_connection_broke" : "peer_unreachable",
+                              {{"peer", peer_}, {"address", address_}, {"why", complaint}});
+}
+
+void PeerLink::RedialLater() {
+  const PeerOptions& options = environment_.options;
+  const Duration wait =
+      std::min(options.redial_most, options.redial_least * (int64_t{1} << std::min(failures_, 8)));
+  ++failures_;
+  // Between half of it and all of it.
+  const auto jitter = static_cast<int64_t>(environment_.random.Below(wait.count() / 2));
+  timer_ = environment_.executor.PostAt(environment_.clock.Now() + wait - Duration(jitter),
+                                        [weak = weak_from_this()] {
+                                          if (const auto link = weak.lock()) link->Dial();
+                                        });
+}
+
+void PeerLink::Close() {
+  if (std::exchange(closed_, true)) return;
+  environment_.executor.Cancel(timer_);
+  if (stream_ != nullptr) stream_->Close();
+  ReportLost();
+}
+
+bool PeerLink::Send(std::string message) {
+  const size_t bytes = message.size();
+  const bool queued = stream_ != nullptr && stream_->Send(std::move(message));
+  if (queued) {
+    metrics_.sent_bytes->Add(bytes);
+  } else {
+    metrics_.dropped_messages->Add();
+  }
+  return queued;
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,62 @@
+#include "server/peer/send_window.h"
+
+#include <algorithm>
+
+namespace flotilla::server {
+namespace {
+
+// So little delays nothing.
+constexpr uint64_t kIdle = 32 << 10;
+
+}  // namespace
+
+size_t SendWindow::room() const {
+  const uint64_t under_way = sent_ - received_;
+  return under_way >= size_ ? 0 : size_ - static_cast<size_t>(under_way);
+}
+
+void SendWindow::OnSent(size_t bytes, MonoTime now) {
+  if (sent_ == received_) {
+    busy_since_ = now;
+    received_by_then_ = received_;
+    blocked_ = false;
+  }
+  sent_ += bytes;
+}
+
+// Often enough for news to come before the window is full, and seldom on a fast line.
+bool SendWindow::WantsAnswer() const {
+  return !asking_ && (room() == 0 || sent_ - sent_at_question_ >= size_ / 2);
+}
+
+void SendWindow::OnAsked(MonoTime now) {
+  asking_ = true;
+  ++question_;
+  sent_at_question_ = sent_;
+  was_idle_ = sent_ - received_ <= kIdle;
+  asked_at_ = now;
+}
+
+void SendWindow::OnAnswer(uint64_t received, MonoTime now) {
+  asking_ = false;
+  received_ = std::clamp(received, received_, sent_);
+  if (was_idle_) {
+    const Duration time = now - asked_at_;
+    round_trip_ = round_trip_ == Duration::zero() ? time : std::min(round_trip_, time);
+  }
+  const Duration time = now - busy_since_;
+  // Only a stream that had to wait shows what the line can do.
+  if (blocked_ && time > Duration::zero()) {
+    const double rate =
+        static_cast<double>(received_ - received_by_then_) / static_cast<double>(time.count());
+    // One for what is on its way, and one for what has arrived since the last answer left.
+    const double bytes = rate * static_cast<double>((2 * round_trip_ + kQueue).count());
+    size_ = static_cast<size_t>(
+        std::clamp(bytes, static_cast<double>(kLeast), static_cast<double>(kMost)));
+  }
+  busy_since_ = now;
+  received_by_then_ = received_;
+  blocked_ = false;
+}
+
+}  // namespace flotilla::server

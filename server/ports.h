@@ -1,0 +1,31 @@
+// The three ports of a node, bound before anything else happens, so that a port in use is found out
+// before the data folder is touched.
+#ifndef FLOTILLA_SERVER_PORTS_H_
+#define FLOTILLA_SERVER_PORTS_H_
+
+#include <memory>
+#include <optional>
+
+#include "base/logger.h"
+#include "base/metrics.h"
+#include "server/config/server_options.h"
+#include "server/http/http_endpoint.h"
+#include "server/net/listener.h"
+#include "server/process/descriptor_budget.h"
+#include "server/process/failure.h"
+
+namespace flotilla::server {
+
+struct Doors {
+  std::unique_ptr<Doorman> clients;
+  std::unique_ptr<Doorman> peers;
+  std::unique_ptr<HttpEndpoint> http;
+};
+
+// Binds, and writes the bound addresses into `options`.
+std::optional<Failure> OpenDoors(const DescriptorBudget& budget, ServerOptions* options,
+                                 MetricsRegistry& metrics, Logger& logger, Doors* doors);
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_PORTS_H_

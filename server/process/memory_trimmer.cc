@@ -1,0 +1,52 @@
+#include "server/process/memory_trimmer.h"
+
+#include <malloc.h>
+
+#include <chrono>
+#include <utility>
+
+#include "server/process/process_stats.h"
+
+namespace flotilla::server {
+
+namespace {
+
+constexpr std::chrono::seconds kInterval(5);
+// Less than this is not worth what it costs to get it again.
+constexpr size_t kWorthwhile = size_t{32} << 20;
+// Of one core: a node at rest uses less.
+constexpr double kIdleLoad = 0.1;
+
+}  // namespace
+
+MemoryTrimmer::MemoryTrimmer() {
+  thread_ = std::thread([this] { Run(); });
+}
+
+MemoryTrimmer::~MemoryTrimmer() {
+  {
+    MutexLock lock(mu_);
+    stopped_ = true;
+    stop_.NotifyAll();
+  }
+  thread_.join();
+}
+
+void MemoryTrimmer::Run() {
+  MutexLock lock(mu_);
+  while (!stopped_) {
+    if (!stop_.WaitFor(mu_, kInterval)) Look();
+  }
+}
+
+// Only when next to nothing is done: trimming holds the allocator's locks, and whoever allocates
+// meanwhile waits for some tenths of a second. Under a steady load the memory in use is steady,
+// too.
+void MemoryTrimmer::Look() {
+  const double cpu_seconds = ReadProcessStats().cpu_seconds;
+  const double used = cpu_seconds - std::exchange(cpu_seconds_, cpu_seconds);
+  if (used > kIdleLoad * std::chrono::duration<double>(kInterval).count()) return;
+  if (mallinfo2().fordblks >= kWorthwhile) malloc_trim(0);
+}
+
+}  // namespace flotilla::server
