@@ -15,65 +15,65 @@ set(public_headers
 
 flotilla_library(client_core
   SOURCES
-    backoff.cc
-    call_status.cc
-    circuit_breaker.cc
     client_core.cc
     client_core_events.cc
-    cluster_health.cc
-    cluster_members.cc
-    cluster_status.cc
-    deadline_wheel.cc
     endpoints.cc
     kv_client.cc
-    node_admin.cc
-    node_link.cc
-    node_set.cc
-    operation.cc
-    page_position.cc
-    replica_admin.cc
-    route_table.cc
     scan.cc
-    server_error.cc
-    session_keeper.cc
-    shard_admin.cc
-    shard_status.cc
-    spread_call.cc
-    spread_calls.cc
-    spread_delete.cc
-    spread_get.cc
-    spread_scan.cc
     status.cc
-    threads_future.cc
     types.cc
-    write_session.cc
+    admin/cluster_admin.cc
+    admin/cluster_admin_nodes.cc
+    admin/cluster_admin_replicas.cc
+    admin/cluster_health.cc
+    admin/cluster_members.cc
+    admin/cluster_status.cc
+    admin/shard_status.cc
+    calls/backoff.cc
+    calls/call_status.cc
+    calls/deadline_wheel.cc
+    calls/operation.cc
+    calls/server_error.cc
+    calls/session_keeper.cc
+    calls/write_session.cc
+    routing/circuit_breaker.cc
+    routing/node_link.cc
+    routing/node_set.cc
+    routing/route_table.cc
+    shell/future.cc
+    spread/page_position.cc
+    spread/spread_call.cc
+    spread/spread_calls.cc
+    spread/spread_delete.cc
+    spread/spread_get.cc
+    spread/spread_scan.cc
   HEADERS
-    admin_channel.h
-    backoff.h
-    call_status.h
-    circuit_breaker.h
     client_core.h
-    deadline_wheel.h
     endpoints.h
-    kv_channel.h
-    linked_list.h
-    node_link.h
-    node_search.h
-    node_set.h
-    operation.h
-    page_position.h
-    pending_call.h
-    route_table.h
-    server_error.h
-    session_keeper.h
-    shard_admin.h
-    spread_call.h
-    spread_calls.h
-    spread_delete.h
-    spread_get.h
-    spread_scan.h
-    threads_blocking.h
-    write_session.h
+    admin/admin_channel.h
+    admin/cluster_admin.h
+    calls/backoff.h
+    calls/call_status.h
+    calls/deadline_wheel.h
+    calls/linked_list.h
+    calls/node_search.h
+    calls/operation.h
+    calls/pending_call.h
+    calls/server_error.h
+    calls/session_keeper.h
+    calls/write_session.h
+    routing/circuit_breaker.h
+    routing/kv_channel.h
+    routing/node_link.h
+    routing/node_set.h
+    routing/route_table.h
+    shell/blocking.h
+    spread/page_position.h
+    spread/spread_call.h
+    spread/spread_calls.h
+    spread/spread_delete.h
+    spread/spread_get.h
+    spread/spread_scan.h
   DEPS
     absl::any_invocable
     absl::flat_hash_map
@@ -86,12 +86,12 @@ target_sources(flotilla_client_core PUBLIC
 # the core speaks real bytes there too.
 flotilla_library(client_codec
   SOURCES
-    wire_cluster_codec.cc
-    wire_codec.cc
-    wire_plan_codec.cc
-    wire_reply_codec.cc
+    wire/wire_cluster_codec.cc
+    wire/wire_codec.cc
+    wire/wire_plan_codec.cc
+    wire/wire_reply_codec.cc
   HEADERS
-    wire_codec.h
+    wire/wire_codec.h
   DEPS
     flotilla::client_core
   PRIVATE_DEPS
@@ -101,18 +101,18 @@ flotilla_library(client_codec
 # The same with its thread and gRPC: what the programs and tests of this tree link.
 flotilla_library(client
   SOURCES
-    grpc_admin_channel.cc
-    grpc_cluster.cc
-    grpc_connection.cc
-    grpc_event_loop.cc
-    grpc_kv_channel.cc
-    threads_client.cc
+    shell/client.cc
+    shell/grpc_admin_channel.cc
+    shell/grpc_cluster.cc
+    shell/grpc_connection.cc
+    shell/grpc_event_loop.cc
+    shell/grpc_kv_channel.cc
   HEADERS
-    grpc_admin_channel.h
-    grpc_cluster.h
-    grpc_connection.h
-    grpc_event_loop.h
-    grpc_kv_channel.h
+    shell/grpc_admin_channel.h
+    shell/grpc_cluster.h
+    shell/grpc_connection.h
+    shell/grpc_event_loop.h
+    shell/grpc_kv_channel.h
   DEPS
     flotilla::client_core
     gRPC::grpc++
@@ -154,7 +154,7 @@ target_link_libraries(flotilla_client_shared PRIVATE
   Threads::Threads)
 
 # For tests of programs that use a KvClient.
-add_library(flotilla_testing STATIC threads_fake_kv_client.cc)
+add_library(flotilla_testing STATIC shell/fake_kv_client.cc)
 add_library(flotilla::testing ALIAS flotilla_testing)
 set_target_properties(flotilla_testing PROPERTIES EXPORT_NAME testing)
 target_sources(flotilla_testing PUBLIC
@@ -167,52 +167,52 @@ target_link_libraries(flotilla_testing
 # The command-line tool, apart from its main so that tests can run it.
 flotilla_library(cli
   SOURCES
-    cli/admin_operation.cc
-    cli/cluster_command.cc
     cli/command_line.cc
-    cli/context.cc
-    cli/data_commands.cc
-    cli/debug_wal_command.cc
-    cli/duration_text.cc
-    cli/exit_code.cc
-    cli/export_command.cc
-    cli/health_command.cc
-    cli/import_command.cc
-    cli/input.cc
-    cli/json_values.cc
-    cli/node_command.cc
-    cli/plan_command.cc
-    cli/printer.cc
-    cli/progress.cc
-    cli/record_format.cc
-    cli/scan_command.cc
-    cli/shard_command.cc
-    cli/step_command.cc
-    cli/text_encoding.cc
-    cli/txn_command.cc
+    cli/commands/admin_operation.cc
+    cli/commands/cluster_command.cc
+    cli/commands/data_commands.cc
+    cli/commands/debug_wal_command.cc
+    cli/commands/export_command.cc
+    cli/commands/health_command.cc
+    cli/commands/import_command.cc
+    cli/commands/node_command.cc
+    cli/commands/op_command.cc
+    cli/commands/plan_command.cc
+    cli/commands/scan_command.cc
+    cli/commands/shard_command.cc
+    cli/commands/txn_command.cc
+    cli/io/context.cc
+    cli/io/duration_text.cc
+    cli/io/exit_code.cc
+    cli/io/input.cc
+    cli/io/json_values.cc
+    cli/io/printer.cc
+    cli/io/progress.cc
+    cli/io/record_format.cc
+    cli/io/text_encoding.cc
   HEADERS
-    cli/admin_operation.h
-    cli/cluster_command.h
-    cli/context.h
-    cli/data_commands.h
-    cli/debug_wal_command.h
-    cli/duration_text.h
-    cli/environment.h
-    cli/exit_code.h
-    cli/health_command.h
-    cli/input.h
-    cli/json_values.h
-    cli/node_command.h
-    cli/plan_command.h
-    cli/printer.h
-    cli/progress.h
-    cli/record_format.h
-    cli/scan_command.h
-    cli/shard_command.h
-    cli/step_command.h
-    cli/text_encoding.h
-    cli/transfer_commands.h
-    cli/txn_command.h
+    cli/commands/admin_operation.h
+    cli/commands/cluster_command.h
+    cli/commands/data_commands.h
+    cli/commands/debug_wal_command.h
+    cli/commands/health_command.h
+    cli/commands/node_command.h
+    cli/commands/op_command.h
+    cli/commands/plan_command.h
+    cli/commands/scan_command.h
+    cli/commands/shard_command.h
+    cli/commands/transfer_commands.h
+    cli/commands/txn_command.h
+    cli/io/context.h
+    cli/io/duration_text.h
+    cli/io/environment.h
+    cli/io/exit_code.h
+    cli/io/input.h
+    cli/io/json_values.h
+    cli/io/printer.h
+    cli/io/progress.h
+    cli/io/record_format.h
+    cli/io/text_encoding.h
   DEPS
     flotilla::client
     nlohmann_json::nlohmann_json

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "base/check.h"
-#include "client/call_status.h"
+#include "client/calls/call_status.h"
 
 namespace flotilla::client {
 

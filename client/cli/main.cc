@@ -5,10 +5,10 @@
 #include <memory>
 #include <utility>
 
-#include "client/cli/environment.h"
+#include "client/cli/io/environment.h"
 #include "client/endpoints.h"
-#include "client/grpc_cluster.h"
-#include "client/grpc_connection.h"
+#include "client/shell/grpc_cluster.h"
+#include "client/shell/grpc_connection.h"
 
 namespace flotilla::client::cli {
 

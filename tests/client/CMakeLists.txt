@@ -3,6 +3,7 @@ flotilla_test(client
     cli_node_test.cc
     cli_shard_test.cc
     cli_test.cc
+    cluster_admin_test.cc
     cluster_health_test.cc
     core_fixture.h
     core_parts_test.cc
@@ -19,7 +20,6 @@ flotilla_test(client
     future_test.cc
     kv_client_contract.cc
     kv_client_contract.h
-    shard_admin_test.cc
     status_test.cc
     text_encoding_test.cc
     virtual_time.cc

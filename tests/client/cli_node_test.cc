@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/cli/environment.h"
+#include "client/cli/io/environment.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "client/cli/environment.h"
+#include "client/cli/io/environment.h"
 #include "flotilla/testing/fake_kv_client.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -5,13 +5,13 @@
 #include <vector>
 
 #include "base/random.h"
-#include "client/backoff.h"
-#include "client/circuit_breaker.h"
-#include "client/deadline_wheel.h"
-#include "client/operation.h"
-#include "client/route_table.h"
-#include "client/server_error.h"
-#include "client/write_session.h"
+#include "client/calls/backoff.h"
+#include "client/calls/deadline_wheel.h"
+#include "client/calls/operation.h"
+#include "client/calls/server_error.h"
+#include "client/calls/write_session.h"
+#include "client/routing/circuit_breaker.h"
+#include "client/routing/route_table.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// Whom the client asks while nodes tell it what is not so (client/node_search.h).
+// Whom the client asks while nodes tell it what is not so (client/calls/node_search.h).
 #include <algorithm>
 #include <map>
 #include <set>
@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "client/node_search.h"
+#include "client/calls/node_search.h"
 #include "tests/client/core_fixture.h"
 #include <gtest/gtest.h>
 

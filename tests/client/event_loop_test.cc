@@ -1,7 +1,7 @@
 #include <chrono>
 
 #include "base/posix_clock.h"
-#include "client/grpc_event_loop.h"
+#include "client/shell/grpc_event_loop.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::client {

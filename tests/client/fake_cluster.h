@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "client/kv_channel.h"
+#include "client/routing/kv_channel.h"
 #include "tests/client/virtual_time.h"
 
 namespace flotilla::client {

@@ -1,8 +1,8 @@
-#include "client/cli/text_encoding.h"
+#include "client/cli/io/text_encoding.h"
 
 #include "base/random.h"
-#include "client/cli/duration_text.h"
-#include "client/cli/record_format.h"
+#include "client/cli/io/duration_text.h"
+#include "client/cli/io/record_format.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::client::cli {

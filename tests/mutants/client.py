@@ -7,7 +7,7 @@ MUTANTS = [
         name="retry_under_another_number",
         wrong="Every try of a write has a sequence number of its own.",
         changes=(
-            Change("client/node_link.cc",
+            Change("client/routing/node_link.cc",
                    "    out.sequence = call.sequence;\n",
                    "    out.sequence = call.sequence + (call.tries - 1) * uint64_t{1'000'000};\n"),
         ),
@@ -16,7 +16,7 @@ MUTANTS = [
         name="unknown_reported_as_failed",
         wrong="A write that may have happened is reported as one that did not.",
         changes=(
-            Change("client/call_status.cc",
+            Change("client/calls/call_status.cc",
                    "return call.ambiguous || under_way ? Outcome::kUnknown : "
                    "Outcome::kNotApplied;",
                    "return call.ambiguous && !under_way ? Outcome::kNotApplied : "
@@ -45,7 +45,7 @@ MUTANTS = [
         name="unanswered_write_acknowledged",
         wrong="The client lets the shard forget the answers to writes that are still under way.",
         changes=(
-            Change("client/write_session.cc",
+            Change("client/calls/write_session.cc",
                    "return writes_.empty() ? next_sequence_ : writes_.front().sequence;",
                    "return writes_.empty() ? next_sequence_ : writes_.back().sequence;"),
         ),
@@ -54,7 +54,7 @@ MUTANTS = [
         name="linearizable_read_asked_for_as_stale",
         wrong="The level that the caller asked for does not reach the node.",
         changes=(
-            Change("client/node_link.cc",
+            Change("client/routing/node_link.cc",
                    "  out.level = call.call.level;\n",
                    "  out.level = call.is_write ? call.call.level : ReadLevel::kStale;\n"),
         ),
@@ -63,7 +63,7 @@ MUTANTS = [
         name="range_delete_is_done_by_one_shard",
         wrong="What one shard has deleted of a range counts for all.",
         changes=(
-            Change("client/spread_delete.cc",
+            Change("client/spread/spread_delete.cc",
                    "  cover_.Add(*deletion.arc);\n",
                    "  cover_.Add(sharding::Arc());\n"),
         ),
@@ -72,7 +72,7 @@ MUTANTS = [
         name="read_of_many_shards_is_mixed_up",
         wrong="Rows of a part of a read are taken for those of the first keys of the whole.",
         changes=(
-            Change("client/spread_get.cc",
+            Change("client/spread/spread_get.cc",
                    "result_.entries[keys[i]] = std::move(got.entries[i]);",
                    "result_.entries[i] = std::move(got.entries[i]);"),
         ),
@@ -81,10 +81,10 @@ MUTANTS = [
         name="advice_is_always_followed",
         wrong="The client goes where it is sent, however often that was in vain.",
         changes=(
-            Change("client/node_search.h",
+            Change("client/calls/node_search.h",
                    "return vain_ < 2 || was_in_ring_;",
                    "return vain_ < 2 || was_in_ring_ || vain_ > 0;"),
-            Change("client/node_set.cc",
+            Change("client/routing/node_set.cc",
                    "  if (links_[favourite_].get() == &link) "
                    "favourite_ = (favourite_ + 1) % links_.size();\n",
                    "  (void)link;\n"),

@@ -15,9 +15,7 @@ SHELLS = (
     "base/posix_",
     "bench/",
     "client/cli/",
-    "client/cli_",
-    "client/grpc_",
-    "client/threads_",
+    "client/shell/",
     "server/",
     "storage/disks/forgetful_",  # a whole process writes through it
     "storage/leveldb/",  # LevelDB has threads of its own

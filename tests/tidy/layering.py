@@ -21,7 +21,7 @@ FOLDERS = set(ARROWS) | {"proto", "tests"}
 # Files inside a folder that may include more than their folder: a prefix of the path, and what.
 SUB_AREAS = {
     # Prints a node's write-ahead log; part of the CLI because that is where operators look.
-    "client/cli/debug_": {"storage", "raft", "kv"},
+    "client/cli/commands/debug_": {"storage", "raft", "kv"},
 }
 
 # What users of the installed package compile: the standard library and each other, nothing else.

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/operation.h"
+#include "client/calls/operation.h"
 #include "tests/simulation/cluster/operation_source.h"
 #include "tests/simulation/cluster/workload.h"
 #include "tests/simulation/history.h"

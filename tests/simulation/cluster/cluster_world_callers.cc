@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/wire_codec.h"
+#include "client/wire/wire_codec.h"
 #include "flotilla/v1/kv.pb.h"
 #include "kv/command.h"
 #include "kv/result.h"

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "client/operation.h"
+#include "client/calls/operation.h"
 #include "tests/simulation/cluster/workload.h"
 #include "tests/simulation/history.h"
 

@@ -3,8 +3,8 @@
 #include <utility>
 #include <variant>
 
-#include "client/spread_call.h"
-#include "client/wire_codec.h"
+#include "client/spread/spread_call.h"
+#include "client/wire/wire_codec.h"
 #include "flotilla/v1/kv.pb.h"
 #include "tests/simulation/cluster/call_notes.h"
 

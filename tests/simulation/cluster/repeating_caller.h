@@ -13,7 +13,7 @@
 
 #include "base/ids.h"
 #include "base/random.h"
-#include "client/server_error.h"
+#include "client/calls/server_error.h"
 #include "tests/simulation/cluster/operation_source.h"
 #include "tests/simulation/cluster/workload.h"
 #include "tests/simulation/history.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <variant>
 
-#include "client/spread_call.h"
+#include "client/spread/spread_call.h"
 #include "tests/simulation/cluster/call_notes.h"
 
 namespace flotilla::simulation {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/wire_codec.h"
+#include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster.pb.h"
 #include "flotilla/v1/kv.pb.h"
 

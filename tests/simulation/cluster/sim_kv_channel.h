@@ -14,7 +14,7 @@
 
 #include "base/clock.h"
 #include "base/executor.h"
-#include "client/kv_channel.h"
+#include "client/routing/kv_channel.h"
 #include "tests/simulation/cluster/sim_stream.h"
 #include "tests/simulation/run_record.h"
 #include "tests/simulation/sim_network.h"

@@ -1,0 +1,95 @@
+#include "client/calls/session_keeper.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+
+namespace flotilla::client {
+
+SessionKeeper::Admission SessionKeeper::Admit(PendingCall& call, ShardId shard, MonoTime now) {
+  if (call.session != nullptr) return Admission::kAdmitted;
+  ShardState& state = shards_[shard];
+  if (now - state.used_at > limits_.idle_limit) state.current.reset();
+  const bool full = state.current != nullptr && !state.current->HasRoom();
+  if (full && IsShared(*state.current)) state.current.reset();
+  if (state.current == nullptr || !state.current->HasRoom()) {
+    call.stage = PendingCall::Stage::kWaiting;
+    state.waiting.PushBack(call);
+    if (state.current != nullptr || state.opening) return Admission::kWaits;
+    state.opening = true;
+    state.delayed_by = Status();
+    return Admission::kNeedsSession;
+  }
+  call.session = state.current;
+  call.sequence = next_sequence_++;
+  call.session_position = state.current->Admit(call.sequence);
+  call.session_inherited = state.inherited;
+  state.used_at = now;
+  return Admission::kAdmitted;
+}
+
+void SessionKeeper::Opened(ShardId shard, std::string token, MonoTime now) {
+  ShardState& state = shards_[shard];
+  FLOTILLA_CHECK(state.opening);
+  state.opening = false;
+  state.current = std::make_shared<WriteSession>(std::move(token), limits_.window);
+  state.inherited = false;
+  state.used_at = now;
+}
+
+void SessionKeeper::OpeningFailed(ShardId shard) { shards_[shard].opening = false; }
+
+void SessionKeeper::OpeningDelayed(ShardId shard, const Status& why) {
+  shards_[shard].delayed_by = why;
+}
+
+Status SessionKeeper::WhatDelaysOpening(ShardId shard) const {
+  const auto found = shards_.find(shard);
+  return found == shards_.end() || !found->second.opening ? Status() : found->second.delayed_by;
+}
+
+void SessionKeeper::Inherit(ShardId child, ShardId parent) {
+  const auto from = shards_.find(parent);
+  if (from == shards_.end() || from->second.current == nullptr) return;
+  ShardState& state = shards_[child];
+  if (state.current != nullptr || state.opening) return;
+  state.current = from->second.current;
+  state.used_at = from->second.used_at;
+  state.inherited = true;
+}
+
+void SessionKeeper::Drop(ShardId shard, const WriteSession& session) {
+  ShardState& state = shards_[shard];
+  if (state.current.get() == &session) state.current.reset();
+}
+
+bool SessionKeeper::IsShared(const WriteSession& session) const {
+  return std::count_if(shards_.begin(), shards_.end(), [&session](const auto& shard) {
+           return shard.second.current.get() == &session;
+         }) > 1;
+}
+
+void SessionKeeper::End(PendingCall& call) {
+  if (call.session == nullptr) return;
+  call.session->End(call.session_position);
+  call.session.reset();
+}
+
+PendingCall* SessionKeeper::NextReady() {
+  for (auto& [shard, state] : shards_) {
+    if (state.waiting.empty()) continue;
+    const bool ready = state.current == nullptr
+                           ? !state.opening
+                           : state.current->HasRoom() || IsShared(*state.current);
+    if (ready) return state.waiting.PopFront();
+  }
+  return nullptr;
+}
+
+PendingCall* SessionKeeper::NextWaiting(ShardId shard) {
+  auto found = shards_.find(shard);
+  return found == shards_.end() ? nullptr : found->second.waiting.PopFront();
+}
+
+}  // namespace flotilla::client

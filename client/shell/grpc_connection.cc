@@ -1,0 +1,107 @@
+#include "client/shell/grpc_connection.h"
+
+#include <algorithm>
+#include <functional>
+#include <string_view>
+#include <thread>
+
+#include "base/posix_clock.h"
+#include "base/posix_name_resolver.h"
+#include <grpcpp/create_channel.h>
+#include <grpcpp/security/credentials.h>
+#include <grpcpp/support/channel_arguments.h>
+
+namespace flotilla::client {
+
+namespace {
+
+// The server sends up to 16 MiB in one message.
+constexpr int kMaxMessageBytes = 32 << 20;
+// A lost peer is noticed by its silence long before; this is for idle connections. The server
+// allows pings twice as often.
+constexpr int kKeepAliveMs = 10'000;
+constexpr int kKeepAliveTimeoutMs = 3'000;
+// Of several addresses of a host the first may be one where packets vanish.
+constexpr int kOneOfSeveralMs = 1'000;
+constexpr Duration kNameIntervalLeast = std::chrono::microseconds(250);
+constexpr Duration kNameIntervalMost = std::chrono::milliseconds(10);
+
+}  // namespace
+
+std::shared_ptr<grpc::Channel> Dial(const DialTarget& target) {
+  if (!target.is_known()) return grpc::CreateChannel(target.endpoint, nullptr);
+  grpc::ChannelArguments arguments;
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepAliveMs);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepAliveTimeoutMs);
+  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  // gRPC is given addresses only: it would ask for the name within the time for connecting, and
+  // anew for every connection.
+  arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, target.endpoint);
+  if (target.uri.find(',') != std::string::npos) {
+    // Despite its name this is also how long one attempt to connect may take.
+    arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kOneOfSeveralMs);
+  }
+  // Proxies of the environment are for the web, not for the store next door.
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
+  arguments.SetMaxSendMessageSize(kMaxMessageBytes);
+  return grpc::CreateCustomChannel(target.uri, grpc::InsecureChannelCredentials(), arguments);
+}
+
+std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, Duration patience,
+                                     Duration first_patience) {
+  const PosixClock clock;
+  const MonoTime begun_at = clock.Now();
+  // Most are known in less than a millisecond.
+  for (Duration pause = kNameIntervalLeast;; pause = std::min(2 * pause, kNameIntervalMost)) {
+    std::vector<DialTarget> targets;
+    for (const std::string& endpoint : endpoints) {
+      targets.push_back(FindTarget(SystemNames(), endpoint));
+    }
+    const bool is_first =
+        std::none_of(targets.begin(), targets.end(), std::mem_fn(&DialTarget::is_known));
+    const bool is_settled = std::none_of(targets.begin(), targets.end(), [](const auto& target) {
+      return !target.is_known() && target.pending;
+    });
+    const Duration limit = is_first ? first_patience : patience;
+    if (is_settled || clock.Now() - begun_at >= limit) return targets;
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+namespace {
+
+// gRPC wraps what the system said into four layers of what it was trying.
+std::string Essence(const std::string& message) {
+  constexpr std::string_view kInnermost = "Failed to connect to remote host: ";
+  const size_t at = message.rfind(kInnermost);
+  return at == std::string::npos ? message : message.substr(at + kInnermost.size());
+}
+
+}  // namespace
+
+Status StatusOfCall(const grpc::Status& status, const DialTarget& target) {
+  if (!target.is_known()) {
+    return Status(StatusCode::kUnavailable, target.endpoint + ": " + target.DescribeFailure(),
+                  reason::kUnreachable);
+  }
+  const auto code =
+      status.ok() ? StatusCode::kUnavailable : static_cast<StatusCode>(status.error_code());
+  const std::string message =
+      status.ok() ? "the node closed the connection" : Essence(status.error_message());
+  const bool away = code == StatusCode::kUnavailable || code == StatusCode::kCancelled;
+  return Status(code, target.endpoint + ": " + message,
+                away ? reason::kUnreachable : std::string_view());
+}
+
+Status TakeFailure(const grpc::Status& status, const DialTarget& target) {
+  Status failure = StatusOfCall(status, target);
+  // A node that answers says why it refuses, or at least not this.
+  const bool silent =
+      failure.reason() == reason::kUnreachable || failure.code() == StatusCode::kDeadlineExceeded;
+  if (silent && target.is_known()) SystemNames().ReportUnreachable(target.host, target.address);
+  return failure;
+}
+
+}  // namespace flotilla::client
