@@ -1,6 +1,6 @@
 // What every Disk does: the real one, the simulated one, and those that tests put over the real
-// one. What a crash does is tested where there can be one: tests/simulation/sim_disk_test.cc and
-// tests/storage/forgetful_disk_test.cc.
+// one. What a crash does is tested where there can be one:
+// tests/simulation/machine/sim_disk_test.cc and tests/storage/forgetful_disk_test.cc.
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -16,7 +16,7 @@
 #include "base/posix_disk.h"
 #include "storage/disks/forgetful_disk.h"
 #include "storage/disks/never_syncing_disk.h"
-#include "tests/simulation/sim_disk.h"
+#include "tests/simulation/machine/sim_disk.h"
 #include <gtest/gtest.h>
 
 namespace flotilla {

@@ -10,10 +10,10 @@
 
 #include "node/peer/address_codec.h"
 #include "tests/node/fake_transport.h"
-#include "tests/simulation/sim_clock.h"
-#include "tests/simulation/sim_disk.h"
-#include "tests/simulation/sim_executor.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/machine/sim_clock.h"
+#include "tests/simulation/machine/sim_disk.h"
+#include "tests/simulation/machine/sim_executor.h"
+#include "tests/simulation/machine/sim_world.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {

@@ -6,7 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/simulation/sim_disk.h"
+#include "tests/simulation/machine/sim_disk.h"
 
 namespace flotilla::server {
 namespace {

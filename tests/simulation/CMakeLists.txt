@@ -1,27 +1,27 @@
 # The simulated machine: the ports of base/ on an event queue. Unit tests elsewhere use its disk.
 flotilla_library(simulation
   SOURCES
-    event_queue.cc
-    sim_clock.cc
-    sim_disk.cc
-    sim_executor.cc
-    sim_file_image.cc
-    sim_folder_tree.cc
-    sim_machine.cc
-    sim_network.cc
-    sim_sequence.cc
-    sim_world.cc
+    machine/event_queue.cc
+    machine/sim_clock.cc
+    machine/sim_disk.cc
+    machine/sim_executor.cc
+    machine/sim_file_image.cc
+    machine/sim_folder_tree.cc
+    machine/sim_machine.cc
+    machine/sim_network.cc
+    machine/sim_sequence.cc
+    machine/sim_world.cc
   HEADERS
-    event_queue.h
-    sim_clock.h
-    sim_disk.h
-    sim_executor.h
-    sim_file_image.h
-    sim_folder_tree.h
-    sim_machine.h
-    sim_network.h
-    sim_sequence.h
-    sim_world.h
+    machine/event_queue.h
+    machine/sim_clock.h
+    machine/sim_disk.h
+    machine/sim_executor.h
+    machine/sim_file_image.h
+    machine/sim_folder_tree.h
+    machine/sim_machine.h
+    machine/sim_network.h
+    machine/sim_sequence.h
+    machine/sim_world.h
   DEPS
     flotilla::base
     absl::flat_hash_map
@@ -30,9 +30,9 @@ flotilla_library(simulation
 # How whole nodes reach each other in it.
 flotilla_library(simulation_transport
   SOURCES
-    sim_transport.cc
+    machine/sim_transport.cc
   HEADERS
-    sim_transport.h
+    machine/sim_transport.h
   DEPS
     flotilla::node
     flotilla::simulation
@@ -41,48 +41,48 @@ flotilla_library(simulation_transport
 # What clients were told, in memory and in files, and whether a correct store can have said so.
 flotilla_library(history
   SOURCES
-    awaited_values.cc
-    call_traits.cc
-    failing_window.cc
-    finding_words.cc
-    hindsight.cc
-    history.cc
-    history_checks.cc
-    history_reader.cc
-    history_text.cc
-    history_writer.cc
-    linearizability.cc
-    marks.cc
-    recorded_fields.cc
-    recorded_slots.cc
-    recording.cc
-    recording_judge.cc
-    recording_report.cc
-    scan_reports.cc
-    slot_model.cc
-    text_digest.cc
-    version_check.cc
+    history/awaited_values.cc
+    history/call_traits.cc
+    history/failing_window.cc
+    history/hindsight.cc
+    history/history.cc
+    history/history_checks.cc
+    history/history_text.cc
+    history/history_writer.cc
+    history/linearizability.cc
+    history/slot_model.cc
+    history/text_digest.cc
+    history/version_check.cc
+    recording/finding_words.cc
+    recording/history_reader.cc
+    recording/marks.cc
+    recording/recorded_fields.cc
+    recording/recorded_slots.cc
+    recording/recording.cc
+    recording/recording_judge.cc
+    recording/recording_report.cc
+    recording/scan_reports.cc
   HEADERS
-    awaited_values.h
-    call_traits.h
-    failing_window.h
-    finding_words.h
-    hindsight.h
-    history.h
-    history_checks.h
-    history_reader.h
-    history_text.h
-    history_writer.h
-    linearizability.h
-    marks.h
-    recorded_fields.h
-    recorded_slots.h
-    recording.h
-    recording_judge.h
-    recording_report.h
-    scan_reports.h
-    slot_model.h
-    text_digest.h
+    history/awaited_values.h
+    history/call_traits.h
+    history/failing_window.h
+    history/hindsight.h
+    history/history.h
+    history/history_checks.h
+    history/history_text.h
+    history/history_writer.h
+    history/linearizability.h
+    history/slot_model.h
+    history/text_digest.h
+    recording/finding_words.h
+    recording/history_reader.h
+    recording/marks.h
+    recording/recorded_fields.h
+    recording/recorded_slots.h
+    recording/recording.h
+    recording/recording_judge.h
+    recording/recording_report.h
+    recording/scan_reports.h
   DEPS
     absl::flat_hash_map
     absl::status
@@ -97,92 +97,92 @@ flotilla_library(history
 # What lives in such a world, what breaks it, and what it is checked against.
 flotilla_library(simulation_worlds
   SOURCES
-    cluster/call_notes.cc
+    run_record.cc
+    shrink.cc
+    sweep.cc
+    sweep_settings.cc
+    sweep_summary.cc
+    cluster/clients/call_notes.cc
+    cluster/clients/operation_source.cc
+    cluster/clients/repeating_caller.cc
+    cluster/clients/sim_client.cc
+    cluster/clients/sim_client_worker.cc
+    cluster/clients/sim_front_door.cc
+    cluster/clients/sim_kv_channel.cc
+    cluster/clients/sim_stream.cc
+    cluster/clients/streamed_scan.cc
+    cluster/clients/workload.cc
     cluster/cluster_host.cc
-    cluster/cluster_oracle.cc
     cluster/cluster_world.cc
     cluster/cluster_world_callers.cc
     cluster/cluster_world_clients.cc
     cluster/cluster_world_end.cc
     cluster/cluster_world_leftovers.cc
-    cluster/cluster_world_promptness.cc
     cluster/cluster_world_load.cc
     cluster/cluster_world_members.cc
     cluster/cluster_world_operations.cc
+    cluster/cluster_world_promptness.cc
     cluster/cluster_world_shards.cc
     cluster/crash_at_line.cc
     cluster/cut_at_snapshot.cc
     cluster/fault_atlas.cc
-    cluster/state_witness.cc
+    cluster/oracle/cluster_oracle.cc
+    cluster/oracle/group_oracle.cc
+    cluster/oracle/state_witness.cc
+    cluster/oracle/watched_engine.cc
+    cluster/oracle/watched_node.cc
+    cluster/promptness.cc
+    faults/fault_chain.cc
+    faults/fault_schedule.cc
+    faults/nemesis.cc
+    faults/partition.cc
+    faults/swarm.cc
     raft/model_log.cc
-    fault_chain.cc
-    fault_schedule.cc
-    nemesis.cc
-    partition.cc
     raft/raft_host.cc
     raft/raft_oracle.cc
     raft/raft_replica.cc
     raft/raft_wire.cc
     raft/raft_world.cc
     raft/raft_world_liveness.cc
-    run_record.cc
-    cluster/group_oracle.cc
-    cluster/promptness.cc
-    cluster/sim_client.cc
-    cluster/watched_engine.cc
-    cluster/watched_node.cc
-    shrink.cc
-    cluster/operation_source.cc
-    cluster/repeating_caller.cc
-    cluster/sim_client_worker.cc
-    cluster/sim_front_door.cc
-    cluster/sim_kv_channel.cc
-    cluster/sim_stream.cc
-    cluster/streamed_scan.cc
-    cluster/workload.cc
-    sweep.cc
-    sweep_settings.cc
-    sweep_summary.cc
-    swarm.cc
   HEADERS
-    cluster/call_notes.h
+    run_record.h
+    shrink.h
+    sweep.h
+    sweep_settings.h
+    sweep_summary.h
+    cluster/clients/call_notes.h
+    cluster/clients/operation_source.h
+    cluster/clients/repeating_caller.h
+    cluster/clients/sim_client.h
+    cluster/clients/sim_client_worker.h
+    cluster/clients/sim_front_door.h
+    cluster/clients/sim_kv_channel.h
+    cluster/clients/sim_stream.h
+    cluster/clients/streamed_scan.h
+    cluster/clients/workload.h
     cluster/cluster_host.h
-    cluster/cluster_oracle.h
     cluster/cluster_world.h
     cluster/crash_at_line.h
     cluster/cut_at_snapshot.h
     cluster/fault_atlas.h
-    cluster/state_witness.h
+    cluster/oracle/cluster_oracle.h
+    cluster/oracle/group_oracle.h
+    cluster/oracle/state_witness.h
+    cluster/oracle/watched_engine.h
+    cluster/oracle/watched_node.h
+    cluster/oracle/watched_transport.h
+    cluster/promptness.h
+    faults/fault_chain.h
+    faults/fault_schedule.h
+    faults/nemesis.h
+    faults/partition.h
+    faults/swarm.h
     raft/model_log.h
-    fault_chain.h
-    fault_schedule.h
-    nemesis.h
-    partition.h
     raft/raft_host.h
     raft/raft_oracle.h
     raft/raft_replica.h
     raft/raft_wire.h
     raft/raft_world.h
-    run_record.h
-    cluster/group_oracle.h
-    cluster/promptness.h
-    cluster/sim_client.h
-    cluster/watched_engine.h
-    cluster/watched_node.h
-    cluster/watched_transport.h
-    shrink.h
-    cluster/operation_source.h
-    cluster/repeating_caller.h
-    cluster/sim_client_worker.h
-    cluster/sim_front_door.h
-    cluster/sim_kv_channel.h
-    cluster/sim_stream.h
-    cluster/streamed_scan.h
-    cluster/workload.h
-    sweep.h
-    sweep_settings.h
-    sweep_summary.h
-    swarm.h
   DEPS
     flotilla::client_core
     flotilla::history
@@ -200,30 +200,30 @@ flotilla_library(simulation_worlds
 
 flotilla_test(simulation
   SOURCES
-    cluster/cluster_oracle_test.cc
+    shrink_test.cc
+    sweep_test.cc
+    cluster/clients/sim_stream_test.cc
     cluster/crash_at_line_test.cc
     cluster/cut_at_snapshot_test.cc
-    cluster/quiet_world.h
-    cluster/group_oracle_test.cc
-    cluster/sim_stream_test.cc
-    event_queue_test.cc
-    fault_chain_test.cc
-    fault_schedule_test.cc
-    history_checks_test.cc
-    linearizability_test.cc
-    nemesis_test.cc
     cluster/fault_atlas_test.cc
-    partition_test.cc
-    random_history.cc
-    random_history.h
-    random_history_test.cc
-    shrink_test.cc
-    sim_disk_test.cc
-    sim_machine_test.cc
-    sim_network_test.cc
-    sim_transport_test.cc
-    sim_world_test.cc
-    sweep_test.cc
+    cluster/oracle/cluster_oracle_test.cc
+    cluster/oracle/group_oracle_test.cc
+    cluster/quiet_world.h
+    faults/fault_chain_test.cc
+    faults/fault_schedule_test.cc
+    faults/nemesis_test.cc
+    faults/partition_test.cc
+    history/history_checks_test.cc
+    history/linearizability_test.cc
+    history/random_history.cc
+    history/random_history.h
+    history/random_history_test.cc
+    machine/event_queue_test.cc
+    machine/sim_disk_test.cc
+    machine/sim_machine_test.cc
+    machine/sim_network_test.cc
+    machine/sim_transport_test.cc
+    machine/sim_world_test.cc
   DEPS
     flotilla::simulation
     flotilla::simulation_transport
@@ -233,27 +233,27 @@ flotilla_test(simulation
 # Of files, whoever wrote them.
 flotilla_test(history
   SOURCES
-    history_writer_test.cc
-    random_history.cc
-    random_history.h
-    recorded_run.cc
-    recorded_run.h
-    recorded_run_test.cc
-    recording_judge_test.cc
-    recording_test.cc
-    story.cc
-    story.h
+    history/random_history.cc
+    history/random_history.h
+    recording/history_writer_test.cc
+    recording/recorded_run.cc
+    recording/recorded_run.h
+    recording/recorded_run_test.cc
+    recording/recording_judge_test.cc
+    recording/recording_test.cc
+    recording/story.cc
+    recording/story.h
   DEPS
     flotilla::history
 )
 # It makes a hundred thousand calls, each in JSON.
-set_source_files_properties(recorded_run.cc PROPERTIES COMPILE_OPTIONS -O2)
+set_source_files_properties(recording/recorded_run.cc PROPERTIES COMPILE_OPTIONS -O2)
 
 flotilla_test(flotilla_simulation
   SOURCES
+    regression_seeds.h
     cluster/cluster_sweep_test.cc
     raft/raft_sweep_test.cc
-    regression_seeds.h
   DEPS
     flotilla::simulation_worlds
   LABEL simulation
@@ -270,6 +270,7 @@ flotilla_test(scenarios
     scenarios/findings_about_leaders_test.cc
     scenarios/findings_about_members_test.cc
     scenarios/findings_about_reads_test.cc
+    scenarios/jepsen_findings.h
     scenarios/mit_3a_test.cc
     scenarios/mit_3b_test.cc
     scenarios/mit_3c_test.cc
@@ -281,21 +282,20 @@ flotilla_test(scenarios
     scenarios/mit_5c_test.cc
     scenarios/mit_challenge_test.cc
     scenarios/power_cut.cc
+    scenarios/power_cut.h
     scenarios/reshard_crash_test.cc
     scenarios/scenario.cc
+    scenarios/scenario.h
     scenarios/scenario_actors.cc
     scenarios/scenario_client.cc
-    scenarios/sharded_scenario.cc
-    scenarios/sharded_scenario_operator.cc
-    scenarios/storm.cc
-    scenarios/traffic.cc
-    scenarios/jepsen_findings.h
-    scenarios/power_cut.h
-    scenarios/scenario.h
     scenarios/scenario_client.h
     scenarios/scenario_seeds.h
+    scenarios/sharded_scenario.cc
     scenarios/sharded_scenario.h
+    scenarios/sharded_scenario_operator.cc
+    scenarios/storm.cc
     scenarios/storm.h
+    scenarios/traffic.cc
     scenarios/traffic.h
   DEPS
     flotilla::simulation_worlds

@@ -9,8 +9,8 @@
 #include <string>
 
 #include "CLI/CLI.hpp"
-#include "tests/simulation/recording.h"
-#include "tests/simulation/recording_judge.h"
+#include "tests/simulation/recording/recording.h"
+#include "tests/simulation/recording/recording_judge.h"
 
 namespace flotilla::simulation {
 namespace {

@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/machine/sim_world.h"
 
 namespace flotilla::simulation {
 

@@ -9,9 +9,9 @@
 #include "base/posix_clock.h"
 #include "base/posix_disk.h"
 #include "storage/leveldb/leveldb_engine_source.h"
-#include "tests/simulation/sim_clock.h"
-#include "tests/simulation/sim_executor.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/machine/sim_clock.h"
+#include "tests/simulation/machine/sim_executor.h"
+#include "tests/simulation/machine/sim_world.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {

@@ -14,7 +14,7 @@
 #include "base/mutex.h"
 #include "storage/engine.h"
 #include "storage/leveldb/leveldb_engine.h"
-#include "tests/simulation/sim_disk.h"
+#include "tests/simulation/machine/sim_disk.h"
 #include "tests/support/map_engine.h"
 
 namespace flotilla::storage {

@@ -12,7 +12,7 @@
 #include "base/posix_disk.h"
 #include "base/random.h"
 #include "storage/disks/never_syncing_disk.h"
-#include "tests/simulation/sim_disk.h"
+#include "tests/simulation/machine/sim_disk.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {

@@ -14,8 +14,8 @@
 #include "storage/leveldb/leveldb_manifest.h"
 #include "storage/leveldb/leveldb_recovery.h"
 #include "storage/leveldb/leveldb_table_check.h"
-#include "tests/simulation/sim_clock.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/machine/sim_clock.h"
+#include "tests/simulation/machine/sim_world.h"
 #include "tests/storage/engine_world.h"
 #include <gtest/gtest.h>
 

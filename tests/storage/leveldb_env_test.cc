@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "tests/simulation/sim_clock.h"
-#include "tests/simulation/sim_disk.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/machine/sim_clock.h"
+#include "tests/simulation/machine/sim_disk.h"
+#include "tests/simulation/machine/sim_world.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "storage/leveldb/leveldb_manifest.h"
-#include "tests/simulation/sim_disk.h"
+#include "tests/simulation/machine/sim_disk.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {

@@ -15,11 +15,11 @@
 #include "base/ids.h"
 #include "base/logger.h"
 #include "storage/log.h"
-#include "tests/simulation/sim_clock.h"
-#include "tests/simulation/sim_disk.h"
-#include "tests/simulation/sim_executor.h"
-#include "tests/simulation/sim_sequence.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/machine/sim_clock.h"
+#include "tests/simulation/machine/sim_disk.h"
+#include "tests/simulation/machine/sim_executor.h"
+#include "tests/simulation/machine/sim_sequence.h"
+#include "tests/simulation/machine/sim_world.h"
 
 namespace flotilla::storage {
 

@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "tests/simulation/sim_clock.h"
-#include "tests/simulation/sim_disk.h"
-#include "tests/simulation/sim_executor.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/machine/sim_clock.h"
+#include "tests/simulation/machine/sim_disk.h"
+#include "tests/simulation/machine/sim_executor.h"
+#include "tests/simulation/machine/sim_world.h"
 #include "tests/storage/engine_world.h"
 #include "tests/support/golden_file.h"
 #include "tests/support/map_state_store.h"

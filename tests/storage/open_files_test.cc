@@ -17,7 +17,7 @@
 #include "base/random.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 #include "storage/leveldb/leveldb_recovery.h"
-#include "tests/simulation/sim_disk.h"
+#include "tests/simulation/machine/sim_disk.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {

@@ -3,7 +3,7 @@
 #include <memory>
 #include <string>
 
-#include "tests/simulation/sim_disk.h"
+#include "tests/simulation/machine/sim_disk.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {

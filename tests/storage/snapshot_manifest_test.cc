@@ -3,7 +3,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "storage/snapshot/snapshot_files.h"
-#include "tests/simulation/sim_disk.h"
+#include "tests/simulation/machine/sim_disk.h"
 #include "tests/support/golden_file.h"
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "storage/snapshot/snapshot_files.h"
-#include "tests/simulation/sim_transport.h"
+#include "tests/simulation/machine/sim_transport.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {

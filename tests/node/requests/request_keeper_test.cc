@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "node/api/errors.h"
-#include "tests/simulation/sim_clock.h"
-#include "tests/simulation/sim_executor.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/machine/sim_clock.h"
+#include "tests/simulation/machine/sim_executor.h"
+#include "tests/simulation/machine/sim_world.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {

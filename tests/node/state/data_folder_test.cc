@@ -5,8 +5,8 @@
 
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "tests/simulation/sim_disk.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/machine/sim_disk.h"
+#include "tests/simulation/machine/sim_world.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "tests/simulation/cluster/cluster_world.h"
-#include "tests/simulation/recording.h"
-#include "tests/simulation/recording_judge.h"
+#include "tests/simulation/recording/recording.h"
+#include "tests/simulation/recording/recording_judge.h"
 #include "tests/simulation/regression_seeds.h"
 #include "tests/simulation/sweep.h"
 #include "tests/simulation/sweep_settings.h"

@@ -4,9 +4,9 @@
 #include <string>
 
 #include "kv/directory.h"
-#include "tests/simulation/cluster/state_witness.h"
-#include "tests/simulation/history_writer.h"
-#include "tests/simulation/swarm.h"
+#include "tests/simulation/cluster/oracle/state_witness.h"
+#include "tests/simulation/faults/swarm.h"
+#include "tests/simulation/history/history_writer.h"
 
 namespace flotilla::simulation {
 

@@ -8,7 +8,7 @@
 #include "flotilla/v1/kv.pb.h"
 #include "kv/command.h"
 #include "kv/result.h"
-#include "tests/simulation/cluster/call_notes.h"
+#include "tests/simulation/cluster/clients/call_notes.h"
 #include "tests/simulation/cluster/cluster_world.h"
 
 namespace flotilla::simulation {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "tests/simulation/cluster/cluster_world.h"
-#include "tests/simulation/history_checks.h"
+#include "tests/simulation/history/history_checks.h"
 
 namespace flotilla::simulation {
 

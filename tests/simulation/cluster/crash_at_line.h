@@ -8,11 +8,11 @@
 #include <string_view>
 
 #include "base/random.h"
-#include "tests/simulation/fault_schedule.h"
-#include "tests/simulation/nemesis.h"
+#include "tests/simulation/faults/fault_schedule.h"
+#include "tests/simulation/faults/nemesis.h"
+#include "tests/simulation/machine/sim_machine.h"
+#include "tests/simulation/machine/sim_world.h"
 #include "tests/simulation/run_record.h"
-#include "tests/simulation/sim_machine.h"
-#include "tests/simulation/sim_world.h"
 
 namespace flotilla::simulation {
 

@@ -7,10 +7,10 @@
 #include <string_view>
 
 #include "base/random.h"
-#include "tests/simulation/fault_schedule.h"
+#include "tests/simulation/faults/fault_schedule.h"
+#include "tests/simulation/machine/sim_network.h"
+#include "tests/simulation/machine/sim_world.h"
 #include "tests/simulation/run_record.h"
-#include "tests/simulation/sim_network.h"
-#include "tests/simulation/sim_world.h"
 
 namespace flotilla::simulation {
 

@@ -13,7 +13,7 @@
 #include "base/random.h"
 #include "node/api/request.h"
 #include "tests/simulation/cluster/cluster_host.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/machine/sim_world.h"
 
 namespace flotilla::simulation {
 

@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "tests/simulation/machine/sim_machine.h"
 #include "tests/simulation/raft/model_log.h"
 #include "tests/simulation/raft/raft_replica.h"
-#include "tests/simulation/sim_machine.h"
 
 namespace flotilla::simulation {
 

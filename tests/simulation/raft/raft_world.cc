@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "tests/simulation/swarm.h"
+#include "tests/simulation/faults/swarm.h"
 
 namespace flotilla::simulation {
 

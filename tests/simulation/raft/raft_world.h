@@ -13,16 +13,16 @@
 #include <vector>
 
 #include "base/random.h"
-#include "tests/simulation/fault_chain.h"
-#include "tests/simulation/fault_schedule.h"
-#include "tests/simulation/nemesis.h"
+#include "tests/simulation/faults/fault_chain.h"
+#include "tests/simulation/faults/fault_schedule.h"
+#include "tests/simulation/faults/nemesis.h"
+#include "tests/simulation/machine/sim_machine.h"
+#include "tests/simulation/machine/sim_network.h"
+#include "tests/simulation/machine/sim_world.h"
 #include "tests/simulation/raft/model_log.h"
 #include "tests/simulation/raft/raft_host.h"
 #include "tests/simulation/raft/raft_oracle.h"
 #include "tests/simulation/run_record.h"
-#include "tests/simulation/sim_machine.h"
-#include "tests/simulation/sim_network.h"
-#include "tests/simulation/sim_world.h"
 
 namespace flotilla::simulation {
 

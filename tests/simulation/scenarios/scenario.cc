@@ -5,7 +5,7 @@
 #include <sstream>
 #include <utility>
 
-#include "tests/simulation/linearizability.h"
+#include "tests/simulation/history/linearizability.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::simulation {

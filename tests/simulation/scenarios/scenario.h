@@ -30,12 +30,12 @@
 
 #include "absl/status/status.h"
 #include "tests/simulation/cluster/cluster_host.h"
-#include "tests/simulation/history.h"
+#include "tests/simulation/history/history.h"
+#include "tests/simulation/machine/sim_network.h"
+#include "tests/simulation/machine/sim_world.h"
 #include "tests/simulation/run_record.h"
 #include "tests/simulation/scenarios/scenario_client.h"
 #include "tests/simulation/scenarios/traffic.h"
-#include "tests/simulation/sim_network.h"
-#include "tests/simulation/sim_world.h"
 
 namespace flotilla::simulation {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "tests/simulation/sim_machine.h"
+#include "tests/simulation/machine/sim_machine.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::simulation {

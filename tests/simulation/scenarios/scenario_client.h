@@ -16,8 +16,8 @@
 #include "kv/command.h"
 #include "kv/read.h"
 #include "node/api/request.h"
-#include "tests/simulation/history.h"
-#include "tests/simulation/sim_world.h"
+#include "tests/simulation/history/history.h"
+#include "tests/simulation/machine/sim_world.h"
 
 namespace flotilla::simulation {
 

@@ -4,8 +4,8 @@
 #include <sstream>
 
 #include "kv/directory.h"
-#include "tests/simulation/history_checks.h"
-#include "tests/simulation/linearizability.h"
+#include "tests/simulation/history/history_checks.h"
+#include "tests/simulation/history/linearizability.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::simulation {

@@ -26,8 +26,8 @@
 #include "absl/status/status.h"
 #include "sharding/node_record.h"
 #include "sharding/shard_descriptor.h"
-#include "tests/simulation/cluster/sim_client.h"
-#include "tests/simulation/history.h"
+#include "tests/simulation/cluster/clients/sim_client.h"
+#include "tests/simulation/history/history.h"
 #include "tests/simulation/scenarios/scenario.h"
 #include "tests/simulation/scenarios/scenario_seeds.h"
 

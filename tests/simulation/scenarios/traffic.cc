@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "kv/directory.h"
 #include "node/api/peer_transport.h"
-#include "tests/simulation/sim_transport.h"
+#include "tests/simulation/machine/sim_transport.h"
 
 namespace flotilla::simulation {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "node/peer/envelope.h"
-#include "tests/simulation/sim_network.h"
+#include "tests/simulation/machine/sim_network.h"
 
 namespace flotilla::simulation {
 
