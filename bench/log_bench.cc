@@ -91,16 +91,17 @@ class LogLoad {
     const ShardId id(group + 1);
     LogIndex& next = next_[group];
     if (next == LogIndex(1)) {
-      log_->Append(id, SnapshotRecord{.replica = ReplicaId(1), .generation = Generation(1)}, [] {});
+      log_->Enqueue(id, SnapshotRecord{.replica = ReplicaId(1), .generation = Generation(1)},
+                    [] {});
     } else if (next.value() % kCompactEvery < entries_per_append_) {
-      log_->Append(id, CompactRecord{.meta = {.index = next.prev(), .term = Term(1)}}, [] {});
+      log_->Enqueue(id, CompactRecord{.meta = {.index = next.prev(), .term = Term(1)}}, [] {});
     }
     AppendRecord record;
     for (uint64_t i = 0; i < entries_per_append_; ++i, ++next) {
       record.entries.push_back(
           {.index = next, .term = Term(1), .kind = raft::EntryKind::kCommand, .payload = payload_});
     }
-    log_->Append(id, std::move(record), [this, group] { Finish(group); });
+    log_->Enqueue(id, std::move(record), [this, group] { Finish(group); });
   }
 
   void Finish(uint64_t group) {

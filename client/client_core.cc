@@ -75,10 +75,10 @@ void ClientCore::Start(Call call) {
     Finish(pending, ClosedStatus(pending));
     return;
   }
-  Dispatch(pending);
+  Enqueue(pending);
 }
 
-void ClientCore::Dispatch(PendingCall& call) {
+void ClientCore::Enqueue(PendingCall& call) {
   const MonoTime now = clock_.Now();
   if (now >= call.call.deadline) {
     FinishLate(call);
@@ -197,7 +197,7 @@ void ClientCore::Refused(NodeLink& link, PendingCall& call, const ServerError& e
   // However busy it was at the parent, the session may have expired here.
   if (error.reason == Reason::kSessionUnknown && call.session_inherited && !call.ambiguous) {
     sessions_.End(call);
-    Dispatch(call);
+    Enqueue(call);
     return;
   }
   if (error.outcome == Outcome::kApplied || RemedyFor(error) == Remedy::kGiveUp) {
@@ -225,7 +225,7 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
                          error.route->leader_endpoint != link.endpoint();
       if (known && call.redirects < kRedirectsMax) {
         ++call.redirects;
-        Dispatch(call);
+        Enqueue(call);
         return;
       }
       break;
@@ -240,7 +240,7 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
     case Remedy::kNewSession:
       // The one that it had has never done anything for it, nor ever will.
       sessions_.End(call);
-      Dispatch(call);
+      Enqueue(call);
       return;
     case Remedy::kTryElsewhere:
       break;
@@ -294,7 +294,7 @@ void ClientCore::AwaitMap(PendingCall& call) {
 void ClientCore::ReleaseAwaitingLeader() {
   for (auto next = calls_.begin(); next != calls_.end();) {
     PendingCall& call = *next++;
-    if (call.stage == PendingCall::Stage::kBackingOff && call.awaits_leader) Dispatch(call);
+    if (call.stage == PendingCall::Stage::kBackingOff && call.awaits_leader) Enqueue(call);
   }
 }
 

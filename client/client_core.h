@@ -86,7 +86,7 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
 
   // The way of a call.
   void Start(Call call);
-  void Dispatch(PendingCall& call);
+  void Enqueue(PendingCall& call);
   const ShardRoute* RouteOf(const PendingCall& call) const;
   // Whether somebody has seen a newer version of the shard than the map shows.
   bool IsNews(const std::optional<RouteHint>& route) const;

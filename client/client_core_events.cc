@@ -31,7 +31,7 @@ void ClientCore::EndEvents() {
     finished.swap(finished_);
     if (release_cost_ != nullptr) release_cost_(std::exchange(ended_cost_, 0));
     for (auto& [done, result] : finished) done(std::move(result));
-    while (PendingCall* call = sessions_.NextReady()) Dispatch(*call);
+    while (PendingCall* call = sessions_.NextReady()) Enqueue(*call);
   } while (!finished_.empty());
   nodes_.FlushAll(routes_);
   SetTimer();
@@ -77,7 +77,7 @@ void ClientCore::OnDue(PendingCall& call, MonoTime now) {
   }
   switch (call.stage) {
     case PendingCall::Stage::kBackingOff:
-      Dispatch(call);
+      Enqueue(call);
       return;
     case PendingCall::Stage::kQueued:
     case PendingCall::Stage::kSent:
@@ -143,12 +143,12 @@ void ClientCore::OnLinkDown(NodeLink& link, const Status& why, CallQueue& sent, 
     call->link = nullptr;
     call->last_error = why;
     call->ambiguous = call->ambiguous || call->is_write;
-    Dispatch(*call);
+    Enqueue(*call);
   }
   while (PendingCall* call = unsent.PopFront()) {
     call->link = nullptr;
     call->last_error = why;
-    Dispatch(*call);
+    Enqueue(*call);
   }
 }
 
@@ -217,7 +217,7 @@ void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
   }
   CallQueue waiting;
   waiting.TakeAll(await_map_);
-  while (PendingCall* call = waiting.PopFront()) Dispatch(*call);
+  while (PendingCall* call = waiting.PopFront()) Enqueue(*call);
   LeaveDeposed();
   map_asked_ = nullptr;
   map_poll_.Unlink();

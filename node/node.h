@@ -241,8 +241,8 @@ class Node : public PeerEvents {
   // node that leads the directory accepts, as above. `done` when the operation is durable: from
   // then on it is carried out whoever dies. It says which one; one that does the same and runs
   // already is the same. Or it is not begun: kNotFound, kInvalidArgument, kFailedPrecondition as of
-  // CheckAsked; kUnavailable when the shard is being changed otherwise, or this node leads since a
-  // moment only.
+  // CheckRequestedStep; kUnavailable when the shard is being changed otherwise, or this node leads
+  // since a moment only.
   virtual void BeginOperation(const sharding::Step& step,
                               absl::AnyInvocable<void(absl::StatusOr<kv::OperationId>)> done) = 0;
 

@@ -54,33 +54,33 @@ void NodeImpl::OpenBalancer() {
 void NodeImpl::TickBalancer() {
   if (keeper_->directory() == nullptr) return balancer_->Forget();
   if (DirectoryReplica() == nullptr) return;
-  balancer_->Tick(SightOfBalancer(*keeper_->directory()), ReplicasWanted());
+  balancer_->Tick(ReportsForBalancer(*keeper_->directory()), ReplicasWanted());
 }
 
-ClusterSight NodeImpl::SightOfBalancer(const kv::Directory& directory) const {
-  ClusterSight sight = Sight(directory);
+ClusterReports NodeImpl::ReportsForBalancer(const kv::Directory& directory) const {
+  ClusterReports reports = Reports(directory);
   std::vector<ShardReport> own = DirectoryReplica()->Report();
-  if (own.empty()) return sight;
+  if (own.empty()) return reports;
   // It is never split.
   own.front().claim.counters = {};
   own.front().load_sample = {};
-  sight.directory_shard = std::move(own.front());
-  return sight;
+  reports.directory_shard = std::move(own.front());
+  return reports;
 }
 
-ClusterSight NodeImpl::Sight(const kv::Directory& directory) const {
-  ClusterSight sight{.directory = directory,
-                     .heard = keeper_->heard(),
-                     .leading_since = keeper_->leading_since(),
-                     .now = env_.clock.Now(),
-                     .directory_shard = std::nullopt,
-                     .wall_now = env_.clock.WallNow(),
-                     .connected_since = connected_};
+ClusterReports NodeImpl::Reports(const kv::Directory& directory) const {
+  ClusterReports reports{.directory = directory,
+                         .heard = keeper_->heard(),
+                         .leading_since = keeper_->leading_since(),
+                         .now = env_.clock.Now(),
+                         .directory_shard = std::nullopt,
+                         .wall_now = env_.clock.WallNow(),
+                         .connected_since = connected_};
   // Who has begun again may report before it is connected to.
   for (const auto& [node, record] : directory.nodes()) {
-    if (node != options_.node) sight.connected_since.try_emplace(node, sight.now);
+    if (node != options_.node) reports.connected_since.try_emplace(node, reports.now);
   }
-  return sight;
+  return reports;
 }
 
 DirectoryStatus NodeImpl::StatusOfDirectory() const {
@@ -92,26 +92,26 @@ DirectoryStatus NodeImpl::StatusOfDirectory() const {
     for (const auto& [node, record] : reporter_->nodes()) status.nodes.push_back(record);
     return status;
   }
-  const ClusterSight sight = Sight(*keeper_->directory());
-  status.map_version = sight.directory.shards().version();
-  for (const auto& [node, record] : sight.directory.nodes()) {
+  const ClusterReports reports = Reports(*keeper_->directory());
+  status.map_version = reports.directory.shards().version();
+  for (const auto& [node, record] : reports.directory.nodes()) {
     status.nodes.push_back(record);
-    status.heard.push_back({node, SilenceOf(node, sight)});
+    status.heard.push_back({node, SilenceOf(node, reports)});
   }
   for (const auto& [shard, step] : balancer_->under_way()) {
     status.under_way.push_back({.step = ToString(step.step),
                                 .shard = shard,
-                                .since = sight.now - step.begun,
+                                .since = reports.now - step.begun,
                                 .operation = step.operation,
                                 .progress = ProgressOf(step)});
   }
   // A new leader listens for a while before it takes up what it finds there.
-  for (const auto& [id, record] : sight.directory.operations()) {
+  for (const auto& [id, record] : reports.directory.operations()) {
     const ShardId shard = ShardOf(record.step);
     if (record.has_ended() || balancer_->under_way().contains(shard)) continue;
     status.under_way.push_back({.step = ToString(record.step),
                                 .shard = shard,
-                                .since = std::max(sight.wall_now - record.begun, Duration(0)),
+                                .since = std::max(reports.wall_now - record.begun, Duration(0)),
                                 .operation = id,
                                 .progress = {}});
   }

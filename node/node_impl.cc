@@ -116,7 +116,7 @@ absl::Status NodeImpl::Open() {
                      .snapshots = snapshot_limits_,
                      .retired = *retired_,
                      .reclaimer = *reclaimer_,
-                     .touch = [this](ShardId shard) { Touch(shard); },
+                     .request_turn = [this](ShardId shard) { RequestTurn(shard); },
                      .can_ask = std::bind_front(&NodeImpl::CanAsk, this),
                      .client_address = std::bind_front(&NodeImpl::ClientAddressOf, this),
                      .incarnation = std::bind_front(&NodeImpl::IncarnationOf, this),
@@ -149,9 +149,9 @@ std::function<void(ShardId, ReplicaId)> NodeImpl::Later(void (NodeImpl::*handler
   };
 }
 
-void NodeImpl::Touch(ShardId shard) {
-  if (std::find(touched_.begin(), touched_.end(), shard) == touched_.end()) {
-    touched_.push_back(shard);
+void NodeImpl::RequestTurn(ShardId shard) {
+  if (std::find(awaiting_turn_.begin(), awaiting_turn_.end(), shard) == awaiting_turn_.end()) {
+    awaiting_turn_.push_back(shard);
   }
   ScheduleTurn();
 }
@@ -166,7 +166,7 @@ void NodeImpl::ScheduleTurn() {
 
 void NodeImpl::Turn() {
   turn_scheduled_ = false;
-  for (const ShardId shard : std::exchange(touched_, {})) {
+  for (const ShardId shard : std::exchange(awaiting_turn_, {})) {
     if (Replica* replica = FindReplica(shard)) replica->Turn();
   }
   log_->Submit();
@@ -242,7 +242,7 @@ void NodeImpl::OnDiskChecked(absl::StatusOr<uint64_t> free_bytes) {
   } else {
     env_.logger.Info("disk_recovered", {{"free_bytes", *free_bytes}});
   }
-  for (const auto& [shard, replica] : replicas_) Touch(shard);
+  for (const auto& [shard, replica] : replicas_) RequestTurn(shard);
 }
 
 void NodeImpl::Fatal(absl::Status status) {

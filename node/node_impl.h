@@ -91,7 +91,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   // What a replica calls about itself; the handler, which may destroy it, runs after it has
   // returned.
   std::function<void(ShardId, ReplicaId)> Later(void (NodeImpl::*handler)(ShardId, ReplicaId));
-  void Touch(ShardId shard);
+  void RequestTurn(ShardId shard);
   void ScheduleTurn();
   void Turn();
   void Tick();
@@ -149,9 +149,9 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void TickBalancer();
   // What the balancer sees; the directory is the one that is led here, or as it might become.
   // Without the directory's own shard:
-  ClusterSight Sight(const kv::Directory& directory) const;
+  ClusterReports Reports(const kv::Directory& directory) const;
   // With it. Only where there is a replica of it that works.
-  ClusterSight SightOfBalancer(const kv::Directory& directory) const;
+  ClusterReports ReportsForBalancer(const kv::Directory& directory) const;
   DirectoryStatus StatusOfDirectory() const;
   void Obey(const ShardOrder& order);
   void OpenBalancer();
@@ -254,7 +254,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   std::set<NodeId> callers_;
 
   // Replicas with work for the next turn, in the order in which they got it, once each.
-  std::vector<ShardId> touched_;
+  std::vector<ShardId> awaiting_turn_;
   bool turn_scheduled_ = false;
   TimerId tick_timer_ = 0;
   uint64_t ticks_ = 0;

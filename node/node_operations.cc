@@ -44,7 +44,7 @@ void NodeImpl::BeginOperation(const sharding::Step& step,
     return done(NotTheDirectorysLeader());
   }
   const absl::StatusOr<kv::OperationRecord> asked =
-      balancer_->Asked(step, SightOfBalancer(*keeper_->directory()));
+      balancer_->Asked(step, ReportsForBalancer(*keeper_->directory()));
   if (!asked.ok()) return done(asked.status());
   struct Begun {
     absl::AnyInvocable<void(absl::StatusOr<kv::OperationId>)> done;

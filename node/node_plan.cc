@@ -16,7 +16,8 @@ void NodeImpl::PlanChanges(const std::vector<DutyChange>& changes,
   if (previewing_) return done(absl::ResourceExhaustedError("another plan is being made"));
   const absl::StatusOr<kv::Directory> directory = WithDuties(*keeper_->directory(), changes);
   if (!directory.ok()) return done(directory.status());
-  absl::StatusOr<PlanBasis> basis = balancer_->Basis(SightOfBalancer(*directory), ReplicasWanted());
+  absl::StatusOr<PlanBasis> basis =
+      balancer_->Basis(ReportsForBalancer(*directory), ReplicasWanted());
   if (!basis.ok()) return done(basis.status());
   struct Job {
     const PlanBasis basis;

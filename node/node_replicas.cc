@@ -48,7 +48,7 @@ void NodeImpl::Run(ReplicaStart start) {
     // Its record is durable. A mark that fails is made at the next start.
     cleanup_->Run([folder = folder_.get()] { (void)folder->MarkLogInUse(); }, [] {});
   }
-  Touch(shard);
+  RequestTurn(shard);
 }
 
 void NodeImpl::FoundMissingReplicas() {
@@ -264,7 +264,7 @@ void NodeImpl::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
   if (IsSettled(child, start.raft.self.replica) || !starting_.emplace(child, nullptr).second) {
     retired_->Close(start.state.folder, std::move(start.state.engine));
     retired_->RemoveFolder(std::move(start.state.folder));
-    Touch(parent);
+    RequestTurn(parent);
     return;
   }
   NameInLog(std::move(start), *context_,
@@ -274,7 +274,7 @@ void NodeImpl::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
               starting_.erase(child);
               Run(*std::move(named));
               if (campaign) replicas_[child]->CampaignAsChild();
-              Touch(parent);
+              RequestTurn(parent);
             });
 }
 
@@ -383,10 +383,10 @@ void NodeImpl::RemoveReplica(ShardId shard, ReplicaId replica) {
   lowest_allowed_[shard] = lowest;
   // Its state goes only after the tombstone is durable: until then a restart would still run it.
   // Only its own: a successor may be receiving another generation already.
-  log_->Append(shard, storage::TombstoneRecord{.lowest_allowed = lowest},
-               [this, alive = std::weak_ptr<bool>(alive_), shard, generations] {
-                 if (!alive.expired()) RemoveStates(shard, generations);
-               });
+  log_->Enqueue(shard, storage::TombstoneRecord{.lowest_allowed = lowest},
+                [this, alive = std::weak_ptr<bool>(alive_), shard, generations] {
+                  if (!alive.expired()) RemoveStates(shard, generations);
+                });
   // Last: an answer may bring the next request.
   if (removed != nullptr) removed->FailAll(Elsewhere({.shard = shard}, ""));
   ScheduleTurn();

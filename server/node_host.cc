@@ -103,22 +103,22 @@ class Host : public NodeHost {
   }
 
   std::optional<Failure> Start() {
-    Doors doors;
-    if (auto failure = OpenDoors(descriptors_, &options_, metrics_, logger_, &doors))
+    Ports ports;
+    if (auto failure = BindPorts(descriptors_, &options_, metrics_, logger_, &ports))
       return failure;
     Complete(&options_);
     transport_.emplace(PeerOptionsOf(options_), executor_, clock_, *credentials_, names_, logger_,
                        metrics_, DrawSeed());
     if (auto failure = StartNode()) return failure;
-    http_ = std::move(doors.http);
+    http_ = std::move(ports.http);
     http_->Serve(
         {{"/metrics", [this](const HttpQuery&) { return ServeMetrics(); }},
          {"/livez", [this](const HttpQuery& query) { return LivePage(*board_, query); }},
          {"/readyz", [this](const HttpQuery& query) { return ReadyPage(*board_, query); }}});
     peers_ = GrpcEndpoint::Start(
-        std::move(doors.peers), *credentials_, {&transport_->service()},
+        std::move(ports.peers), *credentials_, {&transport_->service()},
         {.audience = Audience::kPeers, .max_message_bytes = PeerOptions().max_message_bytes});
-    ServeClients(std::move(doors.clients));
+    ServeClients(std::move(ports.clients));
     RunOnExecutor([this] { board_->Start(); });
     return std::nullopt;
   }
@@ -167,14 +167,14 @@ class Host : public NodeHost {
     return std::nullopt;
   }
 
-  void ServeClients(std::unique_ptr<Doorman> doorman) {
+  void ServeClients(std::unique_ptr<Listener> listener) {
     gateway_.emplace(*node_, executor_, clock_, logger_, request_metrics_,
                      GatewayOptionsOf(options_));
     codec_.emplace(RequestOptionsOf(options_));
     kv_service_ = NewKvService(*gateway_, *codec_);
     cluster_service_ =
         NewClusterService(*node_, executor_, authorizer_, SystemNames(), std::string(Version()));
-    clients_ = GrpcEndpoint::Start(std::move(doorman), *credentials_,
+    clients_ = GrpcEndpoint::Start(std::move(listener), *credentials_,
                                    {kv_service_.get(), cluster_service_.get(), &health_->service()},
                                    {.audience = Audience::kClients,
                                     .max_message_bytes = options_.max_message_bytes.bytes,

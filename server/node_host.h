@@ -1,4 +1,4 @@
-// Gives a node a process to live in: the real clock, disk, threads and network, and the doors to
+// Gives a node a process to live in: the real clock, disk, threads and network, and the ports to
 // its clients, its peers and the people who watch it. The one place that makes the real things.
 #ifndef FLOTILLA_SERVER_NODE_HOST_H_
 #define FLOTILLA_SERVER_NODE_HOST_H_

@@ -9,17 +9,18 @@
 namespace flotilla::server {
 namespace {
 
-Failure CannotListen(const char* door, const absl::Status& why) {
+Failure CannotListen(const char* port, const absl::Status& why) {
   return {.code = ExitCode::kAddress,
-          .what = absl::StrCat("cannot serve ", door),
+          .what = absl::StrCat("cannot serve ", port),
           .why = std::string(StdView(why.message())),
           .remedy = absl::StrCat("stop the process that uses the port, or choose another address "
                                  "with --listen-",
-                                 door)};
+                                 port)};
 }
 
-Doorman::Options DoormanOptions(const char* door, int descriptor_limit, MetricsRegistry& metrics) {
-  const MetricLabels labels = {{"port", door}};
+Listener::Options ListenerOptions(const char* port, int descriptor_limit,
+                                  MetricsRegistry& metrics) {
+  const MetricLabels labels = {{"port", port}};
   return {.descriptor_limit = descriptor_limit,
           .accepted = &metrics.AddCounter("flotilla_connections_accepted_total",
                                           "Connections let in.", labels),
@@ -30,19 +31,20 @@ Doorman::Options DoormanOptions(const char* door, int descriptor_limit, MetricsR
 
 }  // namespace
 
-std::optional<Failure> OpenDoors(const DescriptorBudget& budget, ServerOptions* options,
-                                 MetricsRegistry& metrics, Logger& logger, Doors* doors) {
+std::optional<Failure> BindPorts(const DescriptorBudget& budget, ServerOptions* options,
+                                 MetricsRegistry& metrics, Logger& logger, Ports* ports) {
   auto clients =
-      Doorman::Listen(options->listen_client, DoormanOptions("client", budget.clients, metrics));
+      Listener::Listen(options->listen_client, ListenerOptions("client", budget.clients, metrics));
   if (!clients.ok()) return CannotListen("client", clients.status());
-  auto peers = Doorman::Listen(options->listen_peer, DoormanOptions("peer", budget.peers, metrics));
+  auto peers =
+      Listener::Listen(options->listen_peer, ListenerOptions("peer", budget.peers, metrics));
   if (!peers.ok()) return CannotListen("peer", peers.status());
-  auto http = Doorman::Listen(options->listen_http, DoormanOptions("http", budget.http, metrics));
+  auto http = Listener::Listen(options->listen_http, ListenerOptions("http", budget.http, metrics));
   if (!http.ok()) return CannotListen("http", http.status());
 
-  for (const auto* door : {&*clients, &*peers, &*http}) {
-    for (const Listeners::Missing& missing : (*door)->missing()) {
-      logger.Warning("address_not_served", {{"listen", FormatValue((*door)->address())},
+  for (const auto* port : {&*clients, &*peers, &*http}) {
+    for (const BoundSockets::Missing& missing : (*port)->missing()) {
+      logger.Warning("address_not_served", {{"listen", FormatValue((*port)->address())},
                                             {"address", missing.address},
                                             {"why", missing.why}});
     }
@@ -50,7 +52,7 @@ std::optional<Failure> OpenDoors(const DescriptorBudget& budget, ServerOptions* 
   options->listen_client = (*clients)->address();
   options->listen_peer = (*peers)->address();
   options->listen_http = (*http)->address();
-  *doors = {*std::move(clients), *std::move(peers), HttpEndpoint::Create(*std::move(http))};
+  *ports = {*std::move(clients), *std::move(peers), HttpEndpoint::Create(*std::move(http))};
   return std::nullopt;
 }
 

@@ -16,15 +16,15 @@
 
 namespace flotilla::server {
 
-struct Doors {
-  std::unique_ptr<Doorman> clients;
-  std::unique_ptr<Doorman> peers;
+struct Ports {
+  std::unique_ptr<Listener> clients;
+  std::unique_ptr<Listener> peers;
   std::unique_ptr<HttpEndpoint> http;
 };
 
 // Binds, and writes the bound addresses into `options`.
-std::optional<Failure> OpenDoors(const DescriptorBudget& budget, ServerOptions* options,
-                                 MetricsRegistry& metrics, Logger& logger, Doors* doors);
+std::optional<Failure> BindPorts(const DescriptorBudget& budget, ServerOptions* options,
+                                 MetricsRegistry& metrics, Logger& logger, Ports* ports);
 
 }  // namespace flotilla::server
 

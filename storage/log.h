@@ -160,7 +160,7 @@ class Log {
   // Queues a record; `durable` runs on the home executor, never within the call, once it and all
   // before it are synced (for must_sync == false: once those before it are). Callbacks run in the
   // order of the calls. After a fatal error none runs any more. Never refuses: see LogStatus.
-  virtual void Append(ShardId group, LogRecord record, Task durable) = 0;
+  virtual void Enqueue(ShardId group, LogRecord record, Task durable) = 0;
 
   // Starts writing what is queued, when the disk is free. Called once per turn of the node's loop.
   virtual void Submit() = 0;

@@ -90,10 +90,10 @@ bool MayPass(const Status& status) {
   }
 }
 
-ShardAdmin::ShardAdmin(AdminOptions options, std::unique_ptr<AdminChannel> channel)
+ClusterAdmin::ClusterAdmin(AdminOptions options, std::unique_ptr<AdminChannel> channel)
     : options_(std::move(options)), channel_(std::move(channel)) {}
 
-Status ShardAdmin::Rest(const Patience& patience, uint64_t shard, const std::string& what) {
+Status ClusterAdmin::Rest(const Patience& patience, uint64_t shard, const std::string& what) {
   if (channel_->Now() >= patience.until) {
     if (patience.last_error.ok()) return Status(StatusCode::kDeadlineExceeded, "gave up: " + what);
     Status::Fields fields;
@@ -108,7 +108,8 @@ Status ShardAdmin::Rest(const Patience& patience, uint64_t shard, const std::str
   return Status();
 }
 
-AdminReply ShardAdmin::CallLeader(const ClusterStatus& cluster, uint64_t leader, const Call& call) {
+AdminReply ClusterAdmin::CallLeader(const ClusterStatus& cluster, uint64_t leader,
+                                    const Call& call) {
   std::string endpoint = EndpointOf(cluster, leader);
   AdminReply reply;
   reply.status = Status(StatusCode::kUnavailable, "the leader does not answer");
@@ -120,7 +121,7 @@ AdminReply ShardAdmin::CallLeader(const ClusterStatus& cluster, uint64_t leader,
   return reply;
 }
 
-Status ShardAdmin::TransferLeadership(uint64_t id, uint64_t node) {
+Status ClusterAdmin::TransferLeadership(uint64_t id, uint64_t node) {
   Patience patience = NewPatience();
   while (true) {
     const ClusterStatus cluster = channel_->Describe();
@@ -147,7 +148,7 @@ Status ShardAdmin::TransferLeadership(uint64_t id, uint64_t node) {
   }
 }
 
-StatusOr<ShardCut> ShardAdmin::PlanSplit(uint64_t id, const SplitOptions& options) {
+StatusOr<ShardCut> ClusterAdmin::PlanSplit(uint64_t id, const SplitOptions& options) {
   Patience patience = NewPatience();
   while (true) {
     const ClusterStatus cluster = channel_->Describe();
@@ -166,7 +167,7 @@ StatusOr<ShardCut> ShardAdmin::PlanSplit(uint64_t id, const SplitOptions& option
   }
 }
 
-StatusOr<SplitResult> ShardAdmin::SplitShard(uint64_t id, SplitOptions options) {
+StatusOr<SplitResult> ClusterAdmin::SplitShard(uint64_t id, SplitOptions options) {
   const StatusOr<ShardCut> cut = PlanSplit(id, options);
   if (!cut.ok()) return cut.status();
   const AdminReply begun = AskDirectory(
@@ -181,7 +182,7 @@ StatusOr<SplitResult> ShardAdmin::SplitShard(uint64_t id, SplitOptions options) 
 }
 
 // A new shard has its first leader within moments. If not, the split has happened all the same.
-StatusOr<SplitResult> ShardAdmin::AwaitHalves(const ShardCut& cut) {
+StatusOr<SplitResult> ClusterAdmin::AwaitHalves(const ShardCut& cut) {
   const Patience patience = NewPatience();
   while (true) {
     const std::optional<Halves> halves = FindHalves(channel_->Describe(), cut);

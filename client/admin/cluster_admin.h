@@ -23,9 +23,9 @@ bool MayPass(const Status& status);
 std::optional<ClusterNode> FindMember(const ClusterStatus& cluster, uint64_t node);
 
 // As thread-safe as its channel is.
-class ShardAdmin final : public Admin {
+class ClusterAdmin final : public Admin {
  public:
-  ShardAdmin(AdminOptions options, std::unique_ptr<AdminChannel> channel);
+  ClusterAdmin(AdminOptions options, std::unique_ptr<AdminChannel> channel);
 
   using Admin::SplitShard;
   ClusterStatus DescribeCluster() override { return channel_->Describe(); }

@@ -57,7 +57,7 @@ std::optional<ClusterNode> FindMember(const ClusterStatus& cluster, uint64_t nod
   return std::nullopt;
 }
 
-AdminReply ShardAdmin::AskDirectory(const Call& call) {
+AdminReply ClusterAdmin::AskDirectory(const Call& call) {
   Patience patience = NewPatience();
   std::string under_way;
   while (true) {
@@ -74,34 +74,34 @@ AdminReply ShardAdmin::AskDirectory(const Call& call) {
   }
 }
 
-Status ShardAdmin::Order(const DutyOrder& order) {
+Status ClusterAdmin::Order(const DutyOrder& order) {
   return AskDirectory(
              [&](const std::string& endpoint) { return channel_->SetNodeDuty(endpoint, order); })
       .status;
 }
 
-StatusOr<std::vector<ClusterOperation>> ShardAdmin::ListOperations() {
+StatusOr<std::vector<ClusterOperation>> ClusterAdmin::ListOperations() {
   AdminReply reply =
       AskDirectory([&](const std::string& endpoint) { return channel_->ListOperations(endpoint); });
   if (!reply.status.ok()) return reply.status;
   return std::move(reply.operations);
 }
 
-Status ShardAdmin::CancelOperation(uint64_t operation) {
+Status ClusterAdmin::CancelOperation(uint64_t operation) {
   return AskDirectory([&](const std::string& endpoint) {
            return channel_->CancelOperation(endpoint, operation);
          })
       .status;
 }
 
-StatusOr<ClusterPlan> ShardAdmin::PlanChanges(const std::vector<NodeDutyChange>& changes) {
+StatusOr<ClusterPlan> ClusterAdmin::PlanChanges(const std::vector<NodeDutyChange>& changes) {
   AdminReply reply = AskDirectory(
       [&](const std::string& endpoint) { return channel_->PlanChanges(endpoint, changes); });
   if (!reply.status.ok()) return reply.status;
   return std::move(reply.plan);
 }
 
-Status ShardAdmin::AwaitEmptyNode(uint64_t node) {
+Status ClusterAdmin::AwaitEmptyNode(uint64_t node) {
   Patience patience = NewPatience();
   std::optional<uint64_t> fewest;
   std::optional<MonoTime> empty_since;

@@ -68,22 +68,22 @@ bool IsJoining(uint64_t node, const ClusterStatus& cluster) {
 
 }  // namespace
 
-Status ShardAdmin::AddReplica(uint64_t shard, uint64_t node) {
+Status ClusterAdmin::AddReplica(uint64_t shard, uint64_t node) {
   if (node == 0) return NoNodeZero();
   return Carry({.shard = shard, .from = 0, .to = node});
 }
 
-Status ShardAdmin::RemoveReplica(uint64_t shard, uint64_t node) {
+Status ClusterAdmin::RemoveReplica(uint64_t shard, uint64_t node) {
   if (node == 0) return NoNodeZero();
   return Carry({.shard = shard, .from = node, .to = 0});
 }
 
-Status ShardAdmin::MoveReplica(uint64_t shard, uint64_t from, uint64_t to) {
+Status ClusterAdmin::MoveReplica(uint64_t shard, uint64_t from, uint64_t to) {
   if (from == 0 || to == 0) return NoNodeZero();
   return Carry({.shard = shard, .from = from, .to = to});
 }
 
-Status ShardAdmin::Carry(const ReplicaChange& change) {
+Status ClusterAdmin::Carry(const ReplicaChange& change) {
   if (IsReached(change, channel_->Describe())) return Status();
   const AdminReply begun = AskDirectory([&](const std::string& endpoint) {
     AdminReply reply = channel_->BeginOperation(endpoint, change);
@@ -100,7 +100,7 @@ Status ShardAdmin::Carry(const ReplicaChange& change) {
   return AwaitOperation(begun.operation_id, change.shard);
 }
 
-Status ShardAdmin::AwaitOperation(uint64_t id, uint64_t shard) {
+Status ClusterAdmin::AwaitOperation(uint64_t id, uint64_t shard) {
   Patience patience = NewPatience();
   std::string last;
   while (true) {

@@ -468,16 +468,16 @@ void CommandLine::AddNodes() {
 void CommandLine::AddSteps() {
   CLI::App* op = Add(app_, "op", "See and cancel what is being moved and split", kOperations);
   op->require_subcommand(1);
-  auto list = std::make_shared<StepListArguments>();
+  auto list = std::make_shared<OperationListArguments>();
   CLI::App* command = AddAdminCommand(*op, "list", "The steps under way, and how far they are");
   command->add_flag("--all", list->all, "The last operations that have ended, too");
-  OnRun(command, RunStepList, list);
+  OnRun(command, RunOperationList, list);
 
-  auto watch = std::make_shared<StepWatchArguments>();
+  auto watch = std::make_shared<OperationWatchArguments>();
   command = AddAdminCommand(*op, "watch",
                             "Steps as they begin and end, until interrupted; or one until it ends");
   AddNumber(*command, "operation", watch->operation, "An operation's number; else all", {.min = 1});
-  OnRun(command, RunStepWatch, watch);
+  OnRun(command, RunOperationWatch, watch);
 
   const auto add = [&](const char* name, const char* description, auto run) {
     auto arguments = std::make_shared<OperationArguments>();

@@ -196,7 +196,7 @@ StatusOr<std::unique_ptr<Admin>> Admin::Connect(std::string_view endpoints, Admi
   }
   auto channel = client::NewGrpcAdminChannel(*std::move(parsed), options.attempt_timeout);
   return std::unique_ptr<Admin>(
-      std::make_unique<client::ShardAdmin>(std::move(options), std::move(channel)));
+      std::make_unique<client::ClusterAdmin>(std::move(options), std::move(channel)));
 }
 
 }  // namespace client_v1

@@ -70,9 +70,9 @@ kv::OperationRecord RecordOf(const sharding::Step& step, std::string_view cause,
 }
 
 // Whether it was asked for since this node leads the directory; by a wall clock, for the log alone.
-bool IsYoung(const kv::OperationRecord& record, const ClusterSight& sight) {
-  const Duration age = sight.wall_now - record.begun;
-  return record.cause == kAskedFor && age < sight.now - sight.leading_since;
+bool IsYoung(const kv::OperationRecord& record, const ClusterReports& reports) {
+  const Duration age = reports.wall_now - record.begun;
+  return record.cause == kAskedFor && age < reports.now - reports.leading_since;
 }
 
 StepUnderWay UnderWay(const kv::OperationRecord& record, MonoTime now) {
@@ -88,26 +88,26 @@ StepUnderWay UnderWay(const kv::OperationRecord& record, MonoTime now) {
 
 }  // namespace
 
-void Balancer::Tick(const ClusterSight& sight, uint32_t replicas) {
+void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
   // Until all that live have had time to say so, everybody would look alike.
-  if (sight.now < next_look_ || !HasHeardAll(sight)) return;
-  next_look_ = sight.now + kLookInterval;
-  BeginAnew(sight.leading_since);
-  const Shards shards = ShardsIn(sight);
-  TakeUp(sight, shards);
-  Measure(shards, sight.now);
-  loads_.Note(shards, sight.now);
-  NoteUnmeasured(sight, shards);
-  EndSteps(sight, shards);
+  if (reports.now < next_look_ || !HasHeardAll(reports)) return;
+  next_look_ = reports.now + kLookInterval;
+  BeginAnew(reports.leading_since);
+  const Shards shards = ShardsIn(reports);
+  TakeUp(reports, shards);
+  Measure(shards, reports.now);
+  loads_.Note(shards, reports.now);
+  NoteUnmeasured(reports, shards);
+  EndSteps(reports, shards);
   // Not by a view in which something counts as done that was given up.
   if (options_.plans && !recording_ && news_.empty()) {
-    const sharding::ClusterView view = View(sight, shards, replicas);
-    AdoptLearners(sight, shards, view);
-    if (news_.empty()) BeginSteps(shards, view, sight.now);
+    const sharding::ClusterView view = View(reports, shards, replicas);
+    AdoptLearners(reports, shards, view);
+    if (news_.empty()) BeginSteps(shards, view, reports.now);
   }
-  Record(sight.wall_now);
-  SendOrders(sight, shards);
-  if (options_.plans) ForgetNodes(sight, shards);
+  Record(reports.wall_now);
+  SendOrders(reports, shards);
+  if (options_.plans) ForgetNodes(reports, shards);
 }
 
 void Balancer::Forget() {
@@ -125,41 +125,41 @@ void Balancer::BeginAnew(MonoTime leading_since) {
   settled_.clear();
 }
 
-absl::StatusOr<PlanBasis> Balancer::Basis(const ClusterSight& sight, uint32_t replicas) const {
-  const auto& operations = sight.directory.operations();
+absl::StatusOr<PlanBasis> Balancer::Basis(const ClusterReports& reports, uint32_t replicas) const {
+  const auto& operations = reports.directory.operations();
   const bool knows_all =
       std::all_of(operations.begin(), operations.end(), [this](const auto& each) {
         return each.second.has_ended() || under_way_.contains(ShardOf(each.second.step));
       });
-  if (!HasHeardAll(sight) || !knows_all) return NotHeardAll();
-  PlanBasis basis = BasisOf(View(sight, ShardsIn(sight), replicas), under_way_);
+  if (!HasHeardAll(reports) || !knows_all) return NotHeardAll();
+  PlanBasis basis = BasisOf(View(reports, ShardsIn(reports), replicas), under_way_);
   basis.planner = options_.planner;
   basis.begins = options_.plans;
   return basis;
 }
 
 absl::StatusOr<kv::OperationRecord> Balancer::Asked(const sharding::Step& step,
-                                                    const ClusterSight& sight) const {
-  if (!HasHeardAll(sight)) return NotHeardAll();
-  const Shards shards = ShardsIn(sight);
+                                                    const ClusterReports& reports) const {
+  if (!HasHeardAll(reports)) return NotHeardAll();
+  const Shards shards = ShardsIn(reports);
   const auto shard = shards.find(ShardOf(step));
   if (shard == shards.end()) {
     return absl::NotFoundError("there is no shard " + ToString(ShardOf(step)));
   }
   const sharding::ShardClaim& claim = shard->second.claim;
-  const kv::OperationRecord* const running = sight.directory.Running(shard->first);
+  const kv::OperationRecord* const running = reports.directory.Running(shard->first);
   // What runs already has changed what it would be judged by.
   if (running == nullptr || running->step != step) {
-    FLOTILLA_RETURN_IF_ERROR(CheckAsked(step, shard->second, sight.directory,
-                                        [&](NodeId node) { return IsUp(node, sight); }));
+    FLOTILLA_RETURN_IF_ERROR(CheckRequestedStep(step, shard->second, reports.directory,
+                                                [&](NodeId node) { return IsUp(node, reports); }));
   }
   return RecordOf(step, kAskedFor, claim);
 }
 
-void Balancer::TakeUp(const ClusterSight& sight, const Shards& shards) {
-  DropEnded(sight.directory);
-  for (const auto& [id, record] : sight.directory.operations()) {
-    if (!record.has_ended()) TakeUp(record, sight, shards);
+void Balancer::TakeUp(const ClusterReports& reports, const Shards& shards) {
+  DropEnded(reports.directory);
+  for (const auto& [id, record] : reports.directory.operations()) {
+    if (!record.has_ended()) TakeUp(record, reports, shards);
   }
   if (recording_) return;
   // The directory would not have it, or could not be changed.
@@ -168,9 +168,9 @@ void Balancer::TakeUp(const ClusterSight& sight, const Shards& shards) {
   });
 }
 
-void Balancer::TakeUp(const kv::OperationRecord& record, const ClusterSight& sight,
+void Balancer::TakeUp(const kv::OperationRecord& record, const ClusterReports& reports,
                       const Shards& shards) {
-  const MonoTime now = sight.now;
+  const MonoTime now = reports.now;
   const ShardId shard = ShardOf(record.step);
   const auto known = under_way_.find(shard);
   const bool begun_here = known != under_way_.end() && known->second.operation.is_none() &&
@@ -178,7 +178,7 @@ void Balancer::TakeUp(const kv::OperationRecord& record, const ClusterSight& sig
   const bool is_new =
       known == under_way_.end() || (known->second.operation != record.id && !begun_here);
   if (is_new) under_way_[shard] = UnderWay(record, now);
-  if (is_new && !IsYoung(record, sight)) {
+  if (is_new && !IsYoung(record, reports)) {
     logger_.Info("operation_resumed", {{"operation", record.id}, {"step", ToString(record.step)}});
   } else if (is_new || begun_here) {
     logger_.Info(
@@ -228,15 +228,15 @@ void Balancer::Measure(const Shards& shards, MonoTime now) {
   }
 }
 
-bool Balancer::IsUp(NodeId node, const ClusterSight& sight) const {
-  return SilenceOf(node, sight) <= options_.down_after;
+bool Balancer::IsUp(NodeId node, const ClusterReports& reports) const {
+  return SilenceOf(node, reports) <= options_.down_after;
 }
 
-sharding::ClusterView Balancer::View(const ClusterSight& sight, const Shards& shards,
+sharding::ClusterView Balancer::View(const ClusterReports& reports, const Shards& shards,
                                      uint32_t replicas) const {
-  sharding::ClusterView view = ViewOf(sight, shards, under_way_, replicas, options_.down_after);
-  for (const auto& [id, record] : sight.directory.operations()) {
-    if (!WasCalledOff(record, sight.wall_now)) continue;
+  sharding::ClusterView view = ViewOf(reports, shards, under_way_, replicas, options_.down_after);
+  for (const auto& [id, record] : reports.directory.operations()) {
+    if (!WasCalledOff(record, reports.wall_now)) continue;
     if (auto* shard = FindIn(view, ShardOf(record.step))) RuleOut(record.step, *shard);
   }
   for (const auto& [tried, until] : avoided_) {
@@ -246,19 +246,19 @@ sharding::ClusterView Balancer::View(const ClusterSight& sight, const Shards& sh
   return view;
 }
 
-void Balancer::NoteUnmeasured(const ClusterSight& sight, const Shards& shards) {
+void Balancer::NoteUnmeasured(const ClusterReports& reports, const Shards& shards) {
   for (const auto& [id, shard] : shards) {
     const NodeId leader = shard.claim.leader.node;
     // Who leads a shard and is gone will not say. The directory's own load is its nodes', and not
     // weighed.
-    const bool is_awaited = id != kv::kDirectoryShard && !leader.is_none() && IsUp(leader, sight);
+    const bool is_awaited = id != kv::kDirectoryShard && !leader.is_none() && IsUp(leader, reports);
     if (!is_awaited || loads_.Steady(id).has_value()) {
       unmeasured_.erase(id);
       continue;
     }
-    const MonoTime limit = sight.now + kUnmeasuredSpans * options_.load_span;
+    const MonoTime limit = reports.now + kUnmeasuredSpans * options_.load_span;
     MonoTime& warn_at = unmeasured_.try_emplace(id, limit).first->second;
-    if (sight.now < warn_at) continue;
+    if (reports.now < warn_at) continue;
     warn_at = MonoTime::max();
     logger_.Warning("load_unknown", {{"shard", id}, {"leader", leader}});
   }
@@ -277,9 +277,9 @@ void Balancer::Weigh(sharding::ClusterView& view) const {
   }
 }
 
-void Balancer::EndSteps(const ClusterSight& sight, const Shards& shards) {
-  std::erase_if(avoided_, [&](const auto& avoided) { return sight.now >= avoided.second; });
-  std::erase_if(settled_, [&](const auto& settled) { return sight.now >= settled.second; });
+void Balancer::EndSteps(const ClusterReports& reports, const Shards& shards) {
+  std::erase_if(avoided_, [&](const auto& avoided) { return reports.now >= avoided.second; });
+  std::erase_if(settled_, [&](const auto& settled) { return reports.now >= settled.second; });
   std::vector<ShardId> gone;
   for (auto& [id, under_way] : under_way_) {
     const bool hand_over = IsHandOver(under_way.step);
@@ -287,11 +287,12 @@ void Balancer::EndSteps(const ClusterSight& sight, const Shards& shards) {
     const bool writable = !recording_ && news_.ended.size() < kMaxNews;
     if (!hand_over && (under_way.operation.is_none() || under_way.ending || !writable)) continue;
     const auto found = shards.find(id);
-    std::optional<StepEnd> end = EndOf(under_way, found == shards.end() ? nullptr : &found->second,
-                                       sight.now, [&](NodeId node) { return IsUp(node, sight); });
+    std::optional<StepEnd> end =
+        EndOf(under_way, found == shards.end() ? nullptr : &found->second, reports.now,
+              [&](NodeId node) { return IsUp(node, reports); });
     if (!end.has_value()) continue;
     if (hand_over) gone.push_back(id);
-    End(id, under_way, *std::move(end), sight.now);
+    End(id, under_way, *std::move(end), reports.now);
   }
   for (const ShardId id : gone) under_way_.erase(id);
 }
@@ -311,7 +312,7 @@ void Balancer::End(ShardId shard, StepUnderWay& under_way, StepEnd end, MonoTime
 
 // A person had them added, or an operation that did was given up. One that may be of use becomes a
 // voter; if that is one too many, the planner says which one is to go.
-void Balancer::AdoptLearners(const ClusterSight& sight, const Shards& shards,
+void Balancer::AdoptLearners(const ClusterReports& reports, const Shards& shards,
                              const sharding::ClusterView& view) {
   for (const sharding::ShardView& shard : view.shards) {
     if (under_way_.contains(shard.shard)) continue;
@@ -319,10 +320,10 @@ void Balancer::AdoptLearners(const ClusterSight& sight, const Shards& shards,
       const NodeId node = replica.node;
       if (replica.role != sharding::ReplicaRole::kLearner) continue;
       sharding::Step step = sharding::AddReplica{.shard = shard.shard, .to = node};
-      if (shard.Avoids(node) || !IsUp(node, sight)) {
+      if (shard.Avoids(node) || !IsUp(node, reports)) {
         step = sharding::RemoveReplica{.shard = shard.shard, .from = node};
       }
-      Begin(step, "adopted", shards.at(shard.shard), sight.now);
+      Begin(step, "adopted", shards.at(shard.shard), reports.now);
       break;
     }
   }
@@ -369,24 +370,24 @@ void Balancer::OnRecorded(bool ok) {
   for (auto& [shard, under_way] : under_way_) under_way.ending = false;
 }
 
-void Balancer::SendOrders(const ClusterSight& sight, const Shards& shards) {
-  const auto is_up = [&](NodeId node) { return IsUp(node, sight); };
+void Balancer::SendOrders(const ClusterReports& reports, const Shards& shards) {
+  const auto is_up = [&](NodeId node) { return IsUp(node, reports); };
   for (const auto& [id, under_way] : under_way_) {
     const auto shard = shards.find(id);
     if (shard == shards.end()) continue;
     // Its end may still have to wait for others to be written down.
-    if (EndOf(under_way, &shard->second, sight.now, is_up).has_value()) continue;
+    if (EndOf(under_way, &shard->second, reports.now, is_up).has_value()) continue;
     const std::optional<ShardOrder> order = NextOrder(under_way, shard->second, is_up);
     if (order.has_value()) port_.send(shard->second.claim.leader.node, *order);
   }
 }
 
-void Balancer::ForgetNodes(const ClusterSight& sight, const Shards& shards) {
+void Balancer::ForgetNodes(const ClusterReports& reports, const Shards& shards) {
   // The directory itself may need the node.
   if (!shards.contains(kv::kDirectoryShard)) return;
-  for (const auto& [node, record] : sight.directory.nodes()) {
+  for (const auto& [node, record] : reports.directory.nodes()) {
     if (record.duty != sharding::NodeDuty::kLeave) continue;
-    if (SilenceOf(node, sight) <= options_.gone_after) continue;
+    if (SilenceOf(node, reports) <= options_.gone_after) continue;
     const bool empty = std::none_of(shards.begin(), shards.end(), [id = node](const auto& shard) {
       return shard.second.claim.configuration.On(id) != nullptr;
     });

@@ -61,53 +61,54 @@ class Balancer {
 
   // On every tick while this node leads the directory and has loaded it. Every shard is to have so
   // many replicas.
-  void Tick(const ClusterSight& sight, uint32_t replicas);
+  void Tick(const ClusterReports& reports, uint32_t replicas);
   // The directory is gone, with the leadership or for a moment: a change of it came to no known
   // end.
   void Forget();
 
   // For a look at all that it would do if nothing else happened; begins nothing. kUnavailable until
   // it has heard of all nodes that live and taken up what is under way.
-  absl::StatusOr<PlanBasis> Basis(const ClusterSight& sight, uint32_t replicas) const;
+  absl::StatusOr<PlanBasis> Basis(const ClusterReports& reports, uint32_t replicas) const;
 
   // The operation that a person's step would be, to be written down. kUnavailable as above;
-  // kNotFound: there is no such shard; and as of CheckAsked.
+  // kNotFound: there is no such shard; and as of CheckRequestedStep.
   absl::StatusOr<kv::OperationRecord> Asked(const sharding::Step& step,
-                                            const ClusterSight& sight) const;
+                                            const ClusterReports& reports) const;
 
   const std::map<ShardId, StepUnderWay>& under_way() const { return under_way_; }
 
  private:
   using Shards = std::map<ShardId, ShardReport>;
 
-  bool HasHeardAll(const ClusterSight& sight) const {
-    return sight.now >= sight.leading_since + options_.down_after;
+  bool HasHeardAll(const ClusterReports& reports) const {
+    return reports.now >= reports.leading_since + options_.down_after;
   }
   // As a new leader, unless it is one no longer.
   void BeginAnew(MonoTime leading_since);
   // What the directory says is under way, and what it says has ended.
-  void TakeUp(const ClusterSight& sight, const Shards& shards);
-  void TakeUp(const kv::OperationRecord& record, const ClusterSight& sight, const Shards& shards);
+  void TakeUp(const ClusterReports& reports, const Shards& shards);
+  void TakeUp(const kv::OperationRecord& record, const ClusterReports& reports,
+              const Shards& shards);
   void DropEnded(const kv::Directory& directory);
   void Measure(const Shards& shards, MonoTime now);
-  void EndSteps(const ClusterSight& sight, const Shards& shards);
+  void EndSteps(const ClusterReports& reports, const Shards& shards);
   void End(ShardId shard, StepUnderWay& under_way, StepEnd end, MonoTime now);
   // As the planner is to see it: what was tried in vain, or called off, not long ago is ruled out.
-  sharding::ClusterView View(const ClusterSight& sight, const Shards& shards,
+  sharding::ClusterView View(const ClusterReports& reports, const Shards& shards,
                              uint32_t replicas) const;
-  void NoteUnmeasured(const ClusterSight& sight, const Shards& shards);
+  void NoteUnmeasured(const ClusterReports& reports, const Shards& shards);
   // Leaders are weighed when the load of every shard is known, and not before.
   void Weigh(sharding::ClusterView& view) const;
-  void AdoptLearners(const ClusterSight& sight, const Shards& shards,
+  void AdoptLearners(const ClusterReports& reports, const Shards& shards,
                      const sharding::ClusterView& view);
   void BeginSteps(const Shards& shards, const sharding::ClusterView& view, MonoTime now);
   void Begin(const sharding::Step& step, std::string_view cause, const ShardReport& shard,
              MonoTime now);
   void Record(WallTime now);
   void OnRecorded(bool ok);
-  void SendOrders(const ClusterSight& sight, const Shards& shards);
-  bool IsUp(NodeId node, const ClusterSight& sight) const;
-  void ForgetNodes(const ClusterSight& sight, const Shards& shards);
+  void SendOrders(const ClusterReports& reports, const Shards& shards);
+  bool IsUp(NodeId node, const ClusterReports& reports) const;
+  void ForgetNodes(const ClusterReports& reports, const Shards& shards);
 
   const BalancerOptions options_;
   Logger& logger_;

@@ -12,16 +12,17 @@ using sharding::NodeState;
 using sharding::ReplicaRole;
 
 // A restarted node reads its log back, and who leads a shard then keeps its clients waiting.
-bool IsSettling(NodeId node, const ClusterSight& sight, Duration down_after) {
-  const auto connected = sight.connected_since.find(node);
-  return connected != sight.connected_since.end() && sight.now < connected->second + 2 * down_after;
+bool IsSettling(NodeId node, const ClusterReports& reports, Duration down_after) {
+  const auto connected = reports.connected_since.find(node);
+  return connected != reports.connected_since.end() &&
+         reports.now < connected->second + 2 * down_after;
 }
 
-std::vector<sharding::NodeView> NodesOf(const ClusterSight& sight, Duration down_after) {
+std::vector<sharding::NodeView> NodesOf(const ClusterReports& reports, Duration down_after) {
   std::vector<sharding::NodeView> nodes;
-  for (const auto& [node, record] : sight.directory.nodes()) {
+  for (const auto& [node, record] : reports.directory.nodes()) {
     sharding::NodeView view{.node = node, .zone = record.zone, .weight = record.weight};
-    const Duration silence = SilenceOf(node, sight);
+    const Duration silence = SilenceOf(node, reports);
     if (silence > down_after) {
       // One that is to leave and does not answer has left: what it held is replaced at once.
       if (record.duty == NodeDuty::kLeave) continue;
@@ -30,9 +31,9 @@ std::vector<sharding::NodeView> NodesOf(const ClusterSight& sight, Duration down
     } else if (record.duty != NodeDuty::kServe) {
       view.state = NodeState::kDraining;
     }
-    view.settling = IsSettling(node, sight, down_after);
-    const auto heard = sight.heard.find(node);
-    view.disk_low = heard != sight.heard.end() && heard->second.report.disk_low;
+    view.settling = IsSettling(node, reports, down_after);
+    const auto heard = reports.heard.find(node);
+    view.disk_low = heard != reports.heard.end() && heard->second.report.disk_low;
     nodes.push_back(std::move(view));
   }
   return nodes;
@@ -82,12 +83,12 @@ void CountAsDone(const sharding::Step& step, sharding::ShardView& view) {
 
 }  // namespace
 
-std::map<ShardId, ShardReport> ShardsIn(const ClusterSight& sight) {
+std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports) {
   std::map<ShardId, ShardReport> shards;
-  for (const auto& [shard, known] : sight.directory.shards().shards()) {
+  for (const auto& [shard, known] : reports.directory.shards().shards()) {
     shards[shard].claim = known.claim;
   }
-  for (const auto& [node, heard] : sight.heard) {
+  for (const auto& [node, heard] : reports.heard) {
     for (const ShardReport& said : heard.report.shards) {
       const auto shard = shards.find(said.claim.descriptor.shard);
       // Only from who leads it, of the shard as it is now.
@@ -99,21 +100,21 @@ std::map<ShardId, ShardReport> ShardsIn(const ClusterSight& sight) {
       shard->second.load_sample = said.load_sample;
     }
   }
-  if (sight.directory_shard.has_value()) shards[kv::kDirectoryShard] = *sight.directory_shard;
+  if (reports.directory_shard.has_value()) shards[kv::kDirectoryShard] = *reports.directory_shard;
   return shards;
 }
 
-Duration SilenceOf(NodeId node, const ClusterSight& sight) {
-  const auto heard = sight.heard.find(node);
-  return sight.now - (heard == sight.heard.end() ? sight.leading_since : heard->second.at);
+Duration SilenceOf(NodeId node, const ClusterReports& reports) {
+  const auto heard = reports.heard.find(node);
+  return reports.now - (heard == reports.heard.end() ? reports.leading_since : heard->second.at);
 }
 
-sharding::ClusterView ViewOf(const ClusterSight& sight,
+sharding::ClusterView ViewOf(const ClusterReports& reports,
                              const std::map<ShardId, ShardReport>& shards,
                              const std::map<ShardId, StepUnderWay>& under_way, uint32_t replicas,
                              Duration down_after) {
   sharding::ClusterView view{
-      .rules = {.replicas = replicas}, .nodes = NodesOf(sight, down_after), .shards = {}};
+      .rules = {.replicas = replicas}, .nodes = NodesOf(reports, down_after), .shards = {}};
   for (const auto& [shard, report] : shards) {
     view.shards.push_back(ShardOf(report));
     if (shard == kv::kDirectoryShard) view.shards.back().wanted = kv::kDirectoryReplicas;

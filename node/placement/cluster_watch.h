@@ -16,7 +16,7 @@
 namespace flotilla::node {
 
 // As of one moment; what it refers to outlives it.
-struct ClusterSight {
+struct ClusterReports {
   const kv::Directory& directory;
   const std::map<NodeId, DirectoryKeeper::Heard>& heard;
   MonoTime leading_since;
@@ -32,14 +32,14 @@ struct ClusterSight {
 
 // All shards, the directory's among them: what the directory knows of each, with the counters and
 // the learners' progress that its leader reported last.
-std::map<ShardId, ShardReport> ShardsIn(const ClusterSight& sight);
+std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports);
 
 // For how long a node has been silent.
-Duration SilenceOf(NodeId node, const ClusterSight& sight);
+Duration SilenceOf(NodeId node, const ClusterReports& reports);
 
 // Without load: that is for LoadWatch to say. A shard with a step under way counts as it will be
 // when that is done. `down_after`: a node that is silent for longer is down.
-sharding::ClusterView ViewOf(const ClusterSight& sight,
+sharding::ClusterView ViewOf(const ClusterReports& reports,
                              const std::map<ShardId, ShardReport>& shards,
                              const std::map<ShardId, StepUnderWay>& under_way, uint32_t replicas,
                              Duration down_after);

@@ -99,8 +99,9 @@ struct Check {
 
 }  // namespace
 
-absl::Status CheckAsked(const sharding::Step& step, const ShardReport& shard,
-                        const kv::Directory& directory, absl::FunctionRef<bool(NodeId)> is_up) {
+absl::Status CheckRequestedStep(const sharding::Step& step, const ShardReport& shard,
+                                const kv::Directory& directory,
+                                absl::FunctionRef<bool(NodeId)> is_up) {
   if (shard.claim.configuration.joint) {
     return absl::UnavailableError("the shard's members are being changed");
   }

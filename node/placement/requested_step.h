@@ -22,8 +22,9 @@ inline constexpr std::string_view kAskedFor = "asked for";
 // would change nothing, take away what is not there, bring a replica to a node that is to be
 // emptied, or leave the shard without a majority. kUnavailable: the shard is being changed just
 // now.
-absl::Status CheckAsked(const sharding::Step& step, const ShardReport& shard,
-                        const kv::Directory& directory, absl::FunctionRef<bool(NodeId)> is_up);
+absl::Status CheckRequestedStep(const sharding::Step& step, const ShardReport& shard,
+                                const kv::Directory& directory,
+                                absl::FunctionRef<bool(NodeId)> is_up);
 
 }  // namespace flotilla::node
 

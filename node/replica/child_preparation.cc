@@ -45,7 +45,7 @@ void ChildPreparation::Want(ShardId child, uint64_t shard_version) {
                         if (!Is(generation)) return;
                         draft_->stage = Stage::kFlushing;
                         draft_->flush_upto = applied;
-                        context_.touch(shard_);
+                        context_.request_turn(shard_);
                       });
 }
 
@@ -63,7 +63,7 @@ void ChildPreparation::Flushed() {
   draft_->stage = Stage::kOpening;
   applier_.OpenDraft(
       draft_->generation, context_.env.disk, context_.env.engines,
-      [touch = context_.touch, shard = shard_] { touch(shard); },
+      [request_turn = context_.request_turn, shard = shard_] { request_turn(shard); },
       [this, generation = draft_->generation](const absl::Status& opened) {
         OnOpened(generation, opened);
       });
@@ -73,7 +73,7 @@ void ChildPreparation::OnOpened(Generation generation, const absl::Status& opene
   const bool is_wanted = Is(generation);
   if (is_wanted) draft_->stage = opened.ok() ? Stage::kFollowing : Stage::kFailed;
   if (!is_wanted || !opened.ok()) applier_.DropDraft(generation, nullptr, context_.env.disk);
-  context_.touch(shard_);
+  context_.request_turn(shard_);
   // Nobody knows what a sync proves after one that failed, so it must not pass for tried and done.
   if (absl::IsDataLoss(opened)) damaged_(opened);
 }

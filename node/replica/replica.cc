@@ -47,7 +47,7 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
           }),
       receiver_(shard_, context, [this](ReceivedSnapshot snapshot) {
         install_ = std::move(snapshot);
-        Touch();
+        RequestTurn();
       }) {
   if (applier_.has_state()) {
     applied_ = applier_.state();
@@ -76,25 +76,25 @@ bool Replica::HasLeader() const {
 
 void Replica::Campaign() {
   core_.Campaign();
-  Touch();
+  RequestTurn();
 }
 
 void Replica::Receive(raft::Message message) {
   if (failure_.has_value() || install_.has_value()) return;
   core_.Receive(std::move(message));
-  Touch();
+  RequestTurn();
 }
 
 void Replica::OnPeerLost(NodeId node) {
   if (failure_.has_value() || install_.has_value()) return;
   core_.PeerLost(node);
-  Touch();
+  RequestTurn();
 }
 
 void Replica::OnPeerConnected(NodeId node) {
   if (failure_.has_value() || install_.has_value()) return;
   core_.PeerConnected(node);
-  if (core_.HasOutputs()) Touch();
+  if (core_.HasOutputs()) RequestTurn();
 }
 
 void Replica::Tick() {
@@ -108,13 +108,13 @@ void Replica::Tick() {
   if (!install_.has_value()) core_.Tick();
   // A peer that held the log may have been given up since the engine last reported.
   MaybeCompact();
-  MaybeRest();
+  ReleaseMemoryIfIdle();
   ReclaimDeleted();
   ContinueRepairs();
   child_.Tick();
   ContinuePreparingSplit();
   MaybeSweep();
-  Touch();
+  RequestTurn();
 }
 
 void Replica::Turn() {
@@ -128,7 +128,7 @@ void Replica::Turn() {
     raft::Outputs outputs = core_.TakeOutputs();
     if (!outputs.data_loss.empty()) {
       // A restart must not make it a voter again.
-      context_.log.Append(shard_, storage::SuspectRecord(), [] {});
+      context_.log.Enqueue(shard_, storage::SuspectRecord(), [] {});
       return Fail(absl::DataLossError(std::string(outputs.data_loss)));
     }
     CarryOut(std::move(outputs));
@@ -179,7 +179,7 @@ void Replica::OnRoleChange(const raft::RoleChange& change) {
   last_leader_ = change.leader;
   // Whoever leads now can be asked at once.
   reads_wait_for_tick_ = false;
-  if (writes_.has_waiting() || reads_.has_waiting()) Touch();
+  if (writes_.has_waiting() || reads_.has_waiting()) RequestTurn();
   AbortMembershipWaiters(change);
   if (change.role == raft::Role::kLeader) return;
   repairs_.Forget();
@@ -194,18 +194,18 @@ void Replica::Persist(raft::PersistRequest request) {
   storage::AppendRecord record{.hard_state = request.hard_state,
                                .entries = std::move(request.entries),
                                .must_sync = request.must_sync};
-  context_.log.Append(shard_, std::move(record),
-                      Alive([this, last, ticket = request.ticket,
-                             messages = std::move(request.messages_after), queued = Now()] {
-                        --outstanding_persists_;
-                        context_.metrics.log_append.Observe(Now() - queued);
-                        for (const raft::Message& message : messages) context_.outbox.Add(message);
-                        core_.AppendDone(ticket);
-                        if (context_.env.stages != nullptr && !last.is_none()) {
-                          writes_.Mark(*context_.env.stages, Stage::kDurable, last, Now());
-                        }
-                        Touch();
-                      }));
+  context_.log.Enqueue(shard_, std::move(record),
+                       Alive([this, last, ticket = request.ticket,
+                              messages = std::move(request.messages_after), queued = Now()] {
+                         --outstanding_persists_;
+                         context_.metrics.log_append.Observe(Now() - queued);
+                         for (const raft::Message& message : messages) context_.outbox.Add(message);
+                         core_.AppendDone(ticket);
+                         if (context_.env.stages != nullptr && !last.is_none()) {
+                           writes_.Mark(*context_.env.stages, Stage::kDurable, last, Now());
+                         }
+                         RequestTurn();
+                       }));
 }
 
 void Replica::Fetch(const raft::FetchRequest& request, int attempt) {
@@ -225,7 +225,7 @@ void Replica::Fetch(const raft::FetchRequest& request, int attempt) {
         }
         // What is gone was compacted or overwritten: the core finds out what its peer needs now.
         core_.EntriesFetched(entries.ok() ? *std::move(entries) : std::vector<raft::Entry>());
-        Touch();
+        RequestTurn();
       }));
 }
 
@@ -267,7 +267,7 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   MaybeFlush();
   MaybeReclaimSpace();
   if (IsRemoved()) context_.removed(shard_, self_.replica);
-  Touch();
+  RequestTurn();
 }
 
 absl::Status Replica::NotTheLeader() const {
@@ -283,7 +283,7 @@ void Replica::TransferLeadership(NodeId target, absl::AnyInvocable<void(absl::St
   } else {
     done(IsLeader() ? core_.TransferLeadership(target) : NotTheLeader());
   }
-  Touch();
+  RequestTurn();
 }
 
 void Replica::GiveUpLeadership() {
@@ -297,7 +297,7 @@ void Replica::GiveUpLeadership() {
   if (best == nullptr) return;
   if (!core_.TransferLeadership(best->member.node).ok()) return;
   context_.env.logger.Info("leadership_given_up", {{"shard", shard_}, {"to", best->member.node}});
-  Touch();
+  RequestTurn();
 }
 
 void Replica::Fail(const absl::Status& why) {

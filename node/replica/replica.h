@@ -143,7 +143,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   Replica(ReplicaStart start, ReplicaContext& context);
 
   MonoTime Now() const { return context_.env.clock.Now(); }
-  void Touch() { context_.touch(shard_); }
+  void RequestTurn() { context_.request_turn(shard_); }
   // Wraps a callback that must not outlive the replica.
   template <typename Callback>
   auto Alive(Callback callback);
@@ -203,7 +203,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   LogIndex SpareableByPeers() const;
   bool IsLogWorthKeeping() const;
   void MaybeCompact();
-  void MaybeRest();
+  void ReleaseMemoryIfIdle();
   void ReclaimDeleted();
   void Compact(LogIndex upto);
 

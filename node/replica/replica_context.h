@@ -39,7 +39,7 @@ struct ReplicaContext {
   RetiredStates& retired;
   SpaceReclaimer& reclaimer;
   // The replica has something to do: it gets its Turn before the node's loop ends its own.
-  std::function<void(ShardId)> touch;
+  std::function<void(ShardId)> request_turn;
   // Whether a request to that node, and its answer, have a way to go.
   std::function<bool(NodeId)> can_ask;
   // The advertised client address of a node, empty when unknown.

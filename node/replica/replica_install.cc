@@ -42,7 +42,7 @@ void Replica::OnSnapshotOffer(const SnapshotOffer& offer) {
     return;
   }
   context_.outbox.Add(offer.from.node, answer);
-  Touch();
+  RequestTurn();
 }
 
 void Replica::OnSnapshotData(SnapshotData data) {
@@ -94,9 +94,9 @@ void Replica::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied) {
       .generation = install_->generation,
       .hard_state = {status.term, status.vote, std::max(status.commit, meta.index)},
       .engine_note = durable_.note};
-  context_.log.Append(shard_, std::move(record),
-                      Alive([this, replaced = generation_] { OnSnapshotDurable(replaced); }));
-  context_.touch(shard_);
+  context_.log.Enqueue(shard_, std::move(record),
+                       Alive([this, replaced = generation_] { OnSnapshotDurable(replaced); }));
+  context_.request_turn(shard_);
 }
 
 void Replica::OnSnapshotDurable(Generation replaced) {
@@ -116,7 +116,7 @@ void Replica::OnSnapshotDurable(Generation replaced) {
   SettleMembershipWaiters();
   install_.reset();
   receiver_.Installed();
-  Touch();
+  RequestTurn();
   if (!replaced.is_none()) {
     context_.retired.RemoveFolder(context_.folder.GenerationPath(shard_, replaced));
   }
@@ -125,7 +125,7 @@ void Replica::OnSnapshotDurable(Generation replaced) {
 void Replica::DiscardInstall(SnapshotAnswer::Kind kind) {
   install_.reset();
   receiver_.Discard(kind);
-  Touch();
+  RequestTurn();
 }
 
 }  // namespace flotilla::node

@@ -36,7 +36,7 @@ void Replica::ChangeMembership(const raft::ConfigurationChange& change,
     return;
   }
   membership_waiters_.push_back({*position, std::move(done)});
-  Touch();
+  RequestTurn();
 }
 
 void Replica::Obey(const ShardOrder& order) {
@@ -155,7 +155,7 @@ void Replica::OnRepairRequest(const RepairRequest& request) {
     repairs_.Requested(request.failed, Now());
   } else if (!core_.configuration().IsReturning(request.failed.node)) {
     context_.outbox.Add(request.failed.node, *known);
-    Touch();
+    RequestTurn();
   }
 }
 

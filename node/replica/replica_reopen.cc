@@ -37,9 +37,9 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
 
   // What the replica had still to write when it stopped must be durable first.
   void Begin() {
-    context_.log.Append(shard_, storage::AppendRecord{.must_sync = false},
-                        Alive([this] { Recall(); }));
-    context_.touch(shard_);
+    context_.log.Enqueue(shard_, storage::AppendRecord{.must_sync = false},
+                         Alive([this] { Recall(); }));
+    context_.request_turn(shard_);
   }
 
  private:
@@ -87,9 +87,9 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
   void AwaitDurability() {
     const LogIndex next =
         group_.entries.empty() ? group_.snapshot.index.next() : group_.entries.back().index.next();
-    context_.log.Append(shard_, storage::AppendRecord{.must_sync = true},
-                        Alive([this, next] { ReadEntries(next); }));
-    context_.touch(shard_);
+    context_.log.Enqueue(shard_, storage::AppendRecord{.must_sync = true},
+                         Alive([this, next] { ReadEntries(next); }));
+    context_.request_turn(shard_);
   }
 
   void OnEntries(absl::StatusOr<std::vector<raft::Entry>> entries) {

@@ -109,7 +109,7 @@ void Replica::Write(PendingWrite write) {
   // Whoever forwards a write does not serve it.
   if (IsLeader()) CountServed([&request] { return SlotOf(request.command); });
   writes_.Add(std::move(write));
-  Touch();
+  RequestTurn();
 }
 
 void Replica::RunCommand(kv::Operation operation, WriteDone done) {
@@ -119,7 +119,7 @@ void Replica::RunCommand(kv::Operation operation, WriteDone done) {
   write.request.command = MakeBytes(kv::EncodeCommand({.operation = std::move(operation)}));
   write.done = std::move(done);
   writes_.Add(std::move(write));
-  Touch();
+  RequestTurn();
 }
 
 bool Replica::IsBehind() const {
@@ -139,7 +139,7 @@ void Replica::Read(PendingRead read) {
     read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
     return;
   }
-  Touch();
+  RequestTurn();
 }
 
 void Replica::DispatchWrites() {
@@ -184,7 +184,7 @@ bool Replica::RoundIsDue() {
     round_timer_armed_ = true;
     context_.env.executor.PostAt(next_round_, Alive([this] {
                                    round_timer_armed_ = false;
-                                   Touch();
+                                   RequestTurn();
                                  }));
   }
   return false;
@@ -265,7 +265,7 @@ void Replica::OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of, Applier::Rea
     reads[i].Answer(ToReply(std::move(results[i]), route, stale ? lag : Duration(0)));
   }
   if (!lost.ok()) Fail(lost);
-  Touch();
+  RequestTurn();
 }
 
 void Replica::ArmDeadlineTimer() {
@@ -284,7 +284,7 @@ void Replica::OnDeadline() {
   deadline_armed_for_.reset();
   writes_.Expire(Now(), WhyWaiting());
   reads_.Expire(Now(), WhyWaiting());
-  Touch();
+  RequestTurn();
 }
 
 }  // namespace flotilla::node

@@ -115,7 +115,7 @@ void Replica::ContinuePreparingSplit() {
   for (const raft::Member& member : members) {
     if (member != self_) context_.outbox.Add(member.node, request);
   }
-  Touch();
+  RequestTurn();
 }
 
 // Returns how far the engine is durable, none while the draft of the child is being made.
@@ -140,7 +140,7 @@ void Replica::OnSplitPreparationRequest(const SplitPreparationRequest& request) 
   context_.outbox.Add(
       request.from.node,
       SplitPreparationAnswer{.group = shard_, .from = self_, .durable = PrepareSplit(request)});
-  Touch();
+  RequestTurn();
 }
 
 void Replica::OnSplitPreparationAnswer(const SplitPreparationAnswer& answer) {

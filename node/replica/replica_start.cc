@@ -285,10 +285,10 @@ void NameInLog(ReplicaStart start, ReplicaContext& context, ReplicaStarted done)
                                  .generation = start.generation,
                                  .hard_state = start.raft.hard_state,
                                  .engine_note = start.engine_note};
-  context.log.Append(
+  context.log.Enqueue(
       shard, std::move(record),
       [start = std::move(start), done = std::move(done)]() mutable { done(std::move(start)); });
-  context.touch(shard);
+  context.request_turn(shard);
 }
 
 void CreateEmptyReplica(ShardId shard, ReplicaId replica, ReplicaContext& context,

@@ -22,7 +22,7 @@ void Replica::OnDurable(storage::DurablePoint point) {
   MaybeCompact();
   const bool waited_for =
       applied_.StandsAtSplit() || preparing_split_.has_value() || child_.AwaitsFlush().has_value();
-  if (waited_for) Touch();
+  if (waited_for) RequestTurn();
 }
 
 void Replica::MaybeFlush() {
@@ -75,19 +75,19 @@ void Replica::Compact(LogIndex upto) {
   if (compacting_ || install_.has_value() || upto <= compacted_) return;
   compacting_ = true;
   storage::CompactRecord record{.meta = core_.MetaAt(upto), .engine_note = durable_.note};
-  context_.log.Append(shard_, std::move(record), Alive([this, upto] {
-                        compacting_ = false;
-                        // A snapshot may have gone further meanwhile.
-                        if (installing_ || upto <= compacted_) return;
-                        compacted_ = upto;
-                        core_.Compacted(upto);
-                        Touch();
-                      }));
+  context_.log.Enqueue(shard_, std::move(record), Alive([this, upto] {
+                         compacting_ = false;
+                         // A snapshot may have gone further meanwhile.
+                         if (installing_ || upto <= compacted_) return;
+                         compacted_ = upto;
+                         core_.Compacted(upto);
+                         RequestTurn();
+                       }));
 }
 
 // A node has many replicas, of which few are written to at a time: what the others keep for speed
 // would add up to gigabytes.
-void Replica::MaybeRest() {
+void Replica::ReleaseMemoryIfIdle() {
   // Flushes of many, which a load has left at the same moment, go one after the other.
   constexpr Duration kBetweenFlushes = std::chrono::milliseconds(200);
   if (rests_ || applying_ || install_.has_value() || !applier_.has_state()) return;

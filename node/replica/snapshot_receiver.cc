@@ -165,7 +165,7 @@ void SnapshotReceiver::Answer(SnapshotAnswer::Kind kind) {
                                                       .group = group_,
                                                       .kind = kind,
                                                       .next_offset = transfer_->written});
-  context_.touch(group_);
+  context_.request_turn(group_);
 }
 
 void SnapshotReceiver::Tick() {

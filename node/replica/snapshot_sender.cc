@@ -116,7 +116,7 @@ void SnapshotSender::Offer(Transfer& transfer) {
                                     .term = transfer.term,
                                     .manifest = EncodeSnapshotManifest(*transfer.manifest),
                                     .group = group_});
-  context_.touch(group_);
+  context_.request_turn(group_);
 }
 
 void SnapshotSender::Pump(Transfer& transfer) {
@@ -172,7 +172,7 @@ void SnapshotSender::Send(uint64_t id, storage::SnapshotChunk chunk) {
                                                       .offset = chunk.offset,
                                                       .crc32c = chunk.crc32c,
                                                       .data = std::move(chunk.data)});
-  context_.touch(group_);
+  context_.request_turn(group_);
   Pump(*transfer);
 }
 
@@ -265,7 +265,7 @@ void SnapshotSender::Pause(uint64_t id) {
                                                     {"transfer", id},
                                                     {"offset", transfer.acknowledged}});
   finished_(transfer.to, transfer.term, /*ok=*/false, index);
-  context_.touch(group_);
+  context_.request_turn(group_);
 }
 
 // A disk may fail one read and not the next. A leader that cannot read its state ever again would
@@ -289,7 +289,7 @@ void SnapshotSender::Finish(uint64_t id, bool ok) {
   if (ok) unreadable_ = 0;
   // The core heard of the pause, and may have asked for the next one since.
   if (!transfer.paused_since.has_value()) finished_(transfer.to, transfer.term, ok, index);
-  context_.touch(group_);
+  context_.request_turn(group_);
 }
 
 void SnapshotSender::PauseAll() {

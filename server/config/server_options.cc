@@ -29,35 +29,35 @@ bool IsWildcard(const Address& address) {
   return address.host == "0.0.0.0" || address.host == "::";
 }
 
-struct Door {
+struct Port {
   const char* name;
   const Address& listen;
   const Address& advertise;
 };
-std::array<Door, 3> DoorsOf(const ServerOptions& options) {
-  return {Door{"client", options.listen_client, options.advertise_client},
-          Door{"peer", options.listen_peer, options.advertise_peer},
-          Door{"http", options.listen_http, options.advertise_http}};
+std::array<Port, 3> PortsOf(const ServerOptions& options) {
+  return {Port{"client", options.listen_client, options.advertise_client},
+          Port{"peer", options.listen_peer, options.advertise_peer},
+          Port{"http", options.listen_http, options.advertise_http}};
 }
 
 absl::Status ValidateDoors(const ServerOptions& options) {
-  for (const Door& door : DoorsOf(options)) {
-    if (!IsLoopback(door.listen) && !options.insecure) {
+  for (const Port& port : PortsOf(options)) {
+    if (!IsLoopback(port.listen) && !options.insecure) {
       return absl::InvalidArgumentError(absl::StrCat(
-          "listen-", door.name, " ", FormatValue(door.listen),
+          "listen-", port.name, " ", FormatValue(port.listen),
           " is open to the network, without encryption or access control; pass --insecure to "
           "accept that"));
     }
-    if (IsWildcard(door.listen) && door.advertise.empty()) {
+    if (IsWildcard(port.listen) && port.advertise.empty()) {
       return absl::InvalidArgumentError(
-          absl::StrCat("listen-", door.name, " ", FormatValue(door.listen),
-                       " is no address that others can dial; set --advertise-", door.name));
+          absl::StrCat("listen-", port.name, " ", FormatValue(port.listen),
+                       " is no address that others can dial; set --advertise-", port.name));
     }
-    for (const Door& other : DoorsOf(options)) {
-      if (&door.listen != &other.listen && door.listen.port != 0 && door.listen == other.listen) {
-        return absl::InvalidArgumentError(absl::StrCat("listen-", door.name, " and listen-",
+    for (const Port& other : PortsOf(options)) {
+      if (&port.listen != &other.listen && port.listen.port != 0 && port.listen == other.listen) {
+        return absl::InvalidArgumentError(absl::StrCat("listen-", port.name, " and listen-",
                                                        other.name, " are both ",
-                                                       FormatValue(door.listen)));
+                                                       FormatValue(port.listen)));
       }
     }
   }
@@ -146,11 +146,11 @@ absl::Status Validate(const ServerOptions& options) {
 }
 
 void Complete(ServerOptions* options) {
-  const std::pair<const Address&, Address&> doors[] = {
+  const std::pair<const Address&, Address&> ports[] = {
       {options->listen_client, options->advertise_client},
       {options->listen_peer, options->advertise_peer},
       {options->listen_http, options->advertise_http}};
-  for (const auto& [listen, advertise] : doors) {
+  for (const auto& [listen, advertise] : ports) {
     if (advertise.empty()) advertise = listen;
     if (advertise.port == 0) advertise.port = listen.port;
   }

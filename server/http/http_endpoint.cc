@@ -83,9 +83,9 @@ class Connection {
 
 class Endpoint : public HttpEndpoint {
  public:
-  explicit Endpoint(std::unique_ptr<Doorman> doorman)
-      : address_(doorman->address()),
-        doorman_(std::move(doorman)),
+  explicit Endpoint(std::unique_ptr<Listener> listener)
+      : address_(listener->address()),
+        listener_(std::move(listener)),
         wake_(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {}
   ~Endpoint() override { Stop(); }
 
@@ -95,21 +95,21 @@ class Endpoint : public HttpEndpoint {
     FLOTILLA_CHECK(!thread_.joinable());
     pages_ = std::move(pages);
     thread_ = std::thread([this] { Run(); });
-    doorman_->Open([this](int fd) { Welcome(Descriptor(fd)); });
+    listener_->Open([this](int fd) { Welcome(Descriptor(fd)); });
   }
 
   void Stop() override {
-    doorman_->Close();
+    listener_->Close();
     stopping_.store(true);
     ::eventfd_write(wake_.get(), 1);
     if (thread_.joinable()) thread_.join();
   }
 
  private:
-  // On the door's thread.
+  // On the listener's thread.
   void Welcome(Descriptor connection) {
     MutexLock lock(mu_);
-    // In a flood the door is faster than the pages.
+    // In a flood the listener is faster than the pages.
     if (arrived_.size() >= kMaxConnections) arrived_.erase(arrived_.begin());
     arrived_.push_back(std::move(connection));
     ::eventfd_write(wake_.get(), 1);
@@ -159,7 +159,7 @@ class Endpoint : public HttpEndpoint {
   }
 
   const Address address_;
-  const std::unique_ptr<Doorman> doorman_;
+  const std::unique_ptr<Listener> listener_;
   const Descriptor wake_;
   PosixClock clock_;
   std::atomic<bool> stopping_ = false;
@@ -175,8 +175,8 @@ class Endpoint : public HttpEndpoint {
 
 }  // namespace
 
-std::unique_ptr<HttpEndpoint> HttpEndpoint::Create(std::unique_ptr<Doorman> doorman) {
-  return std::make_unique<Endpoint>(std::move(doorman));
+std::unique_ptr<HttpEndpoint> HttpEndpoint::Create(std::unique_ptr<Listener> listener) {
+  return std::make_unique<Endpoint>(std::move(listener));
 }
 
 }  // namespace flotilla::server

@@ -20,8 +20,8 @@ using HttpPage = std::function<HttpReply(const HttpQuery&)>;
 
 class HttpEndpoint {
  public:
-  // Serves once it is told to; callers wait in the door's backlog until then.
-  static std::unique_ptr<HttpEndpoint> Create(std::unique_ptr<Doorman> doorman);
+  // Serves once it is told to; callers wait in the listener's backlog until then.
+  static std::unique_ptr<HttpEndpoint> Create(std::unique_ptr<Listener> listener);
   virtual ~HttpEndpoint() = default;
 
   // As bound.

@@ -111,8 +111,8 @@ absl::Status BindError(int error, const Address& address, const Place& place) {
 }
 
 // All at the port of the first, where that is 0.
-absl::StatusOr<Listeners> BindAll(const Address& address, std::vector<Place> places) {
-  Listeners listeners{.address = address, .sockets = {}, .missing = {}};
+absl::StatusOr<BoundSockets> BindAll(const Address& address, std::vector<Place> places) {
+  BoundSockets bound{.address = address, .sockets = {}, .missing = {}};
   absl::Status none = absl::OkStatus();
   in_port_t port = htons(address.port);
   for (Place& place : places) {
@@ -120,31 +120,31 @@ absl::StatusOr<Listeners> BindAll(const Address& address, std::vector<Place> pla
     Descriptor listener = Bind(place, places.size() == 1);
     if (listener.get() >= 0) {
       port = PortOf(listener);
-      listeners.sockets.push_back(std::move(listener));
+      bound.sockets.push_back(std::move(listener));
       continue;
     }
     const int error = errno;
     const absl::Status failure = BindError(error, address, place);
     // Half of the clients would reach whoever has the port there.
     if (!absl::IsNotFound(failure)) return failure;
-    listeners.missing.push_back({place.ToString(), std::strerror(error)});
+    bound.missing.push_back({place.ToString(), std::strerror(error)});
     none.Update(failure);
   }
-  if (listeners.sockets.empty()) return none;
-  listeners.address.port = ntohs(port);
-  return listeners;
+  if (bound.sockets.empty()) return none;
+  bound.address.port = ntohs(port);
+  return bound;
 }
 
 }  // namespace
 
-absl::StatusOr<Listeners> Listen(const Address& address) {
+absl::StatusOr<BoundSockets> Listen(const Address& address) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Place> places, PlacesOf(address));
-  absl::StatusOr<Listeners> listeners = BindAll(address, places);
+  absl::StatusOr<BoundSockets> bound = BindAll(address, places);
   for (int i = 1; i < kFreePortTries && address.port == 0; ++i) {
-    if (!absl::IsAlreadyExists(listeners.status())) break;
-    listeners = BindAll(address, places);
+    if (!absl::IsAlreadyExists(bound.status())) break;
+    bound = BindAll(address, places);
   }
-  return listeners;
+  return bound;
 }
 
 }  // namespace flotilla::server

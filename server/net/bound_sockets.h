@@ -11,7 +11,7 @@
 
 namespace flotilla::server {
 
-struct Listeners {
+struct BoundSockets {
   struct Missing {
     std::string address;
     std::string why;
@@ -24,7 +24,7 @@ struct Listeners {
 
 // Errors: kAlreadyExists (the port is in use at one of the addresses), kPermissionDenied, kNotFound
 // (no such host, or none of its addresses is this machine's), kInternal.
-absl::StatusOr<Listeners> Listen(const Address& address);
+absl::StatusOr<BoundSockets> Listen(const Address& address);
 
 }  // namespace flotilla::server
 

@@ -58,9 +58,9 @@ void RefuseCompression(grpc::ServerBuilder& builder) {
 
 class Endpoint : public GrpcEndpoint {
  public:
-  Endpoint(std::unique_ptr<Doorman> doorman, CredentialsFactory& credentials,
+  Endpoint(std::unique_ptr<Listener> listener, CredentialsFactory& credentials,
            const std::vector<grpc::Service*>& services, const Options& options)
-      : address_(doorman->address()), doorman_(std::move(doorman)) {
+      : address_(listener->address()), listener_(std::move(listener)) {
     if (options.reflection) grpc::reflection::InitProtoReflectionServerBuilderPlugin();
     grpc::ServerBuilder builder;
     const int max_message_bytes = static_cast<int>(options.max_message_bytes);
@@ -76,14 +76,14 @@ class Endpoint : public GrpcEndpoint {
         grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
         credentials.ForListener(options.audience));
     server_ = builder.BuildAndStart();
-    doorman_->Open([this](int fd) { Welcome(fd); });
+    listener_->Open([this](int fd) { Welcome(fd); });
   }
   ~Endpoint() override { Shutdown(Duration(0)); }
 
   const Address& address() const override { return address_; }
 
   void Shutdown(Duration limit) override {
-    doorman_->Close();
+    listener_->Close();
     server_->Shutdown(std::chrono::system_clock::now() + limit);
     server_->Wait();
   }
@@ -96,7 +96,7 @@ class Endpoint : public GrpcEndpoint {
   }
 
   const Address address_;
-  const std::unique_ptr<Doorman> doorman_;
+  const std::unique_ptr<Listener> listener_;
   UnknownCalls unknown_calls_;
   std::unique_ptr<Acceptor> acceptor_;
   std::unique_ptr<grpc::Server> server_;
@@ -104,11 +104,11 @@ class Endpoint : public GrpcEndpoint {
 
 }  // namespace
 
-std::unique_ptr<GrpcEndpoint> GrpcEndpoint::Start(std::unique_ptr<Doorman> doorman,
+std::unique_ptr<GrpcEndpoint> GrpcEndpoint::Start(std::unique_ptr<Listener> listener,
                                                   CredentialsFactory& credentials,
                                                   const std::vector<grpc::Service*>& services,
                                                   const Options& options) {
-  return std::make_unique<Endpoint>(std::move(doorman), credentials, services, options);
+  return std::make_unique<Endpoint>(std::move(listener), credentials, services, options);
 }
 
 }  // namespace flotilla::server

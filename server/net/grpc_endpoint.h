@@ -25,8 +25,8 @@ class GrpcEndpoint {
     bool reflection = false;
   };
 
-  // Opens the door once everything behind it is ready. Services outlive the endpoint.
-  static std::unique_ptr<GrpcEndpoint> Start(std::unique_ptr<Doorman> doorman,
+  // Opens the port once everything behind it is ready. Services outlive the endpoint.
+  static std::unique_ptr<GrpcEndpoint> Start(std::unique_ptr<Listener> listener,
                                              CredentialsFactory& credentials,
                                              const std::vector<grpc::Service*>& services,
                                              const Options& options);

@@ -25,54 +25,55 @@ void Count(Counter* counter) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Doorman>> Doorman::Listen(const Address& address, Options options) {
-  FLOTILLA_ASSIGN_OR_RETURN(Listeners listeners, server::Listen(address));
+absl::StatusOr<std::unique_ptr<Listener>> Listener::Listen(const Address& address,
+                                                           Options options) {
+  FLOTILLA_ASSIGN_OR_RETURN(BoundSockets bound, server::Listen(address));
   Descriptor wake(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
   Descriptor spare(::open("/dev/null", O_RDONLY | O_CLOEXEC));
   if (wake.get() < 0 || spare.get() < 0) {
     return absl::InternalError(
         absl::StrCat("cannot listen on ", FormatValue(address), ": ", std::strerror(errno)));
   }
-  return std::unique_ptr<Doorman>(
-      new Doorman(std::move(listeners), options, std::move(wake), std::move(spare)));
+  return std::unique_ptr<Listener>(
+      new Listener(std::move(bound), options, std::move(wake), std::move(spare)));
 }
 
-Doorman::Doorman(Listeners listeners, Options options, Descriptor wake, Descriptor spare)
-    : listeners_(std::move(listeners)),
+Listener::Listener(BoundSockets bound, Options options, Descriptor wake, Descriptor spare)
+    : bound_(std::move(bound)),
       options_(options),
       wake_(std::move(wake)),
       spare_(std::move(spare)) {}
 
-Doorman::~Doorman() { Close(); }
+Listener::~Listener() { Close(); }
 
-void Doorman::Open(Welcome welcome) {
+void Listener::Open(Welcome welcome) {
   FLOTILLA_CHECK(!thread_.joinable());
   welcome_ = std::move(welcome);
   thread_ = std::thread([this] { Run(); });
 }
 
-void Doorman::Close() {
+void Listener::Close() {
   closing_.store(true);
   ::eventfd_write(wake_.get(), 1);
   if (thread_.joinable()) thread_.join();
-  listeners_.sockets.clear();
+  bound_.sockets.clear();
 }
 
-void Doorman::Run() {
+void Listener::Run() {
   std::vector<pollfd> events;
-  for (const Descriptor& listener : listeners_.sockets) {
+  for (const Descriptor& listener : bound_.sockets) {
     events.push_back({listener.get(), POLLIN, 0});
   }
   events.push_back({wake_.get(), POLLIN, 0});
   while (!closing_.load()) {
     if (::poll(events.data(), events.size(), -1) <= 0) continue;
-    for (size_t i = 0; i < listeners_.sockets.size(); ++i) {
-      if ((events[i].revents & POLLIN) != 0) AcceptAll(listeners_.sockets[i]);
+    for (size_t i = 0; i < bound_.sockets.size(); ++i) {
+      if ((events[i].revents & POLLIN) != 0) AcceptAll(bound_.sockets[i]);
     }
   }
 }
 
-void Doorman::AcceptAll(const Descriptor& listener) {
+void Listener::AcceptAll(const Descriptor& listener) {
   while (!closing_.load()) {
     Descriptor connection(
         ::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
@@ -93,7 +94,7 @@ void Doorman::AcceptAll(const Descriptor& listener) {
   }
 }
 
-void Doorman::TurnOneAway(const Descriptor& listener) {
+void Listener::TurnOneAway(const Descriptor& listener) {
   spare_ = Descriptor();
   const Descriptor refused(::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC));
   if (refused.get() >= 0) {

@@ -19,7 +19,7 @@
 
 namespace flotilla::server {
 
-class Doorman {
+class Listener {
  public:
   struct Options {
     // The kernel hands out the lowest free descriptor, so one at or above this number says how many
@@ -32,14 +32,14 @@ class Doorman {
   using Welcome = std::function<void(int fd)>;
 
   // Binds and listens; connections wait in the backlog until Open. Fails as server::Listen does.
-  static absl::StatusOr<std::unique_ptr<Doorman>> Listen(const Address& address, Options options);
+  static absl::StatusOr<std::unique_ptr<Listener>> Listen(const Address& address, Options options);
   // Closes.
-  ~Doorman();
+  ~Listener();
 
   // As bound: with the port that was given for port 0.
-  const Address& address() const { return listeners_.address; }
+  const Address& address() const { return bound_.address; }
   // Where it does not listen, though the host has these addresses too.
-  const std::vector<Listeners::Missing>& missing() const { return listeners_.missing; }
+  const std::vector<BoundSockets::Missing>& missing() const { return bound_.missing; }
 
   // Starts a thread that calls `welcome`. At most once.
   void Open(Welcome welcome);
@@ -47,14 +47,14 @@ class Doorman {
   void Close();
 
  private:
-  Doorman(Listeners listeners, Options options, Descriptor wake, Descriptor spare);
+  Listener(BoundSockets bound, Options options, Descriptor wake, Descriptor spare);
 
   void Run();
   void AcceptAll(const Descriptor& listener);
   // With no descriptor left even to refuse with: gives up the spare one for a moment.
   void TurnOneAway(const Descriptor& listener);
 
-  Listeners listeners_;
+  BoundSockets bound_;
   const Options options_;
   Descriptor wake_;
   Descriptor spare_;

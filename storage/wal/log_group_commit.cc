@@ -75,7 +75,7 @@ GroupCommitLog::GroupCommitLog(const LogOptions& options, Disk& disk, Clock& clo
   }
 }
 
-void GroupCommitLog::Append(ShardId group, LogRecord record, Task durable) {
+void GroupCommitLog::Enqueue(ShardId group, LogRecord record, Task durable) {
   if (writer_.stopped()) return;
   if (!groups_.empty() && writer_.queue().Open().lsn >= next_census_) TakeCensus();
   std::visit([&](auto& r) { Record(group, std::move(r), std::move(durable)); }, record);

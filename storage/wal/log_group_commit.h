@@ -24,7 +24,7 @@ class GroupCommitLog : public Log {
                  SequenceSource& sequences, Random random, Logger& logger,
                  absl::AnyInvocable<void(absl::Status)> on_fatal, RecoveredLog recovered);
 
-  void Append(ShardId group, LogRecord record, Task durable) override;
+  void Enqueue(ShardId group, LogRecord record, Task durable) override;
   void Submit() override { writer_.Submit(); }
   void ReadEntries(ShardId group, LogIndex first, LogIndex last, size_t max_bytes,
                    ReadDone done) override;

@@ -301,9 +301,9 @@ class FakeChannel final : public AdminChannel {
   ClusterModel& model_;
 };
 
-class ShardAdminTest : public ::testing::Test {
+class ClusterAdminTest : public ::testing::Test {
  protected:
-  ShardAdmin NewAdmin() {
+  ClusterAdmin NewAdmin() {
     AdminOptions options;
     options.on_progress = [this](const AdminProgress& progress) { progress_.push_back(progress); };
     return {options, std::make_unique<FakeChannel>(model_)};
@@ -313,7 +313,7 @@ class ShardAdminTest : public ::testing::Test {
   std::vector<AdminProgress> progress_;
 };
 
-TEST_F(ShardAdminTest, AMoveIsBegunAndAwaited) {
+TEST_F(ClusterAdminTest, AMoveIsBegunAndAwaited) {
   EXPECT_TRUE(NewAdmin().MoveReplica(1, 2, 4).ok());
   EXPECT_THAT(model_.calls, ElementsAre("n1: from 2 to 4"));
   ASSERT_FALSE(progress_.empty());
@@ -325,7 +325,7 @@ TEST_F(ShardAdminTest, AMoveIsBegunAndAwaited) {
   EXPECT_THAT(model_.calls, ElementsAre("n1: from 2 to 4", "n1: to 2", "n1: from 4"));
 }
 
-TEST_F(ShardAdminTest, AnOperationThatDoesNotSucceedIsAnError) {
+TEST_F(ClusterAdminTest, AnOperationThatDoesNotSucceedIsAnError) {
   model_.outcome = "failed";
   const Status failed = NewAdmin().AddReplica(1, 4);
   EXPECT_EQ(failed.code(), StatusCode::kAborted);
@@ -334,20 +334,20 @@ TEST_F(ShardAdminTest, AnOperationThatDoesNotSucceedIsAnError) {
   EXPECT_EQ(NewAdmin().AddReplica(1, 4).code(), StatusCode::kCancelled);
 }
 
-TEST_F(ShardAdminTest, AnOperationWhoseBeginWasNotAnsweredIsNotBegunTwice) {
+TEST_F(ClusterAdminTest, AnOperationWhoseBeginWasNotAnsweredIsNotBegunTwice) {
   model_.lose_next_answer = true;
   EXPECT_TRUE(NewAdmin().MoveReplica(1, 2, 4).ok());
   EXPECT_EQ(model_.operations.size(), 1);
 }
 
-TEST_F(ShardAdminTest, WhatIsInTheWayForAMomentIsWaitedFor) {
+TEST_F(ClusterAdminTest, WhatIsInTheWayForAMomentIsWaitedFor) {
   model_.refusals = {Status(StatusCode::kUnavailable, "operation 9 changes the shard"),
                      Status(StatusCode::kFailedPrecondition, "not here", "NOT_LEADER")};
   EXPECT_TRUE(NewAdmin().AddReplica(1, 4).ok());
   EXPECT_EQ(model_.operations.size(), 1);
 }
 
-TEST_F(ShardAdminTest, ANodeThatHasOnlyJustJoinedIsWaitedFor) {
+TEST_F(ClusterAdminTest, ANodeThatHasOnlyJustJoinedIsWaitedFor) {
   model_.refusals = {Status(StatusCode::kNotFound, "node 4 does not answer")};
   EXPECT_EQ(NewAdmin().AddReplica(1, 4).code(), StatusCode::kNotFound);
   model_.refusals = {Status(StatusCode::kNotFound, "node 4 does not answer")};
@@ -355,30 +355,31 @@ TEST_F(ShardAdminTest, ANodeThatHasOnlyJustJoinedIsWaitedFor) {
   EXPECT_TRUE(NewAdmin().AddReplica(1, 4).ok());
 }
 
-TEST_F(ShardAdminTest, GoesWhereTheErrorSends) {
+TEST_F(ClusterAdminTest, GoesWhereTheErrorSends) {
   model_.rumoured_leader = 3;
   EXPECT_TRUE(NewAdmin().RemoveReplica(1, 2).ok());
   EXPECT_THAT(model_.calls, ElementsAre("n3: from 2", "n1: from 2"));
 }
 
-TEST_F(ShardAdminTest, WhatComesNoFurtherIsNotWaitedForForEver) {
+TEST_F(ClusterAdminTest, WhatComesNoFurtherIsNotWaitedForForEver) {
   model_.bytes_copied_per_look = 0;
   AdminOptions options;
   options.timeout = seconds(10);
-  const Status status = ShardAdmin(options, std::make_unique<FakeChannel>(model_)).AddReplica(1, 4);
+  const Status status =
+      ClusterAdmin(options, std::make_unique<FakeChannel>(model_)).AddReplica(1, 4);
   EXPECT_EQ(status.code(), StatusCode::kDeadlineExceeded);
   EXPECT_THAT(status.message(), HasSubstr("the operation goes on: operation 1, change shard 1"));
   EXPECT_LE(model_.now - MonoTime(), seconds(11));
 }
 
-TEST_F(ShardAdminTest, ACopyMayTakeAsLongAsItNeeds) {
+TEST_F(ClusterAdminTest, ACopyMayTakeAsLongAsItNeeds) {
   model_.bytes_to_copy = 1'000;
   model_.bytes_copied_per_look = 1;
   EXPECT_TRUE(NewAdmin().AddReplica(1, 4).ok());
   EXPECT_GT(model_.now - MonoTime(), seconds(100));
 }
 
-TEST_F(ShardAdminTest, WhatMakesNoSenseIsRefusedAtOnce) {
+TEST_F(ClusterAdminTest, WhatMakesNoSenseIsRefusedAtOnce) {
   model_.nodes = 5;
   EXPECT_EQ(NewAdmin().TransferLeadership(1, 4).code(), StatusCode::kFailedPrecondition);
   EXPECT_EQ(NewAdmin().TransferLeadership(9, 1).code(), StatusCode::kNotFound);
@@ -390,7 +391,7 @@ TEST_F(ShardAdminTest, WhatMakesNoSenseIsRefusedAtOnce) {
 }
 
 // A script whose target is not set says 0: that must not take a replica away.
-TEST_F(ShardAdminTest, ThereIsNoNodeZero) {
+TEST_F(ClusterAdminTest, ThereIsNoNodeZero) {
   for (const Status& status : {NewAdmin().MoveReplica(1, 2, 0), NewAdmin().MoveReplica(1, 0, 4),
                                NewAdmin().AddReplica(1, 0), NewAdmin().RemoveReplica(1, 0)}) {
     EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
@@ -398,12 +399,12 @@ TEST_F(ShardAdminTest, ThereIsNoNodeZero) {
   EXPECT_THAT(model_.calls, IsEmpty());
 }
 
-TEST_F(ShardAdminTest, AMoveFromANodeThatNeverWasIsNotDone) {
+TEST_F(ClusterAdminTest, AMoveFromANodeThatNeverWasIsNotDone) {
   model_.refusals = {Status(StatusCode::kFailedPrecondition, "node 9 has no replica of the shard")};
   EXPECT_EQ(NewAdmin().MoveReplica(1, 9, 3).code(), StatusCode::kFailedPrecondition);
 }
 
-TEST_F(ShardAdminTest, WhatWaitsForAnotherOperationHasAsLongAsThatGoesOn) {
+TEST_F(ClusterAdminTest, WhatWaitsForAnotherOperationHasAsLongAsThatGoesOn) {
   model_.steps_under_way = true;
   model_.refusals.assign(500, Status(StatusCode::kUnavailable, "operation 9 changes the shard"));
   EXPECT_EQ(NewAdmin().SplitShard(1).status().code(), StatusCode::kUnavailable);
@@ -412,7 +413,7 @@ TEST_F(ShardAdminTest, WhatWaitsForAnotherOperationHasAsLongAsThatGoesOn) {
   EXPECT_TRUE(NewAdmin().SplitShard(1).ok());
 }
 
-TEST_F(ShardAdminTest, WithoutALeaderItSaysSoInTheEnd) {
+TEST_F(ClusterAdminTest, WithoutALeaderItSaysSoInTheEnd) {
   model_.Find(1)->leader = 0;
   const Status status = NewAdmin().TransferLeadership(1, 2);
   EXPECT_EQ(status.code(), StatusCode::kUnavailable);
@@ -420,7 +421,7 @@ TEST_F(ShardAdminTest, WithoutALeaderItSaysSoInTheEnd) {
   EXPECT_THAT(status.message(), HasSubstr("shard 1 has no leader now"));
 }
 
-TEST_F(ShardAdminTest, ASplitIsBegunAndAwaited) {
+TEST_F(ClusterAdminTest, ASplitIsBegunAndAwaited) {
   const auto split = NewAdmin().SplitShard(1);
   ASSERT_TRUE(split.ok());
   EXPECT_EQ(split->child.shard_id, 1'000'001);
@@ -433,7 +434,7 @@ TEST_F(ShardAdminTest, ASplitIsBegunAndAwaited) {
   EXPECT_THAT(model_.calls, ElementsAre("n1: split at 8192", "n1: split at 100"));
 }
 
-TEST_F(ShardAdminTest, WhatIsSplitThereAlreadyIsNotSplitAgain) {
+TEST_F(ClusterAdminTest, WhatIsSplitThereAlreadyIsNotSplitAgain) {
   SplitOptions options;
   options.at = 100;
   ASSERT_TRUE(NewAdmin().SplitShard(1, options).ok());
@@ -446,7 +447,7 @@ TEST_F(ShardAdminTest, WhatIsSplitThereAlreadyIsNotSplitAgain) {
   EXPECT_EQ(NewAdmin().SplitShard(1, options).status().code(), StatusCode::kInvalidArgument);
 }
 
-TEST_F(ShardAdminTest, ASplitWhoseAnswerIsLostHappensOnce) {
+TEST_F(ClusterAdminTest, ASplitWhoseAnswerIsLostHappensOnce) {
   model_.lose_next_answer = true;
   const auto split = NewAdmin().SplitShard(1);
   ASSERT_TRUE(split.ok());
@@ -454,20 +455,20 @@ TEST_F(ShardAdminTest, ASplitWhoseAnswerIsLostHappensOnce) {
   EXPECT_EQ(model_.shards.size(), 2u);
 }
 
-TEST_F(ShardAdminTest, ASplitThatFailsSaysWhy) {
+TEST_F(ClusterAdminTest, ASplitThatFailsSaysWhy) {
   model_.outcome = "failed";
   const Status status = NewAdmin().SplitShard(1).status();
   EXPECT_EQ(status.code(), StatusCode::kAborted);
   EXPECT_THAT(status.message(), HasSubstr("node 4 is down"));
 }
 
-TEST_F(ShardAdminTest, OneSlotCannotBeSplit) {
+TEST_F(ClusterAdminTest, OneSlotCannotBeSplit) {
   model_.Find(1)->last = 0;
   EXPECT_EQ(NewAdmin().SplitShard(1).status().code(), StatusCode::kInvalidArgument);
   EXPECT_THAT(model_.calls, IsEmpty());
 }
 
-TEST_F(ShardAdminTest, ANodesDutyIsSetWhereTheDirectoryIsLed) {
+TEST_F(ClusterAdminTest, ANodesDutyIsSetWhereTheDirectoryIsLed) {
   model_.directory_leader = 2;
   EXPECT_TRUE(NewAdmin().SetNodeDuty(3, NodeDuty::kDrain).ok());
   EXPECT_THAT(model_.calls, ElementsAre("n2: 3 is to drain"));
@@ -481,7 +482,7 @@ TEST_F(ShardAdminTest, ANodesDutyIsSetWhereTheDirectoryIsLed) {
               ElementsAre("n3: 3 is to drain by force", "n2: 3 is to drain by force"));
 }
 
-TEST_F(ShardAdminTest, OperationsAreListedAndCancelledWhereTheDirectoryIsLed) {
+TEST_F(ClusterAdminTest, OperationsAreListedAndCancelledWhereTheDirectoryIsLed) {
   model_.directory_leader = 2;
   model_.rumoured_leader = 3;
   model_.operations.resize(1);
@@ -495,7 +496,7 @@ TEST_F(ShardAdminTest, OperationsAreListedAndCancelledWhereTheDirectoryIsLed) {
   EXPECT_EQ((*operations)[0].state, "cancelling");
 }
 
-TEST_F(ShardAdminTest, PlansAreMadeWhereTheDirectoryIsLed) {
+TEST_F(ClusterAdminTest, PlansAreMadeWhereTheDirectoryIsLed) {
   model_.directory_leader = 2;
   model_.rumoured_leader = 3;
   model_.refusals = {Status(StatusCode::kUnavailable, "the directory's leader is new")};
@@ -506,7 +507,7 @@ TEST_F(ShardAdminTest, PlansAreMadeWhereTheDirectoryIsLed) {
   EXPECT_THAT(model_.duties, IsEmpty());
 }
 
-TEST_F(ShardAdminTest, ADirectoryWithoutALeaderIsWaitedFor) {
+TEST_F(ClusterAdminTest, ADirectoryWithoutALeaderIsWaitedFor) {
   model_.refusals = {Status(StatusCode::kFailedPrecondition, "no leader now", reason::kNoLeader)};
   EXPECT_TRUE(NewAdmin().SetNodeDuty(3, NodeDuty::kLeave).ok());
   EXPECT_EQ(model_.calls.size(), 2);
@@ -514,7 +515,7 @@ TEST_F(ShardAdminTest, ADirectoryWithoutALeaderIsWaitedFor) {
   EXPECT_EQ(model_.calls.size(), 3) << "that is final";
 }
 
-TEST_F(ShardAdminTest, AnEmptyNodeIsAwaitedAsLongAsSomethingMoves) {
+TEST_F(ClusterAdminTest, AnEmptyNodeIsAwaitedAsLongAsSomethingMoves) {
   model_.duties[3] = "drain";
   model_.steps_under_way = true;
   AdminOptions options;
@@ -524,12 +525,12 @@ TEST_F(ShardAdminTest, AnEmptyNodeIsAwaitedAsLongAsSomethingMoves) {
     EXPECT_EQ(progress.what, "1 replica left on node 3");
     if (model_.now - MonoTime() > seconds(60)) model_.moved_per_look = 1;
   };
-  ShardAdmin admin(options, std::make_unique<FakeChannel>(model_));
+  ClusterAdmin admin(options, std::make_unique<FakeChannel>(model_));
   EXPECT_TRUE(admin.AwaitEmptyNode(3).ok());
   EXPECT_GT(model_.now - MonoTime(), seconds(60));
 }
 
-TEST_F(ShardAdminTest, ANodeThatIsNotEmptiedIsGivenUp) {
+TEST_F(ClusterAdminTest, ANodeThatIsNotEmptiedIsGivenUp) {
   model_.duties[3] = "leave";
   const Status status = NewAdmin().AwaitEmptyNode(3);
   EXPECT_EQ(status.code(), StatusCode::kDeadlineExceeded);
@@ -538,7 +539,7 @@ TEST_F(ShardAdminTest, ANodeThatIsNotEmptiedIsGivenUp) {
   EXPECT_TRUE(NewAdmin().AwaitEmptyNode(9).ok()) << "it was forgotten";
 }
 
-TEST_F(ShardAdminTest, ANodeIsNotEmptyWhileShardsAreUnknown) {
+TEST_F(ClusterAdminTest, ANodeIsNotEmptyWhileShardsAreUnknown) {
   model_.duties[4] = "leave";
   model_.Find(1)->last = 8191;
   EXPECT_EQ(NewAdmin().AwaitEmptyNode(4).code(), StatusCode::kDeadlineExceeded);
@@ -546,7 +547,7 @@ TEST_F(ShardAdminTest, ANodeIsNotEmptyWhileShardsAreUnknown) {
   EXPECT_TRUE(NewAdmin().AwaitEmptyNode(4).ok());
 }
 
-TEST_F(ShardAdminTest, ADeposedLeaderIsNotBelieved) {
+TEST_F(ClusterAdminTest, ADeposedLeaderIsNotBelieved) {
   ClusterStatus cluster = FakeChannel(model_).Describe();
   cluster.nodes[2].replicas[0].role = "leader";
   cluster.nodes[2].replicas[0].term = 7;

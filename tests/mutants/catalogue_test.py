@@ -28,7 +28,10 @@ def test_names_are_unique():
 def test_production_and_harness_mutants_change_different_files():
     for mutant in MUTANTS:
         for change in mutant.changes:
-            assert change.file.startswith("tests/") == mutant.harness, mutant.name
+            # The simulated nodes' engine stands in for a part of the store.
+            is_engine = change.file.startswith("tests/support/map_")
+            is_harness = change.file.startswith("tests/") and not is_engine
+            assert is_harness == mutant.harness, mutant.name
 
 
 def test_every_mutant_says_who_should_find_it():

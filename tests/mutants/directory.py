@@ -65,7 +65,7 @@ MUTANTS = [
         name="learners_left_behind",
         wrong="A replica that was being filled when the directory's leader died stays a learner.",
         changes=(
-            Change("node/placement/balancer.cc", "    AdoptLearners(sight, shards, view);\n", ""),
+            Change("node/placement/balancer.cc", "    AdoptLearners(reports, shards, view);\n", ""),
         ),
         expected=("nodes do not catch up", "leaders or members change")),
     Mutant(
@@ -83,10 +83,10 @@ MUTANTS = [
         wrong="What the last leader of the directory had begun, the next one leaves alone.",
         changes=(
             Change("node/placement/balancer.cc",
-                   "    if (!record.has_ended()) TakeUp(record, sight, shards);\n",
+                   "    if (!record.has_ended()) TakeUp(record, reports, shards);\n",
                    "    const auto known = under_way_.find(ShardOf(record.step));\n"
                    "    if (!record.has_ended() && known != under_way_.end()) "
-                   "TakeUp(record, sight, shards);\n"),
+                   "TakeUp(record, reports, shards);\n"),
         ),
         expected=("is still", "nodes do not catch up")),
     Mutant(

@@ -138,7 +138,7 @@ MUTANTS = [
         changes=(
             Change("node/replica/replica_membership.cc",
                    "    repairs_.Requested(request.failed, Now());\n",
-                   "    Touch();\n"),
+                   "    RequestTurn();\n"),
         ),
         expected=("liveness",)),
     Mutant(

@@ -33,10 +33,10 @@ MUTANTS = [
         wrong="A snapshot is live, and the old state gone, before the log names it.",
         changes=(
             Change("node/replica/replica_install.cc",
-                   "  context_.log.Append(shard_, std::move(record),\n"
+                   "  context_.log.Enqueue(shard_, std::move(record),\n"
                    "                      Alive([this, replaced = generation_] "
                    "{ OnSnapshotDurable(replaced); }));\n",
-                   "  context_.log.Append(shard_, std::move(record), [] {});\n"
+                   "  context_.log.Enqueue(shard_, std::move(record), [] {});\n"
                    "  OnSnapshotDurable(generation_);\n"),
         ),
         expected=("persistence", "the replica stopped itself", "CHECK failed")),

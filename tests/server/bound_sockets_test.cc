@@ -21,34 +21,34 @@ std::string PlaceOf(const Descriptor& socket) {
   return std::string(host) + " " + port;
 }
 
-TEST(Listeners, TakesOnePortAtEveryAddressOfAName) {
-  const Listeners listeners = *Listen({"localhost", 0});
+TEST(BoundSockets, TakesOnePortAtEveryAddressOfAName) {
+  const BoundSockets listeners = *Listen({"localhost", 0});
   const std::string port = std::to_string(listeners.address.port);
   EXPECT_NE(port, "0");
   EXPECT_EQ(listeners.address.host, "localhost");
   std::vector<std::string> places;
   for (const Descriptor& socket : listeners.sockets) places.push_back(PlaceOf(socket));
   // Which of the two localhost is here, the machine says.
-  for (const Listeners::Missing& missing : listeners.missing) {
+  for (const BoundSockets::Missing& missing : listeners.missing) {
     places.push_back(missing.address + " " + port);
   }
   EXPECT_THAT(places, testing::Contains("127.0.0.1 " + port));
   EXPECT_THAT(places, testing::Each(testing::AnyOf("127.0.0.1 " + port, "::1 " + port)));
 }
 
-TEST(Listeners, RefusesANameWhosePortIsTakenAtOneAddress) {
-  const Listeners taken = *Listen({"127.0.0.1", 0});
+TEST(BoundSockets, RefusesANameWhosePortIsTakenAtOneAddress) {
+  const BoundSockets taken = *Listen({"127.0.0.1", 0});
   const absl::Status refused = Listen({"localhost", taken.address.port}).status();
   EXPECT_EQ(refused.code(), absl::StatusCode::kAlreadyExists);
   EXPECT_THAT(std::string(StdView(refused.message())), testing::HasSubstr("which is 127.0.0.1"));
 }
 
-TEST(Listeners, TakesANumericAddressAlone) {
+TEST(BoundSockets, TakesANumericAddressAlone) {
   EXPECT_EQ(Listen({"0.0.0.0", 0})->sockets.size(), 1u);
   EXPECT_EQ(Listen({"127.0.0.1", 0})->sockets.size(), 1u);
 }
 
-TEST(Listeners, SaysThatThereIsNoSuchHost) {
+TEST(BoundSockets, SaysThatThereIsNoSuchHost) {
   EXPECT_EQ(Listen({"no-such-host.invalid", 0}).status().code(), absl::StatusCode::kNotFound);
 }
 

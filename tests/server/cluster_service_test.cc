@@ -34,8 +34,8 @@ class ClusterServiceTest : public testing::Test {
   ClusterServiceTest() {
     node_.status.self.node = NodeId(1);
     KnowShard({sharding::Slot{0}, sharding::Slot{16383}}, NodeId(1));
-    auto doorman = Doorman::Listen({"127.0.0.1", 0}, {});
-    endpoint_ = GrpcEndpoint::Start(*std::move(doorman), *credentials_, {service_.get()}, {});
+    auto listener = Listener::Listen({"127.0.0.1", 0}, {});
+    endpoint_ = GrpcEndpoint::Start(*std::move(listener), *credentials_, {service_.get()}, {});
     stub_ = v1::ClusterService::NewStub(
         grpc::CreateChannel(FormatValue(endpoint_->address()), credentials_->ForDialer()));
   }

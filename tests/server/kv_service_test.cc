@@ -54,8 +54,8 @@ class KvServiceTest : public testing::Test {
   using Stream = grpc::ClientReaderWriter<v1::PipelineRequest, v1::PipelineResponse>;
 
   KvServiceTest() {
-    auto doorman = Doorman::Listen({"127.0.0.1", 0}, {});
-    endpoint_ = GrpcEndpoint::Start(*std::move(doorman), *credentials_, {service_.get()}, {});
+    auto listener = Listener::Listen({"127.0.0.1", 0}, {});
+    endpoint_ = GrpcEndpoint::Start(*std::move(listener), *credentials_, {service_.get()}, {});
     channel_ = grpc::CreateChannel(FormatValue(endpoint_->address()), credentials_->ForDialer());
     stub_ = v1::KvService::NewStub(channel_);
   }

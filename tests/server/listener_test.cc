@@ -31,13 +31,13 @@ bool IsClosed(const Descriptor& connection) {
   return ::read(connection.get(), &byte, 1) <= 0;
 }
 
-TEST(Doorman, TakesAFreePortAndLetsConnectionsIn) {
+TEST(Listener, TakesAFreePortAndLetsConnectionsIn) {
   Counter accepted;
-  auto doorman = *Doorman::Listen({"127.0.0.1", 0}, {.accepted = &accepted});
-  EXPECT_NE(doorman->address().port, 0);
+  auto listener = *Listener::Listen({"127.0.0.1", 0}, {.accepted = &accepted});
+  EXPECT_NE(listener->address().port, 0);
   std::promise<Descriptor> arrived;
-  doorman->Open([&](int fd) { arrived.set_value(Descriptor(fd)); });
-  const Descriptor client = ConnectTo(doorman->address());
+  listener->Open([&](int fd) { arrived.set_value(Descriptor(fd)); });
+  const Descriptor client = ConnectTo(listener->address());
   const Descriptor server = arrived.get_future().get();
   EXPECT_NE(::fcntl(server.get(), F_GETFL) & O_NONBLOCK, 0);
   EXPECT_EQ(::write(server.get(), "x", 1), 1);
@@ -46,46 +46,46 @@ TEST(Doorman, TakesAFreePortAndLetsConnectionsIn) {
   EXPECT_EQ(accepted.value(), 1u);
 }
 
-TEST(Doorman, KeepsConnectionsWaitingUntilItOpens) {
-  auto doorman = *Doorman::Listen({"127.0.0.1", 0}, {});
-  const Descriptor early = ConnectTo(doorman->address());
+TEST(Listener, KeepsConnectionsWaitingUntilItOpens) {
+  auto listener = *Listener::Listen({"127.0.0.1", 0}, {});
+  const Descriptor early = ConnectTo(listener->address());
   std::promise<void> arrived;
-  doorman->Open([&](int fd) {
+  listener->Open([&](int fd) {
     const Descriptor owned(fd);
     arrived.set_value();
   });
   arrived.get_future().wait();
 }
 
-TEST(Doorman, NeverSharesAPort) {
-  auto doorman = *Doorman::Listen({"127.0.0.1", 0}, {});
-  const auto second = Doorman::Listen(doorman->address(), {});
+TEST(Listener, NeverSharesAPort) {
+  auto listener = *Listener::Listen({"127.0.0.1", 0}, {});
+  const auto second = Listener::Listen(listener->address(), {});
   EXPECT_EQ(second.status().code(), absl::StatusCode::kAlreadyExists);
   EXPECT_THAT(std::string(StdView(second.status().message())),
-              testing::HasSubstr(FormatValue(doorman->address()) + ": Address already in use"));
+              testing::HasSubstr(FormatValue(listener->address()) + ": Address already in use"));
 }
 
-TEST(Doorman, SaysThatAnAddressIsNotItsOwn) {
-  EXPECT_EQ(Doorman::Listen({"192.0.2.1", 0}, {}).status().code(), absl::StatusCode::kNotFound);
+TEST(Listener, SaysThatAnAddressIsNotItsOwn) {
+  EXPECT_EQ(Listener::Listen({"192.0.2.1", 0}, {}).status().code(), absl::StatusCode::kNotFound);
 }
 
-TEST(Doorman, TurnsAwayWhoComesWhenTooManyDescriptorsAreOpen) {
+TEST(Listener, TurnsAwayWhoComesWhenTooManyDescriptorsAreOpen) {
   Counter turned_away;
   // No connection's descriptor is below 1.
-  auto doorman =
-      *Doorman::Listen({"127.0.0.1", 0}, {.descriptor_limit = 1, .turned_away = &turned_away});
-  doorman->Open([](int) { FAIL() << "let in"; });
-  for (int i = 0; i < 3; ++i) EXPECT_TRUE(IsClosed(ConnectTo(doorman->address())));
+  auto listener =
+      *Listener::Listen({"127.0.0.1", 0}, {.descriptor_limit = 1, .turned_away = &turned_away});
+  listener->Open([](int) { FAIL() << "let in"; });
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(IsClosed(ConnectTo(listener->address())));
   EXPECT_EQ(turned_away.value(), 3u);
 }
 
-TEST(Doorman, FreesItsPortWhenItCloses) {
-  auto doorman = *Doorman::Listen({"127.0.0.1", 0}, {});
-  const Address address = doorman->address();
-  doorman->Open([](int fd) { ::close(fd); });
-  doorman->Close();
-  doorman->Close();
-  EXPECT_TRUE(Doorman::Listen(address, {}).ok());
+TEST(Listener, FreesItsPortWhenItCloses) {
+  auto listener = *Listener::Listen({"127.0.0.1", 0}, {});
+  const Address address = listener->address();
+  listener->Open([](int fd) { ::close(fd); });
+  listener->Close();
+  listener->Close();
+  EXPECT_TRUE(Listener::Listen(address, {}).ok());
 }
 
 }  // namespace

@@ -153,7 +153,7 @@ TEST_F(PagesTest, MetricsShowEveryReplica) {
 }
 
 std::unique_ptr<HttpEndpoint> NewEndpoint() {
-  return HttpEndpoint::Create(*Doorman::Listen({"127.0.0.1", 0}, {}));
+  return HttpEndpoint::Create(*Listener::Listen({"127.0.0.1", 0}, {}));
 }
 
 const std::map<std::string, HttpPage> kPages = {

@@ -79,8 +79,8 @@ class Peer {
     transport_ = std::make_unique<GrpcPeerTransport>(options, executor_, clock_, *credentials_,
                                                      names, logger_, metrics_, id);
     transport_->SetEvents(&events);
-    auto doorman = Doorman::Listen(address, {});
-    endpoint_ = GrpcEndpoint::Start(*std::move(doorman), *credentials_, {&transport_->service()},
+    auto listener = Listener::Listen(address, {});
+    endpoint_ = GrpcEndpoint::Start(*std::move(listener), *credentials_, {&transport_->service()},
                                     {.audience = Audience::kPeers});
   }
   ~Peer() {

@@ -33,7 +33,7 @@ class LogWorkload {
     if (!rig_.fatal().empty()) return;
     const auto* append = std::get_if<AppendRecord>(&record);
     const size_t number = history_.Add(group, record, append == nullptr || append->must_sync);
-    rig_.log().Append(group, record, [this, number] { history_.Acknowledge(number); });
+    rig_.log().Enqueue(group, record, [this, number] { history_.Acknowledge(number); });
   }
 
   void Finish() {
@@ -142,7 +142,7 @@ TEST(LogCrash, APowerCutAtAnyDiskCallOfARecoveryIsRecoveredFromToo) {
   LogWorkload workload(rig);
   workload.Run();
   // In the middle of a batch, so that there is a tail to cut.
-  rig.log().Append(kGroup, Append(15, 15, 2, 9000), [] {});
+  rig.log().Enqueue(kGroup, Append(15, 15, 2, 9000), [] {});
   workload.history().Add(kGroup, Append(15, 15, 2, 9000));
   rig.disk().DieAtCall(2);
   rig.Submit();

@@ -94,7 +94,7 @@ class RandomLogWork {
     const auto* append = std::get_if<AppendRecord>(&record);
     const size_t number = history_.Add(id, record, append == nullptr || append->must_sync);
     model_.Apply(id, record);
-    rig_.log().Append(id, record, [this, number] { history_.Acknowledge(number); });
+    rig_.log().Enqueue(id, record, [this, number] { history_.Acknowledge(number); });
     if (random_.Chance(1, 2)) rig_.Submit();
   }
 

@@ -75,7 +75,7 @@ void LogRig::EndProcess() {
 size_t LogRig::Queue(ShardId group, LogRecord record) {
   const size_t number = acked_.size();
   acked_.push_back(false);
-  log().Append(group, std::move(record), [this, number] {
+  log().Enqueue(group, std::move(record), [this, number] {
     acked_[number] = true;
     acks_.push_back(number);
   });

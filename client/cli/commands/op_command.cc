@@ -208,7 +208,7 @@ ExitCode RunOperationCancel(Context& context, const OperationArguments& argument
   return kExitOk;
 }
 
-ExitCode RunStepList(Context& context, const StepListArguments& arguments) {
+ExitCode RunOperationList(Context& context, const OperationListArguments& arguments) {
   if (arguments.all) return ListAll(context);
   const auto steps = Steps(context);
   if (!steps.ok()) return context.Report("op list", steps.status());
@@ -232,7 +232,7 @@ ExitCode RunStepList(Context& context, const StepListArguments& arguments) {
   return kExitOk;
 }
 
-ExitCode RunStepWatch(Context& context, const StepWatchArguments& arguments) {
+ExitCode RunOperationWatch(Context& context, const OperationWatchArguments& arguments) {
   if (arguments.operation != 0) return WatchOne(context, arguments.operation);
   std::map<std::string, StepUnderWay> known;
   bool ever = false;

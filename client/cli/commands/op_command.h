@@ -8,11 +8,11 @@
 
 namespace flotilla::client::cli {
 
-struct StepListArguments {
+struct OperationListArguments {
   bool all = false;  // what has ended, too
 };
 // Exit code 4 when the directory's leader does not answer: nobody else knows.
-ExitCode RunStepList(Context& context, const StepListArguments& arguments);
+ExitCode RunOperationList(Context& context, const OperationListArguments& arguments);
 
 struct OperationArguments {
   uint64_t operation = 0;
@@ -22,13 +22,13 @@ ExitCode RunOperationShow(Context& context, const OperationArguments& arguments)
 // Returns when the directory has it durably that the operation is to be undone.
 ExitCode RunOperationCancel(Context& context, const OperationArguments& arguments);
 
-struct StepWatchArguments {
+struct OperationWatchArguments {
   uint64_t operation = 0;  // 0: all
 };
 // Of all: prints a line whenever a step begins or ends, until it is interrupted. Of one: a line
 // whenever its state changes, until it has ended; exit code 1 unless it has succeeded. Rides out
 // what passes.
-ExitCode RunStepWatch(Context& context, const StepWatchArguments& arguments);
+ExitCode RunOperationWatch(Context& context, const OperationWatchArguments& arguments);
 
 }  // namespace flotilla::client::cli
 

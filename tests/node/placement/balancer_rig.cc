@@ -84,10 +84,10 @@ void BalancerRig::Look(Duration later) {
   }
   for (const uint64_t voter : keep_up) report_.caught_up.emplace_back(voter);
   Report();
-  balancer_->Tick(Sight(directory_), kReplicas);
+  balancer_->Tick(Reports(directory_), kReplicas);
 }
 
-ClusterSight BalancerRig::Sight(const kv::Directory& directory) const {
+ClusterReports BalancerRig::Reports(const kv::Directory& directory) const {
   return {.directory = directory,
           .heard = heard_,
           .leading_since = leading_since_,
@@ -99,7 +99,7 @@ ClusterSight BalancerRig::Sight(const kv::Directory& directory) const {
 absl::StatusOr<PlanPreview> BalancerRig::Preview(const std::vector<DutyChange>& changes) const {
   const auto directory = WithDuties(directory_, changes);
   if (!directory.ok()) return directory.status();
-  const auto basis = balancer_->Basis(Sight(*directory), kReplicas);
+  const auto basis = balancer_->Basis(Reports(*directory), kReplicas);
   if (!basis.ok()) return basis.status();
   return PreviewOf(*basis);
 }
@@ -129,10 +129,10 @@ absl::Status BalancerRig::Cancel(uint64_t operation) {
 }
 
 absl::StatusOr<uint64_t> BalancerRig::Ask(const sharding::Step& step) {
-  const ClusterSight sight = Sight(directory_);
-  const auto asked = balancer_->Asked(step, sight);
+  const ClusterReports reports = Reports(directory_);
+  const auto asked = balancer_->Asked(step, reports);
   if (!asked.ok()) return asked.status();
-  const auto change = directory_.Begin(*asked, sight.wall_now);
+  const auto change = directory_.Begin(*asked, reports.wall_now);
   if (!change.ok()) return change.status();
   Change(change);
   return change->operations.back().id.value();

@@ -78,7 +78,7 @@ class BalancerRig {
   std::vector<uint64_t> Members(sharding::ReplicaRole role) const;
   void Change(const absl::StatusOr<kv::DirectoryChange>& change);
   void Report();
-  ClusterSight Sight(const kv::Directory& directory) const;
+  ClusterReports Reports(const kv::Directory& directory) const;
 
   NullLogger logger_;
   kv::Directory directory_;

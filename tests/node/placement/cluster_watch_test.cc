@@ -22,13 +22,14 @@ ShardView During(const sharding::Step& step) {
   report.claim.leader = {.term = Term(1), .node = NodeId(1)};
   const kv::Directory directory;
   const std::map<NodeId, DirectoryKeeper::Heard> heard;
-  const ClusterSight sight{.directory = directory,
-                           .heard = heard,
-                           .leading_since = {},
-                           .now = {},
-                           .directory_shard = std::nullopt};
+  const ClusterReports reports{.directory = directory,
+                               .heard = heard,
+                               .leading_since = {},
+                               .now = {},
+                               .directory_shard = std::nullopt};
   const std::map<ShardId, StepUnderWay> under_way{{ShardId(7), {.step = step}}};
-  return ViewOf(sight, {{ShardId(7), report}}, under_way, 3, std::chrono::seconds(5)).shards.at(0);
+  return ViewOf(reports, {{ShardId(7), report}}, under_way, 3, std::chrono::seconds(5))
+      .shards.at(0);
 }
 
 std::vector<uint64_t> NodesOf(const ShardView& view) {
@@ -46,13 +47,13 @@ TEST(ClusterWatch, ANodeSettlesForAWhileAfterItCame) {
   const std::map<NodeId, DirectoryKeeper::Heard> heard;
   const auto settles = [&](Duration since) {
     const MonoTime now = MonoTime() + std::chrono::hours(1);
-    const ClusterSight sight{.directory = directory,
-                             .heard = heard,
-                             .leading_since = now,
-                             .now = now,
-                             .directory_shard = std::nullopt,
-                             .connected_since = {{NodeId(4), now - since}}};
-    return ViewOf(sight, {}, {}, 3, std::chrono::seconds(5)).nodes.at(0).settling;
+    const ClusterReports reports{.directory = directory,
+                                 .heard = heard,
+                                 .leading_since = now,
+                                 .now = now,
+                                 .directory_shard = std::nullopt,
+                                 .connected_since = {{NodeId(4), now - since}}};
+    return ViewOf(reports, {}, {}, 3, std::chrono::seconds(5)).nodes.at(0).settling;
   };
   EXPECT_TRUE(settles(std::chrono::seconds(9)));
   EXPECT_FALSE(settles(std::chrono::seconds(10)));
