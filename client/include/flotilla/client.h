@@ -1,11 +1,11 @@
-// The way into a Flotilla cluster.
+// The client of a Flotilla cluster.
 //
 //   auto client = flotilla::Client::Connect("localhost:6170");
 //   if (!client.ok()) return Fail(client.status());
 //   auto put = (*client)->Put("greeting", "hello");
 //
-// Everything lives in the Client: there is nothing to initialise, and nothing is left when it is
-// gone. It has one thread, one connection per node it needs, and batches the calls of all threads.
+// A Client owns all its state, so the library needs no global setup or cleanup. It runs one thread,
+// opens one connection to each node that it needs, and batches the calls of all threads.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_CLIENT_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_CLIENT_H_
 
@@ -27,32 +27,32 @@ namespace flotilla {
 inline namespace client_v1 {
 
 struct ClientOptions {
-  // Of a call, all tries together, unless the call says otherwise.
+  // The default timeout of a call, including its retries.
   std::chrono::milliseconds timeout{5000};
-  // A node that says nothing for this long is given up for another one.
+  // The client switches to another node when its node has been silent for this long.
   std::chrono::milliseconds attempt_timeout{500};
-  // Between tries: doubles from the first to the second, with jitter.
+  // The delay between retries doubles from backoff_min to backoff_max, with jitter.
   std::chrono::milliseconds backoff_min{10};
   std::chrono::milliseconds backoff_max{500};
-  // Keys and values of calls that are not answered yet. Beyond it calls fail at once with
+  // The limit on the keys and values of all pending calls. Beyond it, calls fail at once with
   // RESOURCE_EXHAUSTED (reason::kClientOverloaded).
   size_t max_pending_bytes = 256 << 20;
 };
 
 class FLOTILLA_EXPORT Client final : public KvClient {
  public:
-  // `endpoints`: "host:port" of some nodes of the cluster, separated by commas; the others are
-  // found through them. Does not wait for a connection: an unreachable cluster shows in the first
-  // call. INVALID_ARGUMENT for a malformed endpoint or option.
+  // `endpoints` lists some nodes as "host:port", separated by commas; the client discovers the
+  // rest. Returns without waiting for a connection, so an unreachable cluster fails the first call.
+  // INVALID_ARGUMENT: an endpoint or option is malformed.
   static StatusOr<std::unique_ptr<Client>> Connect(std::string_view endpoints,
                                                    ClientOptions options = {});
 
-  // Ends the calls that are under way: with reason::kClientClosed, and UNKNOWN where a write had
-  // been sent. Returns within a second, whatever the network does. No other thread may be inside a
+  // Fails pending calls with reason::kClientClosed; a write that was already sent gets the outcome
+  // UNKNOWN. Returns within a second, whatever the network does. No other thread may be inside a
   // call.
   ~Client() override;
 
-  // Asks every node of the cluster how it is, all at once.
+  // Requests the status of every node in parallel.
   ClusterStatus DescribeCluster(std::chrono::milliseconds timeout = std::chrono::seconds(2));
 
  private:

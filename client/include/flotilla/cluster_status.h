@@ -18,14 +18,14 @@ struct MemberProgress {
   uint64_t node_id = 0;
   bool voter = false;
   uint64_t match_index = 0;       // how much of the leader's log it is known to hold
-  bool active = false;            // it was heard of lately
+  bool active = false;            // the leader has heard from it recently
   bool snapshot_pending = false;  // it is being sent a snapshot
 };
 
 // A replica of a shard on one node.
 struct ReplicaStatus {
   uint64_t shard_id = 0;
-  // As of what the replica has applied; version 0: it waits for its first snapshot.
+  // The version and slots in the applied state. Version 0: the replica awaits its first snapshot.
   uint64_t shard_version = 0;
   uint32_t first_slot = 0;
   uint32_t last_slot = 0;
@@ -38,11 +38,11 @@ struct ReplicaStatus {
   uint64_t last_log_index = 0;
   uint64_t engine_bytes = 0;
   uint64_t pending_requests = 0;
-  double requests_per_second = 0;       // that it has served itself, over the last seconds
+  double requests_per_second = 0;       // served by this replica over the last few seconds
   std::vector<uint64_t> voters;         // node ids
   std::vector<uint64_t> learners;       // node ids
-  std::vector<MemberProgress> members;  // all of them; only the leader knows how far they are
-  std::string failure;                  // why it stopped itself; empty while it is well
+  std::vector<MemberProgress> members;  // all members; only the leader knows their progress
+  std::string failure;                  // why the replica stopped; empty while it is healthy
 };
 
 // A node as the directory lists it.
@@ -53,25 +53,25 @@ struct ListedNode {
   std::string zone;     // empty: a zone of its own
   uint32_t weight = 0;  // capacity, relative to others'
   std::string duty;     // "serve", "drain" (to be emptied) or "leave" (to be emptied and forgotten)
-  // Since when the directory's leader has heard nothing of it. None: another node was asked.
+  // The time since the directory's leader last heard from the node. Only that leader sets it.
   std::optional<double> silent_seconds;
 };
 
-// How far a replica that is being filled has come.
+// The progress of a new replica that is catching up.
 struct TransferProgress {
   uint64_t bytes_done = 0;
-  uint64_t bytes_total = 0;  // 0: not known, or there is nothing to fill
+  uint64_t bytes_total = 0;  // 0: unknown, or nothing to transfer
   uint64_t entries_behind = 0;
-  // Until all bytes are there, at the rate seen so far.
+  // The estimated time until all bytes have arrived, at the rate so far.
   std::optional<double> seconds_left;
 };
 
-// What the balancer is having moved or split.
+// A step that the balancer is carrying out.
 struct StepUnderWay {
   std::string what;       // "move shard 3 from node 1 to node 4"
   uint64_t shard_id = 0;  // 0: the directory itself
   double seconds = 0;
-  uint64_t operation_id = 0;  // 0: a hand-over of leadership, which leaves no record
+  uint64_t operation_id = 0;  // 0: a leadership transfer, which leaves no record
   TransferProgress progress;
 };
 
@@ -82,9 +82,9 @@ struct ClusterOperation {
   uint64_t shard_id = 0;      // 0: the directory itself
   std::string cause;
   std::string state;   // "running", "cancelling", "succeeded", "failed" or "cancelled"
-  std::string reason;  // why it failed, or what is to be said of how it ended
+  std::string reason;  // why it failed, or a note on how it ended
   int64_t begin_unix_ms = 0;
-  double seconds = 0;  // since it began; if it has ended, how long it took
+  double seconds = 0;  // the time since it began, or its duration once it has ended
   TransferProgress progress;
 
   bool has_ended() const { return state != "running" && state != "cancelling"; }
@@ -94,26 +94,26 @@ struct ClusterOperation {
 struct DirectoryStatus {
   uint64_t leader_node_id = 0;  // 0: none known
   uint64_t map_version = 0;
-  uint32_t replicas_wanted = 0;  // of every shard, where there are nodes for them
+  uint32_t replicas_wanted = 0;  // per shard, given enough nodes
   std::vector<ListedNode> nodes;
-  // Whether its leader says so: nobody else knows who is silent, and what is under way.
+  // Whether the directory's leader answered. Only it knows the silent nodes and the running steps.
   bool from_leader = false;
   std::vector<StepUnderWay> steps;
-  // That node's replica of the directory's own group, where it has one.
+  // The answering node's replica of the directory, if it has one.
   std::optional<ReplicaStatus> replica;
-  // Slots of the ring of which that node does not know yet whose they are.
+  // The number of slots whose shard the answering node does not know yet.
   uint32_t unknown_slots = 0;
 };
 
-// A name that a node wants to connect to, and that does not resolve there.
+// A peer's host name that a node cannot resolve.
 struct NameFailure {
   std::string name;
   std::string why;
 };
 
 struct NodeStatus {
-  std::string endpoint;  // that was asked
-  Status status;         // of asking; the rest is empty when it failed
+  std::string endpoint;  // the address that the request went to
+  Status status;         // the result of the request; on failure the fields below are empty
   uint64_t node_id = 0;
   uint64_t cluster_id = 0;
   std::string phase;   // "serving", "joining", ...
@@ -132,10 +132,10 @@ struct NodeStatus {
 struct ShardReplica {
   uint64_t node_id = 0;
   std::string role;  // "leader", "voter" or "learner"
-  // "ok", "snapshot" (being sent one), "silent" or "failed"; where there is no leader who could
-  // tell, "leaderless", or "unknown" when its own node does not answer either.
+  // "ok", "snapshot" (receiving one), "silent" or "failed". Without a leader the state is
+  // "leaderless", or "unknown" if the replica's node is unreachable too.
   std::string state;
-  // How many entries it is behind the leader. None: there is no leader who could tell.
+  // How many entries the replica is behind the leader. Unset if there is no leader.
   std::optional<uint64_t> lag;
   uint64_t bytes = 0;  // 0 unless its node answers
 };
@@ -144,12 +144,12 @@ struct ShardReplica {
 struct ShardStatus {
   uint64_t shard_id = 0;
   uint64_t shard_version = 0;
-  uint32_t first_slot = 0;  // both ends belong to it
+  uint32_t first_slot = 0;  // both ends inclusive
   uint32_t last_slot = 0;
-  uint64_t leader_node_id = 0;         // 0: none, as far as the nodes know that answer
+  uint64_t leader_node_id = 0;         // 0: the answering nodes know of no leader
   std::vector<ShardReplica> replicas;  // by node id
-  uint64_t bytes = 0;                  // of its largest replica
-  // Of all replicas together.
+  uint64_t bytes = 0;                  // the size of its largest replica
+  // The sums over all replicas.
   uint64_t pending_requests = 0;
   double requests_per_second = 0;
 };
@@ -162,15 +162,15 @@ struct ClusterNode {
   std::string peer_address;
   std::string zone;
   uint32_t weight = 0;
-  std::string duty;  // as of the directory; empty when that does not list the node
-  // "up"; "draining" or "leaving", done or not; "down"; "unreachable": others are connected to it,
-  // but it does not answer here; otherwise the phase of a node that is not of the cluster yet.
+  std::string duty;  // from the directory; empty if the node is not listed there
+  // "up", "down", "draining" or "leaving" (even when already empty), or "unreachable" (the node has
+  // peers connected but does not answer this client). A node that has yet to join shows its phase.
   std::string state;
-  std::optional<double> down_seconds;  // only of one that is down, and where somebody can tell
-  uint64_t replicas = 0;               // of shards
+  std::optional<double> down_seconds;  // set if the node is down and the duration is known
+  uint64_t replicas = 0;               // shard replicas that it holds
   uint64_t leaders = 0;                // shards that it leads
   std::string directory_role;          // "leader", "voter", "learner" or empty
-  // What its own answer complains of: "disk full", "2 replicas failed", "not ready"; else empty.
+  // The problem that the node reports, if any: "disk full", "2 replicas failed", "not ready".
   std::string trouble;
 };
 
@@ -181,8 +181,8 @@ struct HealthProblem {
   // "slots_unknown".
   std::string kind;
   std::string text;              // a sentence
-  std::vector<uint64_t> shards;  // that it is about; 0: the directory
-  uint64_t node_id = 0;          // that it is about, if any
+  std::vector<uint64_t> shards;  // the affected shards; 0: the directory
+  uint64_t node_id = 0;          // the affected node, if any
 
   friend bool operator==(const HealthProblem& a, const HealthProblem& b) {
     return a.kind == b.kind && a.shards == b.shards && a.node_id == b.node_id;
@@ -190,12 +190,12 @@ struct HealthProblem {
 };
 
 struct ClusterHealth {
-  // "healthy"; "degraded": all is served, but something needs to be looked at; "unavailable": some
-  // shard is not served.
+  // "healthy", "degraded" (every shard is served, but something needs attention) or "unavailable"
+  // (some shard is not served).
   std::string state;
   std::vector<HealthProblem> problems;
-  // So many further nodes may fail, whichever they are, and every shard and the directory still
-  // have a majority of their voters.
+  // How many more nodes may fail, in the worst case, while every shard and the directory keep a
+  // majority of their voters.
   uint64_t failures_tolerated = 0;
   std::vector<StepUnderWay> steps;
 };
@@ -203,20 +203,20 @@ struct ClusterHealth {
 struct ClusterStatus {
   std::vector<NodeStatus> nodes;  // by node id; those that did not answer come last
 
-  // Whether all nodes that some shard counts on answer, those that answer are ready, and every
+  // Whether every node that a shard depends on answers, every answering node is ready, and every
   // shard has a leader.
   FLOTILLA_EXPORT bool healthy() const;
   // What is wrong, one sentence each; empty when healthy.
   FLOTILLA_EXPORT std::vector<std::string> problems() const;
-  // All shards that the nodes speak of, by their slots.
+  // All shards that the nodes report, ordered by slot.
   FLOTILLA_EXPORT std::vector<ShardStatus> shards() const;
 
-  // Every slot belongs to exactly one shard: whether there is no other than shards() has.
+  // Whether shards() is complete, with every slot in exactly one shard.
   FLOTILLA_EXPORT bool knows_all_shards() const;
 
-  // The directory, from whoever knows it best.
+  // The directory, as the best-informed node reports it.
   FLOTILLA_EXPORT DirectoryStatus directory() const;
-  // Its own group, as shard 0. None when no node that answers has a replica.
+  // The directory's Raft group, as shard 0. Empty if no answering node has a replica of it.
   FLOTILLA_EXPORT std::optional<ShardStatus> directory_shard() const;
   // All nodes that the directory lists, and those that answer, by node id.
   FLOTILLA_EXPORT std::vector<ClusterNode> members() const;

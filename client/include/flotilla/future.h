@@ -1,8 +1,8 @@
-// Results that are not there yet. A Promise is filled once, its Future is read once: by waiting, by
-// a continuation, or (from C++20 on) by co_await.
+// Asynchronous results. A Promise is filled once, and its Future is read once: by waiting, by a
+// continuation, or (from C++20 on) by co_await.
 //
-// Both may be used from different threads, each from one thread at a time. Dropping a Future does
-// not stop what was asked for, only nobody hears of its end.
+// The two may be used from different threads, each from one thread at a time. Dropping a Future
+// discards the result, but the request still runs.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_FUTURE_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_FUTURE_H_
 
@@ -40,8 +40,8 @@ class Continuation {
   virtual void Run() = 0;
 };
 
-// What a promise and its future share: a reference count, and a word to wait on. std::promise
-// takes a mutex, a condition variable and two allocations for the same; a put costs less than that.
+// The state that a promise and its future share: a reference count and a word to wait on.
+// std::promise needs a mutex, a condition variable and two allocations, which cost more than a put.
 class FLOTILLA_EXPORT FutureStateBase {
  public:
   FutureStateBase() = default;
@@ -59,11 +59,11 @@ class FLOTILLA_EXPORT FutureStateBase {
   void Wait();
   // Returns whether it became ready in time.
   bool WaitFor(std::chrono::nanoseconds limit);
-  // Runs `continuation` when ready: here and now if it already is. Once per state.
+  // Runs `continuation` once the state is ready, inline if it already is. Call at most once.
   void Continue(std::unique_ptr<Continuation> continuation);
 
  protected:
-  // Publishes the value: wakes who waits, runs the continuation.
+  // Publishes the value: wakes waiters and runs the continuation.
   void MarkReady();
 
  private:
@@ -135,7 +135,7 @@ class [[nodiscard]] Future {
   using Value = internal::ValueOf<T>;
 
  public:
-  // Of no promise: only to be assigned to.
+  // Creates an invalid future, which supports only assignment.
   Future() = default;
   Future(Future&&) noexcept = default;
   Future& operator=(Future&&) noexcept = default;
@@ -147,16 +147,17 @@ class [[nodiscard]] Future {
   // Returns whether the result came within `limit`.
   bool wait_for(std::chrono::nanoseconds limit) const { return state_->WaitFor(limit); }
 
-  // Waits for the result and takes it. Once. Never in a continuation: it would wait for itself.
+  // Waits for the result and takes it. Call at most once. A continuation must not call it, because
+  // the thread would wait for itself.
   T get() {
     auto state = TakeState();
     state->Wait();
     if constexpr (!std::is_void_v<T>) return state->Take();
   }
 
-  // Calls `then(result)` when the result is there: at once if it already is, else on the thread
-  // that brings it, which serves all other calls of the client; so it must not block. Returns the
-  // future of what `then` returns; where that is a future itself, of its result.
+  // Calls `then(result)` at once if the result is ready, otherwise on the thread that delivers it.
+  // That thread serves all calls of the client, so `then` must not block. Returns a future of what
+  // `then` returns, and unwraps a returned future.
   template <typename F>
   auto then(F continuation);
 
@@ -169,7 +170,7 @@ class [[nodiscard]] Future {
       void Run() override { handle.resume(); }
       std::coroutine_handle<> handle;
     };
-    // Counted, because the resumed coroutine may destroy this future.
+    // Holds a reference, because the resumed coroutine may destroy this future.
     const internal::StateRef<Value> state = state_;
     state->Continue(std::make_unique<Resume>(waiting));
   }
@@ -191,7 +192,7 @@ class [[nodiscard]] Future {
   internal::StateRef<Value> state_;
 };
 
-// Must be filled before it is destroyed; aborts otherwise, since a waiting thread would never wake.
+// Destroying an unfilled Promise aborts, because a waiting thread would never wake.
 template <typename T>
 class Promise {
   using Value = internal::ValueOf<T>;
@@ -204,13 +205,13 @@ class Promise {
     if (state_ && !state_->ready()) internal::AbortOnMisuse("a Promise was dropped unfilled");
   }
 
-  // Once.
+  // Call at most once.
   Future<T> future() { return Future<T>(state_); }
 
-  // Once. Runs the future's continuation, if it has one.
+  // Fills the promise and runs the future's continuation, if it has one. Call once.
   template <typename... Args>
   void set(Args&&... args) {
-    // Counted apart: whoever wakes may destroy this promise.
+    // Holds a reference, because the woken thread may destroy this promise.
     const internal::StateRef<Value> state = state_;
     state->Set(Value(std::forward<Args>(args)...));
   }
@@ -257,7 +258,7 @@ class Link final : public Continuation {
     }
   }
 
-  // Holds the state that holds this: a circle that MarkReady breaks when it takes the continuation.
+  // The state also owns this object. MarkReady breaks the cycle when it takes the continuation.
   StateRef<ValueOf<T>> state_;
   F f_;
   Promise<typename Unwrapped<R>::type> promise_;

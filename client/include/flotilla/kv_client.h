@@ -42,7 +42,7 @@ class FLOTILLA_EXPORT KvClient {
     return DoGet(std::move(key), std::move(options));
   }
 
-  // Up to 1,000 keys; from one state of the store where they share a hash slot.
+  // Reads up to 1,000 keys. Keys that share a hash slot are read atomically.
   StatusOr<BatchGetResult> BatchGet(std::vector<std::string> keys, ReadOptions options = {}) {
     return BatchGetAsync(std::move(keys), std::move(options)).get();
   }
@@ -51,15 +51,15 @@ class FLOTILLA_EXPORT KvClient {
     return DoBatchGet(std::move(keys), std::move(options));
   }
 
-  // Entries in key order, page by page behind a plain loop.
+  // Returns the entries in key order, as a range that fetches pages on demand.
   ScanRange Scan(KeyRange range, ScanOptions options = {}) {
     return ScanRange(*this, std::move(range), std::move(options));
   }
-  // One page; go on with its next_page_token.
+  // Fetches one page. Continue with its next_page_token.
   Future<StatusOr<ScanPage>> ScanPageAsync(KeyRange range, ScanOptions options = {}) {
     return DoScanPage(std::move(range), std::move(options), /*count_only=*/false);
   }
-  // How many keys there are; counted page by page, like a scan. Respects options.limit.
+  // Counts keys page by page, like a scan. Respects options.limit.
   StatusOr<uint64_t> Count(const KeyRange& range, ScanOptions options = {});
 
   StatusOr<PutResult> Put(std::string key, std::string value, WriteOptions options = {}) {
@@ -70,7 +70,7 @@ class FLOTILLA_EXPORT KvClient {
     return DoPut(std::move(key), std::move(value), std::move(options));
   }
 
-  // Deleting an absent key is no error: DeleteResult::found says so.
+  // Deleting an absent key succeeds, with DeleteResult::found false.
   StatusOr<DeleteResult> Delete(std::string key, WriteOptions options = {}) {
     return DeleteAsync(std::move(key), std::move(options)).get();
   }
@@ -78,8 +78,8 @@ class FLOTILLA_EXPORT KvClient {
     return DoDelete(std::move(key), std::move(options));
   }
 
-  // Writes `value` to the key of the condition if that holds. A condition that does not hold is an
-  // answer, not an error: CasResult::swapped.
+  // Writes `value` to the condition's key if the condition holds. Otherwise the call succeeds with
+  // CasResult::swapped false.
   StatusOr<CasResult> CompareAndSwap(Condition condition, std::string value,
                                      WriteOptions options = {}) {
     return CompareAndSwapAsync(std::move(condition), std::move(value), std::move(options)).get();
@@ -89,8 +89,8 @@ class FLOTILLA_EXPORT KvClient {
     return DoCompareAndSwap(std::move(condition), std::move(value), std::move(options));
   }
 
-  // Adds to a decimal signed 64-bit integer in text; an absent key counts as 0. Not a number
-  // (FAILED_PRECONDITION) and overflow (OUT_OF_RANGE) change nothing.
+  // Adds to a signed 64-bit integer stored as decimal text; an absent key counts as 0. A
+  // non-numeric value (FAILED_PRECONDITION) or an overflow (OUT_OF_RANGE) leaves the key unchanged.
   StatusOr<IncrementResult> Increment(std::string key, int64_t delta = 1,
                                       WriteOptions options = {}) {
     return IncrementAsync(std::move(key), delta, std::move(options)).get();
@@ -109,16 +109,16 @@ class FLOTILLA_EXPORT KvClient {
     return DoAppend(std::move(key), std::move(value), std::move(options));
   }
 
-  // Deletes the whole range, page by page: not atomic. When it fails with an outcome of kUnknown,
-  // some pages are or may be gone; the detail "deleted" of the status says how many keys are.
+  // Deletes the whole range page by page, so it is not atomic. After a failure with the outcome
+  // kUnknown some pages may be gone; the status detail "deleted" counts the confirmed deletions.
   StatusOr<DeleteRangeResult> DeleteRange(const KeyRange& range, DeleteRangeOptions options = {});
-  // One page, which is atomic; go on with its next_page_token.
+  // Deletes one page, atomically within each shard. Continue with its next_page_token.
   Future<StatusOr<DeleteRangeResult>> DeleteRangePageAsync(KeyRange range,
                                                            DeleteRangeOptions options = {}) {
     return DoDeleteRangePage(std::move(range), std::move(options));
   }
 
-  // Up to 256 writes of one hash slot, all or nothing, in order.
+  // Applies up to 256 writes to one hash slot, atomically and in order.
   StatusOr<BatchResult> Batch(std::vector<Mutation> mutations, WriteOptions options = {}) {
     return BatchAsync(std::move(mutations), std::move(options)).get();
   }

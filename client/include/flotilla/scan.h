@@ -21,11 +21,11 @@ inline namespace client_v1 {
 
 class KvClient;
 
-// Each key is reported at most once, as it was at some moment between the scan's start and end;
-// keys present all that time are never missed. Keys of one hash slot are of one state within a
-// page; the whole scan is no snapshot.
+// A scan reports each key at most once, as it was at some moment between the scan's start and end,
+// and includes every key that exists throughout. Within a page, the keys of one hash slot are read
+// atomically. The scan as a whole is not a snapshot.
 //
-// To be walked once, by one thread; the client must outlive it.
+// Iterate once, from one thread. The client must outlive the range.
 class FLOTILLA_EXPORT ScanRange {
  public:
   class Iterator {
@@ -58,20 +58,20 @@ class FLOTILLA_EXPORT ScanRange {
   Iterator begin() { return Iterator(Advance() ? this : nullptr); }
   Iterator end() { return Iterator(nullptr); }
 
-  // Where a later scan of the same range goes on (ScanOptions::page_token): at the page that is
-  // being read, so that it repeats some of the last entries rather than miss one.
+  // The token that resumes this scan (ScanOptions::page_token). It points at the current page, so
+  // the resumed scan may repeat some entries but misses none.
   const std::string& page_token() const { return options_.page_token; }
 
  private:
   // Brings the next element into current_; false at the end.
   bool Advance();
-  // False: it failed, and current_ is the error.
+  // Returns false on failure, with the error in current_.
   bool FetchPage();
 
   KvClient* client_;
   KeyRange range_;
   ScanOptions options_;
-  uint64_t left_;  // of the limit
+  uint64_t left_;  // entries left until the limit
   ScanPage page_;
   size_t position_ = 0;  // in page_
   bool done_ = false;    // no page follows

@@ -1,5 +1,5 @@
-// How the client says that something failed: a canonical code, a stable reason to decide by, what
-// became of the write, and a sentence for people. No exceptions are thrown anywhere.
+// The client's errors: a canonical code, a stable reason for programs, the outcome of the write,
+// and a message for people. The library never throws.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_STATUS_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_STATUS_H_
 
@@ -43,14 +43,14 @@ FLOTILLA_EXPORT std::string_view ToString(StatusCode code);
 
 // What became of a write that failed.
 enum class Outcome : uint8_t {
-  kNotApplied = 1,  // it did not happen and never will; also of every failed read
+  kNotApplied = 1,  // it has had no effect, and that is final; failed reads report this too
   kApplied = 2,     // it happened; only its answer was lost
   kUnknown = 3,     // it may have happened, or may still happen shortly, or a part of it has
 };
 // As in "NOT_APPLIED".
 FLOTILLA_EXPORT std::string_view ToString(Outcome outcome);
 
-// The reasons that programs most often decide by. The server may send others: see docs/api.md.
+// The reasons that programs check most often. The server may send others: see docs/api.md.
 namespace reason {
 inline constexpr std::string_view kKeyNotFound = "KEY_NOT_FOUND";
 inline constexpr std::string_view kInvalidRequest = "INVALID_REQUEST";
@@ -59,7 +59,7 @@ inline constexpr std::string_view kOverloaded = "OVERLOADED";
 inline constexpr std::string_view kDiskFull = "DISK_FULL";
 inline constexpr std::string_view kNotANumber = "NOT_A_NUMBER";
 inline constexpr std::string_view kSessionUnknown = "SESSION_UNKNOWN";
-// The client's own:
+// Reasons that the client itself produces:
 inline constexpr std::string_view kUnreachable = "UNREACHABLE";             // no node answered
 inline constexpr std::string_view kClientClosed = "CLIENT_CLOSED";          // destroyed meanwhile
 inline constexpr std::string_view kClientOverloaded = "CLIENT_OVERLOADED";  // max_pending_bytes
@@ -75,12 +75,12 @@ class [[nodiscard]] FLOTILLA_EXPORT Status {
     Outcome outcome = Outcome::kNotApplied;
     // How long to wait before trying again; 0: no advice.
     std::chrono::milliseconds retry_after{0};
-    // Name and value of what else is known, as "attempts" and "endpoint".
+    // Further details as names and values, such as "attempts" and "endpoint".
     std::vector<std::pair<std::string, std::string>> details;
   };
 
   Status() noexcept = default;  // OK
-  // A code of kOk makes an OK status and forgets the rest.
+  // A code of kOk makes an OK status and discards the other fields.
   explicit Status(Fields fields);
   Status(StatusCode code, std::string message, std::string_view reason = {});
 
@@ -88,7 +88,7 @@ class [[nodiscard]] FLOTILLA_EXPORT Status {
   StatusCode code() const { return ok() ? StatusCode::kOk : fields_->code; }
   const std::string& message() const { return fields().message; }
   const std::string& reason() const { return fields().reason; }
-  // Of a failed write; kApplied when ok().
+  // The outcome of a failed write; kApplied when ok().
   Outcome outcome() const { return ok() ? Outcome::kApplied : fields_->outcome; }
   std::chrono::milliseconds retry_after() const { return fields().retry_after; }
   const std::vector<std::pair<std::string, std::string>>& details() const {
@@ -109,11 +109,11 @@ FLOTILLA_EXPORT std::ostream& operator<<(std::ostream& os, const Status& status)
 inline bool IsNotFound(const Status& status) { return status.code() == StatusCode::kNotFound; }
 
 namespace internal {
-// Prints the error that somebody took for a value, and aborts.
+// Prints the error of a failed StatusOr whose value was accessed, and aborts.
 [[noreturn]] FLOTILLA_EXPORT void AbortOnMissingValue(const Status& status);
 }  // namespace internal
 
-// A value, or the error that stands in its place.
+// A value or an error.
 template <typename T>
 class [[nodiscard]] StatusOr {
  public:

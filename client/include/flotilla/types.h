@@ -1,5 +1,5 @@
-// What the calls of a KvClient take and give: plain values. Option structs grow by defaulted
-// fields, so name the fields that you set.
+// The arguments and results of KvClient calls. Option structs may gain defaulted fields, so name
+// the fields that you set.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TYPES_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TYPES_H_
 
@@ -16,30 +16,30 @@
 namespace flotilla {
 inline namespace client_v1 {
 
-// A row. Versions start at 1, grow with every write of the key and never repeat for it, not even
-// when the key was deleted in between.
+// A row. Versions start at 1 and grow with every write of the key. A key's version never repeats,
+// even after a delete.
 struct Entry {
   std::string key;
   std::string value;
   uint64_t version = 0;
-  // Of the write that made the row: the last put, or what created the key when only conditional
-  // writes, increments and appends followed.
+  // The version of the write that created the row. Every put resets it; compare-and-swap, increment
+  // and append keep it.
   uint64_t created_version = 0;
 };
 
 enum class ReadLevel : uint8_t {
   kLinearizable = 1,
-  // What the asked replica has; the answer says how old that may be.
+  // Reads the replica's local state. The result says how stale that may be.
   kStale = 2,
 };
 
 struct ReadOptions {
   ReadLevel level = ReadLevel::kLinearizable;
-  std::chrono::milliseconds timeout{0};  // all tries together; 0: the client's default
+  std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
   std::string traceparent;               // W3C trace context, for the server's logs
 };
 struct WriteOptions {
-  std::chrono::milliseconds timeout{0};  // all tries together; 0: the client's default
+  std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
   std::string traceparent;
 };
 
@@ -55,25 +55,25 @@ struct KeyRange {
 
 struct ScanOptions {
   ReadLevel level = ReadLevel::kLinearizable;
-  std::chrono::milliseconds timeout{0};  // of each page
+  std::chrono::milliseconds timeout{0};  // per page
   bool reverse = false;                  // from the highest key down
   bool keys_only = false;                // entries without values
-  uint64_t limit = 0;                    // entries in all; 0: all of them
+  uint64_t limit = 0;                    // total entries; 0: unlimited
   uint32_t page_size = 0;                // entries in one page; 0: as many as the server allows
-  // Goes on where an earlier scan of the same range and direction stopped.
+  // Resumes an earlier scan of the same range and direction.
   std::string page_token;
   std::string traceparent;
 };
 
 struct DeleteRangeOptions {
-  std::chrono::milliseconds timeout{0};  // of each page
-  // Keys in one page, about: one for each shard at least; 0: as many as the server allows.
+  std::chrono::milliseconds timeout{0};  // per page
+  // The approximate number of keys per page, at least one per shard. 0: the server's maximum.
   uint32_t page_size = 0;
-  std::string page_token;  // goes on where an earlier page stopped
+  std::string page_token;  // resumes after an earlier page
   std::string traceparent;
 };
 
-// Holds or fails for the row of `key` as it is when the write is applied.
+// A test of the row of `key`, evaluated when the write is applied.
 struct Condition {
   enum class Kind : uint8_t { kAbsent = 1, kExists = 2, kVersion = 3, kValue = 4 };
   Kind kind = Kind::kAbsent;
@@ -111,8 +111,8 @@ struct Mutation {
   }
 };
 
-// If all conditions hold then one list of writes, else the other; atomic. All keys must share a
-// hash slot: give them one {hash tag}.
+// Atomically runs `then` if all conditions hold, else `otherwise`. All keys must share a hash slot:
+// give them one {hash tag}.
 struct Transaction {
   std::vector<Condition> conditions;
   std::vector<Mutation> then;
@@ -136,17 +136,17 @@ struct Transaction {
 };
 
 struct GetResult : Entry {
-  // Stale reads: how long ago the replica last knew itself to be up to date.
+  // For a stale read, the time since the replica last knew that it was up to date.
   std::chrono::milliseconds lag{0};
 };
 struct BatchGetResult {
-  // One per key, in the order asked for; none: there is no such key.
+  // One element per key, in request order; empty for an absent key.
   std::vector<std::optional<Entry>> entries;
   std::chrono::milliseconds lag{0};
 };
 struct ScanPage {
   std::vector<Entry> entries;
-  uint64_t count = 0;           // of a counting scan, which has no entries
+  uint64_t count = 0;           // set by a counting scan, which returns no entries
   std::string next_page_token;  // empty: the scan is done
   std::chrono::milliseconds lag{0};
 };
@@ -156,13 +156,13 @@ struct PutResult {
 };
 struct DeleteResult {
   bool found = false;    // whether there was such a key
-  uint64_t version = 0;  // of the deletion; 0: nothing was deleted
+  uint64_t version = 0;  // the deletion's version; 0: nothing was deleted
 };
 struct CasResult {
   bool swapped = false;
-  // Of the row written, or of the row that was in the way (0: absent).
+  // The version of the written row, or of the row that failed the condition (0: absent).
   uint64_t version = 0;
-  // When not swapped and the key exists: what is there.
+  // The current value, if the condition failed and the key exists.
   std::optional<std::string> current;
 };
 struct IncrementResult {
@@ -177,7 +177,7 @@ struct DeleteRangeResult {
   std::string next_page_token;  // empty: the range is done
 };
 struct MutationResult {
-  uint64_t version = 0;    // of the write or deletion; 0: nothing was deleted
+  uint64_t version = 0;    // the version of the write or deletion; 0: nothing was deleted
   int64_t number = 0;      // increment: the number after it
   bool not_found = false;  // delete of an absent key
 };
@@ -186,7 +186,7 @@ struct BatchResult {
 };
 struct TxnResult {
   bool conditions_held = false;
-  std::vector<MutationResult> results;  // one per mutation of the side that ran
+  std::vector<MutationResult> results;  // one per mutation of the branch that ran
 };
 
 }  // namespace client_v1

@@ -1,5 +1,5 @@
-// A store in memory, for tests of programs that take a KvClient. It keeps the contract of the real
-// one: versions, conditions, one hash slot for what is atomic, limits, order and pages of scans.
+// An in-memory store for testing programs that take a KvClient. It keeps the real client's
+// contract: versions, conditions, one hash slot per atomic write, limits, scan order and paging.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TESTING_FAKE_KV_CLIENT_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TESTING_FAKE_KV_CLIENT_H_
 
@@ -19,8 +19,8 @@ class FakeKvClient final : public KvClient {
   FakeKvClient();
   ~FakeKvClient() override;
 
-  // The next call fails with `error` instead of running; a write whose outcome is kApplied or
-  // kUnknown is applied nevertheless. Calls add up.
+  // Makes the next call fail with `error`. A write is still applied if the error's outcome is
+  // kApplied or kUnknown. Repeated calls queue more errors.
   void FailNext(Status error);
 
  private:
