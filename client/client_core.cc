@@ -93,7 +93,7 @@ void ClientCore::Enqueue(PendingCall& call) {
   call.shard = route->descriptor.shard;
   if (call.is_write && !HasIdentity(call, *route)) return;
 
-  // A shard that was just split off is mostly led where its parent is, whose leader told of it.
+  // A newly split shard usually has its parent's leader, which is the node that reported the split.
   const std::string& leader = route->leader_endpoint;
   NodeLink* link = nodes_.Choose(leader.empty() ? map_source_ : leader, call.search);
   if (link == nullptr) {
@@ -103,7 +103,8 @@ void ClientCore::Enqueue(PendingCall& call) {
   link->Enqueue(call);
   const Duration patience = link->is_open() ? options_.link.doubt_after : options_.silence_limit;
   Schedule(call, std::min(call.call.deadline, now + patience));
-  // Any node forwards, but the leader itself is one hop less. It may be news to the map as well.
+  // Any node forwards the call, but reaching the leader directly saves a hop. A fresh map may name
+  // a new leader.
   if (!nodes_.IsUsable(leader)) AskForMap();
 }
 
@@ -117,7 +118,7 @@ const ShardRoute* ClientCore::RouteOf(const PendingCall& call) const {
   if (const auto* open = std::get_if<OpenSession>(&call.call.operation)) {
     return routes_.Find(open->shard);
   }
-  // Nothing but a BatchGet without keys.
+  // Only a BatchGet without keys gets here.
   return routes_.empty() ? nullptr : &routes_.shards().front();
 }
 
@@ -152,8 +153,8 @@ void ClientCore::OnSessionOpening(ShardId shard, MonoTime deadline, StatusOr<Res
     return;
   }
   sessions_.OpeningFailed(shard);
-  // Nobody could open it in time, so whoever still waits has another one opened. What fails before
-  // that was refused for good: to ask again would be to ask without a pause.
+  // After a timeout, the writes that still wait trigger a new attempt. A failure before the
+  // deadline is a permanent refusal, and retrying it would be a busy loop.
   if (clock_.Now() >= deadline) return;
   while (PendingCall* call = sessions_.NextWaiting(shard)) Finish(*call, result.status());
 }
@@ -167,14 +168,14 @@ void ClientCore::OnLinkReply(NodeLink& link, PendingCall& call, Reply reply) {
   Finish(call, std::move(std::get<Result>(reply.outcome)));
 }
 
-// What a node refuses at the call's own deadline arrives after it. Unheard, a client with short
-// timeouts would stay for ever with a node that is cut off from its majority.
+// A refusal sent at the call's deadline arrives after the call has ended. If the core ignored it, a
+// client with short timeouts would stay forever with a node that is partitioned from its majority.
 void ClientCore::OnLinkLateRefusal(NodeLink& link, const ServerError& error) {
   if (RemedyFor(error) != Remedy::kTryElsewhere) return;
   TurnFrom(link);
 }
 
-// Whatever the map says, somebody else is asked first.
+// Makes calls try another node first, whatever the map says.
 void ClientCore::TurnFrom(const NodeLink& link) {
   routes_.ForgetLeader(link.endpoint());
   nodes_.Disfavour(link);
@@ -186,7 +187,7 @@ void ClientCore::Refused(NodeLink& link, PendingCall& call, const ServerError& e
     ReleaseAwaitingLeader();
   }
   if (IsAnswer(error.reason) || RemedyFor(error) == Remedy::kNewSession) {
-    // Whatever earlier tries met with, they did nothing.
+    // This reply proves that earlier tries had no effect.
     call.ambiguous = false;
   } else if (call.is_write && error.outcome != Outcome::kNotApplied) {
     call.ambiguous = true;
@@ -194,7 +195,7 @@ void ClientCore::Refused(NodeLink& link, PendingCall& call, const ServerError& e
   const bool session_gone =
       error.reason == Reason::kSessionUnknown || error.reason == Reason::kSessionOfParent;
   if (session_gone && call.session != nullptr) sessions_.Drop(call.shard, *call.session);
-  // However busy it was at the parent, the session may have expired here.
+  // An inherited session can expire at this shard even while it is busy at the parent.
   if (error.reason == Reason::kSessionUnknown && call.session_inherited && !call.ambiguous) {
     sessions_.End(call);
     Enqueue(call);
@@ -211,7 +212,7 @@ void ClientCore::Refused(NodeLink& link, PendingCall& call, const ServerError& e
   }
   call.last_error = StatusOf(error, Outcome::kNotApplied);
   const auto* const open = std::get_if<OpenSession>(&call.call.operation);
-  // Of a try that was cut short the waiting writes need not hear: they were never sent.
+  // The waiting writes were never sent, so the error of an interrupted try is irrelevant to them.
   if (open != nullptr && error.code == StatusCode::kUnavailable) {
     sessions_.OpeningDelayed(open->shard, call.last_error);
   }
@@ -238,7 +239,7 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
       AskForMap();
       break;
     case Remedy::kNewSession:
-      // The one that it had has never done anything for it, nor ever will.
+      // The old session can never apply this write, in the past or later, so a new session is safe.
       sessions_.End(call);
       Enqueue(call);
       return;
@@ -249,7 +250,7 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
       BackOff(call, error.retry_after);
       return;
   }
-  // This node does not lead, whatever the map says, and had no better advice.
+  // Whatever the map says, this node is not the leader. It gave no usable redirect either.
   const ShardRoute* route = RouteOf(call);
   if (route != nullptr && route->leader_endpoint == link.endpoint()) {
     routes_.ForgetLeader(link.endpoint());
@@ -257,7 +258,7 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
   nodes_.Disfavour(link);
   InVain(call);
   BackOff(call, error.retry_after);
-  // Where the map is wrong, the leader's name, which every such refusal brings, is no news.
+  // Every refusal for a stale map names a leader, so that name must not end the back-off.
   call.awaits_leader = RemedyFor(error) != Remedy::kRefreshRoutes;
 }
 
@@ -272,7 +273,7 @@ void ClientCore::BackOff(PendingCall& call, Duration at_least) {
   call.redirects = 0;
   call.stage = PendingCall::Stage::kBackingOff;
   call.awaits_leader = false;
-  // Who goes from node to node comes to each half as often.
+  // A searching call reaches each node half as often, so its back-off grows half as fast.
   const uint32_t doublings = call.search.has_begun() ? (call.failures + 1) / 2 : call.failures;
   const Duration delay = std::max(at_least, BackoffDelay(options_.backoff, doublings, random_));
   Schedule(call, std::min(call.call.deadline, now + delay));
@@ -335,8 +336,8 @@ void ClientCore::FinishLate(PendingCall& call) {
   if (call.last_error.ok() && needs_session) {
     call.last_error = sessions_.WhatDelaysOpening(call.shard);
   }
-  // A node that knows no leader keeps what it is asked until the end. What is heard meanwhile are
-  // links that fail to the nodes that are gone.
+  // A node that knows no leader holds the request until the deadline. Meanwhile the client sees
+  // only connection errors from dead nodes, which would hide the real cause.
   if (LacksLeader(call)) {
     call.last_error =
         Status(StatusCode::kUnavailable, "no node that answers leads shard " + ToString(call.shard),
@@ -346,7 +347,7 @@ void ClientCore::FinishLate(PendingCall& call) {
   if (call.search.has_begun()) ended_search_ = call.search;
   NodeLink* const link = call.link;
   Finish(call, LateStatus(call, nodes_.Describe()));
-  // Calls that wait for less than the silence limit would else never find out.
+  // This check detects a silent node even if all timeouts are shorter than the silence limit.
   if (link != nullptr && link->IsSilent(options_.silence_limit, clock_.Now())) GiveUp(*link);
 }
 

@@ -43,15 +43,15 @@ namespace flotilla::client {
 
 struct CoreOptions {
   std::vector<std::string> endpoints;  // at least one
-  // A node that says nothing at all for this long after a try was sent is given up.
+  // The core drops the connection to a node that stays silent this long after a try was sent.
   Duration silence_limit = std::chrono::milliseconds(500);
-  // Before a call is tried again.
+  // The delay before a call is retried.
   BackoffLimits backoff;
-  // Between questions for the shard map while a shard has no known leader.
+  // The delay between shard map requests while a shard has no known leader.
   BackoffLimits map_poll{std::chrono::milliseconds(4), std::chrono::milliseconds(250)};
-  // Who has not sent the map by then is not the only one to be asked any more.
+  // If a node takes longer than this to send the map, the core asks another node too.
   Duration map_patience = std::chrono::milliseconds(200);
-  // Of opening a session, all tries together.
+  // The timeout for opening a session, including retries.
   Duration session_timeout = std::chrono::seconds(5);
   LinkLimits link;
   SessionLimits sessions;
@@ -59,13 +59,13 @@ struct CoreOptions {
 
 class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
  public:
-  // All references outlive the core. Lives, like all its calls and callbacks, on `executor`; not to
-  // be destroyed in a callback.
+  // All references outlive the core. The core, its calls and its callbacks run on `executor`. A
+  // callback must not destroy the core.
   ClientCore(CoreOptions options, const Clock& clock, Executor& executor, Random random,
              KvChannel& channel);
   ClientCore(const ClientCore&) = delete;
   ClientCore& operator=(const ClientCore&) = delete;
-  // Calls that have not ended never will: Close first.
+  // Call Close first: the destructor drops pending calls without running their callbacks.
   ~ClientCore();
 
   void Execute(std::vector<Call> calls);
@@ -82,24 +82,28 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
   }
 
  private:
-  class Batch;  // of events; what they cause together is done at its end
+  class Batch;  // groups events; callbacks and sends happen when the outermost batch ends
 
-  // The way of a call.
+  // Starting and routing a call.
   void Start(Call call);
+  // Routes the call into a link's outbox. NodeLink::Flush sends it later: EndEvents flushes all
+  // links after each batch of events, and a link sends once it is connected and its previous
+  // message has left. A call that lacks a route, session or usable node waits and is enqueued
+  // again. A call past its deadline fails.
   void Enqueue(PendingCall& call);
   const ShardRoute* RouteOf(const PendingCall& call) const;
-  // Whether somebody has seen a newer version of the shard than the map shows.
+  // Whether the hint may show a newer version of the shard than the map has.
   bool IsNews(const std::optional<RouteHint>& route) const;
   bool HasIdentity(PendingCall& call, const ShardRoute& route);
   void OpenSessionOf(ShardId shard);
   void OnSessionOpening(ShardId shard, MonoTime deadline, StatusOr<Result> result);
 
-  // SpreadCalls::Host: calls over several shards, whose parts come and go here as calls do.
+  // SpreadCalls::Host: the core runs each part of a multi-shard call as an ordinary call.
   const RouteTable& Routes() const override { return routes_; }
   void StartPart(Call part) override { Start(std::move(part)); }
   void EndSpread(Call call, StatusOr<Result> result) override;
 
-  // When it does not go well.
+  // Refusals and retries.
   void Refused(NodeLink& link, PendingCall& call, const ServerError& error);
   void Retry(NodeLink& link, PendingCall& call, const ServerError& error);
   void TurnFrom(const NodeLink& link);
@@ -109,20 +113,20 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
   void AwaitMap(PendingCall& call);
   void ReleaseAwaitingLeader();
 
-  // Its end.
+  // Finishing a call.
   void Finish(PendingCall& call, StatusOr<Result> result);
   void FinishRefused(PendingCall& call, const ServerError& error);
   void FinishLate(PendingCall& call);
-  // Whether all it waited for was a leader of its shard.
+  // Whether the call was waiting only for its shard to have a leader.
   bool LacksLeader(const PendingCall& call) const;
 
-  // The shard map: asked for once at a time, and again, with growing pauses, for as long as calls
-  // wait for it or a shard has no leader that could be reached.
+  // The core keeps one shard map poll going. It repeats the request with back-off while calls wait
+  // for the map or a shard has no reachable leader.
   void AskForMap();
   void OnMapDue();
   void OnMapFailure();
   bool NeedsMap() const;
-  // Leaves a node that is silent while others say that another one leads by now.
+  // Abandons a silent node once other nodes report a different leader.
   void LeaveDeposed();
 
   // Time.
@@ -159,11 +163,11 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
 
   std::list<PendingCall> calls_;  // in the order of their start
   CallQueue await_map_;
-  const NodeLink* map_asked_ = nullptr;  // who was asked last for the map, and owes it
-  // Who is known to have seen more than the map shows; empty: nobody.
+  const NodeLink* map_asked_ = nullptr;  // the node that owes the reply to the latest map request
+  // The endpoint of a node known to have a newer map; empty if there is none.
   std::string map_source_;
   NodeSearch map_search_;
-  NodeSearch ended_search_;  // of the last call that ended before its search did
+  NodeSearch ended_search_;  // the latest unfinished search, which the next failing call resumes
   Timed map_poll_;           // in the wheel while the map is asked for: when to ask again
   uint32_t map_failures_ = 0;
   Status last_link_error_;  // why calls that were never sent have to wait; OK: no reason is known

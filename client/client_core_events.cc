@@ -1,4 +1,4 @@
-// What moves the core: time, links that come and go, and the shard map.
+// The core's event handlers: timers, connections that open and close, and shard map replies.
 #include <algorithm>
 #include <utility>
 
@@ -9,10 +9,10 @@ namespace flotilla::client {
 
 namespace {
 
-// How much longer a try may take on a node that does answer others: it is slow, not gone.
+// A try may take this many silence limits on a node that answers other calls and so is merely slow.
 constexpr int kPatience = 4;
-// What is mostly waited for, a leader's election or a split, is a matter of some round trips and
-// syncs: so the first polls for the map follow each other closely, and go to who knows best.
+// Calls mostly wait for an election or a split, which takes a few round trips and syncs. So the
+// first map polls come in quick succession and go to the best-informed node.
 constexpr uint32_t kQuickPolls = 20;
 constexpr Duration kPollsInDoubt = std::chrono::milliseconds(20);
 
@@ -94,7 +94,8 @@ void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
   const bool sent = call.stage == PendingCall::Stage::kSent;
   MonoTime look_again = link.SilentAt(options_.silence_limit);
   if (now >= look_again) {
-    // Keep-alive pings may still be answered; what counts is that operations are not (etcd#8660).
+    // A node may answer keep-alive pings while its operations hang, so only replies to operations
+    // count (etcd#8660).
     Schedule(call, call.call.deadline);
     GiveUp(link);
     return;
@@ -185,13 +186,13 @@ void ClientCore::OnMapFailure() {
   ++map_failures_;
   const uint32_t grown = std::max(map_failures_, kQuickPolls) - kQuickPolls;
   Duration delay = BackoffDelay(options_.map_poll, grown, random_);
-  // That ends soon, one way or the other.
+  // A node in doubt soon either answers or is given up, so the fast polling is brief.
   if (nodes_.FindInDoubt() != nullptr) delay = std::min(delay, kPollsInDoubt);
   Schedule(map_poll_, clock_.Now() + delay);
 }
 
 void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
-  // A map that comes late is as good as another one.
+  // The core uses a late map like any other, but ignores a late error.
   if (map_asked_ != &link && !map.ok()) return;
   if (map.ok() && map->shards.empty()) {
     map =
@@ -221,7 +222,7 @@ void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
   LeaveDeposed();
   map_asked_ = nullptr;
   map_poll_.Unlink();
-  // Nodes know the shards that they have replicas of.
+  // This node may know only the shards that it has replicas of, so another is asked next.
   if (!await_map_.empty()) nodes_.Disfavour(link);
   if (NeedsMap()) {
     OnMapFailure();

@@ -34,7 +34,7 @@ StatusOr<DeleteRangeResult> KvClient::DeleteRange(const KeyRange& range,
     StatusOr<DeleteRangeResult> page = DoDeleteRangePage(range, options).get();
     if (!page.ok()) {
       const Status& error = page.status();
-      // "Not applied" would be a lie as soon as one page is gone, "applied" while one may be left.
+      // The outcome is unknown once a page is deleted while others may remain.
       const bool nothing = total.deleted == 0 && error.outcome() == Outcome::kNotApplied;
       Status::Fields fields{error.code(),        error.message(),
                             error.reason(),      nothing ? Outcome::kNotApplied : Outcome::kUnknown,

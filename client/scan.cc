@@ -25,7 +25,8 @@ bool ScanRange::Advance() {
 }
 
 bool ScanRange::FetchPage() {
-  // The rest of the page is behind us only now: until here a resumed scan would begin with it.
+  // The token advances only now that the page is consumed. Until here, a resumed scan would start
+  // with that page.
   if (!page_.next_page_token.empty()) options_.page_token = std::move(page_.next_page_token);
   options_.limit = left_;
   StatusOr<ScanPage> page = client_->ScanPageAsync(range_, options_).get();

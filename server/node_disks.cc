@@ -5,8 +5,8 @@
 namespace flotilla::server {
 namespace {
 
-// The reserve is no data, and stays when all data is lost. Alone in the folder it would pass for
-// something that is not the node's.
+// `no_fsync` disables the reserve. The reserve file would survive the loss of all data, and alone
+// in the folder it would look like another program's file.
 uint64_t ReserveOf(const ServerOptions& options) {
   return options.breakage.no_fsync ? 0 : ReserveBytesOf(options);
 }
@@ -21,12 +21,12 @@ NodeDisks::NodeDisks(const ServerOptions& options, int first_descriptor)
                 }) {
   files_.TakeDescriptorsFrom(first_descriptor);
   if (options.lose_unsynced) top_ = &forgetful_.emplace(*top_, options.data_dir);
-  // Above the other: what never gets there as synced is lost.
+  // This layer swallows syncs above the forgetful one, which then loses the data as unsynced.
   if (options.breakage.no_fsync) top_ = &never_syncing_.emplace(*top_);
 }
 
 absl::Status NodeDisks::CleanUp() {
-  if (forgetful_.has_value()) return absl::OkStatus();  // It does so itself.
+  if (forgetful_.has_value()) return absl::OkStatus();  // That layer cleans up itself.
   return storage::ForgetfulTree::RemoveAttic(files_, folder_);
 }
 

@@ -1,5 +1,5 @@
-// The disk that a node writes to, layer upon layer: the machine's, the reserve on it, and what
-// tests have put on top.
+// The layers of a node's disk: the real file system, the space reserve, and the fault injection
+// that tests enable.
 #ifndef FLOTILLA_SERVER_NODE_DISKS_H_
 #define FLOTILLA_SERVER_NODE_DISKS_H_
 
@@ -21,8 +21,8 @@ class NodeDisks {
   // Files take descriptors from `first_descriptor` on.
   NodeDisks(const ServerOptions& options, int first_descriptor);
 
-  // Removes what a process that could lose its unsynced data has left in the data folder. Blocking;
-  // before anything is opened.
+  // Removes the files that an earlier run with `lose_unsynced` left in the data folder. It blocks,
+  // and must run before anything is opened.
   absl::Status CleanUp();
 
   // All that the node writes goes through this one. Thread-safe.

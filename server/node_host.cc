@@ -40,7 +40,7 @@ namespace flotilla::server {
 namespace {
 
 constexpr int kCompactionThreads = 2;
-// For streams to end by themselves when the node has answered everything.
+// Streams get this long to end by themselves after the node has answered everything.
 constexpr Duration kIdleStreams = std::chrono::milliseconds(200);
 
 uint64_t DrawSeed() {
@@ -98,7 +98,7 @@ class Host : public NodeHost {
         executor_(clock, "node") {}
 
   ~Host() override {
-    // What is posted refers to everything below it.
+    // The executor stops first, because posted tasks refer to the members declared after it.
     executor_.Stop();
   }
 
@@ -129,7 +129,7 @@ class Host : public NodeHost {
     executor_.Post(
         [this, limit, &stopped] { node_->Stop(limit, [&stopped] { stopped.set_value(); }); });
     stopped.get_future().wait();
-    // All that was asked is answered; what is still open are idle streams.
+    // All requests are answered; only idle streams remain open.
     health_->Stop();
     clients_->Shutdown(kIdleStreams);
     peers_->Shutdown(Duration(0));
@@ -217,7 +217,7 @@ class Host : public NodeHost {
   storage::LevelDBEngineSource engines_;
   LastingNames names_;
 
-  // In the order in which each needs the ones before it.
+  // Each member depends on the ones declared before it.
   StageLog stages_{logger_};
   PosixExecutor executor_;
   std::optional<GrpcPeerTransport> transport_;

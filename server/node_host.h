@@ -1,5 +1,5 @@
-// Gives a node a process to live in: the real clock, disk, threads and network, and the ports to
-// its clients, its peers and the people who watch it. The one place that makes the real things.
+// Hosts a node in a process. This is the one place that wires up the real clock, disk, threads and
+// network, and the ports for clients, peers and monitoring.
 #ifndef FLOTILLA_SERVER_NODE_HOST_H_
 #define FLOTILLA_SERVER_NODE_HOST_H_
 
@@ -16,7 +16,8 @@ namespace flotilla::server {
 
 class NodeHost {
  public:
-  // The process cannot go on: a failed sync, a broken promise. From any thread, at most once.
+  // Reports a fatal error, such as a failed sync or a violated guarantee. Runs at most once, on any
+  // thread.
   using OnFatal = std::function<void(const absl::Status&)>;
 
   // Binds all ports, then opens the data folder (blocking), then serves. `options` are valid. On
@@ -26,12 +27,12 @@ class NodeHost {
                                          JsonLogger& logger, OnFatal on_fatal, Failure* failure);
   virtual ~NodeHost() = default;
 
-  // Graceful: health says no, new requests are refused, leadership goes elsewhere, what is pending
-  // is answered, the log is closed. Blocking, for about `limit`. Once; what is left then is to end
-  // the process.
+  // Stops gracefully: fails health checks, refuses new requests, transfers leadership, answers
+  // pending requests and closes the log. Blocks for up to about `limit`. Call it once, then end the
+  // process.
   virtual void Stop(Duration limit) = 0;
 
-  // With the addresses as bound.
+  // Returns the options with the addresses that were actually bound.
   virtual const ServerOptions& options() const = 0;
 };
 

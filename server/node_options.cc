@@ -81,7 +81,7 @@ storage::LevelDBOptions EngineOptionsOf(const ServerOptions& options,
   engine.open_tables_max = descriptors.tables;
   engine.write_buffer_bytes = options.engine_memtable_bytes.bytes;
   engine.block_cache_bytes = options.engine_cache_bytes.bytes;
-  // What was proposed before the node noticed must still find room.
+  // Writes proposed before the node noticed the low space must still fit.
   engine.reserved_disk_bytes = options.min_free_space.bytes / 4;
   return engine;
 }

@@ -1,4 +1,4 @@
-// Settings in the terms of the parts that they configure.
+// Translates the server's settings into the options of each component.
 #ifndef FLOTILLA_SERVER_NODE_OPTIONS_H_
 #define FLOTILLA_SERVER_NODE_OPTIONS_H_
 
@@ -12,12 +12,12 @@
 
 namespace flotilla::server {
 
-// `options` are completed.
+// `options` must have passed through Complete.
 node::NodeOptions NodeOptionsOf(const ServerOptions& options);
 PeerOptions PeerOptionsOf(const ServerOptions& options);
 RequestOptions RequestOptionsOf(const ServerOptions& options);
 Gateway::Options GatewayOptionsOf(const ServerOptions& options);
-// What is put by on the disk, of the space that is to stay free.
+// Returns how much of the minimum free space the node preallocates as a reserve.
 uint64_t ReserveBytesOf(const ServerOptions& options);
 storage::LevelDBOptions EngineOptionsOf(const ServerOptions& options,
                                         const DescriptorBudget& descriptors);

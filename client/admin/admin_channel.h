@@ -12,7 +12,7 @@
 
 namespace flotilla::client {
 
-// A replica goes from one node to another, or, where one of them is 0, comes or goes.
+// Moves a replica between two nodes. A `from` of 0 adds a replica, and a `to` of 0 removes one.
 struct ReplicaChange {
   uint64_t shard = 0;
   uint64_t from = 0;
@@ -28,14 +28,14 @@ struct ShardCut {
 struct DutyOrder {
   uint64_t node = 0;
   NodeDuty duty = NodeDuty::kServe;
-  bool force = false;  // also when no other node could take what it holds
+  bool force = false;  // even if no other node could take its replicas
 };
 
 struct AdminReply {
   Status status;
-  // Where the asked node sends the caller, when another one leads.
+  // The node redirects the caller to this endpoint when another node is the leader.
   std::string leader_endpoint;
-  uint64_t operation_id = 0;  // of one that was begun
+  uint64_t operation_id = 0;  // set if the request began an operation
   std::vector<ClusterOperation> operations;
   ClusterPlan plan;
 };

@@ -9,7 +9,7 @@ namespace flotilla::client {
 namespace {
 
 constexpr Duration kBetweenLooks = std::chrono::milliseconds(200);
-// A node may send us to one that knows better; two that point at each other are asked again later.
+// Limits redirects: if two nodes redirect to each other, the request is retried later.
 constexpr int kMaxRedirects = 3;
 
 std::string Name(uint64_t shard) { return "shard " + std::to_string(shard); }
@@ -33,7 +33,7 @@ std::string EndpointOf(const ClusterStatus& cluster, uint64_t node) {
   return "";
 }
 
-// Of a shard that nobody leads, or that nobody who answers knows.
+// The error for a shard that has no leader or is unknown to all nodes that answered.
 Status NoLeader(const ClusterStatus& cluster, const std::optional<ShardStatus>& shard,
                 uint64_t id) {
   if (shard.has_value()) {
@@ -63,7 +63,7 @@ struct Halves {
   bool child_is_led = false;
 };
 
-// What the shard was cut into; none while nobody knows of the new shard.
+// Returns the two halves of the split, or nullopt until a node reports the new shard.
 std::optional<Halves> FindHalves(const ClusterStatus& cluster, const ShardCut& cut) {
   const std::optional<ShardStatus> shard = Find(cluster, cut.shard);
   if (!shard.has_value() || shard->last_slot >= cut.at) return std::nullopt;
@@ -137,7 +137,7 @@ Status ClusterAdmin::TransferLeadership(uint64_t id, uint64_t node) {
                     "node " + std::to_string(node) + " has no vote in " + Name(id));
     } else {
       what = "changing the leader of " + Name(id);
-      // That a transfer was begun does not say that it will succeed.
+      // A transfer that has begun can still fail.
       patience.last_error =
           CallLeader(cluster, shard->leader_node_id, [&](const std::string& endpoint) {
             return channel_->TransferLeadership(endpoint, id, node);
@@ -177,11 +177,13 @@ StatusOr<SplitResult> ClusterAdmin::SplitShard(uint64_t id, SplitOptions options
   } else if (!FindHalves(channel_->Describe(), *cut).has_value()) {
     return begun.status;
   }
-  // Else an earlier try has done it, and only its answer was lost.
+  // If the request failed but both halves exist, an earlier attempt split the shard and its reply
+  // was lost.
   return AwaitHalves(*cut);
 }
 
-// A new shard has its first leader within moments. If not, the split has happened all the same.
+// A new shard usually elects a leader within moments. The split has happened even if that takes
+// longer.
 StatusOr<SplitResult> ClusterAdmin::AwaitHalves(const ShardCut& cut) {
   const Patience patience = NewPatience();
   while (true) {

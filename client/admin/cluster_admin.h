@@ -1,6 +1,6 @@
-// An operator's operations on shards and nodes, over a channel to the cluster. Each looks at what
-// is there, takes one step, and looks again, until the goal is reached. What takes long the cluster
-// carries out by itself; here it is only watched.
+// ClusterAdmin runs an operator's operations on shards and nodes over a channel to the cluster.
+// Each operation reads the cluster's state, takes one step, and repeats until it reaches its goal.
+// The cluster carries out long operations itself; ClusterAdmin only polls them.
 #ifndef FLOTILLA_CLIENT_ADMIN_CLUSTER_ADMIN_H_
 #define FLOTILLA_CLIENT_ADMIN_CLUSTER_ADMIN_H_
 
@@ -17,7 +17,7 @@
 
 namespace flotilla::client {
 
-// Whether another try of what was refused so may succeed without anybody's doing.
+// Whether the error is transient, so that a retry may succeed without an operator's help.
 bool MayPass(const Status& status);
 // nullopt: as far as the nodes that answered know, the cluster has no such node.
 std::optional<ClusterNode> FindMember(const ClusterStatus& cluster, uint64_t node);
@@ -48,24 +48,24 @@ class ClusterAdmin final : public Admin {
  private:
   using Call = std::function<AdminReply(const std::string& endpoint)>;
 
-  // How long an operation has come no nearer to its end, and why.
+  // The timeout for an operation that makes no progress, and the reason for the stall.
   struct Patience {
     MonoTime until;
-    Status last_error;  // what was in the way last
+    Status last_error;  // the latest error that blocked the operation
   };
 
   Patience NewPatience() { return {channel_->Now() + options_.timeout, Status()}; }
   void Renew(Patience& patience) { patience.until = channel_->Now() + options_.timeout; }
-  // Waits before the next look. An error when patience is at its end.
+  // Sleeps before the next poll. Returns an error once `patience` has expired.
   Status Rest(const Patience& patience, uint64_t shard, const std::string& what);
 
   // Begins the operation, unless there is nothing left to do, and waits for its end.
   Status Carry(const ReplicaChange& change);
   Status AwaitOperation(uint64_t operation, uint64_t shard);
-  // Calls the leader, following where nodes send it.
+  // Calls the leader and follows redirects.
   AdminReply CallLeader(const ClusterStatus& cluster, uint64_t leader, const Call& call);
   Status Order(const DutyOrder& order);
-  // Calls whoever leads the directory, again and again while that may help.
+  // Calls the directory's leader and retries on transient errors.
   AdminReply AskDirectory(const Call& call);
 
   StatusOr<ShardCut> PlanSplit(uint64_t shard, const SplitOptions& options);

@@ -1,5 +1,4 @@
-// What an operator asks of the directory: nodes are to be emptied, operations shown and cancelled,
-// plans shown.
+// ClusterAdmin's requests to the directory: drain nodes, list and cancel operations, show plans.
 // The balancer does the rest.
 #include <algorithm>
 #include <optional>
@@ -13,7 +12,8 @@ namespace flotilla::client {
 
 namespace {
 
-// A step that was planned before the node's duty was known may still bring it something.
+// A node must stay empty this long: a step planned before its duty changed may still give it a
+// replica.
 constexpr Duration kEmptyForGood = std::chrono::seconds(1);
 
 std::string Name(uint64_t node) { return "node " + std::to_string(node); }
@@ -34,7 +34,7 @@ uint64_t WhomToAsk(const ClusterStatus& cluster) {
   return any;
 }
 
-// Changes as long as anything comes nearer to its end.
+// The text changes whenever a step makes progress.
 std::string Describe(const std::vector<StepUnderWay>& steps) {
   std::string text;
   for (const StepUnderWay& step : steps) {
@@ -62,7 +62,7 @@ AdminReply ClusterAdmin::AskDirectory(const Call& call) {
   std::string under_way;
   while (true) {
     const ClusterStatus cluster = channel_->Describe();
-    // What is in the way may be an operation that is not over yet.
+    // A running operation may block the request, so its progress renews the timeout.
     std::string now = Describe(cluster.directory().steps);
     if (now != under_way) Renew(patience);
     under_way = std::move(now);

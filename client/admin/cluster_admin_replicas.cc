@@ -1,5 +1,5 @@
-// Replicas are moved, added and taken away: operations that the directory records and the cluster
-// carries out, whatever becomes of who asked for them.
+// Moves, adds and removes replicas. The directory records these operations, and the cluster
+// completes them even if the caller goes away.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -40,7 +40,7 @@ Status NoNodeZero() {
   return Status(StatusCode::kInvalidArgument, "there is no node 0", reason::kInvalidRequest);
 }
 
-// What the shard's leader says now.
+// Whether the change is complete according to the shard's leader.
 bool IsReached(const ReplicaChange& change, const ShardStatus& shard) {
   bool comes = change.to == 0;
   bool gone = true;
@@ -52,7 +52,7 @@ bool IsReached(const ReplicaChange& change, const ShardStatus& shard) {
 }
 
 bool IsReached(const ReplicaChange& change, const ClusterStatus& cluster) {
-  // Not by a typing error.
+  // A mistyped node id must not count as a replica that is already removed.
   if (change.from != 0 && !FindMember(cluster, change.from).has_value()) return false;
   const std::vector<ShardStatus> shards = cluster.shards();
   return std::any_of(shards.begin(), shards.end(), [&](const ShardStatus& shard) {
@@ -60,7 +60,7 @@ bool IsReached(const ReplicaChange& change, const ClusterStatus& cluster) {
   });
 }
 
-// It belongs to the cluster, and the directory is about to hear of it.
+// Whether the node belongs to the cluster but is not yet listed in the directory.
 bool IsJoining(uint64_t node, const ClusterStatus& cluster) {
   const std::optional<ClusterNode> member = FindMember(cluster, node);
   return member.has_value() && member->duty.empty();
@@ -94,7 +94,7 @@ Status ClusterAdmin::Carry(const ReplicaChange& change) {
     return reply;
   });
   if (!begun.status.ok()) {
-    // An earlier try may have begun it, and only its answer was lost.
+    // An earlier attempt may have begun the operation and lost only its reply.
     return IsReached(change, channel_->Describe()) ? Status() : begun.status;
   }
   return AwaitOperation(begun.operation_id, change.shard);

@@ -1,4 +1,4 @@
-// Whether a cluster is well, and what it can still bear, from what its nodes say.
+// Derives from the nodes' reports whether a cluster is healthy and how many failures it tolerates.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -14,7 +14,7 @@ namespace {
 
 // A follower of a busy shard is always some entries behind.
 constexpr uint64_t kLagEntriesMax = 1000;
-// Whatever is wanted of other shards (kv/directory.h).
+// The directory's replica count is independent of the other shards' (kv/directory.h).
 constexpr uint32_t kDirectoryReplicas = 3;
 
 std::string NameOf(uint64_t node) { return "node " + std::to_string(node); }
@@ -43,7 +43,7 @@ bool IsVoter(const ShardReplica& replica) { return replica.role != "learner"; }
 
 bool IsLive(const ClusterNode& node) { return node.state != "down"; }
 
-// Collects what is wrong; the same thing with many shards is one problem.
+// Collects problems. A fault that many shards share counts as one problem.
 class Examination {
  public:
   explicit Examination(const ClusterStatus& cluster)
@@ -106,7 +106,7 @@ class Examination {
     Add("slots_unknown", 0, "no node that answers has a replica of some slots");
   }
 
-  // The leader may not have heard of a member since it was elected; who follows it is heard soon.
+  // A new leader may not have heard from a member yet, but soon will if the member follows it.
   bool FollowsLeader(uint64_t node, const ShardStatus& shard) const {
     const auto answer = answers_.find(node);
     if (answer == answers_.end() || shard.leader_node_id == 0) return false;
@@ -141,7 +141,7 @@ class Examination {
     }
     const uint64_t majority = voters / 2 + 1;
     Tolerate(live >= majority ? live - majority : 0);
-    // Without its directory a cluster serves on.
+    // A cluster keeps serving while its directory is down.
     const bool serves = live >= majority && shard.leader_node_id != 0;
     if (!serves && shard.shard_id != 0) unavailable_ = true;
     const std::string of_voters =
@@ -218,7 +218,7 @@ class Examination {
       Add("node_not_listed", node.node_id,
           name + " has not reported to the directory yet, or was refused");
     }
-    // One without a replica has nothing to be ready for.
+    // Readiness is irrelevant for a serving node that holds no replica.
     if (!status.ready && (held > 0 || status.phase != "serving")) {
       Add("node_not_ready", node.node_id,
           name + " is not ready: " + status.phase +
@@ -246,7 +246,7 @@ class Examination {
       all.push_back(
           {finding.kind, ShardsInWords(shards) + ": " + finding.text, shards, finding.node_id});
     }
-    // What is not served before who is the cause.
+    // The affected shards are listed before the nodes that cause their problems.
     all.insert(all.end(), health_.problems.begin(), health_.problems.end());
     health_.problems = std::move(all);
     health_.state = health_.problems.empty() ? "healthy" : "degraded";

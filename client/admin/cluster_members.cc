@@ -10,21 +10,21 @@ inline namespace client_v1 {
 
 namespace {
 
-// The balancer's own limit: whoever is silent for longer counts as down.
+// A node that is silent for longer counts as down. The balancer uses the same limit.
 constexpr double kDownAfterSeconds = 5;
 
-// Whom to believe most: who leads the directory, of several the one of the newest term, else who
-// has the newest map.
+// Ranks the nodes' reports: the directory's leader with the newest term wins, otherwise the node
+// with the newest map.
 auto Authority(const DirectoryStatus& directory) {
   const uint64_t term = directory.replica.has_value() ? directory.replica->term : 0;
   return std::make_tuple(directory.from_leader, directory.from_leader ? term : 0,
                          directory.map_version);
 }
 
-// What is known of a node besides the directory's word.
+// Evidence about a node from sources other than the directory.
 struct Signs {
   bool answers = false;
-  bool is_connected = false;  // to one that answers
+  bool is_connected = false;  // a node that answers is connected to it
 };
 
 Signs SignsOf(uint64_t node_id, const std::vector<NodeStatus>& nodes) {
@@ -37,8 +37,8 @@ Signs SignsOf(uint64_t node_id, const std::vector<NodeStatus>& nodes) {
   return signs;
 }
 
-// A directory whose leader was elected just now cannot tell who is silent; what breaks off with a
-// process are its connections.
+// A newly elected directory leader cannot tell yet which nodes are silent. Connections fill that
+// gap, because they break when a process dies.
 std::string StateOf(const ListedNode& listed, const Signs& signs) {
   if (listed.silent_seconds.value_or(0) > kDownAfterSeconds) return "down";
   if (!signs.answers) return signs.is_connected ? "unreachable" : "down";
@@ -66,12 +66,12 @@ std::string TroubleOf(const NodeStatus& status) {
                     [](const ReplicaStatus& replica) { return !replica.failure.empty(); });
   if (failed > 0)
     return std::to_string(failed) + (failed == 1 ? " replica" : " replicas") + " failed";
-  // One without a replica has nothing to be ready for.
+  // Readiness is irrelevant for a node that holds no replica.
   const bool held = !status.replicas.empty() || status.directory.replica.has_value();
   return held && !status.ready && status.phase == "serving" ? "not ready" : "";
 }
 
-// One that answers, and that the directory does not list, or not any more.
+// Describes a node that answers but is missing from the directory's list.
 ClusterNode MakeUnlisted(const NodeStatus& status, bool directory_is_known) {
   ClusterNode node;
   node.node_id = status.node_id;

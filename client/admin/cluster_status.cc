@@ -14,8 +14,8 @@ std::string NameOf(const NodeStatus& node) {
   return "node " + std::to_string(node.node_id) + " (" + node.endpoint + ")";
 }
 
-// Whether some shard counts on a node that did not say anything. Who is silent is not known by
-// number: any node that was replaced and is gone for good may be among them.
+// Whether a voter of some shard did not answer. A silent endpoint alone proves little: its node id
+// is unknown, so it may belong to a node that was replaced for good.
 bool AVoterIsMissing(const std::vector<NodeStatus>& nodes) {
   std::set<uint64_t> heard;
   std::set<uint64_t> voters;

@@ -19,8 +19,8 @@ struct Word {
   bool leads() const { return replica->role == "leader"; }
 };
 
-// Whom to believe most: the leader of the newest term, else who has heard of the newest term. A
-// leader that was deposed without knowing is of an older one.
+// Ranks the nodes' reports: the leader of the newest term wins, otherwise a replica that has seen
+// that term. A leader that is unaware of being deposed has an older term.
 bool TellsLess(const Word& a, const Word& b) {
   const auto weight = [](const Word& word) {
     return std::make_tuple(word.replica->shard_version != 0, word.replica->term, word.leads());
@@ -101,7 +101,7 @@ bool ClusterStatus::knows_all_shards() const {
     if (shard.shard_version == 0) continue;
     const sharding::Arc arc{{static_cast<uint16_t>(shard.first_slot)},
                             {static_cast<uint16_t>(shard.last_slot)}};
-    // Of two claims that contradict each other the first is as good as the second here.
+    // If two claims conflict, either one will do for this check.
     (void)ring.Claim({ShardId(shard.shard_id), arc, shard.shard_version});
   }
   return ring.IsCovered();

@@ -39,7 +39,7 @@ Status LateStatus(const PendingCall& call, std::string_view endpoints) {
     fields.reason = last.ok() ? "DEADLINE_EXCEEDED" : last.reason();
     fields.message = "no answer in time";
   } else if (last.reason() == ToString(Reason::kWrongShard)) {
-    // Nobody who was asked could send it to who serves the shard.
+    // None of the nodes asked could route the call to the shard's leader.
     fields.code = StatusCode::kUnavailable;
     fields.reason = reason::kNoLeader;
     fields.message = "found no leader of the shard before the deadline";

@@ -1,4 +1,4 @@
-// The words for calls that failed: what, why, and what is true about the write.
+// Builds the Status of a failed call: what failed, why, and the outcome of a write.
 #ifndef FLOTILLA_CLIENT_CALLS_CALL_STATUS_H_
 #define FLOTILLA_CLIENT_CALLS_CALL_STATUS_H_
 
@@ -12,10 +12,10 @@ namespace flotilla::client {
 
 Status StatusOf(const ServerError& error, Outcome outcome);
 
-// Of a call whose time is up. `endpoints` are the nodes that were known.
+// The status of a call whose deadline has passed. `endpoints` lists the known nodes.
 Status LateStatus(const PendingCall& call, std::string_view endpoints);
 
-// Of a call that the closing of the client ended.
+// The status of a call that ended because the client was closed.
 Status ClosedStatus(const PendingCall& call);
 
 }  // namespace flotilla::client

@@ -1,6 +1,6 @@
-// When each of many calls is due: a ring of buckets of some milliseconds. Setting, moving and
-// forgetting a time cost the same few stores for one call as for a hundred thousand, where a timer
-// each would cost more than the call itself; nearly all of them are forgotten before they are due.
+// A timer wheel for many calls: a ring of buckets of a few milliseconds each. Setting, moving or
+// cancelling a deadline costs a few stores, with one call or a hundred thousand. A timer per call
+// would cost more than the call itself, and nearly all deadlines are cancelled before they expire.
 #ifndef FLOTILLA_CLIENT_CALLS_DEADLINE_WHEEL_H_
 #define FLOTILLA_CLIENT_CALLS_DEADLINE_WHEEL_H_
 
@@ -14,7 +14,7 @@
 
 namespace flotilla::client {
 
-// Base of what can be due. Leaves the wheel when destroyed.
+// The base class of the wheel's entries. An entry leaves the wheel when it is destroyed.
 class Timed : public Linked<class TimedTag> {
  private:
   friend class DeadlineWheel;
@@ -23,7 +23,7 @@ class Timed : public Linked<class TimedTag> {
 
 class DeadlineWheel {
  public:
-  // Nothing is reported early, and nothing more than `granularity` late.
+  // The wheel reports an entry on time or at most `granularity` late.
   DeadlineWheel(MonoTime now, Duration granularity);
 
   // Sets or moves the time of `entry`.

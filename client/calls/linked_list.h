@@ -1,12 +1,12 @@
-// A list whose links lie in its elements: joining, leaving and moving cost a few stores, allocate
-// nothing and need no search. Calls wait in such lists, and leave them from the middle whenever
-// their time is up.
+// An intrusive list: inserting, removing or moving an element costs a few stores, without
+// allocation or search. Calls wait in such lists and leave from any position when they time out.
 #ifndef FLOTILLA_CLIENT_CALLS_LINKED_LIST_H_
 #define FLOTILLA_CLIENT_CALLS_LINKED_LIST_H_
 
 namespace flotilla::client {
 
-// Base of an element, once per list that it can be in at the same time. `Tag` tells them apart.
+// An element derives from this once for each list that it can be in at the same time. `Tag` tells
+// the lists apart.
 template <typename Tag>
 class Linked {
  public:
@@ -30,7 +30,8 @@ class Linked {
   Linked* previous_ = this;
 };
 
-// Owns nothing. Elements leave when they are destroyed; the list must outlive their stay.
+// The list does not own its elements and must live as long as any is linked. An element unlinks
+// itself when it is destroyed.
 template <typename T, typename Tag>
 class LinkedList {
  public:
@@ -39,7 +40,7 @@ class LinkedList {
   bool empty() const { return !head_.linked(); }
   T* front() const { return empty() ? nullptr : static_cast<T*>(head_.next_); }
 
-  // Takes the element out of the list of this tag that it is in, if any.
+  // First unlinks the element from its current list of this tag, if any.
   void PushBack(T& element) {
     Linked<Tag>& link = element;
     link.Unlink();

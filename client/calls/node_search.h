@@ -1,22 +1,22 @@
-// Whom the client believes, for how long, and when it asks somebody else.
+// Decides when the client follows routing advice and when it tries another node.
 //
-// A shard's version is a fact: it only grows, so a newer one replaces what was known, whoever tells
-// it. All else that nodes say of shards is advice, which may be long out of date: that one leads,
-// or that nothing is new. A node that is cut off knows least of all that it is, and others like it
-// agree with it. So advice saves time, and never decides where a call ends up:
+// A shard's version is a fact: it only grows, so a newer one from any node replaces the known one.
+// Everything else that nodes report about shards (which node leads, or that the map is unchanged)
+// is advice and may be stale. A partitioned node is unaware of the partition, and the nodes on its
+// side agree with it. So advice saves time but never decides where a call ends up:
 //
 //   try       1st  2nd | 3rd   4th  5th   6th ...
 //   asked     advised  | ring  adv. ring  adv.
 //
-// The ring is all nodes that are known, the endpoints given at the start among them, each in its
-// turn. A try that was in vain, whatever it was told, brings the search a step further. Hence, of n
-// nodes that can be reached, each is asked within 2n + 1 tries, and one that can help is found
-// whatever the others say. A call that has no time for so many leaves its search to the next one.
+// The ring visits all known nodes in turn, including the initial endpoints. Every failed try
+// advances the search, whatever the reply said. So the client asks each of n reachable nodes within
+// 2n + 1 tries, and finds one that can help regardless of the others' advice. A call that times out
+// earlier passes its search on to the next call.
 //
-// The questions for the shard map are a search of their own, in which each counts as vain. It
-// begins again when somebody has seen a newer version of a shard: of such news there is an end.
+// Shard map requests use a separate search, in which every request counts as failed. That search
+// restarts when a node reports a newer version of a shard, which happens only finitely often.
 //
-// Costs nothing as long as calls are answered.
+// The search costs nothing while calls are answered.
 #ifndef FLOTILLA_CLIENT_CALLS_NODE_SEARCH_H_
 #define FLOTILLA_CLIENT_CALLS_NODE_SEARCH_H_
 
@@ -28,19 +28,18 @@ namespace flotilla::client {
 class NodeSearch {
  public:
   void InVain() { ++vain_; }
-  // After a first try in vain: from where another call had to stop.
+  // Resumes where another call's search stopped. The core calls it after the first failed try.
   void GoOnWith(const NodeSearch& ended) {
     vain_ = ended.vain_;
     next_ = ended.next_;
   }
-  // There is advice that is better than what was followed so far.
+  // Restarts the search because better advice has arrived.
   void BeginAgain() { vain_ = 0; }
   bool has_begun() const { return vain_ > 0; }
   bool follows_advice() const { return vain_ < 2 || was_in_ring_; }
   void Advised() { was_in_ring_ = false; }
 
-  // The first node of the ring, from where the search was last on, that `may_be_asked`; `count` if
-  // there is none.
+  // Returns the next node in the ring that satisfies `may_be_asked`, or `count` if there is none.
   template <typename MayBeAsked>
   size_t NextInRing(size_t count, MayBeAsked may_be_asked) {
     for (size_t i = 0; i < count; ++i) {
@@ -54,9 +53,9 @@ class NodeSearch {
   }
 
  private:
-  uint32_t vain_ = 0;  // tries in a row
+  uint32_t vain_ = 0;  // consecutive failed tries
   size_t next_ = 0;
-  bool was_in_ring_ = false;  // the latest try
+  bool was_in_ring_ = false;  // the latest try took its node from the ring
 };
 
 }  // namespace flotilla::client

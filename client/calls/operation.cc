@@ -11,7 +11,7 @@ struct Overloaded : Fs... {
 template <typename... Fs>
 Overloaded(Fs...) -> Overloaded<Fs...>;
 
-// What each of many operations, conditions or keys takes in a message besides its bytes, at most.
+// The maximum framing overhead of one operation, condition or key in a message.
 constexpr size_t kFrame = 24;
 
 const std::string* FirstKey(const std::vector<Mutation>& mutations) {

@@ -34,7 +34,8 @@ struct Scan {
   uint64_t limit = 0;
   uint32_t page_size = 0;
   std::string page_token;
-  // What one shard is asked of it (spread_scan.h), with a range and without a token.
+  // These fields describe one shard's part of a scan (spread_scan.h). A part has a range and no
+  // page token.
   std::optional<sharding::Arc> slots;
   uint64_t page_bytes = 0;
 };
@@ -68,7 +69,7 @@ struct Batch {
 struct Txn {
   Transaction transaction;
 };
-// The core's own: what makes the writes of one shard exactly-once.
+// An internal operation of the core: opens the session that makes a shard's writes exactly-once.
 struct OpenSession {
   ShardId shard;
 };
@@ -81,15 +82,15 @@ struct ShardPage {
   std::vector<Entry> entries;
   uint64_t count = 0;
   std::string resume_key;  // where the next page begins; empty: nothing is left in the range
-  // That it owned in the state that it read; none: it does not say.
+  // The slots that the shard owned when it read the page; nullopt if the reply omits them.
   std::optional<sharding::Arc> arc;
   std::chrono::milliseconds lag{0};
 };
-// And of a delete-range.
+// What one shard answers to its part of a delete-range.
 struct ShardDeletion {
   uint64_t deleted = 0;
   std::string resume_key;
-  // That it owned when it deleted; none: it does not say.
+  // The slots that the shard owned when it deleted; nullopt if the reply omits them.
   std::optional<sharding::Arc> arc;
 };
 
@@ -100,23 +101,23 @@ using Result = std::variant<GetResult, BatchGetResult, ScanPage, PutResult, Dele
                             IncrementResult, AppendResult, DeleteRangeResult, BatchResult,
                             TxnResult, OpenSessionResult, ShardPage, ShardDeletion>;
 
-// Whether it changes the user's data, so that it needs a session to be repeated.
+// Whether the operation changes user data, so that a retry needs a session.
 bool IsWrite(const Operation& operation);
 // A key whose slot decides where the operation goes; null when it is not about one slot.
 const std::string* RoutingKey(const Operation& operation);
-// Bytes of keys and values, each with its frame: what the operation costs in memory and on the
-// wire, about, however small they are.
+// Estimates the operation's size in memory and on the wire. It counts framing for each key and
+// value, so the estimate holds for tiny ones too.
 size_t PayloadBytes(const Operation& operation);
 
 struct Call {
   Operation operation;
   ReadLevel level = ReadLevel::kLinearizable;
-  MonoTime deadline;  // of all tries together
+  MonoTime deadline;  // covers all tries together
   std::string traceparent;
-  // Of a part of a call over several shards (spread_call.h): whose owner it is for.
+  // Set for a part of a multi-shard call (spread_call.h): the part goes to this slot's owner.
   std::optional<sharding::Slot> slot;
-  // A part whose keys may be in several slots: where they are in several shards by now, it is
-  // refused with WRONG_SHARD and must be taken apart.
+  // Set for a part whose keys may span slots. If they now span shards, the part fails with
+  // WRONG_SHARD and its caller must divide it.
   bool ends_at_wrong_shard = false;
   // What the call counts in the caller's budget (ClientCore::ReleaseCostsTo).
   size_t cost = 0;

@@ -22,8 +22,8 @@ namespace flotilla::client {
 
 class NodeLink;
 
-// Always in the deadline wheel, and in at most one queue: of those who wait for the shard map or a
-// session, of a link's outbox, or of what is under way on a link.
+// A pending call is always in the deadline wheel and in at most one queue: the calls waiting for
+// the shard map or a session, a link's outbox, or a link's unanswered calls.
 struct PendingCall : Timed, Linked<struct QueueTag> {
   enum class Stage : uint8_t {
     kWaiting,     // for the shard map or a session
@@ -48,7 +48,7 @@ struct PendingCall : Timed, Linked<struct QueueTag> {
   uint32_t failures = 0;   // in a row, for the back-off
   uint32_t redirects = 0;  // followed since the last back-off
   NodeSearch search;       // for a node that can help
-  // A try of this write was sent whose end is not known: it may have been applied.
+  // An earlier try of this write has an unknown outcome: it may have been applied.
   bool ambiguous = false;
   Status last_error;
   std::string last_endpoint;  // of the latest try
@@ -56,7 +56,7 @@ struct PendingCall : Timed, Linked<struct QueueTag> {
   // Set when a write is first sent, and kept through all its tries. Shared, because calls may
   // outlive the session's time as the current one of its shard.
   std::shared_ptr<WriteSession> session;
-  bool session_inherited = false;  // by the shard, from the one that it was split off
+  bool session_inherited = false;  // the shard inherited the session from its parent in a split
   uint64_t sequence = 0;
   uint64_t session_position = 0;
 

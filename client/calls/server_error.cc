@@ -45,7 +45,7 @@ Remedy RemedyFor(const ServerError& error) {
     case Reason::kShuttingDown:
     case Reason::kNotReady:
     case Reason::kReplicaFailed:
-    // It waited all that time for a leader or a majority, and may be cut off from both.
+    // The node timed out waiting for a leader or a majority, and may be partitioned from both.
     case Reason::kDeadlineExceeded:
       return Remedy::kTryElsewhere;
     case Reason::kWrongShard:
@@ -56,7 +56,7 @@ Remedy RemedyFor(const ServerError& error) {
     case Reason::kSessionWindowFull:
     case Reason::kLeadershipLost:
       return Remedy::kTryLater;
-    // A full disk stays full until somebody acts: say so now.
+    // A full disk stays full until an operator acts, so the call fails at once.
     case Reason::kDiskFull:
     case Reason::kInvalidRequest:
     case Reason::kSessionUnknown:

@@ -41,7 +41,7 @@ enum class Reason : int {
 // As in "NO_LEADER"; "REASON_99" for one of a newer server.
 std::string ToString(Reason reason);
 
-// Where a shard is led, as a node believes.
+// A node's belief about which node leads a shard.
 struct RouteHint {
   ShardId shard;
   uint64_t shard_version = 0;
@@ -68,8 +68,8 @@ enum class Remedy : uint8_t {
 };
 Remedy RemedyFor(const ServerError& error);
 
-// Whether the error is the operation's own answer, recorded with its session: repeating the write
-// would give the same, and no earlier try of it did anything else.
+// Whether the error is the operation's own result, which its session records. A retry would return
+// the same error, and no earlier try had a different effect.
 bool IsAnswer(Reason reason);
 
 }  // namespace flotilla::client

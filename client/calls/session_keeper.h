@@ -1,7 +1,7 @@
-// The sessions that make writes exactly-once, one per shard that is written to, opened when first
-// needed. A shard that was split off another one knows the other's sessions, and goes on with that.
-// A write gets its place (session, sequence) once and keeps it: it is never sent again under
-// another token, or a delayed copy could apply it twice.
+// Keeps the sessions that make writes exactly-once: one per shard, opened at the first write. A
+// shard created by a split inherits its parent's sessions, so the client keeps using the parent's.
+// A write gets its identity (session, sequence) once. If it were resent under another token, a
+// delayed copy could apply it twice.
 #ifndef FLOTILLA_CLIENT_CALLS_SESSION_KEEPER_H_
 #define FLOTILLA_CLIENT_CALLS_SESSION_KEEPER_H_
 
@@ -41,9 +41,9 @@ class SessionKeeper {
 
   void Opened(ShardId shard, std::string token, MonoTime now);
   void OpeningFailed(ShardId shard);
-  // It is tried again; meanwhile this is what keeps the shard's writes waiting.
+  // Records why the shard's writes wait while the core retries opening the session.
   void OpeningDelayed(ShardId shard, const Status& why);
-  // OK when nothing is known to be in the way.
+  // Returns that reason, or OK if none is known.
   Status WhatDelaysOpening(ShardId shard) const;
   // `child` was split off `parent`, and has a session of its own only when it needs one.
   void Inherit(ShardId child, ShardId parent);
@@ -53,28 +53,28 @@ class SessionKeeper {
   // The write will not be tried again under its session.
   void End(PendingCall& call);
 
-  // Takes out one write whose Admit would not just wait again; null when there is none.
+  // Pops a waiting write for which Admit can now make progress; null if there is none.
   PendingCall* NextReady();
   // Takes out one write that waits for the shard, ready or not; null when there is none.
   PendingCall* NextWaiting(ShardId shard);
 
  private:
   struct ShardState {
-    // Shared with the calls that it identifies, and with shards of one origin.
+    // Shared with the calls that use it and with shards related by a split.
     std::shared_ptr<WriteSession> current;
     MonoTime used_at{};      // when `current` was opened, or last admitted a write for this shard
     bool inherited = false;  // `current` was opened at the shard that this one was split off
     bool opening = false;
-    Status delayed_by;  // the opening
+    Status delayed_by;  // the error that delays opening the session
     CallQueue waiting;
   };
 
-  // Whether another shard goes on with the same session, and may hold its window up.
+  // Whether another shard uses the same session and so may block its window.
   bool IsShared(const WriteSession& session) const;
 
   const SessionLimits limits_;
   std::map<ShardId, ShardState> shards_;
-  // One space for all shards: a write that moves with a split keeps its number.
+  // All shards share one sequence, so a write that moves with a split keeps its number.
   uint64_t next_sequence_ = 1;
 };
 

@@ -14,8 +14,8 @@ namespace flotilla::client {
 
 class WriteSession {
  public:
-  // At most `window` answers are held back by the lowest unanswered write: the shard remembers that
-  // many for us, and refuses beyond its own limit.
+  // The session holds at most `window` writes, counted from the lowest unanswered one. The shard
+  // must remember their replies, and refuses writes beyond its own limit.
   WriteSession(std::string token, size_t window) : token_(std::move(token)), window_(window) {}
 
   const std::string& token() const { return token_; }
@@ -38,7 +38,7 @@ class WriteSession {
 
   std::string token_;
   const size_t window_;
-  // From the lowest that has not ended. Invariant: empty, or the front has not ended.
+  // Starts at the lowest write that is still open. Invariant: empty, or the front has not ended.
   std::deque<Write> writes_;
   uint64_t first_position_ = 0;  // of writes_.front()
   uint64_t next_sequence_ = 1;   // above the last admitted one

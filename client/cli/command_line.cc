@@ -1,4 +1,4 @@
-// The commands and options of `flotilla`: what there is. What each does is in its own file.
+// Declares the commands and options of `flotilla`. The files in commands/ implement them.
 #include <algorithm>
 #include <charconv>
 #include <functional>
@@ -59,7 +59,7 @@ class CommandLine {
   void AddNodes();
   void AddSteps();
   void AddShards();
-  // With --json.
+  // Adds a command that accepts --json.
   CLI::App* AddAdminCommand(CLI::App& noun, const char* name, const char* description);
   void AddDebug();
 
@@ -221,8 +221,8 @@ void CommandLine::AddReads() {
 
   auto mget = std::make_shared<GetArguments>();
   command = Add(app_, "mget", "Print the values of several keys", kReads);
-  // As an option of values CLI11 would read "[a,b]" as two keys and "{}" as none. One that waits
-  // for more values than there are takes each as it is.
+  // With an ordinary list option, CLI11 would read "[a,b]" as two keys and "{}" as none. An option
+  // that expects more values than it gets takes each one literally.
   constexpr int kNeverEnough = 1 << 20;
   const auto set_keys = [mget = mget.get()](const CLI::results_t& keys) {
     mget->keys = keys;
@@ -537,8 +537,8 @@ void CommandLine::AddDebug() {
   OnRun(command, RunDebugWalDump, dump);
 }
 
-// The commands that were understood, from the outermost on: "shard", "list". CLI11 takes groups of
-// options for commands without a name.
+// Returns the parsed commands, outermost first: "shard", "list". Skips option groups, which CLI11
+// treats as unnamed commands.
 std::vector<const CLI::App*> Understood(const CLI::App& app) {
   std::vector<const CLI::App*> levels = {&app};
   for (const CLI::App* level = &app; !level->get_subcommands().empty();) {

@@ -18,7 +18,7 @@ StatusOr<std::unique_ptr<KvClient>> Connect(const std::string& endpoints,
                                             const ClientOptions& options) {
   auto client = Client::Connect(endpoints, options);
   if (!client.ok()) return client.status();
-  // A tool looks up every name anew, and with a name server down that alone takes five seconds.
+  // Each run resolves host names afresh, which alone takes five seconds if a name server is down.
   AwaitTargets(*ParseEndpoints(endpoints), Duration::zero(), 2 * options.timeout);
   return std::unique_ptr<KvClient>(*std::move(client));
 }
@@ -35,8 +35,8 @@ StatusOr<std::unique_ptr<Admin>> ConnectAdmin(const std::string& endpoints,
   return Admin::Connect(endpoints, options);
 }
 
-// The first socket would take the place of a standard descriptor that is closed. What stands in for
-// it fails when it is used.
+// The first socket would take the number of a closed standard descriptor. This opens a placeholder
+// there that fails on use.
 void OccupyStandardDescriptors() {
   for (const int descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (fcntl(descriptor, F_GETFD) != -1) continue;

@@ -1,5 +1,5 @@
-// Keeps calls away from a node that fails, and looks now and then whether it is back, without
-// betting a caller's time on it (etcd#8660: a client that stays with a partitioned node).
+// Keeps calls away from a failing node and probes it periodically, without risking a caller's
+// deadline on the probe (etcd#8660: a client that stays with a partitioned node).
 //
 //            Fail                    retry_at() came: Probe
 //   closed -----------> open (waits) ----------------------> half open
@@ -23,15 +23,15 @@ class CircuitBreaker {
 
   bool AllowsCalls() const { return state_ == State::kClosed; }
   bool AwaitsProbe() const { return state_ == State::kOpen; }
-  // Whether it is time to connect again, to see.
+  // Whether it is time to probe the node with a new connection.
   bool AllowsProbe(MonoTime now) const { return AwaitsProbe() && now >= retry_at_; }
-  // When that time comes, of an open breaker.
+  // The time at which an open breaker allows the next probe.
   MonoTime retry_at() const { return retry_at_; }
 
   void Probe() { state_ = State::kHalfOpen; }
   void Connected() { state_ = State::kClosed; }
-  // Only an answer proves that a node works: until then each failure costs a longer wait, though
-  // connecting went well in between.
+  // Only a reply proves that a node works. Until then each failure lengthens the back-off, even if
+  // a connection succeeded in between.
   void Answered() { failures_ = 0; }
   void Fail(MonoTime now, Random& random);
 

@@ -1,5 +1,5 @@
-// The client's way to the nodes, as a port: gRPC streams in the library (grpc_kv_channel.h), lossy
-// messages in the simulator. Everything happens on the core's executor.
+// The client's transport interface: gRPC streams in the library (grpc_kv_channel.h), lossy messages
+// in the simulator. Everything runs on the core's executor.
 #ifndef FLOTILLA_CLIENT_ROUTING_KV_CHANNEL_H_
 #define FLOTILLA_CLIENT_ROUTING_KV_CHANNEL_H_
 
@@ -27,11 +27,11 @@ struct OutgoingOperation {
   ReadLevel level = ReadLevel::kLinearizable;
   ShardId shard;  // none: the node finds out
   uint64_t shard_version = 0;
-  // Of a write. Empty token: nobody may repeat it.
+  // The session fields of a write. A write with an empty token must not be retried.
   std::string_view session_token;
   uint64_t sequence = 0;
   uint64_t acknowledged_below = 0;
-  // No earlier try of the write can have been applied, nor can one yet be.
+  // True if no earlier try of the write can take effect, in the past or later.
   bool first_try = false;
   Duration timeout{0};  // how long the client waits for this try
   std::string_view traceparent;
@@ -55,15 +55,15 @@ struct ShardMap {
 // What happens on one connection. Never called from within a method of the connection or channel.
 class KvConnectionEvents {
  public:
-  // The connection stands: operations may be sent. At most once, before any other event but
-  // OnClosed.
+  // The connection is established and accepts operations. Called at most once, before any other
+  // event except OnClosed.
   virtual void OnOpen() = 0;
-  // The last Send is on its way; the next one is welcome.
+  // The previous message has left, so Send may be called again.
   virtual void OnSent() = 0;
   virtual void OnReplies(std::vector<Reply> replies) = 0;
   virtual void OnShardMap(StatusOr<ShardMap> map) = 0;
-  // It is broken, or never came to stand. The last event: what is not answered by now may or may
-  // not have arrived, except that nothing did if OnOpen never came.
+  // The connection broke or failed to open. This is the last event. Unanswered operations may have
+  // reached the node, but only if OnOpen came before.
   virtual void OnClosed(const Status& why) = 0;
 
  protected:

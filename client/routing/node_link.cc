@@ -8,9 +8,9 @@ namespace flotilla::client {
 
 namespace {
 
-// The slowest line that large calls work on: 1 MB/s.
+// Large calls work on networks as slow as 1 MB/s.
 constexpr Duration kTimePerByte = std::chrono::microseconds(1);
-// Thousands of calls may be unanswered; most of them do not wait for the line.
+// The allowance is capped: of thousands of unanswered calls, most are not waiting for bandwidth.
 constexpr Duration kTransferTimeMax = std::chrono::seconds(4);
 
 constexpr int kPatienceMax = 4;
@@ -111,7 +111,7 @@ OutgoingOperation NodeLink::Outgoing(PendingCall& call, size_t payload, const Ro
   out.level = call.call.level;
   out.shard = call.shard;
   const ShardRoute* route = routes.Find(call.shard);
-  // A page of a scan says itself what it is of.
+  // A scan needs no version check, because each page states which slots it covers.
   if (route != nullptr && !std::holds_alternative<Scan>(call.call.operation)) {
     out.shard_version = route->descriptor.version;
   }
@@ -171,7 +171,7 @@ void NodeLink::OnReplies(std::vector<Reply> replies) {
   for (Reply& reply : replies) {
     auto found = by_try_.find(reply.id);
     if (found == by_try_.end()) {
-      // An answer to a try that was given up. The next try of that write brings the same answer.
+      // This reply belongs to an abandoned try. A retry of that write gets the same reply.
       const auto* error = std::get_if<ServerError>(&reply.outcome);
       if (error != nullptr) owner_.OnLinkLateRefusal(*this, *error);
       continue;

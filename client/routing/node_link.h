@@ -1,6 +1,6 @@
-// The client's way to one node: its connection, what waits to be sent and what is unanswered on it.
-// All that queued while the previous message was on its way goes out as the next one, so batches
-// grow with the load and cost nothing at idle.
+// The client's link to one node: the connection, the outbox and the unanswered calls. All calls
+// that queue up during one send go out as the next message, so batches grow with the load and cost
+// nothing at idle.
 #ifndef FLOTILLA_CLIENT_ROUTING_NODE_LINK_H_
 #define FLOTILLA_CLIENT_ROUTING_NODE_LINK_H_
 
@@ -26,27 +26,28 @@ struct LinkLimits {
   size_t max_batch_operations = 1024;
   size_t max_batch_bytes = 1 << 20;
   size_t max_unanswered = 16384;
-  // How long the node may work on one try; also the limit of asking for the map.
+  // The timeout for one try on the node, and for a shard map request.
   Duration try_timeout = std::chrono::seconds(2);
-  // Who owes answers and says nothing for this long is in doubt: others are asked who leads.
+  // A node that owes replies and stays silent this long is in doubt: the client asks other nodes
+  // for the leader.
   Duration doubt_after = std::chrono::milliseconds(150);
   BackoffLimits backoff;
 };
 
 class NodeLink final : public KvConnectionEvents {
  public:
-  // Told on the core's executor. In OnLinkDown the calls belong to nobody until they are
-  // dispatched anew; `unsent` ones have not left.
+  // The link calls its owner on the core's executor. OnLinkDown hands over the calls, and the owner
+  // must enqueue them again; the `unsent` ones never left the client.
   class Owner {
    public:
     virtual void OnLinkOpen(NodeLink& link) = 0;
     virtual void OnLinkReply(NodeLink& link, PendingCall& call, Reply reply) = 0;
-    // A refusal of something that nobody waits for any more.
+    // The node refused a try that the client has already abandoned.
     virtual void OnLinkLateRefusal(NodeLink& link, const ServerError& error) = 0;
     virtual void OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) = 0;
     virtual void OnLinkDown(NodeLink& link, const Status& why, CallQueue& sent,
                             CallQueue& unsent) = 0;
-    // Around every batch of events, so that what they cause is done once.
+    // These bracket each batch of events, so that the owner does the follow-up work once.
     virtual void BeginEvents() = 0;
     virtual void EndEvents() = 0;
 
@@ -59,18 +60,18 @@ class NodeLink final : public KvConnectionEvents {
            KvChannel& channel, Owner& owner);
 
   const std::string& endpoint() const { return endpoint_; }
-  // Whether calls may be sent here: not while the node fails.
+  // Whether the circuit breaker lets calls go to this node.
   bool usable() const { return breaker_.AllowsCalls(); }
   bool is_open() const { return open_; }
   const CircuitBreaker& breaker() const { return breaker_; }
-  // When the node has said nothing for too long, if it goes on like that. `limit` is what it has to
-  // answer small things. Only whole replies are heard, so there is more time for what is large, and
-  // after a vain wait more for the next: answers may be large as well.
+  // The time at which the node's silence becomes too long. `limit` is the time allowed for small
+  // requests. The link sees only complete replies, so large requests get more time. The allowance
+  // also grows after a timeout, because replies may be large too.
   MonoTime SilentAt(Duration limit) const {
     return std::max(heard_at_, busy_since_) + patience_ * limit + TransferTime();
   }
-  // Whether it was asked something since it last said anything, and that is too long ago. The
-  // callers may have given up since.
+  // Whether the first request since the node's last message has been unanswered for too long, even
+  // if its caller has given up.
   bool IsSilent(Duration limit, MonoTime now) const {
     const MonoTime silent_at = asked_at_ + patience_ * limit + TransferTime();
     return open_ && asked_at_ > heard_at_ && now >= silent_at;
@@ -80,7 +81,7 @@ class NodeLink final : public KvConnectionEvents {
   bool IsInDoubt() const {
     return open_ && !by_try_.empty() && clock_.Now() >= SilentAt(limits_.doubt_after);
   }
-  // What it may take to bring over what is unanswered, on a slow line.
+  // The time that a slow network may need to transfer the unanswered requests.
   Duration TransferTime() const;
 
   // Takes the call into the outbox; it leaves with the next Flush.
@@ -92,9 +93,9 @@ class NodeLink final : public KvConnectionEvents {
   void Flush(const RouteTable& routes);
   // Connects to see whether a failing node is back, if it is time for that.
   void ProbeIfDue();
-  // Gives the connection up; tells the owner.
+  // Closes the connection and notifies the owner.
   void Break(const Status& why);
-  // The same, because the node was silent.
+  // Like Break, for a node that was silent too long.
   void GiveUp(const Status& why);
 
  private:
@@ -124,8 +125,8 @@ class NodeLink final : public KvConnectionEvents {
   bool map_requested_ = false;
   MonoTime heard_at_{};    // when the node last said anything
   MonoTime busy_since_{};  // when a call was sent while none was unanswered
-  MonoTime asked_at_{};    // by the first message since the node last said anything
-  int patience_ = 1;       // grows when the node is given up, for a while
+  MonoTime asked_at_{};    // when the first message after heard_at_ was sent
+  int patience_ = 1;       // multiplies the silence limit; GiveUp raises it for a while
   MonoTime gave_up_at_{};
 
   CallQueue outbox_;

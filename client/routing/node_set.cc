@@ -71,7 +71,7 @@ bool NodeSet::AnyAnswers() const {
 
 void NodeSet::Disfavour(const NodeLink& link) {
   if (links_[favourite_].get() == &link) favourite_ = (favourite_ + 1) % links_.size();
-  // It answers, but does not help; one that failed before may be back, and does.
+  // This node did not help, but a node that failed earlier may have recovered.
   ProbeDue();
 }
 

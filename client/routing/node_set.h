@@ -27,19 +27,19 @@ class NodeSet {
   // Nodes once known stay known: an address may be the only one that is reachable from here.
   void Add(const std::string& endpoint);
 
-  // Whom to ask next in a search that is advised to go to `advice`. Where nobody is advised, or who
-  // is fails, the favourite stands in, or the first usable one behind it. Null when all fail: those
-  // whose time has come are then probed.
+  // Returns the next node for `search`, whose advised endpoint is `advice`. If `advice` is empty or
+  // failing, the favourite or the next usable node replaces it. If all nodes are failing, probes
+  // those that are due and returns null.
   NodeLink* Choose(std::string_view advice, NodeSearch& search);
-  // The same for the shard map. Who owes it already, or is in doubt, is the last to be asked.
+  // Like Choose, for a shard map request. Nodes that already owe a map or are in doubt come last.
   NodeLink* ChooseForMap(std::string_view advice, NodeSearch& search);
   bool IsUsable(std::string_view endpoint) const;
   // Whether some node is connected.
   bool AnyAnswers() const;
-  // One that owes answers and has said nothing for a while; null if there is none.
+  // Returns a node that owes replies and has been silent for a while, or null.
   NodeLink* FindInDoubt() const;
-  // `link` was of no use: another node becomes the favourite, if `link` was it, and those whose
-  // time has come are probed.
+  // Records that `link` did not help. Picks another favourite if `link` was the favourite, and
+  // probes the failing nodes that are due.
   void Disfavour(const NodeLink& link);
   // When a failing node can next be probed; nullopt when none waits for that.
   std::optional<MonoTime> next_probe_at() const;
@@ -59,7 +59,7 @@ class NodeSet {
   KvChannel& channel_;
   NodeLink::Owner& owner_;
   std::vector<std::unique_ptr<NodeLink>> links_;
-  // Where calls go that may go anywhere: one node, so that they share messages.
+  // Calls that any node can take all go to this one, so that they share messages.
   size_t favourite_ = 0;
 };
 

@@ -30,7 +30,7 @@ bool RouteTable::Update(const ShardMap& map, OnSplit on_split) {
     }
     const bool outdated = known != nullptr && known->descriptor.version > route.descriptor.version;
     fresh.push_back(outdated ? *known : route);
-    // Who knows no leader has said nothing of it.
+    // A map that names no leader leaves the known leader in place.
     std::string& leader = fresh.back().leader_endpoint;
     if (leader.empty() && known != nullptr) leader = known->leader_endpoint;
   }

@@ -19,20 +19,19 @@ class RouteTable {
  public:
   bool empty() const { return shards_.empty(); }
 
-  // Takes over a map. Of a shard that is known in a newer version the older news is dropped, and a
-  // leader stays known where the map names none. A node tells of the shards that it has replicas
-  // of: what no shard of the map owns stays as it was known, and where nothing was, there is a gap
-  // and no guess. False, and nothing changes, when the map is of another cluster than the first one
-  // was: a node has lost its disk, or its address.
-  // `on_split` is told of shards that were not known, whose first slot was another one's.
+  // Merges a map into the table. The table keeps a shard's newer version, and keeps a known leader
+  // where the map names none. A node reports the shards that it has replicas of, so slots missing
+  // from the map keep their known owner or stay unknown. Returns false and changes nothing if the
+  // map comes from a different cluster than the first map: a node has lost its disk or its address.
+  // `on_split` runs for each new shard whose first slot belonged to another shard.
   using OnSplit = absl::FunctionRef<void(ShardId child, ShardId parent)>;
   bool Update(
       const ShardMap& map, OnSplit on_split = [](ShardId, ShardId) {});
 
-  // Takes over where a shard is led. A hint about an unknown shard or an older version changes
-  // nothing. Returns whether the leader is news.
+  // Records a shard's leader, ignoring hints about an unknown shard or an older version. Returns
+  // whether the leader changed.
   bool Learn(const RouteHint& hint);
-  // Nobody leads from there any more.
+  // Clears the leader of every shard that `endpoint` leads.
   void ForgetLeader(std::string_view endpoint);
 
   // Null when no known shard owns the slot.

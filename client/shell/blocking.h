@@ -4,8 +4,8 @@
 
 namespace flotilla::client {
 
-// From now on this thread aborts, with a message, instead of waiting for a Future that is not
-// ready: called by the thread that makes them ready.
+// Makes this thread abort with a message if it ever blocks on a Future. The thread that completes
+// Futures calls it.
 void ForbidWaitingOnThisThread();
 
 }  // namespace flotilla::client

@@ -22,10 +22,10 @@ inline namespace client_v1 {
 
 namespace {
 
-// The server's own limits lie below. This one keeps a call from breaking the connection, and so all
-// others, with a message that the server (unless it was told to take less) refuses unread.
+// The server's own limits are lower. This limit keeps a call within the server's default message
+// size: a larger message would break the connection, and with it all other calls.
 constexpr size_t kMaxCallBytes = 15 << 20;
-// What a pending call costs besides its payload, about.
+// The approximate memory cost of a pending call besides its payload.
 constexpr size_t kCallOverheadBytes = 512;
 
 template <typename T>

@@ -139,7 +139,7 @@ class FakeKvClient::Store {
     rows_[key] = {std::move(value), revision_, revision_};
     return revision_;
   }
-  // Goes on with the row that is there, if any.
+  // Keeps the creation version of an existing row.
   uint64_t Update(const std::string& key, std::string value) {
     const Row* before = Find(key);
     const uint64_t created = before == nullptr ? revision_ + 1 : before->created_version;

@@ -19,11 +19,12 @@ namespace flotilla::client {
 
 namespace {
 
-// A change waits for a majority, and a split for it to flush what it has.
+// A change waits for a majority, and a split also waits for that majority to flush its data.
 constexpr std::chrono::seconds kChangeTimeout{90};
 constexpr std::chrono::seconds kNamePatience{10};
 
-// What the server says of its own failure; none when it was the connection that failed.
+// Returns the error details that the server attached; nullopt if it sent none, as when the
+// connection failed.
 std::optional<v1::Error> DetailsOf(const grpc::Status& status) {
   google::rpc::Status details;
   if (!details.ParseFromString(status.error_details())) return std::nullopt;
@@ -43,7 +44,7 @@ AdminReply ReplyOf(const grpc::Status& status, const DialTarget& target) {
                           ToString(static_cast<Reason>(error->reason())));
     reply.leader_endpoint = error->route().leader_address();
   } else {
-    // The server's own failures come without details, too: only the text tells them apart.
+    // Some server errors lack details too; only the text distinguishes them from connection errors.
     const Status of_call = TakeFailure(status, target);
     reply.status = Status(of_call.code(), of_call.message());
   }

@@ -11,7 +11,7 @@
 
 namespace flotilla::client {
 
-// Thread-safe. `attempt_timeout` is that of a question to all nodes.
+// The channel is thread-safe. `attempt_timeout` limits a round of status requests to all nodes.
 std::unique_ptr<AdminChannel> NewGrpcAdminChannel(std::vector<std::string> endpoints,
                                                   std::chrono::milliseconds attempt_timeout);
 

@@ -16,7 +16,7 @@ namespace flotilla::client {
 
 namespace {
 
-// Of two name servers the system asks the second one after five seconds.
+// The system resolver falls back to the second name server after five seconds.
 constexpr int kFirstNamePatience = 5;
 
 struct Question {
@@ -49,7 +49,7 @@ std::vector<std::unique_ptr<Question>> AskAtOnce(const std::vector<std::string>&
   return questions;
 }
 
-// Those that answered by their number, then the others.
+// Sorts the nodes that answered first, by node id.
 bool Before(const NodeStatus& a, const NodeStatus& b) {
   if (a.status.ok() != b.status.ok()) return a.status.ok();
   return a.node_id != b.node_id ? a.node_id < b.node_id : a.endpoint < b.endpoint;

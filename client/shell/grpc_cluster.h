@@ -1,4 +1,4 @@
-// Asks the nodes of a cluster how they are. For people and their tools, apart from the data path.
+// Requests the status of a cluster's nodes. Operators and tools use it; the data path does not.
 #ifndef FLOTILLA_CLIENT_SHELL_GRPC_CLUSTER_H_
 #define FLOTILLA_CLIENT_SHELL_GRPC_CLUSTER_H_
 
@@ -10,9 +10,9 @@
 
 namespace flotilla::client {
 
-// Asks `endpoints`, then every further node that those name, each round at the same time. Blocks,
-// for `timeout` per round at most, and before it for the names of hosts that were not looked up yet
-// (AwaitTargets); a node that does not answer is in the result with its error.
+// Queries `endpoints`, then the further nodes that they name, each round in parallel. A round
+// blocks to resolve new host names (AwaitTargets) and then for at most `timeout`. A node that does
+// not answer appears in the result with its error.
 ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints,
                           std::chrono::milliseconds timeout);
 

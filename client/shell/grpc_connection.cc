@@ -17,11 +17,11 @@ namespace {
 
 // The server sends up to 16 MiB in one message.
 constexpr int kMaxMessageBytes = 32 << 20;
-// A lost peer is noticed by its silence long before; this is for idle connections. The server
-// allows pings twice as often.
+// Keep-alive pings are for idle connections; on a busy one the silence limit detects a lost node
+// much sooner. The server allows pings twice as often.
 constexpr int kKeepAliveMs = 10'000;
 constexpr int kKeepAliveTimeoutMs = 3'000;
-// Of several addresses of a host the first may be one where packets vanish.
+// The connect timeout for a host with several addresses, since the first may drop all packets.
 constexpr int kOneOfSeveralMs = 1'000;
 constexpr Duration kNameIntervalLeast = std::chrono::microseconds(250);
 constexpr Duration kNameIntervalMost = std::chrono::milliseconds(10);
@@ -35,14 +35,14 @@ std::shared_ptr<grpc::Channel> Dial(const DialTarget& target) {
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepAliveMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepAliveTimeoutMs);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  // gRPC is given addresses only: it would ask for the name within the time for connecting, and
-  // anew for every connection.
+  // gRPC gets only resolved addresses. Otherwise it would resolve the name for every connection,
+  // within the connect timeout.
   arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, target.endpoint);
   if (target.uri.find(',') != std::string::npos) {
     // Despite its name this is also how long one attempt to connect may take.
     arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kOneOfSeveralMs);
   }
-  // Proxies of the environment are for the web, not for the store next door.
+  // Proxy variables in the environment are meant for web traffic, so the client ignores them.
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
@@ -53,7 +53,7 @@ std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, 
                                      Duration first_patience) {
   const PosixClock clock;
   const MonoTime begun_at = clock.Now();
-  // Most are known in less than a millisecond.
+  // Most names resolve in less than a millisecond.
   for (Duration pause = kNameIntervalLeast;; pause = std::min(2 * pause, kNameIntervalMost)) {
     std::vector<DialTarget> targets;
     for (const std::string& endpoint : endpoints) {
@@ -72,7 +72,7 @@ std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, 
 
 namespace {
 
-// gRPC wraps what the system said into four layers of what it was trying.
+// Extracts the system's error text, which gRPC wraps in four layers of context.
 std::string Essence(const std::string& message) {
   constexpr std::string_view kInnermost = "Failed to connect to remote host: ";
   const size_t at = message.rfind(kInnermost);
@@ -97,7 +97,7 @@ Status StatusOfCall(const grpc::Status& status, const DialTarget& target) {
 
 Status TakeFailure(const grpc::Status& status, const DialTarget& target) {
   Status failure = StatusOfCall(status, target);
-  // A node that answers says why it refuses, or at least not this.
+  // A node that answers gives a different error than these two.
   const bool silent =
       failure.reason() == reason::kUnreachable || failure.code() == StatusCode::kDeadlineExceeded;
   if (silent && target.is_known()) SystemNames().ReportUnreachable(target.host, target.address);

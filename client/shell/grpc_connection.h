@@ -19,14 +19,15 @@ namespace flotilla::client {
 // it. All calls fail at once when the target is not known.
 std::shared_ptr<grpc::Channel> Dial(const DialTarget& target);
 
-// Finds the addresses of all endpoints. Blocks while the system looks them up: for `patience` at
-// most, and while none at all is known for `first_patience`.
+// Resolves all endpoints. Blocks for at most `patience`, or `first_patience` while no address at
+// all is known.
 std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, Duration patience,
                                      Duration first_patience);
 
-// Of a call that failed as a whole.
+// Converts the status of a gRPC call that failed as a whole.
 Status StatusOfCall(const grpc::Status& status, const DialTarget& target);
-// The same, and has the target's other addresses tried next when nobody answered.
+// Like StatusOfCall. If the node did not answer, the next connection tries the target's other
+// addresses.
 Status TakeFailure(const grpc::Status& status, const DialTarget& target);
 
 }  // namespace flotilla::client

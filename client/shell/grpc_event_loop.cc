@@ -10,9 +10,9 @@ namespace flotilla::client {
 
 namespace {
 
-// An upper bound of one wait, so that the thread looks up now and then whatever happens.
+// Bounds one wait, so that the thread wakes periodically in any case.
 constexpr Duration kLongestWait = std::chrono::seconds(10);
-// Then it is the turn of calls and timers again.
+// After this many events the loop serves calls and timers again.
 constexpr int kEventsPerTurn = 64;
 
 gpr_timespec After(Duration wait) {
@@ -37,8 +37,8 @@ void GrpcEventLoop::Stop(Task last) {
     stopping_ = true;
   });
   stopped_.get_future().wait();
-  // Here and not on the thread: Post may be about to set the alarm when `last` has long been run,
-  // and gRPC aborts when an alarm is set on a queue that is shut down.
+  // The caller shuts the queue down, rather than the loop's thread: Post may still be about to set
+  // the alarm after `last` has run, and gRPC aborts if the queue is shut down by then.
   queue_.Shutdown();
   thread_.join();
 }

@@ -37,8 +37,8 @@ class GrpcEventLoop final : public Executor {
   ~GrpcEventLoop() override;
 
   void Start();
-  // Runs `last` on the thread, then lets it end: everything that holds a tag must be on its way to
-  // completion after `last`. Waits for the end of the thread.
+  // Runs `last` on the loop's thread, then stops and joins the thread. After `last`, every
+  // operation that holds a tag must be about to complete.
   void Stop(Task last);
 
   // Makes a turn happen soon. Cheap while the thread is busy.
@@ -72,7 +72,7 @@ class GrpcEventLoop final : public Executor {
   grpc::CompletionQueue queue_;
   std::thread thread_;
   bool stopping_ = false;       // on the thread
-  std::promise<void> stopped_;  // the thread begins nothing any more
+  std::promise<void> stopped_;  // set once the thread starts no more work
 
   // Wake: the waker sets wanted_ and then looks at sleeping_, the sleeper the other way round, so
   // that at least one of them sees the other.

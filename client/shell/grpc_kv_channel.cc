@@ -20,14 +20,14 @@ namespace {
 
 // KvChannel's promise: OnOpen or OnClosed within this.
 constexpr Duration kConnectLimit = std::chrono::seconds(1);
-// How often a name that is being looked up is looked at: most are known in less than a millisecond.
+// The poll interval while a name is being resolved. Most resolve in less than a millisecond.
 constexpr Duration kNameIntervalLeast = std::chrono::milliseconds(1);
 constexpr Duration kNameIntervalMost = std::chrono::milliseconds(32);
 
 class Stream;
 
-// One kind of completion of a stream, at most one of it under way; keeps the stream alive
-// meanwhile.
+// The tag for one kind of stream operation, of which at most one is pending. It keeps the stream
+// alive until the operation completes.
 class StreamEvent final : public CompletionEvent {
  public:
   using Handler = void (Stream::*)(bool ok);
@@ -45,8 +45,8 @@ class StreamEvent final : public CompletionEvent {
   std::shared_ptr<Stream> stream_;
 };
 
-// A Pipeline call and a question for the shard map beside it. Shared by its connection and by the
-// completions that are under way, which come even after it was cancelled.
+// A Pipeline call plus a shard map request. The connection shares ownership with the pending
+// completions, which arrive even after cancellation.
 class Stream : public std::enable_shared_from_this<Stream> {
  public:
   Stream(GrpcEventLoop& loop, const Clock& clock, std::string endpoint, KvConnectionEvents& events)
@@ -69,7 +69,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
     }
   }
 
-  // No event is delivered any more, and nothing new is begun: the queue may be closing.
+  // Stops delivering events and starting operations, because the queue may be shutting down.
   void Abandon() {
     events_ = nullptr;
     loop_.Cancel(std::exchange(open_timer_, 0));
@@ -157,7 +157,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   void ReportClosed() {
     const auto alive = shared_from_this();
     open_timer_ = 0;
-    // Of a cancelled call gRPC says only that.
+    // gRPC reports only "cancelled" when the connect timeout ends the call.
     if (gave_up_) status_ = grpc::Status(grpc::StatusCode::UNAVAILABLE, "it takes no connection");
     events_->OnClosed(TakeFailure(status_, target_));
   }

@@ -10,8 +10,9 @@
 
 namespace flotilla::client {
 
-// Cuts off what is behind the token; an empty one is the beginning. Returns what the tokens of the
-// range are bound to. kInvalidArgument: the token is malformed or of another range.
+// Narrows `range` to the keys that remain at the token; an empty token means the start. Returns the
+// fingerprint that binds tokens to the range. kInvalidArgument: the token is malformed or belongs
+// to another range.
 StatusOr<uint32_t> ResumeAt(const std::string& page_token, bool reverse, KeyRange& range);
 
 }  // namespace flotilla::client

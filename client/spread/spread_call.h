@@ -1,7 +1,6 @@
-// A call about keys of several shards: what to ask of whom, and what it all comes to. Rounds of
-// parts that are asked at the same time; what a round leaves open, because a shard was split or
-// moved meanwhile, the next one asks for. Each part is a call of its own, and finds its shard, its
-// leader and another try as every call does.
+// A call that spans shards: it divides the request into parts and merges their results. The parts
+// of a round run in parallel. The next round requests whatever is still missing because a shard was
+// split or moved. Each part is an ordinary call with its own routing and retries.
 #ifndef FLOTILLA_CLIENT_SPREAD_SPREAD_CALL_H_
 #define FLOTILLA_CLIENT_SPREAD_SPREAD_CALL_H_
 
@@ -20,26 +19,28 @@ class SpreadCall {
  public:
   struct Part {
     Operation operation;
-    sharding::Slot slot;  // whose owner is asked
+    sharding::Slot slot;  // the part goes to this slot's owner
     bool ends_at_wrong_shard = false;
   };
 
   virtual ~SpreadCall() = default;
-  // The next round; none: End.
+  // Returns the parts of the next round. If there are none, the caller calls End.
   virtual std::vector<Part> NextParts(const RouteTable& routes) = 0;
-  // The answer to a part of the latest round. An error is the call's own, once the round is over.
+  // Takes the answer to a part of the latest round. A returned error fails the call once the round
+  // is over.
   virtual Status Take(size_t part, StatusOr<Result> answer) = 0;
   virtual Result End() = 0;
-  // What is true about the call when a part of it failed.
+  // Returns the status of the whole call, given the error of a part.
   virtual Status Failure(Status of_part) const { return of_part; }
 };
 
 // Whether the operation has to be asked of several shards, or may have to.
 bool IsSpread(const Operation& operation);
-// Of such an operation. kInvalidArgument where no shard need be asked to refuse it.
+// Requires IsSpread(operation). Returns kInvalidArgument for errors that the client can detect
+// itself.
 StatusOr<std::unique_ptr<SpreadCall>> Spread(Operation operation);
 
-// What the shards of the map own, ascending.
+// Returns the arcs of the known shards in ascending order.
 std::vector<sharding::Arc> ArcsOf(const RouteTable& routes);
 
 }  // namespace flotilla::client

@@ -1,5 +1,5 @@
-// The spread calls that are under way: starts their parts, gathers the answers, and ends each call
-// when none of its parts is under way any more, so that nothing of it happens after its answer.
+// Runs spread calls: starts their parts and gathers the answers. A call ends only after all its
+// parts have ended, so no part runs after the caller has the result.
 #ifndef FLOTILLA_CLIENT_SPREAD_SPREAD_CALLS_H_
 #define FLOTILLA_CLIENT_SPREAD_SPREAD_CALLS_H_
 
@@ -19,7 +19,7 @@ class SpreadCalls {
   class Host {
    public:
     virtual const RouteTable& Routes() const = 0;
-    // Ends in time by the part's own deadline.
+    // The host ends the part by the part's own deadline.
     virtual void StartPart(Call part) = 0;
     virtual void EndSpread(Call call, StatusOr<Result> result) = 0;
 
@@ -27,10 +27,10 @@ class SpreadCalls {
     ~Host() = default;
   };
 
-  // The host outlives this, and this all parts.
+  // The host outlives this object, which outlives all parts.
   explicit SpreadCalls(Host& host) : host_(host) {}
 
-  // Of an operation that IsSpread.
+  // Requires IsSpread(call.operation).
   void Begin(Call call);
 
  private:

@@ -43,7 +43,8 @@ Status SpreadDelete::Take(size_t, StatusOr<Result> answer) {
   }
   auto& deletion = std::get<ShardDeletion>(*answer);
   deleted_ += deletion.deleted;
-  // To ask for the slots again would be to delete for ever; to take them for done might leave some.
+  // Without the arc, retrying the slots would loop forever, and treating them as done might leave
+  // keys behind.
   if (!deletion.arc.has_value()) {
     any_unknown_ = true;
     return Status(StatusCode::kInternal, "the server does not say in which slots it has deleted",
@@ -65,7 +66,7 @@ Result SpreadDelete::End() {
   return result;
 }
 
-// "Not applied" would be a lie as soon as one shard has deleted a key.
+// The outcome is "not applied" only if no shard can have deleted a key.
 Status SpreadDelete::Failure(Status of_part) const {
   const bool nothing = deleted_ == 0 && !any_unknown_;
   return Status({of_part.code(), of_part.message(), of_part.reason(),

@@ -1,5 +1,5 @@
-// One page of a delete-range: every shard deletes a page of what it has in the range. Not atomic,
-// neither in one shard beyond its page nor over several.
+// One page of a delete-range: every shard deletes a page of its keys in the range. Only a single
+// shard's page is atomic.
 #ifndef FLOTILLA_CLIENT_SPREAD_SPREAD_DELETE_H_
 #define FLOTILLA_CLIENT_SPREAD_SPREAD_DELETE_H_
 
@@ -15,7 +15,7 @@ namespace flotilla::client {
 
 class SpreadDelete final : public SpreadCall {
  public:
-  // kInvalidArgument: the token is not of this range.
+  // kInvalidArgument: the token does not belong to this range.
   static StatusOr<std::unique_ptr<SpreadCall>> Of(DeleteRange range);
 
   std::vector<Part> NextParts(const RouteTable& routes) override;
@@ -28,12 +28,12 @@ class SpreadDelete final : public SpreadCall {
 
   const uint32_t page_size_;
   const uint32_t fingerprint_;
-  // As far as the page goes: where the first of the shards ended.
+  // The range of this page. It ends at the lowest key where a shard stopped.
   KeyRange range_;
   bool ends_early_ = false;
   sharding::ArcCover cover_;
   uint64_t deleted_ = 0;
-  bool any_unknown_ = false;  // a part may have done something, and nobody knows
+  bool any_unknown_ = false;  // a failed part may have deleted keys
 };
 
 }  // namespace flotilla::client

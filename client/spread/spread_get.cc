@@ -10,7 +10,7 @@
 namespace flotilla::client {
 namespace {
 
-// As the server has it for the keys of one shard.
+// The server applies the same limit to the keys of one shard.
 constexpr size_t kKeysMax = 1000;
 
 }  // namespace
@@ -39,7 +39,7 @@ std::vector<SpreadCall::Part> SpreadGet::NextParts(const RouteTable& routes) {
   return parts;
 }
 
-// The keys of one shard together; where none is known, those of one slot.
+// Groups the keys by shard, or by slot where the shard is unknown.
 std::vector<SpreadGet::Keys> SpreadGet::Group(const RouteTable& routes) const {
   std::map<std::pair<ShardId, sharding::Slot>, Keys> groups;
   for (const size_t key : left_) {

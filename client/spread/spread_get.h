@@ -1,4 +1,5 @@
-// A BatchGet of keys in several slots: one part for each shard, of one state of that shard.
+// A BatchGet of keys in several slots. It sends one part to each shard, and each part reads a
+// single state of its shard.
 #ifndef FLOTILLA_CLIENT_SPREAD_SPREAD_GET_H_
 #define FLOTILLA_CLIENT_SPREAD_SPREAD_GET_H_
 
@@ -30,7 +31,8 @@ class SpreadGet final : public SpreadCall {
   const std::vector<std::string> keys_;
   BatchGetResult result_;
   Keys left_;
-  // Where the map was wrong once: keys of one slot are of one shard whatever happens.
+  // Set once the map has proved stale. Grouping by slot is always safe, because a slot belongs to
+  // one shard.
   bool slot_by_slot_ = false;
   std::vector<Keys> asked_;  // by part
 };

@@ -1,4 +1,4 @@
-// One page of a scan, merged of a page of every shard (sharding/scan_merge.h).
+// One page of a scan, merged from a page of every shard (sharding/scan_merge.h).
 #ifndef FLOTILLA_CLIENT_SPREAD_SPREAD_SCAN_H_
 #define FLOTILLA_CLIENT_SPREAD_SPREAD_SCAN_H_
 
@@ -15,7 +15,7 @@ namespace flotilla::client {
 
 class SpreadScan final : public SpreadCall {
  public:
-  // kInvalidArgument: the token is not of this range.
+  // kInvalidArgument: the token does not belong to this range.
   static StatusOr<std::unique_ptr<SpreadCall>> Of(Scan scan);
 
   std::vector<Part> NextParts(const RouteTable& routes) override;
@@ -25,7 +25,7 @@ class SpreadScan final : public SpreadCall {
  private:
   SpreadScan(Scan scan, uint32_t fingerprint);
 
-  const Scan scan_;  // of what is left of the range
+  const Scan scan_;  // covers the rest of the range
   const uint32_t fingerprint_;
   const sharding::PageLimits limits_;
   sharding::ScanMerge merge_;

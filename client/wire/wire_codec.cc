@@ -194,8 +194,8 @@ bool Fits(const OutgoingOperation& shared, const OutgoingOperation& own) {
          own.traceparent == shared.traceparent && SameTimeout(shared.timeout, own.timeout);
 }
 
-// The operation whose header serves for most: a write, because it has a session. An operation
-// cannot take back what that header says: where one goes to any version, it names none.
+// Picks the shared header, preferring a write's because it has a session. An operation cannot unset
+// a shared field, so the header omits the shard version if any operation accepts every version.
 OutgoingOperation Typical(std::span<const OutgoingOperation> batch) {
   const auto write = std::find_if(batch.begin(), batch.end(), [](const OutgoingOperation& out) {
     return !out.session_token.empty();
@@ -204,7 +204,7 @@ OutgoingOperation Typical(std::span<const OutgoingOperation> batch) {
   const bool any_version = std::any_of(
       batch.begin(), batch.end(), [](const OutgoingOperation& o) { return o.shard_version == 0; });
   if (any_version) typical.shard_version = 0;
-  // Also where the first write that was found is one of the few that are repeated.
+  // Most writes are first tries, even if the chosen write is a retry.
   typical.first_try = true;
   return typical;
 }

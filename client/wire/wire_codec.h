@@ -1,5 +1,5 @@
-// Between the core's values and the messages of flotilla.v1. Links no gRPC: the simulator's clients
-// speak the same bytes.
+// Converts between the core's values and the messages of flotilla.v1. It links no gRPC, so that the
+// simulator's clients can use the same encoding.
 #ifndef FLOTILLA_CLIENT_WIRE_WIRE_CODEC_H_
 #define FLOTILLA_CLIENT_WIRE_WIRE_CODEC_H_
 
@@ -24,11 +24,11 @@ namespace flotilla::client {
 // What most operations have in common (shard, session) is written once, in the message's header.
 void EncodeBatch(std::span<const OutgoingOperation> batch, v1::PipelineRequest& message);
 
-// Takes keys and values out of `result`. Of a result of no known kind: an error that says so.
+// Moves keys and values out of `result`. A result of an unknown kind becomes an error.
 Reply DecodeReply(v1::PipelineResult& result);
 
 ShardMap DecodeShardMap(const v1::GetShardMapResponse& response);
-// All but endpoint and status.
+// Fills in every field except endpoint and status.
 NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response);
 std::vector<ClusterOperation> DecodeOperations(const v1::ListOperationsResponse& response);
 ClusterPlan DecodePlan(const v1::PlanChangesResponse& response);

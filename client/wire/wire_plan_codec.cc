@@ -1,4 +1,4 @@
-// What the balancer would do, as the node tells that leads the directory.
+// Decodes the balancer's plan, as the directory's leader reports it.
 #include <string>
 
 #include "client/wire/wire_codec.h"

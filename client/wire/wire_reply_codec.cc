@@ -42,7 +42,7 @@ BatchGetResult Decode(v1::BatchGetResponse& response) {
   return result;
 }
 
-// None for a ring that this client could only guess at.
+// Returns nullopt if the slots do not form an arc of the ring that this client knows.
 std::optional<sharding::Arc> ArcOf(uint32_t first_slot, uint32_t last_slot) {
   if (last_slot >= sharding::kSlotCount || first_slot > last_slot) return std::nullopt;
   return sharding::Arc{sharding::Slot{static_cast<uint16_t>(first_slot)},

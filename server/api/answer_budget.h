@@ -1,5 +1,5 @@
-// Memory for answers: they are counted from when the node gives them until they have left, whoever
-// they are for, so that callers who ask for much and read slowly do not use up the node's memory.
+// The memory budget for answers to all callers. An answer counts from when the node produces it
+// until it is sent, so callers that request much and read slowly cannot exhaust the node's memory.
 #ifndef FLOTILLA_SERVER_API_ANSWER_BUDGET_H_
 #define FLOTILLA_SERVER_API_ANSWER_BUDGET_H_
 
@@ -8,7 +8,7 @@
 
 namespace flotilla::server {
 
-// Of one process. Thread-safe.
+// A process has one budget. Thread-safe.
 class AnswerBudget {
  public:
   explicit AnswerBudget(size_t max_bytes) : max_bytes_(max_bytes) {}
@@ -26,7 +26,7 @@ class AnswerBudget {
   std::atomic<size_t> used_ = 0;
 };
 
-// What one stream or call has of the budget, which outlives it. Thread-safe.
+// One stream's or call's share of the budget. The budget outlives the account. Thread-safe.
 class AnswerAccount {
  public:
   explicit AnswerAccount(AnswerBudget& budget) : budget_(budget) {}
@@ -36,15 +36,15 @@ class AnswerAccount {
   AnswerAccount& operator=(const AnswerAccount&) = delete;
 
   size_t held() const { return held_.load(std::memory_order_relaxed); }
-  // How much more it should take. Never more than a quarter of what is free, so that however many
-  // slow readers there are, the next caller finds room.
+  // How many more bytes the account should take. The limit is a quarter of the free budget, so the
+  // next caller finds room however many slow readers there are.
   size_t room() const {
     const size_t share = budget_.free() / 4;
     const size_t held_bytes = held();
     return held_bytes < share ? share - held_bytes : 0;
   }
 
-  // Also beyond the room: what has happened must be answered.
+  // Take may exceed room(), because an operation that took effect must be answered.
   void Take(size_t bytes) {
     held_.fetch_add(bytes, std::memory_order_relaxed);
     budget_.used_.fetch_add(bytes, std::memory_order_relaxed);

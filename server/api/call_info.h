@@ -1,4 +1,4 @@
-// What a gRPC call says besides its message.
+// Extracts the deadline and metadata of a gRPC call.
 #ifndef FLOTILLA_SERVER_API_CALL_INFO_H_
 #define FLOTILLA_SERVER_API_CALL_INFO_H_
 
@@ -11,8 +11,8 @@ class CallbackServerContext;
 
 namespace flotilla::server {
 
-// The deadline becomes one of the node's own clock, with time for the answer's way. The principal
-// is empty, that is anonymous, until connections have identities.
+// Converts the deadline to the node's clock, leaving time for the answer to travel. The principal
+// is empty (anonymous) until connections have identities.
 CallInfo InfoOf(const grpc::CallbackServerContext& context, const Clock& clock);
 
 }  // namespace flotilla::server

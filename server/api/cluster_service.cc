@@ -145,7 +145,7 @@ class ClusterService final : public v1::ClusterService::CallbackService {
   using Change = std::function<void(Done)>;
   using MakeAnswer = std::function<grpc::Status(const absl::Status&)>;
 
-  // `change` runs on the executor, when the caller may do such things at all.
+  // `change` runs on the executor if the caller is authorized to administrate.
   Reactor* Administrate(Context* context, Change change, MakeAnswer answer) {
     return OnExecutor(context, [this, change = std::move(change),
                                 answer = std::move(answer)](Reactor* reactor) {
@@ -163,7 +163,7 @@ class ClusterService final : public v1::ClusterService::CallbackService {
 
   grpc::Status AnswerOfShard(ShardId shard, const absl::Status& status) const {
     const auto known = Find(shard);
-    // A node without a replica has not found it, though there is one elsewhere.
+    // A node without a replica reports NOT_FOUND even if the shard exists on another node.
     const bool elsewhere = absl::IsNotFound(status) && known.has_value() &&
                            known->second.leader != node_.Status().self.node;
     if (!node::IsNotForThisNode(status) && !elsewhere) return ToGrpcStatus(status);
@@ -173,9 +173,10 @@ class ClusterService final : public v1::ClusterService::CallbackService {
     if (!node::IsNotForThisNode(status)) return ToGrpcStatus(status);
     return Misdirected(RouteToDirectory(), status);
   }
-  // Whoever asked the wrong node is told where to go, for programs to follow.
+  // Builds a machine-readable redirect for a caller that asked the wrong node.
   grpc::Status Misdirected(node::Route route, const absl::Status& status) const {
-    // Elected just now, or deposed just now: it does not lead yet, or no more.
+    // The route can name this node if it was just elected or just deposed. It must not redirect to
+    // itself.
     if (route.leader == node_.Status().self.node) route = {};
     node::Error error;
     error.code = absl::StatusCode::kFailedPrecondition;
@@ -187,7 +188,7 @@ class ClusterService final : public v1::ClusterService::CallbackService {
     return ToGrpcStatus(message);
   }
 
-  // As the directory's leader, whom it is for, has it.
+  // Uses this node's view of the directory, since the request is meant for the directory's leader.
   bool IsLastToServe(NodeId node) const {
     const std::vector<sharding::NodeRecord> nodes = node_.Status().directory.nodes;
     const auto serves = [](const sharding::NodeRecord& record) {
@@ -215,7 +216,7 @@ class ClusterService final : public v1::ClusterService::CallbackService {
     }
     return std::nullopt;
   }
-  // The node says itself what is wrong with it.
+  // A placeholder for an unknown shard. The node itself reports the error.
   static sharding::ShardDescriptor Unknown(ShardId shard) {
     return {.shard = shard, .arc = {}, .version = 0};
   }

@@ -22,7 +22,7 @@ node::Error TooLarge(size_t bytes, size_t limit) {
       "the answer has ", bytes, " bytes, the limit is ", limit, "; ask for fewer keys at once")));
 }
 
-// Whether the caller may as well ask again: nothing has been changed.
+// Whether the operation changed nothing, so that the caller can safely retry.
 bool HadNoEffect(const Answer& answer) {
   const auto* write = std::get_if<node::WriteReply>(&answer.reply);
   return write == nullptr || write->result.code != kv::ResultCode::kOk;
@@ -76,7 +76,7 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
 }
 
 void Gateway::Fit(Answer& answer, const AnswerAccount& account) const {
-  // Less than this an error has as well.
+  // Replacing an answer this small with an error would save nothing.
   constexpr size_t kSmall = 256;
   answer.bytes = ByteSize(answer);
   if (answer.bytes > options_.max_answer_bytes) {
@@ -87,7 +87,7 @@ void Gateway::Fit(Answer& answer, const AnswerAccount& account) const {
 }
 
 void Gateway::LogSlow(const Answer& answer, Duration duration, const Trace& trace) {
-  // All requests are slow when the node is, and then it has no time for lines.
+  // On a slow node every request is slow, and logging them all would slow it further.
   const std::optional<uint64_t> left_out = slow_lines_.Admit(clock_.Now());
   if (!left_out.has_value()) return;
   const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();

@@ -1,4 +1,4 @@
-// The way from the threads of gRPC to the node's executor and back.
+// The gateway carries operations from gRPC's threads to the node's executor, and answers back.
 #ifndef FLOTILLA_SERVER_API_GATEWAY_H_
 #define FLOTILLA_SERVER_API_GATEWAY_H_
 
@@ -36,13 +36,13 @@ class AnswerSink {
 class Gateway {
  public:
   struct Options {
-    // Answers beyond it become errors: no message could carry them.
+    // A larger answer becomes an error, because no message could carry it.
     size_t max_answer_bytes = 15 << 20;
-    // Of all answers that have not left yet.
+    // The limit on the total size of unsent answers.
     size_t max_unsent_bytes = 256 << 20;
     Duration slow_request = std::chrono::seconds(1);
   };
-  // All outlive the gateway; and the gateway, every operation that was submitted.
+  // All references outlive the gateway, which outlives every submitted operation.
   Gateway(node::Node& node, Executor& executor, Clock& clock, Logger& logger,
           RequestMetrics& metrics, const Options& options);
 
@@ -57,7 +57,7 @@ class Gateway {
  private:
   static constexpr uint64_t kSlowLinesPerSecond = 10;
 
-  // What a log line needs to be found by.
+  // The identifiers by which a request's log line can be found.
   struct Trace {
     SharedBytes request_id;
     SharedBytes traceparent;
@@ -66,7 +66,7 @@ class Gateway {
   void Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& sink);
   void Finish(Answer answer, const Trace& trace, AnswerSink& sink);
   void LogSlow(const Answer& answer, Duration duration, const Trace& trace);
-  // Puts an error in the place of what cannot be sent, or kept until it is.
+  // Replaces the answer with an error if it is too large to send or to buffer.
   void Fit(Answer& answer, const AnswerAccount& account) const;
 
   node::Node& node_;
@@ -75,7 +75,7 @@ class Gateway {
   Logger& logger_;
   RequestMetrics& metrics_;
   const Options options_;
-  LogLimit slow_lines_{kSlowLinesPerSecond};  // the executor's
+  LogLimit slow_lines_{kSlowLinesPerSecond};  // used only on the executor
   AnswerBudget budget_{options_.max_unsent_bytes};
 };
 

@@ -47,7 +47,7 @@ class Watcher : public grpc::ServerWriteReactor<health::HealthCheckResponse>,
 
   Step NextStep() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     if (finished_ || writing_) return Step::kNothing;
-    // What it was told last goes out before the end.
+    // The watcher writes the latest status before it finishes.
     if (!broken_ && wanted_ != written_) {
       writing_ = true;
       written_ = wanted_;
@@ -161,14 +161,14 @@ class Service final : public HealthService, public health::Health::CallbackServi
       stopped = stopped_;
       if (!stopped) watchers_.insert({watcher, known});
     }
-    // The protocol asks to keep a watch of an unknown service open: it may come to be.
+    // The protocol keeps a watch of an unknown service open, because the service may appear later.
     watcher->Start(known ? status() : health::HealthCheckResponse::SERVICE_UNKNOWN);
     if (stopped) watcher->End();
     return watcher.get();
   }
 
  private:
-  // With whether they watch a service that there is.
+  // Maps each watcher to whether its service exists.
   using Watchers = std::map<std::shared_ptr<Watcher>, bool>;
 
   bool Knows(const std::string& service) const {

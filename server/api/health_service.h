@@ -17,12 +17,12 @@ namespace flotilla::server {
 // Thread-safe.
 class HealthService {
  public:
-  // "" is the whole server. Nothing serves at first.
+  // The name "" means the whole server. All services start as NOT_SERVING.
   static std::unique_ptr<HealthService> Create(std::vector<std::string> services);
   virtual ~HealthService() = default;
 
   virtual grpc::Service& service() = 0;
-  // Of all services; whoever watches is told.
+  // Sets the status of all services and notifies the watchers.
   virtual void SetServing(bool serving) = 0;
   // Ends all watches. SetServing does nothing from now on.
   virtual void Stop() = 0;

@@ -32,7 +32,7 @@ class LogLimit {
  private:
   const uint64_t lines_max_;
   MonoTime next_second_;
-  uint64_t lines_ = 0;  // since it began
+  uint64_t lines_ = 0;  // written in the current second
   uint64_t left_out_ = 0;
 };
 

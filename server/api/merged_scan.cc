@@ -114,7 +114,7 @@ void MergedScan::Take(uint64_t id, v1::ScanResponse answer) {
   LearnArc(page.arc);
   merge_->Take(asked_[id], asked_range_, std::move(page));
   const uint64_t lag = answers_ == 0 ? 0 : state_->lag_ms();
-  // Several shards have nothing in common but how old it all may be.
+  // Of the states of several shards, only the largest lag is meaningful for the merged page.
   if (answers_++ == 0) *state_ = answer.state();
   if (answers_ > 1) state_->Clear();
   state_->set_lag_ms(std::max<uint64_t>(lag, answer.state().lag_ms()));

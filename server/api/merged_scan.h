@@ -1,6 +1,6 @@
-// The pages of a scan whose caller names no shard: each is merged of a page of every shard, whoever
-// has it. What the ring looks like it learns from the answers, so the first page asks one shard
-// after the other and those that follow ask all at once.
+// Builds the pages of a scan that names no shard. Each page merges a page from every shard, on
+// whichever node. The scan learns the ring's layout from the answers, so the first page queries the
+// shards one by one and later pages query them in parallel.
 #ifndef FLOTILLA_SERVER_API_MERGED_SCAN_H_
 #define FLOTILLA_SERVER_API_MERGED_SCAN_H_
 
@@ -30,20 +30,20 @@ class MergedScan {
   // Whether the caller leaves it to the node to find the shards.
   static bool Serves(const v1::ScanRequest& request);
 
-  // `request` with the token and what is left of the limit. kInvalidArgument: the token is not of
-  // this range.
+  // `request` carries the page token and the remaining limit. kInvalidArgument: the token does not
+  // belong to this range.
   absl::Status BeginPage(const v1::ScanRequest& request);
-  // What to ask of the node now, to be taken before it is called again; nothing: the page is
-  // complete.
+  // Returns the next requests for the node, or none if the page is complete. The caller passes all
+  // their answers to Take before it calls this again.
   std::vector<v1::PipelineOperation> Questions();
-  // The answer to the question of this id.
+  // Takes the answer to the request with this id.
   void Take(uint64_t id, v1::ScanResponse answer);
   void EndPage(v1::ScanResponse* page);
 
  private:
   v1::PipelineOperation Question(const sharding::Arc& slots) const;
   sharding::PageLimits LimitsOfPage() const;
-  // How many shards there are; while not all are known, as many as if those were typical.
+  // Estimates the number of shards, extrapolating from the known ones.
   size_t ShardsAbout() const;
   // After a split the new arcs replace what they overlap.
   void LearnArc(const sharding::Arc& arc);
@@ -51,7 +51,7 @@ class MergedScan {
   const kv::Limits limits_;
   std::vector<sharding::Arc> arcs_;  // of the shards, as far as they are known; ascending
 
-  // Of the page.
+  // The state of the current page.
   const std::unique_ptr<v1::ScanRequest> request_;
   std::optional<sharding::ScanMerge> merge_;
   std::vector<sharding::Arc> asked_;  // by id

@@ -14,7 +14,7 @@ using google::protobuf::Arena;
 
 namespace {
 
-// Of one that is refused already: none.
+// An operation that is already refused has no deadline.
 MonoTime DeadlineOf(const ClientOperation& operation) {
   if (const auto* read = std::get_if<node::ReadRequest>(&operation.request)) {
     return read->context.deadline;
@@ -53,7 +53,7 @@ PipelineStream::Step PipelineStream::NextStep() {
     return Step::kSubmit;
   }
   const bool over = broken_ || (half_closed_ && pending_ == 0);
-  // A read or write under way must come back first: gRPC forgets the stream with its Finish.
+  // A pending read or write must complete first, because gRPC releases the stream after Finish.
   if (over && !reading_ && !writing_) {
     finished_ = true;
     return Step::kFinish;
@@ -173,7 +173,7 @@ size_t PipelineStream::Submittable() const {
   for (; i < end; ++i) {
     if (!IsRead(accepted_[i].answer.kind)) continue;
     ++reads;
-    // One always goes when nothing is under way: there would be nothing to wait for.
+    // An idle stream always submits one read, because it has no answer to wait for.
     if (reads * read_bytes_ > room && !(idle && reads == 1)) break;
   }
   return i - submitted_;
@@ -206,7 +206,7 @@ void PipelineStream::SubmitSome() {
 }
 
 void PipelineStream::OnAnswer(Answer answer) {
-  // Everything else that the executor answers before it comes to this task goes along.
+  // The flush also sends all answers that the executor produces before it runs this task.
   if (turn_.empty()) gateway_.executor().Post([self = shared_from_this()] { self->Flush(); });
   turn_.push_back(std::move(answer));
 }
@@ -229,7 +229,7 @@ void PipelineStream::NoteAnswer(const Answer& answer) {
   --asked_reads_;
   const auto* read = std::get_if<node::ReadReply>(&answer.reply);
   if (read == nullptr || !read->error.ok()) return;
-  // A large answer counts at once, and is forgotten by and by.
+  // A large answer raises the estimate at once; the estimate then decays gradually.
   read_bytes_ = std::max(answer.bytes, read_bytes_ - read_bytes_ / 16);
 }
 
@@ -249,7 +249,7 @@ void PipelineStream::WriteSome() {
     MutexLock lock(mu_);
     while (!unsent_.empty()) {
       const size_t bytes = unsent_.front().bytes;
-      // A large answer goes alone: beside others it might exceed what a message may have.
+      // A large answer gets its own message, because with others it might exceed the size limit.
       if (writing_bytes_ > 0 && writing_bytes_ + bytes > kMessageBytes) break;
       writing_bytes_ += bytes;
       EncodeAnswer(std::move(unsent_.front()), response->add_results());

@@ -2,9 +2,9 @@
 // message is decoded on gRPC's thread, handed to the node in one task, and what the node answered
 // within one turn of its executor is written as one message.
 //
-// What a read will answer is not known before, so a stream asks for few when it begins, for more
-// the smaller the answers turn out to be, and for no more than there is room for until they have
-// left. What was accepted beyond waits here, and the client behind it.
+// The size of a read's answer is unknown in advance. So a stream submits few reads at first, and
+// more if the answers turn out small, but only as many as the budget for unsent answers allows.
+// Further operations wait here, which applies backpressure to the client.
 #ifndef FLOTILLA_SERVER_API_PIPELINE_STREAM_H_
 #define FLOTILLA_SERVER_API_PIPELINE_STREAM_H_
 
@@ -32,15 +32,15 @@ class PipelineStream : public grpc::ServerBidiReactor<v1::PipelineRequest, v1::P
                        public AnswerSink,
                        public std::enable_shared_from_this<PipelineStream> {
  public:
-  // A message with more ends the stream.
+  // A message with more operations ends the stream.
   static constexpr int kMaxMessageOperations = 4096;
-  // Beyond it nothing is read until answers have left.
+  // At this limit the stream stops reading until answers have been sent.
   static constexpr size_t kMaxPendingOperations = 20'000;
-  // Handed to the node in one task: its executor has other work as well.
+  // Limits the operations handed to the node in one task, because its executor has other work.
   static constexpr size_t kMaxTaskOperations = 512;
-  // Of answers in one message, so that one large batch does not delay all others.
+  // Limits the answer bytes in one message, so that one large batch does not delay all others.
   static constexpr size_t kMessageBytes = 1 << 20;
-  // What a read is expected to answer while nothing is known.
+  // The assumed size of a read's answer until the stream has seen one.
   static constexpr size_t kFirstReadBytes = 1 << 20;
 
   // The reactor that gRPC drives.
@@ -69,10 +69,10 @@ class PipelineStream : public grpc::ServerBidiReactor<v1::PipelineRequest, v1::P
 
   // How many of the accepted operations may be submitted now.
   size_t Submittable() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  // Whether some of what was accepted last may have to wait for room.
+  // Whether operations of the latest message may have to wait for room in the budget.
   bool IsShortOfRoom() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  // On the executor, while operations wait: hands over those whose deadline has come, which need no
-  // room any more.
+  // Runs on the executor while operations wait. Submits those whose deadline has passed, since they
+  // no longer need room.
   void WatchDeadlines();
   void NoteAnswer(const Answer& answer) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Break() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -89,17 +89,17 @@ class PipelineStream : public grpc::ServerBidiReactor<v1::PipelineRequest, v1::P
 
   size_t writing_bytes_ = 0;  // of the answers in the write under way
 
-  std::vector<Answer> turn_;  // the executor's
+  std::vector<Answer> turn_;  // used only on the executor
 
   Mutex mu_;
   std::vector<ClientOperation> accepted_ ABSL_GUARDED_BY(mu_);  // of the last message
-  size_t submitted_ ABSL_GUARDED_BY(mu_) = 0;                   // of them
+  size_t submitted_ ABSL_GUARDED_BY(mu_) = 0;                   // how many of accepted_
   std::deque<Answer> unsent_ ABSL_GUARDED_BY(mu_);
   size_t pending_ ABSL_GUARDED_BY(mu_) = 0;      // operations without an answer in a finished write
   size_t asked_reads_ ABSL_GUARDED_BY(mu_) = 0;  // submitted and not answered
-  size_t read_bytes_ ABSL_GUARDED_BY(mu_) = kFirstReadBytes;  // expected of each
+  size_t read_bytes_ ABSL_GUARDED_BY(mu_) = kFirstReadBytes;  // expected size of a read's answer
   grpc::Status end_ ABSL_GUARDED_BY(mu_);
-  bool watching_ ABSL_GUARDED_BY(mu_) = false;  // deadlines
+  bool watching_ ABSL_GUARDED_BY(mu_) = false;  // WatchDeadlines is scheduled
   bool reading_ ABSL_GUARDED_BY(mu_) = false;
   bool submitting_ ABSL_GUARDED_BY(mu_) = false;
   bool writing_ ABSL_GUARDED_BY(mu_) = false;

@@ -1,4 +1,4 @@
-// What is counted of clients' operations.
+// The metrics of client operations.
 #ifndef FLOTILLA_SERVER_API_REQUEST_METRICS_H_
 #define FLOTILLA_SERVER_API_REQUEST_METRICS_H_
 

@@ -1,7 +1,7 @@
-// The server's end of one Scan: page after page, each asked of the node when the one before has
-// left, so that a slow reader holds one page and no more. A caller who names a shard gets the pages
-// of that one, any other those of all shards (merged_scan.h). A deadline that he names is that of
-// all pages together; without one a scan may take as long as its reader likes.
+// The server's end of one Scan. The stream requests each page after it has sent the previous one,
+// so a slow reader holds only one page. A request that names a shard gets that shard's pages; any
+// other gets merged pages of all shards (merged_scan.h). The caller's deadline covers all pages
+// together. Without a deadline, a scan may take as long as its reader likes.
 #ifndef FLOTILLA_SERVER_API_SCAN_STREAM_H_
 #define FLOTILLA_SERVER_API_SCAN_STREAM_H_
 
@@ -37,13 +37,13 @@ class ScanStream : public grpc::ServerWriteReactor<v1::ScanResponse>,
              CallInfo call);
 
   void AskForPage();
-  // For what the page still lacks; writes it when that is nothing.
+  // Requests what the page still lacks, or writes the page if it is complete.
   void AskForMore();
   void Submit(std::vector<v1::PipelineOperation> questions);
   void TakePart(uint64_t id, v1::PipelineResult result);
   void WritePage();
   void Fail(const grpc::Status& why);
-  // False when there is nothing to ask for after it.
+  // Prepares the request for the next page. Returns false after the last page.
   bool PrepareNext();
 
   void OnWriteDone(bool ok) override;
@@ -54,7 +54,7 @@ class ScanStream : public grpc::ServerWriteReactor<v1::ScanResponse>,
   CallInfo call_;
   std::shared_ptr<ScanStream> self_;  // from Start to OnDone
 
-  // Of all shards; none: the caller named one.
+  // Merges the pages of all shards; null if the caller named a shard.
   std::unique_ptr<MergedScan> merged_;
   size_t unanswered_ = 0;
   bool failed_ = false;

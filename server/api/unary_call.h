@@ -1,4 +1,4 @@
-// One unary call of KvService: takes the path of a Pipeline's operation, alone.
+// One unary call of KvService. It takes the same path as a single operation of a Pipeline.
 #ifndef FLOTILLA_SERVER_API_UNARY_CALL_H_
 #define FLOTILLA_SERVER_API_UNARY_CALL_H_
 

@@ -37,19 +37,19 @@ inline constexpr int kOperationKinds = 17;
 std::string_view ToString(OperationKind kind);
 bool IsRead(OperationKind kind);
 
-// What outlives the request until its answer.
+// The part of a request that the server keeps until it answers.
 struct AnswerContext {
   uint64_t id = 0;
   OperationKind kind = OperationKind::kNone;
   // Scan, DeleteRange: goes into the page token, so that it serves for the same range only.
   uint32_t range_fingerprint = 0;
-  // Of a write in a session: an earlier try of it may have been applied, or may yet be, as far as
-  // the client has said.
+  // True for a write in a session if, according to the client, an earlier try may have been applied
+  // or may still be.
   bool maybe_tried = false;
   MonoTime received;
 };
 
-// An Error is refused already and never reaches the node.
+// An Error stands for a request that was refused before it reached the node.
 using NodeRequest = std::variant<node::Error, node::WriteRequest, node::ReadRequest>;
 
 struct ClientOperation {
@@ -59,7 +59,8 @@ struct ClientOperation {
 
 struct Answer {
   AnswerContext context;
-  // An Error is that of an operation that never reached the node, and so was not applied.
+  // An Error means that the operation was refused before it reached the node, so it was not
+  // applied.
   std::variant<node::Error, node::WriteReply, node::ReadReply> reply;
   // ByteSize of the reply, once the gateway has measured it.
   size_t bytes = 0;

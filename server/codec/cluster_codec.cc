@@ -227,7 +227,7 @@ uint32_t CountUnknownSlots(
     const std::vector<std::pair<sharding::ShardDescriptor, node::Route>>& shards) {
   sharding::SlotRing ring;
   for (const auto& [descriptor, route] : shards) {
-    // Of two that contradict each other either will do here.
+    // If two claims conflict, either one will do for this count.
     (void)ring.Claim(descriptor);
   }
   uint32_t unknown = sharding::kSlotCount;

@@ -26,27 +26,27 @@ enum NodeDuty : int;
 
 namespace flotilla::server {
 
-// All but the server's own version and readiness.
+// Fills in every field except the server's version and readiness.
 void EncodeStatus(const node::NodeStatus& status, v1::GetClusterStatusResponse* out);
 
 void EncodeShardMap(const node::NodeStatus& status,
                     const std::vector<std::pair<sharding::ShardDescriptor, node::Route>>& shards,
                     v1::GetShardMapResponse* out);
 
-// Slots that none of them owns.
+// Counts the slots that none of `shards` owns.
 uint32_t CountUnknownSlots(
     const std::vector<std::pair<sharding::ShardDescriptor, node::Route>>& shards);
 
 void EncodeOperations(const std::vector<node::OperationStatus>& operations,
                       v1::ListOperationsResponse* out);
 
-// kInvalidArgument when it is none that is known, the shard or a node is missing, or the slot is
-// beyond the ring.
+// kInvalidArgument if the kind of step is unknown, the shard or a node is missing, or the slot is
+// outside the ring.
 absl::StatusOr<sharding::Step> DecodeStep(const v1::BeginOperationRequest& request);
 
 raft::ConfigurationChange DecodeChange(const v1::ChangeMembershipRequest& request);
 
-// kInvalidArgument when it is none that is known.
+// kInvalidArgument if the duty is unknown.
 absl::StatusOr<sharding::NodeDuty> DecodeDuty(v1::NodeDuty duty);
 
 // Callers know the directory by its name, and as shard 0, not by the number of its group.

@@ -63,17 +63,17 @@ void EncodeRoute(const node::Route& route, v1::Route* out) {
   out->set_leader_address(route.leader_address);
 }
 
-// Whether what came of one try of a write in a session is true of all its tries.
+// Whether the outcome of one try of a write in a session holds for all its tries.
 bool HoldsForEveryTry(OperationKind kind, v1::Reason reason) {
-  // A range may have been another shard's at an earlier try, or of the only one that there was.
+  // An earlier try of a range may have gone to another shard, or to the only shard at that time.
   const bool is_range = kind == OperationKind::kDeleteRange;
   switch (reason) {
-    // The session keeps them: a late try gets the same answer.
+    // The session records these results, so a late try gets the same answer.
     case v1::REASON_NOT_A_NUMBER:
     case v1::REASON_NUMBER_OVERFLOW:
     case v1::REASON_VALUE_TOO_LARGE:
       return true;
-    // It is refused for what it is, wherever it comes to.
+    // The request itself is invalid, so every node refuses it.
     case v1::REASON_INVALID_REQUEST:
     // The parent had given the key away before it opened the session.
     case v1::REASON_SESSION_OF_PARENT:

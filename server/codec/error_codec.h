@@ -17,11 +17,11 @@ enum class Effect { kRead, kWrite };
 // Only a write has an outcome.
 void EncodeError(const node::Error& error, Effect effect, v1::Error* out);
 
-// A command that a shard executed or refused, with a code that is no plain answer.
+// Encodes the result of a command that a shard executed or refused, if its code denotes a failure.
 void EncodeFailure(const kv::CommandResult& result, v1::Error* out);
 
-// The two above speak of one try of a write. Where earlier ones may have been applied, or may yet
-// be, "not applied" stands only if it is true of them as well.
+// EncodeError and EncodeFailure describe one try of a write. Call this if earlier tries may have
+// been applied or may still be: it keeps "not applied" only if that holds for them too.
 void CoverEarlierTries(OperationKind kind, v1::Error* error);
 
 }  // namespace flotilla::server

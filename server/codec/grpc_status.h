@@ -16,7 +16,7 @@ namespace flotilla::server {
 // writes), RetryInfo where a wait is advised, and the Error itself.
 grpc::Status ToGrpcStatus(const v1::Error& error);
 
-// Of calls that are no operations on data. Without details.
+// Converts the status of a call other than a data operation. It attaches no details.
 grpc::Status ToGrpcStatus(const absl::Status& status);
 
 }  // namespace flotilla::server

@@ -35,7 +35,7 @@ Decoded Read(Operation operation, int consistency) {
       decoded.level = node::ReadLevel::kStale;
       break;
     default:
-      // A weaker reading of a request that this server does not understand would be a lie.
+      // Guessing at an unknown level could give weaker consistency than the client asked for.
       return absl::InvalidArgumentError("unknown consistency " + std::to_string(consistency));
   }
   return DecodedOperation{.body = std::move(decoded)};

@@ -27,9 +27,9 @@ struct DecodedOperation {
   uint32_t range_fingerprint = 0;  // Scan, DeleteRange
 };
 
-// Without the header's part: who writes and where. kInvalidArgument for a message that says nothing
-// meaningful (no condition, an unknown consistency, a page token of another range); sizes are left
-// to kv::Validate. kUnimplemented for an operation that this server does not know.
+// Decodes the body only; the session and shard come from the header. Returns kInvalidArgument for a
+// meaningless message (a missing condition, an unknown consistency, a page token of another range)
+// and kUnimplemented for an unknown operation. kv::Validate checks the sizes.
 absl::StatusOr<DecodedOperation> DecodeOperation(v1::PipelineOperation& operation,
                                                  const kv::Limits& limits);
 

@@ -12,7 +12,7 @@
 namespace flotilla::server {
 namespace {
 
-// nullopt only for what no correct shard answers.
+// Returns nullopt only if the shard's result is malformed.
 std::optional<int64_t> NumberOf(const kv::CommandResult& result) {
   if (!result.value.has_value()) return std::nullopt;
   const char* const end = result.value->data() + result.value->size();

@@ -20,7 +20,7 @@ void EncodeAnswer(Answer answer, v1::PipelineResult* out);
 
 void EncodeArc(const sharding::Arc& arc, v1::SlotRange* out);
 
-// Of keys and values: what an answer adds to a message, nearly.
+// Estimates the answer's size in a message from its keys and values.
 size_t ByteSize(const Answer& answer);
 
 }  // namespace flotilla::server

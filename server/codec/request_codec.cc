@@ -14,7 +14,7 @@
 namespace flotilla::server {
 namespace {
 
-// A header as it counts for one operation: its own fields before those of the message around it.
+// The header that applies to one operation: its own fields override those of the enclosing message.
 class EffectiveHeader {
  public:
   EffectiveHeader(const v1::RequestHeader& own, const v1::RequestHeader& shared)
@@ -80,7 +80,7 @@ const v1::RequestHeader& OwnHeader(const v1::PipelineOperation& operation) {
   return v1::RequestHeader::default_instance();
 }
 
-// Under which names a request is found in logs and traces.
+// The identifiers of a request in logs and traces.
 struct Trace {
   SharedBytes request_id;
   SharedBytes traceparent;
@@ -92,7 +92,7 @@ absl::Status CheckTrace(std::string_view name, const std::string& text) {
       AbslView(name), " has at most ", RequestCodec::kMaxTraceBytes, " bytes, not ", text.size()));
 }
 
-// What is given, and where nothing is, that of `outer`.
+// Uses the given identifiers, and falls back to those of `outer` for empty ones.
 absl::StatusOr<Trace> TraceOf(const std::string& request_id, const std::string& traceparent,
                               absl::StatusOr<Trace> outer) {
   FLOTILLA_RETURN_IF_ERROR(CheckTrace("request_id", request_id));
@@ -131,7 +131,7 @@ node::Target TargetOf(const EffectiveHeader& header) {
   return target;
 }
 
-// These name a session, but are no numbered writes of it.
+// These operations name a session but have no sequence number in it.
 bool IsAboutSession(const kv::Operation& operation) {
   return std::holds_alternative<kv::CloseSession>(operation) ||
          std::holds_alternative<kv::KeepAlive>(operation);
@@ -233,7 +233,7 @@ absl::StatusOr<NodeRequest> RequestCodec::ToRequest(v1::PipelineOperation& opera
                                                     AnswerContext* answer) const {
   const v1::RequestHeader& own = OwnHeader(operation);
   const EffectiveHeader header(own, shared.header);
-  // A session is opened in none.
+  // OpenSession itself runs outside any session.
   const bool in_session =
       !header.session_token().empty() && answer->kind != OperationKind::kOpenSession;
   answer->maybe_tried = in_session && !header.first_try();

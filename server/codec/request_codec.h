@@ -1,5 +1,5 @@
-// From the public API's messages to what the node takes. All that can be refused without knowing
-// the state is refused here. Values are moved out of the messages, not copied.
+// Converts the public API's messages to the node's requests, and does all validation that needs no
+// state. Values are moved out of the messages.
 #ifndef FLOTILLA_SERVER_CODEC_REQUEST_CODEC_H_
 #define FLOTILLA_SERVER_CODEC_REQUEST_CODEC_H_
 
@@ -21,19 +21,19 @@ namespace flotilla::server {
 
 struct RequestOptions {
   kv::Limits limits;
-  // Of a request that names no timeout.
+  // Applies to a request that names no timeout.
   Duration default_timeout = std::chrono::seconds(10);
-  // A longer one is cut to this.
+  // Caps the timeout that a request names.
   Duration max_timeout = std::chrono::minutes(1);
 
-  // Broken on purpose (server/config/breakage.h): every read is taken for a stale one, and every
-  // write for one without a session.
+  // Deliberate faults (server/config/breakage.h): treat every read as a stale read, and ignore the
+  // session of every write.
   bool stale_reads = false;
   bool no_sessions = false;
 };
 
-// For an answer's way to the caller, at most: his own library gives up at his deadline, and then he
-// does not hear what has become of his call (node::AnswerBy).
+// The most time reserved for an answer to reach the caller. The caller's library gives up at the
+// deadline, so a later answer could not report the call's outcome (node::AnswerBy).
 inline constexpr Duration kWayToCaller = std::chrono::milliseconds(100);
 
 // What is known of a call besides its message.
@@ -42,7 +42,7 @@ struct CallInfo {
   // When an answer must leave at the latest, whatever the message says.
   MonoTime deadline = MonoTime::max();
   std::string principal;
-  // Used where the message's header names none.
+  // These apply if the message's header leaves them empty.
   std::string request_id;
   std::string traceparent;
 };
@@ -50,7 +50,8 @@ struct CallInfo {
 // Immutable, thread-safe.
 class RequestCodec {
  public:
-  // Of a request id or a traceparent: each lives, and may be logged, as long as its request.
+  // Limits a request id or traceparent, which the server keeps, and may log, for the request's
+  // lifetime.
   static constexpr size_t kMaxTraceBytes = 128;
 
   explicit RequestCodec(RequestOptions options) : options_(std::move(options)) {}

@@ -1,6 +1,6 @@
-// How a node breaks its promises on purpose, for tests of tests: whatever checks the store is to
-// find out. Set by `test.break`, which counts only with --i-want-to-lose-data on the command line
-// (configuration.cc). node_options.cc and node_disks.cc hand each on to the part that it breaks.
+// Deliberate faults that make a node violate its guarantees, to verify that the checkers detect
+// them. `test.break` selects them and requires --i-want-to-lose-data on the command line
+// (configuration.cc). node_options.cc and node_disks.cc pass each fault to the part that it breaks.
 #ifndef FLOTILLA_SERVER_CONFIG_BREAKAGE_H_
 #define FLOTILLA_SERVER_CONFIG_BREAKAGE_H_
 
@@ -28,7 +28,8 @@ struct BreakageKind {
 };
 std::span<const BreakageKind> AllBreakages();
 
-// As in value_text.h: names, comma-separated. "" for none, which is no value to be read.
+// These work like those in value_text.h, on comma-separated names. An empty set formats as "",
+// which ParseValue rejects.
 absl::Status ParseValue(std::string_view text, Breakage* value);
 std::string FormatValue(const Breakage& value);
 

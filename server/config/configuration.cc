@@ -24,7 +24,7 @@ absl::Status Unknown(std::string_view what, std::string_view name, std::string_v
   return absl::InvalidArgumentError(message);
 }
 
-// The switches of the command line that are no settings.
+// Handles the command-line switches that select an action rather than a setting.
 bool TakeAction(std::string_view argument, CommandLine::Action* action) {
   const std::pair<std::string_view, CommandLine::Action> actions[] = {
       {"--help", CommandLine::Action::kHelp},
@@ -169,7 +169,7 @@ std::string PrintConfiguration(const Configuration& configuration) {
   for (const Setting& setting : AllSettings()) {
     const auto origin = configuration.origins.find(setting.name);
     const std::string value = setting.format(configuration.options);
-    // One without a value is a comment: what reads settings takes none that is empty.
+    // An empty setting is printed as a comment, because the parser rejects empty values.
     absl::StrAppend(&text, value.empty() ? "# " : "", AbslView(setting.name), ": ", Quoted(value),
                     "  # ", origin == configuration.origins.end() ? "default" : origin->second,
                     "\n");

@@ -1,5 +1,5 @@
-// Where the values of settings come from: flags before the environment before the file before
-// defaults. Merged here and not by a library (CLI11's own file handling outranks the environment).
+// Merges the sources of settings. Flags override the environment, which overrides the file, which
+// overrides the defaults. CLI11 cannot do this, because it ranks the file above the environment.
 #ifndef FLOTILLA_SERVER_CONFIG_CONFIGURATION_H_
 #define FLOTILLA_SERVER_CONFIG_CONFIGURATION_H_
 
@@ -13,7 +13,7 @@
 
 namespace flotilla::server {
 
-// One value of one setting, and who said so: "flag --node-id", "file a.yaml, line 3".
+// One value of one setting, and its origin: "flag --node-id", "file a.yaml, line 3".
 struct Assignment {
   std::string name;
   std::string value;
@@ -24,7 +24,7 @@ struct CommandLine {
   enum class Action { kServe, kHelp, kVersion, kCheckConfig, kPrintConfig };
   Action action = Action::kServe;
   std::string config_file;
-  // Only here: what a file or the environment says could be left over from somebody's test.
+  // Only the command line can set this, because a file or variable could be left over from a test.
   bool may_lose_data = false;
   std::vector<Assignment> flags;
 };
@@ -35,12 +35,12 @@ struct Configuration {
   std::map<std::string, std::string, std::less<>> origins;
 };
 
-// All errors are kInvalidArgument, name the place, and where a name is unknown the nearest known
-// one.
+// All errors are kInvalidArgument and name the place. For an unknown name they suggest the nearest
+// known one.
 absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arguments);
 
-// "NAME=value" as in environ. Variables that begin with FLOTILLA_ and are no settings are somebody
-// else's (the client's, an orchestrator's), unless one looks like a misspelt setting.
+// Takes "NAME=value" strings as in environ. Ignores unknown FLOTILLA_ variables, which may belong
+// to the client or an orchestrator, unless one looks like a misspelt setting.
 absl::StatusOr<std::vector<Assignment>> ReadEnvironment(const std::vector<std::string>& variables);
 
 // YAML: keys as the settings' names, `raft.tick` also as `raft: {tick: ...}`, lists as sequences.

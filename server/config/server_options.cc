@@ -11,15 +11,15 @@
 namespace flotilla::server {
 namespace {
 
-// The hard caps of the formats (design: limits).
+// The formats' hard caps, which no setting can raise.
 constexpr ByteSize kMaxKey{4 << 10};
 constexpr ByteSize kMaxValue{8 << 20};
-// Beside other messages in one of a peer's, it must fit into what peers take.
+// A command, batched with other messages, must fit within the peers' message size limit.
 constexpr ByteSize kMaxCommand{8 << 20};
 constexpr ByteSize kMaxMessage{16 << 20};
-// What the log needs to begin a file of its own.
+// The smallest size at which the log can begin a new segment file.
 constexpr ByteSize kLeastLogSegment{3 * storage::kLogBlockBytes};
-// What clients and nodes put into a message besides one large command or answer, and the frames.
+// Room in a message for framing and whatever accompanies one large command or answer.
 constexpr ByteSize kMessageRest{2 << 20};
 // More would only make every write slower.
 constexpr uint64_t kMaxReplicas = 9;
@@ -109,7 +109,7 @@ absl::Status ValidateLimits(const ServerOptions& options) {
                      "; it must be at least 2MiB more than max-command-size, that is ",
                      FormatValue(least_message)));
   }
-  // One stream or call holds a quarter at most, and one answer fills a message at most.
+  // A stream or call gets at most a quarter of the budget, and one answer can fill a message.
   if (options.max_unsent_bytes.bytes < 4 * options.max_message_bytes.bytes) {
     return absl::InvalidArgumentError(
         absl::StrCat("request.max-answer-size is ", FormatValue(options.max_unsent_bytes),

@@ -77,12 +77,12 @@ struct ServerOptions {
   Breakage breakage;
 };
 
-// What no single setting can tell: required ones are there, and they fit each other.
+// Checks that the required settings are present and that the settings are consistent. Fails with
 // kInvalidArgument.
 absl::Status Validate(const ServerOptions& options);
 
-// Fills in what follows from other settings: addresses that are advertised are those listened on,
-// as bound; a node without `join` is its own cluster; a cluster begins with the nodes in `join`.
+// Fills in derived defaults. Advertised addresses default to the bound listen addresses. A node
+// without `join` forms its own cluster, and a cluster begins with the nodes in `join`.
 void Complete(ServerOptions* options);
 
 bool IsLoopback(const Address& address);

@@ -22,7 +22,7 @@ struct Setting {
   bool is_switch;
 };
 
-// In the order in which people should meet them.
+// Returns the settings in the order in which they are shown to users.
 std::span<const Setting> AllSettings();
 
 // Null when there is none.

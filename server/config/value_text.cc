@@ -34,7 +34,8 @@ constexpr std::array kTimeUnits = {Unit{"h", 3'600'000'000'000}, Unit{"m", 60'00
 constexpr std::array kSizeUnits = {Unit{"GiB", 1 << 30}, Unit{"MiB", 1 << 20}, Unit{"KiB", 1 << 10},
                                    Unit{"B", 1}};
 
-// A number and a unit, to the unit's base. False when malformed, negative or too large.
+// Parses a number with a unit into base units. Returns false if it is malformed, negative or too
+// large.
 template <typename Units>
 bool ParseQuantity(std::string_view text, const Units& units, int64_t* value) {
   const size_t digits = std::min(text.find_first_not_of("0123456789."), text.size());

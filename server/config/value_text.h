@@ -28,7 +28,8 @@ struct ByteSize {
   friend bool operator==(ByteSize, ByteSize) = default;
 };
 
-// Each reads the whole text or fails with kInvalidArgument, which shows a value that would do.
+// Each overload parses the whole text, or fails with kInvalidArgument and an example of a valid
+// value.
 absl::Status ParseValue(std::string_view text, uint64_t* value);
 absl::Status ParseValue(std::string_view text, bool* value);         // "true", "false"
 absl::Status ParseValue(std::string_view text, std::string* value);  // not empty

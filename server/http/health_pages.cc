@@ -9,7 +9,7 @@
 namespace flotilla::server {
 namespace {
 
-// A busy executor reports late; one that is this late hangs.
+// A busy executor reports late, but after this long it counts as hung.
 constexpr Duration kHung = std::chrono::seconds(10);
 constexpr Duration kLate = std::chrono::seconds(2);
 

@@ -1,5 +1,4 @@
-// /livez and /readyz: what is well and what is not, one line each with ?verbose, as Kubernetes'
-// own servers write it.
+// /livez and /readyz. With ?verbose they print one line per check, as Kubernetes' own servers do.
 #ifndef FLOTILLA_SERVER_HTTP_HEALTH_PAGES_H_
 #define FLOTILLA_SERVER_HTTP_HEALTH_PAGES_H_
 

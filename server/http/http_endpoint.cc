@@ -21,7 +21,7 @@ namespace flotilla::server {
 namespace {
 
 constexpr size_t kMaxConnections = 64;
-// From its beginning to its end.
+// The maximum lifetime of a connection.
 constexpr Duration kConnectionLimit = std::chrono::seconds(5);
 
 // One request and its reply. Never blocks.
@@ -35,7 +35,7 @@ class Connection {
   bool done() const { return done_; }
   short events() const { return reply_.empty() ? POLLIN : POLLOUT; }
 
-  // Once `events` have come.
+  // Runs when poll reports one of events().
   void Advance(const std::map<std::string, HttpPage>& pages) {
     if (reply_.empty()) Receive(pages);
     if (!reply_.empty()) Send();
@@ -109,7 +109,7 @@ class Endpoint : public HttpEndpoint {
   // On the listener's thread.
   void Welcome(Descriptor connection) {
     MutexLock lock(mu_);
-    // In a flood the listener is faster than the pages.
+    // In a flood, the listener accepts connections faster than the endpoint serves them.
     if (arrived_.size() >= kMaxConnections) arrived_.erase(arrived_.begin());
     arrived_.push_back(std::move(connection));
     ::eventfd_write(wake_.get(), 1);
@@ -126,7 +126,7 @@ class Endpoint : public HttpEndpoint {
     connections_.clear();
   }
 
-  // Until something has come, and does what there is to do for it.
+  // Waits for socket events and handles them.
   void Wait() {
     std::vector<pollfd> events = {{wake_.get(), POLLIN, 0}};
     for (const Connection& one : connections_) events.push_back({one.fd(), one.events(), 0});
@@ -164,7 +164,7 @@ class Endpoint : public HttpEndpoint {
   PosixClock clock_;
   std::atomic<bool> stopping_ = false;
 
-  // The thread's, oldest first.
+  // Only the endpoint's thread uses these. The oldest connection comes first.
   std::map<std::string, HttpPage> pages_;
   std::list<Connection> connections_;
   std::thread thread_;

@@ -1,6 +1,5 @@
-// A small HTTP server for metrics and health. Connections that say nothing, or read slowly, never
-// keep a probe from its answer: none waits for another, and the oldest goes when there are too
-// many.
+// A small HTTP server for metrics and health. Idle or slow connections never block a probe: the
+// server handles connections independently and closes the oldest when there are too many.
 #ifndef FLOTILLA_SERVER_HTTP_HTTP_ENDPOINT_H_
 #define FLOTILLA_SERVER_HTTP_HTTP_ENDPOINT_H_
 
@@ -20,13 +19,13 @@ using HttpPage = std::function<HttpReply(const HttpQuery&)>;
 
 class HttpEndpoint {
  public:
-  // Serves once it is told to; callers wait in the listener's backlog until then.
+  // Connections wait in the listener's backlog until Serve is called.
   static std::unique_ptr<HttpEndpoint> Create(std::unique_ptr<Listener> listener);
   virtual ~HttpEndpoint() = default;
 
-  // As bound.
+  // The address that the listener bound.
   virtual const Address& address() const = 0;
-  // By path: "/metrics". Once.
+  // Starts serving `pages`, which are keyed by path ("/metrics"). Call it once.
   virtual void Serve(std::map<std::string, HttpPage> pages) = 0;
   // Idempotent.
   virtual void Stop() = 0;

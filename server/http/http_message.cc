@@ -10,7 +10,7 @@
 namespace flotilla::server {
 namespace {
 
-// Of the request line and all headers.
+// Limits the request line and all headers together.
 constexpr size_t kMaxRequestBytes = 8 << 10;
 
 const char* ReasonOf(int status) {

@@ -1,5 +1,5 @@
-// What the node last said of itself, for threads that must not wait for its executor: HTTP pages
-// and health checks answer even when the node hangs, and say so.
+// Keeps the node's latest status for threads that must not wait for its executor. HTTP pages and
+// health checks thus answer even when the node hangs, and report the hang.
 #ifndef FLOTILLA_SERVER_HTTP_STATUS_BOARD_H_
 #define FLOTILLA_SERVER_HTTP_STATUS_BOARD_H_
 
@@ -29,9 +29,9 @@ class StatusBoard {
   StatusBoard(node::Node& node, Executor& executor, Clock& clock,
               std::function<void(bool ready)> on_ready);
 
-  // On the executor: reports, and goes on every kInterval.
+  // Publishes a report now and every kInterval. Call it on the executor.
   void Start();
-  // On the executor: not ready any more, for good.
+  // Marks the node as permanently not ready. Call it on the executor.
   void Stop();
 
   // From any thread; null before Start.

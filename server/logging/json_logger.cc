@@ -20,7 +20,8 @@ void AppendPadded(std::string* out, uint64_t number, int digits) {
   }
 }
 
-// "2024-05-01T12:00:00.123456Z". By hand, because the deciding thread waits for it.
+// Appends "2024-05-01T12:00:00.123456Z". It formats by hand for speed, because the node's executor
+// waits for it.
 void AppendTimestamp(std::string* out, WallTime time) {
   using std::chrono::floor;
   const auto micros = floor<std::chrono::microseconds>(time.time_since_epoch());
@@ -37,7 +38,7 @@ void AppendTimestamp(std::string* out, WallTime time) {
   *out += 'Z';
 }
 
-// Bytes that are no UTF-8 become U+FFFD: a log line is always valid JSON.
+// Invalid UTF-8 becomes U+FFFD, so a log line is always valid JSON.
 void AppendQuoted(std::string* out, std::string_view text) {
   const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
   if (std::ranges::all_of(text, is_plain)) {

@@ -11,7 +11,7 @@
 
 namespace flotilla::server {
 
-// Never waits for who reads it (log_writer.h).
+// The logger never blocks on the log's reader (log_writer.h).
 class JsonLogger : public Logger {
  public:
   // `clock` outlives the logger; `descriptor` stays open.
@@ -21,9 +21,9 @@ class JsonLogger : public Logger {
   void Write(LogLevel level, std::string_view event,
              std::initializer_list<LogField> fields) override;
 
-  // What is not JSON, for people, in its place among the lines.
+  // Writes plain text for people, in order with the JSON lines.
   void Say(std::string text) { writer_.Write(std::move(text)); }
-  // Before the process ends.
+  // Call this before the process exits.
   void Flush() { writer_.Flush(); }
   const LogWriter& writer() const { return writer_; }
 

@@ -1,5 +1,5 @@
-// Lines on their way to whoever reads the log: in order, and never more than a budget of them. A
-// reader that is slow or gone costs the oldest lines, and the next one that it gets says how many.
+// A bounded FIFO queue of log lines. If the reader is slow or gone, the queue drops the oldest
+// lines and reports their number with the next piece.
 #ifndef FLOTILLA_SERVER_LOGGING_LOG_QUEUE_H_
 #define FLOTILLA_SERVER_LOGGING_LOG_QUEUE_H_
 
@@ -35,7 +35,7 @@ class LogQueue {
 
   bool empty() const { return lines_.empty() && lost_ == 0; }
 
-  // The oldest lines, as many as `max_bytes` hold together; a longer one comes alone.
+  // Takes the oldest lines that fit in `max_bytes`. A longer line is returned alone.
   Piece Take(size_t max_bytes) {
     Piece piece{.lost = std::exchange(lost_, 0), .lines = 0, .text = {}};
     while (!lines_.empty()) {
@@ -48,7 +48,7 @@ class LogQueue {
   }
 
  private:
-  // With what the memory of a short line takes besides its text.
+  // The cost includes the memory overhead of a line, which matters for short ones.
   static size_t CostOf(const std::string& line) { return line.size() + 64; }
 
   void PopFront() {

@@ -20,9 +20,9 @@ namespace flotilla::server {
 
 namespace {
 
-// A pipe takes so much undivided: lines of several processes on one pipe never mix.
+// Pipe writes up to this size are atomic, so lines of several processes on one pipe never mix.
 constexpr size_t kPieceBytes = PIPE_BUF;
-// The disk behind it may have space again, a named pipe another reader.
+// A retry can succeed: the disk may have space again, or a named pipe a new reader.
 constexpr Duration kTryAgainAfter = std::chrono::milliseconds(500);
 constexpr Duration kCrashPatience = std::chrono::seconds(1);
 
@@ -54,19 +54,19 @@ struct LogWriter::Shared {
 
   bool IsOut(uint64_t count) const { return settled.load() >= count; }
 
-  // What the thread does, one after the other.
+  // The thread's main loop, followed by its steps.
   void Run();
   // Waits for something to write; false when the writer is closed and all is done.
   bool TakePiece(LogQueue::Piece* piece);
   // False when it cannot be written now; `text` keeps the rest.
   bool WriteOut(std::string* text) const;
-  // Waits until it is time for another try; false when nobody waits for it any more.
+  // Waits until the next retry is due. Returns false if the thread should give up.
   bool AwaitNextTry();
   void Settle(uint64_t lines);
 };
 
 void LogWriter::Shared::Run() {
-  // Whoever wakes it up goes on first.
+  // SCHED_BATCH keeps this thread from preempting the thread that wakes it.
   const sched_param normal{};
   ::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &normal);
   LogQueue::Piece piece;
@@ -86,7 +86,7 @@ bool LogWriter::Shared::TakePiece(LogQueue::Piece* piece) {
     work.Wait(mu);
     asleep = false;
   }
-  // The rest is lost with its owner, whom describe_loss may refer to.
+  // The remaining lines are dropped, because describe_loss may refer to the destroyed owner.
   if (abandoned) return false;
   *piece = queue.Take(kPieceBytes);
   if (piece->lost > 0 && options.describe_loss) {
@@ -102,7 +102,7 @@ bool LogWriter::Shared::WriteOut(std::string* text) const {
     if (written >= 0) {
       done += static_cast<size_t>(written);
     } else if (errno == EAGAIN) {
-      // Whoever shares it with this process has made it non-blocking.
+      // Another process that shares the descriptor has made it non-blocking.
       pollfd room{.fd = descriptor, .events = POLLOUT, .revents = 0};
       ::poll(&room, 1, /*timeout=*/100);
     } else if (errno != EINTR) {
@@ -136,7 +136,7 @@ void LogWriter::Shared::Settle(uint64_t lines) {
 
 LogWriter::LogWriter(int descriptor, Options options)
     : shared_(std::make_shared<Shared>(descriptor, std::move(options))) {
-  // Signals are for other threads, from its first moment on.
+  // The thread starts with all signals blocked, so that other threads receive them.
   sigset_t all;
   sigset_t before;
   ::sigfillset(&all);

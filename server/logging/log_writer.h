@@ -1,5 +1,5 @@
-// Takes lines to a descriptor on a thread of its own, so that a reader who hangs, a full disk or a
-// closed pipe never stops the thread that has something to say.
+// Writes lines to a descriptor on its own thread, so that a hung reader, a full disk or a closed
+// pipe never blocks the thread that logs.
 #ifndef FLOTILLA_SERVER_LOGGING_LOG_WRITER_H_
 #define FLOTILLA_SERVER_LOGGING_LOG_WRITER_H_
 
@@ -13,37 +13,36 @@
 
 namespace flotilla::server {
 
-// Thread-safe. What cannot be written is tried again; beyond the budget the oldest lines are lost
-// (log_queue.h). Several whole lines are one write, in pieces that a pipe takes undivided.
+// Thread-safe. The writer retries failed writes and drops the oldest lines beyond its budget
+// (log_queue.h). It batches whole lines into writes small enough to be atomic on a pipe.
 class LogWriter {
  public:
   struct Options {
-    // The line in place of so many that were lost. Called by the writer's thread, and must not come
-    // back to the writer. Null: none.
+    // Optional. Returns the line that reports how many lines were dropped. It runs on the writer's
+    // thread and must not call the writer.
     std::function<std::string(uint64_t lines)> describe_loss;
     size_t max_bytes = size_t{1} << 20;
-    // For what is left when the process ends: nobody may read any more.
+    // The timeout for flushing at exit, when the reader may be gone.
     Duration last_words = std::chrono::seconds(2);
   };
 
   // `descriptor` stays open as long as the writer.
   explicit LogWriter(int descriptor) : LogWriter(descriptor, Options()) {}
   LogWriter(int descriptor, Options options);
-  // As Flush. A write that hangs all the same is left to itself.
+  // Flushes, and abandons a write that still hangs afterwards.
   ~LogWriter();
   LogWriter(const LogWriter&) = delete;
   LogWriter& operator=(const LogWriter&) = delete;
 
-  // Whole lines, each with its end. Never waits for the reader.
+  // Takes whole lines, each ending in a newline. Never waits for the reader.
   void Write(std::string lines);
 
-  // Waits until all that was written before is out, or cannot be written, or the time for last
-  // words has passed.
+  // Waits until all earlier lines are written, writing fails, or the `last_words` timeout expires.
   void Flush();
-  // The same for the handler of a signal: takes no lock, whatever thread it runs on.
+  // Like Flush, for a signal handler on any thread: it takes no lock.
   void FlushInHandler() const;
 
-  // Lines that nobody will read.
+  // The number of dropped lines.
   uint64_t lost() const;
 
  private:

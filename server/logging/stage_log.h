@@ -18,8 +18,8 @@ namespace flotilla::server {
 // Lives on the node's executor.
 class StageLog final : public node::StageObserver {
  public:
-  // Writes that are followed at once. Beyond it the oldest is given up: it was never applied, or
-  // the sampling is far too dense.
+  // The most writes tracked at once. Beyond it the log drops the oldest: either that write was
+  // never applied, or the sampling rate is far too high.
   static constexpr size_t kOpenMax = 1000;
 
   explicit StageLog(Logger& logger) : logger_(logger) {}

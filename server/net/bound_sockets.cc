@@ -62,13 +62,13 @@ absl::StatusOr<std::vector<Place>> PlacesOf(const Address& address) {
   return places;
 }
 
-// Null with errno set when it cannot be had.
+// Returns an invalid descriptor and sets errno on failure.
 Descriptor Bind(const Place& place, bool is_alone) {
   const int family = place.socket_address.ss_family;
   Descriptor listener(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   const int on = 1;
   // REUSEADDR lets a restarted node bind while old connections linger; it does not share the port.
-  // Alone, [::] takes IPv4 connections too, as the system is set.
+  // If [::] is the only address, the system's setting decides whether it accepts IPv4 too.
   const bool bound =
       listener.get() >= 0 &&
       ::setsockopt(listener.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
@@ -110,7 +110,7 @@ absl::Status BindError(int error, const Address& address, const Place& place) {
   }
 }
 
-// All at the port of the first, where that is 0.
+// For port 0, binds all addresses to the port that the first one gets.
 absl::StatusOr<BoundSockets> BindAll(const Address& address, std::vector<Place> places) {
   BoundSockets bound{.address = address, .sockets = {}, .missing = {}};
   absl::Status none = absl::OkStatus();
@@ -125,7 +125,7 @@ absl::StatusOr<BoundSockets> BindAll(const Address& address, std::vector<Place> 
     }
     const int error = errno;
     const absl::Status failure = BindError(error, address, place);
-    // Half of the clients would reach whoever has the port there.
+    // Skipping a busy address would send some clients to the process that holds the port there.
     if (!absl::IsNotFound(failure)) return failure;
     bound.missing.push_back({place.ToString(), std::strerror(error)});
     none.Update(failure);

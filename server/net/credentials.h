@@ -1,5 +1,5 @@
-// Where every listener and every dialer gets its credentials from, so that encryption comes by
-// configuration alone and can be forgotten nowhere.
+// Every listener and dialer gets its credentials here, so that encryption is a matter of
+// configuration alone and covers every connection.
 #ifndef FLOTILLA_SERVER_NET_CREDENTIALS_H_
 #define FLOTILLA_SERVER_NET_CREDENTIALS_H_
 

@@ -15,15 +15,15 @@ namespace {
 
 using Acceptor = grpc::experimental::ExternalConnectionAcceptor;
 
-// More wait in the client. Streams serve thousands of callers each.
+// Further calls wait in the client. One stream serves thousands of callers.
 constexpr int kCallsPerConnection = 2000;
 
 int Millis(Duration duration) {
   return static_cast<int>(std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
 }
 
-// Finds dead connections, none of which holds up anything. The answer to a ping may wait behind
-// megabytes on a slow line. Clients are asked to ping no more than every five seconds.
+// Keep-alive finds dead connections. They block nothing, so the timeouts are long: on a slow
+// network a ping's reply may queue behind megabytes. Clients may ping at most every five seconds.
 void SetKeepalive(grpc::ServerBuilder& builder, Audience audience) {
   using std::chrono::milliseconds;
   using std::chrono::seconds;
@@ -48,8 +48,8 @@ class WithoutPlugins : public grpc::ServerBuilderOption {
   }
 };
 
-// gRPC compares a message's size with the limit when it has unpacked it: a megabyte of packed zeros
-// would take a gigabyte of memory.
+// gRPC checks a message's size only after decompressing it, so a megabyte of compressed zeros would
+// take a gigabyte of memory.
 void RefuseCompression(grpc::ServerBuilder& builder) {
   for (const auto algorithm : {GRPC_COMPRESS_DEFLATE, GRPC_COMPRESS_GZIP}) {
     builder.SetCompressionAlgorithmSupportStatus(algorithm, false);

@@ -79,7 +79,7 @@ void Listener::AcceptAll(const Descriptor& listener) {
         ::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (connection.get() < 0) {
       if (errno == EAGAIN) return;
-      // All else are connections that died in the backlog.
+      // Other errors come from connections that died in the backlog.
       if (errno == EMFILE || errno == ENFILE) TurnOneAway(listener);
       continue;
     }

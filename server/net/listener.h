@@ -1,7 +1,7 @@
-// Listens on a port, at all addresses of its host, and lets connections in, in gRPC's place. gRPC's
-// own listener shares a port silently with another process (SO_REUSEPORT), does not say why it
-// cannot bind, and at its first accept without a free descriptor stops listening for ever; this one
-// does none of that, and turns connections away before descriptors run out.
+// Listener accepts connections on one port, at all addresses of its host. It replaces gRPC's
+// listener, which silently shares a port with another process (SO_REUSEPORT), hides why a bind
+// failed, and stops listening forever once an accept runs out of descriptors. Listener also rejects
+// connections before descriptors run out.
 #ifndef FLOTILLA_SERVER_NET_LISTENER_H_
 #define FLOTILLA_SERVER_NET_LISTENER_H_
 
@@ -22,8 +22,8 @@ namespace flotilla::server {
 class Listener {
  public:
   struct Options {
-    // The kernel hands out the lowest free descriptor, so one at or above this number says how many
-    // are open; such a connection is closed at once.
+    // The listener closes a new connection at once if its descriptor is at or above this number.
+    // The kernel assigns the lowest free descriptor, so the number shows how many are open.
     int descriptor_limit = 1024;
     Counter* accepted = nullptr;
     Counter* turned_away = nullptr;
@@ -36,9 +36,9 @@ class Listener {
   // Closes.
   ~Listener();
 
-  // As bound: with the port that was given for port 0.
+  // The bound address. For port 0 it has the port that the kernel assigned.
   const Address& address() const { return bound_.address; }
-  // Where it does not listen, though the host has these addresses too.
+  // The host's addresses that the listener could not bind.
   const std::vector<BoundSockets::Missing>& missing() const { return bound_.missing; }
 
   // Starts a thread that calls `welcome`. At most once.
@@ -51,7 +51,7 @@ class Listener {
 
   void Run();
   void AcceptAll(const Descriptor& listener);
-  // With no descriptor left even to refuse with: gives up the spare one for a moment.
+  // Rejects a connection when descriptors have run out, by briefly releasing the spare one.
   void TurnOneAway(const Descriptor& listener);
 
   BoundSockets bound_;

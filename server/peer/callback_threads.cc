@@ -30,8 +30,8 @@ std::shared_ptr<grpc::Channel>* NewKeeper() {
 }  // namespace
 
 void KeepCallbackThreads() {
-  // Used: the compiler would drop a pointer that nobody reads, and LeakSanitizer then calls what it
-  // points to a leak.
+  // Without gnu::used the compiler would drop the unread pointer, and LeakSanitizer would report a
+  // leak.
   [[gnu::used]] static const auto* const kKeeper = NewKeeper();
 }
 

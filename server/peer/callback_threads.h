@@ -4,13 +4,14 @@
 
 namespace flotilla::server {
 
-// Keeps them for as long as the process lives; cheap after the first call, from any thread.
+// Keeps gRPC's callback threads alive until the process exits. Thread-safe, and cheap after the
+// first call.
 //
-// Without it gRPC 1.51 ends them, and starts them anew, whenever the last channel or server that
-// had a callback goes. Whoever lets go of that last one joins them and frees their queue. When that
-// happens in a callback, one of them joins itself, which fails, and goes on to wait on freed memory
-// ("assertion failed: prior > 0"; grpc/grpc#40213 looks like it). A stream's channel goes with the
-// stream, at the end of its last callback.
+// Otherwise gRPC 1.51 stops those threads whenever the last channel or server that used a callback
+// is destroyed, and restarts them later. The destroying thread joins them and frees their queue. If
+// it is a callback thread, it fails to join itself and then waits on freed memory ("assertion
+// failed: prior > 0"; grpc/grpc#40213 looks like it). That can happen here, because a stream
+// releases its channel at the end of its last callback.
 void KeepCallbackThreads();
 
 }  // namespace flotilla::server

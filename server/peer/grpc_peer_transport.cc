@@ -101,7 +101,7 @@ void GrpcPeerTransport::Exchange(const std::string& address, std::string hello,
                                  absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) {
   DialTarget target = environment_.names.Find(address);
   if (!target.is_known()) {
-    // Who asks will ask again; by then the name may be known.
+    // The caller will retry, and by then the name may be resolved.
     return environment_.executor.Post(
         [done = std::move(done), why = target.DescribeFailure()]() mutable {
           done(absl::UnavailableError(why));

@@ -1,5 +1,5 @@
-// node::PeerTransport over gRPC: three streams away from us to every peer, each on a TCP connection
-// of its own, and a service that takes the peers' streams to us.
+// node::PeerTransport over gRPC: three outgoing streams to every peer, each on its own TCP
+// connection, and a service that accepts the peers' incoming streams.
 #ifndef FLOTILLA_SERVER_PEER_GRPC_PEER_TRANSPORT_H_
 #define FLOTILLA_SERVER_PEER_GRPC_PEER_TRANSPORT_H_
 
@@ -19,7 +19,7 @@ class Service;
 
 namespace flotilla::server {
 
-// Lives on the executor, but for what says otherwise.
+// All methods run on the executor unless their comment says otherwise.
 class GrpcPeerTransport : public node::PeerTransport {
  public:
   // All outlive the transport; the executor has stopped before the transport is destroyed.
@@ -31,11 +31,12 @@ class GrpcPeerTransport : public node::PeerTransport {
   // What GrpcEndpoint serves to peers. From any thread.
   grpc::Service& service() { return *service_; }
 
-  // Who is told; null again before the node goes. Needed before any SetPeer.
+  // Sets the receiver of events. Set it before any SetPeer, and reset it to null before the node is
+  // destroyed.
   void SetEvents(node::PeerEvents* events) { environment_.events = events; }
   // Ends all streams to peers.
   void Close();
-  // Off the executor, after Close: waits until gRPC has forgotten all of them.
+  // Waits until gRPC has released all streams. Call it after Close, off the executor.
   void WaitForStreams() { environment_.outstanding.WaitForNone(); }
 
   void SetPeer(NodeId node, const std::string& address) override;

@@ -16,7 +16,7 @@ namespace flotilla::server {
 namespace {
 
 bool IsSame(const std::vector<std::string>& one, const std::vector<std::string>& other) {
-  // Name servers shuffle.
+  // Name servers return addresses in varying order.
   return std::is_permutation(one.begin(), one.end(), other.begin(), other.end());
 }
 
@@ -47,7 +47,7 @@ class LastingNames::Record {
     return found == known_.end() ? std::vector<std::string>() : found->second;
   }
 
-  // Whether the file is to be written, by one call of Save.
+  // Records the addresses. Returns true if the caller must call Save once.
   bool Note(const std::string& name, const std::vector<std::string>& addresses) {
     MutexLock lock(mu_);
     const auto found = known_.find(name);
@@ -69,7 +69,7 @@ class LastingNames::Record {
 
   void Save() {
     while (const std::optional<std::string> text = TakeUnsaved()) {
-      // What cannot be written is known to this process all the same.
+      // If the write fails, this process still has the addresses in memory.
       ReplaceFileDurably(disk_, path_, *text).IgnoreError();
     }
   }
@@ -104,7 +104,8 @@ void LastingNames::Load() { record_->Load(); }
 HostAddresses LastingNames::Find(const std::string& host) {
   HostAddresses found = names_.Find(host);
   if (found.addresses.empty()) {
-    // Not before somebody complains: the host may have moved, and that is mostly known at once.
+    // The file is used only once the resolver reports a problem: the host may have moved, and a
+    // lookup usually shows that at once.
     if (!found.complaint.empty()) found.addresses = record_->Find(host);
   } else if (found.addresses.front() != host && record_->Note(host, found.addresses)) {
     pool_.Run([record = record_] { record->Save(); });

@@ -1,5 +1,5 @@
-// Addresses that outlive the process: a node that begins while its name servers fail finds the
-// others where they were.
+// Persists resolved addresses, so that a node that starts while its name servers are down finds its
+// peers at their last known addresses.
 #ifndef FLOTILLA_SERVER_PEER_LASTING_NAMES_H_
 #define FLOTILLA_SERVER_PEER_LASTING_NAMES_H_
 
@@ -13,14 +13,15 @@
 
 namespace flotilla::server {
 
-// Answers like `names`, and from a file what they cannot tell. What the file lacks is no error.
+// Resolves through `names` and falls back to a file when that fails. The file may be incomplete.
 class LastingNames final : public NameResolver {
  public:
-  // All others outlive it. The file is written by `pool`, whenever a name leads elsewhere.
+  // All references outlive this object. `pool` rewrites the file whenever a name's addresses
+  // change.
   LastingNames(NameResolver& names, Disk& disk, BackgroundPool& pool, std::string path);
   ~LastingNames() override;
 
-  // Reads the file; blocks. Before anything else.
+  // Reads the file, blocking. Call it before any other method.
   void Load();
 
   HostAddresses Find(const std::string& host) override;

@@ -28,15 +28,15 @@ std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const Dial
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, Millis(options.connect_timeout));
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, Millis(options.redial_least));
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, Millis(options.redial_most));
-  // PeerLink finds out who is dead. gRPC would take a node behind a slow line for one: it counts
-  // nothing but the answer to a ping, which waits behind all that was sent before it.
+  // PeerLink detects dead peers. A short gRPC keep-alive would mistake a slow network for a dead
+  // peer: it counts only ping replies, which queue behind all earlier data.
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, Millis(kKeepalive));
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, Millis(kKeepalive));
   arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  // gRPC is given addresses only: it would look up the name within the time for connecting, and
-  // anew for every connection.
+  // gRPC gets only resolved addresses. Otherwise it would resolve the name for every connection,
+  // within the connect timeout.
   arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, target.endpoint);
   arguments.SetMaxReceiveMessageSize(static_cast<int>(options.max_message_bytes));
   arguments.SetMaxSendMessageSize(static_cast<int>(options.max_message_bytes));

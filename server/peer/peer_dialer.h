@@ -13,7 +13,7 @@ class Channel;
 
 namespace flotilla::server {
 
-// `target` is known. From any thread.
+// `target` must be resolved. Thread-safe.
 std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const DialTarget& target);
 
 }  // namespace flotilla::server

@@ -25,17 +25,17 @@ std::string_view ToString(node::PeerChannel channel);
 
 struct PeerOptions {
   NodeId self;
-  // A peer of which nothing is heard for twice this long, though it was asked, is given up.
+  // A link drops its connection if the peer stays silent for twice this long despite a probe.
   Duration silence = std::chrono::milliseconds(500);
   Duration connect_timeout = std::chrono::seconds(1);
-  // Between attempts: doubling from the least to the most, with jitter.
+  // The delay between connection attempts doubles from the least to the most, with jitter.
   Duration redial_least = std::chrono::milliseconds(100);
   Duration redial_most = std::chrono::milliseconds(500);
-  // Of messages that wait to be written; what would exceed it is dropped.
+  // Limits each channel's send queue. A message that would exceed the limit is dropped.
   size_t max_queued_bytes[node::kPeerChannelCount] = {4 << 20, 64 << 20, 16 << 20};
-  // Of received messages that wait for the executor; beyond it nothing is read.
+  // Limits the received messages that wait for the executor. Reading pauses beyond it.
   size_t max_unhandled_bytes = 32 << 20;
-  // More than an entry with the largest command and what may stand in front of it.
+  // This exceeds an entry with the largest command plus the messages batched before it.
   size_t max_message_bytes = 32 << 20;
 };
 
@@ -79,10 +79,10 @@ struct PeerEnvironment {
   CredentialsFactory& credentials;
   Logger& logger;
   MetricsRegistry& metrics;
-  PeerNames names;                     // the executor's
-  Random random;                       // the executor's, for jitter
-  node::PeerEvents* events = nullptr;  // the executor's; null until the node exists
-  std::map<NodeId, std::shared_ptr<PeerPulse>> pulses;  // the executor's
+  PeerNames names;                                      // executor only
+  Random random;                                        // executor only; for jitter
+  node::PeerEvents* events = nullptr;                   // executor only; null until the node exists
+  std::map<NodeId, std::shared_ptr<PeerPulse>> pulses;  // executor only
   Outstanding outstanding;
 
   const std::shared_ptr<PeerPulse>& PulseOf(NodeId peer) {

@@ -9,13 +9,13 @@
 namespace flotilla::server {
 namespace {
 
-// How often a name that is being looked up is looked at.
+// The poll interval while a name is being resolved.
 constexpr Duration kNameInterval = std::chrono::milliseconds(20);
 
-// Of Watch, in PeerOptions::silence.
+// Watch runs this many times per PeerOptions::silence.
 constexpr int kTurnsPerSilence = 4;
 constexpr int kSilentTurnsMax = 2 * kTurnsPerSilence;
-// The question may have left later than the silence began.
+// A probe gets at least this long, because it may have been sent after the silence began.
 constexpr int kLeastUnansweredTurns = kTurnsPerSilence;
 // A connection can be dead though others to the peer are alive. On a slow line an answer may take
 // its time.
@@ -92,8 +92,8 @@ void PeerLink::GiveUp(std::string why) {
   stream_->Close();
 }
 
-// Whatever the peer says, on whichever connection, shows that it lives: on a slow line the answer
-// to a question may wait behind megabytes.
+// Any message from the peer, on any connection, shows that it is alive. On a slow network the reply
+// to a probe may queue behind megabytes.
 void PeerLink::Watch() {
   if (stream_ == nullptr) return;
   const uint64_t beats = pulse_->beats();
@@ -166,7 +166,7 @@ void PeerLink::RedialLater() {
   const Duration wait =
       std::min(options.redial_most, options.redial_least * (int64_t{1} << std::min(failures_, 8)));
   ++failures_;
-  // Between half of it and all of it.
+  // The delay is between half of `wait` and all of it.
   const auto jitter = static_cast<int64_t>(environment_.random.Below(wait.count() / 2));
   timer_ = environment_.executor.PostAt(environment_.clock.Now() + wait - Duration(jitter),
                                         [weak = weak_from_this()] {

@@ -16,7 +16,7 @@
 
 namespace flotilla::server {
 
-// Series of one link; they outlive changes of its address.
+// The metrics of one link. They persist when the peer's address changes.
 struct PeerLinkMetrics {
   Counter* sent_bytes = nullptr;
   Counter* dropped_messages = nullptr;
@@ -32,10 +32,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   // Begins to dial. Once.
   void Start();
-  // For good. Reports the loss of a connection that was up.
+  // Closes the link permanently. Reports the loss of a connection that was up.
   void Close();
 
-  // False when it was dropped.
+  // Returns false if the message was dropped.
   bool Send(std::string message);
 
  private:
@@ -64,7 +64,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // Why this side ends the stream; gRPC says only that it was cancelled.
   std::string gave_up_;
 
-  // In turns of Watch, of which none passes while this process is stopped.
+  // Silence is measured in turns of Watch, so time during which this process is suspended does not
+  // count.
   const std::shared_ptr<PeerPulse> pulse_;
   uint64_t beats_ = 0;
   int silent_turns_ = 0;

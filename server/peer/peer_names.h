@@ -1,4 +1,4 @@
-// Finds where peers are to be dialled, and says in the log which of their names do not resolve.
+// Resolves the peers' host names and logs those that fail to resolve.
 #ifndef FLOTILLA_SERVER_PEER_PEER_NAMES_H_
 #define FLOTILLA_SERVER_PEER_PEER_NAMES_H_
 
@@ -17,7 +17,7 @@ class PeerNames {
   PeerNames(NameResolver& names, Logger& logger) : names_(names), logger_(logger) {}
 
   DialTarget Find(const std::string& endpoint);
-  // Nobody answered there, or somebody else.
+  // Reports that the target did not answer, or that the wrong node answered.
   void ReportUnreachable(const DialTarget& target);
 
  private:

@@ -150,8 +150,8 @@ class Receiver : public grpc::ServerBidiReactor<wire::StreamRequest, wire::Strea
     });
   }
 
-  // Puts the pieces of a message together, and keeps back those of one that is not complete. False
-  // when it grows too large.
+  // Reassembles a fragmented message and buffers an incomplete one. Returns false if the message
+  // grows too large.
   bool Join(wire::StreamRequest& request) {
     auto& messages = *request.mutable_messages();
     if (messages.empty()) return true;
@@ -211,9 +211,9 @@ class Receiver : public grpc::ServerBidiReactor<wire::StreamRequest, wire::Strea
   // Set before anything that uses them is posted.
   bool introduced_ = false;
   node::PeerChannel channel_ = node::PeerChannel::kUrgent;
-  NodeId from_;  // the executor's
+  NodeId from_;  // executor only
   std::shared_ptr<PeerPulse> pulse_;
-  std::string partial_;  // of a message, as far as it has arrived; the reader's
+  std::string partial_;  // the fragments received so far; only the reader uses it
 
   Mutex mu_;
   grpc::Status verdict_ ABSL_GUARDED_BY(mu_);
@@ -222,7 +222,7 @@ class Receiver : public grpc::ServerBidiReactor<wire::StreamRequest, wire::Strea
   bool writing_ ABSL_GUARDED_BY(mu_) = false;
   bool shaking_hands_ ABSL_GUARDED_BY(mu_) = false;
   bool welcomed_ ABSL_GUARDED_BY(mu_) = false;
-  bool answer_ ABSL_GUARDED_BY(mu_) = false;  // to be given; the first one is the welcome
+  bool answer_ ABSL_GUARDED_BY(mu_) = false;  // a reply is due; the first one accepts the hello
   uint64_t received_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   bool over_ ABSL_GUARDED_BY(mu_) = false;
   bool finished_ ABSL_GUARDED_BY(mu_) = false;

@@ -111,7 +111,7 @@ class Stream : public PeerStream,
     if (let_go) RemoveHold();
   }
 
-  // Whether the hold is to be let go, once.
+  // Whether the caller must release the hold. Returns true at most once.
   bool LetGo() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     return closing_ && !writing_ && !std::exchange(let_go_, true);
   }

@@ -26,7 +26,8 @@ class PeerStream {
     std::function<void(absl::Status why)> down;
   };
 
-  // `target` is known. Whatever the peer says on the stream is a beat of its pulse.
+  // `target` must be resolved. Every message from the peer on this stream counts as a beat of
+  // `pulse`.
   static std::shared_ptr<PeerStream> Open(PeerEnvironment& environment, const DialTarget& target,
                                           node::PeerChannel channel, std::string hello,
                                           std::shared_ptr<PeerPulse> pulse, Events events);
@@ -38,7 +39,7 @@ class PeerStream {
   virtual void Ask() = 0;
   // The number of the question that the peer has not answered yet; 0: none.
   virtual uint64_t OpenQuestion() const = 0;
-  // Ends in `down`, soon.
+  // Closes the stream; `down` runs soon afterwards.
   virtual void Close() = 0;
 };
 

@@ -16,7 +16,7 @@ bool SendQueue::Push(std::string message) {
 
 uint64_t SendQueue::open_question() const {
   if (window_.asking()) return window_.question();
-  // A connection that is dead may take nothing any more, not even a question.
+  // An unsent question counts as open, because a dead connection may block every write.
   return wants_answer_ ? window_.question() + 1 : 0;
 }
 

@@ -1,6 +1,6 @@
-// Messages on their way to a peer's stream: what is put into one request, within the stream's
-// window. A message that is larger than the window goes in pieces, so that the peer's answers show
-// that it is on its way.
+// Queues messages for a peer's stream and packs them into requests within the send window. A
+// message larger than the window goes in pieces, so that the peer's acknowledgements show progress.
+// A "question" is a request for such an acknowledgement.
 #ifndef FLOTILLA_SERVER_PEER_SEND_QUEUE_H_
 #define FLOTILLA_SERVER_PEER_SEND_QUEUE_H_
 
@@ -19,7 +19,7 @@ namespace flotilla::server {
 
 class SendQueue {
  public:
-  // A request holds no more, but for a single message that is larger.
+  // The size limit of a request. Only a single larger message may exceed it.
   static constexpr size_t kRequestBytes = 4 << 20;
   // Smaller pieces of a message are not worth a request.
   static constexpr size_t kPieceBytes = 32 << 10;
@@ -28,10 +28,10 @@ class SendQueue {
 
   // False when it does not fit.
   bool Push(std::string message);
-  // Whether the peer answers questions; the first one is asked at once, to learn how long the line
-  // is. Of a peer that does not, the window is not known: all is sent.
+  // Sets whether the peer answers questions. If it does, the queue asks at once to measure the
+  // round trip. Otherwise the window is unknown and the queue sends everything.
   void SetAnswers(bool answers) { answers_ = wants_answer_ = answers; }
-  // The next request asks, whatever else it holds; unless a question is open.
+  // Makes the next request carry a question, unless one is already open.
   void WantAnswer() { wants_answer_ = answers_ && !window_.asking(); }
   void OnAnswer(uint64_t received, MonoTime now) { window_.OnAnswer(received, now); }
   // The number of the question that is not answered yet, or waits to be sent; 0: none.
@@ -41,13 +41,13 @@ class SendQueue {
   bool Fill(internal::v1::StreamRequest& request, MonoTime now);
 
  private:
-  // Moves as much as there is room for, up to one message. False when that is nothing.
+  // Moves up to `room` bytes of one message into `request`. Returns false if it moved nothing.
   bool Take(size_t room, internal::v1::StreamRequest& request);
 
   const size_t max_bytes_;
   std::deque<std::string> messages_;
-  size_t bytes_ = 0;  // of messages_, but for what of the first one has been sent
-  size_t sent_ = 0;   // of the first one
+  size_t bytes_ = 0;  // the unsent bytes in messages_
+  size_t sent_ = 0;   // the bytes of the first message that are already sent
   SendWindow window_;
   bool answers_ = false;
   bool wants_answer_ = false;

@@ -5,7 +5,7 @@
 namespace flotilla::server {
 namespace {
 
-// So little delays nothing.
+// A stream with this little in flight causes no delay and counts as idle.
 constexpr uint64_t kIdle = 32 << 10;
 
 }  // namespace
@@ -24,7 +24,7 @@ void SendWindow::OnSent(size_t bytes, MonoTime now) {
   sent_ += bytes;
 }
 
-// Often enough for news to come before the window is full, and seldom on a fast line.
+// Asking every half window brings an answer before the window fills, and is rare on a fast network.
 bool SendWindow::WantsAnswer() const {
   return !asking_ && (room() == 0 || sent_ - sent_at_question_ >= size_ / 2);
 }
@@ -45,11 +45,12 @@ void SendWindow::OnAnswer(uint64_t received, MonoTime now) {
     round_trip_ = round_trip_ == Duration::zero() ? time : std::min(round_trip_, time);
   }
   const Duration time = now - busy_since_;
-  // Only a stream that had to wait shows what the line can do.
+  // The rate reflects the network's capacity only if the stream had to wait.
   if (blocked_ && time > Duration::zero()) {
     const double rate =
         static_cast<double>(received_ - received_by_then_) / static_cast<double>(time.count());
-    // One for what is on its way, and one for what has arrived since the last answer left.
+    // One round trip covers the data in flight, the other the data that has arrived since the
+    // peer's last answer.
     const double bytes = rate * static_cast<double>((2 * round_trip_ + kQueue).count());
     size_ = static_cast<size_t>(
         std::clamp(bytes, static_cast<double>(kLeast), static_cast<double>(kMost)));

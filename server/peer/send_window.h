@@ -1,6 +1,6 @@
-// How much of a stream to a peer may be on its way: about what the line delivers in a fifth of a
-// second. More would only wait in front of it, and with it all that other streams send over the
-// same line, heartbeats first of all.
+// Limits the bytes in flight on a stream to a peer to about what the network delivers in a fifth of
+// a second. More would only queue up and delay the other streams on the same path, above all
+// heartbeats.
 #ifndef FLOTILLA_SERVER_PEER_SEND_WINDOW_H_
 #define FLOTILLA_SERVER_PEER_SEND_WINDOW_H_
 
@@ -15,7 +15,7 @@ class SendWindow {
  public:
   static constexpr size_t kLeast = 128 << 10;
   static constexpr size_t kMost = 64 << 20;
-  // What may wait in front of the line.
+  // The queueing delay that the window allows.
   static constexpr Duration kQueue = std::chrono::milliseconds(200);
 
   size_t size() const { return size_; }
@@ -25,13 +25,13 @@ class SendWindow {
   void OnBlocked() { blocked_ = true; }
   void OnSent(size_t bytes, MonoTime now);
 
-  // The peer says how much has arrived when it is asked; one question at a time. When it is worth
-  // one:
+  // Whether it is time to ask the peer how many bytes have arrived. Only one question is open at a
+  // time.
   bool WantsAnswer() const;
   void OnAsked(MonoTime now);
   void OnAnswer(uint64_t received, MonoTime now);
   bool asking() const { return asking_; }
-  // Of the last question.
+  // The number of the latest question.
   uint64_t question() const { return question_; }
 
  private:
@@ -42,13 +42,13 @@ class SendWindow {
   uint64_t question_ = 0;
   uint64_t sent_at_question_ = 0;
   MonoTime asked_at_{};
-  bool was_idle_ = false;  // then: the answer waits for nothing but the line's length
+  bool was_idle_ = false;  // idle at asked_at_, so the answer measures the bare round trip
 
-  // Since when something is on its way all the time, or since the last answer; and what had arrived
-  // by then.
+  // The start of the current rate measurement (the end of the last idle period, or the last
+  // answer), and the bytes that had arrived by then.
   MonoTime busy_since_{};
   uint64_t received_by_then_ = 0;
-  bool blocked_ = false;    // meanwhile
+  bool blocked_ = false;    // the window was full at some time since busy_since_
   Duration round_trip_{0};  // the shortest on an idle line; 0: not known
 };
 

@@ -13,7 +13,7 @@ namespace {
 
 // Standard streams, listeners, gRPC's own.
 constexpr uint64_t kOwn = 128;
-// Beyond what clients may have.
+// These come on top of the clients' share.
 constexpr uint64_t kForPeers = 512;
 constexpr uint64_t kForHttp = 128;
 // All tables of 64 shards of 1 GB, and what else is open: the log, tables that are being written,
@@ -32,7 +32,7 @@ uint64_t WantedDescriptors(uint64_t max_connections) {
 
 DescriptorBudget ShareDescriptors(uint64_t limit, uint64_t max_connections) {
   FLOTILLA_CHECK_GE(limit, kLeastDescriptors);
-  // Half for each; what one side does not need goes to the other.
+  // Connections and files get half each; what one side does not need goes to the other.
   const uint64_t wanted = std::min<uint64_t>(WantedForConnections(max_connections), 1 << 30);
   const uint64_t low = std::min(wanted, limit - std::min(limit / 2, kForFiles));
   const uint64_t files = std::min(limit - low, kForFiles);

@@ -1,6 +1,5 @@
-// Who may have how many of the process's file descriptors. Connections take the lowest numbers,
-// files those above: so neither can take what the other was promised, and the number of a new
-// connection says how many there are.
+// Divides the process's file descriptors. Connections take the lowest numbers and files the ones
+// above. So each keeps its share, and a new connection's number shows how many are open.
 #ifndef FLOTILLA_SERVER_PROCESS_DESCRIPTOR_BUDGET_H_
 #define FLOTILLA_SERVER_PROCESS_DESCRIPTOR_BUDGET_H_
 
@@ -13,26 +12,27 @@
 namespace flotilla::server {
 
 struct DescriptorBudget {
-  // Connections get in while their descriptor is below this number. Clients in a flood never lock
-  // peers out, nor do both together whoever asks how the node is.
+  // Each listener accepts a connection only if its descriptor is below that listener's number. A
+  // flood of clients thus leaves room for peers, and both leave room for HTTP probes.
   int clients = 0;
   int peers = 0;
   int http = 0;
-  // Files are opened from here on: `tables` of all shards, and what else is written and read.
+  // Files use descriptors from this number on: `tables` for the tables of all shards, the rest for
+  // other files.
   int files_from = 0;
   uint64_t tables = 0;
 };
 
-// With fewer a node does not start: they would not even do for the log, one engine and the peers.
+// A node refuses to start with fewer: the log, one engine and the peers need this many.
 inline constexpr uint64_t kLeastDescriptors = 256;
 
-// The limit that gives everybody all that they could use.
+// Returns the limit at which connections and files all get their full share.
 uint64_t WantedDescriptors(uint64_t max_connections);
-// Shares `limit`, at least kLeastDescriptors.
+// Divides `limit`, which must be at least kLeastDescriptors.
 DescriptorBudget ShareDescriptors(uint64_t limit, uint64_t max_connections);
 
-// Raises the limit as far as the process may, and shares it; says in the log what came of it. When
-// it is too low to start with, returns nothing and says so in `failure`.
+// Raises the limit as far as allowed, divides it and logs the result. If the limit is too low to
+// start, returns nullopt and sets `failure`.
 std::optional<DescriptorBudget> TakeDescriptors(uint64_t max_connections, Logger& logger,
                                                 Failure* failure);
 

@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::array kCrashes = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGQUIT};
 
-// Handlers have no owner that could keep them.
+// These are global because the handlers have no object to keep them in.
 std::atomic<JsonLogger*> global_logger = nullptr;
 std::array<struct sigaction, kCrashes.size()> global_actions_before;
 
@@ -69,13 +69,13 @@ void LogForGrpc(gpr_log_func_args* line) {
        {"message", line->message}});
 }
 
-// Only what a handler may do: no lock, no memory.
+// This handler must be async-signal-safe: it neither locks nor allocates.
 void OnCrash(int signal, siginfo_t* info, void*) {
   global_logger.load()->writer().FlushInHandler();
   for (size_t i = 0; i < kCrashes.size(); ++i) {
     if (kCrashes[i] == signal) ::sigaction(signal, &global_actions_before[i], nullptr);
   }
-  // A fault happens again when this returns; what was sent does not.
+  // A fault recurs when the handler returns, but a signal that was sent must be raised again.
   if (info->si_code <= 0) ::raise(signal);
 }
 

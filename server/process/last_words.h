@@ -1,5 +1,5 @@
-// Whatever ends the process, what it had to say comes out; and what others in it have to say, gRPC
-// above all, becomes lines of the log like any other.
+// Flushes the log when the process exits or crashes, and routes the output of libraries, above all
+// gRPC, into the log.
 #ifndef FLOTILLA_SERVER_PROCESS_LAST_WORDS_H_
 #define FLOTILLA_SERVER_PROCESS_LAST_WORDS_H_
 
@@ -8,17 +8,17 @@
 
 namespace flotilla::server {
 
-// Once in a process, whose end the logger lives to see. From then on gRPC's lines, a CHECK that
-// fails and an exception that nobody catches go to the log, and a signal that kills the process for
-// an error of its own (SIGSEGV, SIGABRT, ...) waits a moment for the log's reader.
+// Routes gRPC's messages, failed CHECKs and uncaught exceptions to the log. A crash signal
+// (SIGSEGV, SIGABRT, ...) then waits briefly for the log to flush. Call it once; `logger` must live
+// until the process ends.
 void SpeakThrough(JsonLogger& logger);
 
-// Nothing runs any more after it, destructors included: they would write, or wait for peers that
-// are gone. What was said comes out first.
+// Flushes the log and exits without running destructors, which would write or wait for peers that
+// are gone.
 [[noreturn]] void EndProcess(JsonLogger& logger, ExitCode code);
 
-// For flotillad's standard streams, before anything is opened: a closed one would be the number of
-// the next file, and the log would go there.
+// Opens placeholders for closed standard streams. Call it before opening anything: otherwise the
+// next file would take a stream's number and receive the log.
 void OccupyStandardStreams();
 
 }  // namespace flotilla::server

@@ -12,9 +12,9 @@ namespace flotilla::server {
 namespace {
 
 constexpr std::chrono::seconds kInterval(5);
-// Less than this is not worth what it costs to get it again.
+// Releasing less than this is not worth the cost of allocating it again.
 constexpr size_t kWorthwhile = size_t{32} << 20;
-// Of one core: a node at rest uses less.
+// An idle node uses less than this fraction of one core.
 constexpr double kIdleLoad = 0.1;
 
 }  // namespace
@@ -39,9 +39,8 @@ void MemoryTrimmer::Run() {
   }
 }
 
-// Only when next to nothing is done: trimming holds the allocator's locks, and whoever allocates
-// meanwhile waits for some tenths of a second. Under a steady load the memory in use is steady,
-// too.
+// Trims only when the process is nearly idle: trimming holds the allocator's locks and stalls
+// allocating threads for some tenths of a second. Under a steady load, memory use is steady anyway.
 void MemoryTrimmer::Look() {
   const double cpu_seconds = ReadProcessStats().cpu_seconds;
   const double used = cpu_seconds - std::exchange(cpu_seconds_, cpu_seconds);

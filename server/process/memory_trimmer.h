@@ -1,5 +1,5 @@
-// Gives memory back to the system that the allocator keeps for later: after a load, what memtables
-// and log caches took is free, but in pieces that glibc would hold for ever.
+// Returns the allocator's free memory to the system. After a burst of load, the memory of memtables
+// and log caches is free, but in fragments that glibc would keep forever.
 #ifndef FLOTILLA_SERVER_PROCESS_MEMORY_TRIMMER_H_
 #define FLOTILLA_SERVER_PROCESS_MEMORY_TRIMMER_H_
 
@@ -20,7 +20,7 @@ class MemoryTrimmer {
   void Run();
   void Look();
 
-  double cpu_seconds_ = 0;  // that the process had used when it was last looked at
+  double cpu_seconds_ = 0;  // the process's CPU time at the last check
   Mutex mu_;
   CondVar stop_;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;

@@ -45,8 +45,8 @@ double AgeSeconds() {
          start_ticks / static_cast<double>(::sysconf(_SC_CLK_TCK));
 }
 
-// The same however often it is asked for, and whatever becomes of the clock: a change of it means
-// that the process was started anew.
+// The value is computed once, so that it survives clock changes: a different value signals a
+// restart.
 double StartTimeSeconds() {
   static const double start =
       std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count() -

@@ -18,12 +18,12 @@ using std::chrono::milliseconds;
 
 // `timeout` and the like send one request twice, a moment apart.
 constexpr Duration kSameMoment = milliseconds(10);
-// A terminal signals the whole group, and the script around the node passes its own one on.
+// A terminal signals the whole process group, and a wrapper script then forwards its own copy.
 constexpr Duration kPassedOnWithin = std::chrono::seconds(1);
-// Time counts in such steps: those in which the process was suspended are as short as others.
+// Time is counted in steps of this length, so a suspension of the process counts as one step.
 constexpr Duration kStep = milliseconds(100);
 
-// All of them wait for the watching thread.
+// These signals stay blocked until the watching thread takes them.
 sigset_t WatchedSet() {
   sigset_t set;
   ::sigemptyset(&set);
@@ -39,7 +39,7 @@ bool IsFromParent(const siginfo_t& info) {
   return info.si_code == SI_USER && info.si_pid == ::getppid();
 }
 
-// The next signal, or none within `limit`, of which it takes off what has passed.
+// Waits one step for a signal, at most `limit`, and deducts the wait from `limit`.
 std::optional<siginfo_t> NextSignal(Duration* limit) {
   const sigset_t set = WatchedSet();
   const Duration step = std::min(*limit, kStep);
@@ -56,8 +56,8 @@ std::optional<siginfo_t> NextSignal(Duration* limit) {
 void PrepareSignals() {
   const sigset_t set = WatchedSet();
   ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
-  // A peer or reader that is gone, a terminal that stops what writes to it from the background, and
-  // a limit of file sizes: each is an error of that one write.
+  // A closed peer or reader, a background write to a terminal, or a file size limit should affect
+  // only that one write.
   for (const int signal : {SIGPIPE, SIGTTOU, SIGXFSZ}) std::signal(signal, SIG_IGN);
 }
 
@@ -71,7 +71,7 @@ siginfo_t StopSignals::AwaitRequest() {
   const sigset_t set = WatchedSet();
   siginfo_t info{};
   while (true) {
-    // It fails when the process was suspended and goes on.
+    // sigwaitinfo fails when the process resumes after a suspension.
     if (::sigwaitinfo(&set, &info) < 0) continue;
     if (AsksToStop(info)) break;
     PassOver(info);

@@ -1,6 +1,6 @@
-// SIGTERM and SIGINT ask for a graceful stop, at any time, during start too; when they ask again,
-// or the stop takes too long, the process ends at once. What else people send to a server, or a
-// terminal does, leaves it running.
+// SIGTERM and SIGINT request a graceful stop at any time, including during startup. A second
+// request or an overdue stop ends the process at once. Other signals that users or terminals
+// commonly send leave it running.
 #ifndef FLOTILLA_SERVER_PROCESS_SIGNALS_H_
 #define FLOTILLA_SERVER_PROCESS_SIGNALS_H_
 
@@ -14,7 +14,7 @@
 
 namespace flotilla::server {
 
-// Before the process has threads: they would take the signals otherwise.
+// Call this before starting any thread; otherwise those threads would receive the signals.
 void PrepareSignals();
 
 class StopSignals {
@@ -22,7 +22,8 @@ class StopSignals {
   // Watches from now on, until the process ends. `overdue` counts from the first signal, without
   // the time in which the process was suspended.
   StopSignals(Duration overdue, JsonLogger& logger);
-  // The node serves. Until then there is nothing to hand over: a stop ends the process at once.
+  // Marks the node as serving. Before that there is nothing to hand over, so a stop ends the
+  // process at once.
   void SetStarted() { started_ = true; }
   // Blocks until a stop was asked for.
   void Wait();

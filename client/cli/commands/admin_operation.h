@@ -18,15 +18,15 @@ std::string InSeconds(double seconds);
 // One run of an operation: connects, shows how it goes on, and says in the end what was done.
 class AdminOperation {
  public:
-  // `name` as in "shard split 1". `overview` is what to look at when it was about something that is
-  // not there, or not as it should be. The context outlives it.
+  // `name` is for example "shard split 1". `overview` is the hint shown when the target is missing
+  // or in the wrong state. The context outlives the operation.
   AdminOperation(Context& context, std::string name, std::string overview);
 
-  // Null when that failed; the error has been reported then.
+  // Reports the error and returns null if connecting fails.
   Admin* Connect();
   double seconds() const;
   ExitCode Report(const Status& status) { return Report(status, overview_); }
-  // `remedy` is for one that is not there, or not as it should be.
+  // Shows `remedy` if the target is missing or in the wrong state.
   ExitCode Report(const Status& status, const std::string& remedy);
   // Clears the line that showed the progress.
   void Finish() { line_.Clear(); }

@@ -32,7 +32,7 @@ std::string StateOf(const NodeStatus& node) {
   return node.ready ? "ready" : node.phase;
 }
 
-// An empty line behind a table.
+// Prints an empty line after a table.
 class Gap {
  public:
   explicit Gap(Context& context) : out_(context.environment().out) {}

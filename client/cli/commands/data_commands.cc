@@ -14,7 +14,7 @@ ReadOptions ReadOptionsOf(bool stale) {
   return options;
 }
 
-// None when it was to come from standard input and did not; the error has been reported then.
+// Reports the error and returns nullopt if reading the value from standard input fails.
 std::optional<std::string> ValueOf(Context& context, const WriteArguments& arguments) {
   return arguments.value.has_value() ? arguments.value : ReadInput(context, kMaxValueBytes);
 }
@@ -127,7 +127,7 @@ ExitCode RunIncrement(Context& context, const IncrementArguments& arguments) {
 
 ExitCode RunDelete(Context& context, const DeleteArguments& arguments) {
   const KeyRange& range = arguments.range;
-  // As of `--prefix "$UNSET"`.
+  // An empty range can be an accident, as in `--prefix "$UNSET"`.
   if (!arguments.key.has_value() && range.from.empty() && range.to.empty() && !arguments.all) {
     return ReportUsageError(context.environment().err, "the range is empty, which means everything",
                             "flotilla del --all, if everything is to be deleted");

@@ -15,7 +15,7 @@ using nlohmann::ordered_json;
 using std::chrono::milliseconds;
 
 constexpr milliseconds kBetweenLooks{500};
-// Nodes are asked one after the other: what changes leaders meanwhile looks like nobody leads.
+// Nodes answer at different moments, so a shard that changes its leader meanwhile looks leaderless.
 constexpr milliseconds kBeforeSecondLook{300};
 
 std::string Tolerance(const ClusterHealth& health) {
@@ -56,7 +56,7 @@ void Print(Context& context, const ClusterHealth& health) {
   out << std::flush;
 }
 
-// But for the passing of time.
+// Ignores fields that change merely as time passes.
 bool IsTheSame(const ClusterHealth& a, const ClusterHealth& b) {
   return a.state == b.state && a.problems == b.problems &&
          a.failures_tolerated == b.failures_tolerated &&

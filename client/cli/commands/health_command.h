@@ -1,4 +1,5 @@
-// cluster health: whether a cluster is well, why not, what it can bear, and what is moving.
+// cluster health: shows a cluster's state, its problems, how many failures it tolerates, and the
+// running steps.
 #ifndef FLOTILLA_CLIENT_CLI_COMMANDS_HEALTH_COMMAND_H_
 #define FLOTILLA_CLIENT_CLI_COMMANDS_HEALTH_COMMAND_H_
 
@@ -7,7 +8,7 @@
 namespace flotilla::client::cli {
 
 struct ClusterHealthArguments {
-  // Prints it again whenever it has changed, until it is interrupted.
+  // Prints the report again at every change, until the user interrupts.
   bool watch = false;
 };
 // Exit code 4 unless the cluster is healthy.

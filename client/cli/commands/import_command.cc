@@ -12,12 +12,12 @@ namespace flotilla::client::cli {
 
 namespace {
 
-// Rides out a failover or two; --timeout says otherwise.
+// The default is long enough for a failover or two; --timeout overrides it.
 constexpr std::chrono::milliseconds kImportTimeout = std::chrono::seconds(60);
 constexpr size_t kBytesInFlightMax = 64 << 20;
 
-// Keeps puts in flight, in the order of the records, and collects their ends in that order, up to
-// the first that failed: every later call says what that one said.
+// Keeps puts in flight and collects their results in record order. After the first failure, every
+// call returns that error.
 class ImportWindow {
  public:
   ImportWindow(KvClient& client, size_t size, std::chrono::milliseconds timeout, Progress& progress)
@@ -25,8 +25,8 @@ class ImportWindow {
     options_.timeout = timeout;
   }
 
-  // The error of an earlier record, if one has shown by now. `line_bytes` is what the record takes
-  // in the input.
+  // Returns the error of an earlier record, if one is known by now. `line_bytes` is the record's
+  // size in the input.
   Status Add(Record record, size_t line_bytes) {
     // Two puts of one key in flight could be applied in either order.
     while (keys_.contains(record.key)) {
@@ -91,7 +91,7 @@ class Importer {
 
   ExitCode Run() {
     Status failed = ReadAll();
-    // What was read before a malformed line is stored all the same.
+    // The records before a malformed line are still stored.
     const Status drained = window_.Drain();
     if (failed.ok()) failed = drained;
     Environment& environment = context_.environment();

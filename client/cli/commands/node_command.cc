@@ -62,8 +62,8 @@ void PrintTable(Context& context, const ClusterStatus& cluster) {
 struct DutyCommand {
   const char* name;
   NodeDuty duty;
-  const char* begun;  // behind the node's name
-  const char* done;   // when it was waited for
+  const char* begun;  // printed after the node's name
+  const char* done;   // printed when --wait has finished
 };
 
 std::string RemedyFor(const Status& status, const NodeDutyArguments& arguments) {
@@ -82,7 +82,7 @@ ExitCode Run(Context& context, const DutyCommand& command, const NodeDutyArgumen
   Status status = arguments.force ? admin->ForceNodeDuty(arguments.node, command.duty)
                                   : admin->SetNodeDuty(arguments.node, command.duty);
   if (!status.ok()) return operation.Report(status, RemedyFor(status, arguments));
-  // Said at once: what cannot be done is waited for in vain.
+  // The warning comes first, so that the user does not wait for a change that is blocked.
   const std::string undone = WhatStaysUndone(context, {arguments.node, command.duty});
   if (!undone.empty()) {
     operation.Finish();

@@ -16,7 +16,7 @@ struct NodeDutyArguments {
   uint64_t node = 0;
   bool wait = false;     // until it holds nothing; shows progress on a terminal
   bool dry_run = false;  // only shows what would be done; see plan_command.h
-  bool force = false;    // also when no other node could take anything
+  bool force = false;    // even if no other node could take its replicas
 };
 ExitCode RunNodeDrain(Context& context, const NodeDutyArguments& arguments);
 ExitCode RunNodeServe(Context& context, const NodeDutyArguments& arguments);

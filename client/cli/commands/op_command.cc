@@ -30,7 +30,7 @@ StatusOr<std::vector<StepUnderWay>> Steps(Context& context) {
 uint64_t Whole(double seconds) { return static_cast<uint64_t>(seconds); }
 uint64_t WholeSeconds(const StepUnderWay& step) { return Whole(step.seconds); }
 
-// Of the directory there is but one.
+// There is only one directory, so it is shown by name.
 Field::Value ShardField(uint64_t shard) {
   return shard == 0 ? Field::Value("directory") : Field::Value(shard);
 }
@@ -88,7 +88,7 @@ void PrintEvent(Context& context, const char* event, const StepUnderWay& step) {
                             << std::flush;
 }
 
-// Connects once, and may be asked again and again.
+// Connects once and serves any number of queries.
 class Operations {
  public:
   Operations(Context& context, const std::string& name)
@@ -158,7 +158,8 @@ ExitCode WatchOne(Context& context, uint64_t id) {
   while (true) {
     const auto operation = run.Find(id);
     run.Finish();
-    // Whoever led the directory may have died; all else will not pass.
+    // The directory's leader may have died, so the watch retries. NOT_FOUND and a failure of the
+    // first poll are final.
     const bool passes = !state.empty() && operation.status().code() != StatusCode::kNotFound;
     if (!operation.ok() && !passes) return run.Report(operation.status());
     if (operation.ok()) {
@@ -238,7 +239,8 @@ ExitCode RunOperationWatch(Context& context, const OperationWatchArguments& argu
   bool ever = false;
   while (true) {
     const auto steps = Steps(context);
-    // An endpoint that is none will never be one; all else may pass, once it has worked.
+    // A failure of the first poll is final, since the endpoint may be wrong. Later failures may be
+    // transient.
     if (!steps.ok() && !ever) return context.Report("op watch", steps.status());
     if (steps.ok()) {
       ever = true;

@@ -1,4 +1,4 @@
-// The op commands: what the balancer is having moved and split, and what it has lately.
+// The op commands show the balancer's running and recent moves and splits.
 #ifndef FLOTILLA_CLIENT_CLI_COMMANDS_OP_COMMAND_H_
 #define FLOTILLA_CLIENT_CLI_COMMANDS_OP_COMMAND_H_
 
@@ -9,9 +9,9 @@
 namespace flotilla::client::cli {
 
 struct OperationListArguments {
-  bool all = false;  // what has ended, too
+  bool all = false;  // includes finished operations
 };
-// Exit code 4 when the directory's leader does not answer: nobody else knows.
+// Exit code 4 when the directory's leader does not answer: only that node knows the operations.
 ExitCode RunOperationList(Context& context, const OperationListArguments& arguments);
 
 struct OperationArguments {
@@ -19,15 +19,15 @@ struct OperationArguments {
 };
 // Exit code 3 when there is no such operation, or it has ended long ago.
 ExitCode RunOperationShow(Context& context, const OperationArguments& arguments);
-// Returns when the directory has it durably that the operation is to be undone.
+// Returns once the cancellation is durable in the directory.
 ExitCode RunOperationCancel(Context& context, const OperationArguments& arguments);
 
 struct OperationWatchArguments {
   uint64_t operation = 0;  // 0: all
 };
-// Of all: prints a line whenever a step begins or ends, until it is interrupted. Of one: a line
-// whenever its state changes, until it has ended; exit code 1 unless it has succeeded. Rides out
-// what passes.
+// Without an operation id, prints a line whenever a step begins or ends, until interrupted. With an
+// id, prints each state change until that operation ends; exit code 1 unless it succeeded. Keeps
+// polling through transient errors.
 ExitCode RunOperationWatch(Context& context, const OperationWatchArguments& arguments);
 
 }  // namespace flotilla::client::cli

@@ -14,7 +14,7 @@ namespace {
 
 using nlohmann::ordered_json;
 
-// What is asked for: the plan, if a node had another duty or not.
+// A request for the plan, optionally assuming that nodes had other duties.
 struct Question {
   std::string name;  // of the command
   std::vector<NodeDutyChange> changes;
@@ -24,7 +24,7 @@ std::string Count(uint64_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
-// Of the directory there is but one.
+// There is only one directory, so it is shown by name.
 std::string NameOf(uint64_t shard) {
   return shard == 0 ? "the directory" : "shard " + std::to_string(shard);
 }
@@ -39,7 +39,7 @@ std::string Copies(uint64_t replicas, uint64_t bytes) {
   return Count(replicas, "replica") + " and " + Count(bytes, "byte");
 }
 
-// Replicas that stay on nodes that are to be emptied, although all is settled.
+// Counts the replicas that the finished plan leaves on nodes that should be empty.
 uint64_t LeftOn(const ClusterPlan& plan, const std::vector<NodeDutyChange>& changes) {
   uint64_t left = 0;
   for (const NodeDutyChange& change : changes) {
@@ -51,7 +51,7 @@ uint64_t LeftOn(const ClusterPlan& plan, const std::vector<NodeDutyChange>& chan
   return plan.unsettled_shards.empty() || !plan.shortfalls.empty() ? left : 0;
 }
 
-// Why not all of it can be done; OK when all can.
+// Returns what prevents a part of the plan, or OK.
 Status Obstacles(const ClusterPlan& plan, const std::vector<NodeDutyChange>& changes) {
   const uint64_t left = LeftOn(plan, changes);
   const std::string stay = left == 0 ? "" : Count(left, "replica") + " would stay on the node";
@@ -182,8 +182,8 @@ ExitCode RunClusterPlan(Context& context, const ClusterPlanArguments&) {
 std::string WhatStaysUndone(Context& context, const NodeDutyChange& change) {
   if (change.duty == NodeDuty::kServe) return "";
   AdminOptions options;
-  // A directory whose leader is new cannot tell for some seconds: a node that is being emptied has
-  // often led it. The change itself does not depend on it.
+  // A new directory leader needs some seconds before it can plan, and the node being drained was
+  // often the old leader. The duty change itself does not depend on this request.
   options.timeout = std::chrono::seconds(10);
   const auto admin = context.environment().connect_admin(context.options.endpoints, options);
   if (!admin.ok()) return "";

@@ -9,12 +9,13 @@
 
 namespace flotilla::client::cli {
 
-// Both print the plan, and then say what of it cannot be done: exit code 4 in that case.
+// RunClusterPlan and RunDryRun print the plan. If a part of it is impossible, they say which and
+// exit with code 4.
 
 struct ClusterPlanArguments {};
 ExitCode RunClusterPlan(Context& context, const ClusterPlanArguments& arguments);
 
-// What of such a change cannot be done, in words; empty when all can.
+// Describes the part of `change` that is impossible; empty if all of it can be done.
 std::string WhatStaysUndone(Context& context, const NodeDutyChange& change);
 
 // `command` as in "node drain".

@@ -38,7 +38,7 @@ std::string Replicas(const ShardStatus& shard) {
   return text;
 }
 
-// Null where nobody can tell.
+// Null if the shard has no leader to report the lag.
 Field::Value LargestLag(const ShardStatus& shard) {
   if (shard.leader_node_id == 0) return nullptr;
   uint64_t largest = 0;
@@ -101,12 +101,12 @@ void Print(Context& context, const ShardArc& arc) {
                             << arc.shard_version << "\n";
 }
 
-// With the hint for an operation on what is not there.
+// Creates an operation with the hint to show for a missing shard, replica or node.
 AdminOperation NewOperation(Context& context, const std::string& name) {
   return {context, name, "flotilla shard list shows shards and replicas, cluster status the nodes"};
 }
 
-// `json` names the operation and what it was about.
+// `report` names the operation and its target for JSON output.
 ExitCode RunReplicaOperation(Context& context, const std::string& name, ordered_json report,
                              const std::string& done, const std::function<Status(Admin&)>& run) {
   AdminOperation operation = NewOperation(context, name);

@@ -20,12 +20,12 @@ struct ShardSplitArguments {
 };
 ExitCode RunShardSplit(Context& context, const ShardSplitArguments& arguments);
 
-// Of the commands that change where a shard is led and kept. They show progress on a terminal, and
-// do nothing where nothing is left to do.
+// Arguments of the commands that change a shard's leader or replicas. These commands show progress
+// on a terminal, and do nothing if the goal is already reached.
 struct ShardReplicaArguments {
   uint64_t shard = 0;
   uint64_t node = 0;
-  uint64_t to = 0;  // of a move, whose `node` is where from
+  uint64_t to = 0;  // the destination of a move; `node` is its source
 };
 ExitCode RunShardTransfer(Context& context, const ShardReplicaArguments& arguments);
 ExitCode RunShardAddReplica(Context& context, const ShardReplicaArguments& arguments);

@@ -19,9 +19,9 @@ struct ImportArguments {
   uint64_t skip = 0;  // records at the beginning that are stored already
   size_t in_flight = 4096;
 };
-// Puts every record, thousands at the same time; records of one key in their order. Stops at the
-// first that fails and says how many at the beginning are stored: doing those again is safe, and
-// --skip leaves them out.
+// Puts every record, thousands concurrently, keeping the order of records with the same key. Stops
+// at the first failure and reports how many leading records are stored. Importing those again is
+// safe, and --skip leaves them out.
 ExitCode RunImport(Context& context, const ImportArguments& arguments);
 
 struct ExportArguments {

@@ -18,13 +18,13 @@
 
 namespace flotilla::client::cli {
 
-// INVALID_ARGUMENT says what is wrong; an unknown field is.
+// INVALID_ARGUMENT says what is wrong. An unknown field is an error.
 StatusOr<Transaction> ParseTransaction(std::string_view json);
 
 struct TxnArguments {
   std::optional<std::string> json;  // none: standard input
 };
-// Exit code 3 when the conditions did not hold, whatever the other side did.
+// Exit code 3 when the conditions did not hold, whatever the "else" branch did.
 ExitCode RunTxn(Context& context, const TxnArguments& arguments);
 
 }  // namespace flotilla::client::cli

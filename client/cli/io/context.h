@@ -30,14 +30,14 @@ class Context {
 
   GlobalOptions options;
 
-  // Connects on the first call. Null when that failed; the error has been reported then.
+  // Connects on the first call. Reports the error and returns null if that fails.
   KvClient* Connect();
   std::chrono::milliseconds TimeoutOr(std::chrono::milliseconds otherwise) const {
     return options.timeout.value_or(otherwise);
   }
 
   bool WantsJson() const { return options.output == OutputFormat::kJson; }
-  // Asks every node how it is. An error when none answers.
+  // Requests every node's status. Fails if no node answers.
   StatusOr<ClusterStatus> DescribeCluster();
 
   Printer MakePrinter() const;
@@ -55,7 +55,7 @@ class Context {
   std::unique_ptr<KvClient> client_;
 };
 
-// "\"k\"": a key for a message.
+// Quotes a key for use in a message.
 std::string Quoted(std::string_view key);
 
 }  // namespace flotilla::client::cli

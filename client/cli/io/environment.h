@@ -1,4 +1,4 @@
-// What the command-line tool sees of the world, so that tests can show it another one.
+// The command-line tool's access to the outside world, which tests replace.
 #ifndef FLOTILLA_CLIENT_CLI_IO_ENVIRONMENT_H_
 #define FLOTILLA_CLIENT_CLI_IO_ENVIRONMENT_H_
 
@@ -33,7 +33,7 @@ struct Environment {
                                                  const AdminOptions& options)>
       connect_admin;
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
-  // Between two looks of a command that watches; false ends it.
+  // A watching command calls this between polls and ends if it returns false.
   std::function<bool(std::chrono::milliseconds time)> pause = [](std::chrono::milliseconds time) {
     std::this_thread::sleep_for(time);
     return true;

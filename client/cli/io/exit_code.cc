@@ -27,13 +27,13 @@ std::string_view NextStepFor(const Status& status) {
   if (why == reason::kNoLeader) return "flotilla cluster status: a majority of the nodes must run";
   if (why == reason::kDiskFull) return "free space on the nodes' disks; writes go on by themselves";
   if (why == reason::kNotANumber) return "flotilla get shows the value";
-  // Those whose own text says all there is; trying again cannot help.
+  // These errors explain themselves, and a retry cannot help.
   if (why == "VALUE_TOO_LARGE") return "docs/client.md lists the limits";
   if (why == "NUMBER_OVERFLOW") return "flotilla get shows the value";
   if (status.outcome() == Outcome::kUnknown) {
     return "read the key to see whether it was written; a longer --timeout rides out failovers";
   }
-  // What a server says has a reason.
+  // Server errors carry a reason, so an error without one is local.
   const bool local = why.empty() && status.code() == StatusCode::kInternal;
   if (local) return "check the file, pipe or disk that this command reads or writes";
   switch (status.code()) {

@@ -1,4 +1,4 @@
-// What scripts decide by, and the three lines in which people are told: what, why, what to do next.
+// Exit codes for scripts, and three-line errors for people: what failed, why, what to do next.
 #ifndef FLOTILLA_CLIENT_CLI_IO_EXIT_CODE_H_
 #define FLOTILLA_CLIENT_CLI_IO_EXIT_CODE_H_
 
@@ -23,10 +23,10 @@ ExitCode ExitCodeOf(const Status& status);
 
 // Writes the three lines; returns the exit code. `what` as in "put \"k\"".
 ExitCode ReportError(std::ostream& err, std::string_view what, const Status& status);
-// Where the command knows better than the status what to do.
+// This overload lets the command supply a better hint than the status implies.
 ExitCode ReportError(std::ostream& err, std::string_view what, const Status& status,
                      std::string_view what_next);
-// The same of a write: says what became of it.
+// Like ReportError, but also states the write's outcome.
 ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status);
 ExitCode ReportUsageError(std::ostream& err, std::string_view why, std::string_view what_next);
 

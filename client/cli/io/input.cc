@@ -9,8 +9,8 @@ std::optional<std::string> ReadInput(Context& context, size_t limit) {
   constexpr size_t kStep = 64 << 10;
   Environment& environment = context.environment();
   std::string text;
-  // One byte beyond the limit tells that there is more. Not by stream iterators: those let the
-  // error of an unreadable descriptor out as an exception.
+  // Reading one byte beyond the limit detects longer input. The loop avoids stream iterators, which
+  // throw on an unreadable descriptor.
   while (environment.in && text.size() <= limit) {
     const size_t had = text.size();
     text.resize(had + std::min(kStep, limit + 1 - had));

@@ -12,10 +12,10 @@ namespace flotilla::client::cli {
 
 // No cluster takes a longer value, whatever its settings.
 inline constexpr size_t kMaxValueBytes = 8 << 20;
-// Beyond what one call carries, even with every byte escaped.
+// This exceeds the largest call, even with every byte escaped.
 inline constexpr size_t kMaxTransactionBytes = 64 << 20;
 
-// None when it cannot be read or is longer than `limit`; the error has been reported then.
+// Reports the error and returns nullopt if the input is unreadable or longer than `limit`.
 std::optional<std::string> ReadInput(Context& context, size_t limit);
 
 }  // namespace flotilla::client::cli

@@ -15,7 +15,7 @@ namespace flotilla::client::cli {
 StatusOr<std::string> BytesField(const nlohmann::json& object, const char* name);
 StatusOr<int64_t> IntegerField(const nlohmann::json& object, const char* name, int64_t otherwise);
 
-// On a line of its own, and at once: whoever watches may read from a pipe.
+// Prints one line and flushes it, because a watcher may be reading from a pipe.
 void PrintJson(std::ostream& out, const nlohmann::ordered_json& object);
 
 }  // namespace flotilla::client::cli

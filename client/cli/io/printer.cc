@@ -10,7 +10,7 @@ namespace flotilla::client::cli {
 
 namespace {
 
-// Then columns are set by what came so far: a table of a million rows is not held back.
+// After this many rows the printer sizes the columns and prints, so a huge table is not held back.
 constexpr size_t kTableRowsMax = 1000;
 // A longer value is cut in tables only.
 constexpr size_t kCellColumnsMax = 60;
@@ -36,7 +36,7 @@ size_t WidthOf(const std::string& text) {
   }));
 }
 
-// A table is for people: what a terminal would take for a command must not reach it.
+// Tables go to terminals, which would interpret control characters as commands.
 bool HasControls(std::string_view text) {
   return std::any_of(text.begin(), text.end(),
                      [](unsigned char c) { return c < 0x20 || c == 0x7f; });

@@ -34,7 +34,7 @@ using Row = std::vector<Field>;
 
 class Printer {
  public:
-  // `format` none: the user did not say. `out` outlives the printer.
+  // `format` is nullopt if the user chose none. `out` outlives the printer.
   Printer(std::ostream& out, std::optional<OutputFormat> format, bool terminal);
   // Prints what is left of a table.
   ~Printer();
@@ -43,7 +43,7 @@ class Printer {
 
   // One of many rows; all have the same fields.
   void Print(const Row& row);
-  // The only row. Unless a form was asked for: its values, without table or heading.
+  // Prints a one-row result. By default it prints only the values, without table or heading.
   void PrintSingle(const Row& row);
 
   OutputFormat format() const { return format_; }

@@ -13,7 +13,7 @@
 
 namespace flotilla::client::cli {
 
-// Text of any kind.
+// A status line that shows arbitrary text.
 class StatusLine {
  public:
   // The environment outlives it.
@@ -31,7 +31,7 @@ class StatusLine {
   bool visible_ = false;
 };
 
-// How many records are through.
+// A status line that counts finished records.
 class Progress {
  public:
   // `total` bytes of input, where they are known. The environment outlives it.

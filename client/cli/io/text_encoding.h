@@ -15,7 +15,7 @@ std::string ToBase64(std::string_view bytes);
 // nullopt when malformed.
 std::optional<std::string> FromBase64(std::string_view text);
 
-// A JSON string in readable UTF-8; of other bytes {"base64":"..."}.
+// Returns a readable JSON string for valid UTF-8, and {"base64":"..."} for other bytes.
 std::string ToJson(std::string_view bytes);
 
 // For one field of a line: backslash, tab, line feed, carriage return and NUL as \\ \t \n \r \0.
