@@ -21,8 +21,8 @@
 
 namespace flotilla::kv {
 
-// A session, as its registration named it: never reused, so that a delayed old request can never
-// slip in after expiry (design brief, section 5). Opaque to clients, encoded by EncodeSessionToken.
+// Identifies a session by its registration. Tokens are never reused, so a delayed old request is
+// refused once its session has expired. Opaque to clients, encoded by EncodeSessionToken.
 struct SessionToken {
   ShardId shard;          // the shard in whose log it was registered
   LogIndex index;         // of the registering entry
@@ -107,10 +107,10 @@ struct KeepAlive {};
 
 // The last three are the shard's own: its leader proposes them, no client can.
 
-// Cuts the shard's arc in two. What is in the log before this entry's end is in both halves; from
-// then on the slots from `at` on are the child's (design brief, section 6). Both take the next
-// version. Without effect (kShardChanging) while the configuration is joint: the child begins with
-// this configuration as its own.
+// Cuts the shard's arc in two. Both halves contain everything in the log up to the end of this
+// entry; from then on the slots from `at` on are the child's. Both take the next version. Has no
+// effect (kShardChanging) while the configuration is joint, because the child begins with this
+// configuration as its own.
 struct SplitShard {
   ShardId child;
   sharding::Slot at;

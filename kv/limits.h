@@ -10,7 +10,7 @@
 
 namespace flotilla::kv {
 
-// Hard limits; configuration may lower them (design brief, section 8).
+// Hard limits; configuration may lower them.
 struct Limits {
   size_t max_key_bytes = 4 << 10;
   size_t max_value_bytes = 1 << 20;

@@ -1,6 +1,6 @@
-// Reads, executed on one consistent state of a shard. Pure: which state is linearizable is node/'s
-// business. Ownership is checked against the descriptor of the very state that is read (design
-// brief, section 6: arrival-time checks alone are a bug).
+// Reads, executed on one consistent state of a shard. Pure: node/ decides which state is
+// linearizable. Ownership is checked against the descriptor of the state being read, because the
+// shard may split between a request's arrival and its execution.
 #ifndef FLOTILLA_KV_READ_H_
 #define FLOTILLA_KV_READ_H_
 

@@ -18,21 +18,22 @@ Error NoLeader();
 Error WrongShard(const Route& known);
 Error Overloaded(std::string what);
 Error DiskFull();
-// `why` nobody served it until then, where that is known.
+// `why` says what delayed the request, if that is known.
 Error DeadlineExceeded(Outcome outcome, std::string_view why = {});
 Error LeadershipLost(Outcome outcome);
 Error ForwardLost(NodeId to, Outcome outcome);
 Error ShuttingDown();
-// What may pass is kUnavailable here, damage kDataLoss; another node serves in both cases.
+// A transient failure becomes kUnavailable and corruption kDataLoss. Another node can serve in both
+// cases.
 Error ReplicaFailed(const absl::Status& why);
 Error NotReady(const std::string& why);
 
-// kFailedPrecondition: the shard's leader, or the directory's, would do it, and this node is not
-// it. Unlike what a leader refuses for good, it is worth asking again, elsewhere or later.
+// kFailedPrecondition: the request needs the leader of the shard or directory, which this node is
+// not. Unlike a leader's final refusal, it is worth a retry, elsewhere or later.
 absl::Status NotForThisNode(std::string_view why);
 bool IsNotForThisNode(const absl::Status& status);
 
-// What the state machine said, as an answer: refusals that a client must act on become errors.
+// Turns the state machine's result into a reply. Refusals that a client must act on become errors.
 WriteReply ToReply(kv::CommandResult result);
 
 }  // namespace flotilla::node

@@ -1,5 +1,5 @@
-// What a new cluster begins with. All founders must begin with the same: it decides what their
-// replicas' first state is, and from then on the state itself says it.
+// The initial settings of a new cluster. All founders must use the same plan, because it determines
+// their replicas' first state. Afterwards that state holds the settings.
 #ifndef FLOTILLA_NODE_API_FOUNDING_PLAN_H_
 #define FLOTILLA_NODE_API_FOUNDING_PLAN_H_
 
@@ -13,7 +13,7 @@ namespace flotilla::node {
 
 struct FoundingPlan {
   uint32_t shards = 0;
-  // Replicas of every shard, from then on as well. 0: one on every founder.
+  // The replication factor, at founding and afterwards. 0: one replica on every founder.
   uint32_t replicas = 0;
   kv::Limits limits;
   kv::SessionLimits session_limits;

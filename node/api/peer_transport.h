@@ -30,7 +30,7 @@ struct NodeAddress {
   friend bool operator==(const NodeAddress&, const NodeAddress&) = default;
 };
 
-// What a node says of itself before anything else. Encoded by node/peer/address_codec.h.
+// A node's handshake message. Encoded by node/peer/address_codec.h.
 struct Hello {
   uint32_t protocol_oldest = 1;
   uint32_t protocol_newest = 1;
@@ -41,7 +41,8 @@ struct Hello {
   std::vector<std::string> join;  // sorted
   // The founding members, in the order of their ids; empty while none is formed.
   std::vector<NodeAddress> founders;
-  // Where other nodes are that the sender knows. A hint: whoever is there is asked for itself.
+  // Addresses of other nodes that the sender knows. Only a hint: the receiver asks each for its own
+  // Hello.
   std::vector<std::string> others;
 };
 
@@ -52,8 +53,8 @@ class PeerTransport {
   // Where to dial that node. A changed address replaces the connections.
   virtual void SetPeer(NodeId node, const std::string& address) = 0;
 
-  // Queues bytes for a peer; dropped when it is not connected or its queue is full, as a network
-  // may always do. False: they were, and nothing of them has left. Never blocks.
+  // Queues bytes for a peer. If the peer is disconnected or its queue is full, drops all of them,
+  // as a network may always do, and returns false. Never blocks.
   virtual bool Send(NodeId to, PeerChannel channel, std::string bytes) = 0;
 
   // Asks whoever listens at `address` for its Hello, telling it ours; `done` runs on the node's

@@ -14,7 +14,7 @@
 
 namespace flotilla::node {
 
-// What a node would be meant to do.
+// A hypothetical change of a node's duty.
 struct DutyChange {
   NodeId node;
   sharding::NodeDuty duty = sharding::NodeDuty::kServe;
@@ -36,15 +36,15 @@ struct PlanPreview {
   std::vector<sharding::Shortfall> shortfalls;
   sharding::Movement movement;
   std::vector<NodeTotal> nodes;  // by node
-  // So many steps under way count as done.
+  // The number of running steps that the plan treats as done.
   size_t under_way = 0;
-  // Shards whose changes under way have no outcome yet that could be planned on: a split, something
-  // that is being undone, a person's work. Ascending.
+  // Shards with a running change whose outcome the planner cannot predict: a split, a rollback or
+  // an operator's change. Ascending.
   std::vector<ShardId> unsettled;
-  // False: the balancer is off, and nothing of the plan is begun.
+  // False: the balancer is off and will not start the plan.
   bool begins = true;
-  // Nothing is left to be planned after these steps. False: splits must be seen before anything
-  // else, or some shards are not settled.
+  // Whether these steps are the whole plan. False: further planning has to wait for splits to
+  // finish, or some shards are unsettled.
   bool complete = true;
 };
 

@@ -29,31 +29,31 @@ struct RequestContext {
   bool sampled = false;
 };
 
-// By when an answer has to leave to be there at `deadline`: a tenth of the time is for its way, and
-// never more than `most`. Who hears nothing until then knows only that his time is up.
+// Returns when a reply must be sent to arrive by `deadline`. A tenth of the remaining time, up to
+// `most`, is reserved for transit. If the reply is late, the caller sees only a timeout.
 MonoTime AnswerBy(MonoTime deadline, MonoTime now, Duration most);
 
-// Where a request believes its data to be. `shard` none: the node looks it up by key.
+// The shard that a request is addressed to. If `shard` is none, the node looks it up by key.
 struct Target {
   ShardId shard;
   uint64_t version = 0;  // of the shard's descriptor; 0: not known
   // Set on a request that another node forwarded: it is not forwarded again.
   bool forwarded = false;
-  // Set where the caller named no shard and this node found it. Others find it themselves.
+  // Set if this node looked the shard up for the caller. Other nodes repeat the lookup.
   bool found = false;
 
   bool IsNamed() const { return !shard.is_none() && !found; }
-  // Another node goes on asking for the caller, and may know better whom: nothing waits here for a
-  // leader.
+  // Whether the forwarding node retries for the caller. That node may know a better route, so the
+  // request does not wait here for a leader.
   bool IsPursuedElsewhere() const { return forwarded && !IsNamed(); }
 };
 
 enum class ReadLevel : uint8_t {
   kLinearizable = 1,
-  kStale = 2,  // by name only: what this node has, with its lag
+  kStale = 2,  // only on explicit request: this node's state, with its lag
 };
 
-// What became of a write that failed (design brief, section 1.5).
+// Whether a failed write took effect, which tells the client if a retry is safe.
 enum class Outcome : uint8_t { kNotApplied = 1, kApplied = 2, kUnknown = 3 };
 std::string_view ToString(Outcome outcome);
 

@@ -1,5 +1,5 @@
-// Where the time of a request goes. A port that is null unless someone asked: then nothing is
-// measured and nothing is paid.
+// Observes where a request spends its time. The port is null by default, which turns off the
+// measurements and their cost.
 #ifndef FLOTILLA_NODE_API_STAGE_OBSERVER_H_
 #define FLOTILLA_NODE_API_STAGE_OBSERVER_H_
 

@@ -13,7 +13,7 @@ bool TransferMeter::Note(const LearnerProgress& progress, MonoTime now) {
                        next.bytes_done < last_.bytes_done;
     if (again) origin_ = Origin{.bytes = next.bytes_done, .at = now};
   } else {
-    // Between two snapshots nobody says how large they are; behind the last one all has arrived.
+    // The leader reports a size only while it sends a snapshot. Count the last one as complete.
     next.bytes_total = last_.bytes_total;
     next.bytes_done = last_.bytes_total;
   }

@@ -1,5 +1,5 @@
-// How far a replica that is being filled has come, and when it will be there: the bytes of its
-// snapshot, then the entries of the log that it lacks.
+// Tracks a new replica's progress and estimates the time left: first the bytes of its snapshot,
+// then the log entries that it lacks.
 //
 // A value; not thread-safe.
 #ifndef FLOTILLA_NODE_API_TRANSFER_METER_H_
@@ -13,10 +13,10 @@
 
 namespace flotilla::node {
 
-// As the shard's leader says.
+// A learner's progress as the shard's leader reports it.
 struct LearnerProgress {
   NodeId node;
-  // Of the snapshot that it is being sent; 0 of 0 while it is sent none.
+  // The progress of the snapshot being sent; both are 0 if there is none.
   uint64_t bytes_done = 0;
   uint64_t bytes_total = 0;
   uint64_t entries_behind = 0;
@@ -30,18 +30,18 @@ class TransferMeter {
     uint64_t bytes_done = 0;
     uint64_t bytes_total = 0;  // 0: not known yet
     uint64_t entries_behind = 0;
-    // Until all bytes are there, at the rate seen so far; none while none was seen.
+    // The time until all bytes have arrived, at the rate so far; nullopt until a rate is known.
     std::optional<Duration> left;
 
     friend bool operator==(const Reading&, const Reading&) = default;
   };
 
-  // True when it has come further than ever.
+  // Returns true if the learner has passed its best progress so far.
   bool Note(const LearnerProgress& progress, MonoTime now);
   Reading Read() const;
 
  private:
-  // Where the rate is measured from: the first word of the transfer that runs.
+  // The first report of the current transfer, from which the rate is measured.
   struct Origin {
     uint64_t bytes = 0;
     MonoTime at;

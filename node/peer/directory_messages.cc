@@ -9,7 +9,7 @@ namespace flotilla::node {
 
 namespace {
 
-// A count that the bytes cannot hold ends the loop, not the memory.
+// The loop stops when the input runs out, so a corrupt count cannot exhaust memory.
 template <typename TakeOne>
 void TakeEach(Decoder& in, TakeOne take_one) {
   for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) take_one();

@@ -20,32 +20,32 @@ namespace flotilla::node {
 // A shard, as the node that leads it sees it.
 struct ShardReport {
   sharding::ShardClaim claim;
-  // Members that have all there is, or nearly: a learner may become a voter, a voter may lead.
+  // Members that are caught up, or nearly: such a learner may be promoted, such a voter may lead.
   std::vector<NodeId> caught_up;
-  // How far each of them is.
+  // The progress of each learner.
   std::vector<LearnerProgress> learners;
-  // Of the requests in the claim's counters; of none where no shard is to be split by load.
+  // A sample of the requests in the claim's counters; empty if splitting by load is off.
   LoadSample load_sample;
 
   friend bool operator==(const ShardReport&, const ShardReport&) = default;
 };
 
-// A node speaks for itself and for the shards that it leads, and asks for news.
+// A node's report on itself and the shards that it leads. It also requests a directory update.
 struct DirectoryReport {
   sharding::NodeRecord self;
-  // Of its copy of the shard map.
+  // The version of the node's copy of the shard map.
   uint64_t map_version = 0;
   std::vector<ShardReport> shards;
-  // It refuses writes for want of space.
+  // The node refuses writes because its disk is nearly full.
   bool disk_low = false;
 
   friend bool operator==(const DirectoryReport&, const DirectoryReport&) = default;
 };
 
-// Whoever is asked says at least where the leader is, as far as it knows.
+// The reply to a report. Any node replies with at least the directory's leader, if it knows it.
 struct DirectoryUpdate {
   NodeId leader;
-  // News, from the leader alone: what has changed since the asker's version, and all nodes.
+  // Only the leader sends this: the changes since the requester's version, and all nodes.
   struct News {
     sharding::ShardMapDelta shards;
     std::vector<sharding::NodeRecord> nodes;
@@ -57,8 +57,8 @@ struct DirectoryUpdate {
   friend bool operator==(const DirectoryUpdate&, const DirectoryUpdate&) = default;
 };
 
-// Without what is sampled of the load, which is a list of its own behind it: a report that says
-// nothing of that is what it always was.
+// Omits the load samples. They follow as a separate list, so a report without samples keeps its
+// original encoding.
 void PutDirectoryReport(std::string& out, const DirectoryReport& report);
 absl::StatusOr<DirectoryReport> TakeDirectoryReport(Decoder& in);
 bool HasLoadSamples(const DirectoryReport& report);

@@ -78,7 +78,7 @@ raft::Message TakeEvidence(Decoder& in, uint64_t& last_group) {
   return message;
 }
 
-// Encodes every kind of item that is not packed with its like.
+// Encodes the items that are written one by one (heartbeats and their replies are packed).
 class ItemEncoder {
  public:
   ItemEncoder(std::string& out, MonoTime now) : out_(out), now_(now) {}

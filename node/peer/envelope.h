@@ -63,7 +63,7 @@ struct SnapshotData {
   std::string data;
 };
 struct SnapshotAnswer {
-  // kWait: too many snapshots arrive at once; it is not forgotten.
+  // kWait: the receiver is at its limit of concurrent snapshots and has queued this one.
   enum class Kind : uint8_t { kContinue = 1, kInstalled = 2, kRefused = 3, kWait = 4 };
   uint64_t transfer = 0;
   ShardId group;
@@ -71,8 +71,8 @@ struct SnapshotAnswer {
   uint64_t next_offset = 0;  // kContinue: everything below has arrived
 };
 
-// A node asks the leader to replace its replica, which must not run any more, by a new one; and
-// goes on asking while it has the unfit one.
+// A node asks the leader to replace its unfit replica, which must stay stopped. The node repeats
+// the request for as long as it has that replica.
 struct RepairRequest {
   ShardId group;
   raft::Member failed;
@@ -88,10 +88,10 @@ struct MembershipQuestion {
 struct MembershipAnswer {
   ShardId group;
   raft::Member member;
-  // The disk that the member was created for; none: the group has removed it, for good.
+  // The disk that the member was created for; none if the group has permanently removed it.
   Incarnation incarnation;
-  // Where the group was split off, if it was: a node whose replica of the parent has not come that
-  // far makes the member itself when it does.
+  // The split that created the group, if any. A node whose replica of the parent has yet to reach
+  // that split creates the member itself when it gets there.
   std::optional<kv::ShardOrigin> origin{};
 };
 
@@ -102,9 +102,10 @@ struct SplitPreparationRequest {
   raft::Member from;
   LogIndex flush_upto;
   ShardId child{};             // none: no draft is asked for
-  uint64_t shard_version = 0;  // of the group as it is to be split
+  uint64_t shard_version = 0;  // the version of the group that is to be split
 };
-// How far the engine is durable; none while the draft is being made. Again whenever it is asked.
+// Reports the engine's durable index, or none while the draft is being made. A member answers every
+// request.
 struct SplitPreparationAnswer {
   ShardId group;
   raft::Member from;

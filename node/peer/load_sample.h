@@ -1,4 +1,4 @@
-// At which slots a shard was asked: some of the requests of one moment, picked at random.
+// A random sample of a shard's recent requests, counted by slot.
 #ifndef FLOTILLA_NODE_PEER_LOAD_SAMPLE_H_
 #define FLOTILLA_NODE_PEER_LOAD_SAMPLE_H_
 
@@ -21,7 +21,7 @@ struct LoadSample {
     friend bool operator==(const At&, const At&) = default;
   };
 
-  // At most kMaxPicked. Those for no single slot, such as scans, count here alone.
+  // At most kMaxPicked. Requests without a single slot, such as scans, are counted only here.
   uint64_t picked = 0;
   // Ascending by slot. Invariant: their requests are `picked` in sum, or fewer.
   std::vector<At> slots;

@@ -27,7 +27,7 @@ class Outbox {
  private:
   struct Leaving {
     EnvelopeWriter envelope;
-    std::vector<ForwardId> requests;  // in it
+    std::vector<ForwardId> requests;  // the forwarded requests in this envelope
   };
   void Send(NodeId to, PeerChannel channel, Leaving& leaving);
 

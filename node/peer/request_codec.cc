@@ -32,13 +32,13 @@ RequestContext DecodeContext(Decoder& in, MonoTime now) {
   return context;
 }
 
-// What this node has found may be out of date where the request goes.
+// Omits a shard that this node looked up itself: the receiver may have a newer route.
 void EncodeTarget(const Target& target, std::string& out) {
   PutVarint(out, target.found ? 0 : target.shard.value());
   PutVarint(out, target.version);
 }
 
-// What arrives from a node was forwarded: it is served here or refused, never sent on.
+// A request from a peer was forwarded already, so this node either serves or refuses it.
 Target DecodeTarget(Decoder& in) {
   Target target;
   target.shard = ShardId(in.Varint());

@@ -1,6 +1,6 @@
-// What the directory's leader asks of the node that leads a shard: one small step, guarded by what
-// it was planned for, so that it may come late, twice or never. Whether it was done is seen in the
-// shard's next report.
+// An order from the directory's leader to a shard's leader. Each is one small step, conditional on
+// the state it was planned for, so it may safely be delayed, duplicated or lost. The shard's next
+// report shows whether it was executed.
 #ifndef FLOTILLA_NODE_PEER_SHARD_ORDER_H_
 #define FLOTILLA_NODE_PEER_SHARD_ORDER_H_
 
@@ -14,12 +14,12 @@
 
 namespace flotilla::node {
 
-// Members change, if the configuration that was set at `configuration` is still in force. A node
-// may be promoted in the same change in which another one is removed. With nobody named the same
-// configuration is set anew: what was ordered for the old one can do nothing any more.
+// Changes the members if the configuration set at index `configuration` is still in force. One
+// change may promote one node and remove another. An empty change commits the same configuration
+// again, which invalidates all orders for the old index.
 struct ChangeMembers {
   LogIndex configuration;
-  NodeId add_learner;  // none: nobody; so are the others
+  NodeId add_learner;  // may be none, like the next two
   NodeId promote;
   NodeId remove;
 

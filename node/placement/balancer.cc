@@ -12,28 +12,28 @@ namespace flotilla::node {
 namespace {
 
 constexpr Duration kLookInterval = std::chrono::milliseconds(200);
-// What was given up is not tried again at once: the reason may last.
+// The delay before an abandoned step is retried: the cause may persist.
 constexpr Duration kAvoidance = std::chrono::minutes(1);
-// In spans over which load is averaged: for so long a leader that was moved by it stays.
+// A leader that was moved because of load stays for this many load spans.
 constexpr int kSettledSpans = 20;
-// Likewise: after so long a shard is measured, or something is wrong.
+// A shard whose load is still unknown after this many load spans causes a warning.
 constexpr int kUnmeasuredSpans = 10;
-// A transaction takes 256 operations (kv::Limits): so many begins, so many ends, and for each of
-// these one that is forgotten.
+// A transaction holds 256 operations (kv::Limits). That covers this many begins, this many ends,
+// and the deletion of one old record for each end.
 constexpr size_t kMaxNews = 60;
 
 bool IsHandOver(const sharding::Step& step) {
   return std::holds_alternative<sharding::TransferLeader>(step);
 }
 
-// By the wall clocks of two nodes, which may differ: this is a courtesy, and nothing relies on it.
+// Compares the wall clocks of two nodes, which may differ. Correctness does not depend on it.
 bool WasCalledOff(const kv::OperationRecord& record, WallTime now) {
   if (record.state != kv::OperationState::kCancelled) return false;
   const Duration ago = now - record.ended;
   return ago < kCancelledFor && ago > -kCancelledFor;
 }
 
-// In a view of ViewOf(), which lists shards by id. Null: not there.
+// `view` comes from ViewOf(), which sorts shards by id. Returns null if the shard is missing.
 sharding::ShardView* FindIn(sharding::ClusterView& view, ShardId shard) {
   const auto found = std::lower_bound(
       view.shards.begin(), view.shards.end(), shard,
@@ -41,7 +41,7 @@ sharding::ShardView* FindIn(sharding::ClusterView& view, ShardId shard) {
   return found != view.shards.end() && found->shard == shard ? &*found : nullptr;
 }
 
-// Has the planner leave that alone, and whatever comes to the same.
+// Stops the planner from choosing this step or an equivalent one.
 void RuleOut(const sharding::Step& step, sharding::ShardView& shard) {
   if (const NodeId to = TargetOf(step); !to.is_none()) {
     shard.avoided.push_back(to);
@@ -69,7 +69,8 @@ kv::OperationRecord RecordOf(const sharding::Step& step, std::string_view cause,
   return record;
 }
 
-// Whether it was asked for since this node leads the directory; by a wall clock, for the log alone.
+// Whether an operator requested the step after this node became the directory's leader. Uses wall
+// clocks, so it is only for logging.
 bool IsYoung(const kv::OperationRecord& record, const ClusterReports& reports) {
   const Duration age = reports.wall_now - record.begun;
   return record.cause == kAskedFor && age < reports.now - reports.leading_since;
@@ -89,7 +90,7 @@ StepUnderWay UnderWay(const kv::OperationRecord& record, MonoTime now) {
 }  // namespace
 
 void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
-  // Until all that live have had time to say so, everybody would look alike.
+  // Live and dead nodes look alike until all live ones have had time to report.
   if (reports.now < next_look_ || !HasHeardAll(reports)) return;
   next_look_ = reports.now + kLookInterval;
   BeginAnew(reports.leading_since);
@@ -99,7 +100,7 @@ void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
   loads_.Note(shards, reports.now);
   NoteUnmeasured(reports, shards);
   EndSteps(reports, shards);
-  // Not by a view in which something counts as done that was given up.
+  // Plan only when all ends are recorded, or the view would count an abandoned step as done.
   if (options_.plans && !recording_ && news_.empty()) {
     const sharding::ClusterView view = View(reports, shards, replicas);
     AdoptLearners(reports, shards, view);
@@ -148,7 +149,7 @@ absl::StatusOr<kv::OperationRecord> Balancer::Asked(const sharding::Step& step,
   }
   const sharding::ShardClaim& claim = shard->second.claim;
   const kv::OperationRecord* const running = reports.directory.Running(shard->first);
-  // What runs already has changed what it would be judged by.
+  // Skip the check for a step that is already running: it has changed the state being checked.
   if (running == nullptr || running->step != step) {
     FLOTILLA_RETURN_IF_ERROR(CheckRequestedStep(step, shard->second, reports.directory,
                                                 [&](NodeId node) { return IsUp(node, reports); }));
@@ -162,7 +163,7 @@ void Balancer::TakeUp(const ClusterReports& reports, const Shards& shards) {
     if (!record.has_ended()) TakeUp(record, reports, shards);
   }
   if (recording_) return;
-  // The directory would not have it, or could not be changed.
+  // Drop the steps whose record the directory refused or failed to write.
   std::erase_if(under_way_, [](const auto& each) {
     return each.second.operation.is_none() && !IsHandOver(each.second.step);
   });
@@ -249,8 +250,8 @@ sharding::ClusterView Balancer::View(const ClusterReports& reports, const Shards
 void Balancer::NoteUnmeasured(const ClusterReports& reports, const Shards& shards) {
   for (const auto& [id, shard] : shards) {
     const NodeId leader = shard.claim.leader.node;
-    // Who leads a shard and is gone will not say. The directory's own load is its nodes', and not
-    // weighed.
+    // A leader that is down sends no load. The directory's own load comes from the nodes and is
+    // left out of balancing.
     const bool is_awaited = id != kv::kDirectoryShard && !leader.is_none() && IsUp(leader, reports);
     if (!is_awaited || loads_.Steady(id).has_value()) {
       unmeasured_.erase(id);
@@ -283,7 +284,7 @@ void Balancer::EndSteps(const ClusterReports& reports, const Shards& shards) {
   std::vector<ShardId> gone;
   for (auto& [id, under_way] : under_way_) {
     const bool hand_over = IsHandOver(under_way.step);
-    // What is not written down yet has not begun; what is being written down will be looked at.
+    // A step begins only once it is recorded. If a write is in flight, a later pass checks it.
     const bool writable = !recording_ && news_.ended.size() < kMaxNews;
     if (!hand_over && (under_way.operation.is_none() || under_way.ending || !writable)) continue;
     const auto found = shards.find(id);
@@ -310,8 +311,8 @@ void Balancer::End(ShardId shard, StepUnderWay& under_way, StepEnd end, MonoTime
       {.id = under_way.operation, .state = end.state, .reason = std::move(end.reason)});
 }
 
-// A person had them added, or an operation that did was given up. One that may be of use becomes a
-// voter; if that is one too many, the planner says which one is to go.
+// Takes over learners that an operator added or an abandoned operation left behind. A useful one is
+// promoted; if that makes one voter too many, the planner picks one to remove.
 void Balancer::AdoptLearners(const ClusterReports& reports, const Shards& shards,
                              const sharding::ClusterView& view) {
   for (const sharding::ShardView& shard : view.shards) {
@@ -364,9 +365,9 @@ void Balancer::Record(WallTime now) {
 
 void Balancer::OnRecorded(bool ok) {
   recording_ = false;
-  next_look_ = {};  // what is written down is carried on at once
+  next_look_ = {};  // act on the recorded steps at once
   if (ok) return;
-  // What has become of it the directory will say; until then it is looked at again.
+  // The directory will show whether the write took effect. Until then, keep checking the steps.
   for (auto& [shard, under_way] : under_way_) under_way.ending = false;
 }
 
@@ -375,7 +376,7 @@ void Balancer::SendOrders(const ClusterReports& reports, const Shards& shards) {
   for (const auto& [id, under_way] : under_way_) {
     const auto shard = shards.find(id);
     if (shard == shards.end()) continue;
-    // Its end may still have to wait for others to be written down.
+    // A step that has ended may still be waiting for its turn to be recorded.
     if (EndOf(under_way, &shard->second, reports.now, is_up).has_value()) continue;
     const std::optional<ShardOrder> order = NextOrder(under_way, shard->second, is_up);
     if (order.has_value()) port_.send(shard->second.claim.leader.node, *order);

@@ -1,13 +1,13 @@
-// Carries the planner's plans out, on the node that leads the directory: looks at the cluster, has
-// the most urgent steps begun, and tells the shards' leaders what is next, again and again until
-// their reports say that it is done.
+// Executes the planner's plans on the node that leads the directory. It inspects the cluster,
+// starts the most urgent steps, and resends the next order to each shard's leader until the
+// leader's reports show that the step is done.
 //
 //   planned --> its record is being written --> under way --> its end is being written --> gone
 //
-// Every step but a hand-over of leadership is an operation: the directory has it written down
-// before the first order goes out and until it has ended. What the directory says is what is under
-// way: a node that begins to lead it takes up what it finds there, and one whose record of a begin
-// or an end was lost looks at the directory again.
+// Every step except a leadership transfer is an operation: the directory records it from before the
+// first order until it has ended. The directory is the authority on what is running. A new leader
+// resumes the operations it finds there, and a leader that failed to record a begin or an end reads
+// the directory again.
 #ifndef FLOTILLA_NODE_PLACEMENT_BALANCER_H_
 #define FLOTILLA_NODE_PLACEMENT_BALANCER_H_
 
@@ -30,7 +30,7 @@
 
 namespace flotilla::node {
 
-// The step of an operation that was cancelled is not planned again for so long.
+// The planner avoids the step of a cancelled operation for this long.
 inline constexpr Duration kCancelledFor = std::chrono::minutes(10);
 
 struct BalancerOptions {
@@ -39,9 +39,9 @@ struct BalancerOptions {
   Duration down_after = std::chrono::seconds(5);
   // A node that left and is silent for so long is gone, and not just being restarted.
   Duration gone_after = std::chrono::seconds(15);
-  // Over which load is averaged (node/placement/load_watch.h).
+  // The period over which load is averaged (node/placement/load_watch.h).
   Duration load_span = std::chrono::seconds(30);
-  // Whether it begins anything itself. What is under way is carried on in any case.
+  // Whether the balancer starts steps of its own. It continues running steps either way.
   bool plans = true;
 };
 
@@ -49,9 +49,9 @@ class Balancer {
  public:
   struct Port {
     std::function<void(NodeId leader, const ShardOrder& order)> send;
-    // Has the directory write down what begins and ends; then it says whether that is durable.
+    // Records begun and ended operations in the directory. `done` reports whether they are durable.
     std::function<void(kv::OperationNews news, std::function<void(bool ok)> done)> record;
-    // A node that was to leave has nothing any more, and is silent.
+    // Called when a leaving node has lost its last replica and has gone silent.
     std::function<void(NodeId node)> forget;
   };
 
@@ -59,19 +59,19 @@ class Balancer {
       : options_(options), logger_(logger), port_(std::move(port)), loads_(options.load_span) {}
   ~Balancer() { *alive_ = false; }
 
-  // On every tick while this node leads the directory and has loaded it. Every shard is to have so
-  // many replicas.
+  // Call on every tick while this node leads the directory and has loaded it. `replicas` is the
+  // replication factor.
   void Tick(const ClusterReports& reports, uint32_t replicas);
-  // The directory is gone, with the leadership or for a moment: a change of it came to no known
-  // end.
+  // Call when the directory is unloaded: leadership was lost, or a write had an unknown outcome and
+  // the directory is being reloaded.
   void Forget();
 
-  // For a look at all that it would do if nothing else happened; begins nothing. kUnavailable until
-  // it has heard of all nodes that live and taken up what is under way.
+  // Returns the input for a preview of the whole plan, without starting any step. kUnavailable
+  // until the balancer has heard from all live nodes and resumed the running operations.
   absl::StatusOr<PlanBasis> Basis(const ClusterReports& reports, uint32_t replicas) const;
 
-  // The operation that a person's step would be, to be written down. kUnavailable as above;
-  // kNotFound: there is no such shard; and as of CheckRequestedStep.
+  // Returns the record to write for a step that an operator requested. Errors: kUnavailable as
+  // above, kNotFound for an unknown shard, and those of CheckRequestedStep.
   absl::StatusOr<kv::OperationRecord> Asked(const sharding::Step& step,
                                             const ClusterReports& reports) const;
 
@@ -83,9 +83,9 @@ class Balancer {
   bool HasHeardAll(const ClusterReports& reports) const {
     return reports.now >= reports.leading_since + options_.down_after;
   }
-  // As a new leader, unless it is one no longer.
+  // Resets the per-leadership state if `leading_since` has changed.
   void BeginAnew(MonoTime leading_since);
-  // What the directory says is under way, and what it says has ended.
+  // Syncs `under_way_` with the running and ended operations in the directory.
   void TakeUp(const ClusterReports& reports, const Shards& shards);
   void TakeUp(const kv::OperationRecord& record, const ClusterReports& reports,
               const Shards& shards);
@@ -93,7 +93,7 @@ class Balancer {
   void Measure(const Shards& shards, MonoTime now);
   void EndSteps(const ClusterReports& reports, const Shards& shards);
   void End(ShardId shard, StepUnderWay& under_way, StepEnd end, MonoTime now);
-  // As the planner is to see it: what was tried in vain, or called off, not long ago is ruled out.
+  // Returns the planner's view, with recently failed or cancelled steps ruled out.
   sharding::ClusterView View(const ClusterReports& reports, const Shards& shards,
                              uint32_t replicas) const;
   void NoteUnmeasured(const ClusterReports& reports, const Shards& shards);
@@ -114,18 +114,18 @@ class Balancer {
   Logger& logger_;
   const Port port_;
   std::map<ShardId, StepUnderWay> under_way_;
-  // To be written down, and whether something is being written: one thing after the other.
+  // Records waiting to be written, and whether a write is in flight. Writes go one at a time.
   kv::OperationNews news_;
   bool recording_ = false;
-  // What was tried in vain, and until when it is not tried again; expired ones go on every look.
+  // Failed placements, and when each may be retried. Every pass drops the expired entries.
   std::map<std::pair<ShardId, NodeId>, MonoTime> avoided_;
-  // Since when this node leads the directory, for what is known of that time alone: all below.
+  // When this node became the directory's leader. The state below covers only that leadership.
   MonoTime leading_since_;
   LoadWatch loads_;
-  // Whose load should be known and is not, and when the log is to say so: once, else never.
+  // Shards whose load is expected but still unknown, and when to log the one warning for each.
   std::map<ShardId, MonoTime> unmeasured_;
-  // Whose leader was moved for its load, and until when that is not done again: however load
-  // swings, a shard's writes seldom wait for it. Expired ones go on every look.
+  // Shards whose leader was moved because of load, and when it may be moved again. This keeps
+  // fluctuating load from stalling a shard's writes often. Every pass drops the expired entries.
   std::map<ShardId, MonoTime> settled_;
   MonoTime next_look_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

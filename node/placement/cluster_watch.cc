@@ -11,7 +11,7 @@ using sharding::NodeDuty;
 using sharding::NodeState;
 using sharding::ReplicaRole;
 
-// A restarted node reads its log back, and who leads a shard then keeps its clients waiting.
+// A restarted node replays its log, and would keep clients waiting if it led a shard meanwhile.
 bool IsSettling(NodeId node, const ClusterReports& reports, Duration down_after) {
   const auto connected = reports.connected_since.find(node);
   return connected != reports.connected_since.end() &&
@@ -24,7 +24,7 @@ std::vector<sharding::NodeView> NodesOf(const ClusterReports& reports, Duration 
     sharding::NodeView view{.node = node, .zone = record.zone, .weight = record.weight};
     const Duration silence = SilenceOf(node, reports);
     if (silence > down_after) {
-      // One that is to leave and does not answer has left: what it held is replaced at once.
+      // A leaving node that is silent counts as gone, so its replicas are replaced at once.
       if (record.duty == NodeDuty::kLeave) continue;
       view.state = NodeState::kDown;
       view.down_for = silence;
@@ -48,11 +48,11 @@ sharding::ShardView ShardOf(const ShardReport& shard) {
   bool learners = false;
   for (const sharding::ReplicaPlace& place : claim.configuration.replicas) {
     learners |= place.role == ReplicaRole::kLearner;
-    // One that failed is replaced by its own group, where it is.
+    // A failed replica still counts: its own group replaces it on the same node.
     view.replicas.push_back({.node = place.node, .role = place.role});
   }
-  // A shard that was just split off has not said who its members are; a joint configuration is on
-  // its way to another; a learner is somebody's work, or left over from work that will be taken up.
+  // A change is pending if a new child has yet to report its members, if the configuration is
+  // joint, or if there is a learner (part of a running change, or a leftover that will be adopted).
   if (claim.configuration.joint || learners || view.replicas.empty()) {
     view.pending = sharding::PendingChange{};
   }
@@ -63,8 +63,8 @@ void CountAsDone(const sharding::Step& step, sharding::ShardView& view) {
   const NodeId to = TargetOf(step);
   const NodeId from = SourceOf(step);
   view.pending = sharding::PendingChange{.from = from, .to = to};
-  // A leader counts where it goes, as a replica does: else one more would be sent after it, and
-  // back again. One whose replica moves hands over to the new one.
+  // Count a leader at its destination, like a replica. Otherwise the planner would send a second
+  // leader there and then move it back. A leader whose replica moves hands over to the new one.
   if (const auto* transfer = std::get_if<sharding::TransferLeader>(&step)) {
     view.leader = transfer->to;
   } else if (!from.is_none() && !to.is_none() && view.leader == from) {
@@ -91,7 +91,7 @@ std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports) {
   for (const auto& [node, heard] : reports.heard) {
     for (const ShardReport& said : heard.report.shards) {
       const auto shard = shards.find(said.claim.descriptor.shard);
-      // Only from who leads it, of the shard as it is now.
+      // Accept only the current leader's report on the current descriptor.
       if (shard == shards.end() || said.claim.leader != shard->second.claim.leader) continue;
       if (said.claim.descriptor != shard->second.claim.descriptor) continue;
       shard->second.claim.counters = said.claim.counters;
@@ -121,7 +121,7 @@ sharding::ClusterView ViewOf(const ClusterReports& reports,
     const auto step = under_way.find(shard);
     if (step == under_way.end()) continue;
     if (step->second.cancelled.has_value()) {
-      view.shards.back().pending = sharding::PendingChange{};  // on its way back
+      view.shards.back().pending = sharding::PendingChange{};  // being rolled back
     } else {
       CountAsDone(step->second.step, view.shards.back());
     }

@@ -15,7 +15,7 @@
 
 namespace flotilla::node {
 
-// As of one moment; what it refers to outlives it.
+// The reports at one moment. The referenced objects must outlive this.
 struct ClusterReports {
   const kv::Directory& directory;
   const std::map<NodeId, DirectoryKeeper::Heard>& heard;
@@ -37,8 +37,8 @@ std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports);
 // For how long a node has been silent.
 Duration SilenceOf(NodeId node, const ClusterReports& reports);
 
-// Without load: that is for LoadWatch to say. A shard with a step under way counts as it will be
-// when that is done. `down_after`: a node that is silent for longer is down.
+// Builds the view without load, which LoadWatch supplies. A shard with a running step appears as it
+// will be after that step. A node that is silent for longer than `down_after` is down.
 sharding::ClusterView ViewOf(const ClusterReports& reports,
                              const std::map<ShardId, ShardReport>& shards,
                              const std::map<ShardId, StepUnderWay>& under_way, uint32_t replicas,

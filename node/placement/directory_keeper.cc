@@ -13,7 +13,7 @@ namespace {
 
 // A transaction takes 256 operations at most (kv::Limits), and one of them is the version's.
 constexpr size_t kMaxMerged = 64;
-// Nodes that were heard of for so long are told of every change at once; others when they ask.
+// The keeper pushes every change to nodes that reported this recently. Others get it when they ask.
 constexpr Duration kListening = std::chrono::seconds(5);
 
 // Counters are not the directory's business: they would make every report a change.
@@ -63,7 +63,7 @@ void DirectoryKeeper::Tick(std::optional<Term> leads) {
   }
 }
 
-// What is known is not sure any more; what was asked for has not happened, as far as is known.
+// Drops the cached directory, which may be stale, and fails all pending requests.
 void DirectoryKeeper::Forget(const absl::Status& why) {
   ++epoch_;
   directory_.reset();
@@ -136,7 +136,7 @@ void DirectoryKeeper::OnReport(NodeId from, DirectoryReport report) {
       return Refuse(allowed.status());
     }
   }
-  // Nobody speaks for another leader, or for the directory.
+  // Ignore claims about the directory and about shards that another node leads.
   std::erase_if(report.shards, [from](const ShardReport& shard) {
     const NodeId leader = shard.claim.leader.node;
     return shard.claim.descriptor.shard == kv::kDirectoryShard ||
@@ -191,7 +191,7 @@ void DirectoryKeeper::Pump() {
   }
 }
 
-// False when it is over already.
+// Returns false if the request completed without a write.
 bool DirectoryKeeper::BeginRequest() {
   Request request = std::move(requests_.front());
   requests_.erase(requests_.begin());
@@ -236,7 +236,8 @@ kv::DirectoryChange DirectoryKeeper::MergeReports() {
   return change;
 }
 
-// What cannot be true together is looked at one by one; the rest comes again with the next reports.
+// Tries the claims one by one and takes the first that changes the map. The next reports repeat the
+// rest.
 absl::StatusOr<kv::DirectoryChange> DirectoryKeeper::ClaimFirst(
     const std::vector<sharding::ShardClaim>& claims) {
   absl::StatusOr<kv::DirectoryChange> change = kv::DirectoryChange();

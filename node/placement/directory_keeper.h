@@ -4,8 +4,8 @@
 //   not leading --> loading: a linearizable scan of all rows --> ready
 //   ready:  reports --> one change --> one transaction --> applied here, told to all
 //
-// One change is in flight at a time. A transaction that failed, or of which nobody can tell, sends
-// the keeper back to loading: what the shard holds is the truth.
+// One change is in flight at a time. If a transaction fails or its outcome is unknown, the keeper
+// reloads: the shard's contents are authoritative.
 #ifndef FLOTILLA_NODE_PLACEMENT_DIRECTORY_KEEPER_H_
 #define FLOTILLA_NODE_PLACEMENT_DIRECTORY_KEEPER_H_
 
@@ -40,7 +40,7 @@ class DirectoryKeeper {
     MonoTime at;
     uint64_t told = 0;  // the version of the map that it was sent
   };
-  // An empty change asks for nothing; an error is the caller's answer.
+  // An empty change writes nothing. An error is passed on to the caller.
   using MakeChange = std::function<absl::StatusOr<kv::DirectoryChange>(const kv::Directory&)>;
   using Done = std::function<void(const absl::Status&)>;
 
@@ -48,18 +48,18 @@ class DirectoryKeeper {
       : self_(self), clock_(clock), logger_(logger), port_(std::move(port)) {}
   ~DirectoryKeeper() { *alive_ = false; }
 
-  // On every tick: in which term this node leads the directory; nullopt when it does not.
+  // Call on every tick with the term in which this node leads the directory, or nullopt.
   void Tick(std::optional<Term> leads);
   void OnReport(NodeId from, DirectoryReport report);
-  // A change for a reason of its own. `done` when it is durable; kUnavailable when this node does
-  // not lead the directory, or nobody can tell what became of it.
+  // Makes a change that is independent of reports. `done` runs once it is durable, or with
+  // kUnavailable if this node does not lead the directory or the outcome is unknown.
   void Change(MakeChange make, Done done);
-  // Nothing that the node has said counts any more.
+  // Discards everything that the node has reported.
   void ForgetNode(NodeId node);
 
   // Null unless this node leads and has loaded it.
   const kv::Directory* directory() const { return directory_.has_value() ? &*directory_ : nullptr; }
-  // Since this node has led the directory.
+  // Each node's last report since this node became the directory's leader.
   const std::map<NodeId, Heard>& heard() const { return heard_; }
   MonoTime leading_since() const { return leading_since_; }
 
@@ -71,8 +71,8 @@ class DirectoryKeeper {
 
   void Forget(const absl::Status& why);
   void Load();
-  // Rows come page by page, each as of another moment: only between two equal versions of the
-  // directory do they fit together.
+  // Each page is read at a different moment. The pages are consistent only if the directory's
+  // version is the same before and after them.
   struct Loading {
     std::optional<kv::Row> version_before;
     std::vector<kv::Row> rows;
@@ -89,7 +89,7 @@ class DirectoryKeeper {
   void OnCommitted(const kv::DirectoryChange& change, const WriteReply& reply);
   void Tell(NodeId node, Heard& heard);
   void Refuse(const absl::Status& why);
-  // Wraps a callback that is void once the keeper is gone or has begun anew.
+  // Wraps a callback so that it does nothing once the keeper is destroyed or has started over.
   template <typename Callback>
   auto InThisEpoch(Callback callback);
 
@@ -100,17 +100,17 @@ class DirectoryKeeper {
 
   std::optional<Term> term_;
   MonoTime leading_since_;
-  // Counts the loads: answers to what was asked before the newest are void.
+  // Counts the loads. Replies to requests from an earlier epoch are ignored.
   uint64_t epoch_ = 0;
   bool loading_ = false;
   std::optional<kv::Directory> directory_;
-  // Of the change that is in flight.
+  // The callback of the change in flight.
   std::optional<Done> committing_;
   std::vector<Request> requests_;
   std::map<NodeId, Heard> heard_;
-  // Whose report has not been merged yet.
+  // Nodes whose reports have yet to be merged.
   std::set<NodeId> fresh_;
-  // Told once each: a contradiction stays one.
+  // Refusals already logged. A contradiction persists, so each is logged once.
   std::set<std::string> refused_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -13,12 +13,13 @@ namespace {
 // Collecting a report costs a little for every shard that is led here.
 constexpr Duration kLookInterval = std::chrono::milliseconds(100);
 constexpr Duration kReportInterval = std::chrono::seconds(1);
-// Every report is answered. Whoever has not answered one for so long is not asked alone any more.
+// Every report gets a reply. After this timeout the reporter looks for the leader again.
 constexpr Duration kPatience = std::chrono::milliseconds(500);
-// A report is a question as well, and not a small one.
+// The search for the leader sends whole reports, which are large, so the fan-out is limited.
 constexpr size_t kAskedAtOnce = 3;
 
-// What must be told at once. Counters and learners' progress change all the time, and can wait.
+// Whether a change must be reported at once. Counters and learners' progress change all the time,
+// and can wait.
 bool IsNews(DirectoryReport now, DirectoryReport before) {
   for (DirectoryReport* report : {&now, &before}) {
     report->map_version = 0;
@@ -81,15 +82,15 @@ NodeId DirectoryReporter::LeaderOf(const sharding::MappedShard& shard) const {
 }
 
 void DirectoryReporter::OnUpdate(const DirectoryUpdate& update) {
-  // Who points at us, who know better, or at nobody, has told nothing.
+  // Ignore an update that lacks a leader or merely points back at this node, which knows better.
   if (update.leader.is_none() || (update.leader == self_ && !update.news.has_value())) return;
-  // Word of mouth alone does not keep a leader alive.
+  // A second-hand mention of the same leader does not reset its timeout.
   if (update.news.has_value() || update.leader != leader_) unanswered_since_.reset();
-  // It has not heard of this node yet.
+  // The new leader has yet to hear from this node, so report at once.
   if (update.leader != leader_ && !update.news.has_value()) sent_at_ = MonoTime();
   leader_ = update.leader;
   if (!update.news.has_value()) return;
-  // A copy that is too old for the delta asks again, by its version.
+  // If the copy is too old for the delta, the next report requests one for its version.
   const absl::Status applied = map_.Apply(update.news->shards);
   if (!applied.ok() && !absl::IsFailedPrecondition(applied)) {
     logger_.Error("directory_update_refused",

@@ -2,11 +2,11 @@
 // it leads, at once when these change and otherwise now and then, and keeps a copy of the shard
 // map, by which it routes what it has no replica of.
 //
-// The directory hears of a new leader after the shard's members do, and may itself be without one
-// then. So what a member says of its leader counts until the map has a later one.
+// The directory learns of a new leader later than the shard's members do, and may be leaderless
+// itself at that time. So a leader named by a member is used until the map has a later one.
 //
-// The copy may lag: requests are routed by it, and machines refused that come under the id of a
-// node which it lists with another disk; nothing else is decided by it.
+// The copy may lag, so it has only two uses: routing requests, and refusing a machine that presents
+// a known node id with a different disk.
 #ifndef FLOTILLA_NODE_PLACEMENT_DIRECTORY_REPORTER_H_
 #define FLOTILLA_NODE_PLACEMENT_DIRECTORY_REPORTER_H_
 
@@ -31,8 +31,8 @@ class DirectoryReporter {
   DirectoryReporter(NodeId self, Clock& clock, Logger& logger, Send send)
       : self_(self), clock_(clock), logger_(logger), send_(std::move(send)) {}
 
-  // On every tick. `leader` is what a replica of the directory on this node says, none where it
-  // cannot tell; `others` are asked, a few at a time, as long as nobody knows the leader.
+  // Call on every tick. `leader` comes from this node's replica of the directory, or is none. While
+  // the leader is unknown, the reporter asks `others`, a few at a time.
   void Tick(NodeId leader, std::span<const NodeId> others,
             absl::FunctionRef<DirectoryReport()> make_report);
   void OnUpdate(const DirectoryUpdate& update);
@@ -60,7 +60,7 @@ class DirectoryReporter {
   std::map<NodeId, sharding::NodeRecord> nodes_;
   NodeId leader_;
   size_t next_other_ = 0;
-  // As members of the shards have named them.
+  // A leader that a member of the shard has named.
   struct NamedLeader {
     NodeId node;
     Term after;  // the term of the leader that the map had then
@@ -68,9 +68,9 @@ class DirectoryReporter {
   std::map<ShardId, NamedLeader> named_leaders_;
 
   std::optional<DirectoryReport> last_;
-  MonoTime looked_at_;  // whether something has changed
+  MonoTime looked_at_;  // the last check for changes
   MonoTime sent_at_;
-  // The first report after which neither news was heard nor of another leader.
+  // When the oldest unanswered report was sent. News or a different leader counts as an answer.
   std::optional<MonoTime> unanswered_since_;
 };
 

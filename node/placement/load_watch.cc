@@ -9,9 +9,9 @@ namespace flotilla::node {
 
 namespace {
 
-// In spans. The slow average follows a step to two thirds in so many.
+// The slow average covers two thirds of a step change in this many spans.
 constexpr int kSteadySpans = 10;
-// It counts when it was taken over so many.
+// The slow average is valid after this many spans.
 constexpr int kSteadyAfter = 4;
 // Samples are weighed by the load of their windows.
 constexpr double kSampleUnits = 1000;
@@ -52,8 +52,8 @@ void LoadWatch::Note(const ShardReport& shard, Measured& measured, MonoTime now)
       std::min(weight, 1.0) * (static_cast<double>(claim.counters.load) - measured.steady);
 }
 
-// Null unless it was measured for three quarters of the last span: some windows are lost, with a
-// message, or with a leader.
+// Returns null unless readings cover three quarters of the last span. The slack allows for windows
+// lost to dropped messages and leader changes.
 const LoadWatch::Measured* LoadWatch::Find(ShardId shard) const {
   const auto known = shards_.find(shard);
   if (known == shards_.end() || known->second.recent.empty()) return nullptr;

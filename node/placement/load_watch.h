@@ -1,9 +1,9 @@
-// How much load each shard has, by what their leaders report: what the directory's leader smooths,
-// because one window tells little, and forgets when it leads no more.
+// Tracks each shard's load from its leader's reports. The directory's leader smooths the readings,
+// because a single window is noisy, and drops them when it loses leadership.
 //
-// Two averages, for two uses. A split is there for good and wanted soon, so it goes by a mean over
-// one span, half a minute. A hand-over can be undone, and must not be: what swings within minutes
-// is to look even, so that goes by an average that takes ten spans to follow.
+// There are two averages. A split is permanent and needed soon, so it uses the mean over one span,
+// half a minute. Leadership must not flap when load swings within minutes, so transfers use a slow
+// average over ten spans.
 #ifndef FLOTILLA_NODE_PLACEMENT_LOAD_WATCH_H_
 #define FLOTILLA_NODE_PLACEMENT_LOAD_WATCH_H_
 
@@ -24,18 +24,18 @@ class LoadWatch {
  public:
   explicit LoadWatch(Duration span) : span_(span) {}
 
-  // At every look: what all shards say now. A window that was seen already counts no more.
+  // Call on every balancer pass with the current reports. Each window is counted once.
   void Note(const std::map<ShardId, ShardReport>& shards, MonoTime now);
   void Forget() { shards_.clear(); }
 
   // Requests per second. nullopt until the shard, with the arc that it has now, was measured for
   // most of the last span.
   std::optional<uint64_t> Recent(ShardId shard) const;
-  // Of these, those that are for one slot each; none that was not sampled.
+  // The part of Recent that is single-slot requests. Only sampled load counts.
   uint64_t Divisible(ShardId shard) const;
-  // At which slots, in a unit of its own. Ascending.
+  // The load by slot, in relative units. Ascending.
   std::vector<sharding::SlotSample> Samples(ShardId shard) const;
-  // The slow average. nullopt until it is one over several spans, or while Recent is.
+  // The slow average. nullopt until it covers several spans, and whenever Recent is nullopt.
   std::optional<uint64_t> Steady(ShardId shard) const;
 
  private:

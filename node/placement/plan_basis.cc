@@ -7,7 +7,7 @@ namespace flotilla::node {
 
 namespace {
 
-// Whether what comes of it is known before it has happened.
+// Whether the step's result is known in advance.
 bool HasOutcome(const StepUnderWay& under_way) {
   return !under_way.cancelled.has_value() &&
          !std::holds_alternative<sharding::SplitShard>(under_way.step);

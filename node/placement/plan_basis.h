@@ -1,5 +1,5 @@
-// What a preview is made of. Plain values and pure functions: a plan for thousands of shards takes
-// seconds, so it is made apart from the node's executor, of a basis that was taken there.
+// The input of a preview, as plain values and pure functions. A plan for thousands of shards takes
+// seconds, so the node captures the basis on its executor and computes the plan elsewhere.
 #ifndef FLOTILLA_NODE_PLACEMENT_PLAN_BASIS_H_
 #define FLOTILLA_NODE_PLACEMENT_PLAN_BASIS_H_
 
@@ -18,22 +18,22 @@
 
 namespace flotilla::node {
 
-// As if an operator had said so. kNotFound: the cluster has no such node. kInvalidArgument: a node
-// is named twice.
+// Returns the directory as if an operator had changed these duties. kNotFound: the cluster has no
+// such node. kInvalidArgument: a node is named twice.
 absl::StatusOr<kv::Directory> WithDuties(kv::Directory directory,
                                          std::span<const DutyChange> changes);
 
 struct PlanBasis {
   sharding::ClusterView view;
   sharding::PlannerOptions planner;
-  // As of PlanPreview.
+  // See PlanPreview for these fields.
   size_t under_way = 0;
   std::vector<ShardId> unsettled;
   bool begins = true;
 };
 
-// The balancer leaves a shard alone while it has a step under way; what is looked at here is what
-// follows, when these steps are done.
+// The balancer leaves a shard alone while it has a running step. The basis describes the cluster
+// after those steps, so that the preview shows what follows them.
 PlanBasis BasisOf(sharding::ClusterView view, const std::map<ShardId, StepUnderWay>& under_way);
 
 PlanPreview PreviewOf(const PlanBasis& basis);

@@ -47,8 +47,8 @@ std::optional<What> TakeAway(NodeId from, NodeId successor, const ShardClaim& sh
   return ChangeMembers{.configuration = shard.configuration.index, .remove = from};
 }
 
-// A voter that is up, keeps up, and is not the one that leaves; `preferred` if that is one, none if
-// there is none.
+// Returns a live, caught-up voter other than `leaving`: `preferred` if it qualifies, none if all
+// fail to.
 NodeId Successor(NodeId leaving, NodeId preferred, const ShardReport& shard,
                  absl::FunctionRef<bool(NodeId)> is_up) {
   NodeId any;
@@ -94,7 +94,8 @@ struct Next {
   }
 };
 
-// The way back. A joint change in force is finished first, and what it led to is judged then.
+// Picks the next order of a rollback. A joint change in force finishes first, and the rollback
+// starts from its result.
 struct Undo {
   const StepUnderWay& under_way;
   const ShardReport& shard;
@@ -102,11 +103,11 @@ struct Undo {
 
   std::optional<What> operator()(const MoveReplica& move) const {
     if (StandingOf(move.to, shard.claim) != Standing::kVoter) return WithoutLearner(move.to);
-    // Somebody took the old one's vote: there is no way back, and a short one to the end.
+    // The old replica has lost its vote, so a rollback is impossible. Finish the move instead.
     if (StandingOf(move.from, shard.claim) != Standing::kVoter) {
       return TakeAway(move.from, move.to, shard.claim);
     }
-    // The new one votes in addition, perhaps it leads; never is a voter less than before.
+    // The new replica is a voter and may lead. Remove it only if the original voter count remains.
     if (CountVoters(shard.claim) <= under_way.voters) return std::nullopt;
     const NodeId successor = Successor(move.to, move.from, shard, is_up);
     if (successor.is_none()) return std::nullopt;
@@ -120,7 +121,7 @@ struct Undo {
   }
 
  private:
-  // If it is not there it may be about to come, and what is still there about to go.
+  // Orders a change even if the learner is absent, to invalidate an add or a removal in flight.
   What WithoutLearner(NodeId node) const {
     const bool there = StandingOf(node, shard.claim) == Standing::kLearner;
     return ChangeMembers{.configuration = shard.claim.configuration.index,
@@ -201,7 +202,7 @@ size_t CountVoters(const ShardClaim& shard) {
 }
 
 bool IsOvertaken(const StepUnderWay& under_way, const ShardClaim& shard) {
-  if (shard.configuration.joint) return false;  // on its way to what will be judged
+  if (shard.configuration.joint) return false;  // wait for the final configuration
   if (std::holds_alternative<RemoveReplica>(under_way.step)) {
     return shard.configuration.index != under_way.configuration;
   }
@@ -210,7 +211,7 @@ bool IsOvertaken(const StepUnderWay& under_way, const ShardClaim& shard) {
            shard.descriptor.arc.IsCutBy(split->at);
   }
   const auto* move = std::get_if<MoveReplica>(&under_way.step);
-  // The new one is there, so the old one is one too many, unless another one has gone meanwhile.
+  // Once the new replica votes, the old one is surplus, unless another voter has left meanwhile.
   return move != nullptr && StandingOf(move->to, shard) == Standing::kVoter &&
          StandingOf(move->from, shard) == Standing::kVoter &&
          CountVoters(shard) <= under_way.voters;

@@ -1,6 +1,6 @@
-// How a step of the planner is carried out: nothing is remembered of what was ordered before, the
-// next order follows from what the shard says of itself now. So orders may get lost, and any leader
-// of the directory can go on where another one stopped.
+// Executes a step of the planner. The next order follows from the shard's current report, with no
+// memory of earlier orders. So orders may get lost, and any leader of the directory can continue
+// where another stopped.
 #ifndef FLOTILLA_NODE_PLACEMENT_PLAN_PROGRESS_H_
 #define FLOTILLA_NODE_PLACEMENT_PLAN_PROGRESS_H_
 
@@ -16,8 +16,8 @@
 
 namespace flotilla::node {
 
-// Since when a step is to be undone, by this leader of the directory, and the shard's configuration
-// at that time: orders that may still be on their way are for that one, or for one before it.
+// When this leader of the directory began to undo a step, and the shard's configuration at that
+// time. Orders still in flight are for that configuration or an earlier one.
 struct Cancelled {
   MonoTime at;
   LogIndex configuration;
@@ -27,12 +27,13 @@ struct Cancelled {
 struct StepUnderWay {
   sharding::Step step;
   MonoTime begun;              // or taken up, by this leader of the directory
-  MonoTime advanced_at;        // when it came further than before
-  uint64_t shard_version = 0;  // when it began, and so are the next two
+  MonoTime advanced_at;        // when it last made progress
+  uint64_t shard_version = 0;  // at the step's start, like the next two
   LogIndex configuration;
   size_t voters = 0;
   ShardId child;  // of a split
-  // Its record in the directory: none of a hand-over, and none until the record is durable.
+  // The step's record in the directory. None for a leadership transfer, or until the record is
+  // durable.
   kv::OperationId operation;
   std::optional<Cancelled> cancelled;
   // Its end is being recorded.
@@ -41,27 +42,27 @@ struct StepUnderWay {
   uint64_t shard_bytes = 0;  // as its leader said last
 };
 
-// Whether the voter has all there is, or nearly, by its leader's word. A leader that can say so of
-// no voter yet is taken to mean all.
+// Whether the leader reports the voter as caught up, or nearly. While the leader lists no voter as
+// caught up, all count as such.
 bool KeepsUp(NodeId voter, const ShardReport& shard);
 
-// Nothing is ordered before the directory knows of it, and nothing behind its end.
+// Orders may be sent only after the directory has recorded the step and before the step ends.
 bool MayOrder(const StepUnderWay& under_way);
 
 bool IsDone(const StepUnderWay& under_way, const sharding::ShardClaim& shard);
-// Whether nothing is left of it, and no order that is on its way can change that. Precondition: it
-// is cancelled.
+// Whether the step is fully rolled back, whatever orders are still in flight. Precondition: it is
+// cancelled.
 bool IsUndone(const StepUnderWay& under_way, const sharding::ShardClaim& shard);
 
-// How far its replica is; of one that is sent no snapshot yet, how much there will be.
+// Returns the new replica's progress. Before its snapshot starts, the total is the expected size.
 TransferMeter::Reading ProgressOf(const StepUnderWay& under_way);
 
 // Whether the shard has changed otherwise since the step was planned, so that going on might cost
 // it its quorum.
 bool IsOvertaken(const StepUnderWay& under_way, const sharding::ShardClaim& shard);
 
-// What carries it on, or undoes it once it is cancelled. None when there is nothing to do but wait.
-// Leadership goes to nodes that are up only.
+// Returns the order that advances the step, or undoes it once it is cancelled; nullopt if the
+// balancer can only wait. Leadership goes only to nodes that are up.
 std::optional<ShardOrder> NextOrder(const StepUnderWay& under_way, const ShardReport& shard,
                                     absl::FunctionRef<bool(NodeId)> is_up);
 
@@ -69,9 +70,9 @@ size_t CountVoters(const sharding::ShardClaim& shard);
 
 // The node that a step puts a replica on; none where it does not.
 NodeId TargetOf(const sharding::Step& step);
-// The node that it takes one from.
+// The node that a step removes a replica from.
 NodeId SourceOf(const sharding::Step& step);
-// The node that it is good for; none where none is.
+// The node that gains from a step, if any.
 NodeId BeneficiaryOf(const sharding::Step& step);
 
 }  // namespace flotilla::node

@@ -38,8 +38,8 @@ absl::Status CheckSource(NodeId from, const ShardClaim& shard) {
   return absl::FailedPreconditionError(Name(from) + " has no replica of the shard");
 }
 
-// Of what is left, a majority must be up, or the shard stands still until it is. Its leader has the
-// last word (raft/roles/leader_membership.cc), but then the operation would only wait.
+// A majority of the remaining voters must be up, or the shard would stall. The leader enforces this
+// too (raft/roles/leader_membership.cc), but there the operation would wait instead of failing.
 absl::Status CheckRest(NodeId from, const ShardReport& shard,
                        absl::FunctionRef<bool(NodeId)> is_up) {
   if (IsLearner(from, shard.claim)) return absl::OkStatus();
@@ -69,7 +69,7 @@ struct Check {
       return absl::InvalidArgumentError("a replica cannot be moved to where it is");
     }
     FLOTILLA_RETURN_IF_ERROR(CheckSource(move.from, shard));
-    // What is promoted for a learner would be one voter more.
+    // Replacing a learner with a promoted replica would add a voter.
     if (IsLearner(move.from, shard)) {
       return absl::FailedPreconditionError(Name(move.from) + " has no vote in the shard yet");
     }

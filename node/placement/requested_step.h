@@ -17,11 +17,10 @@ namespace flotilla::node {
 // kv::OperationRecord.cause of such an operation.
 inline constexpr std::string_view kAskedFor = "asked for";
 
-// Whether it fits the shard and the nodes as they are. kInvalidArgument: no such step can be asked
-// for, or the slot does not cut the shard. kNotFound: a node is not there. kFailedPrecondition: it
-// would change nothing, take away what is not there, bring a replica to a node that is to be
-// emptied, or leave the shard without a majority. kUnavailable: the shard is being changed just
-// now.
+// Checks the step against the current shard and nodes. kInvalidArgument: operators cannot request
+// this kind of step, or the slot fails to cut the shard. kNotFound: a node is missing.
+// kFailedPrecondition: the step would be a no-op, remove an absent replica, add one to a draining
+// node, or cost the shard its majority. kUnavailable: another change of the shard is in progress.
 absl::Status CheckRequestedStep(const sharding::Step& step, const ShardReport& shard,
                                 const kv::Directory& directory,
                                 absl::FunctionRef<bool(NodeId)> is_up);

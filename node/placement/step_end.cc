@@ -6,15 +6,15 @@ namespace {
 
 using kv::OperationState;
 
-// A hand-over takes an election timeout, or does not happen: whoever should lead is behind.
+// A leadership transfer completes within an election timeout, or fails because the target lags.
 constexpr Duration kHandOverLimit = std::chrono::seconds(10);
-// For a majority to flush, and for the leader to say that the shard is split.
+// The timeout for a majority to flush and for the leader to report the split.
 constexpr Duration kSplitLimit = std::chrono::minutes(2);
-// For a replica to go, its leader having found a successor.
+// The timeout for removing a replica, including the leader's search for a successor.
 constexpr Duration kRemovalLimit = std::chrono::minutes(10);
-// For a replica that is being filled to come any further.
+// The timeout for a new replica to make any progress.
 constexpr Duration kMoveLimit = std::chrono::hours(1);
-// For what was begun to be undone.
+// The timeout for a rollback.
 constexpr Duration kUndoLimit = std::chrono::minutes(10);
 
 Duration LimitOf(const sharding::Step& step) {

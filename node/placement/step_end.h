@@ -1,5 +1,5 @@
-// Whether a step that is under way has ended, and how. Every step ends: when it is done or undone,
-// when it fits the shard no more, or when it has come no further for long.
+// Decides whether a running step has ended, and how. Every step ends: it completes, is rolled back,
+// stops fitting the shard, or times out without progress.
 #ifndef FLOTILLA_NODE_PLACEMENT_STEP_END_H_
 #define FLOTILLA_NODE_PLACEMENT_STEP_END_H_
 
@@ -18,7 +18,7 @@ struct StepEnd {
   std::string reason;
 };
 
-// nullopt while it goes on. `shard` is null where nobody knows of it.
+// Returns nullopt while the step is running. `shard` is null if the shard is unknown.
 std::optional<StepEnd> EndOf(const StepUnderWay& under_way, const ShardReport* shard, MonoTime now,
                              absl::FunctionRef<bool(NodeId)> is_up);
 

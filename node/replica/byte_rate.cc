@@ -10,7 +10,7 @@ ByteRate::ByteRate(uint64_t bytes_per_second, const Clock& clock)
 MonoTime ByteRate::Reserve(uint64_t bytes) {
   const MonoTime now = clock_.Now();
   if (bytes_per_second_ == 0) return now;
-  // The bucket holds no more than a burst, however long nobody took anything.
+  // The bucket holds at most one burst, however long it was idle.
   paid_until_ = std::max(paid_until_, now - kBurst);
   const MonoTime leave_at = std::max(paid_until_, now);
   // A chunk is far smaller than what would overflow here, 16 GiB.

@@ -18,14 +18,13 @@ class ByteRate {
   // 0: no limit. The clock outlives this.
   ByteRate(uint64_t bytes_per_second, const Clock& clock);
 
-  // Takes so many bytes from the bucket; they may leave at the moment that is returned, which is
-  // not before now.
+  // Takes `bytes` from the bucket and returns when they may be sent: now or later.
   MonoTime Reserve(uint64_t bytes);
 
  private:
   const uint64_t bytes_per_second_;
   const Clock& clock_;
-  // When all that was taken is paid for; how far that is back is what the bucket holds.
+  // When all reservations are paid off. The time elapsed since then is the bucket's content.
   MonoTime paid_until_;
 };
 

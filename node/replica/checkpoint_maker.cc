@@ -42,7 +42,7 @@ void CheckpointMaker::Begin(const std::shared_ptr<Job>& job) {
 void CheckpointMaker::OnCheckpoint(const std::shared_ptr<Job>& job,
                                    absl::StatusOr<Applier::Copy> checkpoint) {
   if (job->wanted.expired()) {
-    // It was given up before there was anything to remove.
+    // The caller cancelled before the folder existed, so remove it here.
     Remove(job->folder);
   } else if (!checkpoint.ok()) {
     context_.env.logger.Warning(
@@ -61,7 +61,7 @@ void CheckpointMaker::Describe(const std::shared_ptr<Job>& job) {
   auto more = std::make_shared<absl::StatusOr<bool>>();
   bulk_.Run([job, more] { *more = job->describer->DescribeNext(); },
             [this, alive = std::weak_ptr<bool>(alive_), job, more] {
-              // Who gave it up has removed the folder.
+              // A caller that cancelled has removed the folder itself.
               if (!alive.expired() && !job->wanted.expired()) OnDescribed(job, *more);
             });
 }

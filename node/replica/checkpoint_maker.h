@@ -23,11 +23,11 @@ class CheckpointMaker {
   // All outlive this; the sequence is of kind kBulk.
   CheckpointMaker(ShardId group, Applier& applier, ReplicaContext& context, Sequence& bulk);
 
-  // After all that was put on the sequence before: what an earlier checkpoint leaves is gone then.
-  // Once `wanted` has expired nothing more is done, `done` does not run, and what was written is
-  // removed.
+  // Runs after all earlier jobs on the sequence, so an earlier checkpoint's files are gone by then.
+  // If `wanted` expires, the maker stops, skips `done` and removes what it wrote.
   void Make(std::string folder, std::weak_ptr<void> wanted, Done done);
-  // In the background, after what still reads from it; what fails is removed by the next start.
+  // Removes the folder in the background, after pending reads. On failure the next start removes
+  // it.
   void Remove(const std::string& folder) { leaving_.Remove(folder, bulk_); }
 
  private:
@@ -35,7 +35,7 @@ class CheckpointMaker {
 
   void Begin(const std::shared_ptr<Job>& job);
   void OnCheckpoint(const std::shared_ptr<Job>& job, absl::StatusOr<Applier::Copy> checkpoint);
-  // File by file: other work of the sequence gets in between.
+  // Handles one file per job, so that other work on the sequence can interleave.
   void Describe(const std::shared_ptr<Job>& job);
   void OnDescribed(const std::shared_ptr<Job>& job, const absl::StatusOr<bool>& more);
 

@@ -7,11 +7,11 @@ namespace flotilla::node {
 
 namespace {
 
-// Who prepares a split asks several times a second.
+// A leader that prepares a split repeats its request several times a second.
 constexpr Duration kKept = std::chrono::seconds(5);
 // Bulk work of others may be in the way of opening a draft for minutes.
 constexpr Duration kWaitedFor = std::chrono::seconds(3);
-// An engine whose flush has failed says nothing.
+// An engine does not report a failed flush, so the wait needs a timeout.
 constexpr Duration kFlushLimit = std::chrono::seconds(1);
 
 }  // namespace
@@ -74,7 +74,7 @@ void ChildPreparation::OnOpened(Generation generation, const absl::Status& opene
   if (is_wanted) draft_->stage = opened.ok() ? Stage::kFollowing : Stage::kFailed;
   if (!is_wanted || !opened.ok()) applier_.DropDraft(generation, nullptr, context_.env.disk);
   context_.request_turn(shard_);
-  // Nobody knows what a sync proves after one that failed, so it must not pass for tried and done.
+  // A sync after a failed sync is unreliable, so report damage instead of retrying.
   if (absl::IsDataLoss(opened)) damaged_(opened);
 }
 
@@ -85,7 +85,7 @@ void ChildPreparation::Tick() {
 void ChildPreparation::Drop() {
   if (!draft_.has_value()) return;
   Draft dropped = *std::exchange(draft_, std::nullopt);
-  if (dropped.stage == Stage::kFailed) return;  // and gone
+  if (dropped.stage == Stage::kFailed) return;  // already removed
   if (dropped.stage == Stage::kOpening) return applier_.CancelDraft(dropped.generation);
   applier_.DropDraft(dropped.generation, std::move(dropped.at_split), context_.env.disk);
 }

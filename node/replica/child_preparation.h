@@ -1,5 +1,5 @@
-// What a replica does for the child of a split before the split comes: on its executor, the way of
-// one draft (node/state/child_draft.h) from its beginning to the split, or to where it is dropped.
+// Prepares the child of an upcoming split. On the replica's executor, it manages one draft
+// (node/state/child_draft.h) from its creation until the split, or until the draft is dropped.
 //
 //   Want --> begun --> flushed --> opened --> follows --> at the split --> durable --> Take
 #ifndef FLOTILLA_NODE_REPLICA_CHILD_PREPARATION_H_
@@ -25,29 +25,28 @@ class ChildPreparation {
   ChildPreparation(ShardId shard, Applier& applier, ReplicaContext& context, Damaged damaged);
   ~ChildPreparation();
 
-  // Has a draft made of the shard's state in this version, unless one is on its way or has failed.
-  // Asked again and again while a split is wanted; when nobody asks any more the draft is dropped.
+  // Starts a draft of this version of the shard, unless one is in progress or has failed. Call it
+  // repeatedly while a split is wanted: the draft is dropped when the calls stop.
   void Want(ShardId child, uint64_t shard_version);
-  // Nothing is to be waited for: the draft goes along with the state, there will be none, or it has
-  // been waited for long enough.
+  // Whether the split can stop waiting: the draft follows the state, there will be no draft, or the
+  // wait has timed out.
   bool IsSettled(ShardId child) const;
-  // The state must be durable so far before the draft can be opened; none when it waits for no
-  // flush.
+  // The index up to which the state must be durable before the draft can be opened; nullopt unless
+  // the draft waits for a flush.
   std::optional<LogIndex> AwaitsFlush() const;
   void Flushed();
   void Tick();
   void Drop();
 
-  // After everything that was applied: `draft` is null, unless both it and the state stand at a
-  // split now.
+  // Call after every apply. `draft` is null unless both it and the state have reached a split.
   void OnSplit(std::unique_ptr<ChildDraft> draft);
-  // The draft stands at the split, is meant for this child, and is on its way to be durable.
+  // Whether this child's draft has reached the split and is being flushed.
   bool IsFlushing(ShardId child) const;
   struct Ready {
     Generation generation;
     Applier::Child child;
   };
-  // None while it is not durable up to the split, at `index`.
+  // Returns nullopt until the draft is durable up to the split at `index`.
   std::optional<Ready> Take(ShardId child, LogIndex index);
 
  private:
@@ -55,10 +54,10 @@ class ChildPreparation {
   struct Draft {
     ShardId child;
     Generation generation;
-    MonoTime waited_for_until;  // by the split
+    MonoTime waited_for_until;  // the split waits until then
     Stage stage = Stage::kBeginning;
-    LogIndex flush_upto;  // kFlushing
-    MonoTime drop_at;     // nobody wants it any more, or it does not become durable
+    LogIndex flush_upto;                   // kFlushing
+    MonoTime drop_at;                      // the timeout for the next Want, or for the flush
     std::unique_ptr<ChildDraft> at_split;  // set exactly in kAtSplit
   };
 

@@ -1,10 +1,10 @@
-// How old a replica's state may be: what a stale read says of itself.
+// Bounds the age of a replica's state, which a stale read reports as its lag.
 //
-// Only a read index tells. A leader confirms it by a round of evidence that began after the
-// question, so what the asking replica then knows to be in the state at that index is all that had
-// been acknowledged when it asked, by this leader or an earlier one, whatever was delayed since. No
-// other word proves as much: a message may have been on its way for long, a heartbeat's commit goes
-// no further than what its receiver has, and a new leader knows less than the old one promised.
+// Only a read index gives such a bound. The leader confirms it with a round that began after the
+// request. So the state at that index contains every write that this or an earlier leader had
+// acknowledged when the replica asked, whatever the delays since. Other signals prove less: a
+// message may be long delayed, a heartbeat's commit index is capped at what its receiver has, and a
+// new leader's commit index may trail what the old one acknowledged.
 #ifndef FLOTILLA_NODE_REPLICA_FRESHNESS_H_
 #define FLOTILLA_NODE_REPLICA_FRESHNESS_H_
 
@@ -17,9 +17,9 @@ namespace flotilla::node {
 
 class Freshness {
  public:
-  // The question of a read index was asked at `when`, and `index` is the answer: once that is
-  // applied, the state is as fresh as that moment was. While one answer waits to be applied, later
-  // ones that would have to wait are not noted.
+  // Records that a read index requested at `when` came back as `index`. Once that index is applied,
+  // the state is fresh as of `when`. While one answer waits to be applied, later ones that would
+  // also have to wait are ignored.
   void Confirmed(MonoTime when, LogIndex index, LogIndex applied);
   void Applied(LogIndex applied);
 

@@ -1,6 +1,6 @@
-// What a shard's leader measures of the load that it serves, window by window: how many requests,
-// and of some of them, picked at random, at which slots. Another leader, term or arc begins anew:
-// what was measured before says nothing of it.
+// Measures the load on a shard's leader, window by window: the number of requests, and the slots of
+// a random sample of them. A change of leader, term or arc restarts the measurement, because older
+// readings no longer apply.
 #ifndef FLOTILLA_NODE_REPLICA_LOAD_METER_H_
 #define FLOTILLA_NODE_REPLICA_LOAD_METER_H_
 
@@ -17,7 +17,7 @@
 
 namespace flotilla::node {
 
-// Who leads what.
+// One leadership of one version of the shard.
 struct Office {
   Term term;  // none: it does not lead
   uint64_t shard_version = 0;
@@ -35,13 +35,13 @@ class LoadMeter {
   // nullopt: the request is for no single slot.
   using SlotOf = absl::FunctionRef<std::optional<sharding::Slot>()>;
 
-  // `samples`: whether anybody will ask at which slots.
+  // `samples`: whether to sample the requests' slots.
   LoadMeter(Random random, bool samples, MonoTime now)
       : random_(random), samples_(samples), rate_(now) {}
 
   // A request is served. `slot_of` is called for the few that are picked.
   void Count(SlotOf slot_of);
-  // More often than once per window, and soon after the office has changed.
+  // Call more often than once per window, and soon after the office has changed.
   void Tick(MonoTime now, const Office& office);
   // The last whole window of this office.
   LoadReading Read(const Office& office) const;

@@ -1,7 +1,7 @@
-// What a leader does about replicas that their own nodes have declared unfit: a member that lost
-// acknowledged records may never vote or acknowledge again under its replica id, so it is removed,
-// its node added again as a learner under a new id, and promoted once it has caught up (design
-// brief, section 4, after corruption).
+// The leader's handling of replicas that their own nodes have declared unfit. A member that lost
+// acknowledged records could break its earlier promises, so it may never vote or acknowledge again
+// under its replica id. The leader removes it, adds its node again as a learner under a new id, and
+// promotes that once it has caught up.
 //
 // Only the first step needs the node's request. From then on the configuration itself says that the
 // node is to return (raft::Configuration::returning).
@@ -22,8 +22,8 @@ bool HasCaughtUp(const raft::RaftStatus& leader, const raft::Member& learner);
 
 class Repairs {
  public:
-  // How long a request counts; a node that means it repeats it about once a second. Without an end
-  // a replica that is sound after a restart would be removed all the same.
+  // How long a request stays valid; the node repeats it about once a second. Requests expire so
+  // that a replica that is healthy after a restart is kept.
   static constexpr Duration kRequestCounts = std::chrono::seconds(5);
 
   // The node says that its replica is unfit.

@@ -17,8 +17,7 @@ constexpr Duration kCalm = std::chrono::minutes(2);
 constexpr size_t kReadBytes = 8 << 20;
 constexpr int kMovedMax = 10;
 
-// Only the caller keeps it: no callback does anything once it is gone, and destroying it waits for
-// the job that runs.
+// The caller is the only owner. Destruction waits for the running job and disables all callbacks.
 class Reopening : public std::enable_shared_from_this<Reopening> {
   template <typename Callback>
   auto Alive(Callback callback) {
@@ -35,7 +34,7 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
         sequence_(
             context.env.sequences.NewSequence(SequenceSource::Use::kApply, context.env.executor)) {}
 
-  // What the replica had still to write when it stopped must be durable first.
+  // The records that the replica had queued when it stopped must be durable first.
   void Begin() {
     context_.log.Enqueue(shard_, storage::AppendRecord{.must_sync = false},
                          Alive([this] { Recall(); }));
@@ -82,8 +81,8 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
                              }));
   }
 
-  // The log moves entries out of segments that it wants to free, at any time: until that is durable
-  // they can be read nowhere.
+  // The log may at any time relocate entries out of segments that it wants to free. They are
+  // unreadable until the move is durable.
   void AwaitDurability() {
     const LogIndex next =
         group_.entries.empty() ? group_.snapshot.index.next() : group_.entries.back().index.next();
@@ -113,7 +112,7 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
     ReadEntries(group_.entries.back().index.next());
   }
 
-  // The last thing that happens: the caller lets go of it.
+  // Must be the last call: the caller releases this object in `done`.
   void Done(absl::StatusOr<ReplicaStart> start) {
     const ReplicaStarted done = std::move(done_);
     const std::shared_ptr<Reopening> self = shared_from_this();
@@ -129,7 +128,7 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
   LogIndex last_;
   int moved_ = 0;  // how often entries were on the move
   ReplicaState state_;
-  // The last member: its jobs use the others.
+  // Declared last, because its jobs use the other members.
   const std::unique_ptr<Sequence> sequence_;
 };
 

@@ -1,6 +1,6 @@
-// A replica that stopped for a reason that may pass (no space, too many open files, an engine whose
-// background job failed) begins again in the same process: its engine is opened anew, and what the
-// engine lacks is applied again from the log. Nothing is lost, so nobody is asked for help.
+// Restarts, within the process, a replica that stopped on a transient error (a full disk, too many
+// open files, a failed background job of the engine). It reopens the engine and reapplies the
+// missing entries from the log. All data is intact, so peers are not involved.
 #ifndef FLOTILLA_NODE_REPLICA_REPLICA_REOPEN_H_
 #define FLOTILLA_NODE_REPLICA_REPLICA_REOPEN_H_
 
@@ -24,9 +24,8 @@ class ReopenBackoff {
   Duration delay_{};
 };
 
-// Does for one replica what a restart would. Preconditions: it lives in the log, is not suspect,
-// and does not run: its engine is closed. The work goes on as long as the caller keeps what is
-// returned.
+// Does for one replica what a restart would. Preconditions: the replica is live in the log, is not
+// suspect, and is stopped with its engine closed. Dropping the returned handle cancels the work.
 std::shared_ptr<void> ReopenReplica(ShardId shard, ReplicaContext& context, ReplicaStarted done);
 
 }  // namespace flotilla::node

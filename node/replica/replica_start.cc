@@ -23,7 +23,7 @@ kv::AppliedState FoundingState(const sharding::ShardDescriptor& descriptor,
   state.term = kFoundingTerm;
   state.descriptor = descriptor;
   const FoundingPlan& plan = context.folder.identity().plan;
-  // The directory's rows and transactions are not a client's.
+  // Client limits do not apply to the directory's rows and transactions.
   if (descriptor.shard != kv::kDirectoryShard) state.limits = plan.limits;
   state.session_limits = plan.session_limits;
   const FoundingGroup group = FoundersOf(descriptor.shard, context.folder.identity());
@@ -45,8 +45,8 @@ raft::Member OwnMember(const raft::Configuration& configuration, NodeId node) {
   return {};
 }
 
-// One founding replica on its way. Only the caller keeps it: no callback does anything once it is
-// gone, and destroying it waits for the job that runs.
+// Creates one founding replica. The caller is the only owner. Destruction waits for the running job
+// and disables all callbacks.
 class Founding : public std::enable_shared_from_this<Founding> {
  public:
   Founding(const sharding::ShardDescriptor& descriptor, ReplicaContext& context,
@@ -73,7 +73,7 @@ class Founding : public std::enable_shared_from_this<Founding> {
 
  private:
   absl::Status WriteStateNow() {
-    // Nothing new begins where there is hardly room for what is there.
+    // Refuse a new replica on a nearly full disk.
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free,
                               context_.env.disk.FreeBytes(context_.options.data_folder));
     if (free < context_.options.disk_reserve_bytes / 2) {
@@ -93,7 +93,7 @@ class Founding : public std::enable_shared_from_this<Founding> {
     return engine_->Flush();
   }
 
-  // An engine that fails in the background says so only when it is asked.
+  // Polls the engine, which reports a background failure only when asked.
   void WatchFlush() {
     context_.env.executor.PostAt(context_.env.clock.Now() + kFlushWatch, [weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->AskEngine();
@@ -148,7 +148,7 @@ class Founding : public std::enable_shared_from_this<Founding> {
                     });
   }
 
-  // Nothing names this state, and the next attempt writes another one.
+  // Removes the state: the log does not refer to it, and the next attempt writes a new one.
   void Fail(const absl::Status& why) {
     is_written_ = true;
     sequence_->Run(
@@ -159,7 +159,7 @@ class Founding : public std::enable_shared_from_this<Founding> {
         [this, why] { Done(why); });
   }
 
-  // The last thing that happens: the caller lets go of it.
+  // Must be the last call: the caller releases this object in `done`.
   void Done(absl::StatusOr<ReplicaStart> start) {
     const ReplicaStarted done = std::move(done_);
     done(std::move(start));
@@ -171,9 +171,9 @@ class Founding : public std::enable_shared_from_this<Founding> {
   ReplicaContext& context_;
   ReplicaStarted done_;
   std::unique_ptr<storage::Engine> engine_;
-  // Or given up: the engine has nothing more to say.
+  // Also set on failure: either way the engine needs no more polling.
   bool is_written_ = false;
-  // The last member: its jobs use the others.
+  // Declared last, because its jobs use the other members.
   const std::unique_ptr<Sequence> sequence_;
 };
 

@@ -9,11 +9,11 @@ namespace flotilla::node {
 
 namespace {
 
-// A sender that means it says something twice a second, whatever it waits for. As long as that one
-// waits for an answer.
+// A live sender sends something twice a second, even while it waits. This timeout equals the
+// sender's timeout for a reply.
 constexpr Duration kSlotKept = std::chrono::seconds(15);
 
-// The last of a disk is for what is here already.
+// The last free space is reserved for existing replicas.
 absl::Status CheckSpace(Disk& disk, const std::string& folder, uint64_t least) {
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk.FreeBytes(folder));
   if (free >= least) return absl::OkStatus();
@@ -29,7 +29,8 @@ SnapshotReceiver::SnapshotReceiver(ShardId group, ReplicaContext& context, Recei
       leaving_(context.env.disk, context.retired),
       bulk_(context.env.sequences.NewSequence(SequenceSource::Use::kBulk, context.env.executor)) {}
 
-// Nobody else knows of what came so far. Once all is there the log may name it.
+// Removes a partial snapshot, which only the receiver knows of. A complete one stays, because the
+// log may refer to it.
 SnapshotReceiver::~SnapshotReceiver() {
   bulk_.reset();  // waits for what is being written
   if (!transfer_.has_value() || transfer_->finishing) return;
@@ -54,7 +55,7 @@ void SnapshotReceiver::OnOffer(const SnapshotOffer& offer,
       const bool waits = !transfer_->ticket.empty() && !transfer_->ticket.granted();
       return Answer(waits ? SnapshotAnswer::Kind::kWait : SnapshotAnswer::Kind::kContinue);
     }
-    // A leader of an older term is no leader any more; and what is about to become live stays.
+    // Ignore a deposed leader's offer, and keep a snapshot that is about to become live.
     if (offer.term < transfer_->term || transfer_->finishing) return;
     RemoveFolder();
   }
@@ -82,7 +83,7 @@ void SnapshotReceiver::Queue() {
 
 void SnapshotReceiver::StartWriting() {
   if (transfer_->writer != nullptr) {
-    // It had to wait a second time, after a silence.
+    // The transfer resumes after it lost its slot in a timeout.
     Answer(SnapshotAnswer::Kind::kContinue);
     return;
   }
@@ -105,10 +106,10 @@ void SnapshotReceiver::StartWriting() {
 void SnapshotReceiver::OnData(SnapshotData data) {
   if (!transfer_.has_value() || transfer_->id != data.transfer || transfer_->finishing) return;
   transfer_->heard = context_.env.clock.Now();
-  // After a silence others may receive in its place; the next offer asks for a slot again.
+  // A transfer that timed out has lost its slot; the next offer requests one again.
   if (!transfer_->ticket.granted() || transfer_->writer == nullptr) return;
-  // What was sent again because it took long to write would only fill the memory; and behind a gap
-  // the sender begins again by itself.
+  // Drop duplicates resent during a slow write, which would only fill memory. Drop chunks after a
+  // gap too: the sender retransmits them by itself.
   const uint64_t end = data.offset + data.data.size();
   if (data.offset > transfer_->queued || end <= transfer_->queued) return;
   transfer_->queued = end;
@@ -172,7 +173,7 @@ void SnapshotReceiver::Tick() {
   if (!transfer_.has_value()) return;
   const Duration silence = context_.env.clock.Now() - transfer_->heard;
   if (silence > kSlotKept) transfer_->ticket.GiveBack();
-  // As long as the sender keeps its checkpoint, and nothing that may become live.
+  // Keep the data as long as the sender keeps its checkpoint, and always if it may become live.
   if (silence <= kSlotKept + context_.options.snapshot_keep || transfer_->finishing) return;
   RemoveFolder();
   transfer_.reset();
@@ -189,7 +190,7 @@ void SnapshotReceiver::Discard(SnapshotAnswer::Kind kind) {
   transfer_.reset();
 }
 
-// After what is still being written to it; what fails is cleaned up by the next start.
+// Runs after pending writes to the folder. On failure the next start removes it.
 void SnapshotReceiver::RemoveFolder() {
   leaving_.Remove(context_.folder.GenerationPath(group_, transfer_->generation), *bulk_);
 }

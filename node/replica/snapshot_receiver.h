@@ -2,9 +2,8 @@
 // hands it over when every file has been verified and synced. One transfer at a time; a newer offer
 // replaces an older one. Until the log names the generation, the folder is garbage.
 //
-// What was received stays for a while when the sender falls silent: if it comes back with the same
-// transfer, which is named by its id and its manifest, that goes on where it was. A restart forgets
-// it.
+// The receiver keeps partial data for a while when the sender falls silent. If the sender returns
+// with the same transfer (same id and manifest), the transfer resumes. A restart discards the data.
 #ifndef FLOTILLA_NODE_REPLICA_SNAPSHOT_RECEIVER_H_
 #define FLOTILLA_NODE_REPLICA_SNAPSHOT_RECEIVER_H_
 
@@ -34,17 +33,17 @@ class SnapshotReceiver {
   SnapshotReceiver(ShardId group, ReplicaContext& context, Received received);
   ~SnapshotReceiver();
 
-  // Precondition: the offer is for this replica and its snapshot is news to it.
+  // Precondition: the offer is for this replica and is ahead of its state.
   void OnOffer(const SnapshotOffer& offer, const storage::SnapshotManifest& manifest);
   void OnData(SnapshotData data);
   // The received snapshot is live: tells the sender, and forgets it.
   void Installed();
-  // It is of no use: tells the sender, forgets it and removes its folder.
+  // Rejects the snapshot: tells the sender, forgets the transfer and removes its folder.
   void Discard(SnapshotAnswer::Kind kind);
-  // A sender that is silent loses its slot to others, and in the end what it has sent.
+  // Times out a silent sender: first frees its slot, later deletes its data.
   void Tick();
-  // What is about to become live, and may be named by the log: whoever removes the replica removes
-  // this, too. None when there is nothing.
+  // The generation that is about to become live, or none. The log may refer to it, so a caller that
+  // removes the replica must remove it too.
   Generation finishing() const {
     return transfer_.has_value() && transfer_->finishing ? transfer_->generation : Generation();
   }
@@ -56,13 +55,12 @@ class SnapshotReceiver {
     Term term;
     storage::SnapshotManifest manifest;
     Generation generation;
-    // Its share of what the node receives at once, or its place in the queue; empty after a
-    // silence.
+    // One of the node's receive slots, or a place in their queue; empty after a timeout.
     TransferSlots::Ticket ticket;
     // On the bulk sequence only; shared with its jobs. Null until it was first granted a slot.
     std::shared_ptr<storage::SnapshotWriter> writer;
-    // Invariant: written <= queued, which is the end of what the writer was given. What lies
-    // between is in memory, and never more than the sender's window: it goes by what is written.
+    // Invariant: written <= queued, the end of the data given to the writer. The bytes in between
+    // are in memory. The sender's window bounds them, because only written bytes are acknowledged.
     uint64_t written = 0;
     uint64_t queued = 0;
     bool finishing = false;

@@ -17,7 +17,7 @@ constexpr Duration kInterruptedAfter = 3 * kResendAfter;
 constexpr Duration kGiveUpAfter = std::chrono::seconds(15);
 constexpr int kAttempts = 3;
 
-// A folder that RemoveUnnamedGenerations takes for what it is after a crash: garbage.
+// The name makes RemoveUnnamedGenerations delete the folder after a crash.
 std::string CheckpointFolder(const DataFolder& folder, ShardId group, uint64_t transfer) {
   return JoinPath(folder.ShardPath(group), "checkpoint-" + std::to_string(transfer));
 }
@@ -34,7 +34,8 @@ SnapshotSender::SnapshotSender(ShardId group, raft::Member self, Applier& applie
       bulk_(context.env.sequences.NewSequence(SequenceSource::Use::kBulk, context.env.executor)),
       checkpoints_(group, applier, context, *bulk_) {}
 
-// The replica may have been removed while a checkpoint was kept: nobody else knows of it.
+// Removes the remaining checkpoints, which only the sender knows of: the replica may have been
+// removed while one was kept.
 SnapshotSender::~SnapshotSender() {
   bulk_.reset();  // waits for what still reads
   for (const auto& [id, transfer] : transfers_) context_.retired.RemoveFolder(transfer.folder);
@@ -88,7 +89,7 @@ void SnapshotSender::Begin(Transfer& transfer) {
     Offer(transfer);
     return;
   }
-  // Not before: a checkpoint that waits holds back disk space and the log.
+  // Make the checkpoint only now: while queued it would pin disk space and the log.
   checkpoints_.Make(transfer.folder, transfer.wanted,
                     [this, id = transfer.id](absl::StatusOr<storage::SnapshotManifest> manifest) {
                       OnMade(id, std::move(manifest));
@@ -162,8 +163,8 @@ void SnapshotSender::Send(uint64_t id, storage::SnapshotChunk chunk) {
   if (transfer == nullptr) return;
   transfer->busy = false;
   if (!transfer->running()) return;
-  // One that was read before a resend moved `next` back is as good as any: order is restored by the
-  // receiver, which ignores what it has.
+  // A chunk read before a resend moved `next` back is safe to send: the receiver restores the order
+  // and ignores duplicates.
   if (chunk.offset == transfer->next) transfer->next += chunk.data.size();
   transfer->last_sent = context_.env.clock.Now();
   context_.metrics.snapshot_bytes_sent.Add(chunk.data.size());
@@ -252,7 +253,7 @@ void SnapshotSender::Resume(Transfer& transfer, Term term) {
 void SnapshotSender::Pause(uint64_t id) {
   Transfer& transfer = *Find(id);
   if (transfer.paused_since.has_value()) return;
-  // What is not there yet is made anew sooner than it is worth keeping.
+  // An unfinished checkpoint is cheaper to make again than to keep.
   if (!transfer.manifest.has_value() || context_.options.snapshot_keep == Duration::zero()) {
     return Finish(id, /*ok=*/false);
   }
@@ -268,8 +269,8 @@ void SnapshotSender::Pause(uint64_t id) {
   context_.request_turn(group_);
 }
 
-// A disk may fail one read and not the next. A leader that cannot read its state ever again would
-// leave its peers behind for good; it must go, and be repaired by them.
+// A read error may be transient. But a leader whose state stays unreadable would leave its peers
+// behind for good, so after several failures it stops and they repair it.
 void SnapshotSender::GiveUp(uint64_t id, const absl::Status& why) {
   Finish(id, /*ok=*/false);
   if (absl::IsDataLoss(why) && ++unreadable_ >= kAttempts) damaged_(why);

@@ -10,8 +10,8 @@
 //      '------------------ paused <----------'
 //                            '--> removed, when nobody came back for it
 //
-// A paused transfer is only its checkpoint. It goes on, under the same id, where the receiver is,
-// which knows it if it still has the first part, and takes it from the beginning if not.
+// A paused transfer holds only its checkpoint. It resumes under the same id at the receiver's
+// offset, which is zero if the receiver has dropped the first part.
 #ifndef FLOTILLA_NODE_REPLICA_SNAPSHOT_SENDER_H_
 #define FLOTILLA_NODE_REPLICA_SNAPSHOT_SENDER_H_
 
@@ -45,21 +45,20 @@ class SnapshotSender {
                  Finished finished, Damaged damaged);
   ~SnapshotSender();
 
-  // Goes on with what an older term, or a long silence, has interrupted if that is still of use;
-  // else it is removed first: there are never two checkpoints for one peer.
+  // Resumes a transfer that a term change or a timeout interrupted, if it is still useful.
+  // Otherwise removes it first, so each peer has at most one checkpoint.
   void Start(const raft::SnapshotRequest& request);
   void OnAnswer(const SnapshotAnswer& answer);
-  // Says again and again what is offered, which also shows the receiver that somebody is there, and
-  // pauses for peers that are silent for long. How long this node itself takes to read its state,
-  // or has to wait for its turn, does not matter. Ends what is for somebody who is no member any
-  // more, and would only keep others waiting.
+  // Repeats the offers, which also serve as keepalives, and pauses transfers whose peer has timed
+  // out. Time that this node spends reading its state or waiting for its turn does not count. Ends
+  // transfers to removed members, which would only keep others waiting.
   void Tick(const raft::Configuration& members);
-  // This node leads no more. Perhaps it will again.
+  // Call when this node loses leadership. The transfers can resume if it leads again.
   void PauseAll();
-  // Nothing will ever be sent again.
+  // Ends all transfers permanently.
   void AbortAll();
 
-  // Of what is being sent to that member, in bytes; nothing of nothing where nothing is.
+  // The progress of the transfer to that member, in bytes; 0 of 0 if there is none.
   LearnerProgress ProgressTo(const raft::Member& member) const;
 
   // The log must be kept from here: it is what the receivers of checkpoints need next.
@@ -71,7 +70,7 @@ class SnapshotSender {
     raft::Member to;
     Term term;
     std::string folder;
-    // Its share of the node's sends, or its place in their queue; empty while paused.
+    // One of the node's send slots, or a place in their queue; empty while paused.
     TransferSlots::Ticket ticket;
     // Expires with the transfer.
     std::shared_ptr<bool> wanted;
@@ -85,10 +84,10 @@ class SnapshotSender {
     // A chunk is being read, or waits until the limit of bytes per second lets it go.
     bool busy = false;
     bool throttled = false;  // by that limit, at least once
-    // Since then nothing was heard of the peer although it had something to answer.
+    // Since when the peer has owed a reply.
     MonoTime silent_since;
     MonoTime last_sent;
-    // Where the receiver is may be news.
+    // The receiver's offset may differ from the last one it reported.
     bool interrupted = false;
     std::optional<MonoTime> paused_since;
 

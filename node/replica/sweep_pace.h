@@ -1,6 +1,6 @@
-// How many rows a sweep looks at. Where earlier splits have left much that is deleted and not yet
-// gone (space_reclaimer.h), an engine passes a hundred such rows to reach the next one, and nothing
-// else is applied meanwhile: so pages are as large as takes a few milliseconds.
+// Chooses how many rows a sweep examines. If earlier splits left many deleted rows uncompacted
+// (space_reclaimer.h), the engine skips a hundred of them per live row, and other entries wait to
+// be applied meanwhile. So pages are sized to take a few milliseconds.
 #ifndef FLOTILLA_NODE_REPLICA_SWEEP_PACE_H_
 #define FLOTILLA_NODE_REPLICA_SWEEP_PACE_H_
 

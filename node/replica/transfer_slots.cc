@@ -22,7 +22,7 @@ struct TransferSlots::State {
   std::deque<std::shared_ptr<Claim>> waiting;
 };
 
-// Not at once: whoever gives a slot back is in the middle of something.
+// Posts the callback, to avoid re-entering the code that is releasing its slot.
 void TransferSlots::State::GrantNext() {
   if (waiting.empty() || !HasFree()) return;
   const std::shared_ptr<Claim> next = std::move(waiting.front());

@@ -1,5 +1,5 @@
-// How many transfers run at once on a node; who comes too late waits in order. One for the
-// snapshots that it sends, one for those that it receives. On the node's executor only.
+// Limits the concurrent transfers on a node; the rest wait in FIFO order. A node has one instance
+// for sending snapshots and one for receiving them. On the node's executor only.
 #ifndef FLOTILLA_NODE_REPLICA_TRANSFER_SLOTS_H_
 #define FLOTILLA_NODE_REPLICA_TRANSFER_SLOTS_H_
 
@@ -27,7 +27,7 @@ class TransferSlots {
 
     bool empty() const { return claim_ == nullptr; }
     bool granted() const;
-    // The first that waits gets what was held. The ticket is empty afterwards.
+    // Passes a held slot to the first waiter. The ticket is empty afterwards.
     void GiveBack();
 
    private:
@@ -39,11 +39,11 @@ class TransferSlots {
     std::shared_ptr<Claim> claim_;
   };
 
-  // With a limit of 0 nobody ever waits. The executor outlives all tickets.
+  // A limit of 0 means unlimited. The executor outlives all tickets.
   TransferSlots(size_t limit, Executor& executor);
 
-  // Granted at once while a slot is free; else `granted` runs when one is, and not if the ticket is
-  // given back before.
+  // The ticket is granted at once if a slot is free. Otherwise `granted` runs when one becomes
+  // free, unless the ticket is given back first.
   Ticket Join(Task granted);
 
  private:

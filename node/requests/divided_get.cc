@@ -50,7 +50,7 @@ std::vector<PendingRead> DivideGet(PendingRead batch, const std::vector<KeyPlace
   all->batch = std::move(batch);
   all->missing = parts.size();
   all->max_bytes = max_bytes;
-  // Each part goes its own way, and what is refused then is refused for good.
+  // Each part is retried separately, so an error of the whole batch is final.
   const Pursuit pursuit{.keeper = std::exchange(all->batch.pursuit.keeper, nullptr)};
   const ReadRequest& request = all->batch.request;
   const std::vector<std::string>& keys = std::get<kv::BatchGet>(request.read.operation).keys;
@@ -78,7 +78,8 @@ std::vector<KeyPlaces> HalvesBySlot(const std::vector<std::string>& keys) {
   slots.reserve(keys.size());
   for (size_t i = 0; i < keys.size(); ++i) slots.emplace_back(sharding::SlotOf(keys[i]), i);
   std::sort(slots.begin(), slots.end());
-  // No slot is cut: the upper half begins with the middle one, or behind it where it is the first.
+  // A slot's keys stay together. The upper half begins at the median slot, or after it if that is
+  // also the first slot.
   const sharding::Slot middle = slots[slots.size() / 2].first;
   const bool begins_there = middle != slots.front().first;
   std::vector<KeyPlaces> halves(2);

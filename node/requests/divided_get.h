@@ -1,6 +1,6 @@
-// A batch of gets whose keys are of several shards: a batch for each, and one answer made of
-// theirs. Keys of one shard are read in one state; what all of them have in common is only how old
-// it may be.
+// Divides a batch of gets that spans several shards into one batch per shard, and merges the
+// replies. Keys of one shard are read from one state. Across shards, only the freshness guarantee
+// is shared.
 #ifndef FLOTILLA_NODE_REQUESTS_DIVIDED_GET_H_
 #define FLOTILLA_NODE_REQUESTS_DIVIDED_GET_H_
 
@@ -21,8 +21,8 @@ using KeyPlaces = std::vector<size_t>;
 std::vector<PendingRead> DivideGet(PendingRead batch, const std::vector<KeyPlaces>& parts,
                                    uint64_t max_bytes);
 
-// For a batch that no single shard takes although this node knows of only one: two parts by slots,
-// which may be divided again. One part where all keys share a slot.
+// Divides the keys in two by slot, for a batch that was refused although this node maps it to one
+// shard. The halves may be divided again. Returns one part if all keys share a slot.
 std::vector<KeyPlaces> HalvesBySlot(const std::vector<std::string>& keys);
 
 }  // namespace flotilla::node

@@ -9,11 +9,11 @@ namespace flotilla::node {
 
 namespace {
 
-// The other node answers so much before the deadline that its word, and not ours, counts: it knows
-// what has become of a write.
+// The peer's deadline is up to this much earlier than ours, so that its reply beats our timeout:
+// the peer knows the outcome of a write.
 constexpr Duration kWayBack = std::chrono::milliseconds(20);
-// What has become of a read that is not answered does not matter, so that another node is asked
-// when this one is silent for so long, and for longer the more often that has happened.
+// Reads are safe to repeat, so an unanswered read is retried on another node after this timeout,
+// which grows with each retry.
 constexpr Duration kReadPatience = std::chrono::milliseconds(500);
 constexpr uint32_t kPatienceDoublings = 6;
 
@@ -40,7 +40,7 @@ void Complete(Map& sent, ForwardId id, Reply reply) {
   found.mapped().request.Answer(std::move(reply));
 }
 
-// Sends the request and has it back: it may have to go to somebody else.
+// Sends the request and keeps it, because a retry may go to another node.
 template <typename Item, typename Request>
 void Send(Outbox& outbox, NodeId to, ForwardId id, MonoTime now, Request& request) {
   const MonoTime deadline = request.context.deadline;

@@ -17,8 +17,7 @@ namespace flotilla::node {
 
 class Forwarder {
  public:
-  // `first_id` is drawn at random, so that an answer to the life of the process before this one
-  // finds nobody.
+  // `first_id` is random, so that a reply addressed to the previous process matches no request.
   Forwarder(Outbox& outbox, const Clock& clock, Executor& executor, ForwardId first_id)
       : outbox_(outbox), clock_(clock), executor_(executor), next_id_(first_id) {}
   ~Forwarder() { executor_.Cancel(timer_); }
@@ -32,9 +31,9 @@ class Forwarder {
   void OnAnswer(ReadAnswer answer);
   // The connection broke: nothing that was sent will be answered.
   void OnPeerLost(NodeId node);
-  // These have never left.
+  // The transport dropped these requests before sending them.
   void OnUnsent(const std::vector<ForwardId>& requests);
-  // This node waits for no answer any more.
+  // Fails every request that awaits a reply.
   void FailAll(const Error& error);
   size_t size() const { return writes_.size() + reads_.size(); }
 
@@ -42,7 +41,7 @@ class Forwarder {
   template <typename Pending>
   struct Sent {
     NodeId to;
-    // The deadline; of a read that may be sent again, the moment to do that if it is earlier.
+    // The deadline or, for a retryable read, the time of the retry if that is earlier.
     MonoTime patience;
     Pending request;
   };

@@ -30,7 +30,7 @@ struct ReadBatch {
 class PendingReads {
  public:
   void Add(PendingRead read);
-  // One that may be executed on any state.
+  // Adds a read that may be executed on any state.
   void AddReady(PendingRead read);
 
   bool has_waiting() const { return !waiting_.empty(); }
@@ -43,11 +43,11 @@ class PendingReads {
   std::optional<MonoTime> Confirmed(const raft::ReadReady& ready);
   // All reads whose index is applied are executing from now on; nullopt when there are none.
   std::optional<ReadBatch> TakeReady(LogIndex applied);
-  // What the batch executes: its reads have given that away, and get it back where they may be
-  // asked again.
+  // The requests that a batch executes. They were moved out of the pending reads, and are copied
+  // back for reads that may be retried.
   using Asked = std::shared_ptr<const std::vector<kv::ReadRequest>>;
   void Executing(uint64_t batch, Asked asked);
-  // The read at this place among those that Executed will return next.
+  // Copies the request back to the read at `place` among those that Executed will return next.
   void Restore(uint64_t batch, size_t place);
   // Batches that are executing.
   size_t executing() const { return executing_.size(); }
@@ -55,9 +55,9 @@ class PendingReads {
   // have been answered early; there are none at all when all were failed meanwhile.
   std::vector<PendingRead> Executed(uint64_t batch, size_t count);
 
-  // Takes what waits to be registered and another node goes on asking for.
+  // Takes the unregistered reads that a forwarding node will retry.
   std::vector<PendingRead> TakePursuedElsewhere();
-  // Answers what is past its deadline; nothing was read for it. `why`, where that is known.
+  // Fails the reads that are past their deadline. `why` gives the cause of the delay, if known.
   void Expire(MonoTime now, std::string_view why = {});
   std::optional<MonoTime> EarliestDeadline() const { return earliest_deadline_; }
   void FailAll(const Error& error);

@@ -1,5 +1,5 @@
-// A request that this node has accepted and not answered, with who waits for the answer. It is the
-// same value wherever it waits: at a replica, for another node's answer, or for the next try.
+// An accepted, unanswered request with its callback. The same value is used wherever the request
+// waits: at a replica, for another node's reply, or for a retry.
 #ifndef FLOTILLA_NODE_REQUESTS_PENDING_REQUEST_H_
 #define FLOTILLA_NODE_REQUESTS_PENDING_REQUEST_H_
 
@@ -13,14 +13,13 @@ namespace flotilla::node {
 
 class RequestKeeper;
 
-// How a request gets on whose caller leaves it to the node to find who serves it.
+// The retry state of a request whose caller leaves routing to the node.
 struct Pursuit {
-  // Takes back what was refused, where another try may do better. Null: the caller hears of every
-  // refusal, and finds his way himself.
+  // Takes a refused request back if a retry may succeed. If null, the caller gets every refusal and
+  // does its own routing.
   RequestKeeper* keeper = nullptr;
   uint32_t tries = 0;  // that were refused
-  // What the last refusal said: whom to ask, and whether it was a shard that does not have the
-  // data.
+  // From the last refusal: the node to try next, and whether the request reached the wrong shard.
   NodeId hint;
   bool misplaced = false;
 };
@@ -32,7 +31,7 @@ struct PendingWrite {
   Pursuit pursuit = {};
 
   bool answered() const { return done == nullptr; }
-  // Once. Its share is free before the caller hears of it and asks for more.
+  // Call once. Frees the budget share before the callback, which may send another request.
   void Answer(WriteReply reply);
 };
 

@@ -34,7 +34,7 @@ class PendingWrites {
   std::vector<PendingWrite> TakeBatch(size_t max_bytes);
   // Takes all that wait, to send them elsewhere.
   std::vector<PendingWrite> TakeWaiting();
-  // Of those only what another node goes on asking for.
+  // Takes only the waiting writes that a forwarding node will retry.
   std::vector<PendingWrite> TakePursuedElsewhere();
   // Gives a batch back, to its old place.
   void ReturnBatch(std::vector<PendingWrite> batch);
@@ -44,8 +44,7 @@ class PendingWrites {
   // An entry was applied: answers the writes that it carried. Writes proposed at or below its index
   // under another term were overwritten: they were not applied, and never will be.
   void Applied(kv::EntryResult result);
-  // Applied up to `index` without results for it (a snapshot): whatever was proposed up to there
-  // can no longer be told.
+  // A snapshot advanced the state to `index`. Writes proposed up to there have an unknown outcome.
   void AppliedWithoutResults(LogIndex index);
 
   // Tells the observer that the sampled writes proposed up to `index` have reached a stage.
@@ -54,8 +53,8 @@ class PendingWrites {
   // Leadership is lost: what was proposed may still be committed by others.
   void FailProposed(const Error& error);
   void FailWaiting(const Error& error);
-  // Answers what is past its deadline. A waiting write has certainly not happened; `why`, where
-  // that is known.
+  // Fails the writes that are past their deadline. A write that was still waiting is certainly not
+  // applied. `why` gives the cause of the delay, if known.
   void Expire(MonoTime now, std::string_view why = {});
   // No deadline is before this; nullopt when nothing is pending.
   std::optional<MonoTime> EarliestDeadline() const { return earliest_deadline_; }

@@ -46,7 +46,7 @@ class RequestBudget {
     size_t bytes_ = 0;
   };
 
-  // nullopt when nothing is left. While something is, a request of any size gets its share.
+  // Returns nullopt when the budget is used up. Until then a request of any size gets its share.
   std::optional<Share> Take(size_t bytes) {
     if (requests_ >= max_requests_ || bytes_ >= max_bytes_) return std::nullopt;
     ++requests_;

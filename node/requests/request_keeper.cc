@@ -9,12 +9,12 @@ namespace flotilla::node {
 
 namespace {
 
-// Between two tries, at first and at last.
+// The initial and the maximum backoff between retries.
 constexpr Duration kFirstPause = std::chrono::milliseconds(1);
 constexpr Duration kLongestPause = std::chrono::milliseconds(100);
-// However many wait, no more of them are tried again than one in so long.
+// Limits the overall retry rate to one request per this interval, however many wait.
 constexpr Duration kPauseForEach = std::chrono::microseconds(20);
-// News come in bursts: of one everybody is woken once.
+// Wake calls come in bursts; each burst causes one round of retries.
 constexpr Duration kBetweenWakes = std::chrono::milliseconds(5);
 
 bool MayGoBetter(const Target& target, const Error& refusal) {
@@ -35,7 +35,7 @@ bool MayGoBetter(const Target& target, const Error& refusal) {
   }
 }
 
-// Of what cannot be tried again, because it may have happened.
+// Translates the error of a request that cannot be retried because it may have taken effect.
 Error InCallersTerms(Error refusal) {
   const bool of_shards = refusal.reason == Reason::kNotLeader ||
                          refusal.reason == Reason::kNoLeader ||
@@ -82,7 +82,7 @@ bool RequestKeeper::TakeAny(Request& pending, Error& refusal) {
     if (!target.IsNamed()) refusal = InCallersTerms(std::move(refusal));
     return false;
   }
-  // What was found may be what was wrong.
+  // The shard lookup may have been wrong, so repeat it.
   if (target.found) target = {};
   pending.pursuit.hint = refusal.route.has_value() ? refusal.route->leader : NodeId();
   pending.pursuit.misplaced = refusal.reason == Reason::kWrongShard;
@@ -123,7 +123,7 @@ void RequestKeeper::OnTimer() {
     woken_at_ = MonoTime::max();
     last_woken_ = now;
   }
-  // Those that come back at once wait for their next turn.
+  // Requests that are refused again immediately wait for the next round.
   std::multimap<MonoTime, Kept> due;
   while (!waiting_.empty() && (all || waiting_.begin()->first <= now)) {
     due.insert(due.end(), waiting_.extract(waiting_.begin()));

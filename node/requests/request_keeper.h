@@ -1,10 +1,10 @@
-// Goes on asking for callers who name no shard. They rely on the node that they asked, so they do
-// not hear of leaders that change, of shards that split or move, and of nodes that stop, as long as
-// another try may do better: the request waits here, and is sent again by the newest route.
+// Retries requests for callers that leave routing to the node. It hides leader changes, shard
+// splits and moves, and stopping nodes for as long as a retry may succeed: the request waits here
+// and is resent by the newest route.
 //
-// Only what certainly did nothing is tried again, so nothing happens twice. The next try comes when
-// something is new (a leader, a route, a connection, a replica), and otherwise after a pause that
-// grows from one to the next. At the deadline the caller is told why nobody could serve him.
+// Only requests that certainly had no effect are retried, so each takes effect at most once. A
+// retry starts when a leader, route, connection or replica changes, and otherwise after a growing
+// backoff. At the deadline the caller is told why the request went unserved.
 #ifndef FLOTILLA_NODE_REQUESTS_REQUEST_KEEPER_H_
 #define FLOTILLA_NODE_REQUESTS_REQUEST_KEEPER_H_
 
@@ -20,13 +20,13 @@
 
 namespace flotilla::node {
 
-// What a caller who names no shard is told of a refusal: nothing of leaders and shards.
+// Describes a refusal for such a caller, without mentioning leaders or shards.
 std::string WhyUnserved(const Error& refusal);
 
 // Lives on the node's executor. What waits here keeps its share of the node's request budget.
 class RequestKeeper {
  public:
-  // Begins the next try. It may come back at once.
+  // Starts a retry. The request may come back to Take synchronously.
   struct Port {
     std::function<void(PendingWrite)> write;
     std::function<void(PendingRead)> read;
@@ -36,12 +36,12 @@ class RequestKeeper {
   RequestKeeper(const RequestKeeper&) = delete;
   RequestKeeper& operator=(const RequestKeeper&) = delete;
 
-  // Takes a request that was refused, if another try may do better. If not, `refusal` is what the
-  // caller is to hear, in his terms.
+  // Takes a refused request if a retry may succeed. Otherwise returns false and leaves in `refusal`
+  // the error to give the caller.
   bool Take(PendingWrite& write, Error& refusal);
   bool Take(PendingRead& read, Error& refusal);
 
-  // Something is new that may let the next try succeed.
+  // Call after a change that may let a retry succeed.
   void Wake();
   // Answers all, and keeps nothing from now on.
   void Close(const Error& error);
@@ -68,7 +68,7 @@ class RequestKeeper {
   std::multimap<MonoTime, Kept> waiting_;
   TimerId timer_ = 0;
   MonoTime armed_for_ = MonoTime::max();
-  // All are to be tried at this moment: news come in bursts.
+  // When to retry all requests. This coalesces a burst of Wake calls.
   MonoTime woken_at_ = MonoTime::max();
   MonoTime last_woken_;
   bool closed_ = false;

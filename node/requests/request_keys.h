@@ -9,8 +9,8 @@
 
 namespace flotilla::node {
 
-// The key that decides where it belongs; of a range it decides nothing. Empty where there is none.
-// A part of what is given.
+// Returns the routing key as a view into the argument, or an empty view if there is none. For a
+// range, the key does not determine the shard.
 std::string_view KeyOf(const kv::Command& command);
 std::string_view KeyOf(const kv::ReadRequest& read);
 

@@ -16,7 +16,7 @@ class RequestRate {
   explicit RequestRate(MonoTime now) : window_began_(now) {}
 
   void Count() { ++count_; }
-  // Now and then, more often than once per window. Whether a window has ended.
+  // Call more often than once per window. Returns whether a window has ended.
   bool Tick(MonoTime now) {
     const Duration elapsed = now - window_began_;
     if (elapsed < kWindow) return false;
@@ -25,7 +25,7 @@ class RequestRate {
     window_began_ = now;
     return true;
   }
-  // Of the last whole window.
+  // The rate in the last complete window.
   double per_second() const { return per_second_; }
 
  private:

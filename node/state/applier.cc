@@ -47,7 +47,8 @@ Applier::Applier(ShardId shard, ReplicaState state, SequenceSource& sequences, E
   if (has_state()) Listen();
 }
 
-// Nobody is told anything any more. What runs is not waited for: it ends, and then all is closed.
+// Disables all callbacks and returns without waiting. Running jobs finish in the background, and
+// then everything is closed.
 Applier::~Applier() {
   for (auto& [generation, drafting] : drafts_) {
     const std::string folder = drafting->folder;
@@ -76,8 +77,7 @@ std::function<std::shared_ptr<storage::Engine>()> Applier::StateInUse() const {
 }
 
 void Applier::Listen() {
-  // The engine calls from whatever thread proved it. What an engine that was replaced since has to
-  // report no longer matters.
+  // The engine may call from any thread. Reports from an engine that has been replaced are ignored.
   storage::Engine* source = holder_->engine.get();
   source->SetDurableListener([this, &home = home_, alive = std::weak_ptr<bool>(alive_),
                               source](storage::DurablePoint point) {
@@ -93,7 +93,7 @@ absl::Status Applier::ApplyNow(Holder& holder, std::vector<raft::Entry> entries)
   holder.batch = {};
   const absl::Status done =
       holder.machine->Apply(*holder.engine, entries, &holder.batch, &applied.results);
-  // The machine has stopped half-way: that is not a write that could be tried again.
+  // The state machine stopped half-way, so this error must not look like a retryable write.
   if (absl::IsResourceExhausted(done)) return absl::UnavailableError(done.message());
   FLOTILLA_RETURN_IF_ERROR(done);
   FollowWithDraft(holder, std::span(entries).first(applied.results.size()));
@@ -181,7 +181,7 @@ void Applier::RunRead(const std::shared_ptr<Reading>& reading) {
              [this, alive = std::weak_ptr<bool>(alive_), reading] {
                if (alive.expired()) return;
                ReadResults results = std::exchange(reading->results, {});
-               // First, because `done` may be the end of the applier.
+               // Schedule the rest first, because `done` may destroy the applier.
                if (reading->executed < reading->reads.size()) RunRead(reading);
                reading->done(std::move(results));
              });
@@ -198,7 +198,7 @@ void Applier::Flush(absl::AnyInvocable<void(absl::Status)> on_error) {
       });
 }
 
-// Where the copy stands only the copy itself knows: the engine goes on while it is made.
+// Reads the applied state from the copy, because the engine advances while the copy is made.
 absl::StatusOr<Applier::Copy> Applier::CheckpointNow(storage::Engine& engine,
                                                      storage::EngineSource& engines,
                                                      const std::string& folder, ShardId shard) {

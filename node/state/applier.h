@@ -36,8 +36,9 @@ class Applier {
     storage::EngineStats stats;
     uint64_t deleted_rows = 0;      // of users' data
     uint64_t log_bytes = 0;         // of the entries that were applied
-    std::vector<raft::Entry> rest;  // had no place in the batch: the next to apply
-    // The state stands at a split, the draft of the child too, and is being flushed.
+    std::vector<raft::Entry> rest;  // did not fit in the batch; apply these next
+    // Set when the state and the child's draft have both reached a split. The draft is being
+    // flushed.
     std::unique_ptr<ChildDraft> draft;
   };
   using DurableListener = absl::AnyInvocable<void(storage::DurablePoint)>;
@@ -52,31 +53,32 @@ class Applier {
   Applier& operator=(const Applier&) = delete;
 
   bool has_state() const { return holder_->engine != nullptr; }
-  // As of the opening of the state; only before the first Apply after it.
+  // The state as it was opened. Valid only until the next Apply.
   const kv::AppliedState& state() const { return holder_->machine->applied(); }
   storage::DurablePoint durable() const { return holder_->engine->Durable(); }
-  // For work on whatever state is in use by then: null once the applier is gone. To be asked on the
-  // executor. Not a weak_ptr, which could bring a state back that is being closed.
+  // Returns a getter for the current engine, which yields null once the applier is gone. Call the
+  // getter on the executor. A weak_ptr would be unsafe: it could revive a state that is being
+  // closed.
   std::function<std::shared_ptr<storage::Engine>()> StateInUse() const;
 
-  // Applies consecutive entries, as many as make a batch. One call at a time; any error is fatal to
-  // the replica, but for a full disk: then `done` waits until a RetryApply has found room.
+  // Applies one batch of consecutive entries, one call at a time. Any error is fatal to the
+  // replica, except a full disk: then `done` waits until a RetryApply succeeds.
   void Apply(std::vector<raft::Entry> entries,
              absl::AnyInvocable<void(absl::StatusOr<Applied>)> done);
   // An Apply is under way and found no room.
   bool waits_for_space() const { return retry_ != nullptr; }
-  // Only then: tries to write again what was applied.
+  // Retries the write of the applied batch. Precondition: waits_for_space().
   void RetryApply();
 
   // Executes reads on the newest state. `done` gets one result per read, in order; in several calls
   // when they are large, so that few of them are in memory at once.
   static constexpr size_t kReadResultBytes = 8 << 20;
   using ReadResults = std::vector<absl::StatusOr<kv::ReadResult>>;
-  // Returns the reads, as long as somebody wants them.
+  // Returns shared ownership of the reads, for a caller that needs them again.
   std::shared_ptr<const std::vector<kv::ReadRequest>> Read(
       std::vector<kv::ReadRequest> reads, absl::AnyInvocable<void(ReadResults)> done);
 
-  // Only the durable listener counts; an error is reported to `on_error`.
+  // Success is reported only to the durable listener; an error goes to `on_error`.
   void Flush(absl::AnyInvocable<void(absl::Status)> on_error);
 
   // A copy of a durable state: where it stands, and the note that it must be opened with.
@@ -87,31 +89,30 @@ class Applier {
   void Checkpoint(storage::EngineSource& engines, const std::string& folder,
                   absl::AnyInvocable<void(absl::StatusOr<Copy>)> done);
 
-  // A draft of a child (applier_child.cc) in `folder`; `generation` names it. Of several the last
-  // one counts. What is applied from now on is kept for it; it is given up where that is too much,
-  // or where the shard is not of this version any more. `done` gets where the state stands: what it
-  // has there must be durable before OpenDraft.
+  // Begins a child's draft (applier_child.cc) in `folder`, identified by `generation`. It
+  // supersedes any earlier draft. The applier buffers the entries it applies from now on, and
+  // abandons the draft if they exceed `kept_bytes_max` or the shard's version differs. `done` gets
+  // the applied index, which must be durable before OpenDraft.
   void BeginDraft(Generation generation, uint64_t shard_version, std::string folder,
                   uint64_t kept_bytes_max, absl::AnyInvocable<void(LogIndex)> done);
-  // From then on it goes along with the state, up to the next split, where Apply hands it over.
-  // `on_durable` runs whenever more of it is durable.
+  // Opens the draft, which then follows the state up to the next split, where Apply hands it over.
+  // `on_durable` runs whenever more of the draft is durable.
   void OpenDraft(Generation generation, Disk& disk, storage::EngineSource& engines, Task on_durable,
                  absl::AnyInvocable<void(absl::Status)> done);
-  // Has it be given up; also while it is opened, which then fails.
+  // Abandons the draft. An OpenDraft in progress then fails.
   void CancelDraft(Generation generation);
-  // Drops it, wherever it is, with its folder. Not while it is opened.
+  // Drops the draft and its folder. Allowed at any stage except during OpenDraft.
   void DropDraft(Generation generation, std::unique_ptr<ChildDraft> taken, Disk& disk);
-  // One that was handed over, from who goes before the applier does.
+  // Takes a handed-over draft back from an owner that is destroyed before the applier.
   void TakeBack(Generation generation, std::unique_ptr<ChildDraft> taken);
-  // One that was handed over and is being dropped.
+  // Closes a handed-over draft that is being dropped.
   void CloseDraft(std::unique_ptr<ChildDraft> draft);
   // The folder is a child's now.
   void DraftBecameChild(Generation generation) { drafts_.erase(generation); }
 
   // Makes the folder of a child to come, empty and durable, while the state is still being flushed.
   void PrepareChild(Disk& disk, std::string folder);
-  // A copy of the state, which stands at a split and is durable, opened as the child's. In the
-  // folder that was prepared last.
+  // A copy of the durable state at a split, opened as the child's in the folder prepared last.
   struct Child {
     ReplicaState state;
     std::string note;
@@ -127,12 +128,12 @@ class Applier {
  private:
   struct Drafting {
     std::string folder;
-    // Not to be opened any more. The state may have gone past the split meanwhile.
+    // The draft must not be opened: the state may have gone past the split meanwhile.
     std::atomic<bool> given_up = false;
     // On its way from the bulk sequence to the apply sequence.
     absl::StatusOr<std::unique_ptr<ChildDraft>> opened;
-    // The rest only on the apply sequence. While it is being opened: what was applied since, and
-    // how much more that may be.
+    // The remaining fields are for the apply sequence only. These two hold the entries applied
+    // while the draft is being opened, and the bytes that may still be added.
     std::vector<raft::Entry> kept;
     uint64_t kept_bytes_left = 0;
     std::unique_ptr<ChildDraft> draft;  // null until it is open
@@ -141,12 +142,11 @@ class Applier {
   struct Holder {
     std::shared_ptr<storage::Engine> engine;    // replaced on the executor while nothing applies
     std::unique_ptr<kv::StateMachine> machine;  // only on the apply sequence
-    // Of the last Apply; only on the apply sequence. The machine has moved on already, so what it
-    // asked for is kept until it is written.
+    // The result of the last Apply; only on the apply sequence. The state machine has already
+    // advanced, so its batch is kept until the write succeeds.
     Applied applied;
     storage::WriteBatch batch;
-    // What is to follow; only on the apply sequence. Null when there is no draft, or it was given
-    // up.
+    // The draft that follows the state; only on the apply sequence. Null if absent or abandoned.
     std::shared_ptr<Drafting> drafting;
     absl::StatusOr<std::string> child_folder;  // only on the apply sequence
   };
@@ -175,13 +175,13 @@ class Applier {
   std::string folder_;  // of the state
   std::shared_ptr<Holder> holder_;
   ApplyDone retry_;  // null unless waits_for_space
-  // Those whose folders are neither removed nor a child's.
+  // Drafts stay here until their folder is removed or becomes a child's.
   std::map<Generation, std::shared_ptr<Drafting>> drafts_;
   std::unique_ptr<Sequence> apply_;
   std::unique_ptr<Sequence> read_;
   std::unique_ptr<Sequence> bulk_;
-  // That are being made, by folder; each shared with who writes it. Whoever asked for one removes
-  // it, but only once he hears that it is there.
+  // Checkpoints in progress, by folder; each is shared with the job that writes it. The requester
+  // becomes responsible for removing one only when its callback runs.
   std::map<std::string, std::shared_ptr<void>> checkpoints_;
   // The state that is being opened in place of this one, with its folder; null: there is none.
   std::pair<std::string, std::shared_ptr<void>> next_state_;

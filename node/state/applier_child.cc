@@ -34,7 +34,7 @@ void Applier::BeginDraft(Generation generation, uint64_t shard_version, std::str
 
 void Applier::OpenDraft(Generation generation, Disk& disk, storage::EngineSource& engines,
                         Task on_durable, absl::AnyInvocable<void(absl::Status)> done) {
-  // The engine calls from whatever thread proved it.
+  // The engine may call from any thread.
   auto listener = [&home = home_, call = std::make_shared<Task>(std::move(on_durable)),
                    alive = std::weak_ptr<bool>(alive_)] {
     home.Post([call, alive] {
@@ -63,7 +63,7 @@ void Applier::AdoptDraft(std::shared_ptr<Drafting> drafting,
               });
 }
 
-// It is closed when it is dropped.
+// The draft stays open until DropDraft.
 void Applier::GiveUpDraft(Holder& holder) {
   if (holder.drafting == nullptr) return;
   holder.drafting->given_up = true;
@@ -80,7 +80,7 @@ absl::Status Applier::AdoptDraftNow(Holder& holder, const std::shared_ptr<Drafti
   return followed;
 }
 
-// Whatever becomes of the draft, the state itself has applied these, and must not wait for it.
+// The state has already applied these entries and must not wait for a slow or failed draft.
 void Applier::FollowWithDraft(Holder& holder, std::span<const raft::Entry> entries) {
   if (holder.drafting == nullptr) return;
   Drafting& drafting = *holder.drafting;
@@ -119,7 +119,7 @@ void Applier::CancelDraft(Generation generation) {
 void Applier::DropDraft(Generation generation, std::unique_ptr<ChildDraft> taken, Disk& disk) {
   CancelDraft(generation);
   if (taken != nullptr) TakeBack(generation, std::move(taken));
-  // Behind that, and behind its opening.
+  // Runs after the cancellation, and after any job that is opening the draft.
   apply_->Run([] {},
               [this, alive = std::weak_ptr<bool>(alive_), generation, &disk] {
                 if (alive.expired()) return;
@@ -127,7 +127,7 @@ void Applier::DropDraft(Generation generation, std::unique_ptr<ChildDraft> taken
                     [drafting = drafts_.at(generation), &disk] {
                       drafting->draft.reset();
                       drafting->opened = absl::CancelledError();
-                      // What is left goes at the next start.
+                      // The next start removes any leftovers.
                       (void)disk.RemoveTree(drafting->folder);
                     },
                     [this, alive, generation] {
@@ -156,7 +156,7 @@ void Applier::PrepareChild(Disk& disk, std::string folder) {
       [] {});
 }
 
-// Not among the bulk work, behind which the whole shard would wait.
+// Runs on the apply sequence: on the bulk sequence the whole shard would wait behind other work.
 void Applier::MakeChild(Disk& disk, storage::EngineSource& engines,
                         absl::AnyInvocable<void(absl::StatusOr<Child>)> done) {
   auto made = std::make_shared<absl::StatusOr<Child>>();
@@ -179,7 +179,7 @@ absl::StatusOr<Applier::Child> Applier::MakeChildNow(Holder& holder, Disk& disk,
     return made;
   };
   absl::StatusOr<Child> made = make();
-  // What was linked already would keep its space although the engine had moved on.
+  // Leftover hard links would pin the space of tables that the engine later deletes.
   if (!made.ok()) (void)disk.RemoveTree(folder);
   return made;
 }

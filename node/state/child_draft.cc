@@ -14,7 +14,7 @@ absl::Status MakeDurableFolder(Disk& disk, const std::string& folder) {
   FLOTILLA_RETURN_IF_ERROR(disk.CreateFolder(ParentFolder(folder)));
   FLOTILLA_RETURN_IF_ERROR(disk.CreateFolder(folder));
   const absl::Status synced = storage::SyncFolderAndParents(disk, folder);
-  // Nobody knows what a sync proves after one that failed (fsyncgate).
+  // A sync after a failed sync is unreliable (fsyncgate).
   return synced.ok() ? synced : absl::DataLossError(synced.message());
 }
 

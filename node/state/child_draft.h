@@ -3,8 +3,8 @@
 // open, and lacks no more than one small flush of being durable, so nothing is copied while clients
 // wait.
 //
-// It is never needed: without one, or when anything about it fails, the child is made of the
-// parent's state as that stands at the split.
+// A draft is only an optimisation. If it is missing or fails, the child is copied from the parent's
+// state at the split.
 #ifndef FLOTILLA_NODE_STATE_CHILD_DRAFT_H_
 #define FLOTILLA_NODE_STATE_CHILD_DRAFT_H_
 
@@ -41,11 +41,11 @@ class ChildDraft {
   // Applies those of the entries that the copy does not have yet. After an error it is of no use.
   absl::Status Follow(std::span<const raft::Entry> entries);
 
-  // Precondition: `parent` stands at the split. An error if the copy stands elsewhere; if not it is
-  // being flushed, and applies nothing more.
+  // Precondition: `parent` has reached the split. Fails if the copy is at another index. Otherwise
+  // starts a flush, and the copy stops following.
   absl::Status BecomeChild(const kv::StateMachine& parent);
 
-  // To follow now would mean to wait.
+  // Whether Follow would block on a write stall.
   bool IsStalled() const { return state_.engine->Stats().stalled; }
   // Thread-safe.
   storage::DurablePoint durable() const { return state_.engine->Durable(); }

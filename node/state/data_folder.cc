@@ -18,16 +18,16 @@ constexpr uint8_t kIdentityVersion = 1;
 
 constexpr std::string_view kLockFile = "LOCK";
 constexpr std::string_view kIdentityFile = "IDENTITY";
-// For when the disk cannot read the other one: a sector is not to cost a node. Never older.
+// A backup, so that the node survives a bad sector in IDENTITY. It is never older than IDENTITY.
 constexpr std::string_view kIdentityCopyFile = "IDENTITY.copy";
-// In the log's folder, for as long as the node belongs to a cluster: says that the folder is the
-// one that it promised in, even while the log is still empty.
+// Exists in the log's folder while the node belongs to a cluster. It marks the folder as the node's
+// original log, even while the log is still empty.
 constexpr std::string_view kLogMarkerFile = "MEMBER";
-// There as soon as the log names a replica: from then on it always names one, or a tombstone.
+// Created once the log names a replica. From then on the log always names one, or a tombstone.
 constexpr std::string_view kLogInUseFile = "IN_USE";
 constexpr std::string_view kShardsFolder = "shards";
 
-// Refuses a folder that holds something, but nothing of ours: it may be anything's.
+// Refuses a folder with foreign files: it may belong to another program.
 absl::Status CheckEmpty(Disk& disk, const std::string& path) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk.List(path));
   for (const std::string& name : names) {
@@ -61,7 +61,7 @@ absl::Status SyncOwnName(Disk& disk, const std::string& path) {
 absl::StatusOr<Identity> Format(Disk& disk, const std::string& path, NodeId node, Random& random) {
   FLOTILLA_RETURN_IF_ERROR(CheckEmpty(disk, path));
   Identity identity{.node = node, .incarnation = Incarnation(random.Next() | 1)};
-  // Replicas sync the names inside; this one is nobody else's to sync.
+  // Replicas sync only the names inside this folder, so its own name must be synced here.
   FLOTILLA_RETURN_IF_ERROR(disk.CreateFolder(JoinPath(path, kShardsFolder)));
   FLOTILLA_RETURN_IF_ERROR(
       ReplaceFileDurably(disk, JoinPath(path, kIdentityFile), EncodeIdentity(identity)));
@@ -74,7 +74,7 @@ absl::StatusOr<Identity> ReadIdentity(Disk& disk, const std::string& file) {
   return DecodeIdentity(bytes);
 }
 
-// Either file makes up for the other. That this may fail, for want of space, changes nothing.
+// Restores either file from the other. A failed restore, such as on a full disk, is ignored.
 absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path) {
   const std::string file = JoinPath(path, kIdentityFile);
   const std::string copy_file = JoinPath(path, kIdentityCopyFile);
@@ -121,7 +121,8 @@ std::string EncodeIdentity(const Identity& identity) {
 }
 
 absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
-  // Every version ends with it: a version that was damaged is not to pass for a newer one.
+  // Every version ends with a checksum. Check it first, so that a corrupt version byte is not
+  // mistaken for a newer format.
   if (bytes.size() < 4 ||
       LoadFixed32(bytes.data() + bytes.size() - 4) != Crc32c(bytes.substr(0, bytes.size() - 4))) {
     return absl::DataLossError("IDENTITY is damaged: checksum mismatch");

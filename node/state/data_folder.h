@@ -47,8 +47,8 @@ class DataFolder {
   absl::Status SaveIdentity(Identity identity);
 
   std::string LogPath() const;
-  // kDataLoss when the log of a node that belongs to a cluster is gone, or was in use and is empty:
-  // what it promised went with it, and a fresh log would let it promise the opposite.
+  // Return kDataLoss if a cluster member's log is missing, or is empty after having been used. The
+  // node's votes and acknowledgements are lost then, and a fresh log would let it contradict them.
   absl::Status CheckLogIsThere() const;
   absl::Status CheckEmptyLogIsNew() const;
   // The log has named a replica, durably. From then on an empty log is a lost one. Blocking, from

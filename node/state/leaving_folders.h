@@ -1,6 +1,6 @@
-// Folders that go in the background, after what a sequence still does in them. What that has not
-// come to when this is destroyed, which is to be after the sequence, the node removes: else it
-// would stay until the next start.
+// Removes folders in the background, after a sequence's pending jobs. Destroy this after the
+// sequence: it passes the remaining folders to the node for removal, or they would stay until the
+// next start.
 #ifndef FLOTILLA_NODE_STATE_LEAVING_FOLDERS_H_
 #define FLOTILLA_NODE_STATE_LEAVING_FOLDERS_H_
 
@@ -24,7 +24,7 @@ class LeavingFolders {
   LeavingFolders(const LeavingFolders&) = delete;
   LeavingFolders& operator=(const LeavingFolders&) = delete;
 
-  // What fails is removed by the next start.
+  // If the removal fails, the next start removes the folder.
   void Remove(const std::string& folder, Sequence& after) {
     folders_->insert(folder);
     after.Run([&disk = disk_, folder] { (void)disk.RemoveTree(folder); },

@@ -1,7 +1,7 @@
-// States that no replica uses any more, on their way out. Closing an engine takes as long as its
-// compactions do, and something in the background may still be reading from it: the node's loop
-// waits for neither. A folder goes when nothing in it is open: a compaction that found its folder
-// gone would take the disk for broken and end the process.
+// Closes the states that replicas have stopped using, off the node's loop: closing an engine waits
+// for its compactions, and background jobs may still be reading from it. A folder is removed only
+// after everything in it is closed, because a compaction that found its folder gone would assume a
+// broken disk and end the process.
 //
 // On the node's executor. What is left when this is destroyed is closed at once.
 #ifndef FLOTILLA_NODE_STATE_RETIRED_STATES_H_
@@ -23,15 +23,16 @@ class RetiredStates {
   // All three outlive this.
   RetiredStates(Disk& disk, SequenceSource& sequences, Executor& home);
 
-  // Closes what is open in `folder` in the background, once nobody else shares it. `sequences` are
-  // those on which it is used: what they were given is still done.
+  // Closes `state`, which is open in `folder`, in the background once all other owners have
+  // released it. `sequences` are those that use it; their queued jobs still run.
   void Close(std::string folder, std::shared_ptr<void> state,
              std::vector<std::unique_ptr<Sequence>> sequences = {});
-  // In the background, and not before all in it is closed. What fails goes at the next start.
+  // Removes the folder in the background once everything in it is closed. On failure the next start
+  // removes it.
   void RemoveFolder(std::string folder);
   // Whether something in this folder, or below it, is not closed yet.
   bool IsOpen(std::string_view folder) const;
-  // Looks who has let go: now and then.
+  // Call periodically. Starts closing the states that all other owners have released.
   void Tick();
 
  private:
@@ -47,7 +48,7 @@ class RetiredStates {
 
   Disk& disk_;
   std::map<std::string, Retired> retired_;  // by folder
-  // The last member: ends first.
+  // Declared last, so that it is destroyed first.
   const std::unique_ptr<Sequence> bulk_;
 };
 

@@ -8,9 +8,9 @@ namespace flotilla::node {
 
 namespace {
 
-// So many times as long as the part before it took.
+// The pause after a part, as a multiple of the time that the part took.
 constexpr int kPause = 3;
-// Before what could not be done is tried again.
+// The delay before a failed part is retried.
 constexpr Duration kLater = std::chrono::seconds(10);
 
 }  // namespace

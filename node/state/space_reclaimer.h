@@ -26,10 +26,11 @@ class SpaceReclaimer {
   SpaceReclaimer(Clock& clock, SequenceSource& sequences, Executor& home);
   ~SpaceReclaimer();
 
-  // Null once it is used no more. Only asked on the executor, where it is decided what is closed.
+  // Returns null once the state is out of use. Called only on the executor, which also decides when
+  // states are closed.
   using State = std::function<std::shared_ptr<storage::Engine>()>;
 
-  // Has this state rewritten from its beginning to its end, unless it goes out of use before.
+  // Queues a rewrite of the whole state. The rewrite stops if the state goes out of use.
   void Add(State state);
 
  private:
@@ -46,7 +47,7 @@ class SpaceReclaimer {
   std::deque<Work> queue_;
   bool busy_ = false;  // a part is being rewritten, or it is a pause
   TimerId pause_ = 0;
-  // The last member: ends first.
+  // Declared last, so that it is destroyed first.
   const std::unique_ptr<Sequence> bulk_;
 };
 

@@ -14,7 +14,7 @@
 
 namespace flotilla::raft {
 
-// Stands at the top of every input: checks the step when it ends.
+// Created at the start of every input; checks the invariants when the input has been handled.
 class RaftCore::Impl::Guarded {
  public:
   explicit Guarded(const Impl& impl) : impl_(impl) {
@@ -245,7 +245,8 @@ absl::Status RaftCore::Impl::SnapshotInstalled(const InstalledSnapshot& snapshot
 }
 
 bool RaftCore::Impl::WouldInstall(const SnapshotMeta& meta) const {
-  // What the log holds already is applied from there, without a gap in the state machine's history.
+  // Entries already in the log are applied from there, which keeps the state machine's history
+  // whole.
   return meta.index > state_.log().commit() && !state_.log().Contains({meta.index, meta.term});
 }
 

@@ -60,7 +60,7 @@ class RaftCore::Impl {
   Member leader() const;
 
  private:
-  // Compares what must never go back before an input and after it.
+  // Checks the invariants by comparing the state before and after an input.
   class Guarded;
 
   // core_impl.cc
@@ -74,7 +74,7 @@ class RaftCore::Impl {
   void Handle(const Message& message, const TimeoutNow&);
   void Handle(const Message& message, const ReadIndexRequest& request);
   void Handle(const Message& message, const ReadIndexResponse& response);
-  // The sender leads this term: whatever this member is, it follows now.
+  // Makes this member, whatever its role, a follower of this term's leader.
   Follower& Follow(const Member& leader);
   void LeaveRole();
   void BecomeFollower(const Member& leader);

@@ -14,7 +14,7 @@ const VoteRequest* AsVoteRequest(const Message& message) {
   return std::get_if<VoteRequest>(&message.body);
 }
 
-// Whether the term is one that somebody would like to campaign in, rather than one that exists.
+// Whether the message carries a pre-vote's proposed term rather than a real one.
 bool IsHypotheticalTerm(const Message& message) {
   if (const VoteRequest* request = AsVoteRequest(message)) return request->pre;
   const auto* response = std::get_if<VoteResponse>(&message.body);
@@ -38,8 +38,8 @@ bool RaftCore::Impl::PassesTerm(const Message& message) {
 
   const VoteRequest* request = AsVoteRequest(message);
   if (request != nullptr && !request->transfer && state_.options.check_quorum) {
-    // Leader stickiness: whoever hears a leader lets nobody depose it, and does not even look at
-    // the term, so that a removed or cut-off member disrupts nothing.
+    // Leader stickiness: a member that hears a leader ignores the request and its term, so that a
+    // removed or partitioned member cannot disrupt the group.
     const auto* follower = std::get_if<Follower>(&role_);
     const bool hears_leader = follower != nullptr && follower->HearsLeader();
     if (hears_leader || std::holds_alternative<Leader>(role_)) return false;
@@ -56,8 +56,8 @@ void RaftCore::Impl::AnswerOldTerm(const Message& message) {
     state_.Send(message.from, VoteResponse{true, false});
     return;
   }
-  // With PreVote or CheckQuorum our higher term does not spread by campaigns, and a leader of a
-  // lower term would neither be heard here nor hear of it: tell it (etcd#5451).
+  // With PreVote or CheckQuorum, campaigns do not spread our higher term. Tell a leader of a lower
+  // term, or we would ignore it for ever without its knowing (etcd#5451).
   if (ComesFromALeader(message)) state_.Send(message.from, HeartbeatResponse{0});
 }
 
@@ -87,13 +87,14 @@ void RaftCore::Impl::Handle(const Message& message, const VoteRequest& request) 
   if (request.pre) MeetRival(message.from, request, granted);
 }
 
-// After a leader's death all voters notice within moments of each other, and whoever noticed first
-// asked voters that still believed in it.
+// After a leader dies, all voters notice within moments of each other. The first to notice has sent
+// its requests to voters that still trusted that leader.
 void RaftCore::Impl::MeetRival(const Member& rival, const VoteRequest& request, bool granted) {
   auto* candidate = std::get_if<Candidate>(&role_);
   if (candidate == nullptr || !candidate->is_pre_vote()) return;
   if (!granted) {
-    // It would not win, for its log is behind ours; and it hears no leader any more.
+    // The rival's log is behind ours, so it would lose. It has also lost the leader, so ask it
+    // again.
     candidate->AskAgain(rival);
   } else if (candidate->GivesWayTo(rival, request)) {
     BecomeFollower(Member());

@@ -18,13 +18,13 @@ class EntryFetch {
   bool under_way() const { return request_.has_value(); }
   // Precondition: none is under way.
   void Begin(const FetchRequest& request);
-  // The answer. True if it is of use: entries of `log`, from where they were asked for. An empty or
-  // useless one means that the disk has them no more.
+  // Takes the fetch's result. Returns true if it holds entries of `log` from the requested index.
+  // An empty or unusable result means that the entries are gone from the disk.
   // Precondition: a request is under way.
   bool Complete(std::vector<Entry> entries, const RaftLog& log);
-  // What the last useless answer was for: peers that need these entries need a snapshot.
+  // Whether the last failed fetch covered `index`. A peer that needs that entry needs a snapshot.
   bool IsGone(LogIndex index) const;
-  // It may have been another log's answer: the next peer that needs these entries asks again.
+  // Lets the next peer fetch these entries again: the failure may have concerned a different log.
   void ForgetGone() { gone_first_ = gone_last_ = LogIndex(0); }
 
   // The fetched entries from `first` on, at most `max_bytes` but at least one; empty if not there.

@@ -111,13 +111,13 @@ void MemberState::InstallSnapshot(const SnapshotMeta& meta) {
   if (keeps_suffix) {
     configurations_.CompactTo(meta.index);
   } else {
-    // What trailed the snapshot must not leave its configuration behind (scylladb#9551).
+    // Discarded entries must not leave their configuration behind (scylladb#9551).
     configurations_.Reset({meta.configuration_index, meta.configuration});
   }
 }
 
 bool MemberState::CanCampaign() const {
-  // Its own vote would never count, and its term would only be in the way of others.
+  // With a hung disk its own vote never becomes durable, and its higher term would disrupt others.
   if (DiskHangs()) return false;
   // A leader that has removed itself may hold the only copy of that entry: until it is committed,
   // it must be able to campaign (Raft thesis 4.2.2).

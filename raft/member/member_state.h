@@ -55,7 +55,7 @@ class MemberState {
   void OnPersisted(Ticket ticket) { persistence_.OnDone(ticket); }
   void Tick() { persistence_.Tick(); }
 
-  // The disk has been asked for something, and done nothing for an election timeout.
+  // Whether a disk request has been outstanding for an election timeout without any completing.
   bool DiskHangs() const { return persistence_.hanging_ticks() >= options.election_timeout_ticks; }
   // Whether this member may campaign: it is a voter, or may still be one, and it could win.
   bool CanCampaign() const;
@@ -65,10 +65,10 @@ class MemberState {
   LogIndex ApplyLimit() const { return persistence_.durable(); }
 
   Message MakeMessage(const Member& to, Body body) const;
-  // At once. Consecutive acknowledgements to the same leader become one.
+  // Sends at once. Consecutive acknowledgements to the same leader are merged.
   void Send(const Member& to, Body body);
   void SendWithTerm(const Member& to, Term term, Body body);
-  // As soon as the vote, the term and the log up to `index` are durable: perhaps at once.
+  // Sends as soon as the vote, the term and the log up to `index` are durable, which may be now.
   void SendWhenDurable(const Member& to, LogIndex index, Body body);
 
   ReadId NextReadId() { return ++last_read_id_; }

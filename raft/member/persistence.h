@@ -26,7 +26,8 @@ class Persistence {
 
   // The log has a new entry at `index`, which replaces whatever stood there and after it.
   void OnAppended(LogIndex index);
-  // The host's log begins at the snapshot's index, durably; `last` is what is left of this one's.
+  // The host's durable log now begins at the snapshot's index. `last` is the last index that
+  // remains in the core's log.
   void OnSnapshotInstalled(LogIndex index, LogIndex last);
 
   // Sends `message` when all that precedes it is durable. An accepted AppendResponse that follows
@@ -61,7 +62,7 @@ class Persistence {
     HardState state;
   };
 
-  // Of what has been issued: the newest state, and its still outstanding tickets in order.
+  // The newest issued state, and the outstanding tickets in order.
   HardState issued_state_;
   std::deque<Outstanding> outstanding_;
   Ticket last_ticket_ = 0;

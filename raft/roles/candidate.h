@@ -28,8 +28,8 @@ class Candidate {
   // True when the wait is over and the campaign has to begin anew.
   [[nodiscard]] bool Tick();
   void OnVoteResponse(const Member& from, const VoteResponse& response);
-  // When it was asked before it may not have been reached, or have heard a leader still, and have
-  // said nothing. Nothing if it has no vote.
+  // Repeats the request to `other`, if it is a voter. The first request may have been lost, or
+  // ignored because `other` still heard a leader.
   void AskAgain(const Member& other);
   // Another voter asked, too, and could win. If both went on, both would campaign in the same term
   // and split its votes. The longer log goes first; of equal ones, the lower id. Precondition:

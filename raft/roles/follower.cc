@@ -14,9 +14,9 @@ namespace flotilla::raft {
 
 namespace {
 
-// Who has more committed bytes to apply, as after a restart, lets the others campaign first: it
-// would be elected, and serve nothing for a while.
-// Several times what one that keeps up has under way.
+// A member with more unapplied committed bytes than this, as after a restart, lets the others
+// campaign first: as leader it could not serve for a while. The value is several times the backlog
+// of a member that keeps up.
 constexpr uint64_t kMuchToApply = 16 << 20;
 
 // One or two may be late or lost.
@@ -31,7 +31,7 @@ bool Follower::Tick() {
   TickReads();
   ++elapsed_ticks_;
   if (state_.options.pre_vote && elapsed_ticks_ == Patience()) {
-    // Whoever is not the first in the order begins to count with the next tick.
+    // Members after the first in the campaign order start their countdown on the next tick.
     return OnPeerLost(leader_.node) || elapsed_ticks_ >= timeout_ticks_;
   }
   if (campaign_in_ticks_.has_value() && --*campaign_in_ticks_ <= 0) return true;
@@ -76,8 +76,8 @@ void Follower::OnAppendRequest(const Member& leader, AppendRequest request) {
   }
   const RaftLog& log = state_.log();
   if (request.prev_index < log.commit()) {
-    // An old message, or a leader that has yet to learn how far we are: tell it. What is committed
-    // is common, unless a majority forgot it and elected somebody without it.
+    // The message is old, or the leader has yet to learn our position, so report it. Committed
+    // entries match the leader's, unless a majority lost them and elected a leader without them.
     if (ContradictsCommitted(request)) {
       state_.outputs.data_loss = "the leader has other entries than those committed here";
       return;
@@ -185,7 +185,7 @@ int Follower::Patience() const {
 
 bool Follower::HearsLeader() const {
   if (leader_.replica.is_none()) return false;
-  // Ticks of different members are not in step: whoever asks may have waited for one more.
+  // Members' ticks are not synchronised: the candidate may be one tick ahead.
   return elapsed_ticks_ + 1 < Patience();
 }
 

@@ -18,7 +18,7 @@ namespace flotilla::raft {
 
 class Follower {
  public:
-  // `leader` is none as long as nobody was heard of in this term.
+  // `leader` is none until a leader is known for this term.
   Follower(MemberState& state, const Member& leader);
 
   // True if it is time to campaign.
@@ -52,11 +52,11 @@ class Follower {
   bool HearsLeader() const;
 
  private:
-  // After so many ticks without a word the leader is taken for gone, as if the connection to it had
-  // broken: the voters pre-campaign in their order. Those that hear it refuse, and its next word
-  // ends the matter.
+  // After this many silent ticks the leader counts as lost, as if its connection had broken, and
+  // the voters start pre-votes in their order. Voters that still hear the leader refuse, and its
+  // next message ends the attempt.
   int Patience() const;
-  // Can only be where disks have forgotten what they had acknowledged.
+  // This can happen only if disks have lost acknowledged writes.
   bool ContradictsCommitted(const AppendRequest& request) const;
   void AcceptEntries(const Member& leader, AppendRequest request);
   void Reject(const Member& leader, const AppendRequest& request);

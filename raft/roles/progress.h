@@ -65,8 +65,8 @@ class Progress {
 
   // The peer showed that it is alive and follows this leader, having seen `counter`.
   void OnHeard(ReadCounter counter);
-  // The connection to it broke. What was in flight is probably lost too: where it is must be found
-  // out again.
+  // The connection to the peer broke. Messages in flight are probably lost, so the leader must
+  // probe the peer's position again.
   void OnLost();
   ReadCounter acknowledged() const { return acknowledged_; }
   // What its state machine is known to contain. A restart loses what was not flushed.
@@ -75,11 +75,11 @@ class Progress {
   // For CheckQuorum: whether it was heard of since the last Forget.
   bool recently_active() const { return recently_active_; }
   void ForgetActivity() { was_active_ = std::exchange(recently_active_, false); }
-  // For all who look at any other moment: whether it was in this period or in the one before.
-  // Whoever looked as often as quorums are checked could else find everybody silent for ever.
+  // Whether the peer was active in this CheckQuorum period or the previous one. Other callers use
+  // this: one that ran right after each quorum check would always find recently_active() false.
   bool heard_lately() const { return recently_active_ || was_active_; }
-  // For who relies on it to act now: whether it has answered this leader at all, and lately, and
-  // was not lost since.
+  // For callers that need the peer to act now: whether it has replied to this leader, was heard
+  // recently, and has stayed connected since its reply.
   bool answers() const { return answers_ && heard_lately(); }
 
   // What the peer has been told. A message may be lost: heartbeats repeat both.

@@ -1,5 +1,5 @@
-// What the planner looks at: the nodes, the shards on them and the rules, as of one moment. Plain
-// values without a clock; who builds a view says how long a node has been away.
+// The planner's input: the nodes, their shards and the rules at one moment. These are plain values
+// without a clock, so the caller supplies how long a node has been down.
 #ifndef FLOTILLA_SHARDING_PLANNER_CLUSTER_VIEW_H_
 #define FLOTILLA_SHARDING_PLANNER_CLUSTER_VIEW_H_
 
@@ -30,10 +30,10 @@ struct NodeView {
   uint32_t weight = 1;
   NodeState state = NodeState::kUp;
   Duration down_for{0};  // of a node that is down
-  // It came or came back a moment ago, and is busy catching up: it is given no leadership for mere
-  // balance.
+  // The node has just joined or restarted and is catching up. Balancing gives it no leadership.
   bool settling = false;
-  // It refuses writes for want of space: it is to lead nothing, and is given nothing.
+  // The node refuses writes because its disk is nearly full. It gives up its leaderships and is
+  // excluded as a target.
   bool disk_low = false;
 };
 
@@ -42,7 +42,7 @@ struct ReplicaView {
   ReplicaRole role = ReplicaRole::kVoter;
   // Will not work again where it is: its log is suspect, or its engine failed for good.
   bool failed = false;
-  // Stays where it is for now: its removal was called off.
+  // The replica stays for now, because its removal was cancelled.
   bool kept = false;
 };
 
@@ -53,7 +53,7 @@ struct SlotSample {
   uint64_t load = 0;
 };
 
-// A change that is under way, and the nodes that work for it; none where nobody does.
+// A running change and the nodes involved in it. Either may be none.
 struct PendingChange {
   NodeId from;
   NodeId to;
@@ -65,8 +65,8 @@ struct ShardView {
   // Smoothed estimates; 0 while the arc was not measured as it is now.
   uint64_t bytes = 0;
   uint64_t load = 0;
-  // Requests per second that are each for one slot: what a split divides. A scan is none of these,
-  // it would come to both halves.
+  // Single-slot requests per second, the load that a split divides. Scans are excluded, because
+  // they would reach both halves.
   uint64_t divisible_load = 0;
   // How many replicas it is to have; none: as many as the rules say.
   std::optional<uint32_t> wanted;
@@ -78,13 +78,12 @@ struct ShardView {
   std::optional<PendingChange> pending;
   // By ascending slot, inside the arc. Empty: taken to be spread evenly.
   std::vector<SlotSample> samples;
-  // Nodes that for now are given nothing of it, neither a replica nor leadership: that was tried in
-  // vain, or called off. Said here and not left out of plans afterwards, because what else is
-  // planned relies on it.
+  // Nodes that for now get no replica or leadership of this shard, because an attempt failed or was
+  // cancelled. Filtering the plan afterwards would be wrong: later steps depend on earlier ones.
   std::vector<NodeId> avoided;
-  // Not to be split for now: that was called off.
+  // The shard stays whole for now, because its split was cancelled.
   bool kept_whole = false;
-  // Not to be led elsewhere for its load: that was done not long ago.
+  // Load balancing leaves the leader in place, because it moved it recently.
   bool leader_settled = false;
 
   bool Avoids(NodeId node) const {

@@ -1,5 +1,5 @@
-// Drain: a node is emptied without ever having one replica less than before. One whose disk is
-// nearly full only leads no more.
+// Drain: empties a node while every shard keeps its number of replicas. A node whose disk is nearly
+// full gives up only its leaderships.
 #include <optional>
 #include <vector>
 
@@ -43,7 +43,7 @@ StepGroup NextDrain(const Placement& placement) {
   for (ShardIndex i = 0; i < placement.shards().size(); ++i) {
     const PlacedShard& shard = placement.shards()[i];
     if (!placement.CanChange(shard)) continue;
-    // Leaders first: it costs nothing, and clients feel a leader that goes.
+    // Move leaders first: a transfer is cheap, and clients notice when a leader's node stops.
     if (MustNotLead(placement, shard.leader)) {
       const NodeIndex heir = BestHeir(placement, shard);
       const NodeId from = placement.nodes()[shard.leader].id;

@@ -9,7 +9,7 @@ namespace flotilla::sharding {
 
 namespace {
 
-// One part in so many of what is moved.
+// An exchange must gain at least 1 / kLeastGain of the amount that it moves.
 constexpr double kLeastGain = 3;
 
 double Level(const Vessel& vessel, double change = 0) {
@@ -29,12 +29,12 @@ double MeanLevel(const std::vector<Vessel>& vessels) {
 // The best way to relieve one node.
 class BestExchange {
  public:
-  // Only what leaves every other node at this level or below will do.
+  // Accepts only exchanges that leave the other nodes at or below `highest`.
   BestExchange(const Vessel& full, double highest) : full_(full), highest_(highest) {}
 
   bool IsFound() const { return !steps_.empty(); }
 
-  // Out of the full node into another one, and something back or, with null, nothing.
+  // Considers moving `given` from the full node to `other`, and `taken` back unless it is null.
   void Consider(const Vessel& other, const Parcel& given, const Parcel* taken) {
     const double out = AmountOf(&given);
     const double back = AmountOf(taken);
@@ -43,7 +43,7 @@ class BestExchange {
     Offer(out - back, out + back, Level(other, out - back), std::move(steps));
   }
 
-  // Something comes back by way of a third node.
+  // Considers a cycle through a third node.
   void Consider(const Vessel& other, const Parcel& given, const Vessel& third,
                 const Parcel& passed_on, const Parcel& taken) {
     const double out = AmountOf(&given);
@@ -62,7 +62,7 @@ class BestExchange {
 
   void Offer(double gain, double moved, double highest_other, StepGroup steps) {
     if (gain <= 0 || gain * kLeastGain < moved || highest_other > highest_) return;
-    // Of equally good ones the one that moves less.
+    // Ties go to the exchange that moves less.
     const std::pair rank(std::max(Level(full_, -gain), highest_other), moved);
     if (IsFound() && rank >= best_) return;
     best_ = rank;

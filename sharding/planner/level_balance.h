@@ -1,4 +1,4 @@
-// Evens out amounts, bytes or load, by exchanges that keep the numbers of what is exchanged.
+// Evens out bytes or load by exchanges that preserve the counts of replicas and leaders.
 #ifndef FLOTILLA_SHARDING_PLANNER_LEVEL_BALANCE_H_
 #define FLOTILLA_SHARDING_PLANNER_LEVEL_BALANCE_H_
 
@@ -25,7 +25,7 @@ struct Parcel {
   Step step;
 };
 
-// How far above the mean a level is still good enough: a part of the mean, and at least so much.
+// How far a level may exceed the mean: by `percent` of the mean, or by `least` if that is more.
 struct Tolerance {
   uint32_t percent = 20;
   double least = 0;
@@ -36,11 +36,11 @@ using ListParcels = absl::FunctionRef<std::vector<Parcel>(NodeIndex from, NodeIn
 // Whether something may go there without anything coming back.
 using MayGoAlone = absl::FunctionRef<bool(NodeIndex from, NodeIndex to, const Parcel& parcel)>;
 
-// The exchange that relieves the fullest node with more than its tolerance the best. The other node
-// must stay within half the tolerance, or a whole one below what the fullest had, so that estimates
-// that wobble by less never turn it back (FoundationDB: what closes the whole gap only moves the
-// hot spot). At least a third of what is moved must be gained, so that nothing is swapped for its
-// like.
+// Returns the exchange that best relieves the fullest node above its tolerance. The other node must
+// end within half the tolerance, or a whole tolerance below the fullest node's old level, so that
+// smaller noise in the estimates never reverses the exchange (FoundationDB: closing the whole gap
+// only moves the hot spot). The gain must be at least a third of the amount moved, which rules out
+// swaps of near-equal parcels.
 StepGroup Exchange(const std::vector<Vessel>& vessels, const Tolerance& allowed,
                    ListParcels list_parcels, MayGoAlone may_go_alone);
 

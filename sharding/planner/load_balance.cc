@@ -1,4 +1,4 @@
-// Load: who leads a hot shard and who leads a cold one change places. No data moves.
+// Load: the leaders of a hot shard and of a cold shard swap nodes. No data moves.
 #include <vector>
 
 #include "sharding/planner/fair_share.h"

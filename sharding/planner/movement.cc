@@ -23,15 +23,14 @@ double WeightOf(const PlacedNode& node) {
   return node.Accepts() ? static_cast<double>(node.weight) : 0;
 }
 
-// `whole`: what can only be moved in one piece, so a node has its share when it has it rounded up
-// or down.
+// `whole`: the units are indivisible, so a node's share may be rounded up or down.
 double Ideal(const Placement& placement, Amount amount, bool whole) {
   const double total = Sum(placement, amount);
   const double weight = Sum(placement, WeightOf);
   double given = 0;
   double taken = 0;
   for (const PlacedNode& node : placement.nodes()) {
-    // Of a node that is away for a while nothing is moved, nor for want of space.
+    // Replicas stay on a node that is temporarily down or low on disk space.
     if (node.state == NodeState::kDown && !node.dead) continue;
     if (node.state == NodeState::kUp && node.disk_low) continue;
     const double share = weight == 0 ? 0 : total * WeightOf(node) / weight;

@@ -99,7 +99,7 @@ class Placement {
   uint32_t PlacesFor(const PlacedShard& shard) const;
   // Whether leadership of the shard may be handed to the node.
   bool MayLead(const PlacedShard& shard, NodeIndex to) const;
-  // The same where nothing but balance asks for it.
+  // Like MayLead, for a transfer whose only purpose is balance.
   bool MayLeadForBalance(const PlacedShard& shard, NodeIndex to) const {
     return MayLead(shard, to) && !nodes_[to].settling;
   }
@@ -108,8 +108,8 @@ class Placement {
   uint32_t Conflicts(const PlacedShard& shard, NodeIndex from = kNobody,
                      NodeIndex to = kNobody) const;
 
-  // Carries a step out. A moved replica that leads goes on leading. A shard that is split becomes
-  // pending: what its child will be, its own log decides.
+  // Applies a step. A moved replica keeps its leadership. A split shard becomes pending, because
+  // its own log determines the child.
   void Apply(const Step& step);
 
  private:

@@ -1,5 +1,5 @@
-// Rules: as many replicas as wanted, no learner that nobody waits for, zones as different as they
-// can be.
+// Rules: keeps the wanted number of replicas, removes leftover learners, and spreads replicas over
+// as many zones as possible.
 #include <algorithm>
 #include <optional>
 #include <tuple>

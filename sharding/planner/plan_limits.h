@@ -26,7 +26,7 @@ class PlanLimits {
     uint32_t moves = 0;
     uint32_t transfers = 0;
     uint32_t splits = 0;
-    // Replicas that come or go; a source that is not up has no work with it.
+    // Incoming and outgoing replicas per node. Nodes that are down or removed are skipped.
     std::map<NodeId, uint32_t> moves_of_node;
   };
 

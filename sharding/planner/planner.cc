@@ -29,7 +29,7 @@ Proposal MostUrgent(const Placement& placement, const PlannerOptions& options) {
   if (auto steps = NextSplit(placement, options, SplitBy::kLoad); !steps.empty()) {
     return {steps, Cause::kLoadSplit};
   }
-  // What children will weigh, and that there is one more of them, changes all that follows.
+  // Stop after splits: the new shards and their sizes affect all later phases.
   if (placement.splits() > 0) return {};
   if (auto steps = NextReplicaBalance(placement); !steps.empty()) {
     return {steps, Cause::kReplicaBalance};

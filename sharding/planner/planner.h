@@ -23,8 +23,8 @@
 namespace flotilla::sharding {
 
 struct PlannerOptions {
-  // A node that is away for less is expected back, and nothing of it is replaced, unless a shard
-  // has lost another voter already.
+  // A node that is down for less than this is expected back. Its replicas stay, except in shards
+  // that have already lost another voter.
   Duration dead_after = std::chrono::minutes(10);
 
   // How much may be under way at a time, what is pending included. A group of steps that belong
@@ -34,11 +34,11 @@ struct PlannerOptions {
   uint32_t max_transfers = 64;
   uint32_t max_splits = 4;
 
-  // A node is relieved of bytes or load when it has this much more than its share. What estimates
-  // wobble by, half as much and less, turns nothing back: see level_balance.h.
+  // A node is relieved of bytes or load when it exceeds its share by this much. Noise of up to half
+  // this much in the estimates never reverses a step: see level_balance.h.
   uint32_t tolerance_percent = 20;
-  // Nor is it relieved of load when it serves fewer requests per second than these beyond its
-  // share: however few there are, some node has more of them than others.
+  // A node is relieved of load only if it also exceeds its share by this many requests per second.
+  // Even on a nearly idle cluster, some node serves more than the others.
   uint64_t least_load = 50;
 
   // A shard above either is split; 0: never. There is no way back, so no gap between two
@@ -63,20 +63,20 @@ struct Shortfall {
 struct Plan {
   // In the order in which they may begin.
   std::vector<PlannedStep> steps;
-  // How many of the first may run at once: up to the group in which a shard is changed for the
-  // second time. What comes after relies on these, and is planned again when they have begun.
+  // How many of the first steps may run concurrently: those before the group that changes a shard
+  // for the second time. Later steps depend on these, and are planned again once these have begun.
   size_t at_once = 0;
   // What stays undone when all steps are carried out, by shard.
   std::vector<Shortfall> shortfalls;
-  // Whether nothing is left to be planned after these steps. False: a limit cut the plan off, or
-  // splits must be seen before anything else.
+  // Whether these steps are the whole plan. False: a limit cut the plan off, or further planning
+  // has to wait for splits to finish.
   bool complete = true;
 };
 
 Plan MakePlan(const ClusterView& view, const PlannerOptions& options);
 
-// The same without limits on what runs at a time: all that would happen, to be shown or estimated.
-// Up to the first splits, whose children nobody knows yet.
+// Plans without concurrency limits, for previews and estimates. The plan ends at the first splits,
+// whose children are still unknown.
 Plan MakeWholePlan(const ClusterView& view, PlannerOptions options);
 
 }  // namespace flotilla::sharding

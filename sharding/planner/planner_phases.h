@@ -2,8 +2,8 @@
 // next steps that serve its concern in a placement, and returns none when the concern is met as far
 // as it can be.
 //
-// That planning ends rests on this: each step makes its own concern strictly better and leaves
-// those before it as they are. What each of them lowers is named here.
+// Planning terminates because each step strictly improves its own concern and preserves the earlier
+// ones. The comments below name the quantity that each phase reduces.
 #ifndef FLOTILLA_SHARDING_PLANNER_PLANNER_PHASES_H_
 #define FLOTILLA_SHARDING_PLANNER_PLANNER_PHASES_H_
 

@@ -28,7 +28,7 @@ uint32_t Voters(const PlacedShard& shard) {
 // Whether one more voter would do the shard good.
 bool LacksVoter(const Placement& placement, const PlacedShard& shard) {
   const uint32_t wanted = placement.Wanted(shard);
-  // Most have all, and for these no places are counted.
+  // Most shards have all their voters, so test that before counting places.
   return Voters(shard) < wanted &&
          Voters(shard) < PossibleReplicas(wanted, placement.PlacesFor(shard));
 }

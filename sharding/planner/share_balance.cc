@@ -45,7 +45,7 @@ class ChainSearch {
     std::optional<Step> step;  // that leads here
   };
 
-  // Empty when a shard would have to go two steps: each was found possible only by itself.
+  // Returns an empty chain if one shard would take two steps: each step was validated only alone.
   StepGroup ChainTo(size_t visit) const {
     StepGroup chain;
     std::set<ShardId> shards;
@@ -74,7 +74,7 @@ StepGroup EvenOut(std::vector<Holder> holders, size_t longest, FindStep find_ste
   ChainSearch search(holders, find_step);
   for (const size_t length : {size_t{1}, longest}) {
     for (size_t i = holders.size(); i > 0; --i) {
-      // The emptiest is the easiest to give to: if not even that helps, nothing does.
+      // The emptiest node is the best recipient, so other recipients can help only if it does.
       if (!MakesMoreEven(holders[i - 1].share, holders.front().share)) continue;
       if (StepGroup steps = search.From(i - 1, length); !steps.empty()) return steps;
     }

@@ -84,7 +84,7 @@ class ForgetfulDisk::OpenFile : public File {
     return writable_ ? absl::OkStatus()
                      : absl::PermissionDeniedError("the file was opened for reading only");
   }
-  // What finds none when it is synced would be fatal.
+  // Checks for space at write time, because running out during the sync would be fatal.
   absl::Status CheckSpace(uint64_t bytes) const {
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free,
                               node_->disk.FreeBytes(ParentFolder(node_->attic_path)));
@@ -95,7 +95,7 @@ class ForgetfulDisk::OpenFile : public File {
     MutexLock lock(node_->mu);
     if (node_->contents->empty()) return absl::OkStatus();
     if (writable_) return node_->contents->MoveInto(*file_);
-    // Whoever syncs a file syncs it for all who have written to it.
+    // A sync through any handle covers the writes of all handles.
     FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> writable,
                               node_->disk.Open(node_->attic_path, OpenMode::kReadWrite));
     return node_->contents->MoveInto(*writable);
@@ -238,7 +238,7 @@ absl::Status ForgetfulDisk::SyncDir(const std::string& folder) {
   for (;;) {
     FLOTILLA_ASSIGN_OR_RETURN(std::string path, HandOnNames(*inside));
     absl::Status synced = disk_.SyncDir(path);
-    // Where it was not found it may have moved from: its own name became durable meanwhile.
+    // Retry if the folder has moved, which happens when its own name becomes durable.
     if (!absl::IsNotFound(synced) || path == before) return synced;
     before = std::move(path);
   }
@@ -256,7 +256,7 @@ absl::StatusOr<uint64_t> ForgetfulDisk::FreeBytes(const std::string& folder) {
 absl::StatusOr<std::unique_ptr<FileLock>> ForgetfulDisk::Lock(const std::string& path) {
   MutexLock lock(mu_);
   const auto inside = Inside(path);
-  // The first one is to be had before anything is read.
+  // The first lock must be available before the folder is read.
   if (!inside.has_value() || tree_ == nullptr) return disk_.Lock(path);
   const std::string parent = ParentFolder(*inside);
   const ForgetfulNode::Ptr folder = tree_->Find(parent);

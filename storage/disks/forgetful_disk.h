@@ -1,13 +1,13 @@
-// A Disk that loses with its process what nobody has synced, as a machine does that loses its
-// power: contents and sizes of files before File::Sync, names before Disk::SyncDir of their folder.
-// Until then they are in memory and nowhere else. So a kill at any moment leaves the files that a
-// power cut could leave, while as a rule it loses nothing, because the machine's cache lives on.
-// For tests of whole processes; those of parts have the simulator's disk.
+// A Disk that loses unsynced data when its process dies, as a machine does in a power cut. File
+// contents and sizes stay in memory until File::Sync, and names until Disk::SyncDir of their
+// folder. So a kill at any moment leaves files that a power cut could leave, whereas on an ordinary
+// disk the page cache survives a kill. It is for tests of whole processes; component tests use the
+// simulator's disk.
 //
-// Weaker than that: a rename from one folder to another is durable at once, and so are locks. Files
-// with several names that an earlier process made are taken for several files, until one is
-// replaced. FreeBytes knows nothing of what is in memory; but a file refuses to grow by more than
-// there is space for. What was removed takes its space until the folder is synced.
+// Limits of the model: a rename between folders is durable at once, and so are locks. Hard links
+// made by an earlier process are treated as separate files until one is replaced. FreeBytes ignores
+// data in memory, but a file refuses to grow by more than the free space. A removed file keeps its
+// space until its folder is synced.
 //
 // Thread-safe. Files must not outlive it.
 #ifndef FLOTILLA_STORAGE_DISKS_FORGETFUL_DISK_H_
@@ -28,9 +28,9 @@ namespace flotilla::storage {
 
 class ForgetfulDisk : public Disk {
  public:
-  // Forgets what is in `folder`; calls for anything else, its own name included, go to `disk`. The
-  // folder is read when the first file is looked for, so it is to be locked before. `disk` outlives
-  // this and lets nobody else change the folder.
+  // Applies to the contents of `folder`; calls for other paths, including the folder's own name, go
+  // straight to `disk`. The folder is read at the first file lookup, so lock it before that. `disk`
+  // outlives this, and only this object may change the folder.
   ForgetfulDisk(Disk& disk, std::string folder);
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
@@ -52,7 +52,7 @@ class ForgetfulDisk : public Disk {
   std::optional<std::string_view> Inside(std::string_view path) const;
   absl::StatusOr<ForgetfulTree*> Tree() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::StatusOr<ForgetfulNode::Ptr> FindFile(std::string_view path, OpenMode mode);
-  // Hands on what was done in the folder, and says where the disk has it.
+  // Applies the folder's pending name changes to the underlying disk and returns its path there.
   absl::StatusOr<std::string> HandOnNames(std::string_view folder);
 
   Disk& disk_;

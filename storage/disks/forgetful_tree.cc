@@ -90,7 +90,7 @@ ForgetfulTree::~ForgetfulTree() {
   disk_.RemoveTree(attic_).IgnoreError();
 }
 
-// With the ending of its name: whoever is below may treat tables unlike other files.
+// Keeps the file's extension, because the underlying disk may treat tables specially.
 Node::Ptr ForgetfulTree::NewNode(std::string_view name, bool is_folder) {
   const std::string_view ending = name.substr(std::min(name.rfind('.'), name.size()));
   std::string path = JoinPath(attic_, std::to_string(++last_number_));
@@ -247,7 +247,7 @@ absl::Status ForgetfulTree::HandOn(Node& folder, const Node::Change& change) {
   if (!node.is_folder) {
     FLOTILLA_RETURN_IF_ERROR(is_new ? disk_.Link(node.attic_path, path) : disk_.Remove(path));
   } else {
-    // With all that is in it, at once.
+    // One rename moves the folder with all its contents.
     FLOTILLA_RETURN_IF_ERROR(is_new ? disk_.Rename(node.attic_path, path)
                                     : disk_.Rename(path, node.attic_path));
     node.parent = is_new ? &folder : nullptr;
@@ -265,7 +265,7 @@ absl::Status ForgetfulTree::Move(Node& from, const std::string& name, Node& to,
                                  const std::string& new_name) {
   const auto replaced = to.durable_names.find(new_name);
   const bool replaces_folder = replaced != to.durable_names.end() && replaced->second->is_folder;
-  // It is seen to be empty. So must the disk, or it would not let it be replaced.
+  // The folder is empty in memory. It must be empty on disk too, or the rename would fail.
   if (replaces_folder) FLOTILLA_RETURN_IF_ERROR(HandOnNames(*replaced->second));
   FLOTILLA_RETURN_IF_ERROR(
       disk_.Rename(JoinPath(from.FolderPath(), name), JoinPath(to.FolderPath(), new_name)));

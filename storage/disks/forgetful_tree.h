@@ -2,9 +2,9 @@
 // at once, over a folder of another disk, which gets a change when the folder of the name is
 // synced.
 //
-// A folder of its own, the attic, keeps what exists without a durable name: every file has a second
-// name there, by which it is found whatever becomes of the others, and a folder lies there until
-// its own name is durable. It is all that a kill leaves and a power cut would not; the next process
+// A separate folder, the attic, holds whatever lacks a durable name. Every file has a hard link
+// there, which stays valid when its other names change, and a folder stays there until its own name
+// is durable. The attic is the only difference between a kill and a power cut; the next process
 // empties it.
 //
 // Not thread-safe, but for the contents of files.
@@ -34,7 +34,7 @@ namespace flotilla::storage {
 struct ForgetfulNode {
   using Ptr = std::shared_ptr<ForgetfulNode>;
   using Names = std::map<std::string, Ptr>;
-  // Of one folder. Either name may be empty; a rename has both.
+  // A name change within one folder. Either name may be empty; a rename has both.
   struct Change {
     std::string erase{};
     std::string put{};
@@ -56,11 +56,11 @@ struct ForgetfulNode {
   const std::string attic_path;
   const bool is_folder;
 
-  // Of a file that was opened since the process began.
+  // Used for files that this process has opened.
   Mutex mu;
   std::optional<UnsyncedContents> contents ABSL_GUARDED_BY(mu);
 
-  // Of a folder. The unsynced changes, in their order, make the names of the durable ones.
+  // Used for folders. Applying `unsynced` in order to `durable_names` gives `names`.
   Names names;
   Names durable_names;
   std::deque<Change> unsynced;
@@ -88,10 +88,9 @@ class ForgetfulTree {
   absl::Status RemoveTree(std::string_view path);
   absl::Status Rename(std::string_view from, std::string_view to);
   absl::Status Link(std::string_view from, std::string_view to);
-  // Hands all changes of the folder on to the disk, each whole, so that a kill in between leaves
-  // the first ones.
+  // Applies the folder's pending changes to the disk, each atomically, so a kill leaves a prefix.
   absl::Status HandOnNames(ForgetfulNode& folder);
-  // Takes in a name that somebody has given a file on the disk itself.
+  // Adds a file to the tree that was created directly on the underlying disk.
   absl::Status Adopt(ForgetfulNode& folder, const std::string& name);
 
   const std::string& attic() const { return attic_; }

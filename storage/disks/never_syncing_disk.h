@@ -1,5 +1,5 @@
-// A Disk that says of everything that it is synced, and syncs nothing: a store on it promises what
-// it cannot keep. For tests that are to notice it.
+// A Disk that skips every sync and reports success, so a store on it breaks its durability promise.
+// It is for checking that tests detect this.
 //
 // As thread-safe as the disk below.
 #ifndef FLOTILLA_STORAGE_DISKS_NEVER_SYNCING_DISK_H_

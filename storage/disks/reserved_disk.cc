@@ -8,17 +8,18 @@
 namespace flotilla::storage {
 namespace {
 
-// Others may take what was given up before it is used, or something else than space is missing.
+// Retries are bounded: others may take the released space first, or the error may have another
+// cause.
 constexpr int kTries = 5;
 constexpr uint64_t kBlockBytes = 4096;
 // A name, a folder, a few blocks of the file system's own.
 constexpr uint64_t kNameBytes = kBlockBytes;
-// With less than this, space may be what is missing.
+// With less free space than this, an error may be due to a full disk.
 constexpr uint64_t kLittleBytes = 1 << 20;
 
-// What is given up for a write of so many bytes when it finds no space for the `i`-th time. No more
-// than it needs, for others may take the rest; but what a file system needs besides, and how much
-// it gives back of a file that is cut, is its own affair.
+// How much reserve to release when a write of `bytes` finds no space for the `i`-th time. It starts
+// at the write's own size, because others may take any surplus. It then grows, because a file
+// system's overhead, and how much a truncation frees, are unpredictable.
 constexpr uint64_t PieceFor(uint64_t bytes, int i) {
   const uint64_t blocks = (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
   return i == 0 ? blocks : blocks + (uint64_t{16} << (2 * i)) * kBlockBytes;
@@ -32,7 +33,7 @@ const absl::Status& StatusOf(const absl::StatusOr<Value>& value) {
 
 }  // namespace
 
-// Nobody else of this process gives up or takes back meanwhile.
+// The lock keeps other threads from resizing the reserve during the retries.
 template <typename Write>
 auto ReservedDisk::WithSpace(uint64_t bytes, uint64_t leave, Write write) {
   auto result = write();
@@ -110,7 +111,7 @@ absl::Status ReservedDisk::SetSize(uint64_t bytes) {
   size_.reset();
   FLOTILLA_RETURN_IF_ERROR(done);
   size_ = bytes;
-  // Some file systems give space back only then. What it holds is nobody's loss.
+  // Some file systems free space only on sync. A failure is harmless: the file holds no data.
   file->Sync().IgnoreError();
   return absl::OkStatus();
 }
@@ -130,8 +131,8 @@ void ReservedDisk::TakeBack(uint64_t before) {
   if (missing == 0) return;
   const uint64_t now = FreeNow();
   const uint64_t more = std::min(missing, now - std::min(now, before));
-  // What others were faster to take is lost; and some file systems need a few blocks for themselves
-  // before they give away the last ones.
+  // Try smaller sizes: others may have taken space first, and some file systems keep the last few
+  // blocks for themselves.
   for (uint64_t part = more; part >= kBlockBytes; part /= 2) {
     const uint64_t wanted = bytes_ - missing + part;
     if (Size().value_or(wanted) >= wanted || SetSize(wanted).ok()) return;
@@ -143,15 +144,15 @@ absl::Status ReservedDisk::Refill() {
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, Size());
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk_.FreeBytes(ParentFolder(path_)));
   const uint64_t wanted = std::min(bytes_, (size + free) / 2);
-  // Not for every block that comes and goes.
+  // Skip small refills.
   if (wanted < size + std::max(bytes_ / 16, uint64_t{1})) return absl::OkStatus();
   return SetSize(wanted);
 }
 
 absl::StatusOr<uint64_t> ReservedDisk::FreeBytes(const std::string& folder) {
-  // What it cannot have now comes later.
+  // A later call retries a failed refill.
   if (JoinPath(folder, path_.substr(path_.rfind('/') + 1)) == path_) Refill().IgnoreError();
-  // Together, for space goes from one to the other.
+  // Read both sizes under the lock, because space moves between them.
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk_.FreeBytes(folder));
   return free + Size().value_or(0);
@@ -162,13 +163,13 @@ absl::StatusOr<uint64_t> ReservedDisk::FreeBytes(const std::string& folder) {
 absl::StatusOr<std::unique_ptr<File>> ReservedDisk::Open(const std::string& path, OpenMode mode) {
   if (mode == OpenMode::kReadOnly) return disk_.Open(path, mode);
   auto file = disk_.Open(path, mode);
-  // It may be a descriptor that is missing.
+  // kResourceExhausted may also mean too many open files, so check the free space.
   if (absl::IsResourceExhausted(file.status()) &&
       disk_.FreeBytes(ParentFolder(path)).value_or(0) < kLittleBytes) {
     file = WithSpace(kNameBytes, 0, [&] { return disk_.Open(path, mode); });
   }
   FLOTILLA_RETURN_IF_ERROR(file.status());
-  // A table can be written later. Without the rest a shard cannot even be opened.
+  // Tables can be written later, so they leave some reserve for the files needed to open a shard.
   const uint64_t leave = path.ends_with(".ldb") ? bytes_ / 4 : 0;
   return std::make_unique<GrowingFile>(*this, *std::move(file), leave);
 }

@@ -1,12 +1,12 @@
-// A Disk with something put by for the worst day: a file that only takes space. When others have
-// filled the disk, a node that starts still has to write (a segment of the log, a MANIFEST for each
-// shard), and one that wants to delete has to write more before there is less. What finds no space
-// is tried again after a piece of the reserve was given up.
+// A Disk with an emergency reserve: a file that only occupies space. When other processes have
+// filled the disk, a starting node still has to write (a log segment, a MANIFEST for each shard),
+// and deleting data takes space before it frees any. A write that finds the disk full is retried
+// after a piece of the reserve is released.
 //
-// So the reserve goes to whoever needs it, as far as it lasts, and never to other processes at
-// once; whoever writes more than it must stops long before, by FreeBytes. And while it is short,
-// what is removed goes into it, before others take that. So what a node has on its disk does not
-// shrink, however often it is started while others fill that.
+// The reserve is released piece by piece to the writes that need it, so other processes cannot take
+// it all at once. Optional writes check FreeBytes and stop much earlier. While the reserve is below
+// its size, space from removed files refills it before others can take that space. So the node
+// keeps its share of the disk, however often it restarts while others fill the rest.
 //
 // Thread-safe.
 #ifndef FLOTILLA_STORAGE_DISKS_RESERVED_DISK_H_
@@ -31,13 +31,12 @@ class ReservedDisk : public Disk {
   // files cannot have holes File::Truncate does.
   using Allocate = std::function<absl::Status(const std::string& path, uint64_t bytes)>;
 
-  // `path` is that of the file, which may be there from an earlier process; `bytes` its size when
-  // there is enough of everything. `disk` outlives this.
+  // `path` is the reserve file, which an earlier process may have left. `bytes` is its full size.
+  // `disk` outlives this.
   ReservedDisk(Disk& disk, std::string path, uint64_t bytes, Allocate allocate = nullptr);
 
-  // The reserve counts as free: all of it is there for whoever asks. Who asks for the very folder
-  // that it lies in, as its node does now and then, has it filled again: but never with more than
-  // it leaves free.
+  // Counts the whole reserve as free. A call for the reserve's own folder, which the node makes
+  // periodically, also refills the reserve, taking at most as much as it leaves free.
   absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) override;
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
@@ -56,16 +55,17 @@ class ReservedDisk : public Disk {
  private:
   class GrowingFile;
 
-  // Calls `write`, and again with more space as long as it finds none and the reserve lasts.
+  // Calls `write`. While that finds the disk full and the reserve lasts, releases space and
+  // retries.
   template <typename Write>
   auto WithSpace(uint64_t bytes, uint64_t leave, Write write);
-  // Calls `free` and keeps what that gives back, as far as the reserve is short.
+  // Calls `free` and refills the reserve, if it is short, from the freed space.
   template <typename Free>
   absl::Status KeepingSpace(Free free);
   absl::Status Refill();
-  // False when there is no more of it than `leave`.
+  // Releases up to `bytes` of the reserve. Returns false if at most `leave` bytes remain.
   bool GiveUp(uint64_t bytes, uint64_t leave) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  // Takes what is free beyond `before`. A reserve that was never made stays so.
+  // Moves the free space beyond `before` into the reserve, provided the reserve was ever created.
   void TakeBack(uint64_t before) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   uint64_t Missing() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Without the reserve.

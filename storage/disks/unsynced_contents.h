@@ -17,11 +17,11 @@ namespace flotilla::storage {
 
 class UnsyncedContents {
  public:
-  // Of a file whose device has so many bytes.
+  // `synced_size` is the file's size on the device.
   explicit UnsyncedContents(uint64_t synced_size)
       : size_(synced_size), synced_size_(synced_size), kept_(synced_size) {}
 
-  // As whoever has the file open sees it.
+  // The size as seen through an open handle.
   uint64_t size() const { return size_; }
   uint64_t synced_size() const { return synced_size_; }
   // What is in memory.
@@ -32,13 +32,13 @@ class UnsyncedContents {
   void Truncate(uint64_t size);
   // As File::Read; `file` has what is synced.
   absl::StatusOr<std::string> Read(const File& file, uint64_t offset, size_t size) const;
-  // Writes all of it to `file`, where it is for `file` to sync. After an error it is still here.
+  // Writes the pending data to `file`, which the caller then syncs. Keeps the data after an error.
   absl::Status MoveInto(File& file);
 
  private:
   uint64_t size_;
   uint64_t synced_size_;
-  // Of the synced bytes, those from here on were cut off.
+  // Synced bytes from this offset on have been truncated.
   uint64_t kept_;
   // By offset. They neither overlap nor touch.
   std::map<uint64_t, std::string> pieces_;

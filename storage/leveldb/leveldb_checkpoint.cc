@@ -25,7 +25,8 @@ absl::StatusOr<std::string> ReadPrefix(Disk& disk, const std::string& path, uint
 
 absl::StatusOr<ManifestPosition> CopyLevelDB(Disk& disk, LevelDBEnv& env, const std::string& from,
                                              const std::string& folder) {
-  // Before the MANIFEST is read: none of the tables that it names may go before it is linked.
+  // Pause removals before reading the MANIFEST: the tables it names must stay until they are
+  // linked.
   const LevelDBEnv::RemovalPause pause(env);
   const ManifestPosition position = env.manifest();
   const std::string manifest_name = LevelDBManifestName(position.number);

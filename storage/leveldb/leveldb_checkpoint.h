@@ -11,10 +11,9 @@
 
 namespace flotilla::storage {
 
-// Makes `folder` a database of its own with what the synced part of the MANIFEST of the database in
-// `from` says: that part is copied, the tables that it names are linked, for tables never change.
-// Returns the note of the copy, nothing of which but the tables is durable: a database that is
-// opened for writing makes a MANIFEST and a CURRENT of its own so.
+// Makes `folder` an independent copy of the database in `from`. Copies the synced part of the
+// MANIFEST and hard-links the tables it names, which are immutable. Returns the copy's note. Only
+// the copy's tables are durable; opening it for writing creates a durable MANIFEST and CURRENT.
 absl::StatusOr<ManifestPosition> CopyLevelDB(Disk& disk, LevelDBEnv& env, const std::string& from,
                                              const std::string& folder);
 

@@ -3,7 +3,7 @@
 // LevelDB starts a new log n.log exactly when it starts a new memtable, so all batches whose Write
 // had returned before that are in older memtables or in tables. It removes the previous log only
 // after the older memtable's table and the MANIFEST that names it are synced. So the removal of the
-// log before n.log proves every batch noted at n.log's creation (design brief, section 5).
+// log before n.log proves that every batch noted at n.log's creation is durable.
 //
 // Neither thread-safe nor blocking; LevelDBEnv guards it.
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_DURABILITY_H_
@@ -29,8 +29,7 @@ struct WrittenPoint {
 
 class LevelDBDurability {
  public:
-  // The database is open: what it contains, `index`, is durable, and nothing that happened to logs
-  // before counts.
+  // The database is open and durable up to `index`. Earlier log events prove nothing.
   void Opened(LogIndex index);
 
   // A batch was written: LevelDB's Write has returned.

@@ -123,10 +123,10 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
   return absl::OkStatus();
 }
 
-// LevelDB's CompactRange waits for the running compaction, and while it waits for its turn behind a
-// Write it is forgotten (BuildBatchGroup takes it along). What it does first is this: a null batch
-// forces a new memtable. On the writer's own sequence it cannot be forgotten; it waits only while
-// an earlier memtable is still being flushed.
+// Avoids LevelDB's CompactRange, which waits for the running compaction and whose flush request is
+// lost if it queues behind a Write (BuildBatchGroup absorbs it). Does only its first step: a null
+// batch forces a new memtable. On the writer's own sequence that request cannot be absorbed, and it
+// waits only while an earlier memtable is still being flushed.
 absl::Status LevelDBEngine::Flush() {
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
   const LevelDBDurability known = open->env->durability();
@@ -144,7 +144,7 @@ leveldb::Status LevelDBEngine::WriteNow(LevelDBDatabase& open, leveldb::WriteBat
   return written;
 }
 
-// A table that finds no space costs the engine its life, until it is opened again.
+// A flush that runs out of space disables the engine until it is reopened.
 absl::Status LevelDBEngine::CheckSpaceToFlush(const LevelDBDurability& known) const {
   constexpr uint64_t kOverhead = 64 << 10;
   const uint64_t unflushed = known.written().bytes - known.durable().bytes;
@@ -165,8 +165,8 @@ absl::Status LevelDBEngine::CheckSpace(size_t batch_bytes) {
     bytes_until_space_check_ = options_.write_buffer_bytes / 4;
     return absl::OkStatus();
   }
-  // What fits into memory needs no disk yet. So what was committed is seen, and deletes are
-  // possible, which make space.
+  // Accept a batch that fits in the memtable, which needs no disk space yet. That keeps committed
+  // writes visible and allows deletes, which free space.
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
   const uint64_t filling = open->env->durability().filling_bytes();
   if (filling + batch_bytes <= options_.write_buffer_bytes / 2) return absl::OkStatus();
@@ -214,7 +214,7 @@ absl::StatusOr<std::string> LevelDBEngine::Checkpoint(const std::string& folder)
   return EncodeManifestPosition(position);
 }
 
-// In parts, because LevelDB merges nothing else meanwhile, which writes may have to wait for.
+// Works in parts, because it blocks LevelDB's other compactions, which writes may be waiting for.
 std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) {
   constexpr uint64_t kPartBytes = 16 << 20;
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
@@ -223,7 +223,7 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   const uint64_t free = opener_.world.disk.FreeBytes(folder_).value_or(0);
   const uint64_t part_bytes = std::min(kPartBytes, free / 4);
   if (part_bytes < options_.table_bytes / 4) return from;
-  // What was deleted last is still in memory.
+  // The latest deletions are still in the memtable.
   if (from.empty()) {
     if (!CheckSpaceToFlush((*open)->env->durability()).ok()) return from;
     FlushAndWait(**open);
@@ -242,8 +242,8 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   return end;
 }
 
-// Above all keys there is nothing to merge. Returns when there is no old memtable left, or when it
-// could not be written.
+// Compacts a range above all keys, which only flushes. Returns when the old memtable has been
+// written or its write has failed.
 void LevelDBEngine::FlushAndWait(LevelDBDatabase& open) {
   const leveldb::Slice top = TopKey();
   open.db->CompactRange(&top, &top);
@@ -275,13 +275,13 @@ absl::StatusOr<bool> LevelDBEngine::Reopen() {
   if (!all_durable || database_->use_count() > 1) return false;
   table_bytes_as_of_ = UINT64_MAX;
   database_ = absl::UnavailableError("the database is closed");
-  // Only now: the job that made everything durable may have reported while it closed.
+  // Read the note only after the close, during which the last flush may have reported.
   FLOTILLA_RETURN_IF_ERROR(OpenDatabase(Durable().note, /*create=*/false));
   return true;
 }
 
-// What was missing when it was closed, space or a descriptor, may be there now. Nothing is lost:
-// all was durable then.
+// Retries a failed reopen: disk space or a file descriptor may be available now. All data was
+// durable when the database was closed.
 absl::Status LevelDBEngine::OpenAgain() {
   {
     MutexLock lock(database_mu_);

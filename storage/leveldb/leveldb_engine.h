@@ -1,5 +1,5 @@
-// The engine on LevelDB 1.23, one database per replica, without LevelDB's own log: leveldb_env.h
-// says how it survives crashes, leveldb_durability.h how it knows what has.
+// The engine on LevelDB 1.23, one database per replica, without LevelDB's own log. leveldb_env.h
+// explains how it survives crashes, and leveldb_durability.h how it knows what is durable.
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_ENGINE_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_ENGINE_H_
 
@@ -17,14 +17,13 @@
 namespace flotilla::storage {
 
 struct LevelDBOptions {
-  // Of one database. A node's budget is the owner's: it flushes the largest memtable
+  // Per database. The owner enforces the node's budget by flushing the largest memtable
   // (EngineStats::memtable_bytes) first.
   size_t write_buffer_bytes = 8 << 20;
   size_t table_bytes = 4 << 20;
   // Tables whose index and filter one database keeps in memory.
   int known_tables_max = 256;
-  // These are shared by all databases of a source: descriptors of tables, and what was read of
-  // them.
+  // All databases of a source share these two: the tables' file descriptors and the block cache.
   size_t open_tables_max = 1024;
   size_t block_cache_bytes = 128 << 20;
   // Above this the database is reopened, which starts a new MANIFEST.
@@ -83,13 +82,13 @@ class LevelDBEngine : public Engine {
   const LevelDBOpener& opener_;
   const std::string folder_;
 
-  // The writer's.
+  // Used only by the writer.
   leveldb::WriteBatch rows_;
   LogIndex applied_;
   uint64_t bytes_until_space_check_ = 0;
   uint64_t reopen_at_manifest_bytes_ = 0;
 
-  // Apart from database_mu_, because closing a database waits for a background job that may be
+  // Separate from database_mu_, because closing a database waits for a background job that may be
   // about to report.
   mutable Mutex durable_mu_;
   DurablePoint durable_ ABSL_GUARDED_BY(durable_mu_);
@@ -100,8 +99,8 @@ class LevelDBEngine : public Engine {
   mutable uint64_t table_bytes_ ABSL_GUARDED_BY(database_mu_) = 0;
   // LevelDBEnv::removals()
   mutable uint64_t table_bytes_as_of_ ABSL_GUARDED_BY(database_mu_) = UINT64_MAX;
-  // An error when the database could not be opened again. The last member: what a background job
-  // reports to must still be there while the database closes.
+  // Holds an error if reopening failed. Declared last, because background jobs use the other
+  // members while the database closes.
   absl::StatusOr<std::shared_ptr<LevelDBDatabase>> database_ ABSL_GUARDED_BY(database_mu_);
 };
 

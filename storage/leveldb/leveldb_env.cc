@@ -221,7 +221,7 @@ leveldb::Status LevelDBEnv::RemoveFile(const std::string& path) {
   const absl::Status alive = CheckAlive();
   if (!alive.ok()) return ToLevelDB(alive);
   const LevelDBFileName name = LevelDBFileName::Parse(path);
-  // That LevelDB no longer needs the log is the proof, whether or not the entry can be removed.
+  // LevelDB's request to remove the log proves durability, even if the removal fails.
   if (name.kind == Kind::kLog) LogRemoved(name.number);
   if (name.kind == Kind::kTable && DeferRemoval(path)) return leveldb::Status::OK();
   return ToLevelDB(world_.disk.Remove(path));

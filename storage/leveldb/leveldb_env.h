@@ -1,5 +1,5 @@
-// The world that one LevelDB database lives in: our Disk, clock and background threads, and the
-// rules that close LevelDB's crash holes (design brief, section 5):
+// The environment of one LevelDB database: our Disk, clock and background threads, and the rules
+// that make LevelDB crash-safe:
 //
 //   - its log goes nowhere, for the Raft log is the write-ahead log; see leveldb_durability.h;
 //   - a table and its name are synced before the MANIFEST names it, the MANIFEST and CURRENT and
@@ -99,8 +99,8 @@ class LevelDBEnv final : public leveldb::Env {
    private:
     LevelDBEnv& env_;
   };
-  // After a Write that failed: waits for the end of the hold and returns true if one was the
-  // reason.
+  // Call after a failed Write. If a MemtableHold caused the failure, waits for the hold to end and
+  // returns true.
   bool AwaitMemtable();
 
   // --- leveldb::Env.
@@ -137,7 +137,7 @@ class LevelDBEnv final : public leveldb::Env {
   leveldb::Status Remember(const absl::Status& status);
   // Not OK after a fatal error: nothing may change any more.
   absl::Status CheckAlive() const;
-  // Counts it. True when it must wait for the end of a checkpoint.
+  // Counts the removal. Returns true if it must wait for the end of a checkpoint.
   bool DeferRemoval(const std::string& path);
   void EndRemovalPause();
 

@@ -43,9 +43,9 @@ class LevelDBRandomAccessFile : public leveldb::RandomAccessFile {
   const std::unique_ptr<SometimesOpenFile> file_;
 };
 
-// Who is asked and told about a written file, on the thread that writes.
+// Hooks of a writable file, called on the writing thread.
 struct WritableFileEvents {
-  // Before every write and sync: not OK when nothing may be written any more.
+  // Called before every write and sync. An error means that writing is forbidden from now on.
   std::function<absl::Status()> allowed;
   // After a successful Sync of the first `bytes` bytes; its error is the Sync's.
   std::function<absl::Status(uint64_t bytes)> synced;

@@ -28,7 +28,7 @@ absl::StatusOr<ManifestPosition> DecodeManifestPosition(std::string_view note);
 
 struct ManifestTable {
   uint64_t bytes = 0;
-  std::string last_key;  // as its user knows it
+  std::string last_key;  // the user key, without LevelDB's trailer
 
   friend bool operator==(const ManifestTable&, const ManifestTable&) = default;
 };
@@ -37,8 +37,8 @@ struct ManifestContents {
   uint64_t valid_bytes = 0;                  // the end of the last whole record
   std::map<uint64_t, ManifestTable> tables;  // by number, as of valid_bytes
 
-  // Where a part of about `bytes` ends that begins behind the key `from`: the last key of a table;
-  // nullopt when there is no more than that.
+  // Returns the end of a range of about `bytes` that starts after the key `from`. The end is a
+  // table's last key, or nullopt if the range covers the rest of the database.
   std::optional<std::string> EndOfPart(std::string_view from, uint64_t bytes) const;
 };
 

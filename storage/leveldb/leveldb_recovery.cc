@@ -59,7 +59,7 @@ absl::StatusOr<uint64_t> ReadCurrent(Disk& disk, const std::string& path) {
   return name.number;
 }
 
-// kNotFound means that a file is missing that something durable names.
+// kNotFound here means that durable metadata refers to a missing file.
 absl::Status MissingIsDataLoss(const absl::Status& status) {
   if (!absl::IsNotFound(status)) return status;
   return absl::DataLossError(status.message());

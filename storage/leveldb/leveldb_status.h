@@ -12,7 +12,7 @@ namespace flotilla::storage {
 
 // kNotFound and kDataLoss keep their meaning; everything else becomes an IOError.
 leveldb::Status ToLevelDB(const absl::Status& status);
-// An IOError becomes kUnavailable; whoever knows better (LevelDBEnv::failure) says better.
+// An IOError becomes kUnavailable. LevelDBEnv::failure may have a more precise error.
 absl::Status FromLevelDB(const leveldb::Status& status);
 
 inline leveldb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }

@@ -1,5 +1,5 @@
-// Whether a table still holds what LevelDB wrote. Snapshots are copies of files: damage that nobody
-// has read yet would else go to a healthy replica with a checksum that covers it.
+// Verifies that a table still holds what LevelDB wrote. Snapshots copy files, so undetected
+// corruption would otherwise reach a healthy replica under a valid checksum.
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_TABLE_CHECK_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_TABLE_CHECK_H_
 

@@ -47,7 +47,7 @@ void OpenFiles::MakeRoom() {
 absl::StatusOr<std::shared_ptr<File>> OpenFiles::OpenNow(const SometimesOpenFile& file) {
   MakeRoom();
   absl::StatusOr<std::unique_ptr<File>> opened = disk_.Open(file.path_, OpenMode::kReadOnly);
-  // Others took more descriptors than they were meant to have: fewer must do here.
+  // Other code has used more than its share of descriptors, so close some of ours and retry.
   while (absl::IsResourceExhausted(opened.status()) && CloseOne()) {
     opened = disk_.Open(file.path_, OpenMode::kReadOnly);
   }

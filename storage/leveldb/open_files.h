@@ -1,10 +1,9 @@
-// Files that are read now and then, of which there are more than may be open at a time: a full
-// shard has hundreds of tables, a node scores of shards. Each has a descriptor while it is being
-// used, and gives it up to another file when it has not been read for longest.
+// A cache of descriptors for more read-only files than may be open at once: a full shard has
+// hundreds of tables, and a node has scores of shards. A file has a descriptor while it is in use.
+// The least recently read file gives its descriptor up when another needs one.
 //
-// What is read must keep its name and contents for as long as somebody may read it: a file is
-// opened again by its path. LevelDB removes a table only when no version that an iterator or a
-// snapshot looks at has it.
+// A file must keep its name and contents while it may be read, because it is reopened by path.
+// LevelDB keeps a table as long as a version used by an iterator or a snapshot contains it.
 #ifndef FLOTILLA_STORAGE_LEVELDB_OPEN_FILES_H_
 #define FLOTILLA_STORAGE_LEVELDB_OPEN_FILES_H_
 
@@ -43,7 +42,7 @@ class SometimesOpenFile {
   OpenFiles& files_;
   const std::string path_;
   mutable Mutex mu_;
-  // Null while it is closed. Whoever reads shares it: it is not closed meanwhile.
+  // Null while closed. Each reader shares ownership, which keeps the file open during the read.
   mutable std::shared_ptr<File> file_ ABSL_GUARDED_BY(mu_);
   mutable bool used_ ABSL_GUARDED_BY(mu_) = false;
   // Where the pool has it while it is open; under the pool's lock.
@@ -53,10 +52,10 @@ class SometimesOpenFile {
 // The pool. Thread-safe; outlives its files.
 class OpenFiles {
  public:
-  // At most `max` are open, and one more for each read that goes on when all are being read.
+  // Keeps at most `max` files open, plus one for each read that starts while all are in use.
   OpenFiles(Disk& disk, size_t max) : disk_(disk), max_(max) {}
 
-  // Opens it, to say at once what is wrong with it. Errors: as Disk::Open.
+  // Opens the file at once, so that errors show early. Errors: as Disk::Open.
   absl::StatusOr<std::unique_ptr<SometimesOpenFile>> Open(const std::string& path);
   size_t open() const;
 
@@ -64,7 +63,7 @@ class OpenFiles {
   friend class SometimesOpenFile;
   using Ring = std::list<const SometimesOpenFile*>;
 
-  // Whoever holds a file's own lock takes none of the pool's.
+  // Lock order: never take the pool's lock while holding a file's lock.
   absl::StatusOr<std::shared_ptr<File>> OpenNow(const SometimesOpenFile& file);
   void Forget(const SometimesOpenFile& file);
   // Takes account of one that is about to be opened, and closes others when there are too many.
@@ -76,8 +75,8 @@ class OpenFiles {
   Disk& disk_;
   const size_t max_;
   mutable Mutex mu_;
-  // Those that are open, in the order in which they are looked at for one that can go: one that was
-  // read since the last look stays for another round.
+  // The open files in eviction order. A file that was read since the last pass gets a second
+  // chance.
   Ring ring_ ABSL_GUARDED_BY(mu_);
   size_t opening_ ABSL_GUARDED_BY(mu_) = 0;
 };

@@ -11,7 +11,7 @@
 namespace flotilla::storage {
 namespace {
 
-// What is read at once only to catch up with a checksum.
+// The read size for data that is read only to compute a checksum.
 constexpr uint64_t kCatchUpBytes = 1 << 20;
 
 }  // namespace

@@ -104,7 +104,7 @@ class SnapshotWriter {
   Disk& disk_;
   const std::string folder_;
   SnapshotCursor cursor_;
-  // Why the files are of no use; calls may have been queued behind the one that failed.
+  // The error that made the files unusable. It is kept for calls queued behind the failed one.
   absl::Status state_ = absl::FailedPreconditionError("the snapshot's folder was not created");
   std::unique_ptr<File> open_file_;
   uint64_t written_ = 0;

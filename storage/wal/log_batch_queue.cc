@@ -54,7 +54,7 @@ uint64_t BatchQueue::bytes() const {
 }
 
 void BatchQueue::Reuse(std::string bytes, std::vector<Task> callbacks) {
-  // What one huge record needed is given back.
+  // Free a buffer that one huge record has enlarged.
   if (bytes.capacity() <= 2 * max_batch_bytes_) spare_bytes_ = std::move(bytes);
   callbacks.clear();
   spare_callbacks_ = std::move(callbacks);

@@ -21,10 +21,10 @@ struct PendingBatch {
   uint32_t item_count = 0;
   // It has more than a census: a later batch must vouch for it.
   bool has_records = false;
-  // In the stream before this batch.
+  // The stream's totals before this batch; see BatchHeader.
   uint64_t lifecycle_items = 0;
   uint64_t groups = 0;
-  // Somebody waits for it, or it is full; until then it waits for company.
+  // Set once a caller waits for the batch or it is full. Until then it collects more records.
   bool must_write = false;
   // Records and entries whose callers wait: the measure of load.
   uint64_t waiting = 0;
@@ -38,7 +38,7 @@ class BatchQueue {
 
   // The batch to add to: the newest, or a new one when there is none or it is full.
   PendingBatch& Open();
-  // After an item was added to the batch that Open returned. `is_first`: of its group.
+  // Call after adding an item to the batch that Open returned. `is_first`: it is its group's first.
   void CountItem(bool is_lifecycle, bool is_first);
   void CountCensus() { ++batches_.back().item_count; }
 

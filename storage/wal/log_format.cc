@@ -17,7 +17,7 @@ constexpr uint8_t kLogFormatVersion = 1;
 
 constexpr size_t kHeaderBytes = 64;
 static_assert(kHeaderBytes == kBatchHeaderBytes);
-// Of the checksum, which covers all of the header and the items but itself.
+// The checksum covers the header and the items, except for its own bytes.
 constexpr size_t kCrcOffset = 4;
 constexpr size_t kItemBytesOffset = 8;
 constexpr size_t kSaltOffset = 24;
@@ -131,7 +131,7 @@ absl::StatusOr<BatchView> DecodeBatch(std::string_view bytes) {
   }
   Decoder in(bytes);
   const auto kind = static_cast<uint8_t>(bytes.front());
-  // A kind that is not known but whole is a newer build's, like a newer version.
+  // An intact batch of unknown kind comes from a newer build, as a newer version does.
   if (kind != static_cast<uint8_t>(BatchKind::kItems) &&
       kind != static_cast<uint8_t>(BatchKind::kFooter)) {
     return absl::UnimplementedError("batch is of unknown kind " + std::to_string(kind));

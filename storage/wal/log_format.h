@@ -65,11 +65,11 @@ struct BatchHeader {
   Lsn durable_lsn;
   // Segments before this one are not needed, given this batch and those before it.
   SegmentNumber first_segment;
-  // How many items before this batch, in the whole stream, brought a replica into being or buried
-  // one. Tells after a loss whether groups may be missing that nobody has heard of.
+  // How many items in the whole stream before this batch created or removed a replica. After data
+  // loss, recovery uses it to tell whether unknown groups may be missing.
   uint64_t lifecycle_items = 0;
-  // How many groups had an item before this batch, in the whole stream; no group is ever without
-  // one again. Tells whether a loss has left nothing of one. 0: not said.
+  // How many groups had an item in the whole stream before this batch. Every such group keeps at
+  // least one item, so recovery can tell whether a group was lost entirely. 0: not recorded.
   uint64_t groups = 0;
 
   uint64_t BytesOnDisk() const { return RoundUpToBlock(kBatchHeaderBytes + item_bytes); }
@@ -84,7 +84,7 @@ struct BatchView {
   std::string_view items;
 };
 
-// What a batch that starts like this has for a salt. `start` needs kBatchHeaderBytes.
+// Returns the salt field of a batch header, unverified. `start` needs kBatchHeaderBytes.
 uint64_t ClaimedSalt(std::string_view start);
 // The bytes that a batch which starts like this claims to have on disk; nullopt unless it begins
 // with the salt. `start` needs kBatchHeaderBytes.

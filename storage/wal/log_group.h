@@ -26,7 +26,7 @@ class LogGroup {
   bool alive() const { return !state_.replica.is_none(); }
   // Records of this replica were lost; see Recovery.
   bool suspect() const { return suspect_; }
-  // Of the newest item; 0 before the first.
+  // The sequence number of the newest item; 0 before the first.
   uint64_t sequence() const { return sequence_; }
   uint64_t NextSequence() { return ++sequence_; }
   void set_sequence(uint64_t sequence) { sequence_ = sequence; }
@@ -46,7 +46,7 @@ class LogGroup {
   // --- Entries: an unbroken run [first_index, last_index]. ---------------------------------------
 
   bool has_entries() const { return !entries_.empty(); }
-  // Of the next entry to come when there are none.
+  // If the run is empty, this is the index of the next entry.
   LogIndex first_index() const { return first_index_; }
   LogIndex last_index() const { return (first_index_ + entries_.size()).prev(); }
   uint64_t entry_bytes() const { return entry_bytes_; }

@@ -81,13 +81,13 @@ void GroupCommitLog::Enqueue(ShardId group, LogRecord record, Task durable) {
   std::visit([&](auto& r) { Record(group, std::move(r), std::move(durable)); }, record);
 }
 
-// As a marker is a block anyway, one with few groups costs nothing.
+// A marker takes a whole block anyway, so a census of few groups is free.
 void GroupCommitLog::OnMarker() {
   constexpr size_t kGroupsInABlock = 256;
   if (groups_.size() <= kGroupsInABlock || writer_.queue().Open().lsn >= next_census_) TakeCensus();
 }
 
-// What was written last is the only record of a group: it is not to be known from one place alone.
+// The last item written is its group's only record, so a later batch should list the group too.
 void GroupCommitLog::WantCensus() {
   next_census_ = std::min(next_census_, writer_.queue().back().lsn.next());
 }
@@ -155,8 +155,8 @@ SegmentNumber GroupCommitLog::FirstNeeded() {
   return segments_.FirstNeeded(oldest);
 }
 
-// Only once a durable batch has said that nobody needs them: recovery then does not miss them, and
-// whatever superseded them is durable too (clickhouse#112101).
+// Releases segments only after a durable batch has declared them unneeded. Recovery then accepts
+// their absence, and whatever superseded them is durable too (clickhouse#112101).
 void GroupCommitLog::ReleaseSegments() {
   std::vector<SegmentNumber> released;
   while (segments_.size() > 1 && segments_.oldest().number < writer_.durable_first_needed() &&
@@ -240,8 +240,8 @@ void GroupCommitLog::FinishRead(Read& read) {
 // --- Rewriting. ----------------------------------------------------------------------------------
 
 std::vector<ShardId> GroupCommitLog::GroupsPinningOldest() const {
-  // The newest segment that must go for the rest to fit; or because it has damage, for which there
-  // are rules, but only as long as there is little of it in one place.
+  // Find the newest segment that must be released, to meet the budget or because it is damaged.
+  // Recovery can handle damage only while there is little of it in one place.
   uint64_t excess = segments_.bytes() - std::min(segments_.bytes(), options_.budget_bytes);
   Lsn pinned;
   for (const Segment& segment : segments_.segments()) {
@@ -283,7 +283,7 @@ void GroupCommitLog::StartReadyRewrites() {
       continue;
     }
     auto runs = Plan(rewrite.group, log.first_index(), log.last_index(), UINT64_MAX);
-    // Nothing that is only on the disk.
+    // No entries need to be read from disk.
     if (absl::IsNotFound(runs.status())) {
       FinishRewrite(rewrite, std::vector<raft::Entry>());
     } else if (!runs.ok()) {

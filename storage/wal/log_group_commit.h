@@ -64,10 +64,10 @@ class GroupCommitLog : public Log {
   const LogOptions options_;
   Disk& disk_;
   Logger& logger_;
-  // Ordered: what is named first to the outside must not depend on addresses.
+  // Ordered, so that the order in which groups are reported is independent of memory addresses.
   std::map<ShardId, LogGroup> groups_;
   SegmentMap segments_;
-  // Of what an earlier process left, the newest segment with damage. Its groups are moved out.
+  // The newest damaged segment that recovery found. Its groups are rewritten to newer segments.
   const SegmentNumber last_damaged_;
   Rewrites rewrites_;
   // A batch from here on is to hold a census.
@@ -76,7 +76,7 @@ class GroupCommitLog : public Log {
   bool superseded_ = true;
 
   LogWriter writer_;
-  // Destroyed first: its job ends before what it works for.
+  // Destroyed first, so that its job ends before the members that it uses.
   std::unique_ptr<Sequence> read_sequence_;
 };
 

@@ -13,11 +13,11 @@ namespace flotilla::storage {
 namespace {
 
 constexpr uint8_t kItemFlags = 0;
-// Of the length, which counts the bytes behind itself.
+// The length field counts the bytes that follow it.
 constexpr size_t kLengthOffset = 2;
 constexpr size_t kLengthEnd = kLengthOffset + 4;
 
-// What an entry's checksum begins with: a frame read for another group is no frame.
+// Seeds an entry's checksum with its group, so a frame read for another group fails the check.
 uint32_t FrameSeed(ShardId group) {
   std::array<char, 8> bytes;
   StoreFixed64(bytes.data(), group.value());

@@ -28,7 +28,7 @@ enum class ItemKind : uint8_t {
   kTombstone = 5,       // everything is forgotten but the lowest allowed replica id
   kRewrite = 6,         // a state and all entries: replaces everything earlier of the group
   kSuspect = 7,         // as kSnapshot; records before it were lost
-  kCensus = 8,          // of no group: what there is of each
+  kCensus = 8,          // lists every group's position; belongs to no group
 };
 std::string_view ItemKindName(ItemKind kind);
 
@@ -81,7 +81,7 @@ struct EntryFrame {
 absl::StatusOr<EntryFrame> DecodeEntryFrame(ShardId group, Decoder& in);
 raft::Entry ToEntry(const EntryFrame& frame);
 
-// How far a group is: whoever has lost something finds out by it whether it was of this group.
+// A group's position. After data loss, recovery uses it to tell whether the group was affected.
 struct CensusLine {
   ShardId group;
   uint64_t sequence = 0;  // of its newest item

@@ -26,7 +26,8 @@ void WriteTombstone(ShardId id, const TombstoneRecord& record, LogGroup& group, 
 void WriteRewrite(ShardId id, const std::vector<raft::Entry>& entries, LogGroup& group,
                   BatchQueue& queue);
 
-// Says how far each group is. Nobody waits for it, and it needs no later batch to vouch for it.
+// Records each group's position. A census has no waiter. It also needs no later batch to vouch for
+// it.
 void WriteCensus(const std::map<ShardId, LogGroup>& groups, BatchQueue& queue);
 
 }  // namespace flotilla::storage

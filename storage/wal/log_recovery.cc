@@ -32,7 +32,7 @@ class LogScan {
   static bool HidesBatches(const SegmentReader& reader, uint64_t offset);
   absl::Status CheckEnd() const;
 
-  // What can be read behind a place that cannot.
+  // Describes the readable batches after an unreadable spot.
   struct Evidence {
     std::optional<uint64_t> next_batch;  // offset
     Lsn durable_lsn;                     // the highest that any batch vouches for
@@ -113,8 +113,8 @@ absl::Status LogScan::FindBeginning(SegmentReader& reader, SegmentNumber number)
   return absl::OkStatus();
 }
 
-// The first batch that another one follows, for an image of the log inside a value stands alone.
-// The one before it is lost; how many more there were does not matter.
+// Finds the first batch that has a successor, because an image of the log inside a value stands
+// alone. The batch before it counts as lost; the number of earlier ones is irrelevant.
 absl::Status LogScan::FindLaterBeginning(SegmentReader& reader) {
   for (uint64_t offset = kLogBlockBytes;; offset += kLogBlockBytes) {
     FLOTILLA_ASSIGN_OR_RETURN(std::optional<FoundBatch> batch, reader.NextBatch(offset, Lsn(1)));
@@ -159,8 +159,8 @@ absl::Status LogScan::ScanBatches(SegmentReader& reader, SegmentNumber number, b
   }
 }
 
-// One block that the disk cannot read is a torn write or a marker, as one that is damaged would be.
-// Behind several there may have been batches that vouched for each other.
+// A single unreadable block is treated like a corrupt one: as a torn write or a marker. Several in
+// a row may hide batches that vouched for each other.
 bool LogScan::HidesBatches(const SegmentReader& reader, uint64_t offset) {
   return reader.unreadable().contains(offset) &&
          reader.unreadable().contains(offset + kLogBlockBytes);
@@ -214,9 +214,10 @@ absl::StatusOr<std::vector<std::string>> ListFolder(const LogOptions& options, D
   return names;
 }
 
-// What an earlier process wrote last may be in the page cache alone: when a sync fails, the kernel
-// takes the pages for clean, and the process may have died before it heard of it. Nobody may rely
-// on what the device does not hold. Older segments were synced before their successors began.
+// The previous process's last writes may exist only in the page cache: after a failed sync the
+// kernel marks the pages clean, and the process may have died before it saw the error. Recovery
+// must rely only on what the device holds. Older segments were synced before their successors
+// began.
 absl::Status MatchCacheWithDevice(Disk& disk, const std::string& path) {
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(path, OpenMode::kReadOnly));
   FLOTILLA_RETURN_IF_ERROR(file->Sync());
@@ -236,8 +237,9 @@ std::string FooterOf(const RecoveredLog& log) {
   return footer;
 }
 
-// Space is short where the next segment would be smaller than usual (SegmentPool). A block behind
-// the footer stays, for the copy of the header. Where it finds no place nothing is given back.
+// Truncates the tail if space is short, meaning that the next segment would be smaller than usual
+// (SegmentPool). One block after the footer stays for the header's copy. If that copy does not fit,
+// the file keeps its size.
 absl::Status GiveBackRest(const LogOptions& options, Disk& disk, File& file, RecoveredLog& log) {
   const uint64_t bytes = log.tail->offset + 2 * kLogBlockBytes;
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, file.Size());
@@ -287,7 +289,7 @@ absl::Status CloseRecoveredLog(const LogOptions& options, Disk& disk, RecoveredL
   FLOTILLA_RETURN_IF_ERROR(file->Sync());
   if (log.tail.has_value()) FLOTILLA_RETURN_IF_ERROR(GiveBackRest(options, disk, *file, log));
   FLOTILLA_RETURN_IF_ERROR(file->Close());
-  // The name may be younger than the last power cut.
+  // The file's name may not be durable yet.
   return disk.SyncDir(options.folder);
 }
 

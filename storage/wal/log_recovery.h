@@ -1,9 +1,9 @@
-// Reads a log folder and decides what of it counts. Blocking.
+// Reads a log folder and decides which of its contents are valid. Blocking.
 //
-// The rule (design brief, section 4; "CTRL" of Alagappan et al., FAST 2018): an unreadable batch of
-// LSN x is an unsynced tail, and cut, only when it is in the last segment and x is greater than
-// every durable_lsn of any batch that can be read. Otherwise acknowledged data is damaged: reading
-// goes on at the next whole batch, and the groups that may have lost something are suspect.
+// The rule ("CTRL" of Alagappan et al., FAST 2018): an unreadable batch of LSN x is an unsynced
+// tail, and cut, only when it is in the last segment and x is greater than the durable_lsn of every
+// readable batch. Otherwise acknowledged data is damaged: reading goes on at the next whole batch,
+// and the groups that may have lost something are suspect.
 #ifndef FLOTILLA_STORAGE_WAL_LOG_RECOVERY_H_
 #define FLOTILLA_STORAGE_WAL_LOG_RECOVERY_H_
 
@@ -46,13 +46,13 @@ struct RecoveredLog {
   std::optional<OpenTail> tail;
 };
 
-// Finds what is durable, and makes it so where that was still to come; changes nothing else. A
-// missing folder is an empty log. Errors: see Log::Open.
+// Reads the log's durable contents. Its only side effect is to sync writes that were still pending.
+// A missing folder is an empty log. Errors: see Log::Open.
 absl::StatusOr<RecoveredLog> ReadLog(const LogOptions& options, Disk& disk);
 
-// Writes the footer of the tail, so that nobody ever appends behind a cut (cqlite#1390: torn bytes
-// left in front of later, acknowledged ones). Where space is short, gives back what is behind it:
-// each start needs a segment, and of many short lives there would be as many nearly empty ones.
+// Writes the tail's footer, which prevents appends after a cut (cqlite#1390: torn bytes left in
+// front of later, acknowledged ones). If space is short, also frees the rest of the file: each
+// start needs a new segment, so frequent restarts would leave many nearly empty ones.
 absl::Status CloseRecoveredLog(const LogOptions& options, Disk& disk, RecoveredLog& log);
 
 }  // namespace flotilla::storage

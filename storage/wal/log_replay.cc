@@ -46,7 +46,7 @@ absl::Status LogReplay::ApplyBatch(const BatchView& batch, std::string_view batc
   for (uint32_t i = 0; i < header.item_count; ++i) {
     FLOTILLA_ASSIGN_OR_RETURN(const Item item, DecodeItem(batch_bytes, in));
     if (item.header.kind == ItemKind::kCensus) {
-      // Without a loss it tells nothing new; a group that it knows may stand in a later item only.
+      // A census matters only after a loss. It may list a group whose only item comes later.
       if (!lost_anything()) continue;
       for (const CensusLine& line : item.census) Compare(line, header.lsn);
       all_heard_of_ = absl::OkStatus();
@@ -71,7 +71,7 @@ void LogReplay::Compare(const CensusLine& line, Lsn lsn) {
   }
   group.gap = true;
   log.set_sequence(line.sequence);
-  // Of the replica that it has now nothing is left; it is written again with the first batch.
+  // All records of the current replica are lost. The first new batch rewrites the group.
   if (line.replica != log.state().replica || line.replica.is_none()) {
     log.Bury(line.lowest_allowed, Lsn());
     log.SetReplica(line.replica);
@@ -97,7 +97,7 @@ void LogReplay::Apply(const Item& item, Lsn lsn, Group& group) {
     return;
   }
   if (ReplacesEverything(item.header.kind)) {
-    // A suspect replica writes nothing else any more; only its successor is above suspicion.
+    // A suspect replica writes only kSuspect items, so any other kind comes from its successor.
     log.SetSuspect(item.header.kind == ItemKind::kSuspect);
     log.DropAll(item.state->snapshot.index.next());
     group.entries.clear();
@@ -130,7 +130,7 @@ void LogReplay::Judge(Group& group) const {
   LogGroup& log = group.log;
   if (!log.alive() || log.suspect()) return;
   const bool nothing_heard_since_loss = lost_anything() && group.last_item <= last_lost_;
-  // Neither happens without a loss or a bug; both would be silent losses.
+  // Either condition means data loss or a bug, and would otherwise lose data silently.
   const bool state_unknown = log.state_lsn().is_none();
   const bool entries_missing = log.first_index() != log.state().snapshot.index.next();
   if (group.gap || nothing_heard_since_loss || state_unknown || entries_missing) {
@@ -140,7 +140,7 @@ void LogReplay::Judge(Group& group) const {
 
 absl::Status LogReplay::Finish(Recovery* recovery) {
   FLOTILLA_RETURN_IF_ERROR(all_heard_of_);
-  // Idle ones stand in a single item, which a segment's release has had written again.
+  // An idle group may have just one item, rewritten when a segment was released.
   if (groups_.size() < groups_said_) {
     return absl::DataLossError("of " + std::to_string(groups_said_) + " groups only " +
                                std::to_string(groups_.size()) +

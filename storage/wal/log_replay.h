@@ -20,7 +20,7 @@
 
 namespace flotilla::storage {
 
-// What there is to know of a living group, but its entries.
+// Returns a live group's recovered state, without its entries.
 RecoveredGroup ToRecovered(ShardId id, const LogGroup& group);
 
 class LogReplay {
@@ -33,9 +33,9 @@ class LogReplay {
   void NoteLoss(Lsn last);
   bool lost_anything() const { return !last_lost_.is_none(); }
 
-  // Judges the groups once all is applied, and gives out what was found. After this the groups are
-  // what the writer goes on with. kDataLoss when nothing is left of one, or when replicas may have
-  // been created or removed that no census tells of.
+  // Call after the last batch. Decides which groups are suspect and fills in `recovery`; the writer
+  // then continues with the groups. kDataLoss if a group was lost entirely, or if replicas may have
+  // been created or removed without a census recording it.
   absl::Status Finish(Recovery* recovery);
   std::map<ShardId, LogGroup> TakeGroups();
 
@@ -44,7 +44,7 @@ class LogReplay {
  private:
   struct Group {
     LogGroup log;
-    // Of the same run as `log`'s locations. Commands without their payload.
+    // The same entries that `log` has locations for. Commands lack their payload.
     std::deque<raft::Entry> entries;
     Lsn last_item;
     // Something before the newest item is missing, and nothing has made up for it.
@@ -59,9 +59,9 @@ class LogReplay {
 
   std::map<ShardId, Group> groups_;
   uint64_t lifecycle_items_ = 0;
-  // Not OK while a loss may have taken groups with it that nothing else has told of.
+  // Holds an error while a loss may have included groups that are otherwise unknown.
   absl::Status all_heard_of_;
-  // The most that any batch says there were.
+  // The highest group count in any batch header.
   uint64_t groups_said_ = 0;
   bool first_batch_ = true;
   Lsn last_lost_;

@@ -22,8 +22,8 @@ class Rewrites {
   void Begin(ShardId group, Lsn last_entry, Task durable);
   bool Contains(ShardId group) const { return rewrites_.contains(group); }
 
-  // Those whose entries are all durable by now and have not been given out yet; they are to be read
-  // and then finished. An id tells a rewrite from a later one of the same group.
+  // A rewrite whose entries have all become durable. Each is handed out once, to be read and then
+  // finished. The id distinguishes it from a later rewrite of the same group.
   struct Ready {
     ShardId group;
     uint64_t id = 0;
@@ -34,8 +34,8 @@ class Rewrites {
 
   // False when the rewrite is over.
   bool IsCurrent(Ready rewrite) const;
-  // What was read, with what came in between laid over it: exactly the live entries of `log`.
-  // Precondition: IsCurrent.
+  // Overlays `read` with the entries appended meanwhile, which gives exactly the live entries of
+  // `log`. Precondition: IsCurrent.
   std::vector<raft::Entry> Merge(Ready rewrite, std::vector<raft::Entry> read,
                                  const LogGroup& log) const;
   // The group's rewrite was written, or a record that replaces everything of the group made it

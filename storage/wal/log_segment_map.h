@@ -66,7 +66,7 @@ class SegmentMap {
   // Invariant: numbers and first LSNs do not decrease. Numbers may have gaps where a file was lost.
   std::deque<Segment> segments_;
   uint64_t bytes_ = 0;
-  // Those with a read_file, and some that had one and are gone.
+  // The segments with a read_file. It may also list segments that were removed since.
   std::deque<SegmentNumber> kept_for_reading_;
 };
 

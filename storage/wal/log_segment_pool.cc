@@ -12,13 +12,13 @@ namespace {
 
 // Kept for reuse; a burst of superseded segments beyond it gives its space back.
 constexpr size_t kSparesMax = 2;
-// Synced at once, so that the writer's syncs wait for no more than this: behind 8 MiB they took 4
-// to 17 ms instead of 0.2, and with them every write.
+// Zero-filling syncs after this many bytes, which bounds how long it delays the writer's syncs.
+// Behind 8 MiB those took 4 to 17 ms instead of 0.2, and so did every write.
 constexpr uint64_t kZeroFillBytes = 1 << 20;
-// The first one of a process, unless a spare has more: until it is there the node can neither vote
-// nor append.
+// A process's first segment is small, unless a spare is larger, because the node needs it before it
+// can vote or append.
 constexpr uint64_t kFirstSegmentBytes = 4 << 20;
-// Where space is short.
+// The minimum size when space is short.
 constexpr uint64_t kLeastSegmentBytes = 64 << 10;
 constexpr Duration kSpaceRetryDelay = std::chrono::seconds(1);
 
@@ -33,7 +33,7 @@ absl::Status ZeroFill(File& file, uint64_t from, uint64_t to) {
   return absl::OkStatus();
 }
 
-// A file without space for all of it is of no use: gives back what it took.
+// Removes a file that ran out of space before its full size, to free what it took.
 absl::Status GiveUp(Disk& disk, const std::string& path, std::unique_ptr<File> file) {
   FLOTILLA_RETURN_IF_ERROR(file->Close());
   return disk.Remove(path);
@@ -61,7 +61,7 @@ absl::Status SegmentPool::Preparation::FitIntoSpace(Disk& disk, uint64_t have) {
   if (bytes <= have) return absl::OkStatus();
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk.FreeBytes(folder));
   const uint64_t spare = free - std::min(free, keep_free_bytes);
-  // The less there is, the less of it.
+  // Shrink the segment in proportion to the free space.
   while (bytes > have + spare / 8 && bytes > least_bytes) {
     bytes = std::max(least_bytes, RoundUpToBlock(bytes / 2));
   }
@@ -112,8 +112,8 @@ std::optional<PreparedSegment> SegmentPool::Take(uint64_t bytes) {
   return taken;
 }
 
-// Not named after a segment: a spare that a crash left may be on its way to be a later one, and a
-// file that took its name would take its place (found by the simulator).
+// The name is random rather than a segment's number. A spare left by a crash may be in preparation
+// as a later segment, and a file of the same name would replace it (found by the simulator).
 std::string SegmentPool::NewSparePath() {
   return JoinPath(options_.folder, SpareFileName(SegmentNumber(random_.Next())));
 }
@@ -124,14 +124,15 @@ void SegmentPool::StartPreparation() {
   job->header = {.node = options_.node,
                  .incarnation = options_.incarnation,
                  .number = next_,
-                 // Never zero, which is what untouched blocks hold, and of the number besides, so
-                 // that no two segments share it even if their random streams should be the same.
+                 // Never zero, which untouched blocks hold. Mixing in the number keeps salts
+                 // distinct even if two random streams are the same.
                  .salt = (random_.Next() + next_.value() * 0x9e3779b97f4a7c15) | 1};
   const uint64_t usual =
       is_first_ ? std::min(kFirstSegmentBytes, options_.segment_bytes) : options_.segment_bytes;
   job->bytes = std::max(wanted_bytes_, usual);
   job->least_bytes = std::max(wanted_bytes_, std::min(kLeastSegmentBytes, usual));
-  // Engines need some, to make more. But without a first one the node can do nothing at all.
+  // Leave engines the space they need to compact. The first segment is exempt: the node needs it to
+  // run.
   job->keep_free_bytes = is_first_ ? 0 : options_.segment_bytes / 2;
   job->take_bytes = options_.segment_bytes;
   job->folder = options_.folder;

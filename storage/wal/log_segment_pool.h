@@ -58,7 +58,7 @@ class SegmentPool {
   std::optional<PreparedSegment> Take(uint64_t bytes);
   // Takes files back that nothing needs any more, oldest first.
   void Recycle(std::vector<SegmentNumber> segments);
-  // Those up to this one are not to be used again: their place on the disk is bad.
+  // Prevents the reuse of segments up to `last`, which may lie on bad disk blocks.
   void Distrust(SegmentNumber last) { distrusted_ = last; }
 
   // The last attempt to prepare a segment found no space.
@@ -98,7 +98,7 @@ class SegmentPool {
   bool disk_full_ = false;
   bool failed_ = false;
   TimerId retry_ = 0;
-  // Destroyed first: its jobs end before what they work for.
+  // Destroyed first, so that its jobs end before the members that they use.
   std::unique_ptr<Sequence> sequence_;
 };
 

@@ -34,7 +34,7 @@ absl::Status SegmentReader::FindHeader(std::optional<SegmentNumber> number) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::string_view last,
                             Window(HeaderCopyOffset(file_bytes_), kLogBlockBytes));
   const absl::StatusOr<SegmentHeader> copy = DecodeSegmentHeader(last);
-  // Batches may have needed its place, and hold anything.
+  // Batches may have overwritten the copy with arbitrary bytes.
   if (copy.ok() && copy->number == number) {
     header_ = copy;
     salt_ = copy->salt;
@@ -43,8 +43,8 @@ absl::Status SegmentReader::FindHeader(std::optional<SegmentNumber> number) {
   return FindSalt();
 }
 
-// Nothing but a batch can begin in the block behind the header. One of a former life says that this
-// life had none: it is older than what the reader looks for.
+// Only a batch can begin in the block after the header. If it is left from the file's previous use,
+// this segment had no batches, and its LSN is older than those the reader looks for.
 absl::Status SegmentReader::FindSalt() {
   FLOTILLA_ASSIGN_OR_RETURN(const std::string_view start,
                             Window(kLogBlockBytes, kBatchHeaderBytes));
@@ -78,9 +78,9 @@ absl::StatusOr<std::string> SegmentReader::ReadAround(uint64_t offset, uint64_t 
   return data;
 }
 
-// A block is given up for good, and with it replicas: only when the disk reads another one each
-// time that this one fails. Else the disk itself is in trouble, and all may be there once that is
-// over. But a few of the others may be bad as well, from earlier.
+// Declaring a block unreadable is permanent and costs replicas. So do it only if another block
+// reads correctly each time this one fails. Otherwise the whole disk is failing, and the data may
+// be intact once it recovers. A few of the other blocks are allowed to be bad already.
 absl::StatusOr<std::string> SegmentReader::ReadBlock(uint64_t offset) {
   constexpr int kTries = 12;
   constexpr size_t kOthersBad = 2;
@@ -101,7 +101,7 @@ absl::StatusOr<std::string> SegmentReader::ReadBlock(uint64_t offset) {
   return std::string(std::min(kLogBlockBytes, file_bytes_ - offset), '\0');
 }
 
-// Bad blocks lie together.
+// Picks a distant block, because bad blocks cluster.
 std::optional<uint64_t> SegmentReader::FarFrom(uint64_t offset,
                                                const std::set<uint64_t>& bad) const {
   const uint64_t blocks = file_bytes_ / kLogBlockBytes;

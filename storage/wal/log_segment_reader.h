@@ -28,14 +28,13 @@ struct FoundBatch {
 
 class SegmentReader {
  public:
-  // Errors: as of the disk; kUnimplemented when a newer build wrote the header. A damaged header is
-  // no error: see header(). Neither are blocks that the disk cannot read: they are without batches.
+  // Errors: those of the disk; kUnimplemented if a newer build wrote the header. Open tolerates a
+  // damaged header (see header()) and treats unreadable blocks as empty.
   static absl::StatusOr<SegmentReader> Open(Disk& disk, const std::string& path);
 
   // kDataLoss when it is damaged, and its copy too.
   const absl::StatusOr<SegmentHeader>& header() const { return header_; }
-  // What all batches of the segment begin with. Without it nothing in the file can be told from
-  // leftovers.
+  // The salt in every batch header of the segment. It is needed to tell batches from leftovers.
   std::optional<uint64_t> salt() const { return salt_; }
   uint64_t file_bytes() const { return file_bytes_; }
 
@@ -44,8 +43,8 @@ class SegmentReader {
   absl::StatusOr<std::optional<FoundBatch>> BatchAt(uint64_t offset);
   // The first whole batch at or after `offset` of an LSN of at least `at_least`.
   absl::StatusOr<std::optional<FoundBatch>> NextBatch(uint64_t offset, Lsn at_least);
-  // What the start of a batch at `offset` claims to span although it is not whole; 0 when nothing
-  // there looks like the start of a batch.
+  // Returns the size that an incomplete batch at `offset` claims, or 0 if no batch seems to start
+  // there.
   absl::StatusOr<uint64_t> TornBytesAt(uint64_t offset);
   // Whether the file ends before the batch or footer at `offset` could. A segment has its full size
   // before its first batch, so this is damage and never the trace of a crash.

@@ -42,7 +42,7 @@ void LogWriter::AddSynced(Task durable, uint64_t waiting) {
 }
 
 void LogWriter::AddUnsynced(Task done) {
-  // Behind the newest batch that somebody waits for: all before it are durable then.
+  // Attach `done` to the newest batch that must be written: all earlier ones are durable by then.
   for (size_t i = queue_.size(); i > 0; --i) {
     if (queue_[i - 1].must_write) return queue_[i - 1].callbacks.push_back(std::move(done));
   }
@@ -65,7 +65,7 @@ void LogWriter::MaybeWrite() {
   if (batch.lsn > submitted_ || !batch.must_write) return;
   if (MustWaitForCompany(batch)) return;
   if (MakeRoom(RoundUpToBlock(batch.bytes.size()))) return StartWrite();
-  // There is no room and there will be none: what is left stays unacknowledged.
+  // The disk is full and the log is closing, so the queued records stay unacknowledged.
   if (closing_ && pool_.disk_full()) {
     queue_.Clear();
     closed_short_ = true;
@@ -73,8 +73,8 @@ void LogWriter::MaybeWrite() {
   }
 }
 
-// A lone caller never waits. Where several do, a moment's patience makes the batch larger, and a
-// sync costs the same CPU whatever its size (research: 40 microseconds).
+// A lone caller never waits. With several callers, a short delay makes the batch larger, and a sync
+// costs the same CPU time (about 40 microseconds) whatever its size.
 bool LogWriter::MustWaitForCompany(const PendingBatch& batch) {
   if (options_.round_spacing == Duration::zero() || batch.waiting <= 1 || closing_) return false;
   const MonoTime due = last_start_ + options_.round_spacing;
@@ -178,7 +178,7 @@ void LogWriter::ArmMarker(MonoTime when) {
   });
 }
 
-// One timer for each delay, not for each batch: it looks when it fires whether it came too early.
+// One timer serves all batches within a delay. When it fires, it checks whether it is early.
 void LogWriter::OnMarkerDue() {
   if (failed_ || closing_ || !unvouched_) return;
   const MonoTime due = last_end_ + options_.marker_delay;
@@ -205,7 +205,7 @@ void LogWriter::Close(Task done) {
   MaybeWrite();
 }
 
-// With the queue empty.
+// Precondition: the queue is empty.
 void LogWriter::ContinueClosing() {
   if (!closing_) return;
   if (final_marker_ || !active_.has_value()) {

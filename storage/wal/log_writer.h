@@ -37,9 +37,10 @@ class LogWriter {
     // Given all records queued so far, the oldest segment that is needed. Asked when the only batch
     // in the queue is about to be written.
     absl::AnyInvocable<SegmentNumber()> first_needed;
-    // A batch is written only to vouch for the ones before it: something may be added.
+    // Called before a marker, a batch that only vouches for earlier ones. The owner may add items
+    // to it.
     absl::AnyInvocable<void()> marker;
-    // Everything up to durable_lsn() is; before the callbacks.
+    // Called when durable_lsn() has advanced, before the records' callbacks.
     absl::AnyInvocable<void()> durable;
     absl::AnyInvocable<void(absl::Status)> fatal;  // once
   };
@@ -50,9 +51,9 @@ class LogWriter {
             SegmentMap& segments, Events events);
   ~LogWriter();
 
-  // Where records are encoded; then one of these says who waits for them.
+  // Encode a record into the queue, then register its callback with AddSynced or AddUnsynced.
   BatchQueue& queue() { return queue_; }
-  // `waiting` counts what the record holds for callers.
+  // `waiting` is the number of records or entries that callers wait for.
   void AddSynced(Task durable, uint64_t waiting);
   // Causes no write; `done` runs once all before it are durable.
   void AddUnsynced(Task done);
@@ -64,9 +65,9 @@ class LogWriter {
   void Close(Task done);
 
   Lsn durable_lsn() const { return durable_lsn_; }
-  // As the last durable batch states it: segments before this one may go.
+  // The first needed segment according to the last durable batch. Earlier ones may be released.
   SegmentNumber durable_first_needed() const { return durable_first_needed_; }
-  // As the next batch will state it, unless it is computed anew.
+  // The value that the next batch will carry, unless it is recomputed.
   SegmentNumber first_needed() const { return first_needed_; }
   SegmentPool& pool() { return pool_; }
   bool disk_full() const { return pool_.disk_full(); }
@@ -126,14 +127,14 @@ class LogWriter {
   bool failed_ = false;
   bool closing_ = false;
   bool final_marker_ = false;
-  // Something was left out for want of space: nothing may follow it, though there is space again.
+  // Close dropped batches on a full disk. Later batches are forbidden, even if space returns.
   bool closed_short_ = false;
   Task closed_;
-  // What was posted finds out by it that the writer is gone.
+  // Lets posted tasks detect that the writer is destroyed.
   std::shared_ptr<const bool> alive_ = std::make_shared<bool>(true);
 
   SegmentPool pool_;
-  // Destroyed first: its job ends before what it works on.
+  // Destroyed first, so that its job ends before the members that it uses.
   std::unique_ptr<Sequence> sequence_;
 };
 

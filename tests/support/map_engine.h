@@ -26,7 +26,7 @@ struct MapEngineOptions {
   uint32_t flush_one_in_writes = 32;
   Duration flush_delay_mean = std::chrono::milliseconds(20);   // from the beginning to the sync
   Duration report_delay_mean = std::chrono::milliseconds(10);  // from the sync to the listener
-  // As a background job of LevelDB may, for want of space for instance.
+  // Simulates a failed background job of LevelDB, such as on a full disk.
   uint32_t fail_one_in_flushes = 0;
   uint32_t stall_one_in_writes = 500;
   Duration stall_mean = std::chrono::milliseconds(300);
@@ -37,7 +37,7 @@ struct MapEngineOptions {
 // What the engines of one simulated node share; outlives them.
 struct MapEngineWorld {
   Disk& disk;
-  // Null, both or none: a flush completes inside the call that asked for it, and nothing stalls.
+  // Set both or leave both null. If they are null, flushes are synchronous and writes never stall.
   Clock* clock = nullptr;
   Executor* executor = nullptr;
   // A sync failed: the simulated node must stop.

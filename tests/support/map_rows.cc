@@ -17,7 +17,7 @@ MapRows::~MapRows() {
 
 MapRows::Pin::~Pin() { rows_.Unpin(batch_); }
 
-// Stands only on rows that its pin sees: those stay where they are while others come and go.
+// Stops only at rows visible to its pin, which stay valid while others are added and erased.
 class MapRows::Iterator : public RowIterator {
  public:
   explicit Iterator(SharedPin pin)

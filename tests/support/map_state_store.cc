@@ -106,8 +106,8 @@ absl::StatusOr<std::vector<uint64_t>> MapStateStore::ListNumbers() {
 absl::StatusOr<MapState> MapStateStore::Load(uint64_t number) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                             disk_.Open(Path(number), OpenMode::kReadOnly));
-  // Where an earlier process failed to sync the file, memory may have what the device lacks, and
-  // another sync would change nothing about that.
+  // If an earlier process failed to sync the file, the page cache may hold data that the device
+  // lacks. Another sync would not write that data.
   FLOTILLA_RETURN_IF_ERROR(file->DropCache());
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, file->Read(0, size));
