@@ -114,15 +114,6 @@ flotilla_library(simulation_worlds
     cluster/clients/workload.cc
     cluster/cluster_host.cc
     cluster/cluster_world.cc
-    cluster/cluster_world_callers.cc
-    cluster/cluster_world_clients.cc
-    cluster/cluster_world_end.cc
-    cluster/cluster_world_leftovers.cc
-    cluster/cluster_world_load.cc
-    cluster/cluster_world_members.cc
-    cluster/cluster_world_operations.cc
-    cluster/cluster_world_promptness.cc
-    cluster/cluster_world_shards.cc
     cluster/crash_at_line.cc
     cluster/cut_at_snapshot.cc
     cluster/fault_atlas.cc
@@ -132,6 +123,24 @@ flotilla_library(simulation_worlds
     cluster/oracle/watched_engine.cc
     cluster/oracle/watched_node.cc
     cluster/promptness.cc
+    cluster/world/cluster_run.cc
+    cluster/world/cluster_world_options.cc
+    cluster/world/convergence_check.cc
+    cluster/world/core_healer.cc
+    cluster/world/direct_callers.cc
+    cluster/world/inspecting_runner.cc
+    cluster/world/known_shards.cc
+    cluster/world/leftover_check.cc
+    cluster/world/library_clients.cc
+    cluster/world/liveness_faults.cc
+    cluster/world/machine_loss.cc
+    cluster/world/member_changer.cc
+    cluster/world/operation_requester.cc
+    cluster/world/promptness_judge.cc
+    cluster/world/replica_facts.cc
+    cluster/world/shard_splitter.cc
+    cluster/world/standstill_check.cc
+    cluster/world/supervisor.cc
     faults/fault_chain.cc
     faults/fault_schedule.cc
     faults/nemesis.cc
@@ -172,6 +181,24 @@ flotilla_library(simulation_worlds
     cluster/oracle/watched_node.h
     cluster/oracle/watched_transport.h
     cluster/promptness.h
+    cluster/world/cluster_run.h
+    cluster/world/cluster_world_options.h
+    cluster/world/convergence_check.h
+    cluster/world/core_healer.h
+    cluster/world/direct_callers.h
+    cluster/world/inspecting_runner.h
+    cluster/world/known_shards.h
+    cluster/world/leftover_check.h
+    cluster/world/library_clients.h
+    cluster/world/liveness_faults.h
+    cluster/world/machine_loss.h
+    cluster/world/member_changer.h
+    cluster/world/operation_requester.h
+    cluster/world/promptness_judge.h
+    cluster/world/replica_facts.h
+    cluster/world/shard_splitter.h
+    cluster/world/standstill_check.h
+    cluster/world/supervisor.h
     faults/fault_chain.h
     faults/fault_schedule.h
     faults/nemesis.h
@@ -286,9 +313,16 @@ flotilla_test(scenarios
     scenarios/reshard_crash_test.cc
     scenarios/scenario.cc
     scenarios/scenario.h
-    scenarios/scenario_actors.cc
     scenarios/scenario_client.cc
     scenarios/scenario_client.h
+    scenarios/scenario_clients.cc
+    scenarios/scenario_clients.h
+    scenarios/scenario_inspector.cc
+    scenarios/scenario_inspector.h
+    scenarios/scenario_links.cc
+    scenarios/scenario_links.h
+    scenarios/scenario_members.cc
+    scenarios/scenario_members.h
     scenarios/scenario_seeds.h
     scenarios/sharded_scenario.cc
     scenarios/sharded_scenario.h

@@ -32,7 +32,7 @@ TEST_P(BadDisks, AnUnreadableSectorOfTheLogStopsNoNodeAndItsReplicasAreReplaced)
   for (int i = 0; i < 20; ++i) client.Put("k" + to_string(i), "old");
   scenario.AwaitAgreement();
   const NodeIndex rotten = scenario.AnyBut({});
-  scenario.Excuse(rotten);
+  scenario.inspector().Excuse(rotten);
   SimDisk& disk = scenario.machine(rotten).disk();
   for (int round = 0; round < 8; ++round) {
     // A marker has vouched for what was written last.
@@ -45,8 +45,9 @@ TEST_P(BadDisks, AnUnreadableSectorOfTheLogStopsNoNodeAndItsReplicasAreReplaced)
     SCOPED_TRACE("round " + to_string(round) + ", " + segment + " + " + to_string(sector));
     client.Put("k" + to_string(round), "new");
     scenario.AwaitAgreement();
-    ASSERT_TRUE(scenario.StoppedBy(rotten).ok()) << scenario.StoppedBy(rotten);
-    ASSERT_TRUE(scenario.Await([&] { return scenario.IsVoter(rotten); }, seconds(60)));
+    ASSERT_TRUE(scenario.inspector().StoppedBy(rotten).ok())
+        << scenario.inspector().StoppedBy(rotten);
+    ASSERT_TRUE(scenario.Await([&] { return scenario.members().IsVoter(rotten); }, seconds(60)));
   }
 }
 
@@ -64,7 +65,7 @@ TEST_P(BadDisks, TheOtherReplicasOfTheNodeServeOn) {
   const NodeIndex rotten = scenario.AnyBut({});
   const auto directory = [&] { return scenario.ReplicaOf(rotten, kv::kDirectoryShard); };
   const ReplicaId before = directory()->raft.self.replica;
-  scenario.Excuse(rotten);
+  scenario.inspector().Excuse(rotten);
   scenario.PowerOff(rotten);
   SimDisk& disk = scenario.machine(rotten).disk();
   for (const std::string& segment : Segments(disk)) {

@@ -23,7 +23,7 @@ TEST_P(Bounds, ASnapshotThatTakesForEverDoesNotHoldTheLogBeyondItsBudget) {
   const NodeIndex away = scenario.AnyBut({scenario.AwaitLeader()});
   scenario.Isolate(away);
   scenario.RunFor(kElectionTimeout * 3);
-  scenario.NewWorkers(3, {.registers = {"r1", "r2"}, .think_mean = milliseconds(5)});
+  scenario.clients().NewWorkers(3, {.registers = {"r1", "r2"}, .think_mean = milliseconds(5)});
   scenario.RunFor(seconds(2));
   scenario.traffic().LoseTo(away, {MessageKind::kSnapshotData});
   scenario.Heal();
@@ -36,7 +36,7 @@ TEST_P(Bounds, ASnapshotThatTakesForEverDoesNotHoldTheLogBeyondItsBudget) {
   // The budget is looked at once a second.
   EXPECT_LE(most, kSmallLogBudget * 8);
   scenario.traffic().LoseNothing();
-  scenario.StopWorkers();
+  scenario.clients().StopWorkers();
   scenario.AwaitAgreement();
 }
 

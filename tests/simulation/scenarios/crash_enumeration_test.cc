@@ -23,7 +23,7 @@ CutReport Play(uint64_t seed, NodeIndex victim, CutSite site, uint64_t k) {
   scenario.Restart(victim);
   PowerCut cut(scenario, victim, site, k);
   scenario.RestartAll();
-  ScenarioClient& client = scenario.NewClientOf({0, 1, 2});
+  ScenarioClient& client = scenario.clients().NewClientOf({0, 1, 2});
   for (int i = 0; i < 4; ++i) client.Append("list", to_string(i));
   // One follower is sent a snapshot.
   const NodeIndex away = victim == 2 ? 2 : static_cast<NodeIndex>(victim + 1);
@@ -33,8 +33,8 @@ CutReport Play(uint64_t seed, NodeIndex victim, CutSite site, uint64_t k) {
   scenario.Heal();
   client.Append("list", "4");
   // A fourth node becomes a voter, and the last one goes.
-  scenario.BecomeVoter(3);
-  scenario.Remove(2);
+  scenario.members().BecomeVoter(3);
+  scenario.members().Remove(2);
   for (int i = 5; i < 8; ++i) client.Append("list", to_string(i));
   EXPECT_EQ(client.Get("list"), "01234567");
   EXPECT_EQ(client.Get("n"), "24");

@@ -38,7 +38,7 @@ TEST_P(JepsenFindings, Row03_ARetriedIncrementCountsOnce) {
   Scenario scenario(GetParam(), {.nodes = 5});
   scenario.Start();
   const std::vector<ScenarioClient*> workers =
-      scenario.NewWorkers(4, {.counters = {"n"}, .think_mean = milliseconds(10)});
+      scenario.clients().NewWorkers(4, {.counters = {"n"}, .think_mean = milliseconds(10)});
   for (int round = 0; round < 12; ++round) {
     scenario.RunFor(milliseconds(scenario.random().Below(1'000)));
     const NodeIndex node = round % 2 == 0 ? scenario.AwaitLeader() : scenario.AnyBut({});
@@ -46,7 +46,7 @@ TEST_P(JepsenFindings, Row03_ARetriedIncrementCountsOnce) {
     scenario.RunFor(milliseconds(scenario.random().Below(1'500)));
     scenario.RestartAll();
   }
-  scenario.StopWorkers();
+  scenario.clients().StopWorkers();
   int64_t increments = 0;
   uint64_t replayed = 0;
   for (ScenarioClient* worker : workers) {
@@ -67,7 +67,7 @@ TEST_P(JepsenFindings, Row07_TwoSnapshotsInARowOneOfThemLate) {
   LogIndex applied;
   int64_t number = 0;
   const auto look = [&] {
-    const auto answer = scenario.ReadAt(away, "n", node::ReadLevel::kStale, seconds(1));
+    const auto answer = scenario.clients().ReadAt(away, "n", node::ReadLevel::kStale, seconds(1));
     if (!answer.has_value()) return;
     EXPECT_GE(answer->result.applied, applied);
     applied = answer->result.applied;
@@ -93,9 +93,9 @@ TEST_P(JepsenFindings, Row07_TwoSnapshotsInARowOneOfThemLate) {
     const NodeIndex leader = scenario.AwaitLeaderAmong(scenario.AllBut({away}));
     scenario.Rejoin(away);
     scenario.RunFor(milliseconds(scenario.random().Below(400)));
-    scenario.Hold(leader, away, scenario.now() + seconds(2));
+    scenario.links().Hold(leader, away, scenario.now() + seconds(2));
     write(30);
-    scenario.Transfer(scenario.AllBut({away, leader}).front());
+    scenario.members().Transfer(scenario.AllBut({away, leader}).front());
     write(30);
     scenario.RunFor(seconds(2));
     look();
@@ -139,7 +139,7 @@ TEST_P(JepsenFindings, Row18_ADuplicateAtALeaderThatCameFromASnapshot) {
   EXPECT_TRUE(repeater.Await(seconds(30)));
   EXPECT_EQ(repeater.last().value, "11");
   EXPECT_GE(repeater.replayed(), 1u);
-  scenario.Transfer(away);
+  scenario.members().Transfer(away);
   scenario.Isolate(leader);
   client.AskOnly({away});
   EXPECT_EQ(client.Get("n"), "11");
@@ -179,9 +179,10 @@ TEST_P(JepsenFindings, Row19_OneSlowFollowerSlowsNobodyDown) {
   scenario.Start();
   const NodeIndex leader = scenario.AwaitLeader();
   const NodeIndex slow = scenario.AnyBut({leader});
-  scenario.SetLinksOf(slow, {.delay_min = milliseconds(300), .delay_mean = milliseconds(100)});
+  scenario.links().SetLinksOf(slow,
+                              {.delay_min = milliseconds(300), .delay_mean = milliseconds(100)});
   scenario.machine(slow).disk().SetOptions({.sync_latency_mean = milliseconds(300)});
-  ScenarioClient& client = scenario.NewClientOf(scenario.AllBut({slow}));
+  ScenarioClient& client = scenario.clients().NewClientOf(scenario.AllBut({slow}));
   client.Put("k", "0");
   client.ForgetLongest();
   for (int i = 0; i < 200; ++i) {
@@ -217,7 +218,7 @@ TEST_P(JepsenFindings, Row21_EveryRequestIsAnsweredByItsDeadline) {
   ScenarioClient& client = scenario.NewClient();
   client.Put("k", "1");
   const NodeIndex leader = scenario.AwaitLeader();
-  scenario.Partition({});
+  scenario.links().Partition({});
   constexpr Duration kDeadline = seconds(2);
   for (NodeIndex node : scenario.All()) {
     // Whatever the node answers itself, before the caller gives up by himself.
@@ -259,11 +260,11 @@ TEST_P(JepsenFindings, Row21_AWipedNodeIsReplaced) {
   const NodeIndex wiped = scenario.AnyBut({3, 4});
   client.AskOnly(scenario.AllBut({wiped}));
   scenario.Wipe(wiped);
-  scenario.Remove(wiped);
-  scenario.Join(3);
+  scenario.members().Remove(wiped);
+  scenario.members().Join(3);
   scenario.Wipe(3);
-  scenario.Remove(3);
-  scenario.Join(4);
+  scenario.members().Remove(3);
+  scenario.members().Join(4);
   scenario.AwaitAgreement();
   // It is one of two now, so all that it says counts.
   const NodeIndex off = scenario.AnyBut({wiped, 3, 4});

@@ -123,7 +123,7 @@ TEST_P(JepsenFindings, WhoHasLostWhatItAcknowledgedNeverVotesAgain) {
   const NodeIndex leader = scenario.AwaitLeader();
   const NodeIndex forgetful = scenario.AnyBut({leader});
   const NodeIndex away = scenario.AnyBut({leader, forgetful});
-  scenario.Excuse(forgetful);
+  scenario.inspector().Excuse(forgetful);
   scenario.Isolate(away);
   client.AskOnly({leader, forgetful});
   client.Put("k", "acknowledged");
@@ -179,7 +179,7 @@ TEST_P(JepsenFindings, Row20_AFlippedBitOnAMinorityLosesNothing) {
   for (int i = 0; i < 400; ++i) put(i);
   scenario.AwaitAgreement();
   const NodeIndex rotten = scenario.AnyBut({});
-  scenario.Excuse(rotten);
+  scenario.inspector().Excuse(rotten);
   for (int round = 0; round < 3; ++round) {
     scenario.PowerOff(rotten);
     const std::vector<std::string> files = OldFiles(scenario, rotten);

@@ -28,7 +28,7 @@ TEST_P(JepsenFindings, Row08_ALeaderChangeAfterEveryFewWrites) {
     const NodeIndex leader = scenario.AwaitLeader();
     switch (round % 4) {
       case 0:
-        scenario.Transfer(scenario.AnyBut({leader}));
+        scenario.members().Transfer(scenario.AnyBut({leader}));
         break;
       case 1:
         scenario.Kill(leader);
@@ -45,7 +45,7 @@ TEST_P(JepsenFindings, Row08_ALeaderChangeAfterEveryFewWrites) {
     scenario.RestartAll();
   }
   scenario.AwaitAgreement();
-  EXPECT_GT(scenario.leaders_seen(), 15u);
+  EXPECT_GT(scenario.inspector().leaders_seen(), 15u);
 }
 
 // YugaByte 1.1.9: after a series of elections a group stayed without a leader.
@@ -66,7 +66,7 @@ TEST_P(JepsenFindings, Row16_ElectionStormsEnd) {
           scenario.traffic().LoseFrom(scenario.AnyBut({}), {MessageKind::kVoteResponse});
           break;
         case 2:
-          scenario.PartitionAtRandom();
+          scenario.links().PartitionAtRandom();
           break;
         default:
           scenario.Pause(scenario.AnyBut({}), kElectionTimeout * 2);
@@ -87,7 +87,7 @@ TEST_P(JepsenFindings, Row16_ElectionStormsEnd) {
     scenario.RunFor(seconds(5));
     EXPECT_EQ(scenario.NewestTerm(), term);
   }
-  EXPECT_GT(scenario.leaders_seen(), 3u);
+  EXPECT_GT(scenario.inspector().leaders_seen(), 3u);
   EXPECT_EQ(client.Get("list"), "1222");
 }
 
@@ -107,7 +107,7 @@ TEST_P(JepsenFindings, Row17_FaultsDuringBootstrap) {
         scenario.Kill(node);
         break;
       case 2:
-        scenario.PartitionAtRandom();
+        scenario.links().PartitionAtRandom();
         break;
       default:
         scenario.Heal();
@@ -130,7 +130,7 @@ TEST_P(JepsenFindings, Row17_FaultsDuringBootstrap) {
 void ExpectUsable(Scenario& scenario, const std::vector<NodeIndex>& nodes, Duration latency) {
   // Whoever led may have to go first.
   scenario.RunFor(kElectionTimeout * 6);
-  ScenarioClient& client = scenario.NewClientOf(nodes);
+  ScenarioClient& client = scenario.clients().NewClientOf(nodes);
   client.Put("k", "first");
   client.ForgetLongest();
   const Term before = scenario.NewestTerm();
@@ -151,7 +151,7 @@ TEST_P(JepsenFindings, Row24_OneBrokenLinkOfThreeNodes) {
     const NodeIndex leader = scenario.AwaitLeader();
     const NodeIndex a = scenario.AnyBut({leader});
     const NodeIndex b = scenario.AllBut({leader, a}).front();
-    scenario.CutLink(a, at_leader ? leader : b);
+    scenario.links().CutLink(a, at_leader ? leader : b);
     ExpectUsable(scenario, {at_leader ? b : leader}, milliseconds(500));
     scenario.Heal();
     scenario.AwaitAgreement();
@@ -166,9 +166,9 @@ TEST_P(JepsenFindings, Row24_ALinkThatIsBrokenOneWay) {
     const NodeIndex leader = scenario.AwaitLeader();
     const NodeIndex follower = scenario.AnyBut({leader});
     if (to_leader) {
-      scenario.Cut(follower, leader);
+      scenario.links().Cut(follower, leader);
     } else {
-      scenario.Cut(leader, follower);
+      scenario.links().Cut(leader, follower);
     }
     ExpectUsable(scenario, {scenario.AllBut({leader, follower}).front()}, milliseconds(500));
     scenario.Heal();
@@ -184,9 +184,9 @@ TEST_P(JepsenFindings, Row24_ADeafOrMuteLeaderGoes) {
     const NodeIndex leader = scenario.AwaitLeader();
     for (NodeIndex peer : scenario.AllBut({leader})) {
       if (deaf) {
-        scenario.Cut(peer, leader);
+        scenario.links().Cut(peer, leader);
       } else {
-        scenario.Cut(leader, peer);
+        scenario.links().Cut(leader, peer);
       }
     }
     ExpectUsable(scenario, scenario.AllBut({leader}), milliseconds(500));
@@ -201,9 +201,9 @@ TEST_P(JepsenFindings, Row24_ADeafOrMuteLeaderGoes) {
 TEST_P(JepsenFindings, Row24_AChainOfFiveNodes) {
   Scenario scenario(GetParam(), {.nodes = 5});
   scenario.Start();
-  scenario.Partition({{0, 1, 2}, {1, 3}, {2, 4}});
+  scenario.links().Partition({{0, 1, 2}, {1, 3}, {2, 4}});
   for (const auto& [a, b] : std::vector<std::pair<NodeIndex, NodeIndex>>{{0, 1}, {0, 2}, {1, 2}}) {
-    scenario.HealLink(a, b);
+    scenario.links().HealLink(a, b);
   }
   ExpectUsable(scenario, {0, 1, 2}, milliseconds(500));
   scenario.Heal();
@@ -216,7 +216,7 @@ TEST_P(JepsenFindings, Row24_ABridgeOfFiveNodes) {
   scenario.Start();
   std::vector<NodeIndex> order = scenario.All();
   scenario.random().Shuffle(order);
-  scenario.Partition({{order[0], order[1], order[2]}, {order[2], order[3], order[4]}});
+  scenario.links().Partition({{order[0], order[1], order[2]}, {order[2], order[3], order[4]}});
   ExpectUsable(scenario, {order[2]}, milliseconds(500));
   scenario.Heal();
   scenario.AwaitAgreement();

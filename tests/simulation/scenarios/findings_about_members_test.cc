@@ -15,7 +15,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 void ExpectNothingGoes(Scenario& scenario, const std::vector<NodeIndex>& nodes) {
-  ScenarioClient& client = scenario.NewClientOf(nodes);
+  ScenarioClient& client = scenario.clients().NewClientOf(nodes);
   EXPECT_FALSE(client.Succeeds(OpKind::kWrite, "no majority", "x", seconds(5)));
   EXPECT_EQ(scenario.LeaderAmong(nodes), std::nullopt);
 }
@@ -29,10 +29,11 @@ TEST_P(JepsenFindings, Row09_RemoveThroughAnIsolatedLeader) {
   const NodeIndex cut_off = scenario.AwaitLeader();
   const NodeIndex with_it = scenario.AnyBut({cut_off});
   const std::vector<NodeIndex> others = scenario.AllBut({cut_off, with_it});
-  scenario.Partition({{cut_off, with_it}, others});
+  scenario.links().Partition({{cut_off, with_it}, others});
   // Of four members three would be a majority, of three two: it does not get there.
   for (NodeIndex node : {others[0], others[1]}) {
-    const auto changed = scenario.TryChange(cut_off, {.remove = {NodeOf(node)}}, seconds(2));
+    const auto changed =
+        scenario.members().TryChange(cut_off, {.remove = {NodeOf(node)}}, seconds(2));
     EXPECT_FALSE(changed.has_value() && changed->ok());
   }
   client.AskOnly(others);
@@ -52,14 +53,14 @@ TEST_P(JepsenFindings, Row09_RemoveThroughAnIsolatedLeader) {
 TEST_P(JepsenFindings, Row09_KillAllAfterAChangeAndASnapshot) {
   Scenario scenario(GetParam(), {.spares = 2, .small_log = true});
   scenario.Start();
-  ScenarioClient& client = scenario.NewClientOf({0, 1, 2});
+  ScenarioClient& client = scenario.clients().NewClientOf({0, 1, 2});
   client.Append("list", "1");
   const NodeIndex away = scenario.AnyBut({scenario.AwaitLeader(), 3, 4});
   scenario.Isolate(away);
-  scenario.Join(3);
-  scenario.Join(4);
+  scenario.members().Join(3);
+  scenario.members().Join(4);
   const NodeIndex removed = scenario.AllBut({away, scenario.AwaitLeader(), 3, 4}).front();
-  scenario.Remove(removed);
+  scenario.members().Remove(removed);
   client.AskOnly(scenario.AllBut({away, removed}));
   for (int i = 0; i < 40; ++i) client.Put("k" + to_string(i % 5), to_string(i));
   // What it missed comes as a snapshot, and nothing else tells it who the members are.
@@ -87,16 +88,16 @@ TEST_P(JepsenFindings, Row12_ARemovedNodeReturnsWithAnErasedDisk) {
   client.Append("list", "1");
   const NodeIndex removed = scenario.AnyBut({scenario.AwaitLeader()});
   const std::vector<NodeIndex> rest = scenario.AllBut({removed});
-  scenario.Remove(removed);
+  scenario.members().Remove(removed);
   client.AskOnly(rest);
   client.Append("list", "2");
   scenario.Wipe(removed);
-  scenario.Excuse(removed);
+  scenario.inspector().Excuse(removed);
   scenario.Restart(removed);
   scenario.RunFor(seconds(2));
   // With one of the two members it is no majority, whichever that is.
   for (NodeIndex member : rest) {
-    scenario.Partition({{removed, member}});
+    scenario.links().Partition({{removed, member}});
     ExpectNothingGoes(scenario, {removed, member});
     scenario.Heal();
     scenario.AwaitLeaderAmong(rest);
@@ -117,7 +118,7 @@ TEST_P(JepsenFindings, Row12_AMemberWithAnErasedDiskHelpsNobodyToAMajority) {
   client.AskOnly({wiped, other});
   client.Append("list", "1");
   scenario.PowerOff(other);
-  scenario.Excuse(wiped);
+  scenario.inspector().Excuse(wiped);
   scenario.Wipe(wiped);
   scenario.Restart(wiped);
   scenario.Heal();
@@ -132,11 +133,11 @@ TEST_P(JepsenFindings, Row12_AMemberWithAnErasedDiskHelpsNobodyToAMajority) {
 TEST_P(JepsenFindings, Row12_ChangesUnderPartitions) {
   Scenario scenario(GetParam(), {.spares = 2});
   scenario.Start();
-  scenario.NewWorkers(
+  scenario.clients().NewWorkers(
       3, {.registers = {"r1", "r2"}, .counters = {"c"}, .think_mean = milliseconds(30)});
   for (int round = 0; round < 8; ++round) {
     const NodeIndex node = scenario.AnyBut({});
-    scenario.PartitionAtRandom();
+    scenario.links().PartitionAtRandom();
     for (NodeIndex at : scenario.All()) {
       if (scenario.Raft(at).role != raft::Role::kLeader) continue;
       const raft::Configuration& now = scenario.Raft(at).configuration;
@@ -149,13 +150,13 @@ TEST_P(JepsenFindings, Row12_ChangesUnderPartitions) {
       } else if (now.voters.size() > 2) {
         change.remove = {NodeOf(node)};
       }
-      scenario.TryChange(at, change, milliseconds(500));
+      scenario.members().TryChange(at, change, milliseconds(500));
     }
     scenario.RunFor(milliseconds(scenario.random().Below(1'500)));
     if (scenario.random().Chance(1, 2)) scenario.Heal();
   }
   scenario.Heal();
-  scenario.StopWorkers();
+  scenario.clients().StopWorkers();
   scenario.AwaitAgreement();
 }
 
@@ -164,23 +165,24 @@ TEST_P(JepsenFindings, Row12_ChangesUnderPartitions) {
 TEST_P(JepsenFindings, Row13_ALeaderChangeBetweenTwoMembershipChanges) {
   Scenario scenario(GetParam(), {.nodes = 4, .spares = 1});
   scenario.Start();
-  ScenarioClient& client = scenario.NewClientOf({0, 1, 2, 3});
+  ScenarioClient& client = scenario.clients().NewClientOf({0, 1, 2, 3});
   client.Append("list", "1");
   const NodeIndex first = scenario.AwaitLeader();
   const NodeIndex victim = scenario.AnyBut({first, 4});
   // The first leader's change reaches nobody.
   scenario.Isolate(first);
-  scenario.TryChange(first, {.add_learners = {NodeOf(4)}}, milliseconds(200));
+  scenario.members().TryChange(first, {.add_learners = {NodeOf(4)}}, milliseconds(200));
   // The second's is through, without the first.
   const std::vector<NodeIndex> rest = scenario.AllBut({first, 4});
   client.AskOnly(rest);
   const NodeIndex second = scenario.AwaitLeaderAmong(rest);
-  scenario.Remove(second == victim ? scenario.AllBut({first, 4, second}).front() : victim);
+  scenario.members().Remove(second == victim ? scenario.AllBut({first, 4, second}).front()
+                                             : victim);
   client.Append("list", "2");
   // The second goes, the first is back and may want its change again.
   scenario.Isolate(second);
   scenario.Rejoin(first);
-  scenario.CutLink(first, second);
+  scenario.links().CutLink(first, second);
   scenario.RunFor(seconds(5));
   client.AskOnly(scenario.AllBut({second, 4}));
   client.Append("list", "3");
@@ -192,18 +194,18 @@ TEST_P(JepsenFindings, Row13_ALeaderChangeBetweenTwoMembershipChanges) {
 TEST_P(JepsenFindings, Row13_NoChangeBeforeTheFirstCommitOfATerm) {
   Scenario scenario(GetParam(), {.spares = 1});
   scenario.Start();
-  ScenarioClient& client = scenario.NewClientOf({0, 1, 2});
+  ScenarioClient& client = scenario.clients().NewClientOf({0, 1, 2});
   client.Put("k", "1");
   scenario.PowerOffAll();
   scenario.traffic().Lose({MessageKind::kAppendResponse});
   scenario.RestartAll();
   const NodeIndex leader = scenario.AwaitLeader();
   scenario.RunFor(milliseconds(200));
-  const auto changed = scenario.TryChange(leader, {.add_learners = {NodeOf(3)}});
+  const auto changed = scenario.members().TryChange(leader, {.add_learners = {NodeOf(3)}});
   ASSERT_TRUE(changed.has_value());
   EXPECT_TRUE(absl::IsFailedPrecondition(*changed)) << *changed;
   scenario.traffic().LoseNothing();
-  scenario.Join(3);
+  scenario.members().Join(3);
   scenario.AwaitAgreement();
 }
 
@@ -211,17 +213,17 @@ TEST_P(JepsenFindings, Row13_NoChangeBeforeTheFirstCommitOfATerm) {
 TEST_P(JepsenFindings, Row14_ManyChangesAndOtherFaults) {
   Scenario scenario(GetParam(), {.spares = 2, .small_log = true});
   scenario.Start();
-  scenario.NewWorkers(3, {.registers = {"r1", "r2"},
-                          .counters = {"c"},
-                          .lists = {"l"},
-                          .think_mean = milliseconds(30)});
+  scenario.clients().NewWorkers(3, {.registers = {"r1", "r2"},
+                                    .counters = {"c"},
+                                    .lists = {"l"},
+                                    .think_mean = milliseconds(30)});
   Random& random = scenario.random();
   for (int round = 0; round < 8; ++round) {
     // Each round ends with three voters among five nodes, after several changes at once.
     const NodeIndex leader = scenario.AwaitLeader();
     const raft::Configuration members = scenario.Raft(leader).configuration;
     for (NodeIndex node : scenario.All()) {
-      const bool voter = scenario.IsVoter(node);
+      const bool voter = scenario.members().IsVoter(node);
       scenario.node(leader)->ChangeMembership(
           kShard,
           voter ? raft::ConfigurationChange{.remove = {NodeOf(node)}}
@@ -240,7 +242,7 @@ TEST_P(JepsenFindings, Row14_ManyChangesAndOtherFaults) {
         scenario.Pause(scenario.AnyBut({}), seconds(2));
         break;
       default:
-        scenario.Cut(scenario.AnyBut({}), scenario.AnyBut({}));
+        scenario.links().Cut(scenario.AnyBut({}), scenario.AnyBut({}));
         break;
     }
     scenario.RunFor(seconds(1) + milliseconds(random.Below(1'000)));
@@ -252,10 +254,10 @@ TEST_P(JepsenFindings, Row14_ManyChangesAndOtherFaults) {
         return scenario.Raft(scenario.AwaitLeader()).configuration.voters.size();
       };
       if (voters() >= 3) break;
-      if (!scenario.IsVoter(node)) scenario.BecomeVoter(node);
+      if (!scenario.members().IsVoter(node)) scenario.members().BecomeVoter(node);
     }
   }
-  scenario.StopWorkers();
+  scenario.clients().StopWorkers();
   scenario.AwaitAgreement();
 }
 

@@ -37,13 +37,15 @@ TEST_P(JepsenFindings, Row01_ADeposedLeaderAnswersNoRead) {
   client.Begin(OpKind::kWrite, "k", "new");
   // Before, while and after the others find another leader.
   for (int i = 0; i < 10; ++i) {
-    EXPECT_EQ(scenario.ReadAt(old_leader, "k", ReadLevel::kLinearizable, milliseconds(300)),
-              std::nullopt);
+    EXPECT_EQ(
+        scenario.clients().ReadAt(old_leader, "k", ReadLevel::kLinearizable, milliseconds(300)),
+        std::nullopt);
   }
   EXPECT_TRUE(client.Await(seconds(10)));
-  EXPECT_EQ(scenario.ReadAt(old_leader, "k", ReadLevel::kLinearizable, seconds(1)), std::nullopt);
+  EXPECT_EQ(scenario.clients().ReadAt(old_leader, "k", ReadLevel::kLinearizable, seconds(1)),
+            std::nullopt);
   // What may be stale says so.
-  const auto stale = scenario.ReadAt(old_leader, "k", ReadLevel::kStale, seconds(1));
+  const auto stale = scenario.clients().ReadAt(old_leader, "k", ReadLevel::kStale, seconds(1));
   ASSERT_EQ(ValueOf(stale), "old");
   EXPECT_GE(stale->lag, seconds(2));
   scenario.Heal();
@@ -61,7 +63,7 @@ TEST_P(JepsenFindings, Row01_APausedLeaderAnswersNoStaleRead) {
   client.AskOnly(scenario.AllBut({paused}));
   client.Put("k", "new");
   // The question waits in the paused process; it is the first that it hears when it goes on.
-  const auto answer = scenario.ReadAt(paused, "k", ReadLevel::kLinearizable, seconds(20));
+  const auto answer = scenario.clients().ReadAt(paused, "k", ReadLevel::kLinearizable, seconds(20));
   EXPECT_NE(ValueOf(answer), "old");
 }
 
@@ -76,13 +78,13 @@ TEST_P(JepsenFindings, Row04_AnswersThatWereHeldUpConfirmNoLaterRead) {
   // Of every heartbeat something is on its way now.
   const Duration wakes = scenario.now() + seconds(5);
   for (NodeIndex peer : scenario.AllBut({paused})) {
-    scenario.Hold(peer, paused, wakes + milliseconds(100));
+    scenario.links().Hold(peer, paused, wakes + milliseconds(100));
   }
   scenario.Pause(paused, seconds(5));
   client.AskOnly(scenario.AllBut({paused}));
   client.Put("k", "new");
   EXPECT_LT(scenario.now(), wakes);
-  const auto answer = scenario.ReadAt(paused, "k", ReadLevel::kLinearizable, seconds(20));
+  const auto answer = scenario.clients().ReadAt(paused, "k", ReadLevel::kLinearizable, seconds(20));
   EXPECT_NE(ValueOf(answer), "old");
 }
 
@@ -97,7 +99,7 @@ TEST_P(JepsenFindings, Row04_ALeaderPausedWhileItAnswersReads) {
     const NodeIndex leader = scenario.AwaitLeader();
     std::vector<ScenarioClient*> readers;
     for (int i = 0; i < 5; ++i) {
-      readers.push_back(&scenario.NewClientOf({leader}));
+      readers.push_back(&scenario.clients().NewClientOf({leader}));
       readers.back()->Begin(OpKind::kRead, "k");
       scenario.RunFor(std::chrono::microseconds(scenario.random().Below(3'000)));
     }
@@ -120,7 +122,8 @@ TEST_P(JepsenFindings, Row10_NoEmptyReadsAfterARestart) {
     uint64_t answers = 0;
     for (int i = 0; i < 60; ++i) {
       const NodeIndex node = scenario.AnyBut({});
-      const auto answer = scenario.ReadAt(node, "k", ReadLevel::kLinearizable, milliseconds(100));
+      const auto answer =
+          scenario.clients().ReadAt(node, "k", ReadLevel::kLinearizable, milliseconds(100));
       if (!answer.has_value()) continue;
       EXPECT_EQ(ValueOf(answer), "49");
       ++answers;
@@ -140,7 +143,7 @@ TEST_P(JepsenFindings, Row10_NoReadBeforeTheFirstCommitOfATerm) {
   scenario.RestartAll();
   const NodeIndex leader = scenario.AwaitLeader();
   for (NodeIndex node : scenario.All()) {
-    EXPECT_EQ(scenario.ReadAt(node, "k", ReadLevel::kLinearizable, milliseconds(300)),
+    EXPECT_EQ(scenario.clients().ReadAt(node, "k", ReadLevel::kLinearizable, milliseconds(300)),
               std::nullopt);
   }
   EXPECT_EQ(scenario.Raft(leader).role, raft::Role::kLeader) << "it led all that time";
@@ -158,12 +161,12 @@ TEST_P(JepsenFindings, Row19_StaleReadsOfOneNodeNeverGoBack) {
   client.Increment("n");
   scenario.AwaitAgreement();
   for (int round = 0; round < 100; ++round) {
-    if (round % 10 == 5) scenario.PartitionAtRandom();
+    if (round % 10 == 5) scenario.links().PartitionAtRandom();
     if (round % 10 == 9) scenario.Heal();
     if (!client.busy()) client.Begin(OpKind::kIncrement, "n", "1");
     scenario.RunFor(milliseconds(scenario.random().Below(200)));
     for (NodeIndex node : scenario.All()) {
-      const auto answer = scenario.ReadAt(node, "n", ReadLevel::kStale, seconds(1));
+      const auto answer = scenario.clients().ReadAt(node, "n", ReadLevel::kStale, seconds(1));
       ASSERT_TRUE(answer.has_value());
       EXPECT_GE(answer->result.applied, applied[node]) << "node " << node;
       applied[node] = answer->result.applied;
@@ -173,7 +176,7 @@ TEST_P(JepsenFindings, Row19_StaleReadsOfOneNodeNeverGoBack) {
     }
   }
   scenario.Heal();
-  scenario.StopWorkers();
+  scenario.clients().StopWorkers();
   EXPECT_GT(seen[0], 5);
 }
 
@@ -183,7 +186,7 @@ TEST_P(JepsenFindings, Row23_ReadsOfFollowersWhileLeadersChange) {
   Scenario scenario(GetParam());
   scenario.Start();
   for (NodeIndex node : scenario.All()) {
-    ScenarioClient& worker = scenario.NewClientOf({node});
+    ScenarioClient& worker = scenario.clients().NewClientOf({node});
     worker.StartWork(
         {.registers = {"r1", "r2"}, .counters = {"c"}, .think_mean = milliseconds(10)});
   }
@@ -198,12 +201,12 @@ TEST_P(JepsenFindings, Row23_ReadsOfFollowersWhileLeadersChange) {
       scenario.Pause(leader, kElectionTimeout * 3);
       scenario.RunFor(kElectionTimeout * 3);
     } else {
-      scenario.Transfer(next);
+      scenario.members().Transfer(next);
     }
     scenario.RunFor(milliseconds(scenario.random().Below(300)));
   }
-  scenario.StopWorkers();
-  EXPECT_GT(scenario.Succeeded(), 200u);
+  scenario.clients().StopWorkers();
+  EXPECT_GT(scenario.clients().Succeeded(), 200u);
   EXPECT_GT(scenario.traffic().count(MessageKind::kReadIndexRequest), 50u);
 }
 

@@ -48,7 +48,7 @@ TEST_P(Mit3A, ReElection) {
   }
 
   scenario.Rejoin(scenario.AllBut({second, alone}).front());
-  scenario.CutLink(second, scenario.AllBut({second, alone}).front());
+  scenario.links().CutLink(second, scenario.AllBut({second, alone}).front());
   scenario.AwaitLeaderAmong(scenario.AllBut({second}));
   scenario.Heal();
   scenario.AwaitLeader();

@@ -147,13 +147,13 @@ TEST_P(Mit3B, Rejoin) {
   client.Put("k", "1");
   const NodeIndex first = scenario.AwaitLeader();
   scenario.Isolate(first);
-  const OneWrites lost = scenario.WriteManyOnce(first, 3, "lost");
+  const OneWrites lost = scenario.clients().WriteManyOnce(first, 3, "lost");
   client.AskOnly(scenario.AllBut({first}));
   client.Put("k", "2");
   const NodeIndex second = scenario.AwaitLeaderAmong(scenario.AllBut({first}));
   // The old leader comes back while the new one is away.
   scenario.Isolate(second);
-  scenario.HealLink(first, scenario.AllBut({first, second}).front());
+  scenario.links().HealLink(first, scenario.AllBut({first, second}).front());
   client.AskOnly(scenario.AllBut({second}));
   client.Put("k", "3");
   scenario.Heal();
@@ -171,18 +171,18 @@ TEST_P(Mit3B, Backup) {
   const NodeIndex first = scenario.AwaitLeader();
   const NodeIndex with_first = scenario.AnyBut({first});
   const std::vector<NodeIndex> others = scenario.AllBut({first, with_first});
-  scenario.Partition({{first, with_first}, others});
-  OneWrites lost = scenario.WriteManyOnce(first, 50, "lost");
+  scenario.links().Partition({{first, with_first}, others});
+  OneWrites lost = scenario.clients().WriteManyOnce(first, 50, "lost");
   client.AskOnly(others);
   for (int i = 0; i < 50; ++i) client.Put("kept" + to_string(i), "x");
   // The same again with the new leader and one of its followers.
   const NodeIndex second = scenario.AwaitLeaderAmong(others);
   const NodeIndex away = scenario.AllBut({first, with_first, second}).front();
   const NodeIndex with_second = scenario.AllBut({first, with_first, second, away}).front();
-  scenario.Partition({{second, with_second}});
-  const OneWrites more = scenario.WriteManyOnce(second, 50, "more");
+  scenario.links().Partition({{second, with_second}});
+  const OneWrites more = scenario.clients().WriteManyOnce(second, 50, "more");
   lost.insert(lost.end(), more.begin(), more.end());
-  scenario.Partition({{first, with_first, away}});
+  scenario.links().Partition({{first, with_first, away}});
   client.AskOnly({first, with_first, away});
   for (int i = 50; i < 100; ++i) client.Put("kept" + to_string(i), "x");
   // Together again: each side goes back in a few steps, not entry by entry.

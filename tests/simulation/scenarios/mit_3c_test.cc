@@ -120,7 +120,7 @@ void Figure8(Scenario& scenario, const Figure8Pace& pace,
       const bool leads = scenario.Raft(node).role == raft::Role::kLeader;
       if (!leads) continue;
       leader = node;
-      writes.push_back(scenario.WriteOnce(node, "k" + to_string(round % kFigure8Keys)));
+      writes.push_back(scenario.clients().WriteOnce(node, "k" + to_string(round % kFigure8Keys)));
     }
     const bool long_pause = !leader.has_value() || scenario.random().Chance(1, 10);
     scenario.RunFor(milliseconds(scenario.random().Below(long_pause ? 500 : pace.pause_ms)));
@@ -159,7 +159,7 @@ TEST_P(Mit3C, Figure8) {
     --down;
     scenario.RunFor(milliseconds(scenario.random().Below(1'500)));
   });
-  EXPECT_GT(scenario.leaders_seen(), 10u);
+  EXPECT_GT(scenario.inspector().leaders_seen(), 10u);
 }
 
 TEST_P(Mit3C, Figure8Unreliable) {
@@ -174,11 +174,11 @@ TEST_P(Mit3C, Figure8Unreliable) {
   Figure8(scenario, {.pause_ms = 100, .fails_in_4 = 1}, fail, [&] {
     // Later messages also overtake each other, by up to seconds.
     if (++rounds == 100) {
-      scenario.SetLinks({.loss = 100,
-                         .replay = 50,
-                         .delay_min = milliseconds(1),
-                         .delay_mean = milliseconds(150),
-                         .ordered = false});
+      scenario.links().SetLinks({.loss = 100,
+                                 .replay = 50,
+                                 .delay_min = milliseconds(1),
+                                 .delay_mean = milliseconds(150),
+                                 .ordered = false});
     }
     if (cut_off.size() < 3) return;
     const std::vector<NodeIndex> nodes(cut_off.begin(), cut_off.end());
@@ -188,7 +188,7 @@ TEST_P(Mit3C, Figure8Unreliable) {
     for (NodeIndex other : cut_off) scenario.Isolate(other);
     scenario.RunFor(milliseconds(scenario.random().Below(2'000)));
   });
-  EXPECT_GT(scenario.leaders_seen(), 3u);
+  EXPECT_GT(scenario.inspector().leaders_seen(), 3u);
 }
 
 TEST_P(Mit3C, UnreliableAgree) {
@@ -200,7 +200,7 @@ TEST_P(Mit3C, UnreliableAgree) {
     for (ScenarioClient* client : clients) client->Begin(OpKind::kIncrement, "k", "1");
     for (ScenarioClient* client : clients) EXPECT_TRUE(client->Await(seconds(30)));
   }
-  scenario.SetLinks({});
+  scenario.links().SetLinks({});
   scenario.AwaitAgreement();
   EXPECT_EQ(clients[0]->Get("k"), "150");
 }
@@ -209,10 +209,10 @@ TEST_P(Mit3C, UnreliableAgree) {
 void Churn(uint64_t seed, bool unreliable) {
   Scenario scenario(seed, {.nodes = 5, .unreliable = unreliable});
   scenario.Start();
-  scenario.NewWorkers(3, {.registers = {"r1", "r2"},
-                          .counters = {"c"},
-                          .lists = {"l"},
-                          .think_mean = milliseconds(20)});
+  scenario.clients().NewWorkers(3, {.registers = {"r1", "r2"},
+                                    .counters = {"c"},
+                                    .lists = {"l"},
+                                    .think_mean = milliseconds(20)});
   Random& random = scenario.random();
   for (int round = 0; round < 20; ++round) {
     const auto some = [&] { return static_cast<NodeIndex>(random.Below(5)); };
@@ -227,9 +227,9 @@ void Churn(uint64_t seed, bool unreliable) {
   }
   scenario.Heal();
   scenario.RestartAll();
-  scenario.StopWorkers();
+  scenario.clients().StopWorkers();
   scenario.AwaitAgreement();
-  EXPECT_GT(scenario.Succeeded(), 20u);
+  EXPECT_GT(scenario.clients().Succeeded(), 20u);
 }
 
 TEST_P(Mit3C, ReliableChurn) { Churn(GetParam(), false); }

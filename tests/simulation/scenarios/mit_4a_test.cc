@@ -23,7 +23,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, Mit4A, ScenarioSeeds());
 void ExpectAtEveryNode(Scenario& scenario, const std::string& key, int64_t number) {
   scenario.AwaitAgreement();
   for (NodeIndex node : scenario.All()) {
-    const auto reply = scenario.ReadAt(node, key, node::ReadLevel::kStale, seconds(5));
+    const auto reply = scenario.clients().ReadAt(node, key, node::ReadLevel::kStale, seconds(5));
     ASSERT_TRUE(reply.has_value() && reply->result.rows.size() == 1) << "node " << node;
     EXPECT_EQ(reply->result.rows[0]->value, to_string(number)) << "node " << node;
   }
@@ -79,8 +79,8 @@ TEST_P(Mit4A, LeaderPartition) {
   const NodeIndex leader = scenario.AwaitLeader();
   const NodeIndex with_leader = scenario.AnyBut({leader});
   const std::vector<NodeIndex> others = scenario.AllBut({leader, with_leader});
-  scenario.Partition({{leader, with_leader}, others});
-  const OneWrites writes = scenario.WriteManyOnce(leader, 10, "cut off");
+  scenario.links().Partition({{leader, with_leader}, others});
+  const OneWrites writes = scenario.clients().WriteManyOnce(leader, 10, "cut off");
   client.AskOnly(others);
   EXPECT_EQ(client.Increment("n"), 2);
   for (const auto& write : writes) EXPECT_FALSE(write->succeeded());
@@ -112,7 +112,7 @@ TEST_P(Mit4A, Shutdown) {
   scenario.Start();
   const NodeIndex leader = scenario.AwaitLeader();
   scenario.Isolate(leader);
-  const OneWrites writes = scenario.WriteManyOnce(leader, 10, "k");
+  const OneWrites writes = scenario.clients().WriteManyOnce(leader, 10, "k");
   bool stopped = false;
   scenario.machine(leader).executor().Post(
       [&] { scenario.node(leader)->Stop(seconds(2), [&stopped] { stopped = true; }); });
@@ -131,7 +131,7 @@ TEST_P(Mit4A, RestartSubmit) {
   scenario.Start();
   ScenarioClient& client = scenario.NewClient();
   for (int64_t i = 1; i <= 20; ++i) EXPECT_EQ(client.Increment("n"), i);
-  const OneWrites lost = scenario.WriteManyOnce(scenario.AwaitLeader(), 5, "k");
+  const OneWrites lost = scenario.clients().WriteManyOnce(scenario.AwaitLeader(), 5, "k");
   scenario.PowerOffAll();
   scenario.RestartAll();
   std::vector<ScenarioClient*> clients;

@@ -50,7 +50,7 @@ void ExpectSpeed(uint64_t seed, bool small_log) {
              .disk = SimDiskOptions{.sync_latency_mean = milliseconds(1)}});
   scenario.Start();
   const NodeIndex leader = scenario.AwaitLeader();
-  ScenarioClient& client = scenario.NewClientOf({leader});
+  ScenarioClient& client = scenario.clients().NewClientOf({leader});
   client.Put("k", "");
   constexpr int kWrites = 1'000;
   const Duration begin = scenario.now();
@@ -77,9 +77,9 @@ TEST_P(Mit4B, OnePartition) {
   const NodeIndex leader = scenario.AwaitLeader();
   const std::vector<NodeIndex> minority = {leader, scenario.AnyBut({leader})};
   const std::vector<NodeIndex> majority = scenario.AllBut(minority);
-  scenario.Partition({minority, majority});
-  ScenarioClient& put = scenario.NewClientOf(minority);
-  ScenarioClient& get = scenario.NewClientOf(minority);
+  scenario.links().Partition({minority, majority});
+  ScenarioClient& put = scenario.clients().NewClientOf(minority);
+  ScenarioClient& get = scenario.clients().NewClientOf(minority);
   put.Begin(OpKind::kWrite, "k", "15");
   get.Begin(OpKind::kRead, "k");
   // The majority goes on.

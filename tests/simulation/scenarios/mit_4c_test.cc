@@ -40,7 +40,7 @@ TEST_P(Mit4C, SnapshotRPC) {
   client.Put("a", "A");
   const NodeIndex away = scenario.AnyBut({scenario.AwaitLeader()});
   const std::vector<NodeIndex> majority = scenario.AllBut({away});
-  scenario.Partition({majority, {away}});
+  scenario.links().Partition({majority, {away}});
   client.AskOnly(majority);
   // Until its silence is noticed, logs wait for it.
   scenario.RunFor(kElectionTimeout * 3);
@@ -54,7 +54,7 @@ TEST_P(Mit4C, SnapshotRPC) {
   const NodeIndex off = scenario.AllBut({away, other}).front();
   scenario.Heal();
   scenario.AwaitAgreement();
-  scenario.Partition({{away, other}, {off}});
+  scenario.links().Partition({{away, other}, {off}});
   client.AskOnly({away, other});
   client.Put("c", "C");
   client.Put("d", "D");

@@ -30,10 +30,10 @@ void Separate(ShardedScenario& scenario) {
 
 void ExpectServed(ShardedScenario& scenario, ShardId shard, bool served) {
   const std::string key = scenario.KeyIn(shard);
-  const auto write = scenario.WriteOnce(0, key);
+  const auto write = scenario.clients().WriteOnce(0, key);
   scenario.RunFor(seconds(3));
   EXPECT_EQ(write->succeeded(), served) << "a write to shard " << shard;
-  const auto read = scenario.ReadAt(0, key, node::ReadLevel::kLinearizable, seconds(3));
+  const auto read = scenario.clients().ReadAt(0, key, node::ReadLevel::kLinearizable, seconds(3));
   EXPECT_EQ(read.has_value(), served) << "a read of shard " << shard;
 }
 
@@ -74,8 +74,8 @@ TEST_P(Mit5A, JoinBasicRejection) {
   node::ReadRequest request;
   request.target = {.shard = kShard, .version = 1, .forwarded = true};
   request.read.operation = kv::Get{.key = key};
-  scenario.Read(leader, std::move(request), seconds(2),
-                [&](const auto& answer) { reply = answer; });
+  scenario.clients().Read(leader, std::move(request), seconds(2),
+                          [&](const auto& answer) { reply = answer; });
   EXPECT_TRUE(scenario.RunUntil([&] { return reply.has_value(); }, seconds(5)));
   EXPECT_FALSE(reply->error.ok());
   scenario.Finish();

@@ -70,7 +70,7 @@ TEST_P(MitChallenge, Challenge1DeleteAfterAMove) {
 void WriteSome(ShardedScenario& scenario) {
   OneWrites writes;
   for (int i = 0; i < 100; ++i) {
-    writes.push_back(scenario.WriteOnce(0, "row" + std::to_string(i)));
+    writes.push_back(scenario.clients().WriteOnce(0, "row" + std::to_string(i)));
     scenario.RunFor(milliseconds(5));
   }
   scenario.RunFor(seconds(2));
@@ -86,7 +86,7 @@ void LoseSnapshotsOf(ShardedScenario& scenario, ShardId shard) {
 }
 
 void ExpectServed(ShardedScenario& scenario, ShardId shard) {
-  const auto write = scenario.WriteOnce(0, scenario.KeyIn(shard));
+  const auto write = scenario.clients().WriteOnce(0, scenario.KeyIn(shard));
   scenario.RunFor(seconds(2));
   EXPECT_TRUE(write->succeeded()) << "shard " << shard;
 }

@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <sstream>
 #include <utility>
 
-#include "tests/simulation/history/linearizability.h"
+#include "absl/status/status.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::simulation {
@@ -16,7 +17,7 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// Events between two looks at all nodes, and time between two looks of Await.
+// All nodes are inspected once in kInspectEvery events. Await tests its condition every kAwaitStep.
 constexpr uint64_t kInspectEvery = 64;
 constexpr Duration kAwaitStep = milliseconds(5);
 
@@ -73,16 +74,14 @@ Scenario::Scenario(uint64_t seed, const ScenarioOptions& options)
             ClusterHost::Events{
                 .died = [](NodeIndex) {},
                 .stopped = [this](NodeIndex node,
-                                  const absl::Status& why) { OnStopped(node, why); }}) {
+                                  const absl::Status& why) { inspector_.OnStopped(node, why); }}) {
   network_.SetAllLinks(LinksOf(options_, random_));
 }
 
 Scenario::~Scenario() {
-  for (const auto& client : clients_) client->GiveUp();
-  for (const auto& write : one_writes_) {
-    if (!write->answered) Record(write->operation);
-  }
-  Judge();
+  clients_.GiveUp();
+  EXPECT_FALSE(record_.failed()) << record_.failure() << "; seed " << seed_;
+  clients_.Judge();
 }
 
 void Scenario::Start() {
@@ -104,7 +103,7 @@ void Scenario::Start() {
 
 bool Scenario::Step() {
   const bool stepped = world_.Step();
-  if (world_.events() % kInspectEvery == 0) Inspect();
+  if (world_.events() % kInspectEvery == 0) inspector_.Inspect();
   return stepped;
 }
 
@@ -132,8 +131,6 @@ bool Scenario::Await(const std::function<bool()>& condition, Duration limit) {
   }
   return true;
 }
-
-// ---- Who leads.
 
 std::optional<NodeIndex> Scenario::LeaderAmong(const std::vector<NodeIndex>& nodes) const {
   std::optional<NodeIndex> leader;
@@ -182,57 +179,6 @@ NodeIndex Scenario::AnyBut(const std::vector<NodeIndex>& nodes) {
   return random_.Pick(AllBut(nodes));
 }
 
-// ---- The network.
-
-void Scenario::CutLink(NodeIndex a, NodeIndex b) {
-  network_.Block(a, b, true);
-  network_.Block(b, a, true);
-}
-
-void Scenario::HealLink(NodeIndex a, NodeIndex b) {
-  network_.Block(a, b, false);
-  network_.Block(b, a, false);
-}
-
-void Scenario::Heal() {
-  network_.UnblockAll();
-  network_.UnclogAll();
-}
-
-void Scenario::Isolate(NodeIndex node) {
-  for (const NodeIndex peer : AllBut({node})) CutLink(node, peer);
-}
-
-void Scenario::Rejoin(NodeIndex node) {
-  for (const NodeIndex peer : AllBut({node})) HealLink(node, peer);
-}
-
-void Scenario::Partition(const std::vector<std::vector<NodeIndex>>& groups) {
-  for (NodeIndex node = 0; node < host_.size(); ++node) Isolate(node);
-  for (const std::vector<NodeIndex>& group : groups) {
-    for (const NodeIndex a : group) {
-      for (const NodeIndex b : group) {
-        if (a != b) HealLink(a, b);
-      }
-    }
-  }
-}
-
-void Scenario::PartitionAtRandom() {
-  std::vector<std::vector<NodeIndex>> sides(2);
-  for (NodeIndex node = 0; node < host_.size(); ++node) sides[random_.Below(2)].push_back(node);
-  Partition(sides);
-}
-
-void Scenario::SetLinksOf(NodeIndex node, const LinkOptions& links) {
-  for (const NodeIndex peer : AllBut({node})) {
-    network_.SetLink(node, peer, links);
-    network_.SetLink(peer, node, links);
-  }
-}
-
-// ---- Processes and disks.
-
 void Scenario::PowerOff(NodeIndex node, const CrashModel& model) {
   host_.machine(node).PowerOff(model);
 }
@@ -242,7 +188,7 @@ void Scenario::PowerOffAll() {
 }
 
 void Scenario::Restart(NodeIndex node) {
-  stopped_.erase(node);
+  inspector_.OnRestart(node);
   host_.Start(node);
 }
 
@@ -260,25 +206,6 @@ void Scenario::Wipe(NodeIndex node) {
 void Scenario::Pause(NodeIndex node, Duration time) {
   host_.machine(node).executor().Stall(world_.now() + time);
 }
-
-absl::Status Scenario::StoppedBy(NodeIndex node) const {
-  const auto it = stopped_.find(node);
-  return it == stopped_.end() ? absl::OkStatus() : it->second;
-}
-
-// A process whose node stopped itself ends.
-void Scenario::OnStopped(NodeIndex node, const absl::Status& why) {
-  SimMachine& machine = host_.machine(node);
-  if (!excused_.contains(node) && !machine.disk().dead()) {
-    ADD_FAILURE() << "node " << node << " stopped itself: " << why;
-  }
-  stopped_[node] = why;
-  world_.AtEndOfEvent([this, node, life = machine.life()] {
-    if (host_.machine(node).life() == life) Kill(node);
-  });
-}
-
-// ---- What can be seen.
 
 raft::RaftStatus Scenario::Raft(NodeIndex node) const {
   const std::optional<node::ReplicaStatus> replica = Replica(node);
@@ -304,37 +231,6 @@ uint64_t Scenario::Seen(const std::string& event) const {
   const auto it = record_.marks().find("log." + event);
   return it == record_.marks().end() ? 0 : it->second;
 }
-
-size_t Scenario::leaders_seen() const {
-  return static_cast<size_t>(
-      std::count_if(leaders_.begin(), leaders_.end(),
-                    [](const auto& office) { return office.first.first == kShard; }));
-}
-
-void Scenario::Inspect() {
-  for (NodeIndex node = 0; node < host_.size(); ++node) {
-    if (host_.node(node) == nullptr) continue;
-    const node::NodeStatus status = host_.node(node)->Status();
-    for (const node::ReplicaStatus& replica : status.replicas) InspectReplica(node, replica);
-    if (status.directory.replica.has_value()) InspectReplica(node, *status.directory.replica);
-  }
-}
-
-void Scenario::InspectReplica(NodeIndex node, const node::ReplicaStatus& replica) {
-  const raft::RaftStatus& raft = replica.raft;
-  const bool excused = excused_.contains(node) || host_.machine(node).disk().dead();
-  EXPECT_TRUE(!replica.failed || excused)
-      << "the replica of node " << node << " stopped itself: " << replica.failure;
-  EXPECT_LE(raft.applied, raft.commit) << "node " << node << " applies what is not committed";
-  EXPECT_TRUE(replica.failed || raft.applied <= raft.durable)
-      << "node " << node << " applies what is not durable";
-  if (raft.role != raft::Role::kLeader) return;
-  const auto office = std::pair(replica.shard, raft.term);
-  const NodeIndex leader = leaders_.try_emplace(office, node).first->second;
-  EXPECT_EQ(leader, node) << "two leaders of shard " << replica.shard << " in term " << raft.term;
-}
-
-// ---- The end.
 
 bool Scenario::Agree() const {
   const std::vector<NodeIndex> all = AllBut({});
@@ -369,7 +265,7 @@ void Scenario::AwaitAgreement(Duration limit) {
   CompareStates(kShard);
 }
 
-// By stale scans; what two replicas hold at one applied index is the same.
+// Stale scans show what each replica holds.
 void Scenario::CompareStates(ShardId shard) {
   std::map<LogIndex, std::pair<NodeIndex, kv::ReadResult>> seen;
   size_t compared = 0;
@@ -380,8 +276,8 @@ void Scenario::CompareStates(ShardId shard) {
     request.target.shard = shard;
     request.level = node::ReadLevel::kStale;
     request.read.operation = kv::ScanPage{.max_rows = 100'000, .max_bytes = 1 << 30};
-    Read(node, std::move(request), seconds(5),
-         [&page](const node::ReadReply& reply) { page = reply; });
+    clients_.Read(node, std::move(request), seconds(5),
+                  [&page](const node::ReadReply& reply) { page = reply; });
     RunUntil([&page] { return page.has_value(); }, seconds(6));
     ASSERT_TRUE(page.has_value() && page->error.ok()) << "node " << node << ": a stale scan fails";
     ++compared;
@@ -391,18 +287,6 @@ void Scenario::CompareStates(ShardId shard) {
         << "the states of nodes " << first->second.first << " and " << node << " differ";
   }
   EXPECT_LT(seen.size(), std::max<size_t>(compared, 2)) << "no two states could be compared";
-}
-
-void Scenario::Judge() const {
-  EXPECT_FALSE(record_.failed()) << record_.failure() << "; seed " << seed_;
-  for (const auto& [key, operations] : history_) {
-    const Judgement values = CheckLinearizable(operations);
-    EXPECT_NE(values.verdict, Verdict::kUnknown) << key << ": the judge gave up; seed " << seed_;
-    EXPECT_NE(values.verdict, Verdict::kInvalid)
-        << key << " is not linearizable: " << values.reason << "; seed " << seed_;
-    const Judgement versions = CheckVersions(operations);
-    EXPECT_EQ(versions.verdict, Verdict::kValid) << key << ": " << versions.reason;
-  }
 }
 
 }  // namespace flotilla::simulation

@@ -27,7 +27,7 @@ Work WorkOf(const Storm& storm) {
 void Shake(Scenario& scenario, const Storm& storm) {
   const Duration end = scenario.now() + storm.round;
   while (scenario.now() < end) {
-    if (storm.partitions) scenario.PartitionAtRandom();
+    if (storm.partitions) scenario.links().PartitionAtRandom();
     scenario.RunFor(kElectionTimeout * 2 + milliseconds(scenario.random().Below(200)));
   }
   if (!storm.crashes) return;
@@ -43,19 +43,19 @@ void RunStorm(uint64_t seed, const Storm& storm) {
   Scenario scenario(
       seed, {.nodes = storm.nodes, .small_log = storm.small_log, .unreliable = storm.unreliable});
   scenario.Start();
-  scenario.NewWorkers(storm.clients, WorkOf(storm));
+  scenario.clients().NewWorkers(storm.clients, WorkOf(storm));
   uint64_t succeeded = 0;
   for (int round = 0; round < storm.rounds; ++round) {
     Shake(scenario, storm);
     scenario.Heal();
     // Once it is calm, everybody gets an answer; that is all that a round must bring.
     scenario.RunFor(seconds(3));
-    EXPECT_GT(scenario.Succeeded(), succeeded);
-    succeeded = scenario.Succeeded();
+    EXPECT_GT(scenario.clients().Succeeded(), succeeded);
+    succeeded = scenario.clients().Succeeded();
   }
-  scenario.StopWorkers();
+  scenario.clients().StopWorkers();
   scenario.AwaitAgreement();
-  EXPECT_GT(scenario.Succeeded(), 10 * storm.clients);
+  EXPECT_GT(scenario.clients().Succeeded(), 10 * storm.clients);
   if (!storm.small_log) return;
   for (NodeIndex node : scenario.All()) EXPECT_LE(scenario.LogBytes(node), kSmallLogBytesMax);
 }

@@ -1,14 +1,17 @@
-// What a run must not leave behind. When nobody asks for anything any more, and nothing moves, then
-// every file, row, engine and request belongs to something that is there.
+#include "tests/simulation/cluster/world/leftover_check.h"
+
 #include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <map>
 #include <set>
-#include <string>
+#include <string_view>
+#include <vector>
 
 #include "kv/directory.h"
 #include "kv/rows.h"
+#include "node/node.h"
 #include "storage/wal/log_format.h"
-#include "tests/simulation/cluster/cluster_world.h"
 
 namespace flotilla::simulation {
 
@@ -18,17 +21,18 @@ using std::chrono::milliseconds;
 
 constexpr std::string_view kShardsFolder = "/data/shards/";
 constexpr std::string_view kLogFolder = "/data/log/";
-// The next segment, and what the log keeps for later ones.
+// The spares are the next segment and the files that the log keeps for later segments.
 constexpr size_t kSparesMax = 4;
 
-// The first part of a path below `folder`, and all up to the second.
+// Returns the first component of `path` below `folder`.
 std::string FirstPart(std::string_view path, std::string_view folder) {
   const std::string_view rest = path.substr(folder.size());
   return std::string(rest.substr(0, rest.find('/')));
 }
 std::string StateFolder(const std::string& file) { return file.substr(0, file.rfind('/')); }
 
-// Empty when every file of a state is that of a replica which is there, and each has one state.
+// Returns an empty text if every state file belongs to a replica of the node, and each replica has
+// one state.
 std::string StrangeState(const SimDisk& disk, const std::set<std::string>& shards) {
   std::map<std::string, std::string> states;
   for (const std::string& file : disk.FilesBelow("/data/shards")) {
@@ -40,7 +44,7 @@ std::string StrangeState(const SimDisk& disk, const std::set<std::string>& shard
   return "";
 }
 
-// Segments that are neither in use nor among the few that wait for their use.
+// Describes log files beyond the segments in use and the few spares.
 std::string StrangeSegment(const SimDisk& disk, uint64_t bytes_in_use) {
   uint64_t bytes = 0;
   size_t spares = 0;
@@ -56,7 +60,7 @@ std::string StrangeSegment(const SimDisk& disk, uint64_t bytes_in_use) {
          std::to_string(bytes_in_use);
 }
 
-// Rows of sessions that nobody has used for longer than they live. Each entry deletes some.
+// Looks for rows of expired sessions. Each applied entry deletes some of them.
 std::string StrangeSession(const storage::StateReader& view, const kv::AppliedState& state) {
   std::map<kv::SessionToken, Duration> used;
   const auto rows = view.NewIterator();
@@ -75,7 +79,7 @@ std::string StrangeSession(const storage::StateReader& view, const kv::AppliedSt
   return any_expired ? "a session that has expired" : "";
 }
 
-// A row that the shard does not own.
+// Looks for a row that belongs to another shard or to an expired session.
 std::string StrangeRow(const storage::Engine& engine, ShardId shard) {
   const auto view = engine.OpenView();
   const auto state = view.ok() ? kv::LoadApplied(**view, shard) : view.status();
@@ -95,10 +99,31 @@ std::string StrangeRow(const storage::Engine& engine, ShardId shard) {
 
 }  // namespace
 
-std::string ClusterWorld::WhatIsLeftOver(NodeIndex node) const {
-  const WatchedNode* const process = host_->node(node);
+bool LeftoverCheck::AwaitTidiness() {
+  // The probe writes for a while, because only applied entries delete expired sessions.
+  run_.promptness->Start(milliseconds(20));
+  runner_.RunUntil(run_.world.now() + std::chrono::seconds(2));
+  run_.promptness->Stop();
+  const Duration end = run_.world.now() + run_.options.liveness_limit;
+  for (const NodeIndex node : supervisor_.core()) {
+    if (supervisor_.IsDownForGood(node)) continue;
+    std::string left = WhatIsLeftOver(node);
+    while (!run_.record.failed() && !left.empty()) {
+      run_.record.Mark("cluster.left_over");
+      if (run_.world.now() >= end) {
+        run_.record.Fail("leftover: node " + ToString(NodeOf(node)) + " keeps " + left);
+      }
+      runner_.RunUntil(run_.world.now() + milliseconds(100));
+      left = WhatIsLeftOver(node);
+    }
+  }
+  return !run_.record.failed();
+}
+
+std::string LeftoverCheck::WhatIsLeftOver(NodeIndex node) const {
+  const WatchedNode* const process = run_.host->node(node);
   if (process == nullptr) return "a process that does not run";
-  const MonoTime due = host_->machine(node).clock().Now() - milliseconds(100);
+  const MonoTime due = run_.host->machine(node).clock().Now() - milliseconds(100);
   if (const size_t overdue = process->Overdue(due); overdue > 0) {
     return std::to_string(overdue) + " requests without an answer";
   }
@@ -108,12 +133,12 @@ std::string ClusterWorld::WhatIsLeftOver(NodeIndex node) const {
   std::set<std::string> shards;
   for (const node::ReplicaStatus& replica : replicas) {
     shards.insert(ToString(replica.shard));
-    if (!asks_steadily_ && replica.pending_writes + replica.pending_reads > 0) {
+    if (!standstill_.asks_steadily() && replica.pending_writes + replica.pending_reads > 0) {
       return "requests that wait in shard " + ToString(replica.shard);
     }
   }
-  const SimDisk& disk = host_->machine(node).disk();
-  const WatchedEngineSource::OpenEngines& engines = host_->engines(node).open();
+  const SimDisk& disk = run_.host->machine(node).disk();
+  const WatchedEngineSource::OpenEngines& engines = run_.host->engines(node).open();
   if (engines.size() > replicas.size()) return "an engine that no replica uses";
   if (std::string strange = StrangeState(disk, shards); !strange.empty()) return strange;
   if (std::string strange = StrangeSegment(disk, status.log.bytes); !strange.empty()) {
@@ -125,27 +150,6 @@ std::string ClusterWorld::WhatIsLeftOver(NodeIndex node) const {
     if (!strange.empty()) return strange + " in shard " + ToString(shard);
   }
   return "";
-}
-
-bool ClusterWorld::AwaitTidiness() {
-  // Entries come and go for a while, which is what ends sessions.
-  promptness_->Start(milliseconds(20));
-  RunUntil(world_.now() + std::chrono::seconds(2));
-  promptness_->Stop();
-  const Duration end = world_.now() + options_.liveness_limit;
-  for (const NodeIndex node : core_) {
-    if (IsDownForGood(node)) continue;
-    std::string left = WhatIsLeftOver(node);
-    while (!record_.failed() && !left.empty()) {
-      record_.Mark("cluster.left_over");
-      if (world_.now() >= end) {
-        record_.Fail("leftover: node " + ToString(NodeOf(node)) + " keeps " + left);
-      }
-      RunUntil(world_.now() + milliseconds(100));
-      left = WhatIsLeftOver(node);
-    }
-  }
-  return !record_.failed();
 }
 
 }  // namespace flotilla::simulation

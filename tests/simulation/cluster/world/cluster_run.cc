@@ -1,0 +1,35 @@
+#include "tests/simulation/cluster/world/cluster_run.h"
+
+#include <utility>
+
+#include "node/node.h"
+
+namespace flotilla::simulation {
+
+ClusterRun::ClusterRun(uint64_t seed, const ClusterWorldOptions& run_options, std::FILE* trace)
+    : options(run_options),
+      world(seed),
+      record(world, trace),
+      network(world, options.machines() + options.clients),
+      random(world.Stream("cluster world")),
+      faults(world, record, options.skipped_faults) {}
+
+void ClusterRun::After(Duration delay, std::function<void()> task) {
+  world.After(delay, EventKind::kWorld, kWorldNode, std::move(task));
+}
+
+bool ClusterRun::HasBadDisk(NodeIndex node) const {
+  const SimDisk& disk = host->machine(node).disk();
+  const DiskCounts& counts = disk.counts();
+  const uint64_t errors =
+      counts.read_errors + counts.write_errors + counts.sync_errors + counts.no_space;
+  return errors > 0 || disk.dead() || atlas->damaged(node);
+}
+
+// A node refuses snapshots when it has less free space than this.
+bool ClusterRun::HasFullDisk(NodeIndex node) const {
+  const absl::StatusOr<uint64_t> free = host->machine(node).disk().FreeBytes("/");
+  return free.ok() && *free < node::NodeOptions().disk_reserve_bytes / 2;
+}
+
+}  // namespace flotilla::simulation

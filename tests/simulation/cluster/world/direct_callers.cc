@@ -1,0 +1,335 @@
+#include "tests/simulation/cluster/world/direct_callers.h"
+
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "client/wire/wire_codec.h"
+#include "flotilla/v1/kv.pb.h"
+#include "kv/command.h"
+#include "kv/result.h"
+#include "tests/simulation/cluster/clients/call_notes.h"
+
+namespace flotilla::simulation {
+
+namespace {
+
+using std::chrono::seconds;
+
+constexpr Duration kPatience = seconds(1);
+
+OpFate FateOf(const node::Error& error) {
+  if (error.ok()) return OpFate::kOk;
+  return error.outcome == node::Outcome::kNotApplied ? OpFate::kFail : OpFate::kInfo;
+}
+
+// Maps the result codes with which a shard refuses a write.
+Refusal RefusalOf(kv::ResultCode code) {
+  switch (code) {
+    case kv::ResultCode::kNotANumber:
+      return Refusal::kNotANumber;
+    case kv::ResultCode::kOverflow:
+      return Refusal::kOverflow;
+    case kv::ResultCode::kTooLarge:
+      return Refusal::kTooLarge;
+    default:
+      return Refusal::kNone;
+  }
+}
+
+}  // namespace
+
+void DirectCallers::StartCallers() {
+  for (uint32_t left = run_.options.repeating_callers; left > 0; --left) {
+    callers_.push_back(std::make_unique<RepeatingCaller>(
+        RepeatingCaller::Surroundings{
+            .options = run_.options.client.workload,
+            .world = run_.world,
+            .record = run_.record,
+            .history = run_.history,
+            .next_process = run_.next_process,
+            .ask =
+                [this](const v1::PipelineRequest& message, RepeatingCaller::Answered done) {
+                  const auto machine =
+                      static_cast<NodeIndex>(run_.random.Below(run_.options.machines()));
+                  SimFrontDoor* const door = run_.host->front_door(machine);
+                  if (door == nullptr) return;
+                  run_.host->machine(machine).executor().Post(
+                      [door, message, done = std::move(done)]() mutable {
+                        door->Answer(message, std::move(done));
+                      });
+                },
+            .shard_of = [this](const std::string& key) { return shards_.ShardOf(key); }},
+        run_.random.Split()));
+    callers_.back()->Start();
+  }
+}
+
+void DirectCallers::StopCallers() {
+  for (const auto& caller : callers_) caller->Stop();
+}
+
+// The library asks leaders, whose state is seldom old, so this read covers the followers.
+void DirectCallers::AskAnyReplica() {
+  const auto machine = static_cast<NodeIndex>(run_.random.Below(run_.options.machines()));
+  const std::string key = run_.random.Pick(run_.options.client.workload.AllKeys());
+  node::Node* node = run_.host->node(machine);
+  if (node == nullptr) return;
+  node::ReadRequest request;
+  request.target.shard = shards_.ShardOf(key);
+  request.level = node::ReadLevel::kStale;
+  request.context.deadline = run_.host->machine(machine).clock().Now() + seconds(1);
+  request.read.operation = kv::Get{key};
+  auto done = [this, key, invoked = run_.world.now()](const node::ReadReply& reply) {
+    if (reply.error.ok()) NoteStaleRead(key, invoked, reply);
+  };
+  run_.host->machine(machine).executor().Post(
+      [node, request, done]() mutable { node->Read(std::move(request), std::move(done)); });
+}
+
+// The request names no shard, so the node must find the data.
+void DirectCallers::AskAnyNode() {
+  const auto machine = static_cast<NodeIndex>(run_.random.Below(run_.options.machines()));
+  node::Node* node = run_.host->node(machine);
+  if (node == nullptr) return;
+  if (run_.random.Chance(1, 2)) {
+    WriteTo(machine, *node);
+  } else {
+    ReadFrom(machine, *node);
+  }
+}
+
+void DirectCallers::ScanAtAnyNode() {
+  const auto machine = static_cast<NodeIndex>(run_.random.Below(run_.options.machines()));
+  SimFrontDoor* const door = run_.host->front_door(machine);
+  if (door == nullptr) return;
+  OperationSource source(run_.options.client.workload, run_.history, run_.random.Split(),
+                         run_.next_process++);
+  AskForPage(door->StartScan(), std::make_shared<ScanAtNode>(
+                                    ScanAtNode{.machine = machine, .question = source.Scan()}));
+}
+
+// The slow reader leaves little room for the answers to other callers.
+void DirectCallers::ReadSlowly() {
+  const auto machine = static_cast<NodeIndex>(run_.random.Below(run_.options.machines()));
+  SimFrontDoor* const door = run_.host->front_door(machine);
+  if (door == nullptr) return;
+  door->Occupy(run_.options.gateway.max_unsent_bytes / 100 * run_.random.Between(90, 100));
+  run_.After(run_.random.Exponential(std::chrono::milliseconds(300)), [this, machine] {
+    if (SimFrontDoor* const later = run_.host->front_door(machine)) later->Occupy(0);
+  });
+}
+
+// The extra requests make the node stop while it holds writes that other nodes forwarded.
+void DirectCallers::StopUnderLoad(NodeIndex machine, Duration limit) {
+  for (uint64_t left = run_.safety_phase ? run_.random.Below(10) : 0; left > 0; --left) {
+    AskAnyNode();
+  }
+  run_.After(run_.random.Exponential(std::chrono::milliseconds(3)),
+             [this, machine, limit] { run_.host->StopInOrder(machine, limit); });
+}
+
+// A node that died never answers.
+void DirectCallers::GiveUpUnanswered() {
+  for (auto& [process, write] : std::exchange(unanswered_, {})) AddSingle(std::move(write));
+}
+
+void DirectCallers::NoteStaleRead(const std::string& key, Duration invoked,
+                                  const node::ReadReply& reply) {
+  run_.record.Mark("cluster.any_replica_read");
+  Operation read;
+  read.process = run_.next_process++;
+  read.key = key;
+  read.invoked = invoked;
+  read.fate = OpFate::kOk;
+  read.stale = true;
+  read.lag = reply.lag;
+  if (!reply.result.rows.empty() && reply.result.rows.front().has_value()) {
+    read.value = reply.result.rows.front()->value;
+    read.version = reply.result.rows.front()->version;
+    read.created_version = reply.result.rows.front()->created_version;
+  }
+  AddSingle(std::move(read));
+}
+
+void DirectCallers::ReadFrom(NodeIndex machine, node::Node& node) {
+  std::vector<std::string> keys = run_.options.client.workload.AllKeys();
+  keys = {run_.random.Pick(keys), run_.random.Pick(keys)};
+  node::ReadRequest request;
+  request.context.deadline = run_.host->machine(machine).clock().Now() + kPatience;
+  request.read.operation = kv::BatchGet{.keys = keys};
+  const uint32_t process = run_.next_process++;
+  auto done = [this, process, keys, invoked = run_.world.now()](const node::ReadReply& reply) {
+    if (!Unawait(process, reply.error)) return;
+    if (reply.error.ok()) NoteRead(keys, invoked, reply);
+  };
+  Await(machine, process);
+  run_.host->machine(machine).executor().Post(
+      [&node, request, done]() mutable { node.Read(std::move(request), std::move(done)); });
+}
+
+void DirectCallers::NoteRead(const std::vector<std::string>& keys, Duration invoked,
+                             const node::ReadReply& reply) {
+  run_.record.Mark("cluster.read_at_any_node");
+  for (size_t i = 0; i < keys.size(); ++i) {
+    Operation read;
+    read.process = run_.next_process++;
+    read.key = keys[i];
+    read.invoked = invoked;
+    read.fate = OpFate::kOk;
+    if (const std::optional<kv::Row>& row = reply.result.rows.at(i); row.has_value()) {
+      read.value = row->value;
+      read.version = row->version;
+      read.created_version = row->created_version;
+    }
+    AddSingle(std::move(read));
+  }
+}
+
+// The write has no session, and the node may forward it. Only a later read can show that it took
+// effect twice.
+void DirectCallers::WriteTo(NodeIndex machine, node::Node& node) {
+  const WorkloadOptions& workload = run_.options.client.workload;
+  Operation write;
+  write.process = run_.next_process++;
+  write.invoked = run_.world.now();
+  kv::Command command;
+  if (run_.random.Chance(1, 2)) {
+    write.kind = OpKind::kIncrement;
+    write.key = run_.random.Pick(workload.counters);
+    write.argument = std::to_string(1);
+    command.operation = kv::Increment{.key = write.key, .delta = 1};
+  } else {
+    write.kind = OpKind::kAppend;
+    write.key = run_.random.Pick(workload.lists);
+    write.argument = "<" + std::to_string(write.process) + ".1>";
+    command.operation = kv::Append{.key = write.key, .value = write.argument};
+  }
+  node::WriteRequest request;
+  request.context.deadline = run_.host->machine(machine).clock().Now() + kPatience;
+  request.command = MakeBytes(kv::EncodeCommand(command));
+  auto done = [this, process = write.process](const node::WriteReply& reply) {
+    if (Unawait(process, reply.error)) NoteWritten(process, reply);
+  };
+  Await(machine, write.process);
+  unanswered_[write.process] = std::move(write);
+  run_.host->machine(machine).executor().Post(
+      [&node, request, done]() mutable { node.Write(std::move(request), std::move(done)); });
+}
+
+void DirectCallers::NoteWritten(uint32_t process, const node::WriteReply& reply) {
+  auto found = unanswered_.extract(process);
+  if (found.empty()) return;  // given up
+  Operation& write = found.mapped();
+  write.fate = FateOf(reply.error);
+  if (write.fate == OpFate::kOk) {
+    run_.record.Mark("cluster.written_without_session");
+    write.version = reply.result.version;
+    if (write.kind == OpKind::kIncrement) write.value = reply.result.value;
+  }
+  AddSingle(std::move(write), RefusalOf(reply.result.code));
+}
+
+void DirectCallers::AddSingle(Operation operation, Refusal refusal) {
+  operation.completed = run_.world.now();
+  run_.history.Add({.process = operation.process,
+                    .invoked = operation.invoked,
+                    .completed = operation.completed,
+                    .fate = operation.fate,
+                    .operations = {operation},
+                    .refusal = refusal});
+}
+
+// Simulated timers run late, and an answer may wait for several. A clock that changes its pace also
+// shifts the timers that are already set.
+Duration DirectCallers::Lateness() const {
+  constexpr int kTimers = 25;
+  constexpr Duration kMoment = std::chrono::milliseconds(1);
+  const SimExecutor::Options& executor = run_.options.machine.executor;
+  const int64_t error =
+      run_.options.nemesis.clock > Duration::zero() ? run_.options.nemesis.clock_error_ppm : 0;
+  // At worst a timer is set at the slowest pace and read at the fastest.
+  const Duration other_pace = kPatience * (2 * error) / (1'000'000 - error);
+  return kMoment + other_pace + kTimers * (executor.timer_delay_mean + executor.post_delay_mean);
+}
+
+// The node must answer by the deadline unless its process ends.
+void DirectCallers::Await(NodeIndex machine, uint32_t process) {
+  awaited_.insert(process);
+  SimMachine& asked = run_.host->machine(machine);
+  asked.executor().Post([this, &asked, process] {
+    LookForAnswer(asked, process, asked.clock().Now() + kPatience + Lateness());
+  });
+}
+
+void DirectCallers::LookForAnswer(SimMachine& asked, uint32_t process, MonoTime due) {
+  asked.executor().PostAt(due, [this, &asked, process, due] {
+    if (!awaited_.contains(process)) return;
+    // The clock of the node may have slowed down since the timer was set.
+    if (asked.clock().Now() < due) return LookForAnswer(asked, process, due);
+    // A process that was stalled until now first runs its overdue tasks.
+    if (run_.world.now() < asked.executor().stalled_until() + Lateness()) {
+      return LookForAnswer(asked, process, asked.clock().Now() + Lateness());
+    }
+    run_.record.Fail("process " + std::to_string(process) +
+                     ", who names no shard, has no answer of node " +
+                     ToString(NodeOf(asked.node())) + " by his deadline");
+  });
+}
+
+bool DirectCallers::Unawait(uint32_t process, const node::Error& error) {
+  if (awaited_.erase(process) == 0) {
+    run_.record.Fail("a request is answered twice");
+    return false;
+  }
+  const bool of_shards = error.reason == node::Reason::kNotLeader ||
+                         error.reason == node::Reason::kNoLeader ||
+                         error.reason == node::Reason::kWrongShard;
+  if (of_shards) {
+    run_.record.Fail("a caller who names no shard is told " + std::string(ToString(error.reason)));
+  }
+  return !of_shards;
+}
+
+void DirectCallers::AskForPage(const std::shared_ptr<StreamedScan>& stream,
+                               const std::shared_ptr<ScanAtNode>& scan) {
+  SimMachine& machine = run_.host->machine(scan->machine);
+  const client::OutgoingOperation out{
+      .operation = &scan->question.operation, .level = scan->question.level, .timeout = seconds(1)};
+  v1::PipelineRequest message;
+  client::EncodeBatch({&out, 1}, message);
+  v1::ScanRequest& request = *message.mutable_operations(0)->mutable_scan();
+  *request.mutable_header() = message.header();
+  // The stream keeps this callback until it answers, which it never does if its node dies. The
+  // pointer is weak so that the stream is freed in that case too.
+  auto done = [this, scan, &machine, invoked = run_.world.now(),
+               stream = std::weak_ptr(stream)](const v1::ScanResponse* page) {
+    if (page == nullptr || !NotePage(*scan, invoked, *page)) return;
+    machine.executor().Post([this, scan, stream = stream.lock()] { AskForPage(stream, scan); });
+  };
+  stream->AskForPage(request, machine.clock().Now(), std::move(done));
+}
+
+bool DirectCallers::NotePage(ScanAtNode& scan, Duration invoked, const v1::ScanResponse& page) {
+  run_.record.Mark("caller.page_merged_by_node");
+  ScanPage told;
+  for (const v1::KeyValue& row : page.rows()) {
+    told.entries.push_back({row.key(), row.value(), row.version(), row.created_version()});
+  }
+  told.count = page.count();
+  told.next_page_token = page.next_page_token();
+  told.lag = std::chrono::milliseconds(page.state().lag_ms());
+  const client::Result answer = std::move(told);
+  CallNotes notes = NotesOf(scan.question, &answer, run_.options.client.workload);
+  if (!notes.defect.empty()) run_.record.Fail("merged by a node: " + notes.defect);
+  for (HistoryCall& call : notes.calls) {
+    call.process = run_.next_process++;
+    call.Stamp(OpFate::kOk, invoked, run_.world.now());
+    run_.history.Add(std::move(call));
+  }
+  if (!notes.next_page.has_value() || !run_.safety_phase) return false;
+  scan.question.operation = *std::move(notes.next_page);
+  return true;
+}
+
+}  // namespace flotilla::simulation

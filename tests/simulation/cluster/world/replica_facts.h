@@ -1,0 +1,20 @@
+// These functions answer questions about the status that a replica reports.
+#ifndef FLOTILLA_TESTS_SIMULATION_CLUSTER_WORLD_REPLICA_FACTS_H_
+#define FLOTILLA_TESTS_SIMULATION_CLUSTER_WORLD_REPLICA_FACTS_H_
+
+#include <string>
+#include <vector>
+
+#include "raft/configuration.h"
+
+namespace flotilla::simulation {
+
+// Returns whether one of the members is on `node`.
+bool HasMemberOn(const std::vector<raft::Member>& members, NodeId node);
+
+// Returns whether an injected engine fault explains the failure of a replica.
+bool IsEngineFault(const std::string& failure);
+
+}  // namespace flotilla::simulation
+
+#endif  // FLOTILLA_TESTS_SIMULATION_CLUSTER_WORLD_REPLICA_FACTS_H_
