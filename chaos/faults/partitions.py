@@ -11,6 +11,7 @@ from chaos.faults.scene import Scene
 
 # How many of the cuts are tried with real packets.
 _PROBES = 2
+_MEND_SECONDS = 5.0
 
 
 class Partition(Fault):
@@ -36,7 +37,9 @@ class Partition(Fault):
         self.cluster.wires.mend(self)
 
     def is_mended(self) -> bool:
-        return all(self._reaches(*pair) for pair in self._some())
+        # A node that another fault had killed needs a moment to listen again.
+        pairs = self._some()
+        return self.scene.wait(lambda: all(self._reaches(*pair) for pair in pairs), _MEND_SECONDS)
 
     def _cut(self) -> None:
         for target in {target for _, target in self._pairs}:

@@ -182,8 +182,11 @@ class Reshard(Fault):
                         AddAndRemove(scene)]
 
     def begin(self) -> Any:
-        with concurrent.futures.ThreadPoolExecutor(len(self._orders)) as operators:
-            return dict(operators.map(lambda order: (order.kind, order.begin()), self._orders))
+        *others, addition = self._orders
+        with concurrent.futures.ThreadPoolExecutor(len(others)) as operators:
+            told = operators.map(lambda order: (order.kind, order.begin()), others)
+            # A node ends with the thread that has started it, so this one does.
+            return {addition.kind: addition.begin(), **dict(told)}
 
     def holds(self) -> bool:
         """The cluster may refuse an order that contradicts another one."""

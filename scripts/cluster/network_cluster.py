@@ -30,7 +30,10 @@ table bridge {table} {{
 def enter_new_network() -> None:
     """Takes this process, and all that it starts, out of the machine's network; PermissionError."""
     private_namespaces.enter()
-    _run("ip", "link", "add", BRIDGE, "type", "bridge", "forward_delay", "0")
+    # Left alone, a bridge takes the lowest address of its ports. A new node could change it, and
+    # the others would send to the old one for half a minute.
+    _run("ip", "link", "add", BRIDGE, "address", "02:00:00:00:00:01",
+         "type", "bridge", "forward_delay", "0")
     for host in (OWN_HOST, NAME_SERVER_HOST):
         _run("ip", "address", "add", f"{host}/24", "dev", BRIDGE)
     _run("ip", "link", "set", BRIDGE, "up")
