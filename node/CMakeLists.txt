@@ -1,17 +1,20 @@
 flotilla_library(node
   SOURCES
+    cluster_directory.cc
+    cluster_directory_operations.cc
     cluster_join.cc
-    node_directory.cc
     node_impl.cc
-    node_operations.cc
-    node_plan.cc
-    node_replicas.cc
-    node_requests.cc
-    node_tries.cc
+    node_peers.cc
+    peer_table.cc
+    replica_table.cc
+    replica_table_members.cc
+    request_router.cc
+    shard_locator.cc
     api/errors.cc
     api/founding_plan.cc
     api/node_metrics.cc
     api/request.cc
+    api/status.cc
     api/transfer_meter.cc
     peer/address_codec.cc
     peer/directory_messages.cc
@@ -34,6 +37,7 @@ flotilla_library(node
     replica/child_preparation.cc
     replica/freshness.cc
     replica/load_meter.cc
+    replica/log_trimmer.cc
     replica/repairs.cc
     replica/replica.cc
     replica/replica_install.cc
@@ -41,9 +45,9 @@ flotilla_library(node
     replica/replica_reopen.cc
     replica/replica_report.cc
     replica/replica_requests.cc
-    replica/replica_split.cc
+    replica/replica_shared.cc
     replica/replica_start.cc
-    replica/replica_storage.cc
+    replica/shard_splitter.cc
     replica/snapshot_receiver.cc
     replica/snapshot_sender.cc
     replica/transfer_slots.cc
@@ -62,17 +66,25 @@ flotilla_library(node
     state/retired_states.cc
     state/space_reclaimer.cc
   HEADERS
+    cluster_directory.h
     cluster_join.h
     node.h
     node_impl.h
+    peer_table.h
+    replica_table.h
+    request_router.h
+    shard_locator.h
     api/authorizer.h
+    api/environment.h
     api/errors.h
     api/founding_plan.h
     api/node_metrics.h
+    api/options.h
     api/peer_transport.h
     api/plan_preview.h
     api/request.h
     api/stage_observer.h
+    api/status.h
     api/transfer_meter.h
     peer/address_codec.h
     peer/directory_messages.h
@@ -95,12 +107,16 @@ flotilla_library(node
     replica/child_preparation.h
     replica/freshness.h
     replica/load_meter.h
+    replica/log_trimmer.h
     replica/repairs.h
     replica/replica.h
-    replica/replica_alive.h
     replica/replica_context.h
+    replica/replica_membership.h
     replica/replica_reopen.h
+    replica/replica_requests.h
+    replica/replica_shared.h
     replica/replica_start.h
+    replica/shard_splitter.h
     replica/snapshot_limits.h
     replica/snapshot_receiver.h
     replica/snapshot_sender.h

@@ -6,18 +6,17 @@
 
 #include "base/status_macros.h"
 #include "node/api/errors.h"
-#include "node/peer/address_codec.h"
 
 namespace flotilla::node {
 
 namespace {
 
-// How often the free space is looked at, and the log's budget.
+// The node checks the free space and the log's budget this often.
 constexpr uint64_t kTicksBetweenDiskChecks = 10;
 constexpr uint64_t kTicksBetweenLogChecks = 5;
 constexpr uint64_t kTicksBetweenSavings = 40;
-// How often replicas that could not be founded (a full disk) are tried again, and leaders are asked
-// to replace those that failed.
+// The node retries failed foundings (a full disk) this often, and asks leaders to replace its
+// failed replicas.
 constexpr uint64_t kTicksBetweenFoundings = 20;
 constexpr Duration kStopPoll = std::chrono::milliseconds(5);
 
@@ -45,22 +44,6 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(NodeOptions options, NodeEnvir
   return node;
 }
 
-std::string_view ToString(NodePhase phase) {
-  switch (phase) {
-    case NodePhase::kStarting:
-      return "starting";
-    case NodePhase::kJoining:
-      return "joining";
-    case NodePhase::kServing:
-      return "serving";
-    case NodePhase::kStopping:
-      return "stopping";
-    case NodePhase::kFailed:
-      return "failed";
-  }
-  return "unknown";
-}
-
 NodeImpl::NodeImpl(NodeOptions options, NodeEnvironment env)
     : options_(std::move(options)),
       env_(std::move(env)),
@@ -71,8 +54,8 @@ NodeImpl::NodeImpl(NodeOptions options, NodeEnvironment env)
       outbox_(env_.transport, env_.clock),
       forwarder_(outbox_, env_.clock, env_.executor, random_.Next() >> 1),
       kept_(env_.clock, env_.executor,
-            {.write = [this](PendingWrite write) { Try(std::move(write)); },
-             .read = [this](PendingRead read) { Try(std::move(read)); }}) {}
+            {.write = [this](PendingWrite write) { router_->Try(std::move(write)); },
+             .read = [this](PendingRead read) { router_->Try(std::move(read)); }}) {}
 
 NodeImpl::~NodeImpl() {
   *alive_ = false;
@@ -99,40 +82,20 @@ absl::Status NodeImpl::Open() {
     newest = std::max(newest, group.generation);
   }
   cleanup_ = env_.sequences.NewSequence(SequenceSource::Use::kBulk, env_.executor);
-  // Bulk work may take minutes: too long to wait with a look at the free space.
+  // The check of the free space has its own sequence, because bulk work may take minutes.
   disk_check_ = env_.sequences.NewSequence(SequenceSource::Use::kRead, env_.executor);
   preview_ = env_.sequences.NewSequence(SequenceSource::Use::kRead, env_.executor);
   retired_ = std::make_unique<RetiredStates>(env_.disk, env_.sequences, env_.executor);
   reclaimer_ = std::make_unique<SpaceReclaimer>(env_.clock, env_.sequences, env_.executor);
-  context_ = std::make_unique<ReplicaContext>(
-      ReplicaContext{.options = options_,
-                     .env = env_,
-                     .folder = *folder_,
-                     .log = *log_,
-                     .outbox = outbox_,
-                     .forwarder = forwarder_,
-                     .keeper = kept_,
-                     .metrics = metrics_,
-                     .snapshots = snapshot_limits_,
-                     .retired = *retired_,
-                     .reclaimer = *reclaimer_,
-                     .request_turn = [this](ShardId shard) { RequestTurn(shard); },
-                     .can_ask = std::bind_front(&NodeImpl::CanAsk, this),
-                     .client_address = std::bind_front(&NodeImpl::ClientAddressOf, this),
-                     .incarnation = std::bind_front(&NodeImpl::IncarnationOf, this),
-                     .removed = Later(&NodeImpl::RemoveReplica),
-                     .is_settled = std::bind_front(&NodeImpl::IsSettled, this),
-                     .run_child = std::bind_front(&NodeImpl::RunChild, this),
-                     .failed = Later(&NodeImpl::OnReplicaFailed),
-                     .next_transfer = random_.Next() >> 1,
-                     .next_generation = newest.next()});
+  context_ = std::make_unique<ReplicaContext>(MakeContext(newest.next()));
+  MakeParts();
   OnDiskChecked(env_.disk.FreeBytes(options_.data_folder));
-  OpenDirectory();
-  OpenReplicas(recovery);
+  replicas_->Open(recovery);
 
   join_ = std::make_unique<ClusterJoin>(HelloOf(options_, *folder_), *folder_, env_.clock,
                                         env_.executor, env_.transport, env_.logger, random_.Split(),
                                         *this);
+  router_ = std::make_unique<RequestRouter>(*context_, *locator_, *join_, budget_);
   // After a restart its replicas take part at once; peers are found meanwhile.
   phase_ = join_->joined() ? NodePhase::kServing : NodePhase::kJoining;
   join_->Start();
@@ -140,11 +103,56 @@ absl::Status NodeImpl::Open() {
   return absl::OkStatus();
 }
 
-std::function<void(ShardId, ReplicaId)> NodeImpl::Later(void (NodeImpl::*handler)(ShardId,
-                                                                                  ReplicaId)) {
+ReplicaContext NodeImpl::MakeContext(Generation next_generation) {
+  return {
+      .options = options_,
+      .env = env_,
+      .folder = *folder_,
+      .log = *log_,
+      .outbox = outbox_,
+      .forwarder = forwarder_,
+      .keeper = kept_,
+      .metrics = metrics_,
+      .snapshots = snapshot_limits_,
+      .retired = *retired_,
+      .reclaimer = *reclaimer_,
+      .phase = phase_,
+      .ticks = ticks_,
+      .schedule_turn = [this] { ScheduleTurn(); },
+      .request_turn = [this](ShardId shard) { RequestTurn(shard); },
+      .can_ask = [this](NodeId node) { return peers_->CanAsk(node); },
+      .client_address = [this](NodeId node) { return peers_->ClientAddressOf(node); },
+      .incarnation = [this](NodeId node) { return peers_->IncarnationOf(node); },
+      .removed = Later(&ReplicaTable::Remove),
+      .is_settled = [this](ShardId shard, ReplicaId id) { return replicas_->IsSettled(shard, id); },
+      .run_child = [this](
+                       ReplicaStart start, ShardId parent,
+                       bool campaign) { replicas_->RunChild(std::move(start), parent, campaign); },
+      .failed = Later(&ReplicaTable::OnFailed),
+      .next_transfer = random_.Next() >> 1,
+      .next_generation = next_generation};
+}
+
+void NodeImpl::MakeParts() {
+  reporter_ = std::make_unique<DirectoryReporter>(
+      options_.node, env_.clock, env_.logger,
+      [this](NodeId to, const DirectoryReport& report) { directory_->SendReport(to, report); });
+  peers_ = std::make_unique<PeerTable>(HelloOf(options_, *folder_).self, *reporter_);
+  ReplicaTable::Port port{
+      .fatal = std::bind_front(&NodeImpl::Fatal, this),
+      .elsewhere = [this](ShardId shard) { return locator_->Elsewhere({.shard = shard}, ""); }};
+  replicas_ =
+      std::make_unique<ReplicaTable>(*context_, *peers_, random_, *cleanup_, std::move(port));
+  directory_ =
+      std::make_unique<ClusterDirectory>(*context_, *replicas_, *peers_, *reporter_, *preview_);
+  locator_ = std::make_unique<ShardLocator>(*context_, *replicas_, *peers_, *reporter_);
+}
+
+std::function<void(ShardId, ReplicaId)> NodeImpl::Later(void (ReplicaTable::*handler)(ShardId,
+                                                                                      ReplicaId)) {
   return [this, handler](ShardId shard, ReplicaId replica) {
     env_.executor.Post([this, alive = std::weak_ptr<bool>(alive_), handler, shard, replica] {
-      if (!alive.expired()) (this->*handler)(shard, replica);
+      if (!alive.expired()) (*replicas_.*handler)(shard, replica);
     });
   };
 }
@@ -167,8 +175,9 @@ void NodeImpl::ScheduleTurn() {
 void NodeImpl::Turn() {
   turn_scheduled_ = false;
   for (const ShardId shard : std::exchange(awaiting_turn_, {})) {
-    if (Replica* replica = FindReplica(shard)) replica->Turn();
+    if (Replica* replica = replicas_->Find(shard)) replica->Turn();
   }
+  // The replicas have only queued their records and messages. All of them leave together.
   log_->Submit();
   outbox_.Flush();
   forwarder_.OnUnsent(outbox_.TakeUnsent());
@@ -177,47 +186,29 @@ void NodeImpl::Turn() {
 void NodeImpl::Tick() {
   if (log_ended_) return;
   ++ticks_;
-  // A copy: what a replica does on a tick may remove it.
-  const std::map<ShardId, std::shared_ptr<Replica>> replicas = replicas_;
+  // The loop walks a copy, because a tick may remove a replica.
+  const std::map<ShardId, std::shared_ptr<Replica>> replicas = replicas_->running();
   for (const auto& [shard, replica] : replicas) replica->Tick();
   retired_->Tick();
-  TickDirectory();
-  ReopenReplicas();
+  directory_->Tick();
+  replicas_->ReopenFailed();
   was_ready_ = was_ready_ || Ready();
   if (ticks_ % kTicksBetweenDiskChecks == 0) CheckDisk();
   if (ticks_ % kTicksBetweenLogChecks == 0) {
-    for (const ShardId shard : log_->GroupsPinningOldest()) ShrinkLogOf(shard);
+    for (const ShardId shard : log_->GroupsPinningOldest()) replicas_->ShrinkLogOf(shard);
   }
-  if (ticks_ % kTicksBetweenSavings == 0 && context_->disk_low) SaveLogSpace();
+  if (ticks_ % kTicksBetweenSavings == 0 && context_->disk_low) replicas_->SaveLogSpace();
   if (phase_ == NodePhase::kServing && ticks_ % kTicksBetweenFoundings == 0) {
-    FoundMissingReplicas();
-    AskAboutReplicas();
+    replicas_->FoundMissing();
+    replicas_->AskAboutReplicas();
   }
   ScheduleTurn();
-  // From now, not from when it was due: after a pause one tick is enough (etcd#9939 asks for missed
-  // ticks to be noticed, but a burst of them would only start elections).
+  // The next tick counts from now, so one tick follows a pause. A burst of missed ticks would only
+  // start elections (compare etcd#9939).
   tick_timer_ = env_.executor.PostAt(env_.clock.Now() + options_.tick,
                                      [this, alive = std::weak_ptr<bool>(alive_)] {
                                        if (!alive.expired()) Tick();
                                      });
-}
-
-void NodeImpl::ShrinkLogOf(ShardId shard) {
-  if (Replica* replica = FindReplica(shard)) {
-    replica->ShrinkLog();
-  } else {
-    // Only its tombstone is left, which nobody else moves out of the oldest segments.
-    log_->Rewrite(shard, [] {});
-  }
-}
-
-// Of a full disk the log gives back first what it keeps for convenience alone.
-void NodeImpl::SaveLogSpace() {
-  if (log_->Status().bytes <= 2 * options_.log.segment_bytes) return;
-  for (const auto& [shard, replica] : replicas_) ShrinkLogOf(shard);
-  for (const auto& [shard, lowest] : lowest_allowed_) {
-    if (!replicas_.contains(shard)) ShrinkLogOf(shard);
-  }
 }
 
 void NodeImpl::CheckDisk() {
@@ -231,7 +222,7 @@ void NodeImpl::CheckDisk() {
 
 void NodeImpl::OnDiskChecked(absl::StatusOr<uint64_t> free_bytes) {
   if (!free_bytes.ok()) return;
-  // Leaderships come and go with it: they are not to follow every file that is compacted.
+  // Leaderships move when this changes. The margin keeps them from following every compacted file.
   const uint64_t reserve = options_.disk_reserve_bytes;
   const bool low = *free_bytes < (context_->disk_low ? reserve + reserve / 8 : reserve);
   if (low == context_->disk_low) return;
@@ -242,7 +233,44 @@ void NodeImpl::OnDiskChecked(absl::StatusOr<uint64_t> free_bytes) {
   } else {
     env_.logger.Info("disk_recovered", {{"free_bytes", *free_bytes}});
   }
-  for (const auto& [shard, replica] : replicas_) RequestTurn(shard);
+  for (const auto& [shard, replica] : replicas_->running()) RequestTurn(shard);
+}
+
+Replica* NodeImpl::FindReplicaOr(ShardId shard,
+                                 absl::AnyInvocable<void(absl::Status)>& refuse) const {
+  Replica* replica = replicas_->Find(shard);
+  if (replica == nullptr) {
+    refuse(absl::NotFoundError("this node has no replica of shard " + ToString(shard)));
+  }
+  return replica;
+}
+
+void NodeImpl::ChangeMembership(ShardId shard, const raft::ConfigurationChange& change,
+                                absl::AnyInvocable<void(absl::Status)> done) {
+  if (Replica* replica = FindReplicaOr(shard, done)) {
+    replica->membership().Change(change, std::move(done));
+  }
+}
+
+void NodeImpl::TransferLeadership(ShardId shard, NodeId target,
+                                  absl::AnyInvocable<void(absl::Status)> done) {
+  if (Replica* replica = FindReplicaOr(shard, done)) {
+    replica->membership().TransferLeadership(target, std::move(done));
+  }
+}
+
+void NodeImpl::SplitShard(ShardId shard, const kv::SplitShard& split,
+                          absl::AnyInvocable<void(absl::Status)> done) {
+  Replica* const replica = FindReplicaOr(shard, done);
+  if (replica == nullptr) return;
+  if (split.child >= kv::kFirstNamedShard) {
+    return done(absl::InvalidArgumentError("shard ids from " + ToString(kv::kFirstNamedShard) +
+                                           " on are the directory's to give"));
+  }
+  if (directory_->IsTaken(split.child)) {
+    return done(absl::InvalidArgumentError("there is, or was, a shard " + ToString(split.child)));
+  }
+  replica->splitter().Split(split, std::move(done));
 }
 
 void NodeImpl::Fatal(absl::Status status) {
@@ -254,53 +282,6 @@ void NodeImpl::Fatal(absl::Status status) {
   env_.on_fatal(std::move(status));
 }
 
-void NodeImpl::OnJoined() {
-  if (phase_ == NodePhase::kStopping || phase_ == NodePhase::kFailed) return;
-  phase_ = NodePhase::kServing;
-  for (const auto& [node, address] : peers_) env_.transport.SetPeer(node, address.peer_address);
-  FoundMissingReplicas();
-}
-
-void NodeImpl::OnJoinFailed(absl::Status status) { Fatal(std::move(status)); }
-
-void NodeImpl::OnPeerAddress(const NodeAddress& peer) {
-  peers_[peer.node] = peer;
-  if (join_->joined()) env_.transport.SetPeer(peer.node, peer.peer_address);
-}
-
-absl::StatusOr<std::string> NodeImpl::OnExchange(std::string_view bytes) {
-  FLOTILLA_ASSIGN_OR_RETURN(const Hello hello, DecodeHello(bytes));
-  FLOTILLA_ASSIGN_OR_RETURN(const Hello reply, join_->OnExchange(hello));
-  return EncodeHello(reply);
-}
-
-absl::StatusOr<NodeId> NodeImpl::OnHandshake(std::string_view bytes) {
-  FLOTILLA_ASSIGN_OR_RETURN(const Hello hello, DecodeHello(bytes));
-  // Teaches where the peer is, and refuses whom CheckPeer refuses.
-  FLOTILLA_RETURN_IF_ERROR(join_->OnExchange(hello).status());
-  if (!join_->joined() || hello.cluster != folder_->identity().cluster) {
-    return absl::FailedPreconditionError("the two nodes are not of one cluster yet");
-  }
-  if (callers_.insert(hello.self.node).second) kept_.Wake();
-  return hello.self.node;
-}
-
-std::string NodeImpl::LocalHello() { return EncodeHello(join_->LocalHello()); }
-
-void NodeImpl::OnPeerConnected(NodeId node) {
-  connected_.try_emplace(node, env_.clock.Now());
-  env_.logger.Info("peer_connected", {{"peer", node}});
-  for (const auto& [shard, replica] : replicas_) replica->OnPeerConnected(node);
-  kept_.Wake();
-}
-
-void NodeImpl::OnPeerLost(NodeId node) {
-  if (connected_.erase(node) > 0) env_.logger.Warning("peer_lost", {{"peer", node}});
-  forwarder_.OnPeerLost(node);
-  reporter_->OnPeerLost(node);
-  for (const auto& [shard, replica] : replicas_) replica->OnPeerLost(node);
-}
-
 void NodeImpl::Stop(Duration limit, Task done) {
   phase_ = NodePhase::kStopping;
   env_.logger.Info("node_stopping");
@@ -308,11 +289,13 @@ void NodeImpl::Stop(Duration limit, Task done) {
 }
 
 void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
-  // Who could take over only now is asked now: until then a shard has a leader that serves nobody.
-  for (const auto& [shard, replica] : replicas_) replica->GiveUpLeadership();
+  // Each poll asks again, because a successor may have caught up only now.
+  for (const auto& [shard, replica] : replicas_->running()) {
+    replica->membership().GiveUpLeadership();
+  }
   const bool handing_over =
-      std::any_of(replicas_.begin(), replicas_.end(),
-                  [](const auto& replica) { return replica.second->IsHandingOver(); });
+      std::any_of(replicas_->running().begin(), replicas_->running().end(),
+                  [](const auto& replica) { return replica.second->membership().IsHandingOver(); });
   if ((handing_over || budget_.requests() > 0) && env_.clock.Now() < limit) {
     env_.executor.PostAt(env_.clock.Now() + kStopPoll, [this, alive = std::weak_ptr<bool>(alive_),
                                                         limit, done = std::move(done)]() mutable {
@@ -320,11 +303,10 @@ void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
     });
     return;
   }
-  // First: what the others refuse would wait there for its next try.
+  // The keeper closes first. Otherwise it would hold the requests that the others refuse for
+  // another try.
   kept_.Close(ShuttingDown());
-  for (const auto& [shard, replica] : replicas_) replica->FailAll(ShuttingDown());
-  replicas_.clear();
-  starting_.clear();
+  replicas_->Close(ShuttingDown());
   forwarder_.FailAll(ShuttingDown());
   env_.executor.Cancel(tick_timer_);
   outbox_.Flush();
@@ -338,9 +320,9 @@ NodeStatus NodeImpl::Status() const {
   status.cluster = folder_->identity().cluster;
   status.phase = phase_;
   status.detail = detail_.empty() ? join_->Describe() : detail_;
-  for (const auto& [node, address] : peers_) status.peers.push_back(address);
-  for (const auto& [peer, since] : connected_) status.connected.push_back(peer);
-  status.directory = StatusOfDirectory();
+  for (const auto& [node, address] : peers_->addresses()) status.peers.push_back(address);
+  for (const auto& [peer, since] : peers_->connected()) status.connected.push_back(peer);
+  status.directory = directory_->Status();
   const auto list = [&status](ReplicaStatus replica) {
     if (replica.shard == kv::kDirectoryShard) {
       status.directory.replica = std::move(replica);
@@ -348,8 +330,8 @@ NodeStatus NodeImpl::Status() const {
       status.replicas.push_back(std::move(replica));
     }
   };
-  for (const auto& [shard, replica] : replicas_) list(replica->Status());
-  for (const auto& [shard, failed] : failed_) {
+  for (const auto& [shard, replica] : replicas_->running()) list(replica->Status());
+  for (const auto& [shard, failed] : replicas_->failed()) {
     ReplicaStatus replica;
     replica.shard = shard;
     replica.raft.self = {options_.node, failed.replica};
@@ -358,20 +340,17 @@ NodeStatus NodeImpl::Status() const {
     list(std::move(replica));
   }
   status.log = log_->Status();
-  status.log.disk_full = LacksSpace();
+  status.log.disk_full = context_->LacksSpace();
   return status;
 }
 
-bool NodeImpl::LacksSpace() const { return context_->disk_low || log_->Status().disk_full; }
-
 bool NodeImpl::Ready() const {
-  // Not those that others fill: nobody asks them yet.
-  const bool opens_replicas = std::any_of(starting_.begin(), starting_.end(),
-                                          [](const auto& each) { return each.second != nullptr; });
-  if (phase_ != NodePhase::kServing || !failed_.empty() || opens_replicas) return false;
+  if (phase_ != NodePhase::kServing || !replicas_->failed().empty() || replicas_->IsOpeningAny()) {
+    return false;
+  }
   size_t led = 0;
   size_t leaderless = 0;
-  for (const auto& [shard, replica] : replicas_) {
+  for (const auto& [shard, replica] : replicas_->running()) {
     if (replica->failure().has_value()) return false;
     if (replica->HasLeader()) {
       ++led;
@@ -379,7 +358,7 @@ bool NodeImpl::Ready() const {
       ++leaderless;
     }
   }
-  // Whose shards lose their majority later goes on serving the others.
+  // A node that was ready once stays so while any of its shards has a leader.
   return led > 0 && (leaderless == 0 || was_ready_);
 }
 

@@ -23,6 +23,7 @@ flotilla_library(raft
     roles/leader_membership.cc
     roles/leader_reads.cc
     roles/leader_replication.cc
+    roles/peer_sender.cc
     roles/progress.cc
     roles/read_queue.cc
     roles/vote_tally.cc
@@ -47,6 +48,7 @@ flotilla_library(raft
     roles/forwarded_reads.h
     roles/inflights.h
     roles/leader.h
+    roles/peer_sender.h
     roles/progress.h
     roles/read_queue.h
     roles/vote_tally.h

@@ -72,7 +72,7 @@ struct InitialState {
   std::vector<Entry> entries;
   LogIndex applied;  // what the state machine already contains; at least snapshot.index
   // Who has won the election of hard_state.term before the group was there: one that is split off
-  // inherits its parent's (node/replica/replica_split.cc). The vote is for that member, which takes
+  // inherits its parent's (node/replica/shard_splitter.h). The vote is for that member, which takes
   // office at once; the others tell it that they have come. Only in the first life of a replica,
   // for afterwards nobody knows what it did in that term. None: as usual.
   Member elected;

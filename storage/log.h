@@ -172,7 +172,7 @@ class Log {
   // kDataLoss when what was acknowledged cannot be read: the replica must stop.
   virtual void ReadEntries(ShardId group, LogIndex first, LogIndex last, size_t max_bytes,
                            ReadDone done) = 0;
-  // The same, blocking, without a limit: for start-up, before the first Append.
+  // The same, blocking, without a limit: for start-up, before the first Enqueue.
   virtual absl::StatusOr<std::vector<raft::Entry>> LoadEntries(ShardId group, LogIndex first,
                                                                LogIndex last) = 0;
 

@@ -1,3 +1,5 @@
+#include "flotilla/testing/fake_kv_client.h"
+
 #include <algorithm>
 #include <charconv>
 #include <cstddef>
@@ -7,7 +9,6 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "flotilla/testing/fake_kv_client.h"
 
 namespace flotilla {
 inline namespace client_v1 {

@@ -1,4 +1,4 @@
-// What the replicas of one node share. Outlives them.
+// What the replicas of one node, and the parts around them, share. It outlives them all.
 #ifndef FLOTILLA_NODE_REPLICA_REPLICA_CONTEXT_H_
 #define FLOTILLA_NODE_REPLICA_REPLICA_CONTEXT_H_
 
@@ -10,8 +10,10 @@
 #include "base/disk.h"
 #include "base/executor.h"
 #include "base/logger.h"
+#include "node/api/environment.h"
 #include "node/api/node_metrics.h"
-#include "node/node.h"
+#include "node/api/options.h"
+#include "node/api/status.h"
 #include "node/peer/outbox.h"
 #include "node/replica/snapshot_limits.h"
 #include "node/requests/forwarder.h"
@@ -38,21 +40,26 @@ struct ReplicaContext {
   SnapshotLimits& snapshots;
   RetiredStates& retired;
   SpaceReclaimer& reclaimer;
-  // The replica has something to do: it gets its Turn before the node's loop ends its own.
+  const NodePhase& phase;
+  // Counts the node's ticks since its start.
+  const uint64_t& ticks;
+  // Makes sure that a turn follows, which submits the log and flushes the outbox.
+  std::function<void()> schedule_turn;
+  // Has the replica's Turn run in the node's next turn.
   std::function<void(ShardId)> request_turn;
   // Whether a request to that node, and its answer, have a way to go.
   std::function<bool(NodeId)> can_ask;
   // The advertised client address of a node, empty when unknown.
   std::function<std::string(NodeId)> client_address;
-  // The disk that a node has now, none when that is not known for sure.
+  // Returns the disk that a node has now, or none while that is uncertain.
   std::function<Incarnation(NodeId)> incarnation;
-  // This replica is no longer part of its group: drop it, and never run one as old again.
+  // Drops a replica that its group has removed, and leaves its tombstone.
   std::function<void(ShardId, ReplicaId)> removed;
-  // Whether a replica of the shard is here, was here, or never may be: none is to be made.
+  // See ReplicaTable::IsSettled: a split makes a child's replica only while this is false.
   std::function<bool(ShardId, ReplicaId)> is_settled;
-  // Names a child's first state in the log and runs it; with `campaign` it asks for votes at once
-  // if nobody leads it by then. Runs the parent, which waits for it, when it is there. Dropped when
-  // another one is on its way.
+  // Names a child's first state in the log, runs it, and gives the waiting parent a turn. With
+  // `campaign` a leaderless child asks for votes at once. The state is dropped when another replica
+  // of the child is starting.
   std::function<void(ReplicaStart start, ShardId parent, bool campaign)> run_child;
   // This replica has stopped itself; it says why. Reported once.
   std::function<void(ShardId, ReplicaId)> failed;
@@ -60,11 +67,20 @@ struct ReplicaContext {
   uint64_t next_transfer = 1;
   // Less than NodeOptions::disk_reserve_bytes is free.
   bool disk_low = false;
-  // No replica that rests flushes before.
+  // The next idle replica may flush at this time.
   MonoTime next_rest_flush{};
   // Counted up over all groups: a folder's name is never used twice in one life of the process.
   Generation next_generation{1};
+
   Generation NewGeneration() { return std::exchange(next_generation, next_generation.next()); }
+  // Whether writes are refused for want of space.
+  bool LacksSpace() const { return disk_low || log.Status().disk_full; }
+  // Queues an item for a peer. It leaves with the next turn.
+  template <typename Item>
+  void Send(NodeId to, const Item& item) {
+    outbox.Add(to, item);
+    schedule_turn();
+  }
 };
 
 }  // namespace flotilla::node

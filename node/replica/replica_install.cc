@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "node/replica/replica.h"
-#include "node/replica/replica_alive.h"
 
 namespace flotilla::node {
 
@@ -25,16 +24,16 @@ absl::StatusOr<ReplicaState> OpenReceived(storage::EngineSource& engines, const 
 }  // namespace
 
 void Replica::OnSnapshotOffer(const SnapshotOffer& offer) {
-  if (failure_.has_value()) return;
+  if (shared_.failure.has_value()) return;
   const absl::StatusOr<storage::SnapshotManifest> manifest =
       storage::DecodeSnapshotManifest(offer.manifest);
-  SnapshotAnswer answer{.transfer = offer.transfer, .group = shard_};
-  // Of a leader that the core has not heard of yet: what that one committed, the leader that it
-  // knows may lack, and would take for acknowledged.
-  const bool too_early = offer.term > core_.term();
-  if (!manifest.ok() || offer.to != self_ || manifest->group != shard_ || too_early) {
+  SnapshotAnswer answer{.transfer = offer.transfer, .group = shared_.shard};
+  // The core has yet to hear of this leader. The leader that it knows may lack the snapshot's
+  // entries, and would take them for acknowledged.
+  const bool too_early = offer.term > shared_.core.term();
+  if (!manifest.ok() || offer.to != shared_.self || manifest->group != shared_.shard || too_early) {
     answer.kind = SnapshotAnswer::Kind::kRefused;
-  } else if (!install_.has_value() && !core_.WouldInstall(manifest->meta)) {
+  } else if (!shared_.install.has_value() && !shared_.core.WouldInstall(manifest->meta)) {
     // Everything in it is here already.
     answer.kind = SnapshotAnswer::Kind::kInstalled;
   } else {
@@ -42,32 +41,33 @@ void Replica::OnSnapshotOffer(const SnapshotOffer& offer) {
     return;
   }
   context_.outbox.Add(offer.from.node, answer);
-  RequestTurn();
+  shared_.RequestTurn();
 }
 
 void Replica::OnSnapshotData(SnapshotData data) {
-  if (!failure_.has_value()) receiver_.OnData(std::move(data));
+  if (!shared_.failure.has_value()) receiver_.OnData(std::move(data));
 }
 
 void Replica::OnSnapshotAnswer(const SnapshotAnswer& answer) {
-  if (!failure_.has_value()) sender_.OnAnswer(answer);
+  if (!shared_.failure.has_value()) sender_.OnAnswer(answer);
 }
 
 void Replica::BeginInstall() {
-  if (!core_.WouldInstall(install_->manifest.meta)) {
+  if (!shared_.core.WouldInstall(shared_.install->manifest.meta)) {
     // Appends overtook it while it was on its way.
     DiscardInstall(SnapshotAnswer::Kind::kInstalled);
     return;
   }
-  installing_ = true;
-  child_.Drop();
-  const std::string folder = context_.folder.GenerationPath(shard_, install_->generation);
-  applier_.Replace(
+  shared_.installing = true;
+  splitter_.DropDraft();
+  const std::string folder =
+      context_.folder.GenerationPath(shared_.shard, shared_.install->generation);
+  shared_.applier.Replace(
       folder,
-      [engines = &context_.env.engines, manifest = install_->manifest, folder] {
+      [engines = &context_.env.engines, manifest = shared_.install->manifest, folder] {
         return OpenReceived(*engines, folder, manifest);
       },
-      Alive([this](absl::StatusOr<kv::AppliedState> applied) {
+      shared_.Alive([this](absl::StatusOr<kv::AppliedState> applied) {
         OnStateReplaced(std::move(applied));
       }));
 }
@@ -76,56 +76,54 @@ void Replica::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied) {
   if (!applied.ok()) {
     context_.env.logger.Error(
         "snapshot_install_failed",
-        {{"shard", shard_}, {"error", std::string(StdView(applied.status().message()))}});
-    installing_ = false;
-    // What it said meanwhile was not heard.
-    if (applier_.has_state()) OnDurable(applier_.durable());
+        {{"shard", shared_.shard}, {"error", std::string(StdView(applied.status().message()))}});
+    shared_.installing = false;
+    // The old engine's reports were ignored during the attempt.
+    if (shared_.applier.has_state()) OnDurable(shared_.applier.durable());
     DiscardInstall(SnapshotAnswer::Kind::kRefused);
     return;
   }
-  applied_ = *std::move(applied);
-  reclaimed_arc_.reset();
-  durable_ = applier_.durable();
-  const raft::SnapshotMeta& meta = install_->manifest.meta;
-  const raft::RaftStatus status = core_.Status();
+  shared_.applied = *std::move(applied);
+  splitter_.OnStateReplaced();
+  trimmer_.OnStateReplaced();
+  const raft::SnapshotMeta& meta = shared_.install->manifest.meta;
+  const raft::RaftStatus status = shared_.core.Status();
   storage::SnapshotRecord record{
-      .replica = self_.replica,
+      .replica = shared_.self.replica,
       .meta = meta,
-      .generation = install_->generation,
+      .generation = shared_.install->generation,
       .hard_state = {status.term, status.vote, std::max(status.commit, meta.index)},
-      .engine_note = durable_.note};
-  context_.log.Enqueue(shard_, std::move(record),
-                       Alive([this, replaced = generation_] { OnSnapshotDurable(replaced); }));
-  context_.request_turn(shard_);
+      .engine_note = trimmer_.durable().note};
+  context_.log.Enqueue(
+      shared_.shard, std::move(record),
+      shared_.Alive([this, replaced = generation_] { OnSnapshotDurable(replaced); }));
+  shared_.RequestTurn();
 }
 
 void Replica::OnSnapshotDurable(Generation replaced) {
-  const raft::SnapshotMeta meta = install_->manifest.meta;
-  generation_ = install_->generation;
-  const absl::Status installed = core_.SnapshotInstalled({meta});
+  const raft::SnapshotMeta meta = shared_.install->manifest.meta;
+  generation_ = shared_.install->generation;
+  const absl::Status installed = shared_.core.SnapshotInstalled({meta});
   // Nothing reached the core since it said that it would install this.
   FLOTILLA_CHECK_MSG(installed.ok(), std::string(StdView(installed.message())));
-  compacted_ = meta.index;
-  flush_requested_at_ = meta.index;
-  bytes_since_flush_ = 0;
-  installing_ = false;
+  trimmer_.OnSnapshotInstalled(meta.index);
+  shared_.installing = false;
   context_.metrics.snapshots_installed.Add();
-  context_.env.logger.Info("snapshot_installed", {{"shard", shard_}, {"index", meta.index}});
-  writes_.AppliedWithoutResults(meta.index);
-  freshness_.Applied(meta.index);
-  SettleMembershipWaiters();
-  install_.reset();
+  context_.env.logger.Info("snapshot_installed", {{"shard", shared_.shard}, {"index", meta.index}});
+  requests_.OnSnapshotInstalled(meta.index);
+  membership_.SettleWaiters();
+  shared_.install.reset();
   receiver_.Installed();
-  RequestTurn();
+  shared_.RequestTurn();
   if (!replaced.is_none()) {
-    context_.retired.RemoveFolder(context_.folder.GenerationPath(shard_, replaced));
+    context_.retired.RemoveFolder(context_.folder.GenerationPath(shared_.shard, replaced));
   }
 }
 
 void Replica::DiscardInstall(SnapshotAnswer::Kind kind) {
-  install_.reset();
+  shared_.install.reset();
   receiver_.Discard(kind);
-  RequestTurn();
+  shared_.RequestTurn();
 }
 
 }  // namespace flotilla::node

@@ -1,33 +1,22 @@
-// What a replica knows of its group's members, and does about them: changes that were asked for,
-// and the repair of members that lost what they had.
+#include "node/replica/replica_membership.h"
+
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/status_macros.h"
 #include "node/api/errors.h"
-#include "node/replica/replica.h"
 
 namespace flotilla::node {
 
-// A snapshot may be older than the change that added this replica: such a configuration does not
-// know of its id yet, which is not the same as knowing it no more.
-bool Replica::IsRemoved() const {
-  const raft::Configuration& active = core_.configuration();
-  return active == applied_.configuration && !active.IsMember(self_.replica) &&
-         self_.replica < active.next_replica_id;
-}
-
-void Replica::ChangeMembership(const raft::ConfigurationChange& change,
+void ReplicaMembership::Change(const raft::ConfigurationChange& change,
                                absl::AnyInvocable<void(absl::Status)> done) {
-  if (failure_.has_value()) {
-    done(Annotate(*failure_, "the replica failed"));
+  if (shared_.failure.has_value()) {
+    done(Annotate(*shared_.failure, "the replica failed"));
     return;
   }
-  if (!IsLeader()) {
-    done(NotTheLeader());
+  if (!shared_.IsLeader()) {
+    done(shared_.NotTheLeader());
     return;
   }
   const absl::StatusOr<raft::Position> position = Propose(change);
@@ -35,79 +24,12 @@ void Replica::ChangeMembership(const raft::ConfigurationChange& change,
     done(position.status());
     return;
   }
-  membership_waiters_.push_back({*position, std::move(done)});
-  RequestTurn();
-}
-
-void Replica::Obey(const ShardOrder& order) {
-  if (failure_.has_value() || install_.has_value() || !IsLeader()) return;
-  const raft::RaftStatus status = core_.Status();
-  if (const auto* members = std::get_if<ChangeMembers>(&order.what)) {
-    // One that is set anew has the same members as the one before it.
-    const bool settled =
-        status.configuration_index <= applied_.index && !status.configuration.IsJoint();
-    if (!settled || members->configuration != applied_.configuration_index) return;
-    raft::ConfigurationChange change;
-    change.set_anew = members->NamesNobody();
-    if (!members->add_learner.is_none()) change.add_learners = {members->add_learner};
-    if (!members->promote.is_none()) change.add_voters = {members->promote};
-    if (!members->remove.is_none()) change.remove = {members->remove};
-    ChangeMembership(change, [](const absl::Status&) {});
-  } else if (const auto* hand_over = std::get_if<HandOver>(&order.what)) {
-    const bool under_way = !status.transfer_target.node.is_none();
-    if (hand_over->term != status.term || under_way) return;
-    // The directory does not know yet who has just died. Until an attempt is given up nothing can
-    // be written here, and the order would be repeated.
-    const auto ready = [&](const raft::Member& voter) {
-      return voter.node == hand_over->to && HasCaughtUp(status, voter);
-    };
-    const std::vector<raft::Member>& voters = status.configuration.voters;
-    if (std::none_of(voters.begin(), voters.end(), ready)) return;
-    TransferLeadership(hand_over->to, [](const absl::Status&) {});
-  } else if (const auto* split = std::get_if<kv::SplitShard>(&order.what)) {
-    Split(*split, [](const absl::Status&) {});
-  } else {
-    CallOff(std::get<kv::CallOffSplit>(order.what));
-  }
-}
-
-// A change is through when the joint configuration that began it has been left again.
-void Replica::SettleMembershipWaiters() {
-  if (membership_waiters_.empty() || applied_.configuration.IsJoint()) return;
-  std::vector<MembershipWaiter> waiters = std::exchange(membership_waiters_, {});
-  for (MembershipWaiter& waiter : waiters) {
-    if (waiter.position.index > applied_.index) {
-      membership_waiters_.push_back(std::move(waiter));
-    } else {
-      waiter.done(absl::OkStatus());
-    }
-  }
-}
-
-// What this replica proposed in an earlier office is for other leaders to carry on or to drop, and
-// may never be heard of here. Only what is through already is waited for: a leader that removed
-// itself leaves office before it has applied that.
-void Replica::AbortMembershipWaiters(const raft::RoleChange& change) {
-  if (membership_waiters_.empty()) return;
-  const raft::RaftStatus status = core_.Status();
-  const bool settled = status.configuration_committed && !status.configuration.IsJoint();
-  for (MembershipWaiter& waiter : std::exchange(membership_waiters_, {})) {
-    const raft::Position& position = waiter.position;
-    const bool still_leads = change.role == raft::Role::kLeader && position.term == change.term;
-    const bool through =
-        settled && position.index <= status.commit && core_.TermAt(position.index) == position.term;
-    if (still_leads || through) {
-      membership_waiters_.push_back(std::move(waiter));
-    } else {
-      waiter.done(
-          absl::AbortedError("leadership changed during the change: look what became of it before "
-                             "trying again"));
-    }
-  }
+  waiters_.push_back({*position, std::move(done)});
+  shared_.RequestTurn();
 }
 
 // A new member is tied to the disk that its node has now; a new voter must be able to vote.
-absl::StatusOr<raft::Position> Replica::Propose(raft::ConfigurationChange change) {
+absl::StatusOr<raft::Position> ReplicaMembership::Propose(raft::ConfigurationChange change) {
   for (const NodeId node : change.add_learners) {
     const Incarnation incarnation = context_.incarnation(node);
     if (incarnation.is_none()) {
@@ -117,7 +39,7 @@ absl::StatusOr<raft::Position> Replica::Propose(raft::ConfigurationChange change
     }
     change.incarnations[node] = incarnation;
   }
-  const raft::RaftStatus status = core_.Status();
+  const raft::RaftStatus status = shared_.core.Status();
   for (const raft::Member& learner : status.configuration.learners) {
     const bool promoted = std::find(change.add_voters.begin(), change.add_voters.end(),
                                     learner.node) != change.add_voters.end();
@@ -127,45 +49,151 @@ absl::StatusOr<raft::Position> Replica::Propose(raft::ConfigurationChange change
                                     "it would hold up every write");
     }
   }
-  return core_.ProposeConfiguration(change);
+  return shared_.core.ProposeConfiguration(change);
 }
 
-std::optional<MembershipAnswer> Replica::MembershipOf(const raft::Member& member) const {
-  MembershipAnswer answer{.group = shard_, .member = member, .incarnation = {}};
-  if (!applied_.origins.empty()) answer.origin = applied_.origins.front();
+void ReplicaMembership::TransferLeadership(NodeId target,
+                                           absl::AnyInvocable<void(absl::Status)> done) {
+  if (shared_.failure.has_value()) {
+    done(Annotate(*shared_.failure, "the replica failed"));
+  } else {
+    done(shared_.IsLeader() ? shared_.core.TransferLeadership(target) : shared_.NotTheLeader());
+  }
+  shared_.RequestTurn();
+}
+
+void ReplicaMembership::GiveUpLeadership() {
+  if (shared_.failure.has_value() || !shared_.IsLeader() || IsHandingOver()) return;
+  const raft::RaftStatus status = shared_.core.Status();
+  const raft::PeerProgress* best = nullptr;
+  for (const raft::PeerProgress& peer : status.peers) {
+    const bool candidate = peer.is_voter && peer.recently_active && peer.member != shared_.self;
+    if (candidate && (best == nullptr || peer.match > best->match)) best = &peer;
+  }
+  if (best == nullptr) return;
+  if (!shared_.core.TransferLeadership(best->member.node).ok()) return;
+  context_.env.logger.Info("leadership_given_up",
+                           {{"shard", shared_.shard}, {"to", best->member.node}});
+  shared_.RequestTurn();
+}
+
+void ReplicaMembership::Obey(const ChangeMembers& members) {
+  const raft::RaftStatus status = shared_.core.Status();
+  // A configuration that is set anew keeps its members, so only the index tells it apart.
+  const bool settled =
+      status.configuration_index <= shared_.applied.index && !status.configuration.IsJoint();
+  if (!settled || members.configuration != shared_.applied.configuration_index) return;
+  raft::ConfigurationChange change;
+  change.set_anew = members.NamesNobody();
+  if (!members.add_learner.is_none()) change.add_learners = {members.add_learner};
+  if (!members.promote.is_none()) change.add_voters = {members.promote};
+  if (!members.remove.is_none()) change.remove = {members.remove};
+  Change(change, [](const absl::Status&) {});
+}
+
+void ReplicaMembership::Obey(const HandOver& hand_over) {
+  const raft::RaftStatus status = shared_.core.Status();
+  const bool under_way = !status.transfer_target.node.is_none();
+  if (hand_over.term != status.term || under_way) return;
+  // The directory may name a node that has just died. A transfer blocks writes until it is given
+  // up, and the order would be repeated.
+  const auto ready = [&](const raft::Member& voter) {
+    return voter.node == hand_over.to && HasCaughtUp(status, voter);
+  };
+  const std::vector<raft::Member>& voters = status.configuration.voters;
+  if (std::none_of(voters.begin(), voters.end(), ready)) return;
+  TransferLeadership(hand_over.to, [](const absl::Status&) {});
+}
+
+// A change is through when the joint configuration that began it has been left again.
+void ReplicaMembership::SettleWaiters() {
+  if (waiters_.empty() || shared_.applied.configuration.IsJoint()) return;
+  std::vector<Waiter> waiters = std::exchange(waiters_, {});
+  for (Waiter& waiter : waiters) {
+    if (waiter.position.index > shared_.applied.index) {
+      waiters_.push_back(std::move(waiter));
+    } else {
+      waiter.done(absl::OkStatus());
+    }
+  }
+}
+
+void ReplicaMembership::OnRoleChange(const raft::RoleChange& change) {
+  AbortWaiters(change);
+  if (change.role != raft::Role::kLeader) repairs_.Forget();
+}
+
+// Later leaders carry on or drop the changes of an earlier term, and this replica may never hear
+// which. Only callers of a committed change keep waiting: a leader that has removed itself steps
+// down before it applies that.
+void ReplicaMembership::AbortWaiters(const raft::RoleChange& change) {
+  if (waiters_.empty()) return;
+  const raft::RaftStatus status = shared_.core.Status();
+  const bool settled = status.configuration_committed && !status.configuration.IsJoint();
+  for (Waiter& waiter : std::exchange(waiters_, {})) {
+    const raft::Position& position = waiter.position;
+    const bool still_leads = change.role == raft::Role::kLeader && position.term == change.term;
+    const bool through = settled && position.index <= status.commit &&
+                         shared_.core.TermAt(position.index) == position.term;
+    if (still_leads || through) {
+      waiters_.push_back(std::move(waiter));
+    } else {
+      waiter.done(
+          absl::AbortedError("leadership changed during the change: look what became of it before "
+                             "trying again"));
+    }
+  }
+}
+
+void ReplicaMembership::FailAll(const absl::Status& why) {
+  for (Waiter& waiter : std::exchange(waiters_, {})) waiter.done(why);
+}
+
+std::optional<MembershipAnswer> ReplicaMembership::Of(const raft::Member& member) const {
+  MembershipAnswer answer{.group = shared_.shard, .member = member, .incarnation = {}};
+  if (!shared_.applied.origins.empty()) answer.origin = shared_.applied.origins.front();
   // Whoever was addressed was added by a committed entry (raft/roles/leader_membership.cc).
-  const raft::Configuration& active = core_.configuration();
+  const raft::Configuration& active = shared_.core.configuration();
   if (active.IsMember(member.replica)) {
     const auto known = active.incarnations.find(member.node);
     if (known == active.incarnations.end()) return std::nullopt;
     answer.incarnation = known->second;
     return answer;
   }
-  const raft::Configuration& committed = applied_.configuration;
+  const raft::Configuration& committed = shared_.applied.configuration;
   const bool removed =
       !committed.IsMember(member.replica) && member.replica < committed.next_replica_id;
   return removed ? std::optional(answer) : std::nullopt;
 }
 
-void Replica::OnRepairRequest(const RepairRequest& request) {
-  if (failure_.has_value() || !IsLeader()) return;
-  const std::optional<MembershipAnswer> known = MembershipOf(request.failed);
+// A snapshot may be older than the change that added this replica. Its configuration lacks the id
+// as well, and next_replica_id tells the two cases apart.
+bool ReplicaMembership::IsRemoved() const {
+  const raft::Configuration& active = shared_.core.configuration();
+  return active == shared_.applied.configuration && !active.IsMember(shared_.self.replica) &&
+         shared_.self.replica < active.next_replica_id;
+}
+
+void ReplicaMembership::OnRepairRequest(const RepairRequest& request) {
+  if (shared_.failure.has_value() || !shared_.IsLeader()) return;
+  const std::optional<MembershipAnswer> known = Of(request.failed);
   const bool removed = known.has_value() && known->incarnation.is_none();
   if (!removed) {
-    repairs_.Requested(request.failed, Now());
-  } else if (!core_.configuration().IsReturning(request.failed.node)) {
+    repairs_.Requested(request.failed, shared_.Now());
+  } else if (!shared_.core.configuration().IsReturning(request.failed.node)) {
     context_.outbox.Add(request.failed.node, *known);
-    RequestTurn();
+    shared_.RequestTurn();
   }
 }
 
-void Replica::ContinueRepairs() {
-  if (install_.has_value() || !IsLeader()) return;
-  if (repairs_.empty() && core_.configuration().returning.empty()) return;
-  const std::optional<raft::ConfigurationChange> step = repairs_.NextStep(core_.Status(), Now());
+void ReplicaMembership::ContinueRepairs() {
+  if (shared_.install.has_value() || !shared_.IsLeader()) return;
+  if (repairs_.empty() && shared_.core.configuration().returning.empty()) return;
+  const std::optional<raft::ConfigurationChange> step =
+      repairs_.NextStep(shared_.core.Status(), shared_.Now());
   if (!step.has_value()) return;
   const absl::StatusOr<raft::Position> position = Propose(*step);
-  context_.env.logger.Info("replica_repair_step", {{"shard", shard_},
+  context_.env.logger.Info("replica_repair_step", {{"shard", shared_.shard},
                                                    {"removes", step->remove.size()},
                                                    {"adds", step->add_learners.size()},
                                                    {"promotes", step->add_voters.size()},

@@ -1,8 +1,9 @@
-// What a leader says of its shard to the directory.
+// What a replica says of itself: to operators, and as a leader to the directory.
 #include <algorithm>
 #include <map>
 #include <utility>
 
+#include "base/status_macros.h"
 #include "node/replica/replica.h"
 
 namespace flotilla::node {
@@ -12,7 +13,7 @@ namespace {
 using sharding::ReplicaRole;
 
 sharding::ConfigurationClaim ClaimOf(const raft::Configuration& configuration, LogIndex index) {
-  // By node; while one is replaced by another on the same node, the newer counts.
+  // Each node has one place. While a replica replaces another on the same node, the newer counts.
   std::map<NodeId, sharding::ReplicaPlace> places;
   const auto place = [&](const std::vector<raft::Member>& members, ReplicaRole role) {
     for (const raft::Member& member : members) {
@@ -31,6 +32,22 @@ sharding::ConfigurationClaim ClaimOf(const raft::Configuration& configuration, L
 
 }  // namespace
 
+ReplicaStatus Replica::Status() const {
+  ReplicaStatus status;
+  status.shard = shared_.shard;
+  status.shard_version = shared_.applied.descriptor.version;
+  status.arc = shared_.applied.descriptor.arc;
+  status.raft = shared_.core.Status();
+  status.engine_durable = trimmer_.durable().index;
+  status.engine_bytes = shared_.engine_stats.bytes;
+  status.pending_writes = requests_.pending_writes();
+  status.pending_reads = requests_.pending_reads();
+  status.requests_per_second = requests_.per_second();
+  status.failed = shared_.failure.has_value();
+  status.failure = std::string(StdView(shared_.failure.value_or(absl::OkStatus()).message()));
+  return status;
+}
+
 LearnerProgress Replica::ProgressOf(const raft::RaftStatus& status,
                                     const raft::Member& learner) const {
   LearnerProgress progress = sender_.ProgressTo(learner);
@@ -43,18 +60,19 @@ LearnerProgress Replica::ProgressOf(const raft::RaftStatus& status,
 }
 
 std::vector<ShardReport> Replica::Report() const {
-  if (failure_.has_value() || !IsLeader() || !applier_.has_state()) return {};
-  const raft::RaftStatus status = core_.Status();
+  if (shared_.failure.has_value() || !IsLeader() || !shared_.applier.has_state()) return {};
+  const raft::RaftStatus status = shared_.core.Status();
   ShardReport report;
-  report.claim.descriptor = applied_.descriptor;
-  report.claim.configuration = ClaimOf(applied_.configuration, applied_.configuration_index);
-  report.claim.leader = {.term = status.term, .node = self_.node};
-  // Until what the shard gave away is swept, what it stores says little of what it owns.
-  const bool owns_all = !applied_.sweep_from.has_value() && !applied_.IsNewborn();
+  report.claim.descriptor = shared_.applied.descriptor;
+  report.claim.configuration =
+      ClaimOf(shared_.applied.configuration, shared_.applied.configuration_index);
+  report.claim.leader = {.term = status.term, .node = shared_.self.node};
+  // The engine's size includes the rows that the shard gave away, until they are swept.
+  const bool owns_all = !shared_.applied.sweep_from.has_value() && !shared_.applied.IsNewborn();
   const uint64_t bytes =
-      std::min(engine_stats_.bytes, applied_.owned_bytes_max.value_or(UINT64_MAX));
+      std::min(shared_.engine_stats.bytes, shared_.applied.owned_bytes_max.value_or(UINT64_MAX));
   if (owns_all) report.claim.counters.bytes = bytes;
-  LoadReading load = meter_.Read(CurrentOffice());
+  LoadReading load = requests_.LoadAsLeader();
   report.claim.counters.load = load.per_second;
   report.claim.counters.report = load.window;
   report.load_sample = std::move(load.sample);
@@ -67,9 +85,9 @@ std::vector<ShardReport> Replica::Report() const {
   }
   std::vector<ShardReport> reports{std::move(report)};
   // A child may have no leader yet; its slots change hands now.
-  if (applied_.last_split.has_value()) {
+  if (shared_.applied.last_split.has_value()) {
     ShardReport child;
-    child.claim.descriptor = applied_.last_split->child;
+    child.claim.descriptor = shared_.applied.last_split->child;
     reports.push_back(std::move(child));
   }
   return reports;

@@ -1,13 +1,11 @@
-// How a replica serves requests: writes to the core or on to the leader, reads through a read
-// index, and nobody beyond the deadline.
+#include "node/replica/replica_requests.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "base/status_macros.h"
 #include "kv/command.h"
 #include "node/api/errors.h"
-#include "node/replica/replica.h"
-#include "node/replica/replica_alive.h"
 
 namespace flotilla::node {
 
@@ -17,11 +15,12 @@ namespace {
 constexpr size_t kWritesWithoutSpacing = 4;
 // One batch of reads is executed while the next is on its way. What comes meanwhile shares a batch.
 constexpr size_t kReadBatches = 2;
-// Without linearizable reads, this often: what a stale read says of its age is about that exact.
+// An idle replica asks for a read index this often. The age that a stale read reports is about that
+// exact.
 constexpr Duration kIdleReadRounds = std::chrono::milliseconds(200);
-// A replica that was up to date within this is soon again. It asks several times a second.
+// A replica counts as behind when it was last up to date this long ago.
 constexpr Duration kLongBehind = std::chrono::seconds(1);
-// For a command of the shard's own to be committed and applied.
+// A command of the shard's own has this long to be committed and applied.
 constexpr Duration kCommandLimit = std::chrono::seconds(10);
 
 ReadReply ToReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Duration lag) {
@@ -35,7 +34,7 @@ ReadReply ToReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Dur
   return {.error = {}, .result = *std::move(result), .lag = lag};
 }
 
-// Whoever is short of space may still delete, in a session or without.
+// Deletes, and the sessions that they need, are accepted while space is short.
 bool NeedsSpace(const SharedBytes& command) {
   const absl::StatusOr<kv::Command> decoded = kv::DecodeCommand(View(command));
   if (!decoded.ok()) return true;
@@ -47,8 +46,8 @@ bool NeedsSpace(const SharedBytes& command) {
          !std::holds_alternative<kv::KeepAlive>(operation);
 }
 
-// Of requests that are for one slot. Half of what a shard serves of the others would come to both
-// halves if it were split.
+// These return the slot of a request that has just one. A request for several slots would reach
+// both halves of a split.
 
 std::optional<sharding::Slot> SlotOf(const SharedBytes& command) {
   const absl::StatusOr<kv::Command> decoded = kv::DecodeCommand(View(command));
@@ -71,127 +70,83 @@ std::optional<sharding::Slot> SlotOf(const kv::ReadRequest& read) {
 
 }  // namespace
 
-void Replica::CountServed(LoadMeter::SlotOf slot_of) {
-  load_.Count();
-  if (!IsLeader()) return;
-  meter_.Count([&]() -> std::optional<sharding::Slot> {
-    const std::optional<sharding::Slot> slot = slot_of();
-    // What is asked of the wrong shard says nothing of where to cut this one.
-    return slot.has_value() && applied_.descriptor.arc.Contains(*slot) ? slot : std::nullopt;
-  });
-}
+ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed)
+    : shared_(shared),
+      context_(shared.context),
+      next_round_(shared.Now()),
+      load_(shared.Now()),
+      meter_(Random(seed).Split(), context_.options.split_load > 0, shared.Now()) {}
 
-// What can be said without asking anyone. The state machine checks ownership again, per command.
-std::optional<Error> Replica::Refuse(const RequestContext& context, const Target& target) const {
-  if (failure_.has_value()) return ReplicaFailed(*failure_);
-  if (context.deadline <= Now()) return DeadlineExceeded(Outcome::kNotApplied);
-  const uint64_t version = applied_.descriptor.version;
-  if (target.version != 0 && applier_.has_state() && target.version != version) {
-    return WrongShard(CurrentRoute());
+ReplicaRequests::~ReplicaRequests() { context_.env.executor.Cancel(deadline_timer_); }
+
+// These checks need only local knowledge. The state machine checks ownership again, per command.
+std::optional<Error> ReplicaRequests::Refuse(const RequestContext& context,
+                                             const Target& target) const {
+  if (shared_.failure.has_value()) return ReplicaFailed(*shared_.failure);
+  if (context.deadline <= shared_.Now()) return DeadlineExceeded(Outcome::kNotApplied);
+  const uint64_t version = shared_.applied.descriptor.version;
+  if (target.version != 0 && shared_.applier.has_state() && target.version != version) {
+    return WrongShard(shared_.CurrentRoute());
   }
   return std::nullopt;
 }
 
-void Replica::Write(PendingWrite write) {
+void ReplicaRequests::Write(PendingWrite write) {
   const WriteRequest& request = write.request;
   std::optional<Error> refusal = Refuse(request.context, request.target);
-  if (!refusal.has_value() && IsLeader()) {
-    const bool full = context_.log.Status().disk_full || applier_.waits_for_space();
+  if (!refusal.has_value() && shared_.IsLeader()) {
+    const bool full = context_.log.Status().disk_full || shared_.applier.waits_for_space();
     if (full || (context_.disk_low && NeedsSpace(request.command))) {
       refusal = DiskFull();
     } else if (context_.log.Status().overloaded) {
       refusal = Overloaded("the log's disk is behind");
-    } else if (engine_stats_.stalled && writes_.has_waiting()) {
+    } else if (shared_.engine_stats.stalled && writes_.has_waiting()) {
       refusal = Overloaded("the storage engine is behind with its compactions");
     }
   }
   if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
-  // Whoever forwards a write does not serve it.
-  if (IsLeader()) CountServed([&request] { return SlotOf(request.command); });
+  // A follower only forwards the write.
+  if (shared_.IsLeader()) CountServed([&request] { return SlotOf(request.command); });
   writes_.Add(std::move(write));
-  RequestTurn();
+  shared_.RequestTurn();
 }
 
-void Replica::RunCommand(kv::Operation operation, WriteDone done) {
+void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
   PendingWrite write;
-  write.request.context.deadline = Now() + kCommandLimit;
-  write.request.target = {.shard = shard_, .version = 0, .forwarded = true};
+  write.request.context.deadline = shared_.Now() + kCommandLimit;
+  write.request.target = {.shard = shared_.shard, .version = 0, .forwarded = true};
   write.request.command = MakeBytes(kv::EncodeCommand({.operation = std::move(operation)}));
   write.done = std::move(done);
   writes_.Add(std::move(write));
-  RequestTurn();
+  shared_.RequestTurn();
 }
 
-bool Replica::IsBehind() const {
-  return !IsLeader() && Now() - freshness_.fresh_as_of() > kLongBehind;
-}
-
-void Replica::Read(PendingRead read) {
-  if (std::optional<Error> refusal = Refuse(read.request.context, read.request.target)) {
-    return read.Answer({.error = *std::move(refusal), .result = {}, .lag = {}});
-  }
-  CountServed([&read] { return SlotOf(read.request.read); });
-  if (read.request.level == ReadLevel::kLinearizable) {
-    reads_.Add(std::move(read));
-  } else if (applier_.has_state()) {
-    reads_.AddReady(std::move(read));
-  } else {
-    read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
-    return;
-  }
-  RequestTurn();
-}
-
-void Replica::DispatchWrites() {
+void ReplicaRequests::ProposeOrForwardWrites() {
   if (!writes_.has_waiting()) return;
-  if (IsLeader()) {
+  if (shared_.IsLeader()) {
     if (RoundIsDue()) ProposeWaiting();
-  } else if (context_.can_ask(core_.leader().node)) {
+  } else if (context_.can_ask(shared_.core.leader().node)) {
     ForwardWaitingWrites();
   }
-  // Without a leader to be reached they wait for one, or for their deadlines.
+  // Otherwise the writes wait for a reachable leader, or for their deadlines.
 }
 
-// A write that certainly did not happen, because the node that was asked leads no more, comes back
-// by the keeper. Any other answer is the caller's: nobody here repeats what may have happened.
-void Replica::ForwardWaitingWrites() {
-  const NodeId leader = core_.leader().node;
-  for (PendingWrite& write : writes_.TakeWaiting()) {
-    if (write.request.target.forwarded) {
-      write.Answer({.error = NotLeader(CurrentRoute()), .result = {}});
-      continue;
-    }
-    context_.metrics.writes_forwarded.Add();
-    write.pursuit.keeper = &context_.keeper;
-    context_.forwarder.Write(leader, std::move(write));
-  }
-}
-
-void Replica::RefusePursuedElsewhere() {
-  for (PendingWrite& write : writes_.TakePursuedElsewhere()) {
-    write.Answer({.error = NoLeader(), .result = {}});
-  }
-  for (PendingRead& read : reads_.TakePursuedElsewhere()) {
-    read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
-  }
-}
-
-bool Replica::RoundIsDue() {
-  const MonoTime now = Now();
+bool ReplicaRequests::RoundIsDue() {
+  const MonoTime now = shared_.Now();
   const bool full = writes_.waiting_bytes() >= context_.options.max_entry_bytes;
   if (writes_.in_flight() < kWritesWithoutSpacing || full || now >= next_round_) return true;
   if (!round_timer_armed_) {
     round_timer_armed_ = true;
-    context_.env.executor.PostAt(next_round_, Alive([this] {
-                                   round_timer_armed_ = false;
-                                   RequestTurn();
-                                 }));
+    context_.env.executor.PostAt(next_round_, shared_.Alive([this] {
+      round_timer_armed_ = false;
+      shared_.RequestTurn();
+    }));
   }
   return false;
 }
 
-void Replica::ProposeWaiting() {
-  const MonoTime now = Now();
+void ReplicaRequests::ProposeWaiting() {
+  const MonoTime now = shared_.Now();
   const WallTime log_time = context_.env.clock.WallNow();
   next_round_ = now + context_.options.round_spacing;
   while (writes_.has_waiting()) {
@@ -200,7 +155,7 @@ void Replica::ProposeWaiting() {
     commands.reserve(batch.size());
     for (const PendingWrite& write : batch) commands.push_back(View(write.request.command));
     const absl::StatusOr<raft::Position> position =
-        core_.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands)));
+        shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands)));
     if (!position.ok()) {
       // Too much is uncommitted, or leadership is on its way elsewhere: both pass.
       writes_.ReturnBatch(std::move(batch));
@@ -215,60 +170,146 @@ void Replica::ProposeWaiting() {
   }
 }
 
-// Also when no read waits for it, now and then: for stale reads, which ask nobody.
-void Replica::RegisterReads() {
-  const bool idle = !reads_.has_waiting() && Now() < last_read_round_ + kIdleReadRounds;
+void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
+  freshness_.Applied(shared_.applied.index);
+  MarkStage(Stage::kApplied, shared_.applied.index);
+  for (kv::EntryResult& result : results) writes_.Applied(std::move(result));
+}
+
+void ReplicaRequests::OnSnapshotInstalled(LogIndex index) {
+  writes_.AppliedWithoutResults(index);
+  freshness_.Applied(index);
+}
+
+void ReplicaRequests::MarkStage(Stage stage, LogIndex upto) {
+  if (context_.env.stages != nullptr) {
+    writes_.Mark(*context_.env.stages, stage, upto, shared_.Now());
+  }
+}
+
+// The keeper retries a write that a former leader has refused. Any other answer goes to the caller,
+// because the write may have happened.
+void ReplicaRequests::ForwardWaitingWrites() {
+  const NodeId leader = shared_.core.leader().node;
+  for (PendingWrite& write : writes_.TakeWaiting()) {
+    if (write.request.target.forwarded) {
+      write.Answer({.error = NotLeader(shared_.CurrentRoute()), .result = {}});
+      continue;
+    }
+    context_.metrics.writes_forwarded.Add();
+    write.pursuit.keeper = &context_.keeper;
+    context_.forwarder.Write(leader, std::move(write));
+  }
+}
+
+void ReplicaRequests::Read(PendingRead read) {
+  if (std::optional<Error> refusal = Refuse(read.request.context, read.request.target)) {
+    return read.Answer({.error = *std::move(refusal), .result = {}, .lag = {}});
+  }
+  CountServed([&read] { return SlotOf(read.request.read); });
+  if (read.request.level == ReadLevel::kLinearizable) {
+    reads_.Add(std::move(read));
+  } else if (shared_.applier.has_state()) {
+    reads_.AddReady(std::move(read));
+  } else {
+    read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
+    return;
+  }
+  shared_.RequestTurn();
+}
+
+// An idle replica also asks now and then, so that stale reads can report their age.
+void ReplicaRequests::RegisterReads() {
+  const bool idle = !reads_.has_waiting() && shared_.Now() < last_read_round_ + kIdleReadRounds;
   if (idle || reads_wait_for_tick_) return;
-  const absl::StatusOr<raft::ReadId> id = core_.ReadIndex();
+  const absl::StatusOr<raft::ReadId> id = shared_.core.ReadIndex();
   if (id.ok()) {
     context_.metrics.read_rounds.Add();
-    last_read_round_ = Now();
+    last_read_round_ = shared_.Now();
     reads_.Registered(*id, last_read_round_);
   } else {
     reads_wait_for_tick_ = true;
   }
 }
 
-// What a caller is told whose deadline has come.
-std::string_view Replica::WhyWaiting() const {
-  if (HasLeader() || IsLeader()) return {};
-  return "no majority of the nodes that have the data could be reached, or they were electing a "
-         "leader";
-}
-
-void Replica::ServeReads() {
-  while (reads_.executing() < kReadBatches) {
-    std::optional<ReadBatch> batch = reads_.TakeReady(applied_.index);
-    if (!batch.has_value()) return;
-    reads_.Executing(
-        batch->id,
-        applier_.Read(std::move(batch->reads),
-                      Alive([this, id = batch->id,
-                             fresh_as_of = freshness_.fresh_as_of()](Applier::ReadResults results) {
-                        OnReadsExecuted(id, fresh_as_of, std::move(results));
-                      })));
+void ReplicaRequests::OnReadReady(const raft::ReadReady& ready) {
+  if (ready.index.is_none()) reads_wait_for_tick_ = true;
+  if (const auto registered = reads_.Confirmed(ready); registered.has_value()) {
+    freshness_.Confirmed(*registered, ready.index, shared_.applied.index);
   }
 }
 
-void Replica::OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of, Applier::ReadResults results) {
+void ReplicaRequests::ServeReads() {
+  while (reads_.executing() < kReadBatches) {
+    std::optional<ReadBatch> batch = reads_.TakeReady(shared_.applied.index);
+    if (!batch.has_value()) return;
+    reads_.Executing(
+        batch->id, shared_.applier.Read(
+                       std::move(batch->reads),
+                       shared_.Alive([this, id = batch->id, fresh_as_of = freshness_.fresh_as_of()](
+                                         Applier::ReadResults results) {
+                         OnReadsExecuted(id, fresh_as_of, std::move(results));
+                       })));
+  }
+}
+
+void ReplicaRequests::OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of,
+                                      Applier::ReadResults results) {
   absl::Status lost;
   for (size_t i = 0; i < results.size(); ++i) {
     if (absl::IsDataLoss(results[i].status())) lost = results[i].status();
     if (!results[i].ok() || results[i]->wrong_shard) reads_.Restore(batch, i);
   }
-  const Route route = CurrentRoute();
-  const Duration lag = Now() - fresh_as_of;
+  const Route route = shared_.CurrentRoute();
+  const Duration lag = shared_.Now() - fresh_as_of;
   std::vector<PendingRead> reads = reads_.Executed(batch, results.size());
   for (size_t i = 0; i < reads.size(); ++i) {
     if (reads[i].answered()) continue;
     const bool stale = reads[i].request.level == ReadLevel::kStale;
     reads[i].Answer(ToReply(std::move(results[i]), route, stale ? lag : Duration(0)));
   }
-  if (!lost.ok()) Fail(lost);
-  RequestTurn();
+  if (!lost.ok()) shared_.fail(lost);
+  shared_.RequestTurn();
 }
 
-void Replica::ArmDeadlineTimer() {
+bool ReplicaRequests::IsBehind() const {
+  return !shared_.IsLeader() && shared_.Now() - freshness_.fresh_as_of() > kLongBehind;
+}
+
+void ReplicaRequests::Tick() {
+  load_.Tick(shared_.Now());
+  meter_.Tick(shared_.Now(), CurrentOffice());
+  reads_wait_for_tick_ = false;
+}
+
+void ReplicaRequests::OnRoleChange() {
+  // The new leader can be asked at once.
+  reads_wait_for_tick_ = false;
+  if (writes_.has_waiting() || reads_.has_waiting()) shared_.RequestTurn();
+}
+
+void ReplicaRequests::OnLeadershipLost() {
+  writes_.FailProposed(LeadershipLost(Outcome::kUnknown));
+}
+
+void ReplicaRequests::FailAll(const Error& error) {
+  Error unknown = error;
+  unknown.outcome = Outcome::kUnknown;
+  writes_.FailProposed(unknown);
+  writes_.FailWaiting(error);
+  reads_.FailAll(error);
+}
+
+void ReplicaRequests::RefusePursuedElsewhere() {
+  for (PendingWrite& write : writes_.TakePursuedElsewhere()) {
+    write.Answer({.error = NoLeader(), .result = {}});
+  }
+  for (PendingRead& read : reads_.TakePursuedElsewhere()) {
+    read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
+  }
+}
+
+void ReplicaRequests::ArmDeadlineTimer() {
   std::optional<MonoTime> earliest = writes_.EarliestDeadline();
   if (const auto reads = reads_.EarliestDeadline(); reads.has_value()) {
     earliest = std::min(earliest.value_or(*reads), *reads);
@@ -277,14 +318,37 @@ void Replica::ArmDeadlineTimer() {
   if (deadline_armed_for_.has_value() && *deadline_armed_for_ <= *earliest) return;
   context_.env.executor.Cancel(deadline_timer_);
   deadline_armed_for_ = earliest;
-  deadline_timer_ = context_.env.executor.PostAt(*earliest, Alive([this] { OnDeadline(); }));
+  deadline_timer_ =
+      context_.env.executor.PostAt(*earliest, shared_.Alive([this] { OnDeadline(); }));
 }
 
-void Replica::OnDeadline() {
+void ReplicaRequests::OnDeadline() {
   deadline_armed_for_.reset();
-  writes_.Expire(Now(), WhyWaiting());
-  reads_.Expire(Now(), WhyWaiting());
-  RequestTurn();
+  writes_.Expire(shared_.Now(), WhyWaiting());
+  reads_.Expire(shared_.Now(), WhyWaiting());
+  shared_.RequestTurn();
+}
+
+// Returns the reason that a caller gets at its deadline.
+std::string_view ReplicaRequests::WhyWaiting() const {
+  if (shared_.HasLeader() || shared_.IsLeader()) return {};
+  return "no majority of the nodes that have the data could be reached, or they were electing a "
+         "leader";
+}
+
+void ReplicaRequests::CountServed(LoadMeter::SlotOf slot_of) {
+  load_.Count();
+  if (!shared_.IsLeader()) return;
+  meter_.Count([&]() -> std::optional<sharding::Slot> {
+    const std::optional<sharding::Slot> slot = slot_of();
+    // A misrouted request says nothing about where to cut this shard.
+    return slot.has_value() && shared_.applied.descriptor.arc.Contains(*slot) ? slot : std::nullopt;
+  });
+}
+
+Office ReplicaRequests::CurrentOffice() const {
+  return {.term = shared_.IsLeader() ? shared_.core.term() : Term(),
+          .shard_version = shared_.applied.descriptor.version};
 }
 
 }  // namespace flotilla::node

@@ -5,36 +5,47 @@
 
 #include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/replica/replica.h"
 #include "node/replica/replica_context.h"
+#include "node/state/replica_state.h"
+#include "raft/raft_core.h"
 #include "sharding/shard_descriptor.h"
 
 namespace flotilla::node {
 
-// What the log recovered, with the applied state that belongs to it. Blocking, at start only.
-// kDataLoss when the replica must not run: it is repaired from its peers, never guessed. Other
-// errors have cost nothing (MayPass).
+// All that is known of a replica when it begins to run.
+struct ReplicaStart {
+  raft::InitialState raft;
+  Generation generation;
+  ReplicaState state;  // empty: it waits for its first snapshot
+  std::string engine_note;
+  uint64_t seed = 0;
+};
+
+// Opens a group that the log recovered, with its applied state. Blocking, at start only. kDataLoss
+// means that the replica must stay stopped and be repaired from its peers. Other errors lose no
+// data (see MayPass).
 absl::StatusOr<ReplicaStart> OpenRecovered(const storage::RecoveredGroup& group,
                                            ReplicaContext& context);
 
-// The two halves of it. The applied state is that of a log with entries up to `last`; blocking.
+// The two halves of OpenRecovered. This one blocks; `last` is the log's last index.
 absl::StatusOr<ReplicaState> OpenAppliedState(const storage::RecoveredGroup& group, LogIndex last,
                                               ReplicaContext& context);
 // `state` is empty for a replica that waits for its first snapshot.
 ReplicaStart StartFrom(const storage::RecoveredGroup& group, ReplicaState state, NodeId node);
 
-// Whether what kept a replica from running may be over when it is tried again. Damage never is, and
-// a newer format waits for a newer build.
+// Whether the error that stopped a replica may be transient. Corruption is permanent, and a newer
+// format needs a newer build.
 bool MayPass(const absl::Status& why);
 
 // Equal arcs for the groups that a new cluster begins with; shard ids count from 1.
 std::vector<sharding::ShardDescriptor> FoundingShards(uint32_t count);
 
-// Who begins a group. A shard: as many founders as the plan says, each shard from the next one on.
-// The directory: the first three. A group that came later: nobody.
+// A group's initial members. A shard gets as many founders as the plan says, each shard starting
+// one founder further on. The directory gets the first three. A group created later gets none.
 struct FoundingGroup {
   std::vector<NodeAddress> members;  // ascending by node, and so are their replica ids
   NodeId first_leader;               // campaigns at once: nobody has to time out
@@ -50,7 +61,7 @@ using ReplicaStarted = std::function<void(absl::StatusOr<ReplicaStart>)>;
 std::shared_ptr<void> FoundReplica(const sharding::ShardDescriptor& descriptor,
                                    ReplicaContext& context, ReplicaStarted done);
 
-// Names a replica's first state in the log, which makes it one.
+// Records a replica's first state in the log. The replica exists from then on.
 void NameInLog(ReplicaStart start, ReplicaContext& context, ReplicaStarted done);
 
 // A replica without state: it may vote, and waits for a snapshot. Named in the log before it runs,

@@ -3,7 +3,8 @@
 #ifndef FLOTILLA_NODE_REPLICA_SNAPSHOT_LIMITS_H_
 #define FLOTILLA_NODE_REPLICA_SNAPSHOT_LIMITS_H_
 
-#include "node/node.h"
+#include "node/api/environment.h"
+#include "node/api/options.h"
 #include "node/replica/byte_rate.h"
 #include "node/replica/transfer_slots.h"
 

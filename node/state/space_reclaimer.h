@@ -1,5 +1,5 @@
 // Gives back the space of what was deleted. After a split half the rows in the tables of each half
-// are the other's; sweeps delete them (replica_split.cc), but an engine drops them from its tables
+// are the other's; sweeps delete them (shard_splitter.h), but an engine drops them from its tables
 // only where something else is written. Until then the shard takes twice its space, is sent to
 // others as large as that, and scans pass over all of it.
 //

@@ -19,6 +19,7 @@
 #include "raft/member/member_state.h"
 #include "raft/messages.h"
 #include "raft/raft_core.h"
+#include "raft/roles/peer_sender.h"
 #include "raft/roles/progress.h"
 #include "raft/roles/read_queue.h"
 #include "raft/types.h"
@@ -88,14 +89,7 @@ class Leader {
   absl::Status CheckMayPropose(size_t bytes) const;
 
   // leader_replication.cc
-  void FlushPeer(Peer& peer);
-  bool SendAppends(Progress& progress);
-  bool SendAppend(Progress& progress);
-  bool SendEmptyAppend(Progress& progress);
-  bool SendEntries(Progress& progress, Term prev_term);
-  void RequestSnapshot(Progress& progress);
-  bool NeedsHeartbeat(const Progress& progress) const;
-  void SendHeartbeat(Progress& progress);
+  PeerSender SenderTo(Peer& peer);
   void AnnounceCommit(Progress& progress);
   void OnAccepted(Peer& peer, LogIndex index);
   void OnRejected(Progress& progress, const AppendResponse& response);

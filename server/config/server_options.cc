@@ -40,7 +40,7 @@ std::array<Port, 3> PortsOf(const ServerOptions& options) {
           Port{"http", options.listen_http, options.advertise_http}};
 }
 
-absl::Status ValidateDoors(const ServerOptions& options) {
+absl::Status ValidatePorts(const ServerOptions& options) {
   for (const Port& port : PortsOf(options)) {
     if (!IsLoopback(port.listen) && !options.insecure) {
       return absl::InvalidArgumentError(absl::StrCat(
@@ -141,7 +141,7 @@ bool IsLoopback(const Address& address) {
 
 absl::Status Validate(const ServerOptions& options) {
   FLOTILLA_RETURN_IF_ERROR(ValidateCluster(options));
-  FLOTILLA_RETURN_IF_ERROR(ValidateDoors(options));
+  FLOTILLA_RETURN_IF_ERROR(ValidatePorts(options));
   return ValidateLimits(options);
 }
 

@@ -110,7 +110,7 @@ MUTANTS = [
         name="unknown_reported_as_not_applied",
         wrong="Who waits for a write when leadership is lost hears that it did not happen.",
         changes=(
-            Change("node/replica/replica.cc",
+            Change("node/replica/replica_requests.cc",
                    "  writes_.FailProposed(LeadershipLost(Outcome::kUnknown));\n",
                    "  writes_.FailProposed(LeadershipLost(Outcome::kNotApplied));\n"),
         ),

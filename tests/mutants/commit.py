@@ -21,10 +21,12 @@ MUTANTS = [
         name="heartbeat_commits_what_was_not_compared",
         wrong="A heartbeat carries the whole commit, and a follower takes it for its own log.",
         changes=(
-            Change("raft/roles/leader_replication.cc",
-                   "  const LogIndex commit = std::min(state_.log().commit(), progress.match());\n"
+            Change("raft/roles/peer_sender.cc",
+                   "  const LogIndex commit = std::min(state_.log().commit(), "
+                   "progress_.match());\n"
                    "  state_.Send(",
-                   "  const LogIndex commit = state_.log().commit();\n  state_.Send("),
+                   "  const LogIndex commit = state_.log().commit();\n"
+                   "  state_.Send("),
             Change("raft/roles/follower.cc",
                    "  if (heartbeat.commit > state_.log().last_index()) {\n"
                    "    state_.outputs.data_loss = \"the log lacks entries that this replica has "

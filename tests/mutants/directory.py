@@ -30,14 +30,15 @@ MUTANTS = [
         name="clients_reach_the_directory",
         wrong="A key that hashes anywhere is looked for in the directory's shard.",
         changes=(
-            Change("node/node_requests.cc",
+            Change("node/replica_table.cc",
                    "if (shard == kv::kDirectoryShard || own.shard.is_none()) continue;\n"
                    "    if (own.arc.Contains(slot)) return replica.get();\n",
                    "if (own.shard.is_none()) continue;\n"
                    "    if (own.arc.Contains(slot)) {\n"
-                   "      const auto last = replicas_.rbegin();\n"
+                   "      const auto last = running_.rbegin();\n"
                    "      if (last->first == kv::kDirectoryShard) return last->second.get();\n"
-                   "      return replica.get();\n    }\n"),
+                   "      return replica.get();\n"
+                   "    }\n"),
         ),
         expected=("not linearizable", "versions", "nodes do not catch up", "directory")),
     Mutant(

@@ -15,7 +15,7 @@ MUTANTS = [
         name="removed_replica_left",
         wrong="The state of a replica that was removed stays on the disk.",
         changes=(
-            Change("node/node_replicas.cc",
+            Change("node/replica_table.cc",
                    "if (!alive.expired()) RemoveStates(shard, generations);",
                    "if (alive.expired()) RemoveStates(shard, generations);"),
         ),

@@ -107,18 +107,21 @@ MUTANTS = [
         wrong="A request that cannot be served is not answered at its deadline.",
         changes=(
             Change("node/replica/replica_requests.cc",
-                   "  writes_.Expire(Now(), WhyWaiting());\n"
-                   "  reads_.Expire(Now(), WhyWaiting());\n", ""),
+                   "  writes_.Expire(shared_.Now(), WhyWaiting());\n"
+                   "  reads_.Expire(shared_.Now(), WhyWaiting());\n",
+                   ""),
         ),
         expected=("liveness", "has no answer by his deadline")),
     Mutant(
         name="silent_during_a_snapshot",
         wrong="A peer that is sent a snapshot gets no heartbeats.",
         changes=(
-            Change("raft/roles/leader_replication.cc",
-                   "  if (NeedsHeartbeat(progress)) SendHeartbeat(progress);\n",
-                   "  if (progress.state() != Progress::State::kSnapshot && "
-                   "NeedsHeartbeat(progress)) {\n    SendHeartbeat(progress);\n  }\n"),
+            Change("raft/roles/peer_sender.cc",
+                   "  if (NeedsHeartbeat()) SendHeartbeat();\n",
+                   "  if (progress_.state() != Progress::State::kSnapshot && "
+                   "NeedsHeartbeat()) {\n"
+                   "    SendHeartbeat();\n"
+                   "  }\n"),
         ),
         expected=("liveness",),
         worlds=("cluster", "raft")),
@@ -137,17 +140,17 @@ MUTANTS = [
         wrong="A replica that lost its log is never replaced.",
         changes=(
             Change("node/replica/replica_membership.cc",
-                   "    repairs_.Requested(request.failed, Now());\n",
-                   "    RequestTurn();\n"),
+                   "    repairs_.Requested(request.failed, shared_.Now());\n",
+                   "    shared_.RequestTurn();\n"),
         ),
         expected=("liveness",)),
     Mutant(
         name="failed_engine_not_opened_again",
         wrong="A replica whose engine failed once does not begin again.",
         changes=(
-            Change("node/node_replicas.cc",
-                   "    if (!MayPass(failed.why) || env_.clock.Now() < failed.retry_at) "
-                   "continue;\n",
+            Change("node/replica_table.cc",
+                   "    if (!MayPass(failed.why) || context_.env.clock.Now() < "
+                   "failed.retry_at) continue;\n",
                    "    continue;\n"),
         ),
         expected=("liveness",)),

@@ -90,10 +90,10 @@ MUTANTS = [
         name="wiped_node_taken_back",
         wrong="A node whose disk was wiped takes up the membership that it had before.",
         changes=(
-            Change("node/node_replicas.cc",
-                   "  } else if (answer.incarnation != folder_->identity().incarnation) {",
+            Change("node/replica_table_members.cc",
+                   "  } else if (answer.incarnation != context_.folder.identity().incarnation) {",
                    "  } else if (answer.incarnation.is_none()) {"),
-            Change("node/node_replicas.cc",
+            Change("node/replica_table_members.cc",
                    "  if (replica.value() <= FoundersOf(shard, identity).members.size()) "
                    "return false;\n",
                    "  (void)identity;\n"),

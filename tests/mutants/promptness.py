@@ -16,9 +16,10 @@ MUTANTS = [
         name="reads_wait_for_the_next_leader",
         wrong="A read that came before its leader could confirm it waits until another one leads.",
         changes=(
-            Change("node/replica/replica.cc",
-                   "  meter_.Tick(Now(), CurrentOffice());\n  reads_wait_for_tick_ = false;\n",
-                   "  meter_.Tick(Now(), CurrentOffice());\n"),
+            Change("node/replica/replica_requests.cc",
+                   "  meter_.Tick(shared_.Now(), CurrentOffice());\n"
+                   "  reads_wait_for_tick_ = false;\n",
+                   "  meter_.Tick(shared_.Now(), CurrentOffice());\n"),
         ),
         expected=("promptness", "liveness")),
     Mutant(

@@ -37,7 +37,7 @@ MUTANTS = [
         name="state_gone_before_the_tombstone",
         wrong="The state of a removed replica is deleted before the log says that it was removed.",
         changes=(
-            Change("node/node_replicas.cc",
+            Change("node/replica_table.cc",
                    "  const ReplicaId lowest(replica.value() + 1);\n",
                    "  RemoveStates(shard, generations);\n"
                    "  const ReplicaId lowest(replica.value() + 1);\n"),

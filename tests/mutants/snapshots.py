@@ -33,10 +33,11 @@ MUTANTS = [
         wrong="A snapshot is live, and the old state gone, before the log names it.",
         changes=(
             Change("node/replica/replica_install.cc",
-                   "  context_.log.Enqueue(shard_, std::move(record),\n"
-                   "                      Alive([this, replaced = generation_] "
-                   "{ OnSnapshotDurable(replaced); }));\n",
-                   "  context_.log.Enqueue(shard_, std::move(record), [] {});\n"
+                   "  context_.log.Enqueue(\n"
+                   "      shared_.shard, std::move(record),\n"
+                   "      shared_.Alive([this, replaced = generation_] { "
+                   "OnSnapshotDurable(replaced); }));\n",
+                   "  context_.log.Enqueue(shared_.shard, std::move(record), [] {});\n"
                    "  OnSnapshotDurable(generation_);\n"),
         ),
         expected=("persistence", "the replica stopped itself", "CHECK failed")),
@@ -55,9 +56,9 @@ MUTANTS = [
         name="log_forgotten_before_state_durable",
         wrong="The log forgets entries that the engine has applied, but not made durable.",
         changes=(
-            Change("node/replica/replica_storage.cc",
+            Change("node/replica/log_trimmer.cc",
                    "LogIndex upto = std::min(durable_.index, SpareableByPeers());",
-                   "LogIndex upto = std::min(applied_.index, SpareableByPeers());"),
+                   "LogIndex upto = std::min(shared_.applied.index, SpareableByPeers());"),
         ),
         expected=("the replica stopped itself", "liveness")),
     Mutant(
@@ -78,20 +79,21 @@ MUTANTS = [
         wrong="A snapshot becomes live while entries are still being written and applied.",
         changes=(
             Change("node/replica/replica.cc",
-                   "  if (install_.has_value() && !installing_ && quiet) BeginInstall();",
+                   "  if (shared_.install.has_value() && !shared_.installing && quiet) "
+                   "BeginInstall();",
                    "  (void)quiet;\n"
-                   "  if (install_.has_value() && !installing_) BeginInstall();"),
+                   "  if (shared_.install.has_value() && !shared_.installing) BeginInstall();"),
         ),
         expected=("CHECK failed", "goes back", "the states of machines")),
     Mutant(
         name="log_never_forgotten",
         wrong="The log is never compacted.",
         changes=(
-            Change("node/replica/replica_storage.cc",
+            Change("node/replica/log_trimmer.cc",
                    "  if (upto >= compacted_ + context_.options.compact_log_entries) "
                    "Compact(upto);\n",
                    "  if (upto < compacted_) Compact(upto);\n"),
-            Change("node/replica/replica_storage.cc",
+            Change("node/replica/log_trimmer.cc",
                    "  if (compacted_ < upto) {\n",
                    "  if (upto < compacted_) {\n"),
         ),

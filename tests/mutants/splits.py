@@ -50,26 +50,28 @@ MUTANTS = [
         name="child_log_begins_late",
         wrong="A child's log begins one entry behind its state.",
         changes=(
-            Change("node/replica/replica_split.cc",
-                   "  start.raft.snapshot = applied_.Meta();\n",
-                   "  start.raft.snapshot = applied_.Meta();\n  ++start.raft.snapshot.index;\n"),
+            Change("node/replica/shard_splitter.cc",
+                   "  start.raft.snapshot = shared_.applied.Meta();\n",
+                   "  start.raft.snapshot = shared_.applied.Meta();\n"
+                   "  ++start.raft.snapshot.index;\n"),
         ),
         expected=("CHECK failed", "stopped itself", "does not start")),
     Mutant(
         name="child_led_by_whoever_leads_the_parent",
         wrong="A leader elected since the split leads the child in the term of the one before.",
         changes=(
-            Change("node/replica/replica_split.cc",
-                   "  if (core_.term() == applied_.term) {\n",
-                   "  if (core_.term() >= applied_.term) {\n"),
+            Change("node/replica/shard_splitter.cc",
+                   "  if (shared_.core.term() == shared_.applied.term) {\n",
+                   "  if (shared_.core.term() >= shared_.applied.term) {\n"),
         ),
         expected=("leads in term",)),
     Mutant(
         name="child_copied_before_the_flush",
         wrong="The copy that becomes the child's state lacks what was not flushed.",
         changes=(
-            Change("node/replica/replica_split.cc",
-                   "  if (!flushed) return;\n", "  (void)flushed;\n"),
+            Change("node/replica/shard_splitter.cc",
+                   "  if (!flushed) return;\n",
+                   "  (void)flushed;\n"),
         ),
         expected=("stopped itself", "the states of machines")),
     Mutant(
@@ -84,24 +86,27 @@ MUTANTS = [
         name="draft_of_what_was_flushed_before",
         wrong="The draft of a child lacks what was applied and not flushed when it was begun.",
         changes=(
-            Change("node/replica/replica_split.cc",
-                   "  if (EnsureFlushed(*upto)) child_.Flushed();\n", "  child_.Flushed();\n"),
+            Change("node/replica/shard_splitter.cc",
+                   "  if (trimmer_.EnsureFlushed(*upto)) child_.Flushed();\n",
+                   "  child_.Flushed();\n"),
         ),
         expected=("CHECK failed",)),
     Mutant(
         name="child_made_twice",
         wrong="A replica that began empty is replaced by the one that its parent's replica makes.",
         changes=(
-            Change("node/replica/replica.h",
-                   "    return applied_.index > index || "
-                   "(applied_.index == index && !OwesChild());\n",
-                   "    return applied_.index >= index;\n"),
-            Change("node/replica/replica_split.cc",
-                   "         !context_.is_settled(applied_.last_split->child.shard, "
-                   "self_.replica);\n",
-                   "         (making_child_ || !context_.is_settled("
-                   "applied_.last_split->child.shard, self_.replica));\n"),
-            Change("node/node_replicas.cc",
+            Change("node/replica/shard_splitter.cc",
+                   "  return shared_.applied.index > index || (shared_.applied.index == "
+                   "index && !OwesChild());\n",
+                   "    return shared_.applied.index >= index;\n"),
+            Change("node/replica/shard_splitter.cc",
+                   "         "
+                   "!context_.is_settled(shared_.applied.last_split->child.shard, "
+                   "shared_.self.replica);\n",
+                   "         (making_child_ || "
+                   "!context_.is_settled(shared_.applied.last_split->child.shard, "
+                   "shared_.self.replica));\n"),
+            Change("node/replica_table.cc",
                    "  if (IsSettled(child, start.raft.self.replica) || "
                    "!starting_.emplace(child, nullptr).second) {\n",
                    "  if (!starting_.emplace(child, nullptr).second) {\n"),

@@ -8,18 +8,17 @@ MUTANTS = [
         wrong="A node that stops hands nothing over, and its shards wait for an election.",
         changes=(
             Change("node/node_impl.cc",
-                   "  for (const auto& [shard, replica] : replicas_) "
-                   "replica->GiveUpLeadership();\n",
-                   ""),
+                   "replica->membership().GiveUpLeadership();",
+                   "(void)replica;"),
         ),
         expected=("promptness",)),
     Mutant(
         name="requests_dropped_at_a_stop",
         wrong="Who still waits when a node's time to stop is over never hears of it.",
         changes=(
-            Change("node/node_impl.cc",
-                   "  for (const auto& [shard, replica] : replicas_) "
-                   "replica->FailAll(ShuttingDown());\n", ""),
+            Change("node/replica_table.cc",
+                   "  for (const auto& [shard, replica] : running_) replica->FailAll(error);\n",
+                   "  (void)error;\n"),
         ),
         expected=("has stopped and owes",)),
     Mutant(
@@ -27,7 +26,7 @@ MUTANTS = [
         wrong="A write that was proposed is reported as one that did not happen when its node "
               "stops.",
         changes=(
-            Change("node/replica/replica.cc",
+            Change("node/replica/replica_requests.cc",
                    "  unknown.outcome = Outcome::kUnknown;\n",
                    "  unknown.outcome = Outcome::kNotApplied;\n"),
         ),

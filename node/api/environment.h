@@ -1,0 +1,41 @@
+// The ports through which a node reaches the world. The server and the simulator provide them.
+#ifndef FLOTILLA_NODE_API_ENVIRONMENT_H_
+#define FLOTILLA_NODE_API_ENVIRONMENT_H_
+
+#include <cstdint>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "base/clock.h"
+#include "base/disk.h"
+#include "base/executor.h"
+#include "base/logger.h"
+#include "base/metrics.h"
+#include "node/api/authorizer.h"
+#include "node/api/peer_transport.h"
+#include "node/api/stage_observer.h"
+#include "storage/engine.h"
+
+namespace flotilla::node {
+
+// Outlives the node.
+struct NodeEnvironment {
+  Clock& clock;
+  Executor& executor;
+  SequenceSource& sequences;
+  Disk& disk;
+  storage::EngineSource& engines;
+  PeerTransport& transport;
+  Logger& logger;
+  Authorizer& authorizer;
+  StageObserver* stages = nullptr;     // null: nothing is measured
+  MetricsRegistry* metrics = nullptr;  // null: nobody will look
+  uint64_t seed = 0;                   // for jitter, and for drawing cluster and incarnation ids
+  // The node can no longer keep its promises (a failed sync, a full stop): the server logs it and
+  // aborts the process, the simulator kills the node. Called at most once.
+  absl::AnyInvocable<void(absl::Status)> on_fatal;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_API_ENVIRONMENT_H_

@@ -1,0 +1,96 @@
+// The settings of a node.
+#ifndef FLOTILLA_NODE_API_OPTIONS_H_
+#define FLOTILLA_NODE_API_OPTIONS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "kv/command.h"
+#include "kv/state_machine.h"
+#include "raft/raft_core.h"
+#include "storage/log.h"
+
+namespace flotilla::node {
+
+struct NodeOptions {
+  NodeId node;
+  std::string data_folder;
+  std::vector<std::string> join;  // peer addresses, our own may be among them
+  uint32_t initial_nodes = 1;
+  std::string advertise_peer;
+  std::string advertise_client;
+  // Nodes of one zone fail together. Empty: a zone of its own.
+  std::string zone;
+  // Capacity, relative to other nodes; with 0 it is given no replicas.
+  uint32_t weight = 1;
+
+  // Groups of a new cluster; each owns an equal arc.
+  uint32_t initial_shards = 1;
+
+  raft::RaftOptions raft;
+  Duration tick = std::chrono::milliseconds(50);
+
+  // Every shard has this many replicas, or an odd number where nodes are fewer. 0: one on every
+  // founder.
+  uint32_t replicas = 0;
+  // Whether this node, when it leads the directory, moves replicas and leaders and splits shards.
+  bool balance = false;
+  // A node's replicas are replaced when it has been silent for so long.
+  Duration dead_after = std::chrono::minutes(10);
+  // A node that left, holds nothing and has been silent for so long is forgotten.
+  Duration gone_after = std::chrono::seconds(15);
+  // A replica keeps this many bytes of applied entries while it drafts a split's child. Beyond
+  // that, and always with 0, it makes the child at the split.
+  uint64_t child_draft_bytes = 16 << 20;
+  // A shard above either limit is split, up to `max_shards` shards. 0 turns a limit off.
+  uint64_t split_bytes = 0;
+  uint64_t split_load = 0;
+  uint32_t max_shards = 4096;
+  // The balancer averages load over one span before it splits a shard, and over several before it
+  // moves leaders. It ignores loads below `least_load` requests per second.
+  Duration load_span = std::chrono::seconds(30);
+  uint64_t least_load = 50;
+
+  storage::LogOptions log;  // folder, node and incarnation are filled in by the node
+  kv::Limits limits;
+  kv::SessionLimits session_limits;
+
+  // Requests accepted and not yet answered, all shards and forwarded ones together. The bytes are
+  // of commands and keys.
+  size_t max_pending_requests = 100'000;
+  size_t max_pending_bytes = 256 << 20;
+  // Client commands in one log entry.
+  size_t max_entry_bytes = 1 << 20;
+  // While more than a few writes are in flight, entries are proposed no more often than this:
+  // larger batches, fewer syncs. A lone caller never waits for it.
+  Duration round_spacing = std::chrono::microseconds(500);
+  // A flush of the engine is asked for when the log beyond its durable index holds more than this.
+  uint64_t flush_log_bytes = 64 << 20;
+  uint64_t flush_log_entries = 200'000;
+  // A replica to which nothing was written for so long gives the memory back that its entries took:
+  // those in the log's cache, and those in its engine if they are worth a flush.
+  Duration rest_after = std::chrono::seconds(10);
+  uint64_t rest_flush_bytes = 1 << 20;
+  // The log of a group is compacted when at least this many entries can go at once.
+  uint64_t compact_log_entries = 10'000;
+  // With less free than this, writes that need space are refused, and the balancer gives this
+  // node's leaderships to others that have some: what is committed, and what the engines have in
+  // memory, must still find room. Writes go on by themselves when space returns.
+  uint64_t disk_reserve_bytes = 64 << 20;
+  size_t snapshot_chunk_bytes = 256 << 10;
+  size_t snapshot_window_chunks = 8;
+  // All snapshots that this node sends share this rate. 0: no limit.
+  uint64_t snapshot_bytes_per_second = 128 << 20;
+  // Snapshots under way at once; others wait for them. 0: no limit.
+  size_t snapshot_max_sends = 2;
+  size_t snapshot_max_receives = 2;
+  // Both sides keep an interrupted snapshot this long, so that it can be resumed.
+  Duration snapshot_keep = std::chrono::minutes(1);
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_API_OPTIONS_H_

@@ -1,0 +1,87 @@
+// What a node says of itself, its replicas and the directory.
+#ifndef FLOTILLA_NODE_API_STATUS_H_
+#define FLOTILLA_NODE_API_STATUS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/operation_record.h"
+#include "node/api/peer_transport.h"
+#include "node/api/transfer_meter.h"
+#include "raft/raft_core.h"
+#include "sharding/node_record.h"
+#include "storage/log.h"
+
+namespace flotilla::node {
+
+enum class NodePhase : uint8_t {
+  kStarting,  // reading the disk
+  kJoining,   // looking for its cluster
+  kServing,
+  kStopping,
+  kFailed,
+};
+std::string_view ToString(NodePhase phase);
+
+// For `cluster status`, /readyz, metrics and the simulator's invariants.
+struct ReplicaStatus {
+  ShardId shard;
+  uint64_t shard_version = 0;
+  sharding::Arc arc;
+  raft::RaftStatus raft;
+  LogIndex engine_durable;
+  uint64_t engine_bytes = 0;
+  uint64_t pending_writes = 0;
+  uint64_t pending_reads = 0;
+  double requests_per_second = 0;  // served by this replica, over the last seconds
+  bool failed = false;
+  std::string failure;
+};
+// The directory of nodes and shards, as this node knows it.
+struct DirectoryStatus {
+  // Its replica here, where there is one.
+  std::optional<ReplicaStatus> replica;
+  NodeId leader;  // none when unknown
+  uint64_t map_version = 0;
+  uint32_t replicas_wanted = 0;
+  std::vector<sharding::NodeRecord> nodes;
+  // Only the directory's leader fills `heard` and `under_way`. A node's silence counts from its
+  // last report, or from the beginning of this leadership.
+  struct Heard {
+    NodeId node;
+    Duration ago{0};
+  };
+  std::vector<Heard> heard;
+  struct StepUnderWay {
+    std::string step;  // "move shard 3 from node 1 to node 4"
+    ShardId shard;
+    Duration since{0};
+    kv::OperationId operation;  // none: it leaves no record
+    TransferMeter::Reading progress;
+  };
+  std::vector<StepUnderWay> under_way;
+};
+// A piece of long work on the cluster, and while it runs how far it is.
+struct OperationStatus {
+  kv::OperationRecord record;
+  Duration since{0};  // how long it has run, or ran
+  TransferMeter::Reading progress;
+};
+struct NodeStatus {
+  NodeAddress self;
+  ClusterId cluster;
+  NodePhase phase = NodePhase::kStarting;
+  std::string detail;  // what it waits for, in words
+  std::vector<NodeAddress> peers;
+  std::vector<NodeId> connected;
+  std::vector<ReplicaStatus> replicas;  // of shards
+  DirectoryStatus directory;
+  storage::LogStatus log;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_API_STATUS_H_

@@ -1,0 +1,83 @@
+// This node's part in the directory of nodes and shards. It reports to the directory's leader and
+// obeys it. While it leads the directory itself, it runs the balancer and answers for the cluster.
+#ifndef FLOTILLA_NODE_CLUSTER_DIRECTORY_H_
+#define FLOTILLA_NODE_CLUSTER_DIRECTORY_H_
+
+#include <functional>
+#include <vector>
+
+#include "node/api/plan_preview.h"
+#include "node/api/status.h"
+#include "node/peer_table.h"
+#include "node/placement/balancer.h"
+#include "node/placement/directory_keeper.h"
+#include "node/placement/directory_reporter.h"
+#include "node/replica_table.h"
+
+namespace flotilla::node {
+
+class ClusterDirectory {
+ public:
+  // Plans that are only shown are made on `preview`, which must end before this object does.
+  ClusterDirectory(ReplicaContext& context, const ReplicaTable& replicas, const PeerTable& peers,
+                   DirectoryReporter& reporter, Sequence& preview);
+
+  void Tick();
+  void SendReport(NodeId to, const DirectoryReport& report);
+  void OnReport(NodeId from, DirectoryReport report);
+  void OnUpdate(NodeId from, const DirectoryUpdate& update);
+  void Obey(const ShardOrder& order);
+
+  DirectoryStatus Status() const;
+  // Whether this node has ever heard of a shard with this id.
+  bool IsTaken(ShardId shard) const;
+
+  // Operators ask for these; node.h has the contracts (cluster_directory_operations.cc).
+  void SetNodeDuty(NodeId node, sharding::NodeDuty duty,
+                   absl::AnyInvocable<void(absl::Status)> done);
+  absl::StatusOr<std::vector<OperationStatus>> Operations() const;
+  void BeginOperation(const sharding::Step& step,
+                      absl::AnyInvocable<void(absl::StatusOr<kv::OperationId>)> done);
+  void CancelOperation(kv::OperationId operation, absl::AnyInvocable<void(absl::Status)> done);
+  void PlanChanges(const std::vector<DutyChange>& changes,
+                   absl::AnyInvocable<void(absl::StatusOr<PlanPreview>)> done);
+
+ private:
+  // Returns null unless a working replica of the directory is here.
+  Replica* DirectoryReplica() const;
+  NodeId DirectoryLeader() const;
+  absl::Status NotTheDirectorysLeader() const;
+  uint32_t ReplicasWanted() const;
+  DirectoryReport MakeReport() const;
+
+  void TickBalancer();
+  // `directory` is the one that this node leads, or a variant of it for a preview.
+  ClusterReports Reports(const kv::Directory& directory) const;
+  // Adds the directory's own shard, and requires a DirectoryReplica.
+  ClusterReports ReportsForBalancer(const kv::Directory& directory) const;
+
+  // The keeper's port.
+  void ReadDirectory(kv::ScanPage page, ReadDone done);
+  void WriteDirectory(kv::Operation operation, WriteDone done);
+  void Tell(NodeId to, const DirectoryUpdate& update);
+
+  // The balancer's port.
+  void SendOrder(NodeId leader, const ShardOrder& order);
+  void RecordOperations(kv::OperationNews news, std::function<void(bool ok)> done);
+  void ForgetNode(NodeId node);
+
+  ReplicaContext& context_;
+  const ReplicaTable& replicas_;
+  const PeerTable& peers_;
+  DirectoryReporter& reporter_;
+  // These two are at work only while this node leads the directory.
+  DirectoryKeeper keeper_;
+  Balancer balancer_;
+  Sequence& preview_;
+  // A plan is being made on `preview_`.
+  bool previewing_ = false;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_CLUSTER_DIRECTORY_H_

@@ -1,0 +1,122 @@
+// What a node hears from its peers: handshakes, connections and messages.
+#include <utility>
+
+#include "base/status_macros.h"
+#include "node/node_impl.h"
+#include "node/peer/address_codec.h"
+
+namespace flotilla::node {
+
+void NodeImpl::OnJoined() {
+  if (phase_ == NodePhase::kStopping || phase_ == NodePhase::kFailed) return;
+  phase_ = NodePhase::kServing;
+  for (const auto& [node, address] : peers_->addresses()) {
+    env_.transport.SetPeer(node, address.peer_address);
+  }
+  replicas_->FoundMissing();
+}
+
+void NodeImpl::OnJoinFailed(absl::Status status) { Fatal(std::move(status)); }
+
+void NodeImpl::OnPeerAddress(const NodeAddress& peer) {
+  peers_->OnAddress(peer);
+  if (join_->joined()) env_.transport.SetPeer(peer.node, peer.peer_address);
+}
+
+absl::StatusOr<std::string> NodeImpl::OnExchange(std::string_view bytes) {
+  FLOTILLA_ASSIGN_OR_RETURN(const Hello hello, DecodeHello(bytes));
+  FLOTILLA_ASSIGN_OR_RETURN(const Hello reply, join_->OnExchange(hello));
+  return EncodeHello(reply);
+}
+
+absl::StatusOr<NodeId> NodeImpl::OnHandshake(std::string_view bytes) {
+  FLOTILLA_ASSIGN_OR_RETURN(const Hello hello, DecodeHello(bytes));
+  // The exchange records the peer's address, and fails when CheckPeer does.
+  FLOTILLA_RETURN_IF_ERROR(join_->OnExchange(hello).status());
+  if (!join_->joined() || hello.cluster != folder_->identity().cluster) {
+    return absl::FailedPreconditionError("the two nodes are not of one cluster yet");
+  }
+  if (peers_->OnCalledBy(hello.self.node)) kept_.Wake();
+  return hello.self.node;
+}
+
+std::string NodeImpl::LocalHello() { return EncodeHello(join_->LocalHello()); }
+
+void NodeImpl::OnPeerConnected(NodeId node) {
+  peers_->OnConnected(node, env_.clock.Now());
+  env_.logger.Info("peer_connected", {{"peer", node}});
+  for (const auto& [shard, replica] : replicas_->running()) replica->OnPeerConnected(node);
+  kept_.Wake();
+}
+
+void NodeImpl::OnPeerLost(NodeId node) {
+  if (peers_->OnLost(node)) env_.logger.Warning("peer_lost", {{"peer", node}});
+  forwarder_.OnPeerLost(node);
+  reporter_->OnPeerLost(node);
+  for (const auto& [shard, replica] : replicas_->running()) replica->OnPeerLost(node);
+}
+
+void NodeImpl::OnPeerMessage(NodeId from, PeerChannel, std::string_view bytes) {
+  if (phase_ == NodePhase::kFailed) return;
+  const absl::Status read =
+      ReadEnvelope(bytes, env_.clock.Now(), [&](PeerItem item) { Deliver(from, std::move(item)); });
+  if (!read.ok()) {
+    env_.logger.Error("peer_message_refused",
+                      {{"peer", from}, {"error", std::string(StdView(read.message()))}});
+  }
+}
+
+void NodeImpl::Deliver(NodeId from, PeerItem item) {
+  if (auto* message = std::get_if<raft::Message>(&item)) {
+    replicas_->DeliverRaft(from, std::move(*message));
+  } else if (auto* write = std::get_if<ForwardedWrite>(&item)) {
+    Write(std::move(write->request), [this, from, id = write->id](WriteReply reply) {
+      context_->Send(from, WriteAnswer{.id = id, .reply = std::move(reply)});
+    });
+  } else if (auto* read = std::get_if<ForwardedRead>(&item)) {
+    Read(std::move(read->request), [this, from, id = read->id](ReadReply reply) {
+      context_->Send(from, ReadAnswer{.id = id, .reply = std::move(reply)});
+    });
+  } else if (auto* written = std::get_if<WriteAnswer>(&item)) {
+    locator_->NoteLeader(written->reply.error);
+    forwarder_.OnAnswer(std::move(*written));
+  } else if (auto* answered = std::get_if<ReadAnswer>(&item)) {
+    locator_->NoteLeader(answered->reply.error);
+    forwarder_.OnAnswer(std::move(*answered));
+  } else if (auto* offer = std::get_if<SnapshotOffer>(&item)) {
+    if (Replica* replica = replicas_->Find(offer->group)) replica->OnSnapshotOffer(*offer);
+  } else if (auto* data = std::get_if<SnapshotData>(&item)) {
+    const ShardId group = data->group;
+    if (Replica* replica = replicas_->Find(group)) replica->OnSnapshotData(std::move(*data));
+  } else if (auto* answer = std::get_if<SnapshotAnswer>(&item)) {
+    if (Replica* replica = replicas_->Find(answer->group)) replica->OnSnapshotAnswer(*answer);
+  } else if (auto* repair = std::get_if<RepairRequest>(&item)) {
+    // A node speaks for its own replica only.
+    Replica* replica = replicas_->Find(repair->group);
+    if (replica != nullptr && repair->failed.node == from) {
+      replica->membership().OnRepairRequest(*repair);
+    }
+  } else if (auto* question = std::get_if<MembershipQuestion>(&item)) {
+    replicas_->OnMembershipQuestion(from, *question);
+  } else if (auto* answered_membership = std::get_if<MembershipAnswer>(&item)) {
+    replicas_->OnMembershipAnswer(*answered_membership);
+  } else if (auto* flush = std::get_if<SplitPreparationRequest>(&item)) {
+    Replica* replica = replicas_->Find(flush->group);
+    if (replica != nullptr && flush->from.node == from) {
+      replica->splitter().OnPreparationRequest(*flush);
+    }
+  } else if (auto* flushed = std::get_if<SplitPreparationAnswer>(&item)) {
+    Replica* replica = replicas_->Find(flushed->group);
+    if (replica != nullptr && flushed->from.node == from) {
+      replica->splitter().OnPreparationAnswer(*flushed);
+    }
+  } else if (auto* report = std::get_if<DirectoryReport>(&item)) {
+    directory_->OnReport(from, std::move(*report));
+  } else if (auto* update = std::get_if<DirectoryUpdate>(&item)) {
+    directory_->OnUpdate(from, *update);
+  } else if (auto* order = std::get_if<ShardOrder>(&item)) {
+    directory_->Obey(*order);
+  }
+}
+
+}  // namespace flotilla::node

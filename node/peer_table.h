@@ -1,0 +1,52 @@
+// The other nodes as this one knows them: from their own handshakes first, else from the directory.
+#ifndef FLOTILLA_NODE_PEER_TABLE_H_
+#define FLOTILLA_NODE_PEER_TABLE_H_
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/api/peer_transport.h"
+#include "node/placement/directory_reporter.h"
+
+namespace flotilla::node {
+
+class PeerTable {
+ public:
+  PeerTable(NodeAddress self, const DirectoryReporter& reporter)
+      : self_(std::move(self)), reporter_(reporter) {}
+
+  void OnAddress(const NodeAddress& peer) { addresses_[peer.node] = peer; }
+  void OnConnected(NodeId node, MonoTime now) { connected_.try_emplace(node, now); }
+  // These two return whether that is news.
+  bool OnLost(NodeId node) { return connected_.erase(node) > 0; }
+  bool OnCalledBy(NodeId node) { return callers_.insert(node).second; }
+
+  const std::map<NodeId, NodeAddress>& addresses() const { return addresses_; }
+  // Says for each connected peer since when it is.
+  const std::map<NodeId, MonoTime>& connected() const { return connected_; }
+  // Whether a request to that node, and its answer, have a way to go.
+  bool CanAsk(NodeId node) const { return connected_.contains(node) && callers_.contains(node); }
+  // Returns none for an unknown node, and while the directory names another disk than the node
+  // does.
+  Incarnation IncarnationOf(NodeId node) const;
+  // Returns an empty address for an unknown node.
+  std::string ClientAddressOf(NodeId node) const;
+
+  // These ask the directory alone.
+  std::vector<std::string> ListedAddresses() const;
+  Incarnation ListedIncarnation(NodeId node) const;
+
+ private:
+  const NodeAddress self_;
+  const DirectoryReporter& reporter_;
+  std::map<NodeId, NodeAddress> addresses_;
+  std::map<NodeId, MonoTime> connected_;
+  // These nodes have connected to this process. Their answers come on that connection.
+  std::set<NodeId> callers_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_PEER_TABLE_H_

@@ -1,0 +1,170 @@
+#include "node/replica/log_trimmer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/status_macros.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// The rest of a shard's log moves to a new segment only below this size, because the move reads it
+// into memory.
+constexpr uint64_t kMovedBytesMax = 4 << 20;
+
+}  // namespace
+
+LogTrimmer::LogTrimmer(ReplicaShared& shared, const SnapshotSender& sender, LogIndex compacted)
+    : shared_(shared), context_(shared.context), sender_(sender), compacted_(compacted) {
+  if (!shared_.applier.has_state()) return;
+  durable_ = shared_.applier.durable();
+  flush_requested_at_ = durable_.index;
+  FLOTILLA_CHECK_GE(shared_.applier.state().index, compacted_);
+}
+
+void LogTrimmer::Tick() {
+  // A peer that held the log may have been given up since the engine last reported.
+  MaybeCompact();
+  ReleaseMemoryIfIdle();
+  ReclaimDeleted();
+}
+
+void LogTrimmer::OnApplied(const Applier::Applied& applied) {
+  memory_released_ = false;
+  deleted_rows_ += applied.deleted_rows;
+  bytes_since_flush_ += applied.log_bytes;
+  MaybeFlush();
+}
+
+void LogTrimmer::OnDurable(storage::DurablePoint point) {
+  durable_ = std::move(point);
+  flush_failed_ = false;
+  MaybeCompact();
+}
+
+void LogTrimmer::OnSnapshotInstalled(LogIndex index) {
+  compacted_ = index;
+  flush_requested_at_ = index;
+  bytes_since_flush_ = 0;
+}
+
+void LogTrimmer::MaybeFlush() {
+  if (IsFlushing()) return;
+  const bool much = bytes_since_flush_ >= context_.options.flush_log_bytes;
+  const bool many = shared_.applied.index >= durable_.index + context_.options.flush_log_entries;
+  if (much || many) RequestFlush();
+}
+
+void LogTrimmer::RequestFlush() {
+  bytes_since_flush_ = 0;
+  flush_requested_at_ = shared_.applied.index;
+  flush_requested_time_ = shared_.Now();
+  shared_.applier.Flush(shared_.Alive([this](const absl::Status& error) {
+    if (!absl::IsResourceExhausted(error) && !shared_.installing) {
+      shared_.fail(Annotate(error, "cannot flush"));
+      return;
+    }
+    // The next entries will ask again.
+    if (!std::exchange(flush_failed_, true)) {
+      context_.env.logger.Warning(
+          "flush_failed",
+          {{"shard", shared_.shard}, {"error", std::string(StdView(error.message()))}});
+    }
+    flush_requested_at_ = durable_.index;
+  }));
+}
+
+// Flushes run one at a time: a second one would wait for the first, and applying with it. A late
+// flush is requested again all the same, because the engine reports a failure only then.
+bool LogTrimmer::EnsureFlushed(LogIndex upto) {
+  constexpr Duration kAskAgain = std::chrono::seconds(1);
+  if (durable_.index >= upto) return true;
+  if (shared_.installing) return false;  // the engine is being replaced
+  if (!IsFlushing() || shared_.Now() >= flush_requested_time_ + kAskAgain) RequestFlush();
+  return false;
+}
+
+LogIndex LogTrimmer::SpareableByPeers() const {
+  const LogIndex hint = shared_.core.CompactionHint();
+  return std::min(hint, sender_.OldestIndex().value_or(hint));
+}
+
+void LogTrimmer::MaybeCompact() {
+  const LogIndex upto = std::min(durable_.index, SpareableByPeers());
+  if (upto >= compacted_ + context_.options.compact_log_entries) Compact(upto);
+}
+
+void LogTrimmer::Compact(LogIndex upto) {
+  upto = std::min(upto, shared_.core.applied());
+  if (compacting_ || shared_.install.has_value() || upto <= compacted_) return;
+  compacting_ = true;
+  storage::CompactRecord record{.meta = shared_.core.MetaAt(upto), .engine_note = durable_.note};
+  context_.log.Enqueue(shared_.shard, std::move(record), shared_.Alive([this, upto] {
+    compacting_ = false;
+    // A snapshot may have gone further meanwhile.
+    if (shared_.installing || upto <= compacted_) return;
+    compacted_ = upto;
+    shared_.core.Compacted(upto);
+    shared_.RequestTurn();
+  }));
+}
+
+// A node has many replicas, of which few are written to at a time: what the others keep for speed
+// would add up to gigabytes.
+void LogTrimmer::ReleaseMemoryIfIdle() {
+  // A load leaves many replicas at the same moment; they flush one after the other.
+  constexpr Duration kBetweenFlushes = std::chrono::milliseconds(200);
+  if (memory_released_ || shared_.applying || shared_.install.has_value() ||
+      !shared_.applier.has_state())
+    return;
+  if (shared_.Now() < shared_.apply_started + context_.options.rest_after) return;
+  if (bytes_since_flush_ >= context_.options.rest_flush_bytes) {
+    if (IsFlushing() || shared_.Now() < context_.next_rest_flush) return;
+    context_.next_rest_flush = shared_.Now() + kBetweenFlushes;
+    RequestFlush();
+  }
+  shared_.core.ForgetApplied();
+  memory_released_ = true;
+}
+
+// Deletes free space only when the engine rewrites its tables. A full disk takes none of the writes
+// that would cause that.
+void LogTrimmer::ReclaimDeleted() {
+  constexpr Duration kMoreMayCome = std::chrono::seconds(1);
+  constexpr Duration kBetween = std::chrono::seconds(10);
+  if (!context_.disk_low) deleted_rows_ = 0;
+  if (deleted_rows_ == 0 || shared_.applying || !shared_.applier.has_state()) return;
+  if (shared_.Now() < std::max(shared_.apply_started + kMoreMayCome, next_reclaim_)) return;
+  deleted_rows_ = 0;
+  next_reclaim_ = shared_.Now() + kBetween;
+  context_.reclaimer.Add(shared_.applier.StateInUse());
+}
+
+// A peer that was sent the state and finds that the log behind it is gone is sent the next state,
+// and so on for ever. But one old entry holds what all shards have written since: so the whole log
+// counts, and it is kept for a peer while it is smaller than the state that would be sent again.
+bool LogTrimmer::IsLogWorthKeeping() const {
+  return !context_.disk_low && context_.log.Status().bytes < shared_.engine_stats.bytes;
+}
+
+void LogTrimmer::ShrinkLog() {
+  if (shared_.install.has_value()) return;
+  // Such a replica has nothing to flush, so its few records move to a new segment.
+  if (shared_.failure.has_value() || !shared_.applier.has_state()) {
+    return context_.log.Rewrite(shared_.shard, [] {});
+  }
+  const LogIndex spareable = IsLogWorthKeeping() ? SpareableByPeers() : shared_.applied.index;
+  EnsureFlushed(spareable);
+  // The log is compacted as far as possible now, because under load the engine is always behind.
+  const LogIndex upto = std::min(durable_.index, spareable);
+  const std::optional<storage::RecalledGroup> log = context_.log.Recall(shared_.shard);
+  if (compacted_ < upto) {
+    Compact(upto);
+  } else if (log.has_value() && log->entry_bytes < kMovedBytesMax) {
+    context_.log.Rewrite(shared_.shard, [] {});
+  }
+}
+
+}  // namespace flotilla::node

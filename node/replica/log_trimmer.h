@@ -1,0 +1,72 @@
+// Keeps one replica's log short: it has the engine flush, and the log forget what the engine has
+// proven durable. It also gives back the memory of an idle replica and the space of deleted rows.
+#ifndef FLOTILLA_NODE_REPLICA_LOG_TRIMMER_H_
+#define FLOTILLA_NODE_REPLICA_LOG_TRIMMER_H_
+
+#include <cstdint>
+
+#include "node/replica/replica_shared.h"
+#include "node/replica/snapshot_sender.h"
+
+namespace flotilla::node {
+
+class LogTrimmer {
+ public:
+  // The log begins behind `compacted`. It keeps the entries that follow the snapshots of `sender`.
+  LogTrimmer(ReplicaShared& shared, const SnapshotSender& sender, LogIndex compacted);
+
+  const storage::DurablePoint& durable() const { return durable_; }
+  // Whether a compaction record is on its way to the disk.
+  bool compacting() const { return compacting_; }
+
+  // Returns whether the engine has this entry durably, and asks for a flush otherwise.
+  bool EnsureFlushed(LogIndex upto);
+  // Frees as much of the log as possible. The node calls it for groups that pin old segments.
+  void ShrinkLog();
+
+  void Tick();
+  void OnApplied(const Applier::Applied& applied);
+  void OnDurable(storage::DurablePoint point);
+  // A snapshot first replaces the engine, and then the log up to `index`.
+  void OnStateReplaced() { durable_ = shared_.applier.durable(); }
+  void OnSnapshotInstalled(LogIndex index);
+
+ private:
+  void MaybeFlush();
+  bool IsFlushing() const { return flush_requested_at_ > durable_.index; }
+  void RequestFlush();
+  // Peers that keep up, or are being sent the state, need only the entries behind this one.
+  LogIndex SpareableByPeers() const;
+  bool IsLogWorthKeeping() const;
+  void MaybeCompact();
+  void Compact(LogIndex upto);
+  void ReleaseMemoryIfIdle();
+  void ReclaimDeleted();
+
+  ReplicaShared& shared_;
+  ReplicaContext& context_;
+  const SnapshotSender& sender_;
+
+  // The engine survives a crash with at least this much.
+  storage::DurablePoint durable_;
+  uint64_t bytes_since_flush_ = 0;
+  // The last requested flush makes at least this entry durable.
+  LogIndex flush_requested_at_;
+  MonoTime flush_requested_time_;
+  // A failed flush was logged, and the engine has yet to report a successful one.
+  bool flush_failed_ = false;
+
+  // The log begins behind this entry. The engine has everything up to it durably.
+  LogIndex compacted_;
+  bool compacting_ = false;
+
+  // The memory was given back after the last applied batch.
+  bool memory_released_ = false;
+  // Counts the rows deleted since the last reclaim, while the disk is low.
+  uint64_t deleted_rows_ = 0;
+  MonoTime next_reclaim_{};
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_REPLICA_LOG_TRIMMER_H_

@@ -1,0 +1,95 @@
+// The requests that wait at one replica. Writes go to the consensus core or on to the leader, reads
+// go through a read index, and each is answered by its deadline.
+//
+//   Write --> waits for the turn --Propose--> core --> ... --> OnApplied --> answer
+//   Read  --> waits for the turn --ReadIndex--> core --> OnReadReady --> applier --> answer
+#ifndef FLOTILLA_NODE_REPLICA_REPLICA_REQUESTS_H_
+#define FLOTILLA_NODE_REPLICA_REPLICA_REQUESTS_H_
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "node/replica/freshness.h"
+#include "node/replica/load_meter.h"
+#include "node/replica/replica_shared.h"
+#include "node/requests/pending_reads.h"
+#include "node/requests/pending_writes.h"
+#include "node/requests/request_rate.h"
+
+namespace flotilla::node {
+
+class ReplicaRequests {
+ public:
+  ReplicaRequests(ReplicaShared& shared, uint64_t seed);
+  ~ReplicaRequests();
+
+  // These refuse a request at once, or queue it for the next turn.
+  void Write(PendingWrite write);
+  void Read(PendingRead read);
+  // Queues a command of the shard's own. It fails unless this replica leads.
+  void RunCommand(kv::Operation operation, WriteDone done);
+
+  // Replica::Turn calls these, in this order.
+  void RefusePursuedElsewhere();
+  void ProposeOrForwardWrites();
+  void RegisterReads();
+  void ServeReads();
+  void ArmDeadlineTimer();
+
+  void Tick();
+  void OnRoleChange();
+  void OnLeadershipLost();
+  void OnReadReady(const raft::ReadReady& ready);
+  // Answers the writes of these entries.
+  void OnApplied(std::vector<kv::EntryResult> results);
+  void OnSnapshotInstalled(LogIndex index);
+  // Tells the stage observer, if there is one, that the writes up to this entry have come so far.
+  void MarkStage(Stage stage, LogIndex upto);
+  // Answers every request. The outcome of a proposed write is unknown.
+  void FailAll(const Error& error);
+
+  // Whether this replica lags so far that another member serves reads better.
+  bool IsBehind() const;
+  size_t pending_writes() const { return writes_.size(); }
+  size_t pending_reads() const { return reads_.size(); }
+  double per_second() const { return load_.per_second(); }
+  LoadReading LoadAsLeader() const { return meter_.Read(CurrentOffice()); }
+
+ private:
+  std::optional<Error> Refuse(const RequestContext& context, const Target& target) const;
+  void CountServed(LoadMeter::SlotOf slot_of);
+  Office CurrentOffice() const;
+  bool RoundIsDue();
+  void ProposeWaiting();
+  void ForwardWaitingWrites();
+  void OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of, Applier::ReadResults results);
+  void OnDeadline();
+  std::string_view WhyWaiting() const;
+
+  ReplicaShared& shared_;
+  ReplicaContext& context_;
+
+  PendingWrites writes_;
+  // While many writes are in flight, the next proposal waits for this moment.
+  MonoTime next_round_;
+  bool round_timer_armed_ = false;
+
+  PendingReads reads_;
+  // The last read index has failed. Asking again before the next tick or leader would spin.
+  bool reads_wait_for_tick_ = false;
+  MonoTime last_read_round_;
+  Freshness freshness_;
+
+  RequestRate load_;
+  // Counts only while this replica leads.
+  LoadMeter meter_;
+
+  // The timer is pending while `deadline_armed_for_` has a value.
+  TimerId deadline_timer_ = 0;
+  std::optional<MonoTime> deadline_armed_for_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_REPLICA_REPLICA_REQUESTS_H_

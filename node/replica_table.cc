@@ -1,0 +1,270 @@
+#include "node/replica_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/status_macros.h"
+#include "kv/directory.h"
+
+namespace flotilla::node {
+
+void ReplicaTable::Open(const storage::Recovery& recovery) {
+  for (const storage::RecoveredTombstone& tombstone : recovery.tombstones) {
+    lowest_allowed_[tombstone.group] = tombstone.lowest_allowed;
+  }
+  std::vector<std::pair<ShardId, Generation>> live;
+  for (const storage::RecoveredGroup& group : recovery.groups) {
+    live.emplace_back(group.group, group.generation);
+  }
+  if (const absl::Status removed = context_.folder.RemoveUnnamedGenerations(live); !removed.ok()) {
+    context_.env.logger.Warning("cleanup_failed",
+                                {{"error", std::string(StdView(removed.message()))}});
+  }
+  for (const storage::RecoveredGroup& group : recovery.groups) {
+    absl::StatusOr<ReplicaStart> start = OpenRecovered(group, context_);
+    if (!start.ok()) {
+      context_.env.logger.Error(
+          "replica_failed",
+          {{"shard", group.group}, {"error", std::string(StdView(start.status().message()))}});
+      Failed(group.group, {.replica = group.replica,
+                           .generation = group.generation,
+                           .next_generation = {},
+                           .why = start.status(),
+                           .retry_at = {}});
+      continue;
+    }
+    Run(*std::move(start));
+  }
+}
+
+void ReplicaTable::Run(ReplicaStart start) {
+  start.seed = random_.Next();
+  const ShardId shard = start.raft.group;
+  context_.env.logger.Info(
+      "replica_started",
+      {{"shard", shard}, {"replica", start.raft.self.replica}, {"applied", start.raft.applied}});
+  running_[shard] = Replica::Create(std::move(start), context_);
+  context_.keeper.Wake();
+  if (!std::exchange(log_marked_, true)) {
+    // Its record is durable. A mark that fails is made at the next start.
+    cleanup_.Run([folder = &context_.folder] { (void)folder->MarkLogInUse(); }, [] {});
+  }
+  context_.request_turn(shard);
+}
+
+void ReplicaTable::FoundMissing() {
+  for (const sharding::ShardDescriptor& shard :
+       FoundingShards(context_.folder.identity().plan.shards)) {
+    Found(shard);
+  }
+  Found({.shard = kv::kDirectoryShard, .arc = {}, .version = 1});
+}
+
+void ReplicaTable::Found(const sharding::ShardDescriptor& shard) {
+  const FoundingGroup group = FoundersOf(shard.shard, context_.folder.identity());
+  const bool founder =
+      std::any_of(group.members.begin(), group.members.end(),
+                  [&](const NodeAddress& a) { return a.node == context_.options.node; });
+  if (!founder) return;
+  const bool campaign = group.first_leader == context_.options.node;
+  if (Knows(shard.shard)) return;
+  starting_[shard.shard] = FoundReplica(
+      shard, context_,
+      [this, alive = std::weak_ptr<bool>(alive_), id = shard.shard,
+       campaign](absl::StatusOr<ReplicaStart> start) {
+        if (alive.expired()) return;
+        starting_.erase(id);
+        if (!start.ok()) {
+          context_.env.logger.Error(
+              "replica_founding_failed",
+              {{"shard", id}, {"error", std::string(StdView(start.status().message()))}});
+          return;
+        }
+        Run(*std::move(start));
+        if (campaign) running_[id]->Campaign();
+      });
+}
+
+// Begins an empty replica, which replaces a failed one if there is one.
+void ReplicaTable::CreateEmpty(ShardId shard, ReplicaId replica) {
+  if (!starting_.emplace(shard, nullptr).second) return;
+  CreateEmptyReplica(
+      shard, replica, context_,
+      [this, alive = std::weak_ptr<bool>(alive_), shard](absl::StatusOr<ReplicaStart> start) {
+        if (alive.expired()) return;
+        starting_.erase(shard);
+        if (const auto failed = failed_.extract(shard); !failed.empty()) {
+          RemoveStates(shard, {failed.mapped().generation, failed.mapped().next_generation});
+        }
+        if (start.ok()) Run(*std::move(start));
+      });
+}
+
+void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
+  const ShardId child = start.raft.group;
+  // The child may have begun empty while the parent's replica was away. It gets a snapshot then.
+  if (IsSettled(child, start.raft.self.replica) || !starting_.emplace(child, nullptr).second) {
+    context_.retired.Close(start.state.folder, std::move(start.state.engine));
+    context_.retired.RemoveFolder(std::move(start.state.folder));
+    context_.request_turn(parent);
+    return;
+  }
+  NameInLog(std::move(start), context_,
+            [this, alive = std::weak_ptr<bool>(alive_), child, parent,
+             campaign](absl::StatusOr<ReplicaStart> named) {
+              if (alive.expired()) return;
+              starting_.erase(child);
+              Run(*std::move(named));
+              if (campaign) running_[child]->CampaignAsChild();
+              context_.request_turn(parent);
+            });
+}
+
+void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
+  const auto it = running_.find(shard);
+  if (it == running_.end() || it->second->self().replica != replica) return;
+  const absl::Status why = it->second->failure().value_or(absl::OkStatus());
+  if (!MayPass(why)) return;
+  FailedReplica failed{.replica = replica,
+                       .generation = it->second->generation(),
+                       .next_generation = it->second->next_generation(),
+                       .why = why,
+                       .retry_at = {}};
+  running_.erase(it);
+  Failed(shard, std::move(failed));
+}
+
+void ReplicaTable::Failed(ShardId shard, FailedReplica failed) {
+  failed.retry_at = reopen_backoffs_[shard].Failed(context_.env.clock.Now());
+  failed_[shard] = std::move(failed);
+}
+
+void ReplicaTable::ReopenFailed() {
+  const bool stops = context_.phase == NodePhase::kStopping || context_.phase == NodePhase::kFailed;
+  if (stops) return;
+  for (const auto& [shard, failed] : failed_) {
+    if (!MayPass(failed.why) || context_.env.clock.Now() < failed.retry_at) continue;
+    if (context_.retired.IsOpen(context_.folder.ShardPath(shard))) continue;
+    if (!starting_.emplace(shard, nullptr).second) continue;
+    starting_[shard] = ReopenReplica(
+        shard, context_,
+        [this, alive = std::weak_ptr<bool>(alive_), id = shard,
+         again = failed](absl::StatusOr<ReplicaStart> start) mutable {
+          if (alive.expired()) return;
+          starting_.erase(id);
+          if (start.ok()) {
+            failed_.erase(id);
+            Run(*std::move(start));
+            return;
+          }
+          context_.env.logger.Error(
+              "replica_reopen_failed",
+              {{"shard", id}, {"error", std::string(StdView(start.status().message()))}});
+          again.why = start.status();
+          Failed(id, std::move(again));
+        });
+  }
+}
+
+void ReplicaTable::Remove(ShardId shard, ReplicaId replica) {
+  const auto running = running_.find(shard);
+  const auto failed = failed_.find(shard);
+  std::shared_ptr<Replica> removed;
+  std::vector<Generation> generations;
+  if (running != running_.end() && running->second->self().replica == replica) {
+    removed = std::move(running->second);
+    generations = {removed->generation(), removed->next_generation()};
+    running_.erase(running);
+  } else if (failed != failed_.end() && failed->second.replica == replica) {
+    if (const auto starting = starting_.find(shard); starting != starting_.end()) {
+      // Its successor is being written, and takes its place in the log and here.
+      if (starting->second == nullptr) return;
+      // It was being opened again.
+      starting_.erase(starting);
+    }
+    generations = {failed->second.generation, failed->second.next_generation};
+    failed_.erase(failed);
+  } else {
+    return;
+  }
+  context_.env.logger.Info("replica_removed", {{"shard", shard}, {"replica", replica}});
+  const ReplicaId lowest(replica.value() + 1);
+  lowest_allowed_[shard] = lowest;
+  // Its state goes only after the tombstone is durable: until then a restart would still run it.
+  // Only its own: a successor may be receiving another generation already.
+  context_.log.Enqueue(shard, storage::TombstoneRecord{.lowest_allowed = lowest},
+                       [this, alive = std::weak_ptr<bool>(alive_), shard, generations] {
+                         if (!alive.expired()) RemoveStates(shard, generations);
+                       });
+  // The answers come last, because each may bring the next request.
+  if (removed != nullptr) removed->FailAll(port_.elsewhere(shard));
+  context_.schedule_turn();
+}
+
+void ReplicaTable::RemoveStates(ShardId shard, const std::vector<Generation>& generations) {
+  for (const Generation generation : generations) {
+    if (!generation.is_none()) {
+      context_.retired.RemoveFolder(context_.folder.GenerationPath(shard, generation));
+    }
+  }
+}
+
+void ReplicaTable::Close(const Error& error) {
+  for (const auto& [shard, replica] : running_) replica->FailAll(error);
+  running_.clear();
+  starting_.clear();
+}
+
+void ReplicaTable::ShrinkLogOf(ShardId shard) {
+  if (Replica* replica = Find(shard)) {
+    replica->trimmer().ShrinkLog();
+  } else {
+    // Only its tombstone is left, which nobody else moves out of the oldest segments.
+    context_.log.Rewrite(shard, [] {});
+  }
+}
+
+// When the disk is full, the log first gives back the entries that it keeps for convenience.
+void ReplicaTable::SaveLogSpace() {
+  if (context_.log.Status().bytes <= 2 * context_.options.log.segment_bytes) return;
+  for (const auto& [shard, replica] : running_) ShrinkLogOf(shard);
+  for (const auto& [shard, lowest] : lowest_allowed_) {
+    if (!running_.contains(shard)) ShrinkLogOf(shard);
+  }
+}
+
+Replica* ReplicaTable::Find(ShardId shard) const {
+  const auto it = running_.find(shard);
+  return it == running_.end() ? nullptr : it->second.get();
+}
+
+Replica* ReplicaTable::Owning(sharding::Slot slot) const {
+  for (const auto& [shard, replica] : running_) {
+    // A replica learns its arc with its first snapshot.
+    const sharding::ShardDescriptor& own = replica->descriptor();
+    if (shard == kv::kDirectoryShard || own.shard.is_none()) continue;
+    if (own.arc.Contains(slot)) return replica.get();
+  }
+  return nullptr;
+}
+
+bool ReplicaTable::IsOpeningAny() const {
+  return std::any_of(starting_.begin(), starting_.end(),
+                     [](const auto& each) { return each.second != nullptr; });
+}
+
+bool ReplicaTable::Knows(ShardId shard) const {
+  return running_.contains(shard) || failed_.contains(shard) || starting_.contains(shard) ||
+         lowest_allowed_.contains(shard);
+}
+
+bool ReplicaTable::IsSettled(ShardId shard, ReplicaId replica) const {
+  return running_.contains(shard) || failed_.contains(shard) || WasRemoved(shard, replica);
+}
+
+bool ReplicaTable::WasRemoved(ShardId shard, ReplicaId replica) const {
+  const auto lowest = lowest_allowed_.find(shard);
+  return lowest != lowest_allowed_.end() && replica < lowest->second;
+}
+
+}  // namespace flotilla::node

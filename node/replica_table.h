@@ -1,0 +1,112 @@
+// The replicas of one node, and how they come and go. A replica is starting, running or failed;
+// a removed one leaves a tombstone.
+#ifndef FLOTILLA_NODE_REPLICA_TABLE_H_
+#define FLOTILLA_NODE_REPLICA_TABLE_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "node/peer_table.h"
+#include "node/replica/replica.h"
+#include "node/replica/replica_reopen.h"
+
+namespace flotilla::node {
+
+class ReplicaTable {
+ public:
+  struct FailedReplica {
+    ReplicaId replica;
+    Generation generation;
+    // Names the folder of a snapshot that it was installing, if any.
+    Generation next_generation;
+    absl::Status why;
+    // If MayPass(why), the replica is opened again from this time on.
+    MonoTime retry_at;
+  };
+  struct Port {
+    // Stops the node.
+    std::function<void(absl::Status)> fatal;
+    // Makes the answer for requests that waited at a removed replica.
+    std::function<Error(ShardId)> elsewhere;
+  };
+
+  ReplicaTable(ReplicaContext& context, const PeerTable& peers, Random& random, Sequence& cleanup,
+               Port port)
+      : context_(context),
+        peers_(peers),
+        random_(random),
+        cleanup_(cleanup),
+        port_(std::move(port)) {}
+
+  // Runs the replicas that the log has recovered. Blocks; the node calls it once, at its start.
+  void Open(const storage::Recovery& recovery);
+  // Writes those of a founder's first replicas that are still missing.
+  void FoundMissing();
+  // See ReplicaContext::run_child.
+  void RunChild(ReplicaStart start, ShardId parent, bool campaign);
+  // Drops a replica that its group has removed for good.
+  void Remove(ShardId shard, ReplicaId replica);
+  void OnFailed(ShardId shard, ReplicaId replica);
+  // Opens the failed replicas again whose time has come.
+  void ReopenFailed();
+  // Answers all waiting callers with this error, and drops the replicas from memory.
+  void Close(const Error& error);
+
+  // Peers tell which replicas belong here (replica_table_members.cc).
+  void DeliverRaft(NodeId from, raft::Message message);
+  void OnMembershipQuestion(NodeId from, const MembershipQuestion& question);
+  void OnMembershipAnswer(const MembershipAnswer& answer);
+  void AskAboutReplicas();
+
+  void ShrinkLogOf(ShardId shard);
+  void SaveLogSpace();
+
+  // These return a running replica, or null.
+  Replica* Find(ShardId shard) const;
+  Replica* Owning(sharding::Slot slot) const;
+  const std::map<ShardId, std::shared_ptr<Replica>>& running() const { return running_; }
+  const std::map<ShardId, FailedReplica>& failed() const { return failed_; }
+  bool IsStartingAny() const { return !starting_.empty(); }
+  // Whether a replica is being founded or opened again. Callers may already ask for such a one.
+  bool IsOpeningAny() const;
+  // Whether a replica of the shard is here or was here.
+  bool Knows(ShardId shard) const;
+  // Whether this node has a replica of the shard, or has removed this one.
+  bool IsSettled(ShardId shard, ReplicaId replica) const;
+
+ private:
+  void Run(ReplicaStart start);
+  void Found(const sharding::ShardDescriptor& shard);
+  void CreateEmpty(ShardId shard, ReplicaId replica);
+  void Failed(ShardId shard, FailedReplica failed);
+  void RemoveStates(ShardId shard, const std::vector<Generation>& generations);
+  bool WasRemoved(ShardId shard, ReplicaId replica) const;
+  bool MayBecome(ShardId shard, ReplicaId replica) const;
+  bool IsAwaitedFromParent(const MembershipAnswer& answer) const;
+
+  ReplicaContext& context_;
+  const PeerTable& peers_;
+  Random& random_;
+  Sequence& cleanup_;
+  const Port port_;
+
+  std::map<ShardId, std::shared_ptr<Replica>> running_;
+  // A replica stays here until it is opened again, removed, or replaced under a new id.
+  std::map<ShardId, FailedReplica> failed_;
+  std::map<ShardId, ReopenBackoff> reopen_backoffs_;
+  // A replica is here until it runs. The value keeps the work of founding or reopening alive; it is
+  // null for a replica that only waits for its log record.
+  std::map<ShardId, std::shared_ptr<void>> starting_;
+  // The tombstones: a replica with a lower id may never run here again.
+  std::map<ShardId, ReplicaId> lowest_allowed_;
+  // The first replica of this process has had the data folder note that its log is in use.
+  bool log_marked_ = false;
+  // Guards callbacks that outlive the table.
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_REPLICA_TABLE_H_

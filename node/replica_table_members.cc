@@ -1,0 +1,115 @@
+// How a node learns from its peers that a group has added or removed it.
+#include <utility>
+
+#include "node/replica_table.h"
+
+namespace flotilla::node {
+
+void ReplicaTable::DeliverRaft(NodeId from, raft::Message message) {
+  // The message must come from the node that it names, and be meant for this one.
+  if (message.from.node != from || message.to.node != context_.options.node) return;
+  const ShardId shard = message.group;
+  const ReplicaId target = message.to.replica;
+  if (Replica* replica = Find(shard)) {
+    if (target == replica->self().replica) {
+      // A removed member that campaigns has missed its removal.
+      const bool campaigns = std::holds_alternative<raft::VoteRequest>(message.body);
+      if (const auto known = campaigns ? replica->membership().Of(message.from) : std::nullopt;
+          known.has_value() && known->incarnation.is_none()) {
+        context_.Send(from, *known);
+      }
+      replica->Receive(std::move(message));
+      return;
+    }
+  }
+  // Only a committed entry makes a member, and only for the disk that this node had then.
+  if (MayBecome(shard, target)) {
+    context_.Send(from, MembershipQuestion{.group = shard, .member = message.to});
+  }
+}
+
+// Whether a replica under this id could begin its life here.
+bool ReplicaTable::MayBecome(ShardId shard, ReplicaId replica) const {
+  if (context_.phase != NodePhase::kServing || replica.is_none() || starting_.contains(shard)) {
+    return false;
+  }
+  // A founder's replica is written by this node itself, not because a message asks for it.
+  const Identity& identity = context_.folder.identity();
+  if (replica.value() <= FoundersOf(shard, identity).members.size()) return false;
+  if (WasRemoved(shard, replica)) return false;
+  const auto failed = failed_.find(shard);
+  if (failed != failed_.end() && replica <= failed->second.replica) return false;
+  const Replica* running = Find(shard);
+  return running == nullptr || replica > running->self().replica;
+}
+
+void ReplicaTable::OnMembershipQuestion(NodeId from, const MembershipQuestion& question) {
+  const Replica* replica = Find(question.group);
+  if (replica == nullptr || question.member.node != from) return;
+  if (const auto answer = replica->membership().Of(question.member); answer.has_value()) {
+    context_.Send(from, *answer);
+  }
+}
+
+void ReplicaTable::OnMembershipAnswer(const MembershipAnswer& answer) {
+  const auto [node, replica] = answer.member;
+  if (node != context_.options.node) return;
+  // The child may depend on this replica's state. The node asks about the membership again later.
+  const Replica* const running = Find(answer.group);
+  const bool owes_child =
+      running != nullptr && !running->failure().has_value() && running->splitter().OwesChild();
+  if (owes_child) return;
+  if (answer.incarnation.is_none()) {
+    Remove(answer.group, replica);
+  } else if (answer.incarnation != context_.folder.identity().incarnation) {
+    port_.fatal(absl::FailedPreconditionError(
+        "node " + ToString(node) + " is a member of shard " + ToString(answer.group) +
+        " with another disk than this one, which was lost or wiped: start it under a new node id"));
+  } else if (MayBecome(answer.group, replica) && !IsAwaitedFromParent(answer)) {
+    // The group has removed the replica that runs, if one does, and added the node again.
+    if (running != nullptr) Remove(answer.group, running->self().replica);
+    CreateEmpty(answer.group, replica);
+  }
+}
+
+// The parent's replica under the same id, which is still on its way to the split, will make this
+// one out of its own state. An empty one now would need all of that sent by another node; and until
+// then, the state here would be swept away as what the parent no longer owns.
+bool ReplicaTable::IsAwaitedFromParent(const MembershipAnswer& answer) const {
+  if (!answer.origin.has_value()) return false;
+  const auto& [parent, split] = *answer.origin;
+  if (starting_.contains(parent)) return true;
+  const ReplicaId same = answer.member.replica;
+  const auto failed = failed_.find(parent);
+  if (failed != failed_.end()) return failed->second.replica == same && MayPass(failed->second.why);
+  const Replica* replica = Find(parent);
+  if (replica == nullptr || replica->self().replica != same) return false;
+  return !replica->splitter().HasPassedSplit(split) &&
+         MayPass(replica->failure().value_or(absl::OkStatus()));
+}
+
+// Asks the leader to replace unfit replicas, and whether leaderless ones were removed while they
+// were away. The questions go to all peers, since the leader is unknown.
+void ReplicaTable::AskAboutReplicas() {
+  const auto ask = [this](const auto& question) {
+    for (const auto& [peer, since] : peers_.connected()) context_.outbox.Add(peer, question);
+  };
+  // Only damage asks for a successor: whatever else keeps a replica from running, its state is
+  // whole.
+  const auto ask_about = [&](ShardId shard, const raft::Member& member, const absl::Status& why) {
+    if (absl::IsDataLoss(why)) {
+      ask(RepairRequest{.group = shard, .failed = member});
+    } else {
+      ask(MembershipQuestion{.group = shard, .member = member});
+    }
+  };
+  for (const auto& [shard, failed] : failed_) {
+    ask_about(shard, {context_.options.node, failed.replica}, failed.why);
+  }
+  for (const auto& [shard, replica] : running_) {
+    if (replica->HasLeader()) continue;
+    ask_about(shard, replica->self(), replica->failure().value_or(absl::OkStatus()));
+  }
+}
+
+}  // namespace flotilla::node

@@ -1,0 +1,208 @@
+#include "node/request_router.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/check.h"
+#include "kv/command.h"
+#include "kv/directory.h"
+#include "node/api/errors.h"
+#include "node/requests/request_keys.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// Returns the memory that the request holds while it waits.
+size_t BytesOf(const kv::ReadRequest& read) {
+  if (const auto* get = std::get_if<kv::Get>(&read.operation)) return get->key.size();
+  if (const auto* batch = std::get_if<kv::BatchGet>(&read.operation)) {
+    size_t bytes = 0;
+    for (const std::string& key : batch->keys) bytes += key.size();
+    return bytes;
+  }
+  const auto& scan = std::get<kv::ScanPage>(read.operation);
+  return scan.from.size() + scan.to.size();
+}
+
+Error TooManyPending() { return Overloaded("too many requests are pending on this node"); }
+
+void HandTo(Replica& replica, PendingWrite write) { replica.requests().Write(std::move(write)); }
+void HandTo(Replica& replica, PendingRead read) { replica.requests().Read(std::move(read)); }
+
+}  // namespace
+
+void RequestRouter::Write(WriteRequest request, WriteDone done) {
+  // Only a request without a shard is decoded here. The hot path leaves the command as it is.
+  const bool unnamed = request.target.shard.is_none();
+  absl::StatusOr<kv::Command> command = kv::Command();
+  if (unnamed) command = kv::DecodeCommand(View(request.command));
+  std::optional<Error> refusal;
+  if (!command.ok()) {
+    refusal = InvalidRequest(command.status());
+  } else {
+    refusal = Admit(request.context, Action::kWrite, request.target,
+                    unnamed ? KeyOf(*command) : std::string_view());
+  }
+  std::optional<RequestBudget::Share> share;
+  if (!refusal.has_value()) {
+    share = budget_.Take(View(request.command).size());
+    if (!share.has_value()) refusal = TooManyPending();
+  }
+  if (refusal.has_value()) {
+    done({.error = *std::move(refusal), .result = {}});
+    return;
+  }
+  if (context_.env.stages != nullptr && request.context.sampled) {
+    context_.env.stages->OnStage(View(request.context.traceparent), Stage::kReceived,
+                                 context_.env.clock.Now());
+  }
+  const Pursuit pursuit = PursuitOf(request.target);
+  PendingWrite write{std::move(request), std::move(done), *std::move(share), pursuit};
+  if (!unnamed) return Try(std::move(write));
+  TryUnnamed(std::move(write), *std::move(command));
+}
+
+void RequestRouter::Read(ReadRequest request, ReadDone done) {
+  std::optional<Error> refusal =
+      Admit(request.context, Action::kRead, request.target, KeyOf(request.read));
+  std::optional<RequestBudget::Share> share;
+  if (!refusal.has_value()) {
+    share = budget_.Take(BytesOf(request.read));
+    if (!share.has_value()) refusal = TooManyPending();
+  }
+  if (refusal.has_value()) {
+    done({.error = *std::move(refusal), .result = {}, .lag = {}});
+    return;
+  }
+  const Pursuit pursuit = PursuitOf(request.target);
+  Try(PendingRead{std::move(request), std::move(done), *std::move(share), pursuit});
+}
+
+std::optional<Error> RequestRouter::Admit(const RequestContext& context, Action action,
+                                          const Target& target, std::string_view key) const {
+  if (context_.phase == NodePhase::kStopping) return ShuttingDown();
+  if (context_.phase != NodePhase::kServing) return NotReady(join_.Describe());
+  if (target.shard == kv::kDirectoryShard) {
+    return InvalidRequest(absl::InvalidArgumentError("the directory is not for clients"));
+  }
+  const absl::Status allowed =
+      context_.env.authorizer.Authorize(context.principal, action, {.from = key, .to = ""});
+  if (!allowed.ok()) return PermissionDenied(allowed);
+  return std::nullopt;
+}
+
+// A caller that names a shard does its own routing and gets every refusal. So does a node that
+// forwards.
+Pursuit RequestRouter::PursuitOf(const Target& target) {
+  const bool is_left_to_us = target.shard.is_none() && !target.forwarded;
+  return {.keeper = is_left_to_us ? &context_.keeper : nullptr};
+}
+
+void RequestRouter::Try(PendingWrite write) {
+  if (!write.request.target.shard.is_none()) return TryAt("", write);
+  // It was decoded before.
+  absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(write.request.command));
+  FLOTILLA_CHECK(command.ok());
+  TryUnnamed(std::move(write), *std::move(command));
+}
+
+void RequestRouter::Try(PendingRead read) {
+  Target& target = read.request.target;
+  if (!target.shard.is_none()) return TryAt("", read);
+  if (auto* page = std::get_if<kv::ScanPage>(&read.request.read.operation)) {
+    if (std::optional<Error> refusal = locator_.NameShardOfPage(target, *page)) {
+      return read.Answer({.error = *std::move(refusal), .result = {}, .lag = {}});
+    }
+    return TryAt("", read);
+  }
+  if (auto* batch = std::get_if<kv::BatchGet>(&read.request.read.operation);
+      batch != nullptr && read.pursuit.keeper != nullptr && !batch->keys.empty()) {
+    const std::vector<KeyPlaces> parts = PartsOf(*batch, read.pursuit);
+    if (parts.size() > 1) {
+      const uint64_t max_bytes = context_.options.limits.max_command_bytes;
+      for (PendingRead& part : DivideGet(std::move(read), parts, max_bytes)) Try(std::move(part));
+      return;
+    }
+  }
+  TryAt(KeyOf(read.request.read), read);
+}
+
+void RequestRouter::TryUnnamed(PendingWrite write, kv::Command command) {
+  if (std::optional<Error> refusal = locator_.FindShardOf(command, write.request.target)) {
+    return write.Answer({.error = *std::move(refusal), .result = {}});
+  }
+  if (std::holds_alternative<kv::DeleteRange>(command.operation)) {
+    write.request.command = MakeBytes(kv::EncodeCommand(command));
+  }
+  TryAt(KeyOf(command), write);
+}
+
+template <typename Pending>
+void RequestRouter::TryAt(std::string_view key, Pending& pending) {
+  const Target& target = pending.request.target;
+  Replica* const replica = locator_.ReplicaFor(target, key);
+  if (replica != nullptr && !IsBetterServedElsewhere(*replica, pending)) {
+    return HandTo(*replica, std::move(pending));
+  }
+  if (pending.request.context.deadline <= context_.env.clock.Now()) {
+    return pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied), .result = {}});
+  }
+  const NodeId other = locator_.NextToAsk(target, key, pending.pursuit);
+  if (!other.is_none()) return SendTo(other, std::move(pending));
+  const bool failed = replica != nullptr && replica->failure().has_value();
+  if (replica != nullptr && !failed) return HandTo(*replica, std::move(pending));
+  Error refusal = failed ? ReplicaFailed(*replica->failure()) : locator_.NoReplica(target, key);
+  // The refusal is final when this node has the only replica.
+  const bool alone = locator_.OthersWith(target, key).empty();
+  if (refusal.reason == Reason::kReplicaFailed && alone) pending.pursuit.keeper = nullptr;
+  pending.Answer({.error = std::move(refusal), .result = {}});
+}
+
+// A replica that has failed, or lacks much, leaves what it can to others, for those callers who
+// rely on this node to find them.
+bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingWrite& write) const {
+  return write.pursuit.keeper != nullptr && replica.failure().has_value();
+}
+
+bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead& read) const {
+  if (read.pursuit.keeper == nullptr) return false;
+  if (replica.failure().has_value()) return true;
+  if (read.request.level == ReadLevel::kStale || !replica.requests().IsBehind()) return false;
+  const NodeId leader = replica.CurrentRoute().leader;
+  if (context_.can_ask(leader)) read.pursuit.hint = leader;
+  return true;
+}
+
+void RequestRouter::SendTo(NodeId node, PendingWrite write) {
+  context_.metrics.writes_forwarded.Add();
+  context_.forwarder.Write(node, std::move(write));
+  context_.schedule_turn();
+}
+
+void RequestRouter::SendTo(NodeId node, PendingRead read) {
+  context_.forwarder.Read(node, std::move(read));
+  context_.schedule_turn();
+}
+
+std::vector<KeyPlaces> RequestRouter::PartsOf(const kv::BatchGet& batch,
+                                              const Pursuit& pursuit) const {
+  // One shard is the common case, and costs no memory.
+  const sharding::Arc* const first = locator_.ArcWith(sharding::SlotOf(batch.keys.front()));
+  const bool one = std::all_of(batch.keys.begin(), batch.keys.end(), [&](const std::string& key) {
+    return first == nullptr || first->Contains(sharding::SlotOf(key));
+  });
+  // A misplaced batch was refused by a node that knows of a newer split.
+  if (one) return pursuit.misplaced ? HalvesBySlot(batch.keys) : std::vector<KeyPlaces>();
+  std::map<std::optional<sharding::Slot>, KeyPlaces> places;  // by the first slot of their shard
+  for (size_t i = 0; i < batch.keys.size(); ++i) {
+    const sharding::Arc* const arc = locator_.ArcWith(sharding::SlotOf(batch.keys[i]));
+    places[arc == nullptr ? std::nullopt : std::optional(arc->first)].push_back(i);
+  }
+  std::vector<KeyPlaces> parts;
+  for (auto& [arc, keys] : places) parts.push_back(std::move(keys));
+  return parts;
+}
+
+}  // namespace flotilla::node

@@ -1,0 +1,54 @@
+// Admits reads and writes, and hands each try to a replica here or to another node. After a
+// refusal, requests/request_keeper.h decides whether another try follows.
+#ifndef FLOTILLA_NODE_REQUEST_ROUTER_H_
+#define FLOTILLA_NODE_REQUEST_ROUTER_H_
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "node/cluster_join.h"
+#include "node/requests/divided_get.h"
+#include "node/requests/request_budget.h"
+#include "node/shard_locator.h"
+
+namespace flotilla::node {
+
+class RequestRouter {
+ public:
+  RequestRouter(ReplicaContext& context, const ShardLocator& locator, const ClusterJoin& join,
+                RequestBudget& budget)
+      : context_(context), locator_(locator), join_(join), budget_(budget) {}
+
+  // See node.h.
+  void Write(WriteRequest request, WriteDone done);
+  void Read(ReadRequest request, ReadDone done);
+
+  // Makes one try of an admitted request.
+  void Try(PendingWrite write);
+  void Try(PendingRead read);
+
+ private:
+  std::optional<Error> Admit(const RequestContext& context, Action action, const Target& target,
+                             std::string_view key) const;
+  Pursuit PursuitOf(const Target& target);
+  void TryUnnamed(PendingWrite write, kv::Command command);
+  // `key` may point into the request.
+  template <typename Pending>
+  void TryAt(std::string_view key, Pending& pending);
+  bool IsBetterServedElsewhere(const Replica& replica, PendingWrite& write) const;
+  bool IsBetterServedElsewhere(const Replica& replica, PendingRead& read) const;
+  void SendTo(NodeId node, PendingWrite write);
+  void SendTo(NodeId node, PendingRead read);
+  // Groups the keys by shard. The result is empty when one shard has them all.
+  std::vector<KeyPlaces> PartsOf(const kv::BatchGet& batch, const Pursuit& pursuit) const;
+
+  ReplicaContext& context_;
+  const ShardLocator& locator_;
+  const ClusterJoin& join_;
+  RequestBudget& budget_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_REQUEST_ROUTER_H_
