@@ -37,6 +37,7 @@ function(flotilla_library folder)
     FILE_SET headers_alone TYPE HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${alone})
   set_target_properties(${target} PROPERTIES INTERFACE_HEADER_SETS_TO_VERIFY headers_alone)
   target_link_libraries(${target} ${scope} ${arg_DEPS})
+  _flotilla_precompile(${target})
 endfunction()
 
 # flotilla_executable(<name> SOURCES <.cc>... [DEPS <target>...] [INSTALL])
@@ -67,6 +68,7 @@ function(flotilla_test folder)
   endif()
   add_executable(${folder}_test ${arg_SOURCES})
   target_link_libraries(${folder}_test PRIVATE ${arg_DEPS} flotilla::test_main)
+  _flotilla_precompile(${folder}_test <gmock/gmock.h>)
   # A test says what happens; the work is done in libraries. Half of all sources are tests, and they
   # compile in two thirds of the time like this, with sanitizers in half of it.
   target_compile_options(${folder}_test PRIVATE -O0)
@@ -141,6 +143,28 @@ function(flotilla_proto name)
   target_link_libraries(${target} PUBLIC protobuf::libprotobuf ${arg_DEPS})
   if(arg_GRPC)
     target_link_libraries(${target} PUBLIC gRPC::grpc++)
+  endif()
+endfunction()
+
+# Precompiles the libraries' headers that most sources of a target include, and those named here.
+# Parsing them is a third of a source's time. The preset "lint" goes without, for clang cannot read
+# GCC's result; so a missing include still shows.
+function(_flotilla_precompile target)
+  get_target_property(sources ${target} SOURCES)
+  list(FILTER sources INCLUDE REGEX "\\.cc$")
+  list(LENGTH sources count)
+  if(count LESS 9)
+    return()
+  endif()
+  target_precompile_headers(${target} PRIVATE
+    <algorithm> <chrono> <deque> <functional> <map> <memory> <optional> <set> <span> <sstream>
+    <string> <variant> <vector> <absl/functional/any_invocable.h> <absl/status/statusor.h> ${ARGN})
+  get_target_property(libraries ${target} LINK_LIBRARIES)
+  if(gRPC::grpc++ IN_LIST libraries)
+    target_precompile_headers(${target} PRIVATE <grpcpp/grpcpp.h> <google/protobuf/message.h>)
+  endif()
+  if(nlohmann_json::nlohmann_json IN_LIST libraries)
+    target_precompile_headers(${target} PRIVATE <nlohmann/json.hpp>)
   endif()
 endfunction()
 

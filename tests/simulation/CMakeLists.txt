@@ -274,7 +274,8 @@ flotilla_test(history
     flotilla::history
 )
 # It makes a hundred thousand calls, each in JSON.
-set_source_files_properties(recording/recorded_run.cc PROPERTIES COMPILE_OPTIONS -O2)
+set_source_files_properties(recording/recorded_run.cc PROPERTIES
+  COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
 
 flotilla_test(flotilla_simulation
   SOURCES
