@@ -144,7 +144,7 @@ def test_every_logged_event_is_documented():
                       r"\"(\w+)\"(?:\s*:\s*\"(\w+)\")?")
     logged = set()
     for folder in ("node", "server", "storage", "kv", "raft"):
-        for path in pathlib.Path(SOURCE / folder).glob("*.cc"):
+        for path in pathlib.Path(SOURCE / folder).rglob("*.cc"):
             for match in call.finditer(path.read_text()):
                 logged |= {name for name in match.groups() if name}
     documented = set(re.findall(r"^\| `(\w+)` \| (?:debug|info|warning|error)", operations_manual(),
