@@ -11,6 +11,7 @@ flotilla_test(raft
     group_invariants.cc
     group_invariants.h
     hanging_disk_test.cc
+    host_loop_test.cc
     identity_test.cc
     invariants_test.cc
     membership_test.cc

@@ -8,14 +8,17 @@ import sys
 
 sys.dont_write_bytecode = True
 
-import determinism  # noqa: E402  (bytecode is switched off first)
+import crowds  # noqa: E402  (bytecode is switched off first)
+import determinism  # noqa: E402
 import house  # noqa: E402
 import layering  # noqa: E402
+import prose  # noqa: E402
+import rooms  # noqa: E402
 import sizes  # noqa: E402
 import source_tree  # noqa: E402
 import wording  # noqa: E402
 
-CHECKS = [check for module in (layering, determinism, sizes, wording, house)
+CHECKS = [check for module in (layering, rooms, determinism, sizes, crowds, wording, prose, house)
           for check in module.CHECKS]
 
 

@@ -1,0 +1,89 @@
+"""Which sub-folder may include which, within one folder (docs/architecture.md)."""
+
+import graphlib
+import posixpath
+from collections.abc import Iterator
+
+from check import Check
+from layering import ARROWS, PUBLIC_HEADERS
+from source_tree import Finding, SourceTree
+
+# A sub-folder may include itself and those listed. "." stands for the folder's own files.
+ROOMS = {
+    "raft": {".": "", "member": ".", "roles": ". member", "core": ". member roles"},
+    "storage": {".": "", "disks": "", "wal": ".", "leveldb": ".", "snapshot": ". leveldb"},
+    "sharding": {".": "", "planner": "."},
+    "node": {
+        "api": "",
+        "peer": "api",
+        "requests": "api peer",
+        "state": "api peer",
+        "placement": "api peer requests",
+        "replica": "api peer requests state",
+        ".": "api peer requests state placement replica",
+    },
+    "server": {
+        "config": "",
+        "codec": "",
+        "api": "codec",
+        "net": "config",
+        "logging": "config",
+        "process": "logging",
+        "peer": "codec net",
+        "http": "logging net process",
+        ".": "config codec api net logging process peer http",
+    },
+    "client": {
+        "calls": "",
+        "routing": "calls",
+        "spread": "calls routing",
+        ".": "calls routing spread",
+        "admin": "",
+        "wire": "routing",
+        "shell": ". admin calls routing wire",
+        "cli/io": "",
+        "cli/commands": "cli/io",
+        "cli": ". shell cli/io cli/commands",
+        "examples": "",
+    },
+}
+
+
+def room_of(path: str) -> str:
+    return posixpath.dirname(path).partition("/")[2] or "."
+
+
+def find_forbidden_arrows(tree: SourceTree) -> Iterator[Finding]:
+    for rooms in ROOMS.values():
+        # Raises when the arrows themselves form a cycle.
+        graphlib.TopologicalSorter({room: below.split() for room, below in rooms.items()}).prepare()
+    for file in tree.in_folders(*ARROWS):
+        if file.path.startswith(PUBLIC_HEADERS):
+            continue
+        room = room_of(file.path)
+        below = ROOMS.get(file.folder, {".": ""}).get(room)
+        if below is None:
+            yield file.finding(1, "its sub-folder needs arrows in tests/tidy/rooms.py")
+            continue
+        for line, include in file.includes:
+            is_own = include.startswith(file.folder + "/")
+            if is_own and room_of(include) not in (room, *below.split()):
+                yield file.finding(line, f"{file.folder}/{room} must not include {include}")
+
+
+CHECKS = [
+    Check(
+        "sub-folders include only what their arrows allow",
+        find_forbidden_arrows,
+        bad=[
+            {"node/replica/a.h": '#include "node/node.h"\n'},
+            {"raft/a.h": '#include "raft/roles/leader.h"\n'},
+            {"server/codec/a.cc": '#include "server/api/gateway.h"\n'},
+            {"kv/attic/a.cc": ""},
+        ],
+        good=[
+            {"node/replica/a.h": '#include "node/api/options.h"\n#include "storage/log.h"\n'},
+            {"raft/roles/a.h": '#include "raft/types.h"\n#include "raft/roles/b.h"\n'},
+        ],
+    ),
+]
