@@ -30,6 +30,10 @@ void Fail(const char* file, int line, std::string_view what) {
   std::abort();
 }
 
+void Fail(const char* file, int line, const char* condition, std::string_view meaning) {
+  Fail(file, line, std::string(condition).append(": ").append(meaning));
+}
+
 }  // namespace check_internal
 
 }  // namespace flotilla

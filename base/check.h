@@ -11,6 +11,7 @@ namespace flotilla::check_internal {
 
 // Writes "CHECK failed: ..." to stderr and aborts. In tests a death test observes it.
 [[noreturn]] void Fail(const char* file, int line, std::string_view what);
+[[noreturn]] void Fail(const char* file, int line, const char* condition, std::string_view meaning);
 
 template <typename A, typename B>
 [[noreturn]] void FailOp(const char* file, int line, const char* text, const A& a, const B& b) {
@@ -37,10 +38,10 @@ void CheckOp(Op op, const char* file, int line, const char* text, const A& a, co
   } while (false)
 
 // CHECK with a message (std::string or string literal) that says what it means.
-#define FLOTILLA_CHECK_MSG(cond, msg)                                                        \
-  do {                                                                                       \
-    if (!(cond)) [[unlikely]]                                                                \
-      ::flotilla::check_internal::Fail(__FILE__, __LINE__, std::string(#cond ": ") + (msg)); \
+#define FLOTILLA_CHECK_MSG(cond, msg)                                     \
+  do {                                                                    \
+    if (!(cond)) [[unlikely]]                                             \
+      ::flotilla::check_internal::Fail(__FILE__, __LINE__, #cond, (msg)); \
   } while (false)
 
 #define FLOTILLA_CHECK_OP_(op, a, b)                                                       \
