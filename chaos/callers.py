@@ -32,6 +32,8 @@ class Callers:
         self._recorder = recorder
         # Of each; they all draw their pauses around it.
         self._pause = len(self._callers) / per_second
+        self._answered: set[Caller] = set()
+        self._news = threading.Condition()
         self._over = threading.Event()
         self._threads = [threading.Thread(target=self._work, args=(caller,), daemon=True)
                          for caller in self._callers]
@@ -49,6 +51,13 @@ class Callers:
         self._ask_all(lambda workload: workload.first())
         for thread in self._threads:
             thread.start()
+
+    def left_unanswered(self, seconds: float) -> int:
+        """Waits until each caller has had one more success; returns how many still lack it."""
+        with self._news:
+            self._answered.clear()
+            self._news.wait_for(lambda: self._answered.issuperset(self._callers), seconds)
+            return len(set(self._callers) - self._answered)
 
     def end(self) -> None:
         """Nothing is under way afterwards."""
@@ -93,6 +102,10 @@ class Callers:
             reply = self._ask(process, caller.client, call)
             with caller.workload.lock:
                 caller.workload.learn(call, reply)
+            if reply.type == "ok":
+                with self._news:
+                    self._answered.add(caller)
+                    self._news.notify()
             if reply.type == "info":
                 # Nobody knows when it happens: it runs beside what this caller does next.
                 process = self._recorder.new_process()

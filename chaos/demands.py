@@ -23,8 +23,13 @@ def periods(episodes: Sequence[Episode], end: int) -> list[Period]:
             Period("after the last recovery", recovered, end)]
 
 
-def findings(episodes: Iterable[Episode], steady: dict[str, Any], end: int) -> Iterator[Finding]:
-    """All that speaks against the service, or against the run."""
+def findings(episodes: Iterable[Episode], steady: dict[str, Any], end: int, unanswered: int = 0
+             ) -> Iterator[Finding]:
+    """All that speaks against the service, or against the run. `unanswered` counts the callers
+    without a success after the faults."""
+    if unanswered:
+        yield _found("callers", "void", f"{unanswered} callers got no answer any more after the "
+                     "faults", 0, end)
     observed = False
     for episode in episodes:
         observed = observed or episode.observed

@@ -67,11 +67,11 @@ def search(path: pathlib.Path) -> dict[str, Any]:
 
 
 def run_summary(folder: pathlib.Path, options: Options, schedule: Schedule, service: Service,
-                steady: dict[str, Any], end: int) -> dict[str, Any]:
+                steady: dict[str, Any], end: int, unanswered: int) -> dict[str, Any]:
     """What run.json says. The run took from 0 to `end`."""
     path = folder / "history.jsonl"
     judged = judge_file(path, demands.periods(schedule.episodes, end))
-    found = list(demands.findings(schedule.episodes, steady, end))
+    found = list(demands.findings(schedule.episodes, steady, end, unanswered))
     judged["findings"] += map(dataclasses.asdict, found)
     judged["workloads"][demands.STEADY] = worst(["valid", *(each.verdict for each in found)])
     gaps = service.recoveries(schedule.episodes)

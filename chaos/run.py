@@ -41,6 +41,7 @@ from chaos.workloads.collections import ExactlyOnce
 
 WARM_UP_SECONDS = 5.0
 COOL_DOWN_SECONDS = 5.0
+RECONNECT_SECONDS_MAX = 30.0
 # Of all writes, those whose only aim is to show when a part of the ring does not answer.
 STEADY_SHARE = 0.5
 NO_TARGET = 3
@@ -78,6 +79,7 @@ class Run:
             time.sleep(WARM_UP_SECONDS)
             faults(schedule)
             time.sleep(COOL_DOWN_SECONDS)
+            unanswered = callers.left_unanswered(RECONNECT_SECONDS_MAX)
             callers.end()
             end = recorder.now()
             say("all is mended; everything is read once more")
@@ -87,7 +89,7 @@ class Run:
         logs = self.folder / "logs"
         logs.mkdir()
         cluster.collect_logs(logs)
-        return judge.run_summary(self.folder, options, schedule, service, steady, end)
+        return judge.run_summary(self.folder, options, schedule, service, steady, end, unanswered)
 
     def _callers(self, cluster: Cluster, library: Library) -> list[Caller]:
         """For each workload one that stays with a node, one that roams, and one of our library."""

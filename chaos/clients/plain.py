@@ -20,7 +20,7 @@ _OPTIONS = [
     ("grpc.enable_retries", 0),
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.min_reconnect_backoff_ms", 100),
+    ("grpc.min_reconnect_backoff_ms", 1000),  # the time limit of an attempt
     ("grpc.max_reconnect_backoff_ms", 500),
 ]
 
@@ -38,7 +38,14 @@ class Line:
 
     def is_up(self) -> bool:
         """Waits a moment. What is asked of a node without a connection is certainly not done."""
-        return self._ready.wait(_CONNECT_SECONDS_MAX)
+        if self._ready.is_set():
+            return True
+        # A channel that has lost its connection stays idle until it is asked for a new one.
+        attempt = grpc.channel_ready_future(self._channel)
+        try:
+            return self._ready.wait(_CONNECT_SECONDS_MAX)
+        finally:
+            attempt.cancel()
 
     def close(self) -> None:
         self._channel.close()

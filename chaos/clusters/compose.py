@@ -30,6 +30,8 @@ class DockerCluster(Cluster):
             raise OSError("Docker does not answer, or docker-compose is not installed")
         self._nodes = ComposeCluster(compose, f"flotilla-chaos-{os.getpid()}", PROGRAMS)
         self._machines: dict[int, Machine] = {}
+        # Asking Docker for each rule would stretch the making of a partition over a second.
+        self._processes: dict[int, int] = {}
         self.wires = Wires(self._enter, lambda number: self._machines[number].address)
 
     def __enter__(self) -> DockerCluster:
@@ -58,11 +60,13 @@ class DockerCluster(Cluster):
 
     def kill(self, number: int) -> None:
         with self.wires.lock:
-            self._nodes.kill(number)
+            del self._processes[number]
+        self._nodes.kill(number)
 
     def stop(self, number: int) -> None:
         with self.wires.lock:
-            docker("stop", self._nodes.container(number))
+            del self._processes[number]
+        docker("stop", self._nodes.container(number))
 
     def pause(self, number: int) -> None:
         docker("pause", self._nodes.container(number))
@@ -96,17 +100,19 @@ class DockerCluster(Cluster):
         return f"docker-compose.yml has no {ability}"
 
     def _enter(self, number: int) -> list[str] | None:
-        process = self._inspect(number)["State"]["Pid"]
+        process = self._processes.get(number)
         return ["nsenter", "--net", f"--target={process}"] if process else None
 
     def _meet(self, number: int) -> None:
         """It has a new network: perhaps with another address, and without rules."""
         self._find(number)
-        for other in self.running():
+        for other in NODES:
             self.wires.apply(other)
 
     def _find(self, number: int) -> None:
-        network, = self._inspect(number)["NetworkSettings"]["Networks"].values()
+        found = self._inspect(number)
+        self._processes[number] = found["State"]["Pid"]
+        network, = found["NetworkSettings"]["Networks"].values()
         self.callers_address = network["Gateway"]
         self._machines[number] = Machine(number, self._nodes.published[number][0],
                                          network["IPAddress"], _PEER_PORT)

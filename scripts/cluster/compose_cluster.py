@@ -51,6 +51,7 @@ class ComposeCluster:
         self.published = {node_id: tuple(f"{HOST}:{published[f'NODE{node_id}_{what}_PORT']}"
                                          for what in ("CLIENT", "HTTP")) for node_id in NODES}
         self.endpoints = [f"{name}:6170" for name in NODES.values()]
+        self._containers = {}
         self._bystander = None
         self.client = None
 
@@ -114,9 +115,12 @@ class ComposeCluster:
 
     def container(self, node_id):
         """Found by the labels that both versions of Compose set; their names differ."""
-        return docker("ps", "--all", "--quiet", "--no-trunc",
-                      "--filter", f"label={PROJECT_LABEL}={self._project}",
-                      "--filter", f"label={SERVICE_LABEL}={NODES[node_id]}")
+        if node_id not in self._containers:
+            self._containers[node_id] = docker(
+                "ps", "--all", "--quiet", "--no-trunc",
+                "--filter", f"label={PROJECT_LABEL}={self._project}",
+                "--filter", f"label={SERVICE_LABEL}={NODES[node_id]}")
+        return self._containers[node_id]
 
     def _image(self):
         return docker("inspect", "--format", "{{.Config.Image}}", self.container(1))

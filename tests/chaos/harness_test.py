@@ -2,10 +2,11 @@
 
 import json
 import pathlib
+from unittest import mock
 
 import pytest
 
-from chaos import history, judge
+from chaos import demands, history, judge
 from chaos.callers import Caller, Callers
 from chaos.calls import Call, Reply, tag_of
 from chaos.compose_test import InTurn
@@ -68,6 +69,17 @@ def test_a_process_ends_with_what_nobody_knows(
             unknown[operation.process] = operation.error
     assert "RuntimeError: a defect" in unknown.values()
     assert operations[-1].f == "read" and operations[-1].happened
+
+
+def test_a_caller_that_stays_disconnected_voids_the_run(recorder: history.Recorder) -> None:
+    deaf = mock.Mock(**{"perform.return_value": Reply("fail", error="NOT_CONNECTED")})
+    with Callers([Caller(Book(1), deaf)], recorder, per_second=5000) as callers:
+        callers.begin()
+        assert callers.left_unanswered(0.05) == 1
+        deaf.perform.return_value = Reply("ok")
+        assert callers.left_unanswered(30) == 0
+    found = demands.findings([], {"lost": 0, "repeated": 0}, 1, unanswered=1)
+    assert ("callers", "void") in [(finding.checker, finding.verdict) for finding in found]
 
 
 def test_events_are_in_order_and_say_all_that_the_format_asks_for(
