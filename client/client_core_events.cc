@@ -101,7 +101,7 @@ void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
     return;
   }
   if (link.IsInDoubt()) AskForMap();
-  const MonoTime doubtful_at = link.SilentAt(options_.link.doubt_after);
+  const MonoTime doubtful_at = link.DoubtfulAt();
   if (now < doubtful_at) look_again = std::min(look_again, doubtful_at);
   if (sent) {
     const Duration patience = kPatience * options_.silence_limit + link.TransferTime();

@@ -77,10 +77,12 @@ class NodeLink final : public KvConnectionEvents {
     return open_ && asked_at_ > heard_at_ && now >= silent_at;
   }
   bool owes_map() const { return map_wanted_ || map_requested_; }
-  // Whether it owes answers and has said nothing for a while.
-  bool IsInDoubt() const {
-    return open_ && !by_try_.empty() && clock_.Now() >= SilentAt(limits_.doubt_after);
+  // Doubt costs only a map request, so earlier timeouts leave this limit as it is.
+  MonoTime DoubtfulAt() const {
+    return std::max(heard_at_, busy_since_) + limits_.doubt_after + TransferTime();
   }
+  // Whether it owes answers and has said nothing for a while.
+  bool IsInDoubt() const { return open_ && !by_try_.empty() && clock_.Now() >= DoubtfulAt(); }
   // The time that a slow network may need to transfer the unanswered requests.
   Duration TransferTime() const;
 

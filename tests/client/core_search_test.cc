@@ -188,6 +188,23 @@ TEST_F(CoreTest, ASilentLeaderIsLeftAsSoonAsOthersNameAnother) {
   EXPECT_LT(time_.Now() - elected, milliseconds(100));
 }
 
+TEST_F(CoreTest, EarlierTimeoutsDoNotDelayLeavingASilentLeader) {
+  WarmUp();
+  for (int i = 0; i < 2; ++i) {
+    cluster_.LoseNextReply();
+    ASSERT_TRUE(Run(Put{"k", "v"})->ok());
+    time_.RunFor(std::chrono::seconds(2));
+    ASSERT_TRUE(Run(Put{"k", "v"})->ok());
+  }
+  ASSERT_EQ(cluster_.received().back().endpoint, "a");
+  ASSERT_GT(cluster_.connects("a"), 1U) << "the client has given up on it before";
+  cluster_.Isolate("a");
+  cluster_.leader = "b";
+  const MonoTime cut = time_.Now();
+  EXPECT_TRUE(Run(Put{"k", "v"})->ok());
+  EXPECT_LT(time_.Now() - cut, options_.link.doubt_after + milliseconds(100));
+}
+
 TEST_F(CoreTest, ASlowLeaderIsKeptAsLongAsOthersNameIt) {
   WarmUp();
   cluster_.LoseNextReply();
