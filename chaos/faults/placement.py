@@ -99,7 +99,8 @@ class Transfer(Order):
                       if replica["node_id"] != shard["leader_node_id"]]
             if others:
                 target = self.scene.random.choice(others)
-                self.order("shard", "transfer", shard["shard_id"], target)
+                # A shard without a majority would hold up the episode for half a minute.
+                self.order("--timeout=3s", "shard", "transfer", shard["shard_id"], target)
                 moved.append({"shard": shard["shard_id"], "to": f"node{target}"})
         return moved
 
