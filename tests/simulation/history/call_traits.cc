@@ -153,7 +153,7 @@ std::string Describe(const HistoryCall& call) {
                                            "increment", "append", "count",  "delete range"};
   constexpr size_t kLongest = 100;
   const auto brief = [](const std::string& text) {
-    return text.size() <= kLongest ? text : text.substr(0, kLongest) + "...";
+    return text.substr(0, kLongest) + (text.size() <= kLongest ? "" : "...");
   };
   std::ostringstream os;
   os << "process " << call.process << " at [" << call.invoked.count() << ", "
