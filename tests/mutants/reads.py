@@ -31,7 +31,7 @@ MUTANTS = [
         changes=(
             Change("node/replica/replica_requests.cc",
                    "if (read.request.level == ReadLevel::kLinearizable) {",
-                   "if (read.request.level == ReadLevel::kLinearizable && IsLeader()) {"),
+                   "if (read.request.level == ReadLevel::kLinearizable && shared_.IsLeader()) {"),
         ),
         expected=("not linearizable", "versions")),
     Mutant(
