@@ -47,6 +47,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1797793481265,
      "a node that stopped went on leading, and served nobody, until its time was over"},
     {1797822705, "the simulated engine relied on a state of which the sync had failed"},
+    {1798170368978, "the checker tried the branch of a transaction that a reader had ruled out"},
 };
 
 inline constexpr RegressionSeed kRaftRegressions[] = {

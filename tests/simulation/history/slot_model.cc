@@ -108,6 +108,9 @@ std::optional<SlotState> SlotModel::After(const SlotState& state, size_t number,
       std::all_of(call.conditions.begin(), call.conditions.end(),
                   [&](const Condition& each) { return Holds(each, after, in_doubt); });
   if (results_known && held != call.held) return std::nullopt;
+  // The reader of a write would refute an order without that write too, but only after the search
+  // has tried all that can stand between the two.
+  if (WasSeen(held ? call.otherwise : call.then)) return std::nullopt;
   if (!held) after = state;
   Run run{.state = after, .known = results_known, .doubts_hold = doubts_hold};
   const std::vector<Step>& steps = held ? call.then : call.otherwise;
@@ -116,6 +119,7 @@ std::optional<SlotState> SlotModel::After(const SlotState& state, size_t number,
     if (run.refusal == Refusal::kNone) continue;
     const bool expected = call.refusal == run.refusal && call.refused_operation == i;
     if (call.known && !expected) return std::nullopt;
+    if (WasSeen(steps)) return std::nullopt;
     return state;
   }
   if (call.known && call.refusal != Refusal::kNone) return std::nullopt;
@@ -126,6 +130,10 @@ bool SlotModel::Sees(const SlotState& state, size_t call) const {
   const std::vector<Step>& steps = calls_[call].then;
   return std::all_of(steps.begin(), steps.end(),
                      [&](const Step& step) { return Sees(state, step); });
+}
+
+bool SlotModel::WasSeen(const std::vector<Step>& steps) {
+  return std::ranges::any_of(steps, [](const Step& step) { return step.becomes.has_value(); });
 }
 
 bool SlotModel::Holds(const Condition& condition, SlotState& state, bool in_doubt) {
@@ -228,7 +236,7 @@ bool SlotModel::Swap(const Step& step, Run& run) {
   const bool holds = Holds(step.condition, run.state, in_doubt);
   if (run.known && step.operation->held != holds) return false;
   if (run.known && step.operation->saw && !SeesRow(run.state[step.key], step)) return false;
-  return !holds || Write(step, step.argument, true, run);
+  return holds ? Write(step, step.argument, true, run) : !step.becomes.has_value();
 }
 
 bool SlotModel::Increment(const Step& step, Run& run) {

@@ -94,6 +94,8 @@ class SlotModel {
   std::vector<Step> Compile(const std::vector<Operation>& operations, const Hindsight& hindsight,
                             bool known) const;
 
+  // Whether somebody has read what one of these writes.
+  static bool WasSeen(const std::vector<Step>& steps);
   // Where `state` leaves it open it is as `in_doubt` says, and `state` knows it from then on.
   static bool Holds(const Condition& condition, SlotState& state, bool in_doubt);
   static bool Sees(const SlotState& state, const Step& step);
