@@ -48,6 +48,8 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
      "a node that stopped went on leading, and served nobody, until its time was over"},
     {1797822705, "the simulated engine relied on a state of which the sync had failed"},
     {1798170368978, "the checker tried the branch of a transaction that a reader had ruled out"},
+    {1798171721940, "space returned between a refused write and its report"},
+    {1798171722248, "the arcs were judged in the middle of a split"},
 };
 
 inline constexpr RegressionSeed kRaftRegressions[] = {

@@ -129,7 +129,7 @@ RunResult ClusterWorld::Run() {
              operations_.AwaitOperations() && clients_.AwaitFinalReads() &&
              leftovers_.AwaitTidiness()) {
     standstill_.StopSteadyLoad();
-    shards_.CheckArcs();
+    CheckArcs();
     convergence_.CompareStates();
   }
   if (!run_.record.failed()) promptness_judge_.JudgePromptness();
@@ -240,6 +240,15 @@ void ClusterWorld::AwaitHaltOrRecovery() {
   run_.record.Mark("atlas.beyond");
   run_.record.Mark(convergence_.WhatMembersLack().empty() ? "atlas.beyond_recovered"
                                                           : "atlas.beyond_halted");
+}
+
+// A split may be under way, whose parent has given slots to a child that is about to start.
+void ClusterWorld::CheckArcs() {
+  const Duration end = run_.world.now() + seconds(5);
+  while (!run_.record.failed() && !shards_.WhatArcsLack().empty()) {
+    if (run_.world.now() >= end) return run_.record.Fail(shards_.WhatArcsLack());
+    runner_.RunUntil(run_.world.now() + milliseconds(100));
+  }
 }
 
 void ClusterWorld::JudgeHistory() {

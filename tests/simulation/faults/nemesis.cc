@@ -395,8 +395,17 @@ void Nemesis::DiskFull(Random& random) {
   if (!world_.faults.Begin(Name("disk full on", node))) return;
   SimDisk& disk = world_.machines[node]->disk();
   disk.SetCapacity(disk.UsedBytes() + room);
-  world_.world.After(time, EventKind::kWorld, kWorldNode,
-                     [&disk] { disk.SetCapacity(UINT64_MAX); });
+  world_.world.After(time, EventKind::kWorld, kWorldNode, [this, node] { ReturnSpace(node); });
+}
+
+void Nemesis::ReturnSpace(NodeIndex node) {
+  world_.machines[node]->disk().SetCapacity(UINT64_MAX);
+  space_returned_[node] = world_.world.now();
+}
+
+bool Nemesis::ReturnedSpaceSince(NodeIndex node, Duration time) const {
+  const auto returned = space_returned_.find(node);
+  return returned != space_returned_.end() && returned->second >= time;
 }
 
 NodeIndex Nemesis::AnyMachine(Random& random) const {

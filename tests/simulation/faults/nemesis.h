@@ -8,6 +8,7 @@
 #define FLOTILLA_TESTS_SIMULATION_FAULTS_NEMESIS_H_
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -90,6 +91,8 @@ class Nemesis {
   }
   // As a supervisor does: whose patience ends some time after `limit`.
   void StopInOrder(NodeIndex node, Duration limit);
+  // Whether a full disk of this machine has got its space back since that time.
+  bool ReturnedSpaceSince(NodeIndex node, Duration time) const;
 
  private:
   using Fault = void (Nemesis::*)(Random& random);
@@ -108,6 +111,7 @@ class Nemesis {
   void EndInOrder(Random& random);
   void DiskErrors(Random& random);
   void DiskFull(Random& random);
+  void ReturnSpace(NodeIndex node);
 
   void MarkMessages();
   void MarkDisks();
@@ -130,6 +134,7 @@ class Nemesis {
   // By a swizzle.
   std::set<NodeIndex> isolated_;
   uint64_t blocked_before_cuts_ = 0;
+  std::map<NodeIndex, Duration> space_returned_;
 };
 
 }  // namespace flotilla::simulation

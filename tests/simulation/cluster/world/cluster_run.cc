@@ -28,6 +28,8 @@ bool ClusterRun::HasBadDisk(NodeIndex node) const {
 
 // A node refuses snapshots when it has less free space than this.
 bool ClusterRun::HasFullDisk(NodeIndex node) const {
+  // A node reports a refused write a moment later, and by then the space may be back.
+  if (nemesis->ReturnedSpaceSince(node, world.now() - std::chrono::seconds(1))) return true;
   const absl::StatusOr<uint64_t> free = host->machine(node).disk().FreeBytes("/");
   return free.ok() && *free < node::NodeOptions().disk_reserve_bytes / 2;
 }

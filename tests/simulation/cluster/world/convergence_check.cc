@@ -57,8 +57,10 @@ void ConvergenceCheck::CompareStates() {
     kv::ReadResult page;
   };
   std::map<ShardId, Seen> first;
+  // The loop walks a copy, because a split may add a shard meanwhile.
+  const std::vector<sharding::ShardDescriptor> shards = shards_.all();
   for (const NodeIndex node : supervisor_.core()) {
-    for (const sharding::ShardDescriptor& shard : shards_.all()) {
+    for (const sharding::ShardDescriptor& shard : shards) {
       const auto replica = run_.host->ReplicaOf(node, shard.shard);
       // A replica that was just added is still empty.
       if (!replica.has_value() || replica->raft.applied.is_none()) continue;

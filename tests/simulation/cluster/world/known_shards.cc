@@ -56,7 +56,7 @@ node::Node* KnownShards::DirectoryLeader() const {
   return leader.has_value() ? run_.host->node(*leader) : nullptr;
 }
 
-void KnownShards::CheckArcs() {
+std::string KnownShards::WhatArcsLack() const {
   std::vector<sharding::ShardDescriptor> shards = shards_;
   std::sort(shards.begin(), shards.end(),
             [](const auto& a, const auto& b) { return a.arc.first < b.arc.first; });
@@ -65,8 +65,8 @@ void KnownShards::CheckArcs() {
     if (shard.arc.first.value != next) break;
     next = shard.arc.last.value + 1u;
   }
-  if (next == sharding::kSlotCount) return;
-  run_.record.Fail("slot " + std::to_string(next) + " has no owner, or more than one");
+  if (next == sharding::kSlotCount) return "";
+  return "slot " + std::to_string(next) + " has no owner, or more than one";
 }
 
 // The balancer may split by load only if both sides have load, and only by load that it measured on

@@ -35,8 +35,8 @@ class KnownShards {
   // Returns null while the directory lacks a running leader.
   node::Node* DirectoryLeader() const;
 
-  // Checks that every slot has exactly one owner.
-  void CheckArcs();
+  // Returns an empty string when every slot has exactly one owner.
+  std::string WhatArcsLack() const;
   // Checks that a completed split by load was justified. Other operations pass.
   void CheckLoadSplit(const kv::OperationRecord& record);
 
