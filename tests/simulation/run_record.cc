@@ -1,8 +1,12 @@
 #include "tests/simulation/run_record.h"
 
+#include <algorithm>
+
 namespace flotilla::simulation {
 
 void RunRecord::Fail(std::string what) {
+  // A key in the message may hold a zero byte, at which printing would stop.
+  std::ranges::replace(what, '\0', '?');
   Trace("FAILED: " + what);
   if (failure_.empty()) failure_ = std::move(what);
 }
