@@ -161,9 +161,13 @@ void RequestRouter::TryAt(std::string_view key, Pending& pending) {
 }
 
 // A replica that has failed, or lacks much, leaves what it can to others, for those callers who
-// rely on this node to find them.
+// rely on this node to find them. It may have missed a split, so the node that a refusal has named
+// comes before its own leader.
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingWrite& write) const {
-  return write.pursuit.keeper != nullptr && replica.failure().has_value();
+  if (write.pursuit.keeper == nullptr) return false;
+  if (replica.failure().has_value()) return true;
+  return !write.request.target.IsNamed() && replica.requests().IsBehind() &&
+         context_.can_ask(write.pursuit.hint);
 }
 
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead& read) const {
@@ -171,7 +175,7 @@ bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead&
   if (replica.failure().has_value()) return true;
   if (read.request.level == ReadLevel::kStale || !replica.requests().IsBehind()) return false;
   const NodeId leader = replica.CurrentRoute().leader;
-  if (context_.can_ask(leader)) read.pursuit.hint = leader;
+  if (!context_.can_ask(read.pursuit.hint) && context_.can_ask(leader)) read.pursuit.hint = leader;
   return true;
 }
 

@@ -50,6 +50,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1798170368978, "the checker tried the branch of a transaction that a reader had ruled out"},
     {1798171721940, "space returned between a refused write and its report"},
     {1798171722248, "the arcs were judged in the middle of a split"},
+    {1798171725332, "a replica that had missed a split sent every retry to the parent's leader"},
 };
 
 inline constexpr RegressionSeed kRaftRegressions[] = {
