@@ -60,6 +60,7 @@ flotilla_library(storage
     leveldb/leveldb_recovery.h
     leveldb/leveldb_status.h
     leveldb/leveldb_table_check.h
+    leveldb/memory_only.h
     leveldb/open_files.h
     snapshot/snapshot_cursor.h
     snapshot/snapshot_files.h

@@ -7,8 +7,9 @@
 // last reported durable point; the owner replays the rest. Because the applied index is part of
 // every batch, the state itself says where it stands: Durable() right after opening.
 //
-// All calls block and belong on a Sequence. Write and Flush belong to one writer; everything else
-// may run in parallel with it, on other sequences. Views and iterators go before their engine.
+// Calls block and belong on a Sequence, unless their name ends in Memory. Write and Flush belong to
+// one writer; everything else may run in parallel with it, on other sequences. Views and iterators
+// go before their engine.
 #ifndef FLOTILLA_STORAGE_ENGINE_H_
 #define FLOTILLA_STORAGE_ENGINE_H_
 
@@ -131,6 +132,15 @@ class Engine : public StateReader {
   //   else                a background job failed: the engine takes no more writes until it is
   //                       opened again (and the log replayed). Reads go on.
   virtual absl::Status Write(const WriteBatch& batch, LogIndex applied) = 0;
+
+  // These two spare the writer a hand-over to another thread. They give up where the disk or a
+  // compaction is needed, or anything is amiss. The caller then turns to Write or Get.
+  //
+  // Returns whether the batch was applied.
+  virtual bool WriteToMemory(const WriteBatch& /*batch*/, LogIndex /*applied*/) { return false; }
+  virtual absl::StatusOr<std::optional<std::string>> GetFromMemory(std::string_view /*key*/) {
+    return absl::UnavailableError("not in memory");
+  }
 
   // A consistent view of the state as of now, unaffected by later writes. Thread-safe.
   virtual absl::StatusOr<std::unique_ptr<StateReader>> OpenView() const = 0;

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <charconv>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "storage/leveldb/leveldb_checkpoint.h"
 #include "storage/leveldb/leveldb_reader.h"
 #include "storage/leveldb/leveldb_status.h"
+#include "storage/leveldb/memory_only.h"
 
 namespace flotilla::storage {
 namespace {
@@ -36,6 +38,20 @@ absl::Status FailedInBackground(const absl::Status& status) {
   if (!absl::IsResourceExhausted(status)) return status;
   return absl::UnavailableError("the engine must be opened again: " +
                                 std::string(StdView(status.message())));
+}
+
+// In key order each insertion finds most of its way through the memtable in the processor's cache.
+std::vector<const WriteBatch::Operation*> LastOfEachKey(const WriteBatch& batch) {
+  std::vector<const WriteBatch::Operation*> sorted;
+  sorted.reserve(batch.operations().size());
+  for (const WriteBatch::Operation& operation : batch.operations()) sorted.push_back(&operation);
+  std::sort(sorted.begin(), sorted.end(), [](const auto* a, const auto* b) {
+    const int order = a->key.compare(b->key);
+    return order != 0 ? order < 0 : a > b;
+  });
+  const auto same_key = [](const auto* a, const auto* b) { return a->key == b->key; };
+  sorted.erase(std::unique(sorted.begin(), sorted.end(), same_key), sorted.end());
+  return sorted;
 }
 
 }  // namespace
@@ -95,11 +111,20 @@ absl::StatusOr<std::unique_ptr<StateReader>> LevelDBEngine::OpenView() const {
   return std::make_unique<LevelDBView>(std::move(open));
 }
 
+absl::StatusOr<std::optional<std::string>> LevelDBEngine::GetFromMemory(std::string_view key) {
+  if (!reclaim_mu_.TryLock()) return Engine::GetFromMemory(key);
+  const MemoryOnly memory_only;
+  absl::StatusOr<std::optional<std::string>> row = Get(key);
+  reclaim_mu_.Unlock();
+  return row;
+}
+
 // --- Writing.
 
 void LevelDBEngine::FillRows(const WriteBatch& batch, LogIndex applied) {
   rows_.Clear();
-  for (const WriteBatch::Operation& operation : batch.operations()) {
+  for (const WriteBatch::Operation* const last : LastOfEachKey(batch)) {
+    const WriteBatch::Operation& operation = *last;
     FLOTILLA_CHECK_MSG(operation.key != kAppliedKey, "the empty key is the engine's");
     if (operation.value.has_value()) {
       rows_.Put(operation.key, *operation.value);
@@ -121,6 +146,37 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
   open->env->BatchReturned(applied, rows_.ApproximateSize());
   applied_ = applied;
   return absl::OkStatus();
+}
+
+bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
+  FLOTILLA_CHECK_GE(applied, applied_);
+  if (batch.bytes() >= bytes_until_space_check_) return false;
+  const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
+  if (!open.ok() || !reclaim_mu_.TryLock()) return false;
+  const MemoryOnly memory_only;
+  FillRows(batch, applied);
+  const bool written = !NeedsWriterThread(**open) && (*open)->db->Write({}, &rows_).ok();
+  if (written) {
+    (*open)->env->BatchReturned(applied, rows_.ApproximateSize());
+    applied_ = applied;
+    bytes_until_space_check_ -= batch.bytes();
+  }
+  reclaim_mu_.Unlock();
+  return written;
+}
+
+bool LevelDBEngine::NeedsWriterThread(LevelDBDatabase& open) const {
+  // The smallest rows take about this many times their size in a memtable.
+  constexpr uint64_t kGrowthMax = 8;
+  const LevelDBDurability known = open.env->durability();
+  if (known.flushing() && kGrowthMax * known.filling_bytes() > options_.write_buffer_bytes)
+    return true;
+  // The flush under way may add one more.
+  if (Level0Files(*open.db) + 1 >= kLevel0SlowdownFiles) return true;
+  // The tables have changed: their size and that of the MANIFEST are due for a look.
+  const uint64_t removals = open.env->removals();
+  MutexLock lock(database_mu_);
+  return table_bytes_as_of_ != removals;
 }
 
 // Avoids LevelDB's CompactRange, which waits for the running compaction and whose flush request is
@@ -217,6 +273,7 @@ absl::StatusOr<std::string> LevelDBEngine::Checkpoint(const std::string& folder)
 // Works in parts, because it blocks LevelDB's other compactions, which writes may be waiting for.
 std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) {
   constexpr uint64_t kPartBytes = 16 << 20;
+  MutexLock reclaiming(reclaim_mu_);
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   if (!open.ok()) return std::nullopt;
   // The part is written anew before it goes; the less space there is, the smaller it must be.

@@ -44,6 +44,8 @@ class LevelDBEngine : public Engine {
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override;
   std::unique_ptr<RowIterator> NewIterator() const override;
   absl::Status Write(const WriteBatch& batch, LogIndex applied) override;
+  bool WriteToMemory(const WriteBatch& batch, LogIndex applied) override;
+  absl::StatusOr<std::optional<std::string>> GetFromMemory(std::string_view key) override;
   absl::StatusOr<std::unique_ptr<StateReader>> OpenView() const override;
   absl::Status Flush() override;
   void SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listener) override;
@@ -63,6 +65,8 @@ class LevelDBEngine : public Engine {
   void OnDurable(const WrittenPoint& point, const ManifestPosition& position);
   void TellDurable();
   void FillRows(const WriteBatch& batch, LogIndex applied);
+  // Whether a write might wait for a compaction, or has upkeep to do.
+  bool NeedsWriterThread(LevelDBDatabase& open) const;
   // kResourceExhausted when the disk is nearly full and memory as well. Asks the disk now and then
   // only.
   absl::Status CheckSpace(size_t batch_bytes);
@@ -87,6 +91,9 @@ class LevelDBEngine : public Engine {
   LogIndex applied_;
   uint64_t bytes_until_space_check_ = 0;
   uint64_t reopen_at_manifest_bytes_ = 0;
+
+  // ReclaimSpace holds this, because it may make LevelDB's writers and readers wait for the disk.
+  Mutex reclaim_mu_;
 
   // Separate from database_mu_, because closing a database waits for a background job that may be
   // about to report.

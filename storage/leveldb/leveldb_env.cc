@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "storage/leveldb/leveldb_files.h"
 #include "storage/leveldb/leveldb_status.h"
+#include "storage/leveldb/memory_only.h"
 
 namespace flotilla::storage {
 namespace {
@@ -105,6 +106,7 @@ leveldb::Status LevelDBEnv::NewSequentialFile(const std::string& path,
 leveldb::Status LevelDBEnv::NewRandomAccessFile(const std::string& path,
                                                 leveldb::RandomAccessFile** result) {
   *result = nullptr;
+  if (MemoryOnly::active()) return MemoryOnly::Refusal();
   absl::StatusOr<std::unique_ptr<SometimesOpenFile>> file = world_.files.Open(path);
   // LevelDB hands NotFound on as if the row did not exist; but a table that is gone is damage.
   if (absl::IsNotFound(file.status())) return leveldb::Status::Corruption("table is gone", path);
@@ -167,6 +169,7 @@ leveldb::Status LevelDBEnv::NewWritableFile(const std::string& path,
     return leveldb::Status::OK();
   }
   if (name.kind == Kind::kLog) {
+    if (MemoryOnly::active()) return MemoryOnly::Refusal();
     if (IsMemtableHeld()) return leveldb::Status::IOError("no new memtable now", path);
     const absl::Status created = CreateEmptyLog(path, name.number);
     if (created.ok()) *result = new LevelDBNullFile;

@@ -6,6 +6,7 @@
 #include "absl/status/statusor.h"
 #include "base/status_macros.h"
 #include "storage/leveldb/leveldb_status.h"
+#include "storage/leveldb/memory_only.h"
 
 namespace flotilla::storage {
 namespace {
@@ -39,6 +40,7 @@ leveldb::Status LevelDBSequentialFile::Skip(uint64_t n) {
 
 leveldb::Status LevelDBRandomAccessFile::Read(uint64_t offset, size_t n, leveldb::Slice* result,
                                               char* scratch) const {
+  if (MemoryOnly::active()) return MemoryOnly::Refusal();
   return ReadInto(*file_, offset, n, result, scratch);
 }
 
@@ -64,10 +66,11 @@ absl::Status LevelDBWritableFile::WriteBuffer() {
 
 leveldb::Status LevelDBWritableFile::Append(const leveldb::Slice& data) {
   buffer_.append(data.data(), data.size());
-  return buffer_.size() < kWriteBufferBytes ? leveldb::Status::OK() : Flush();
+  return buffer_.size() < kWriteBufferBytes ? leveldb::Status::OK() : ToLevelDB(WriteBuffer());
 }
 
-leveldb::Status LevelDBWritableFile::Flush() { return ToLevelDB(WriteBuffer()); }
+// LevelDB asks for this after every block of 4 KiB, and reads a file only after Sync or Close.
+leveldb::Status LevelDBWritableFile::Flush() { return ToLevelDB(events_.allowed()); }
 
 absl::Status LevelDBWritableFile::SyncAll() {
   FLOTILLA_RETURN_IF_ERROR(WriteBuffer());

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "storage/leveldb/leveldb_status.h"
+#include "storage/leveldb/memory_only.h"
 
 namespace flotilla::storage {
 namespace {
@@ -81,7 +82,8 @@ absl::StatusOr<std::optional<std::string>> GetRow(LevelDBDatabase& database,
   if (key == kAppliedKey) return std::optional<std::string>();
   std::string value;
   const leveldb::Status found = database.db->Get(LevelDBReading(snapshot), ToSlice(key), &value);
-  database.pool.Settle();
+  // A test's pool would run a compaction on this thread.
+  if (!MemoryOnly::active()) database.pool.Settle();
   if (found.IsNotFound()) return std::optional<std::string>();
   if (!found.ok()) return database.Explain(found);
   return std::optional<std::string>(std::move(value));

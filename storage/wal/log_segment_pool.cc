@@ -14,7 +14,7 @@ namespace {
 constexpr size_t kSparesMax = 2;
 // Zero-filling syncs after this many bytes, which bounds how long it delays the writer's syncs.
 // Behind 8 MiB those took 4 to 17 ms instead of 0.2, and so did every write.
-constexpr uint64_t kZeroFillBytes = 1 << 20;
+constexpr uint64_t kZeroFillBytes = 256 << 10;
 // A process's first segment is small, unless a spare is larger, because the node needs it before it
 // can vote or append.
 constexpr uint64_t kFirstSegmentBytes = 4 << 20;

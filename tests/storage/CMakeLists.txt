@@ -10,6 +10,7 @@ flotilla_test(storage
     leveldb_engine_test.cc
     leveldb_env_test.cc
     leveldb_manifest_test.cc
+    leveldb_memory_test.cc
     leveldb_recovery_test.cc
     map_engine_test.cc
     map_rows_test.cc

@@ -107,7 +107,9 @@ class EngineOwner {
       }
     }
     const LogIndex index(states_.size());
-    absl::Status status = engine_->Write(batch, index);
+    engine_->Stats();  // as the applier does, or LevelDB would keep nothing to memory
+    absl::Status status =
+        engine_->WriteToMemory(batch, index) ? absl::OkStatus() : engine_->Write(batch, index);
     if (status.ok()) {
       Rows next = states_.back();
       ApplyTo(next, batch);

@@ -149,7 +149,7 @@ TEST_F(LevelDBEnvTest, AFullDiskIsRememberedAsTheReason) {
   disk_.SetOptions({.capacity_bytes = 100});
   const auto table = Create(env_, kTable);
   ASSERT_TRUE(table->Append(std::string(200, 'x')).ok());
-  EXPECT_FALSE(table->Flush().ok());
+  EXPECT_FALSE(table->Sync().ok());
   EXPECT_EQ(env_.failure().code(), absl::StatusCode::kResourceExhausted);
   EXPECT_TRUE(fatal_.empty());
 }

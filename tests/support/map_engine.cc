@@ -80,7 +80,6 @@ absl::StatusOr<std::unique_ptr<StateReader>> MapEngine::OpenView() const {
 // --- Writing.
 
 absl::Status MapEngine::Write(const WriteBatch& batch, LogIndex applied) {
-  FLOTILLA_CHECK_GE(applied, applied_);
   FLOTILLA_RETURN_IF_ERROR(failure_);
   FLOTILLA_RETURN_IF_ERROR(CheckSpace(batch.bytes()));
   for (const WriteBatch::Operation& operation : batch.operations()) {
@@ -91,11 +90,33 @@ absl::Status MapEngine::Write(const WriteBatch& batch, LogIndex applied) {
     BeginFlush();
   }
   MaybeStall();
+  Apply(batch, applied);
+  return absl::OkStatus();
+}
+
+bool MapEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
+  if (!failure_.ok() || stalled_ || batch.bytes() >= bytes_until_space_check_ || MissesMemory())
+    return false;
+  bytes_until_space_check_ -= batch.bytes();
+  Apply(batch, applied);
+  return true;
+}
+
+absl::StatusOr<std::optional<std::string>> MapEngine::GetFromMemory(std::string_view key) {
+  return MissesMemory() ? Engine::GetFromMemory(key) : Get(key);
+}
+
+bool MapEngine::MissesMemory() {
+  return options_.miss_one_in_memory_calls > 0 &&
+         random_.Chance(1, options_.miss_one_in_memory_calls);
+}
+
+void MapEngine::Apply(const WriteBatch& batch, LogIndex applied) {
+  FLOTILLA_CHECK_GE(applied, applied_);
   rows_->Apply(batch);
   ++written_batches_;
   unsaved_bytes_ += batch.bytes();
   applied_ = applied;
-  return absl::OkStatus();
 }
 
 absl::Status MapEngine::CheckSpace(size_t batch_bytes) {

@@ -29,6 +29,7 @@ struct MapEngineOptions {
   // Simulates a failed background job of LevelDB, such as on a full disk.
   uint32_t fail_one_in_flushes = 0;
   uint32_t stall_one_in_writes = 500;
+  uint32_t miss_one_in_memory_calls = 4;
   Duration stall_mean = std::chrono::milliseconds(300);
   // Writes are refused while the disk has less free.
   uint64_t reserved_disk_bytes = 64 << 10;
@@ -56,6 +57,8 @@ class MapEngine : public Engine {
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override;
   std::unique_ptr<RowIterator> NewIterator() const override;
   absl::Status Write(const WriteBatch& batch, LogIndex applied) override;
+  bool WriteToMemory(const WriteBatch& batch, LogIndex applied) override;
+  absl::StatusOr<std::optional<std::string>> GetFromMemory(std::string_view key) override;
   absl::StatusOr<std::unique_ptr<StateReader>> OpenView() const override;
   absl::Status Flush() override;
   void SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listener) override;
@@ -84,6 +87,8 @@ class MapEngine : public Engine {
   void CompleteFlush();
   void Report(uint64_t batches, DurablePoint point);
   void MaybeStall();
+  bool MissesMemory();
+  void Apply(const WriteBatch& batch, LogIndex applied);
   // Runs `task` after a drawn delay, or now without an executor; never after this engine is gone.
   void Later(Duration mean, Task task);
 

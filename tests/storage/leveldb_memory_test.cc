@@ -1,0 +1,58 @@
+// The calls of the LevelDB engine that keep to memory.
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "tests/storage/engine_world.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::storage {
+namespace {
+
+class LevelDBMemoryTest : public ::testing::Test {
+ protected:
+  static void Store(Engine& engine, uint64_t index, std::string key, std::string value) {
+    WriteBatch batch;
+    batch.Put(std::move(key), std::move(value));
+    ASSERT_TRUE(engine.Write(batch, LogIndex(index)).ok() && engine.Flush().ok());
+  }
+  std::vector<std::string> Files() { return world_->sim_disk()->List(world_->folder()).value(); }
+
+  const std::unique_ptr<EngineWorld> world_ = EngineWorld::Make(EngineKind::kLevelDBInSimulator);
+};
+
+TEST_F(LevelDBMemoryTest, ARowOnDiskIsRefusedUntilItIsCachedAndNeverTakenForMissing) {
+  auto engine = world_->Open().value();
+  Store(*engine, 1, "k1", "older");
+  Store(*engine, 2, "k2", "newer");
+  EXPECT_FALSE(engine->GetFromMemory("k2").ok());
+  engine.reset();
+  engine = world_->Open().value();  // which leaves the older table closed
+  EXPECT_FALSE(engine->GetFromMemory("k1").ok());
+  EXPECT_EQ(engine->Get("k1").value(), "older");
+  EXPECT_EQ(engine->GetFromMemory("k1").value(), "older");
+  EXPECT_EQ(engine->GetFromMemory("k3").value(), std::nullopt);
+}
+
+TEST_F(LevelDBMemoryTest, WritesToMemoryLeaveNewMemtablesToWriteAndBecomeDurable) {
+  auto engine = world_->Open().value();
+  int in_memory = 0;
+  for (uint64_t index = 1; index <= 500; ++index) {
+    const std::string key = std::to_string(index);
+    WriteBatch batch;
+    batch.Put(key, std::string(1000, 'v'));
+    const std::vector<std::string> files = Files();
+    const bool written = engine->WriteToMemory(batch, LogIndex(index));
+    ASSERT_EQ(Files(), files);
+    ASSERT_EQ(engine->Get(key)->has_value(), written);
+    in_memory += written ? 1 : 0;
+    ASSERT_TRUE(written || engine->Write(batch, LogIndex(index)).ok());
+    engine->Stats();
+  }
+  EXPECT_GT(in_memory, 400);
+  ASSERT_TRUE(engine->Flush().ok());
+  EXPECT_EQ(world_->last_report().index, LogIndex(500));
+}
+
+}  // namespace
+}  // namespace flotilla::storage
