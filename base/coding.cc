@@ -79,7 +79,7 @@ uint32_t Decoder::Fixed32() { return TakeRaw<uint32_t>(*this); }
 uint64_t Decoder::Fixed64() { return TakeRaw<uint64_t>(*this); }
 uint64_t Decoder::Ordered64() { return __builtin_bswap64(TakeRaw<uint64_t>(*this)); }
 
-uint64_t Decoder::Varint() {
+uint64_t Decoder::LongVarint() {
   uint64_t value = 0;
   for (int shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
     const auto byte = static_cast<uint8_t>(rest_.front());

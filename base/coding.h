@@ -42,7 +42,12 @@ class Decoder {
   uint16_t Fixed16();
   uint32_t Fixed32();
   uint64_t Fixed64();
-  uint64_t Varint();
+  uint64_t Varint() {
+    if (rest_.empty() || static_cast<uint8_t>(rest_.front()) >= 0x80) return LongVarint();
+    const auto value = static_cast<uint8_t>(rest_.front());
+    rest_.remove_prefix(1);
+    return value;
+  }
   int64_t SignedVarint();
   // A view into the input.
   std::string_view String();
@@ -61,6 +66,8 @@ class Decoder {
   absl::Status Finish(std::string_view what) const;
 
  private:
+  uint64_t LongVarint();
+
   std::string_view rest_;
   bool ok_ = true;
 };

@@ -149,6 +149,8 @@ std::optional<sharding::Slot> SlotOf(const Command& command);
 
 std::string EncodeCommand(const Command& command);
 absl::StatusOr<Command> DecodeCommand(std::string_view bytes);
+// Reads only the head of an encoded command. Returns nullopt unless it is a Put.
+std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes);
 
 // The payload of an EntryKind::kCommand.
 //
@@ -160,6 +162,7 @@ struct EntryPayload {
   std::vector<std::string_view> commands;  // views into the payload
 };
 absl::StatusOr<EntryPayload> DecodeEntryPayload(std::string_view bytes);
+bool HoldsOnlyPuts(std::string_view payload);
 
 }  // namespace flotilla::kv
 

@@ -1,4 +1,5 @@
 // EncodeCommand and DecodeCommand. Layout: docs/formats.md, "Command".
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -248,7 +249,11 @@ WriteIdentity TakeIdentity(Decoder& in) {
 }  // namespace
 
 std::string EncodeCommand(const Command& command) {
+  constexpr size_t kUsualHeadBytes = 32;
   std::string out;
+  if (const auto* put = std::get_if<Put>(&command.operation)) {
+    out.reserve(kUsualHeadBytes + put->key.size() + put->value.size());
+  }
   PutFormat(out, Format::kCommand);
   PutVarint(out, command.keyspace);
   PutVarint(out, 0);  // set aside for time to live
@@ -270,6 +275,21 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   command.operation = TakeOperation(in);
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kName));
   return command;
+}
+
+std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
+  Decoder in(bytes);
+  if (!ReadFormat(in, Format::kCommand, kName).ok()) return std::nullopt;
+  in.Varint();  // the keyspace
+  in.Varint();  // the time to live
+  const WriteIdentity identity = TakeIdentity(in);
+  const bool is_put = static_cast<OperationKind>(in.Fixed8()) == OperationKind::kPut;
+  return is_put && in.ok() ? std::optional(identity) : std::nullopt;
+}
+
+bool HoldsOnlyPuts(std::string_view payload) {
+  const absl::StatusOr<EntryPayload> entry = DecodeEntryPayload(payload);
+  return entry.ok() && std::all_of(entry->commands.begin(), entry->commands.end(), IdentityOfPut);
 }
 
 }  // namespace flotilla::kv

@@ -20,6 +20,8 @@ constexpr size_t kExpiredRowsPerEntry = 1000;
 
 template <typename Answers>
 auto FindSequence(Answers& answers, uint64_t sequence) {
+  // Nearly every write is newer than all before it.
+  if (answers.empty() || answers.back().sequence < sequence) return answers.end();
   return std::lower_bound(
       answers.begin(), answers.end(), sequence,
       [](const auto& answer, uint64_t wanted) { return answer.sequence < wanted; });
@@ -165,6 +167,14 @@ absl::StatusOr<std::string_view> Sessions::AnswersOf(const Session& session, Log
   }
   FLOTILLA_ASSIGN_OR_RETURN(const SessionRow row, DecodeSessionRow(read_row_));
   return row.answers;
+}
+
+bool Sessions::HoldsAnswer(const WriteIdentity& identity) const {
+  const auto found = identity.session ? by_token_.find(*identity.session) : by_token_.end();
+  if (found == by_token_.end()) return false;
+  const auto& answers = found->second->answers_;
+  const auto held = FindSequence(answers, identity.sequence);
+  return held != answers.end() && held->sequence == identity.sequence;
 }
 
 bool Sessions::HasRoom(const Session& session) const {

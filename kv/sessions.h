@@ -93,6 +93,8 @@ class Sessions {
   absl::StatusOr<std::optional<CommandResult>> FindAnswer(const Session& session, uint64_t sequence,
                                                           const PendingRows& rows,
                                                           EntryBudget& budget);
+  // Whether a write of this identity is a repeated one, whose answer FindAnswer would read.
+  bool HoldsAnswer(const WriteIdentity& identity) const;
   bool HasRoom(const Session& session) const;
   // Precondition: none is held for `sequence`, and there is room.
   void Record(Session* session, uint64_t sequence, const CommandResult& result);

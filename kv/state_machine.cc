@@ -44,6 +44,7 @@ class KvStateMachine final : public StateMachine {
   absl::Status Apply(const storage::StateReader& state, std::span<const raft::Entry> entries,
                      storage::WriteBatch* batch, std::vector<EntryResult>* results) override;
 
+  bool AreBlind(std::span<const raft::Entry> entries) const override;
   const AppliedState& applied() const override { return applied_; }
 
   std::unique_ptr<StateMachine> MakeChild() const override {
@@ -108,6 +109,19 @@ absl::Status KvStateMachine::Apply(const storage::StateReader& state,
   rows.Put(AppliedRowKey(), EncodeAppliedRow(applied_));
   if (newborn) rows.Put(ShardRowKey(), EncodeShardRow(applied_));
   return absl::OkStatus();
+}
+
+bool KvStateMachine::AreBlind(std::span<const raft::Entry> entries) const {
+  for (const raft::Entry& entry : entries) {
+    if (entry.kind != raft::EntryKind::kCommand) return false;
+    const absl::StatusOr<EntryPayload> payload = DecodeEntryPayload(View(entry.payload));
+    if (!payload.ok()) return false;
+    for (const std::string_view command : payload->commands) {
+      const std::optional<WriteIdentity> put = IdentityOfPut(command);
+      if (!put.has_value() || sessions_.HoldsAnswer(*put)) return false;
+    }
+  }
+  return true;
 }
 
 absl::Status KvStateMachine::ApplyEntry(const raft::Entry& entry, Scope scope,

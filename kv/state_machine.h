@@ -50,6 +50,9 @@ class StateMachine {
                              std::span<const raft::Entry> entries, storage::WriteBatch* batch,
                              std::vector<EntryResult>* results) = 0;
 
+  // Whether Apply would read nothing of `state` for these entries.
+  virtual bool AreBlind(std::span<const raft::Entry> entries) const = 0;
+
   virtual const AppliedState& applied() const = 0;
 
   // Of the shard that was just split off: what Load would make of this very state, without reading
