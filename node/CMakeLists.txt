@@ -38,6 +38,7 @@ flotilla_library(node
     replica/freshness.cc
     replica/load_meter.cc
     replica/log_trimmer.cc
+    replica/memtable_budget.cc
     replica/repairs.cc
     replica/replica.cc
     replica/replica_install.cc
@@ -47,6 +48,7 @@ flotilla_library(node
     replica/replica_requests.cc
     replica/replica_shared.cc
     replica/replica_start.cc
+    replica/round_pacer.cc
     replica/shard_splitter.cc
     replica/snapshot_receiver.cc
     replica/snapshot_sender.cc
@@ -60,6 +62,7 @@ flotilla_library(node
     requests/request_keys.cc
     state/applier.cc
     state/applier_child.cc
+    state/applier_reads.cc
     state/child_draft.cc
     state/data_folder.cc
     state/replica_state.cc
@@ -102,12 +105,14 @@ flotilla_library(node
     placement/plan_progress.h
     placement/requested_step.h
     placement/step_end.h
+    replica/apply_queue.h
     replica/byte_rate.h
     replica/checkpoint_maker.h
     replica/child_preparation.h
     replica/freshness.h
     replica/load_meter.h
     replica/log_trimmer.h
+    replica/memtable_budget.h
     replica/repairs.h
     replica/replica.h
     replica/replica_context.h
@@ -116,6 +121,7 @@ flotilla_library(node
     replica/replica_requests.h
     replica/replica_shared.h
     replica/replica_start.h
+    replica/round_pacer.h
     replica/shard_splitter.h
     replica/snapshot_limits.h
     replica/snapshot_receiver.h
@@ -133,6 +139,7 @@ flotilla_library(node
     requests/request_rate.h
     state/applier.h
     state/child_draft.h
+    state/counted_sequence.h
     state/data_folder.h
     state/leaving_folders.h
     state/replica_state.h

@@ -55,7 +55,11 @@ NodeImpl::NodeImpl(NodeOptions options, NodeEnvironment env)
       forwarder_(outbox_, env_.clock, env_.executor, random_.Next() >> 1),
       kept_(env_.clock, env_.executor,
             {.write = [this](PendingWrite write) { router_->Try(std::move(write)); },
-             .read = [this](PendingRead read) { router_->Try(std::move(read)); }}) {}
+             .read = [this](PendingRead read) { router_->Try(std::move(read)); }}),
+      write_rounds_(env_.clock, env_.executor, options_.round_spacing,
+                    std::bind_front(&NodeImpl::RequestTurn, this)),
+      read_rounds_(env_.clock, env_.executor, options_.round_spacing,
+                   std::bind_front(&NodeImpl::RequestTurn, this)) {}
 
 NodeImpl::~NodeImpl() {
   *alive_ = false;
@@ -112,6 +116,8 @@ ReplicaContext NodeImpl::MakeContext(Generation next_generation) {
       .outbox = outbox_,
       .forwarder = forwarder_,
       .keeper = kept_,
+      .write_rounds = write_rounds_,
+      .read_rounds = read_rounds_,
       .metrics = metrics_,
       .snapshots = snapshot_limits_,
       .retired = *retired_,
@@ -174,13 +180,21 @@ void NodeImpl::ScheduleTurn() {
 
 void NodeImpl::Turn() {
   turn_scheduled_ = false;
-  for (const ShardId shard : std::exchange(awaiting_turn_, {})) {
+  const std::vector<ShardId> shards = std::exchange(awaiting_turn_, {});
+  for (const ShardId shard : shards) {
     if (Replica* replica = replicas_->Find(shard)) replica->Turn();
   }
+  write_rounds_.EndTurn();
+  read_rounds_.EndTurn();
   // The replicas have only queued their records and messages. All of them leave together.
   log_->Submit();
   outbox_.Flush();
   forwarder_.OnUnsent(outbox_.TakeUnsent());
+  // The disk and the peers are at work meanwhile.
+  context_->in_place_bytes = options_.in_place_bytes;
+  for (const ShardId shard : shards) {
+    if (Replica* replica = replicas_->Find(shard)) replica->ApplyAndRead();
+  }
 }
 
 void NodeImpl::Tick() {
@@ -192,6 +206,7 @@ void NodeImpl::Tick() {
   retired_->Tick();
   directory_->Tick();
   replicas_->ReopenFailed();
+  replicas_->KeepMemtableBudget();
   was_ready_ = was_ready_ || Ready();
   if (ticks_ % kTicksBetweenDiskChecks == 0) CheckDisk();
   if (ticks_ % kTicksBetweenLogChecks == 0) {

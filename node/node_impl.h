@@ -124,6 +124,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   Outbox outbox_;
   Forwarder forwarder_;
   RequestKeeper kept_;
+  RoundPacer write_rounds_;
+  RoundPacer read_rounds_;
   std::unique_ptr<RetiredStates> retired_;
   std::unique_ptr<SpaceReclaimer> reclaimer_;
   std::unique_ptr<ReplicaContext> context_;

@@ -5,6 +5,7 @@
 
 #include "base/status_macros.h"
 #include "kv/directory.h"
+#include "node/replica/memtable_budget.h"
 
 namespace flotilla::node {
 
@@ -213,6 +214,17 @@ void ReplicaTable::Close(const Error& error) {
   for (const auto& [shard, replica] : running_) replica->FailAll(error);
   running_.clear();
   starting_.clear();
+}
+
+void ReplicaTable::KeepMemtableBudget() {
+  std::vector<Unflushed> shards;
+  for (const auto& [shard, replica] : running())
+    shards.push_back({shard, replica->trimmer().FlushableBytes()});
+  const NodeOptions& options = context_.options;
+  for (const ShardId shard :
+       ShardsToFlush(std::move(shards), options.memtable_budget_bytes, options.node)) {
+    Find(shard)->trimmer().RequestFlush();
+  }
 }
 
 void ReplicaTable::ShrinkLogOf(ShardId shard) {

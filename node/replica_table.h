@@ -62,6 +62,7 @@ class ReplicaTable {
 
   void ShrinkLogOf(ShardId shard);
   void SaveLogSpace();
+  void KeepMemtableBudget();
 
   // These return a running replica, or null.
   Replica* Find(ShardId shard) const;

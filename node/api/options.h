@@ -64,12 +64,20 @@ struct NodeOptions {
   size_t max_pending_bytes = 256 << 20;
   // Client commands in one log entry.
   size_t max_entry_bytes = 1 << 20;
-  // While more than a few writes are in flight, entries are proposed no more often than this:
-  // larger batches, fewer syncs. A lone caller never waits for it.
-  Duration round_spacing = std::chrono::microseconds(500);
+  // A round of writes or reads waits at most this long for the answers to the last one
+  // (node/replica/round_pacer.h). With 0 every turn is a round.
+  Duration round_spacing = std::chrono::milliseconds(8);
+  // One turn applies and reads at most so much on the node's own thread: about a millisecond's
+  // work.
+  size_t in_place_bytes = 128 << 10;
+  // A follower gathers committed puts up to either limit, and applies them as one batch.
+  Duration gather_for = std::chrono::milliseconds(200);
+  size_t gather_bytes = 128 << 10;
   // A flush of the engine is asked for when the log beyond its durable index holds more than this.
   uint64_t flush_log_bytes = 64 << 20;
   uint64_t flush_log_entries = 200'000;
+  // All replicas together keep about so much unflushed (node/replica/memtable_budget.h).
+  uint64_t memtable_budget_bytes = 32 << 20;
   // A replica to which nothing was written for so long gives the memory back that its entries took:
   // those in the log's cache, and those in its engine if they are worth a flush.
   Duration rest_after = std::chrono::seconds(10);

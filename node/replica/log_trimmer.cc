@@ -27,6 +27,7 @@ LogTrimmer::LogTrimmer(ReplicaShared& shared, const SnapshotSender& sender, LogI
 void LogTrimmer::Tick() {
   // A peer that held the log may have been given up since the engine last reported.
   MaybeCompact();
+  ForgetDelivered();
   ReleaseMemoryIfIdle();
   ReclaimDeleted();
 }
@@ -55,6 +56,15 @@ void LogTrimmer::MaybeFlush() {
   const bool much = bytes_since_flush_ >= context_.options.flush_log_bytes;
   const bool many = shared_.applied.index >= durable_.index + context_.options.flush_log_entries;
   if (much || many) RequestFlush();
+}
+
+uint64_t LogTrimmer::FlushableBytes() const {
+  // An engine with so many is behind with its compactions, and more tables would stall it.
+  constexpr int kManyLevel0Files = 5;
+  if (shared_.engine_stats.level0_files >= kManyLevel0Files) return 0;
+  if (IsFlushing() || shared_.failure.has_value() || shared_.install.has_value()) return 0;
+  // The first misses the engine's own flushes, and the second is as old as the last batch.
+  return std::min(bytes_since_flush_, shared_.engine_stats.memtable_bytes);
 }
 
 void LogTrimmer::RequestFlush() {
@@ -109,6 +119,15 @@ void LogTrimmer::Compact(LogIndex upto) {
     shared_.core.Compacted(upto);
     shared_.RequestTurn();
   }));
+}
+
+// Only a lagging peer needs the cache of entries. Memory that is used again soon spares page
+// faults.
+void LogTrimmer::ForgetDelivered() {
+  if (shared_.install.has_value()) return;
+  // The hint overlooks a peer in the tick that begins a new check of the quorum.
+  const LogIndex hint = shared_.core.CompactionHint();
+  shared_.core.ForgetApplied(std::min(hint, std::exchange(last_hint_, hint)));
 }
 
 // A node has many replicas, of which few are written to at a time: what the others keep for speed

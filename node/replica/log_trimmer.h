@@ -23,6 +23,9 @@ class LogTrimmer {
   bool EnsureFlushed(LogIndex upto);
   // Frees as much of the log as possible. The node calls it for groups that pin old segments.
   void ShrinkLog();
+  // The memory that RequestFlush would free; 0 while this is a bad time for it.
+  uint64_t FlushableBytes() const;
+  void RequestFlush();
 
   void Tick();
   void OnApplied(const Applier::Applied& applied);
@@ -34,12 +37,12 @@ class LogTrimmer {
  private:
   void MaybeFlush();
   bool IsFlushing() const { return flush_requested_at_ > durable_.index; }
-  void RequestFlush();
   // Peers that keep up, or are being sent the state, need only the entries behind this one.
   LogIndex SpareableByPeers() const;
   bool IsLogWorthKeeping() const;
   void MaybeCompact();
   void Compact(LogIndex upto);
+  void ForgetDelivered();
   void ReleaseMemoryIfIdle();
   void ReclaimDeleted();
 
@@ -58,6 +61,7 @@ class LogTrimmer {
 
   // The log begins behind this entry. The engine has everything up to it durably.
   LogIndex compacted_;
+  LogIndex last_hint_;  // the compaction hint at the last tick
   bool compacting_ = false;
 
   // The memory was given back after the last applied batch.

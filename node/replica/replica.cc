@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <iterator>
 #include <utility>
 
 #include "base/check.h"
@@ -129,14 +128,18 @@ void Replica::Turn() {
     }
     CarryOut(std::move(outputs));
   }
-  requests_.ServeReads();
-  const bool owes_child = splitter_.ContinueChild();
-  if (!owes_child) ApplyNext();
+  owes_child_ = splitter_.ContinueChild();
   // A snapshot waits until the child is made of the state that it replaces.
   const bool quiet = outstanding_persists_ == 0 && outstanding_fetches_ == 0 && !shared_.applying &&
-                     !trimmer_.compacting() && !owes_child && apply_queue_.empty();
+                     !trimmer_.compacting() && !owes_child_ && apply_queue_.empty();
   if (shared_.install.has_value() && !shared_.installing && quiet) BeginInstall();
   requests_.ArmDeadlineTimer();
+}
+
+void Replica::ApplyAndRead() {
+  if (shared_.failure.has_value()) return;
+  if (!owes_child_) ApplyNext();
+  requests_.ServeReads();
 }
 
 void Replica::CarryOut(raft::Outputs outputs) {
@@ -145,7 +148,7 @@ void Replica::CarryOut(raft::Outputs outputs) {
   if (outputs.persist.has_value()) Persist(*std::move(outputs.persist));
   if (!outputs.committed.empty()) {
     requests_.MarkStage(Stage::kCommitted, outputs.committed.back().index);
-    std::move(outputs.committed.begin(), outputs.committed.end(), std::back_inserter(apply_queue_));
+    for (raft::Entry& entry : outputs.committed) apply_queue_.Add(std::move(entry));
   }
   for (const raft::ReadReady& ready : outputs.reads) requests_.OnReadReady(ready);
   for (const raft::FetchRequest& fetch : outputs.fetches) Fetch(fetch);
@@ -174,12 +177,22 @@ void Replica::Persist(raft::PersistRequest request) {
 void Replica::ApplyNext() {
   if (shared_.applying || shared_.installing || apply_queue_.empty()) return;
   FLOTILLA_CHECK(shared_.applier.has_state());
+  const bool awaited = IsLeader() || requests_.pending_reads() > 0;
+  if (!awaited && MayGather()) return;
   shared_.applying = true;
   shared_.apply_started = shared_.Now();
-  shared_.applier.Apply(std::exchange(apply_queue_, {}),
+  shared_.applier.Apply(apply_queue_.TakeAll(),
                         shared_.Alive([this](absl::StatusOr<Applier::Applied> applied) {
                           OnApplied(std::move(applied));
-                        }));
+                        }),
+                        awaited ? &context_.in_place_bytes : nullptr);
+}
+
+// A row costs much less in a large batch. Each tick brings a turn, which looks at the time again.
+bool Replica::MayGather() const {
+  return apply_queue_.only_puts() && HasLeader() && !shared_.install.has_value() &&
+         apply_queue_.bytes() < context_.options.gather_bytes &&
+         shared_.Now() < shared_.apply_started + context_.options.gather_for;
 }
 
 void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
@@ -192,8 +205,7 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   shared_.applied = std::move(applied->state);
   shared_.engine_stats = applied->stats;
   context_.metrics.entries_applied.Add(applied->results.size());
-  apply_queue_.insert(apply_queue_.begin(), std::make_move_iterator(applied->rest.begin()),
-                      std::make_move_iterator(applied->rest.end()));
+  apply_queue_.PutBack(std::move(applied->rest));
   shared_.core.ApplyDone(shared_.applied.index);
   requests_.OnApplied(std::move(applied->results));
   membership_.SettleWaiters();

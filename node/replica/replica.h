@@ -16,6 +16,7 @@
 #include "node/api/status.h"
 #include "node/peer/directory_messages.h"
 #include "node/peer/envelope.h"
+#include "node/replica/apply_queue.h"
 #include "node/replica/log_trimmer.h"
 #include "node/replica/replica_membership.h"
 #include "node/replica/replica_requests.h"
@@ -56,6 +57,8 @@ class Replica {
 
   // Does all that the inputs since the last turn have asked for.
   void Turn();
+  // Ends the turn, after its records and messages have left.
+  void ApplyAndRead();
   // Answers every caller that waits here.
   void FailAll(const Error& error);
 
@@ -82,6 +85,7 @@ class Replica {
   void Persist(raft::PersistRequest request);
   void Fetch(const raft::FetchRequest& request, int attempt = 1);
   void ApplyNext();
+  bool MayGather() const;
   void OnApplied(absl::StatusOr<Applier::Applied> applied);
   void OnDurable(storage::DurablePoint point);
   void Fail(const absl::Status& why);
@@ -105,8 +109,9 @@ class Replica {
 
   // The log names this folder as the replica's state. It is none before the first snapshot.
   Generation generation_;
-  // Committed entries wait here while the applier is busy.
-  std::vector<raft::Entry> apply_queue_;
+  ApplyQueue apply_queue_;
+  // Applying waits until the child of a split is made. Each turn finds that out anew.
+  bool owes_child_ = false;
   raft::Member last_leader_;
   // The core waits for so many writes and reads of the log.
   size_t outstanding_persists_ = 0;

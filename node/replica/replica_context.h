@@ -15,6 +15,7 @@
 #include "node/api/options.h"
 #include "node/api/status.h"
 #include "node/peer/outbox.h"
+#include "node/replica/round_pacer.h"
 #include "node/replica/snapshot_limits.h"
 #include "node/requests/forwarder.h"
 #include "node/requests/request_keeper.h"
@@ -36,6 +37,8 @@ struct ReplicaContext {
   Outbox& outbox;
   Forwarder& forwarder;
   RequestKeeper& keeper;
+  RoundPacer& write_rounds;
+  RoundPacer& read_rounds;
   NodeMetrics& metrics;
   SnapshotLimits& snapshots;
   RetiredStates& retired;
@@ -65,6 +68,8 @@ struct ReplicaContext {
   std::function<void(ShardId, ReplicaId)> failed;
   // Drawn at random at start, then counted up: names snapshot transfers.
   uint64_t next_transfer = 1;
+  // What this turn has left of NodeOptions::in_place_bytes.
+  size_t in_place_bytes = 0;
   // Less than NodeOptions::disk_reserve_bytes is free.
   bool disk_low = false;
   // The next idle replica may flush at this time.

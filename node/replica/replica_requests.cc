@@ -11,8 +11,6 @@ namespace flotilla::node {
 
 namespace {
 
-// Below this many writes in flight every turn proposes: there is nothing to gain by waiting.
-constexpr size_t kWritesWithoutSpacing = 4;
 // One batch of reads is executed while the next is on its way. What comes meanwhile shares a batch.
 constexpr size_t kReadBatches = 2;
 // An idle replica asks for a read index this often. The age that a stale read reports is about that
@@ -73,7 +71,6 @@ std::optional<sharding::Slot> SlotOf(const kv::ReadRequest& read) {
 ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed)
     : shared_(shared),
       context_(shared.context),
-      next_round_(shared.Now()),
       load_(shared.Now()),
       meter_(Random(seed).Split(), context_.options.split_load > 0, shared.Now()) {}
 
@@ -106,7 +103,10 @@ void ReplicaRequests::Write(PendingWrite write) {
   }
   if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
   // A follower only forwards the write.
-  if (shared_.IsLeader()) CountServed([&request] { return SlotOf(request.command); });
+  if (shared_.IsLeader()) {
+    CountServed([&request] { return SlotOf(request.command); });
+    context_.write_rounds.OnRequest();
+  }
   writes_.Add(std::move(write));
   shared_.RequestTurn();
 }
@@ -124,31 +124,23 @@ void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
 void ReplicaRequests::ProposeOrForwardWrites() {
   if (!writes_.has_waiting()) return;
   if (shared_.IsLeader()) {
-    if (RoundIsDue()) ProposeWaiting();
+    ProposeInRound();
   } else if (context_.can_ask(shared_.core.leader().node)) {
     ForwardWaitingWrites();
   }
   // Otherwise the writes wait for a reachable leader, or for their deadlines.
 }
 
-bool ReplicaRequests::RoundIsDue() {
-  const MonoTime now = shared_.Now();
-  const bool full = writes_.waiting_bytes() >= context_.options.max_entry_bytes;
-  if (writes_.in_flight() < kWritesWithoutSpacing || full || now >= next_round_) return true;
-  if (!round_timer_armed_) {
-    round_timer_armed_ = true;
-    context_.env.executor.PostAt(next_round_, shared_.Alive([this] {
-      round_timer_armed_ = false;
-      shared_.RequestTurn();
-    }));
-  }
-  return false;
+void ReplicaRequests::ProposeInRound() {
+  const bool joins = context_.write_rounds.MayJoin(shared_.shard);
+  if (!joins && writes_.waiting_bytes() < context_.options.max_entry_bytes) return;
+  ProposeWaiting();
+  if (joins && writes_.in_flight() > 0) context_.write_rounds.Await(shared_.shard);
 }
 
 void ReplicaRequests::ProposeWaiting() {
   const MonoTime now = shared_.Now();
   const WallTime log_time = context_.env.clock.WallNow();
-  next_round_ = now + context_.options.round_spacing;
   while (writes_.has_waiting()) {
     std::vector<PendingWrite> batch = writes_.TakeBatch(context_.options.max_entry_bytes);
     std::vector<std::string_view> commands;
@@ -174,6 +166,7 @@ void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
   freshness_.Applied(shared_.applied.index);
   MarkStage(Stage::kApplied, shared_.applied.index);
   for (kv::EntryResult& result : results) writes_.Applied(std::move(result));
+  if (writes_.in_flight() == 0) context_.write_rounds.OnAnswered(shared_.shard);
 }
 
 void ReplicaRequests::OnSnapshotInstalled(LogIndex index) {
@@ -208,6 +201,7 @@ void ReplicaRequests::Read(PendingRead read) {
   }
   CountServed([&read] { return SlotOf(read.request.read); });
   if (read.request.level == ReadLevel::kLinearizable) {
+    context_.read_rounds.OnRequest();
     reads_.Add(std::move(read));
   } else if (shared_.applier.has_state()) {
     reads_.AddReady(std::move(read));
@@ -222,9 +216,11 @@ void ReplicaRequests::Read(PendingRead read) {
 void ReplicaRequests::RegisterReads() {
   const bool idle = !reads_.has_waiting() && shared_.Now() < last_read_round_ + kIdleReadRounds;
   if (idle || reads_wait_for_tick_) return;
+  if (!context_.read_rounds.MayJoin(shared_.shard)) return;
   const absl::StatusOr<raft::ReadId> id = shared_.core.ReadIndex();
   if (id.ok()) {
     context_.metrics.read_rounds.Add();
+    if (reads_.has_waiting()) context_.read_rounds.Await(shared_.shard);
     last_read_round_ = shared_.Now();
     reads_.Registered(*id, last_read_round_);
   } else {
@@ -237,6 +233,7 @@ void ReplicaRequests::OnReadReady(const raft::ReadReady& ready) {
   if (const auto registered = reads_.Confirmed(ready); registered.has_value()) {
     freshness_.Confirmed(*registered, ready.index, shared_.applied.index);
   }
+  if (!reads_.has_registered()) context_.read_rounds.OnAnswered(shared_.shard);
 }
 
 void ReplicaRequests::ServeReads() {
@@ -249,7 +246,8 @@ void ReplicaRequests::ServeReads() {
                        shared_.Alive([this, id = batch->id, fresh_as_of = freshness_.fresh_as_of()](
                                          Applier::ReadResults results) {
                          OnReadsExecuted(id, fresh_as_of, std::move(results));
-                       })));
+                       }),
+                       &context_.in_place_bytes));
   }
 }
 

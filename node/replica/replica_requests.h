@@ -30,12 +30,12 @@ class ReplicaRequests {
   // Queues a command of the shard's own. It fails unless this replica leads.
   void RunCommand(kv::Operation operation, WriteDone done);
 
-  // Replica::Turn calls these, in this order.
+  // A turn calls these, in this order.
   void RefusePursuedElsewhere();
   void ProposeOrForwardWrites();
   void RegisterReads();
-  void ServeReads();
   void ArmDeadlineTimer();
+  void ServeReads();
 
   void Tick();
   void OnRoleChange();
@@ -60,7 +60,7 @@ class ReplicaRequests {
   std::optional<Error> Refuse(const RequestContext& context, const Target& target) const;
   void CountServed(LoadMeter::SlotOf slot_of);
   Office CurrentOffice() const;
-  bool RoundIsDue();
+  void ProposeInRound();
   void ProposeWaiting();
   void ForwardWaitingWrites();
   void OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of, Applier::ReadResults results);
@@ -71,9 +71,6 @@ class ReplicaRequests {
   ReplicaContext& context_;
 
   PendingWrites writes_;
-  // While many writes are in flight, the next proposal waits for this moment.
-  MonoTime next_round_;
-  bool round_timer_armed_ = false;
 
   PendingReads reads_;
   // The last read index has failed. Asking again before the next tick or leader would spin.

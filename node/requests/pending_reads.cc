@@ -12,6 +12,7 @@ namespace flotilla::node {
 namespace {
 
 void MoveAll(std::vector<PendingRead>& from, std::vector<PendingRead>& to) {
+  if (to.empty()) return to.swap(from);
   to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
   from.clear();
 }

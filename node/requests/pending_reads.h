@@ -34,6 +34,7 @@ class PendingReads {
   void AddReady(PendingRead read);
 
   bool has_waiting() const { return !waiting_.empty(); }
+  bool has_registered() const { return !registered_.empty(); }
   size_t size() const { return size_; }
 
   // Everything that waits is registered under one id, at `now`.

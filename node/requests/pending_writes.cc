@@ -26,6 +26,7 @@ void PendingWrites::Add(PendingWrite write) {
 
 std::vector<PendingWrite> PendingWrites::TakeBatch(size_t max_bytes) {
   std::vector<PendingWrite> batch;
+  batch.reserve(waiting_.size() / (1 + waiting_bytes_ / max_bytes));
   size_t bytes = 0;
   while (!waiting_.empty()) {
     const size_t size = View(waiting_.front().request.command).size();

@@ -14,14 +14,6 @@ namespace flotilla::node {
 
 namespace {
 
-size_t BytesOf(const kv::ReadResult& result) {
-  size_t bytes = 0;
-  for (const std::optional<kv::Row>& row : result.rows) {
-    if (row.has_value()) bytes += row->key.size() + row->value.size();
-  }
-  return bytes;
-}
-
 uint64_t CountDeletedData(const storage::WriteBatch& batch) {
   static const std::string kFirst = kv::AllDataRowsBegin();
   return static_cast<uint64_t>(std::count_if(
@@ -39,7 +31,8 @@ Applier::Applier(ShardId shard, ReplicaState state, SequenceSource& sequences, E
       retired_(retired),
       folder_(std::move(state.folder)),
       holder_(std::make_shared<Holder>()),
-      apply_(sequences.NewSequence(SequenceSource::Use::kApply, home)),
+      apply_(std::make_unique<CountedSequence>(
+          sequences.NewSequence(SequenceSource::Use::kApply, home))),
       read_(sequences.NewSequence(SequenceSource::Use::kRead, home)),
       bulk_(sequences.NewSequence(SequenceSource::Use::kBulk, home)) {
   holder_->engine = std::move(state.engine);
@@ -64,7 +57,8 @@ Applier::~Applier() {
   }
   if (!has_state()) return;
   std::vector<std::unique_ptr<Sequence>> sequences;
-  for (auto* sequence : {&apply_, &read_, &bulk_}) sequences.push_back(std::move(*sequence));
+  sequences.push_back(std::move(apply_));
+  for (auto* sequence : {&read_, &bulk_}) sequences.push_back(std::move(*sequence));
   std::shared_ptr<storage::Engine> engine = holder_->engine;
   holder_.reset();
   retired_.Close(std::move(folder_), std::move(engine), std::move(sequences));
@@ -106,9 +100,16 @@ absl::Status Applier::ApplyNow(Holder& holder, std::vector<raft::Entry> entries)
 absl::StatusOr<Applier::Applied> Applier::WriteNow(Holder& holder) {
   const kv::AppliedState& state = holder.machine->applied();
   FLOTILLA_RETURN_IF_ERROR(holder.engine->Write(holder.batch, state.index));
+  holder.stats = holder.engine->Stats();
+  return TakeApplied(holder);
+}
+
+Applier::Applied Applier::TakeApplied(Holder& holder) {
+  const kv::AppliedState& state = holder.machine->applied();
   holder.applied.state = state;
-  holder.applied.stats = holder.engine->Stats();
+  holder.applied.stats = holder.stats;
   holder.applied.deleted_rows = CountDeletedData(holder.batch);
+  holder.batch = {};
   if (state.StandsAtSplit()) holder.applied.draft = TakeDraftAtSplit(holder);
   return std::move(holder.applied);
 }
@@ -130,61 +131,39 @@ void Applier::RunWrite(absl::AnyInvocable<absl::Status(Holder&)> prepare, ApplyD
       });
 }
 
-void Applier::Apply(std::vector<raft::Entry> entries, ApplyDone done) {
+void Applier::Apply(std::vector<raft::Entry> entries, ApplyDone done, size_t* in_place_bytes) {
   FLOTILLA_CHECK(has_state());
+  size_t bytes = 0;
+  for (const raft::Entry& entry : entries) bytes += entry.ByteSize();
+  if (in_place_bytes != nullptr && bytes <= *in_place_bytes && IsAtRest() &&
+      holder_->drafting == nullptr && holder_->machine->AreBlind(entries)) {
+    *in_place_bytes -= bytes;
+    return ApplyInPlace(std::move(entries), std::move(done));
+  }
   RunWrite([entries = std::move(entries)](
                Holder& holder) mutable { return ApplyNow(holder, std::move(entries)); },
            std::move(done));
 }
 
+void Applier::ApplyInPlace(std::vector<raft::Entry> entries, ApplyDone done) {
+  Holder& holder = *holder_;
+  const absl::Status prepared = ApplyNow(holder, std::move(entries));
+  if (!prepared.ok() || !holder.engine->WriteToMemory(holder.batch, state().index)) {
+    return RunWrite([prepared](Holder&) { return prepared; }, std::move(done));
+  }
+  // Engine::Stats may read the disk.
+  holder.stats.bytes += holder.batch.bytes();
+  holder.stats.memtable_bytes += holder.batch.bytes();
+  holder.stats.stalled = false;
+  home_.Post([alive = std::weak_ptr<bool>(alive_), applied = TakeApplied(holder),
+              done = std::move(done)]() mutable {
+    if (!alive.expired()) done(std::move(applied));
+  });
+}
+
 void Applier::RetryApply() {
   FLOTILLA_CHECK(waits_for_space());
   RunWrite([](Holder&) { return absl::OkStatus(); }, std::exchange(retry_, nullptr));
-}
-
-struct Applier::Reading {
-  ShardId shard;
-  std::shared_ptr<storage::Engine> engine;
-  std::vector<kv::ReadRequest> reads;
-  absl::AnyInvocable<void(ReadResults)> done;  // only on the executor
-  size_t executed = 0;                         // of the reads
-  ReadResults results;                         // of those that were executed last
-};
-
-std::shared_ptr<const std::vector<kv::ReadRequest>> Applier::Read(
-    std::vector<kv::ReadRequest> reads, absl::AnyInvocable<void(ReadResults)> done) {
-  FLOTILLA_CHECK(has_state());
-  auto reading = std::make_shared<Reading>();
-  reading->shard = shard_;
-  reading->engine = holder_->engine;
-  reading->reads = std::move(reads);
-  reading->done = std::move(done);
-  RunRead(reading);
-  return {reading, &reading->reads};
-}
-
-void Applier::ReadNow(Reading& reading) {
-  const auto view = reading.engine->OpenView();
-  // Where the view stands is looked up once for all its reads.
-  const auto as_of = view.ok() ? kv::LoadApplied(**view, reading.shard) : view.status();
-  reading.results.reserve(reading.reads.size() - reading.executed);
-  size_t bytes = 0;
-  while (reading.executed < reading.reads.size() && bytes < kReadResultBytes) {
-    const kv::ReadRequest& read = reading.reads[reading.executed++];
-    reading.results.push_back(as_of.ok() ? kv::ExecuteRead(**view, *as_of, read) : as_of.status());
-    if (reading.results.back().ok()) bytes += BytesOf(*reading.results.back());
-  }
-}
-
-void Applier::RunRead(const std::shared_ptr<Reading>& reading) {
-  read_->Run([reading] { ReadNow(*reading); },
-             [this, alive = std::weak_ptr<bool>(alive_), reading] {
-               if (alive.expired()) return;
-               ReadResults results = std::exchange(reading->results, {});
-               // Schedule the rest first, because `done` may destroy the applier.
-               if (reading->executed < reading->reads.size()) RunRead(reading);
-               reading->done(std::move(results));
-             });
 }
 
 void Applier::Flush(absl::AnyInvocable<void(absl::Status)> on_error) {

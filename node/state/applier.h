@@ -1,6 +1,10 @@
 // The applied state of one replica: its engine and state machine, and the sequences they work on.
 // Lives on the node's executor; the blocking work happens elsewhere, and what it found out comes
 // back as callbacks on the executor. Callbacks die with the applier.
+//
+// A hand-over to another thread costs more than a few puts or gets. So those run in place, on the
+// executor, as far as the engine can serve them from memory. They draw on `in_place_bytes`, which
+// bounds how long the executor is kept from its other work.
 #ifndef FLOTILLA_NODE_STATE_APPLIER_H_
 #define FLOTILLA_NODE_STATE_APPLIER_H_
 
@@ -21,6 +25,7 @@
 #include "kv/read.h"
 #include "kv/state_machine.h"
 #include "node/state/child_draft.h"
+#include "node/state/counted_sequence.h"
 #include "node/state/replica_state.h"
 #include "node/state/retired_states.h"
 #include "raft/types.h"
@@ -64,7 +69,8 @@ class Applier {
   // Applies one batch of consecutive entries, one call at a time. Any error is fatal to the
   // replica, except a full disk: then `done` waits until a RetryApply succeeds.
   void Apply(std::vector<raft::Entry> entries,
-             absl::AnyInvocable<void(absl::StatusOr<Applied>)> done);
+             absl::AnyInvocable<void(absl::StatusOr<Applied>)> done,
+             size_t* in_place_bytes = nullptr);
   // An Apply is under way and found no room.
   bool waits_for_space() const { return retry_ != nullptr; }
   // Retries the write of the applied batch. Precondition: waits_for_space().
@@ -76,7 +82,8 @@ class Applier {
   using ReadResults = std::vector<absl::StatusOr<kv::ReadResult>>;
   // Returns shared ownership of the reads, for a caller that needs them again.
   std::shared_ptr<const std::vector<kv::ReadRequest>> Read(
-      std::vector<kv::ReadRequest> reads, absl::AnyInvocable<void(ReadResults)> done);
+      std::vector<kv::ReadRequest> reads, absl::AnyInvocable<void(ReadResults)> done,
+      size_t* in_place_bytes = nullptr);
 
   // Success is reported only to the durable listener; an error goes to `on_error`.
   void Flush(absl::AnyInvocable<void(absl::Status)> on_error);
@@ -138,7 +145,7 @@ class Applier {
     uint64_t kept_bytes_left = 0;
     std::unique_ptr<ChildDraft> draft;  // null until it is open
   };
-  // Reached from jobs on the sequences.
+  // Reached from jobs on the sequences. The executor stands in for an idle apply sequence.
   struct Holder {
     std::shared_ptr<storage::Engine> engine;    // replaced on the executor while nothing applies
     std::unique_ptr<kv::StateMachine> machine;  // only on the apply sequence
@@ -146,6 +153,7 @@ class Applier {
     // advanced, so its batch is kept until the write succeeds.
     Applied applied;
     storage::WriteBatch batch;
+    storage::EngineStats stats;
     // The draft that follows the state; only on the apply sequence. Null if absent or abandoned.
     std::shared_ptr<Drafting> drafting;
     absl::StatusOr<std::string> child_folder;  // only on the apply sequence
@@ -163,7 +171,13 @@ class Applier {
   static absl::Status ApplyNow(Holder& holder, std::vector<raft::Entry> entries);
   static absl::StatusOr<Applied> WriteNow(Holder& holder);
   void RunWrite(absl::AnyInvocable<absl::Status(Holder&)> prepare, ApplyDone done);
+  // Whether the executor may use the engine and the state machine, which then stand at one index.
+  bool IsAtRest() const { return apply_->idle() && !waits_for_space(); }
+  void ApplyInPlace(std::vector<raft::Entry> entries, ApplyDone done);
+  static Applied TakeApplied(Holder& holder);
   struct Reading;
+  void ReadInPlace(Reading& reading, size_t& in_place_bytes);
+  Task Delivery(std::shared_ptr<Reading> reading);
   static void ReadNow(Reading& reading);
   void RunRead(const std::shared_ptr<Reading>& reading);
   void Listen();
@@ -177,7 +191,7 @@ class Applier {
   ApplyDone retry_;  // null unless waits_for_space
   // Drafts stay here until their folder is removed or becomes a child's.
   std::map<Generation, std::shared_ptr<Drafting>> drafts_;
-  std::unique_ptr<Sequence> apply_;
+  std::unique_ptr<CountedSequence> apply_;
   std::unique_ptr<Sequence> read_;
   std::unique_ptr<Sequence> bulk_;
   // Checkpoints in progress, by folder; each is shared with the job that writes it. The requester

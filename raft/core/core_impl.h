@@ -47,7 +47,7 @@ class RaftCore::Impl {
   void SnapshotFinished(const Member& to, Term term, bool ok, LogIndex meta_index);
   absl::Status SnapshotInstalled(const InstalledSnapshot& snapshot);
   bool WouldInstall(const SnapshotMeta& meta) const;
-  void ForgetApplied() { state_.ForgetApplied(); }
+  void ForgetApplied(LogIndex upto) { state_.ForgetApplied(upto); }
   void Compacted(LogIndex index);
   LogIndex CompactionHint() const;
   Outputs TakeOutputs();

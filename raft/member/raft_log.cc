@@ -150,8 +150,8 @@ void RaftLog::EvictBeyondCache() {
   while (evicted_ < applied_ && applied_end - EndOffset(evicted_) > cache_bytes_) EvictNext();
 }
 
-void RaftLog::ForgetApplied() {
-  while (evicted_ < applied_) EvictNext();
+void RaftLog::ForgetApplied(LogIndex upto) {
+  while (evicted_ < std::min(upto, applied_)) EvictNext();
 }
 
 void RaftLog::EvictNext() {

@@ -57,7 +57,7 @@ struct ServerOptions {
   Duration tick = std::chrono::milliseconds(50);
   uint64_t election_timeout_ticks = 10;
   uint64_t heartbeat_ticks = 1;
-  Duration round_spacing = std::chrono::microseconds(500);
+  Duration round_spacing = std::chrono::milliseconds(8);
   ByteSize entry_cache_bytes{32 << 20};
 
   ByteSize snapshot_bytes_per_second{128 << 20};

@@ -100,7 +100,7 @@ constexpr Setting kSettings[] = {
                                    "and wins if the others hear none either."),
     Of<&O::heartbeat_ticks>("raft.heartbeat-ticks", "Between two heartbeats of a leader."),
     Of<&O::round_spacing>("raft.round-spacing",
-                          "Least time between two batches of writes under load."),
+                          "Longest wait of a batch for the one before it. 0: none."),
     Of<&O::entry_cache_bytes>("raft.entry-cache", "Log entries of a shard kept for slow peers."),
 
     Of<&O::snapshot_bytes_per_second>("snapshot.rate",
@@ -113,7 +113,8 @@ constexpr Setting kSettings[] = {
     Of<&O::log_budget_bytes>("log.budget", "Beyond this the write-ahead log is compacted harder."),
     Of<&O::flush_log_bytes>("log.flush-after", "Log of a shard after which its engine is flushed."),
     Of<&O::engine_cache_bytes>("engine.cache", "Block cache of all shards together."),
-    Of<&O::engine_memtable_bytes>("engine.memtable", "Unflushed writes of one shard."),
+    Of<&O::engine_memtable_bytes>("engine.memtable",
+                                  "Unflushed writes of one shard; a node aims at twice this."),
     Of<&O::min_free_space>("min-free-space", "Writes but deletes are refused with less disk free."),
 
     Of<&O::lose_unsynced>("test.lose-unsynced",

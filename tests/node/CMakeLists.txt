@@ -26,10 +26,12 @@ flotilla_test(node
     replica/freshness_test.cc
     replica/load_meter_test.cc
     replica/membership_test.cc
+    replica/memtable_budget_test.cc
     replica/node_freshness_test.cc
     replica/repairs_test.cc
     replica/replica_reopen_test.cc
     replica/rest_test.cc
+    replica/round_pacer_test.cc
     replica/snapshot_limits_test.cc
     replica/snapshot_rig.cc
     replica/snapshot_rig.h
@@ -44,6 +46,7 @@ flotilla_test(node
     requests/request_budget_test.cc
     requests/request_keeper_test.cc
     requests/request_rate_test.cc
+    state/applier_test.cc
     state/data_folder_test.cc
     state/retired_states_test.cc
     state/space_reclaimer_test.cc

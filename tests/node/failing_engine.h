@@ -29,6 +29,12 @@ class FailingEngine : public storage::Engine {
   absl::StatusOr<std::unique_ptr<storage::StateReader>> OpenView() const override {
     return engine_->OpenView();
   }
+  bool WriteToMemory(const storage::WriteBatch& batch, LogIndex applied) override {
+    return error_.ok() && failure_.ok() && engine_->WriteToMemory(batch, applied);
+  }
+  absl::StatusOr<std::optional<std::string>> GetFromMemory(std::string_view key) override {
+    return engine_->GetFromMemory(key);
+  }
   absl::Status Flush() override {
     failure_.Update(error_);
     return failure_.ok() ? engine_->Flush() : failure_;

@@ -58,7 +58,7 @@ absl::Status NodeRig::TryStart(uint64_t id) {
   process->sequences = std::make_unique<HeldSequences>(machine.sequences());
   process->engines = std::make_unique<FailingEngineSource>(
       std::make_unique<storage::MapEngineSource>(
-          storage::MapEngineOptions(),
+          storage::MapEngineOptions{.miss_one_in_memory_calls = 0},
           storage::MapEngineWorld{
               .disk = machine.disk(),
               .clock = &machine.clock(),
@@ -74,6 +74,8 @@ absl::Status NodeRig::TryStart(uint64_t id) {
   options.advertise_peer = PeerAddress(id);
   options.advertise_client = "client" + std::to_string(id);
   options.log.segment_bytes = 256 << 10;
+  // All work of the engine goes through sequences, where a test can hold it.
+  options.in_place_bytes = 0;
   if (adjust_) adjust_(options);
   Random random = machine.ProcessRandom();
   NodeEnvironment environment{.clock = machine.clock(),

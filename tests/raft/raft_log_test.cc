@@ -207,7 +207,7 @@ TEST(RaftLog, ALogAtRestForgetsAllThatIsAppliedAndNothingElse) {
   log.TakeCommitted(At(4), kNoLimit);
   log.AppliedTo(At(2));
   EXPECT_TRUE(log.HasPayloadsFrom(At(1)));
-  log.ForgetApplied();
+  log.ForgetApplied(log.last_index());
   EXPECT_FALSE(log.HasPayloadsFrom(At(2)));
   EXPECT_TRUE(log.HasPayloadsFrom(At(3)));
 }

@@ -47,7 +47,9 @@ TEST_P(Mit4C, SnapshotRPC) {
   for (int i = 0; i < 50; ++i) client.Put(to_string(i), to_string(i));
   client.Put("b", "B");
   for (NodeIndex node : majority) {
-    EXPECT_GT(scenario.Raft(node).first_index, scenario.Raft(away).last_index);
+    // A follower compacts once it has applied the puts that it has gathered.
+    EXPECT_TRUE(scenario.Await(
+        [&] { return scenario.Raft(node).first_index > scenario.Raft(away).last_index; }));
   }
   // Now it is one of a majority of two, which cannot do without what it has just received.
   const NodeIndex other = majority[scenario.random().Below(2)];

@@ -113,7 +113,9 @@ OneWrites ScenarioClients::WriteManyOnce(NodeIndex at, int count, const std::str
   const LogIndex before = scenario_.Raft(at).last_index;
   for (int i = 0; i < count; ++i) {
     writes.push_back(WriteOnce(at, prefix + std::to_string(i)));
-    scenario_.RunFor(milliseconds(2));
+    // Each write gets an entry of its own, so the next one waits for this one's round.
+    scenario_.Await(
+        [&] { return scenario_.Raft(at).last_index > before + static_cast<uint64_t>(i); });
   }
   EXPECT_GE(scenario_.Raft(at).last_index, before + static_cast<uint64_t>(count));
   return writes;

@@ -42,6 +42,15 @@ class WatchedEngine : public storage::Engine {
   }
 
   absl::Status Write(const storage::WriteBatch& batch, LogIndex applied) override {
+    return Watch(batch, applied, [&] { return engine_->Write(batch, applied); });
+  }
+  bool WriteToMemory(const storage::WriteBatch& batch, LogIndex applied) override {
+    const auto write = [&] {
+      return engine_->WriteToMemory(batch, applied) ? absl::OkStatus() : absl::CancelledError();
+    };
+    return Watch(batch, applied, write).ok();
+  }
+  absl::Status Watch(const storage::WriteBatch& batch, LogIndex applied, const auto& write) {
     std::map<std::string_view, const std::optional<std::string>*> rows;
     for (const auto& operation : batch.operations()) rows[operation.key] = &operation.value;
     // Addition does not care in which order rows came to be as they are.
@@ -51,7 +60,7 @@ class WatchedEngine : public storage::Engine {
       if (old.has_value()) hash -= HashRow(key, *old);
       if (value->has_value()) hash += HashRow(key, **value);
     }
-    FLOTILLA_RETURN_IF_ERROR(engine_->Write(batch, applied));
+    FLOTILLA_RETURN_IF_ERROR(write());
     if (applied < applied_) watcher_.backwards(folder_, applied_, applied);
     applied_ = applied;
     hash_ = hash;
@@ -62,6 +71,9 @@ class WatchedEngine : public storage::Engine {
 
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override {
     return engine_->Get(key);
+  }
+  absl::StatusOr<std::optional<std::string>> GetFromMemory(std::string_view key) override {
+    return engine_->GetFromMemory(key);
   }
   std::unique_ptr<storage::RowIterator> NewIterator() const override {
     return engine_->NewIterator();

@@ -66,7 +66,10 @@ node::NodeOptions DrawNodeOptions(Random& random) {
   node.log.marker_delay = milliseconds(random.Between(1, 50));
   if (random.Chance(1, 2)) DrawQueues(random, node);
   node.max_entry_bytes = random.Between(100, 10'000);
-  node.round_spacing = DrawDelay(random, milliseconds(5));
+  node.round_spacing = DrawDelay(random, milliseconds(10));
+  node.in_place_bytes = random.Pick<size_t>({0, 200, node.in_place_bytes});
+  if (random.Chance(1, 4)) node.memtable_budget_bytes = 8 << 10;
+  node.gather_for = DrawDelay(random, node.gather_for);
   node.flush_log_bytes = random.Between(1'000, 100'000);
   node.flush_log_entries = random.Between(5, 200);
   node.compact_log_entries = random.Between(1, 100);

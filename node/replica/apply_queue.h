@@ -1,0 +1,42 @@
+// Committed entries that wait for the applier.
+#ifndef FLOTILLA_NODE_REPLICA_APPLY_QUEUE_H_
+#define FLOTILLA_NODE_REPLICA_APPLY_QUEUE_H_
+
+#include <utility>
+#include <vector>
+
+#include "kv/command.h"
+#include "raft/types.h"
+
+namespace flotilla::node {
+
+class ApplyQueue {
+ public:
+  void Add(raft::Entry entry) {
+    bytes_ += entry.ByteSize();
+    only_puts_ = only_puts_ && entry.kind == raft::EntryKind::kCommand &&
+                 kv::HoldsOnlyPuts(View(entry.payload));
+    entries_.push_back(std::move(entry));
+  }
+  std::vector<raft::Entry> TakeAll() { return std::exchange(*this, {}).entries_; }
+  // Takes back the entries that a batch had no room for.
+  void PutBack(std::vector<raft::Entry> rest) {
+    if (rest.empty()) return;
+    std::vector<raft::Entry> later = TakeAll();
+    for (raft::Entry& entry : rest) Add(std::move(entry));
+    for (raft::Entry& entry : later) Add(std::move(entry));
+  }
+
+  bool empty() const { return entries_.empty(); }
+  size_t bytes() const { return bytes_; }
+  bool only_puts() const { return only_puts_; }
+
+ private:
+  std::vector<raft::Entry> entries_;
+  size_t bytes_ = 0;
+  bool only_puts_ = true;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_REPLICA_APPLY_QUEUE_H_

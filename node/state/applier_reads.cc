@@ -1,0 +1,107 @@
+// How an applier executes reads: in place, or on its read sequence.
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "node/state/applier.h"
+
+namespace flotilla::node {
+
+namespace {
+
+size_t BytesOf(const kv::ReadResult& result) {
+  size_t bytes = 0;
+  for (const std::optional<kv::Row>& row : result.rows) {
+    if (row.has_value()) bytes += row->key.size() + row->value.size();
+  }
+  return bytes;
+}
+
+// Serves gets only.
+class RowsInMemory final : public storage::StateReader {
+ public:
+  explicit RowsInMemory(storage::Engine& engine) : engine_(engine) {}
+
+  absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override {
+    return engine_.GetFromMemory(key);
+  }
+  std::unique_ptr<storage::RowIterator> NewIterator() const override { return nullptr; }
+
+ private:
+  storage::Engine& engine_;
+};
+
+}  // namespace
+
+struct Applier::Reading {
+  ShardId shard;
+  std::shared_ptr<storage::Engine> engine;
+  std::vector<kv::ReadRequest> reads;
+  absl::AnyInvocable<void(ReadResults)> done;  // only on the executor
+  size_t executed = 0;                         // of the reads
+  ReadResults results;                         // of those that were executed last
+};
+
+std::shared_ptr<const std::vector<kv::ReadRequest>> Applier::Read(
+    std::vector<kv::ReadRequest> reads, absl::AnyInvocable<void(ReadResults)> done,
+    size_t* in_place_bytes) {
+  FLOTILLA_CHECK(has_state());
+  auto reading = std::make_shared<Reading>();
+  reading->shard = shard_;
+  reading->engine = holder_->engine;
+  reading->reads = std::move(reads);
+  reading->done = std::move(done);
+  if (in_place_bytes != nullptr && IsAtRest()) ReadInPlace(*reading, *in_place_bytes);
+  if (reading->executed < reading->reads.size()) {
+    RunRead(reading);
+  } else {
+    home_.Post(Delivery(reading));
+  }
+  return {reading, &reading->reads};
+}
+
+// Stops at the first read that needs the read sequence.
+void Applier::ReadInPlace(Reading& reading, size_t& in_place_bytes) {
+  // Looking a key up counts as so many bytes, whatever is found.
+  constexpr size_t kLookUpBytes = 64;
+  const RowsInMemory rows(*reading.engine);
+  reading.results.reserve(reading.reads.size());
+  for (const kv::ReadRequest& read : reading.reads) {
+    if (in_place_bytes == 0 || !std::holds_alternative<kv::Get>(read.operation)) return;
+    absl::StatusOr<kv::ReadResult> result = kv::ExecuteRead(rows, state(), read);
+    if (!result.ok()) return;
+    in_place_bytes -= std::min(in_place_bytes, kLookUpBytes + BytesOf(*result));
+    reading.results.push_back(std::move(result));
+    ++reading.executed;
+  }
+}
+
+void Applier::ReadNow(Reading& reading) {
+  const auto view = reading.engine->OpenView();
+  // Where the view stands is looked up once for all its reads.
+  const auto as_of = view.ok() ? kv::LoadApplied(**view, reading.shard) : view.status();
+  reading.results.reserve(reading.reads.size() - reading.executed);
+  size_t bytes = 0;
+  while (reading.executed < reading.reads.size() && bytes < kReadResultBytes) {
+    const kv::ReadRequest& read = reading.reads[reading.executed++];
+    reading.results.push_back(as_of.ok() ? kv::ExecuteRead(**view, *as_of, read) : as_of.status());
+    if (reading.results.back().ok()) bytes += BytesOf(*reading.results.back());
+  }
+}
+
+void Applier::RunRead(const std::shared_ptr<Reading>& reading) {
+  read_->Run([reading] { ReadNow(*reading); }, Delivery(reading));
+}
+
+Task Applier::Delivery(std::shared_ptr<Reading> reading) {
+  return [this, alive = std::weak_ptr<bool>(alive_), reading = std::move(reading)] {
+    if (alive.expired()) return;
+    ReadResults results = std::exchange(reading->results, {});
+    // Schedule the rest first, because `done` may destroy the applier.
+    if (reading->executed < reading->reads.size()) RunRead(reading);
+    reading->done(std::move(results));
+  };
+}
+
+}  // namespace flotilla::node
