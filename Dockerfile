@@ -26,6 +26,7 @@ RUN apt-get update \
       libisal2 \
       libleveldb1d \
       libprotobuf32 \
+      libtcmalloc-minimal4 \
       libyaml-cpp0.7 \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/log/apt /var/log/dpkg.log \
     && useradd --system --uid 6170 --home-dir /var/lib/flotilla --no-create-home flotilla

@@ -13,11 +13,15 @@ namespace {
 
 // The longest sleep without a timer: any would do, the wake-up is explicit.
 constexpr Duration kNoTimer = std::chrono::hours(1);
+// A poll is a system call. A short chain of tasks that post each other runs without one.
+constexpr int kBatchesBetweenPolls = 4;
+
+thread_local const PosixExecutor* running_here = nullptr;
 
 }  // namespace
 
-PosixExecutor::PosixExecutor(const Clock& clock, const std::string& name)
-    : clock_(clock), thread_([this] { Run(); }) {
+PosixExecutor::PosixExecutor(const Clock& clock, const std::string& name, Poller* poller)
+    : clock_(clock), poller_(poller), thread_([this] { Run(); }) {
   pthread_setname_np(thread_.native_handle(), name.substr(0, 15).c_str());
 }
 
@@ -31,7 +35,13 @@ void PosixExecutor::Post(Task task) {
     queue_.push_back(std::move(task));
     wake = std::exchange(asleep_, false);
   }
-  if (wake) wake_.NotifyOne();
+  // The poller's own events post tasks too.
+  if (wake && running_here != this) Wake();
+}
+
+void PosixExecutor::Wake() {
+  if (poller_ != nullptr) return poller_->Interrupt();
+  wake_.NotifyOne();
 }
 
 TimerId PosixExecutor::PostAt(MonoTime when, Task task) {
@@ -61,13 +71,14 @@ void PosixExecutor::Stop() {
     stopped_.store(true, std::memory_order_relaxed);
     forgotten.swap(queue_);
   }
-  wake_.NotifyOne();
+  Wake();
   if (thread_.joinable()) thread_.join();
   timer_times_.clear();
   const auto forgotten_timers = std::move(timers_);
 }
 
 void PosixExecutor::Run() {
+  running_here = this;
   std::vector<Task> tasks;
   while (TakeTasks(tasks)) {
     for (Task& task : tasks) {
@@ -85,12 +96,18 @@ bool PosixExecutor::TakeTasks(std::vector<Task>& tasks) {
   const Duration until_timer =
       timers_.empty() ? kNoTimer : timers_.begin()->first.first - clock_.Now();
   MutexLock lock(mu_);
-  if (queue_.empty() && until_timer > Duration::zero() &&
-      !stopped_.load(std::memory_order_relaxed)) {
-    asleep_ = true;
-    wake_.WaitFor(mu_, until_timer);
-    asleep_ = false;
+  asleep_ =
+      queue_.empty() && until_timer > Duration::zero() && !stopped_.load(std::memory_order_relaxed);
+  if (poller_ == nullptr) {
+    if (asleep_) wake_.WaitFor(mu_, until_timer);
+  } else if (asleep_ || ++batches_since_poll_ > kBatchesBetweenPolls) {
+    batches_since_poll_ = 0;
+    const Duration limit = asleep_ ? until_timer : Duration::zero();
+    mu_.Unlock();
+    poller_->Poll(limit);
+    mu_.Lock();
   }
+  asleep_ = false;
   tasks.swap(queue_);
   return !stopped_.load(std::memory_order_relaxed);
 }

@@ -21,11 +21,21 @@
 
 namespace flotilla {
 
+// Lets an executor's thread serve the network while it waits for tasks.
+class Poller {
+ public:
+  virtual ~Poller() = default;
+  // Waits at most `limit` for events, and handles those that are there.
+  virtual void Poll(Duration limit) = 0;
+  // Ends the current or the next wait. Thread-safe.
+  virtual void Interrupt() = 0;
+};
+
 class PosixExecutor : public Executor {
  public:
   // `clock` is the one that PostAt's times are of, and outlives the executor. The first 15 bytes of
-  // `name` are the thread's name in debuggers.
-  PosixExecutor(const Clock& clock, const std::string& name);
+  // `name` are the thread's name in debuggers. `poller` may be null.
+  PosixExecutor(const Clock& clock, const std::string& name, Poller* poller = nullptr);
   // Stops.
   ~PosixExecutor() override;
 
@@ -41,9 +51,11 @@ class PosixExecutor : public Executor {
   void Run();
   // Waits until there are tasks or a timer is due and takes the tasks. False when stopped.
   bool TakeTasks(std::vector<Task>& tasks);
+  void Wake();
   void RunDueTimers();
 
   const Clock& clock_;
+  Poller* const poller_;
 
   Mutex mu_;
   CondVar wake_;
@@ -56,6 +68,7 @@ class PosixExecutor : public Executor {
   absl::btree_map<std::pair<MonoTime, TimerId>, Task> timers_;
   absl::flat_hash_map<TimerId, MonoTime> timer_times_;
   TimerId next_timer_ = 1;
+  int batches_since_poll_ = 0;
 
   std::thread thread_;
 };

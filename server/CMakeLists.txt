@@ -98,8 +98,6 @@ flotilla_library(server
     net/credentials.cc
     net/grpc_endpoint.cc
     net/listener.cc
-    net/unknown_calls.cc
-    peer/callback_threads.cc
     peer/grpc_peer_transport.cc
     peer/lasting_names.cc
     peer/peer_dialer.cc
@@ -116,6 +114,7 @@ flotilla_library(server
     process/process_stats.cc
     process/signals.cc
     process/version.cc
+    rpc/grpc_loop.cc
   HEADERS
     node_disks.h
     node_host.h
@@ -143,8 +142,6 @@ flotilla_library(server
     net/descriptor.h
     net/grpc_endpoint.h
     net/listener.h
-    net/unknown_calls.h
-    peer/callback_threads.h
     peer/grpc_peer_transport.h
     peer/lasting_names.h
     peer/peer_dialer.h
@@ -162,6 +159,11 @@ flotilla_library(server
     process/process_stats.h
     process/signals.h
     process/version.h
+    rpc/call_acceptor.h
+    rpc/grpc_loop.h
+    rpc/outstanding.h
+    rpc/rpc_service.h
+    rpc/server_calls.h
   DEPS
     absl::statusor
     flotilla::base
@@ -183,6 +185,12 @@ flotilla_library(server
     gRPC::grpc++_reflection
     nlohmann_json::nlohmann_json
 )
+# tcmalloc saves a tenth of a put's CPU time. Sanitizers bring an allocator of their own.
+if(NOT FLOTILLA_SANITIZE)
+  target_link_libraries(flotilla_server PRIVATE PkgConfig::TCMALLOC)
+  set_source_files_properties(process/memory_trimmer.cc PROPERTIES
+    COMPILE_DEFINITIONS FLOTILLA_TCMALLOC)
+endif()
 set_source_files_properties(process/version.cc PROPERTIES
   COMPILE_DEFINITIONS FLOTILLA_VERSION="${PROJECT_VERSION}")
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "base/posix_clock.h"
 #include "base/status_macros.h"
 #include "server/config/configuration.h"
@@ -80,6 +81,8 @@ Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
 }
 
 [[noreturn]] void Serve(const ServerOptions& options) {
+  // Debian builds Abseil with this debugging aid, which slows every lock of gRPC.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   PrepareSignals();
   PosixClock clock;
   JsonLogger logger(clock, NodeId(options.node_id), options.log_level, STDERR_FILENO);

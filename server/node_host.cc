@@ -12,7 +12,6 @@
 #include "base/posix_name_resolver.h"
 #include "base/posix_sequence.h"
 #include "base/status_macros.h"
-#include "grpcpp/impl/codegen/service_type.h"
 #include "node/api/authorizer.h"
 #include "node/node.h"
 #include "server/api/cluster_service.h"
@@ -34,6 +33,7 @@
 #include "server/process/descriptor_budget.h"
 #include "server/process/memory_trimmer.h"
 #include "server/process/version.h"
+#include "server/rpc/grpc_loop.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 
 namespace flotilla::server {
@@ -95,10 +95,16 @@ class Host : public NodeHost {
         engines_(EngineOptionsOf(options, descriptors), disks_.top(), clock, compactions_,
                  on_fatal_),
         names_(SystemNames(), disks_.top(), compactions_, JoinPath(options.data_dir, "ADDRESSES")),
-        executor_(clock, "node") {}
+        loop_(clock, "node") {}
 
   ~Host() override {
-    // The executor stops first, because posted tasks refer to the members declared after it.
+    clients_.reset();
+    peers_.reset();
+    if (transport_.has_value()) {
+      RunOnExecutor([this] { transport_->Close(); });
+      transport_->WaitForStreams();
+    }
+    // The executor stops next, because posted tasks refer to the members declared after it.
     executor_.Stop();
   }
 
@@ -107,7 +113,7 @@ class Host : public NodeHost {
     if (auto failure = BindPorts(descriptors_, &options_, metrics_, logger_, &ports))
       return failure;
     Complete(&options_);
-    transport_.emplace(PeerOptionsOf(options_), executor_, clock_, *credentials_, names_, logger_,
+    transport_.emplace(PeerOptionsOf(options_), loop_, clock_, *credentials_, names_, logger_,
                        metrics_, DrawSeed());
     if (auto failure = StartNode()) return failure;
     http_ = std::move(ports.http);
@@ -116,7 +122,7 @@ class Host : public NodeHost {
          {"/livez", [this](const HttpQuery& query) { return LivePage(*board_, query); }},
          {"/readyz", [this](const HttpQuery& query) { return ReadyPage(*board_, query); }}});
     peers_ = GrpcEndpoint::Start(
-        std::move(ports.peers), *credentials_, {&transport_->service()},
+        loop_, std::move(ports.peers), *credentials_, {&transport_->service()},
         {.audience = Audience::kPeers, .max_message_bytes = PeerOptions().max_message_bytes});
     ServeClients(std::move(ports.clients));
     RunOnExecutor([this] { board_->Start(); });
@@ -130,7 +136,7 @@ class Host : public NodeHost {
         [this, limit, &stopped] { node_->Stop(limit, [&stopped] { stopped.set_value(); }); });
     stopped.get_future().wait();
     // All requests are answered; only idle streams remain open.
-    health_->Stop();
+    RunOnExecutor([this] { health_->Stop(); });
     clients_->Shutdown(kIdleStreams);
     peers_->Shutdown(Duration(0));
     http_->Stop();
@@ -173,9 +179,9 @@ class Host : public NodeHost {
     codec_.emplace(RequestOptionsOf(options_));
     kv_service_ = NewKvService(*gateway_, *codec_);
     cluster_service_ =
-        NewClusterService(*node_, executor_, authorizer_, SystemNames(), std::string(Version()));
-    clients_ = GrpcEndpoint::Start(std::move(listener), *credentials_,
-                                   {kv_service_.get(), cluster_service_.get(), &health_->service()},
+        NewClusterService(*node_, authorizer_, SystemNames(), std::string(Version()));
+    clients_ = GrpcEndpoint::Start(loop_, std::move(listener), *credentials_,
+                                   {kv_service_.get(), cluster_service_.get(), health_.get()},
                                    {.audience = Audience::kClients,
                                     .max_message_bytes = options_.max_message_bytes.bytes,
                                     .reflection = options_.reflection});
@@ -219,14 +225,15 @@ class Host : public NodeHost {
 
   // Each member depends on the ones declared before it.
   StageLog stages_{logger_};
-  PosixExecutor executor_;
+  GrpcLoop loop_;
+  PosixExecutor& executor_ = loop_.executor();
   std::optional<GrpcPeerTransport> transport_;
   std::unique_ptr<node::Node> node_;
   std::optional<StatusBoard> board_;
   std::optional<Gateway> gateway_;
   std::optional<RequestCodec> codec_;
-  std::unique_ptr<grpc::Service> kv_service_;
-  std::unique_ptr<grpc::Service> cluster_service_;
+  std::unique_ptr<RpcService> kv_service_;
+  std::unique_ptr<RpcService> cluster_service_;
   const std::unique_ptr<HealthService> health_ =
       HealthService::Create({"", "flotilla.v1.KvService", "flotilla.v1.ClusterService"});
   std::unique_ptr<HttpEndpoint> http_;

@@ -8,7 +8,7 @@
 namespace flotilla::server {
 namespace {
 
-std::string HeaderOf(const grpc::CallbackServerContext& context, const char* name) {
+std::string HeaderOf(const grpc::ServerContext& context, const char* name) {
   const auto it = context.client_metadata().find(name);
   return it == context.client_metadata().end() ? std::string()
                                                : std::string(it->second.data(), it->second.size());
@@ -19,7 +19,7 @@ constexpr Duration kLongest = std::chrono::hours(24);
 
 }  // namespace
 
-CallInfo InfoOf(const grpc::CallbackServerContext& context, const Clock& clock) {
+CallInfo InfoOf(const grpc::ServerContext& context, const Clock& clock) {
   CallInfo call;
   call.now = clock.Now();
   const auto wait = context.deadline() - std::chrono::system_clock::now();

@@ -6,14 +6,14 @@
 #include "server/codec/request_codec.h"
 
 namespace grpc {
-class CallbackServerContext;
+class ServerContext;
 }  // namespace grpc
 
 namespace flotilla::server {
 
 // Converts the deadline to the node's clock, leaving time for the answer to travel. The principal
 // is empty (anonymous) until connections have identities.
-CallInfo InfoOf(const grpc::CallbackServerContext& context, const Clock& clock);
+CallInfo InfoOf(const grpc::ServerContext& context, const Clock& clock);
 
 }  // namespace flotilla::server
 

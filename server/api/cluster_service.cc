@@ -14,153 +14,137 @@
 #include "server/codec/error_codec.h"
 #include "server/codec/grpc_status.h"
 #include "server/codec/plan_codec.h"
+#include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {
 namespace {
 
-using Context = grpc::CallbackServerContext;
-using Reactor = grpc::ServerUnaryReactor;
-
-class ClusterService final : public v1::ClusterService::CallbackService {
+class ClusterService final : public RpcService {
  public:
-  ClusterService(node::Node& node, Executor& executor, node::Authorizer& authorizer,
-                 NameResolver& names, std::string server_version)
+  ClusterService(node::Node& node, node::Authorizer& authorizer, NameResolver& names,
+                 std::string server_version)
       : node_(node),
-        executor_(executor),
         authorizer_(authorizer),
         names_(names),
         server_version_(std::move(server_version)) {}
 
-  Reactor* GetClusterStatus(Context* context, const v1::GetClusterStatusRequest*,
-                            v1::GetClusterStatusResponse* response) override {
-    return OnExecutor(context, [this, response](Reactor* reactor) {
-      EncodeStatus(node_.Status(), response);
-      response->set_ready(node_.Ready());
-      response->set_server_version(server_version_);
-      response->mutable_directory()->set_unknown_slots(CountUnknownSlots(node_.ShardMap()));
-      for (UnresolvedName& unresolved : names_.Unresolved()) {
-        v1::UnresolvedName* const one = response->add_unresolved_names();
-        one->set_name(std::move(unresolved.name));
-        one->set_why(std::move(unresolved.why));
-      }
-      reactor->Finish(grpc::Status::OK);
-    });
-  }
+  grpc::Service& methods() override { return methods_; }
 
-  Reactor* GetShardMap(Context* context, const v1::GetShardMapRequest*,
-                       v1::GetShardMapResponse* response) override {
-    return OnExecutor(context, [this, response](Reactor* reactor) {
-      EncodeShardMap(node_.Status(), node_.ShardMap(), response);
-      reactor->Finish(grpc::Status::OK);
-    });
-  }
-
-  Reactor* TransferLeadership(Context* context, const v1::TransferLeadershipRequest* request,
-                              v1::TransferLeadershipResponse*) override {
-    return ChangeShard(context, ShardId(request->shard_id()), [this, request](auto done) {
-      node_.TransferLeadership(ShardId(request->shard_id()), NodeId(request->target_node_id()),
-                               std::move(done));
-    });
-  }
-
-  Reactor* ChangeMembership(Context* context, const v1::ChangeMembershipRequest* request,
-                            v1::ChangeMembershipResponse*) override {
-    return ChangeShard(context, ShardId(request->shard_id()), [this, request](auto done) {
-      node_.ChangeMembership(ShardId(request->shard_id()), DecodeChange(*request), std::move(done));
-    });
-  }
-
-  Reactor* SetNodeDuty(Context* context, const v1::SetNodeDutyRequest* request,
-                       v1::SetNodeDutyResponse*) override {
-    const auto change = [this, request](Done done) {
-      const absl::StatusOr<sharding::NodeDuty> duty = DecodeDuty(request->duty());
-      if (!duty.ok()) return done(duty.status());
-      const NodeId node(request->node_id());
-      if (*duty != sharding::NodeDuty::kServe && !request->force() && IsLastToServe(node)) {
-        return done(absl::FailedPreconditionError(
-            "node " + ToString(node) +
-            " is the last one that is to serve: no other could take what it holds"));
-      }
-      node_.SetNodeDuty(node, *duty, std::move(done));
+  void Serve(CallAcceptor& calls) override {
+    const auto anyone = [this](const auto& call) {
+      Handle(call->request, call->response,
+             [call](const grpc::Status& status) { call->Finish(status); });
     };
-    return Administrate(context, change,
-                        [this](const absl::Status& status) { return AnswerOfDirectory(status); });
-  }
-
-  Reactor* ListOperations(Context* context, const v1::ListOperationsRequest*,
-                          v1::ListOperationsResponse* response) override {
-    return OnExecutor(context, [this, response](Reactor* reactor) {
-      const absl::StatusOr<std::vector<node::OperationStatus>> operations = node_.Operations();
-      if (operations.ok()) EncodeOperations(*operations, response);
-      reactor->Finish(AnswerOfDirectory(operations.status()));
-    });
-  }
-
-  Reactor* PlanChanges(Context* context, const v1::PlanChangesRequest* request,
-                       v1::PlanChangesResponse* response) override {
-    return OnExecutor(context, [this, request, response](Reactor* reactor) {
-      const auto changes = DecodeDutyChanges(*request);
-      if (!changes.ok()) return reactor->Finish(ToGrpcStatus(changes.status()));
-      node_.PlanChanges(*changes,
-                        [this, response, reactor](const absl::StatusOr<node::PlanPreview>& plan) {
-                          if (plan.ok()) EncodePlan(*plan, response);
-                          reactor->Finish(AnswerOfDirectory(plan.status()));
-                        });
-    });
-  }
-
-  Reactor* BeginOperation(Context* context, const v1::BeginOperationRequest* request,
-                          v1::BeginOperationResponse* response) override {
-    const auto change = [this, request, response](Done done) {
-      const absl::StatusOr<sharding::Step> step = DecodeStep(*request);
-      if (!step.ok()) return done(step.status());
-      node_.BeginOperation(*step, [response, done = std::move(done)](
-                                      const absl::StatusOr<kv::OperationId>& begun) mutable {
-        if (begun.ok()) response->set_operation_id(begun->value());
-        done(begun.status());
-      });
+    const auto administrator = [this, anyone](const auto& call) {
+      const absl::Status allowed =
+          authorizer_.Authorize(/*principal=*/"", node::Action::kAdministrate, node::KeyRange{});
+      if (!allowed.ok()) return call->Finish(ToGrpcStatus(allowed));
+      anyone(call);
     };
-    return Administrate(context, change,
-                        [this](const absl::Status& status) { return AnswerOfDirectory(status); });
-  }
-
-  Reactor* CancelOperation(Context* context, const v1::CancelOperationRequest* request,
-                           v1::CancelOperationResponse*) override {
-    const auto change = [this, request](Done done) {
-      node_.CancelOperation(kv::OperationId(request->operation_id()), std::move(done));
-    };
-    return Administrate(context, change,
-                        [this](const absl::Status& status) { return AnswerOfDirectory(status); });
+    calls.Serve(methods_, &Methods::RequestGetClusterStatus, anyone);
+    calls.Serve(methods_, &Methods::RequestGetShardMap, anyone);
+    calls.Serve(methods_, &Methods::RequestListOperations, anyone);
+    calls.Serve(methods_, &Methods::RequestPlanChanges, anyone);
+    calls.Serve(methods_, &Methods::RequestTransferLeadership, administrator);
+    calls.Serve(methods_, &Methods::RequestChangeMembership, administrator);
+    calls.Serve(methods_, &Methods::RequestSetNodeDuty, administrator);
+    calls.Serve(methods_, &Methods::RequestBeginOperation, administrator);
+    calls.Serve(methods_, &Methods::RequestCancelOperation, administrator);
   }
 
  private:
+  using Methods = v1::ClusterService::AsyncService;
+  // Ends a call, and keeps its request and response alive until then.
+  using Finish = std::function<void(const grpc::Status&)>;
   using Done = absl::AnyInvocable<void(absl::Status)>;
 
-  Reactor* OnExecutor(Context* context, std::function<void(Reactor*)> work) {
-    Reactor* const reactor = context->DefaultReactor();
-    executor_.Post([reactor, work = std::move(work)] { work(reactor); });
-    return reactor;
+  void Handle(const v1::GetClusterStatusRequest&, v1::GetClusterStatusResponse& response,
+              const Finish& finish) {
+    EncodeStatus(node_.Status(), &response);
+    response.set_ready(node_.Ready());
+    response.set_server_version(server_version_);
+    response.mutable_directory()->set_unknown_slots(CountUnknownSlots(node_.ShardMap()));
+    for (UnresolvedName& unresolved : names_.Unresolved()) {
+      v1::UnresolvedName* const one = response.add_unresolved_names();
+      one->set_name(std::move(unresolved.name));
+      one->set_why(std::move(unresolved.why));
+    }
+    finish(grpc::Status::OK);
   }
 
-  using Change = std::function<void(Done)>;
-  using MakeAnswer = std::function<grpc::Status(const absl::Status&)>;
-
-  // `change` runs on the executor if the caller is authorized to administrate.
-  Reactor* Administrate(Context* context, Change change, MakeAnswer answer) {
-    return OnExecutor(context, [this, change = std::move(change),
-                                answer = std::move(answer)](Reactor* reactor) {
-      const absl::Status allowed = authorizer_.Authorize(
-          /*principal=*/"", node::Action::kAdministrate, node::KeyRange{});
-      if (!allowed.ok()) return reactor->Finish(ToGrpcStatus(allowed));
-      change([answer, reactor](const absl::Status& status) { reactor->Finish(answer(status)); });
-    });
-  }
-  Reactor* ChangeShard(Context* context, ShardId shard, Change change) {
-    return Administrate(context, std::move(change), [this, shard](const absl::Status& status) {
-      return AnswerOfShard(shard, status);
-    });
+  void Handle(const v1::GetShardMapRequest&, v1::GetShardMapResponse& response,
+              const Finish& finish) {
+    EncodeShardMap(node_.Status(), node_.ShardMap(), &response);
+    finish(grpc::Status::OK);
   }
 
+  void Handle(const v1::ListOperationsRequest&, v1::ListOperationsResponse& response,
+              const Finish& finish) {
+    const absl::StatusOr<std::vector<node::OperationStatus>> operations = node_.Operations();
+    if (operations.ok()) EncodeOperations(*operations, &response);
+    finish(AnswerOfDirectory(operations.status()));
+  }
+
+  void Handle(const v1::PlanChangesRequest& request, v1::PlanChangesResponse& response,
+              const Finish& finish) {
+    const auto changes = DecodeDutyChanges(request);
+    if (!changes.ok()) return finish(ToGrpcStatus(changes.status()));
+    node_.PlanChanges(*changes,
+                      [this, &response, finish](const absl::StatusOr<node::PlanPreview>& plan) {
+                        if (plan.ok()) EncodePlan(*plan, &response);
+                        finish(AnswerOfDirectory(plan.status()));
+                      });
+  }
+
+  void Handle(const v1::TransferLeadershipRequest& request, v1::TransferLeadershipResponse&,
+              const Finish& finish) {
+    const ShardId shard(request.shard_id());
+    node_.TransferLeadership(shard, NodeId(request.target_node_id()), AsShard(shard, finish));
+  }
+
+  void Handle(const v1::ChangeMembershipRequest& request, v1::ChangeMembershipResponse&,
+              const Finish& finish) {
+    const ShardId shard(request.shard_id());
+    node_.ChangeMembership(shard, DecodeChange(request), AsShard(shard, finish));
+  }
+
+  void Handle(const v1::SetNodeDutyRequest& request, v1::SetNodeDutyResponse&,
+              const Finish& finish) {
+    Done done = AsDirectory(finish);
+    const absl::StatusOr<sharding::NodeDuty> duty = DecodeDuty(request.duty());
+    if (!duty.ok()) return done(duty.status());
+    const NodeId node(request.node_id());
+    if (*duty != sharding::NodeDuty::kServe && !request.force() && IsLastToServe(node)) {
+      return done(absl::FailedPreconditionError(
+          "node " + ToString(node) +
+          " is the last one that is to serve: no other could take what it holds"));
+    }
+    node_.SetNodeDuty(node, *duty, std::move(done));
+  }
+
+  void Handle(const v1::BeginOperationRequest& request, v1::BeginOperationResponse& response,
+              const Finish& finish) {
+    const absl::StatusOr<sharding::Step> step = DecodeStep(request);
+    if (!step.ok()) return finish(AnswerOfDirectory(step.status()));
+    node_.BeginOperation(*step,
+                         [this, &response, finish](const absl::StatusOr<kv::OperationId>& begun) {
+                           if (begun.ok()) response.set_operation_id(begun->value());
+                           finish(AnswerOfDirectory(begun.status()));
+                         });
+  }
+
+  void Handle(const v1::CancelOperationRequest& request, v1::CancelOperationResponse&,
+              const Finish& finish) {
+    node_.CancelOperation(kv::OperationId(request.operation_id()), AsDirectory(finish));
+  }
+
+  Done AsShard(ShardId shard, const Finish& finish) const {
+    return
+        [this, shard, finish](const absl::Status& status) { finish(AnswerOfShard(shard, status)); };
+  }
+  Done AsDirectory(const Finish& finish) const {
+    return [this, finish](const absl::Status& status) { finish(AnswerOfDirectory(status)); };
+  }
   grpc::Status AnswerOfShard(ShardId shard, const absl::Status& status) const {
     const auto known = Find(shard);
     // A node without a replica reports NOT_FOUND even if the shard exists on another node.
@@ -216,13 +200,9 @@ class ClusterService final : public v1::ClusterService::CallbackService {
     }
     return std::nullopt;
   }
-  // A placeholder for an unknown shard. The node itself reports the error.
-  static sharding::ShardDescriptor Unknown(ShardId shard) {
-    return {.shard = shard, .arc = {}, .version = 0};
-  }
 
+  Methods methods_;
   node::Node& node_;
-  Executor& executor_;
   node::Authorizer& authorizer_;
   NameResolver& names_;
   const std::string server_version_;
@@ -230,11 +210,9 @@ class ClusterService final : public v1::ClusterService::CallbackService {
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> NewClusterService(node::Node& node, Executor& executor,
-                                                 node::Authorizer& authorizer, NameResolver& names,
-                                                 std::string server_version) {
-  return std::make_unique<ClusterService>(node, executor, authorizer, names,
-                                          std::move(server_version));
+std::unique_ptr<RpcService> NewClusterService(node::Node& node, node::Authorizer& authorizer,
+                                              NameResolver& names, std::string server_version) {
+  return std::make_unique<ClusterService>(node, authorizer, names, std::move(server_version));
 }
 
 }  // namespace flotilla::server

@@ -5,21 +5,16 @@
 #include <memory>
 #include <string>
 
-#include "base/executor.h"
 #include "base/name_resolver.h"
 #include "node/api/authorizer.h"
 #include "node/node.h"
-
-namespace grpc {
-class Service;
-}  // namespace grpc
+#include "server/rpc/rpc_service.h"
 
 namespace flotilla::server {
 
 // All outlive the service.
-std::unique_ptr<grpc::Service> NewClusterService(node::Node& node, Executor& executor,
-                                                 node::Authorizer& authorizer, NameResolver& names,
-                                                 std::string server_version);
+std::unique_ptr<RpcService> NewClusterService(node::Node& node, node::Authorizer& authorizer,
+                                              NameResolver& names, std::string server_version);
 
 }  // namespace flotilla::server
 

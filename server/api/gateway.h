@@ -1,4 +1,4 @@
-// The gateway carries operations from gRPC's threads to the node's executor, and answers back.
+// The gateway carries operations from the services to the node, and answers back.
 #ifndef FLOTILLA_SERVER_API_GATEWAY_H_
 #define FLOTILLA_SERVER_API_GATEWAY_H_
 
@@ -32,7 +32,7 @@ class AnswerSink {
   AnswerAccount account_;
 };
 
-// Thread-safe.
+// Lives on the node's executor.
 class Gateway {
  public:
   struct Options {
@@ -75,7 +75,7 @@ class Gateway {
   Logger& logger_;
   RequestMetrics& metrics_;
   const Options options_;
-  LogLimit slow_lines_{kSlowLinesPerSecond};  // used only on the executor
+  LogLimit slow_lines_{kSlowLinesPerSecond};
   AnswerBudget budget_{options_.max_unsent_bytes};
 };
 

@@ -8,20 +8,16 @@
 #include <string>
 #include <vector>
 
-namespace grpc {
-class Service;
-}  // namespace grpc
+#include "server/rpc/rpc_service.h"
 
 namespace flotilla::server {
 
-// Thread-safe.
-class HealthService {
+// Lives on the loop.
+class HealthService : public RpcService {
  public:
   // The name "" means the whole server. All services start as NOT_SERVING.
   static std::unique_ptr<HealthService> Create(std::vector<std::string> services);
-  virtual ~HealthService() = default;
 
-  virtual grpc::Service& service() = 0;
   // Sets the status of all services and notifies the watchers.
   virtual void SetServing(bool serving) = 0;
   // Ends all watches. SetServing does nothing from now on.

@@ -6,15 +6,12 @@
 
 #include "server/api/gateway.h"
 #include "server/codec/request_codec.h"
-
-namespace grpc {
-class Service;
-}  // namespace grpc
+#include "server/rpc/rpc_service.h"
 
 namespace flotilla::server {
 
 // Both outlive the service.
-std::unique_ptr<grpc::Service> NewKvService(Gateway& gateway, const RequestCodec& codec);
+std::unique_ptr<RpcService> NewKvService(Gateway& gateway, const RequestCodec& codec);
 
 }  // namespace flotilla::server
 

@@ -25,105 +25,64 @@ MonoTime DeadlineOf(const ClientOperation& operation) {
 
 }  // namespace
 
-PipelineStream* PipelineStream::Start(Gateway& gateway, const RequestCodec& codec,
-                                      std::string principal) {
-  // shared_ptr because the node's answers may come after the stream has gone.
-  std::shared_ptr<PipelineStream> stream(new PipelineStream(gateway, codec, std::move(principal)));
-  stream->self_ = stream;
+void PipelineStream::Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc,
+                           std::string principal) {
+  const std::shared_ptr<PipelineStream> stream(
+      new PipelineStream(gateway, codec, std::move(rpc), std::move(principal)));
+  stream->rpc_->on_end = [stream] { stream->OnEnd(); };
   stream->Advance();
-  return stream.get();
 }
 
-PipelineStream::PipelineStream(Gateway& gateway, const RequestCodec& codec, std::string principal)
+PipelineStream::PipelineStream(Gateway& gateway, const RequestCodec& codec,
+                               std::shared_ptr<Rpc> rpc, std::string principal)
     : AnswerSink(gateway.budget()),
       gateway_(gateway),
       codec_(codec),
-      principal_(std::move(principal)) {
+      principal_(std::move(principal)),
+      rpc_(std::move(rpc)) {
   gateway_.metrics().streams().Add(1);
 }
 
-PipelineStream::Step PipelineStream::NextStep() {
-  if (finished_) return Step::kNothing;
-  if (!writing_ && !unsent_.empty()) {
-    writing_ = true;
-    return Step::kWrite;
-  }
-  if (!submitting_ && Submittable() > 0) {
-    submitting_ = true;
-    return Step::kSubmit;
-  }
-  const bool over = broken_ || (half_closed_ && pending_ == 0);
-  // A pending read or write must complete first, because gRPC releases the stream after Finish.
-  if (over && !reading_ && !writing_) {
-    finished_ = true;
-    return Step::kFinish;
+void PipelineStream::Advance() {
+  if (rpc_ == nullptr) return;
+  if (!writing_ && !unsent_.empty()) WriteSome();
+  while (const size_t count = Submittable()) Submit(count);
+  if (broken_ || (half_closed_ && pending_ == 0)) {
+    if (!reading_ && !writing_) std::exchange(rpc_, nullptr)->Finish(end_);
+    return;
   }
   const bool full = pending_ >= kMaxPendingOperations || submitted_ < accepted_.size() ||
                     (account().held() > 0 && account().room() == 0);
-  if (!over && !half_closed_ && !reading_ && !full) {
-    reading_ = true;
-    return Step::kRead;
-  }
-  return Step::kNothing;
+  if (!half_closed_ && !reading_ && !full) ReadNext();
 }
 
-void PipelineStream::Advance() {
-  while (true) {
-    Step step;
-    grpc::Status end;
-    {
-      MutexLock lock(mu_);
-      step = NextStep();
-      if (step == Step::kFinish) end = end_;
-    }
-    switch (step) {
-      case Step::kNothing:
-        return;
-      case Step::kRead:
-        request_arena_.Reset();
-        request_ = Arena::CreateMessage<v1::PipelineRequest>(&request_arena_);
-        StartRead(request_);
-        break;
-      case Step::kSubmit:
-        SubmitSome();
-        break;
-      case Step::kWrite:
-        WriteSome();
-        break;
-      case Step::kFinish:
-        Finish(end);
-        return;
-    }
-  }
+void PipelineStream::ReadNext() {
+  reading_ = true;
+  request_arena_.Reset();
+  request_ = Arena::CreateMessage<v1::PipelineRequest>(&request_arena_);
+  rpc_->Read(request_, [self = shared_from_this()](bool ok) { self->OnRead(ok); });
 }
 
-void PipelineStream::OnReadDone(bool ok) {
-  const int count = ok ? request_->operations_size() : 0;
-  std::vector<ClientOperation> operations;
-  if (count <= kMaxMessageOperations) {
+void PipelineStream::OnRead(bool ok) {
+  reading_ = false;
+  if (!ok) {
+    half_closed_ = true;
+  } else if (const int count = request_->operations_size(); count > kMaxMessageOperations) {
+    end_ = grpc::Status(
+        grpc::StatusCode::INVALID_ARGUMENT,
+        absl::StrCat("a message has at most ", kMaxMessageOperations, " operations, not ", count));
+    Break();
+  } else if (!broken_) {
     CallInfo call;
     call.now = gateway_.clock().Now();
     call.principal = principal_;
-    if (ok) operations = codec_.Decode(*request_, call);
-  }
-  bool watch = false;
-  {
-    MutexLock lock(mu_);
-    reading_ = false;
-    half_closed_ = half_closed_ || !ok;
-    if (count > kMaxMessageOperations) {
-      end_ = grpc::Status(grpc::StatusCode::INVALID_ARGUMENT,
-                          absl::StrCat("a message has at most ", kMaxMessageOperations,
-                                       " operations, not ", count));
-      Break();
-    } else if (!broken_) {
-      pending_ += operations.size();
-      accepted_ = std::move(operations);
-      submitted_ = 0;
-      watch = IsShortOfRoom() && !std::exchange(watching_, true);
+    accepted_ = codec_.Decode(*request_, call);
+    submitted_ = 0;
+    pending_ += accepted_.size();
+    if (IsShortOfRoom() && !std::exchange(watching_, true)) {
+      gateway_.executor().Post([self = shared_from_this()] { self->WatchDeadlines(); });
     }
   }
-  if (watch) gateway_.executor().Post([self = shared_from_this()] { self->WatchDeadlines(); });
   Advance();
 }
 
@@ -140,20 +99,17 @@ void PipelineStream::WatchDeadlines() {
   const MonoTime now = gateway_.clock().Now();
   MonoTime next = MonoTime::max();
   std::vector<ClientOperation> late;
-  {
-    MutexLock lock(mu_);
-    std::vector<ClientOperation> waiting;
-    for (size_t i = submitted_; i < accepted_.size(); ++i) {
-      const MonoTime deadline = DeadlineOf(accepted_[i]);
-      if (deadline > now) next = std::min(next, deadline);
-      (deadline > now ? waiting : late).push_back(std::move(accepted_[i]));
-    }
-    accepted_ = std::move(waiting);
-    submitted_ = 0;
-    watching_ = next != MonoTime::max();
-    for (const ClientOperation& operation : late) {
-      if (IsRead(operation.answer.kind)) ++asked_reads_;
-    }
+  std::vector<ClientOperation> waiting;
+  for (size_t i = submitted_; i < accepted_.size(); ++i) {
+    const MonoTime deadline = DeadlineOf(accepted_[i]);
+    if (deadline > now) next = std::min(next, deadline);
+    (deadline > now ? waiting : late).push_back(std::move(accepted_[i]));
+  }
+  accepted_ = std::move(waiting);
+  submitted_ = 0;
+  watching_ = next != MonoTime::max();
+  for (const ClientOperation& operation : late) {
+    if (IsRead(operation.answer.kind)) ++asked_reads_;
   }
   if (!late.empty()) gateway_.Submit(std::move(late), shared_from_this());
   if (next == MonoTime::max()) return;
@@ -179,49 +135,36 @@ size_t PipelineStream::Submittable() const {
   return i - submitted_;
 }
 
-void PipelineStream::SubmitSome() {
+void PipelineStream::Submit(size_t count) {
   std::vector<ClientOperation> operations;
-  {
-    MutexLock lock(mu_);
-    const size_t count = Submittable();
-    if (count == accepted_.size()) {
-      operations = std::exchange(accepted_, {});
-    } else {
-      const auto first = accepted_.begin() + static_cast<ptrdiff_t>(submitted_);
-      const auto last = first + static_cast<ptrdiff_t>(count);
-      operations.assign(std::make_move_iterator(first), std::make_move_iterator(last));
-      submitted_ += count;
-      if (submitted_ == accepted_.size()) {
-        accepted_ = {};
-        submitted_ = 0;
-      }
-    }
-    for (const ClientOperation& operation : operations) {
-      if (IsRead(operation.answer.kind)) ++asked_reads_;
+  if (count == accepted_.size()) {
+    operations = std::exchange(accepted_, {});
+  } else {
+    const auto first = accepted_.begin() + static_cast<ptrdiff_t>(submitted_);
+    const auto last = first + static_cast<ptrdiff_t>(count);
+    operations.assign(std::make_move_iterator(first), std::make_move_iterator(last));
+    submitted_ += count;
+    if (submitted_ == accepted_.size()) {
+      accepted_ = {};
+      submitted_ = 0;
     }
   }
-  if (!operations.empty()) gateway_.Submit(std::move(operations), shared_from_this());
-  MutexLock lock(mu_);
-  submitting_ = false;
+  for (const ClientOperation& operation : operations) {
+    if (IsRead(operation.answer.kind)) ++asked_reads_;
+  }
+  gateway_.Submit(std::move(operations), shared_from_this());
 }
 
 void PipelineStream::OnAnswer(Answer answer) {
-  // The flush also sends all answers that the executor produces before it runs this task.
-  if (turn_.empty()) gateway_.executor().Post([self = shared_from_this()] { self->Flush(); });
-  turn_.push_back(std::move(answer));
-}
-
-void PipelineStream::Flush() {
-  {
-    MutexLock lock(mu_);
-    for (Answer& answer : turn_) {
-      NoteAnswer(answer);
-      unsent_.push_back(std::move(answer));
-    }
-    if (broken_) Break();
-  }
-  turn_.clear();
-  Advance();
+  if (broken_) return account().Release(answer.bytes);
+  NoteAnswer(answer);
+  unsent_.push_back(std::move(answer));
+  if (std::exchange(flushing_, true)) return;
+  // The write also takes all answers that the executor produces before it runs this task.
+  gateway_.executor().Post([self = shared_from_this()] {
+    self->flushing_ = false;
+    self->Advance();
+  });
 }
 
 void PipelineStream::NoteAnswer(const Answer& answer) {
@@ -242,45 +185,31 @@ void PipelineStream::Break() {
 }
 
 void PipelineStream::WriteSome() {
-  response_arena_.Reset();
-  auto* response = Arena::CreateMessage<v1::PipelineResponse>(&response_arena_);
-  writing_bytes_ = 0;
-  {
-    MutexLock lock(mu_);
-    while (!unsent_.empty()) {
-      const size_t bytes = unsent_.front().bytes;
-      // A large answer gets its own message, because with others it might exceed the size limit.
-      if (writing_bytes_ > 0 && writing_bytes_ + bytes > kMessageBytes) break;
-      writing_bytes_ += bytes;
-      EncodeAnswer(std::move(unsent_.front()), response->add_results());
-      unsent_.pop_front();
-      --pending_;
-    }
+  Arena arena;
+  auto* response = Arena::CreateMessage<v1::PipelineResponse>(&arena);
+  size_t written = 0;
+  while (!unsent_.empty()) {
+    const size_t bytes = unsent_.front().bytes;
+    // A large answer gets its own message, because with others it might exceed the size limit.
+    if (written > 0 && written + bytes > kMessageBytes) break;
+    written += bytes;
+    EncodeAnswer(std::move(unsent_.front()), response->add_results());
+    unsent_.pop_front();
+    --pending_;
   }
-  StartWrite(response);
-}
-
-void PipelineStream::OnWriteDone(bool ok) {
-  account().Release(writing_bytes_);
-  {
-    MutexLock lock(mu_);
+  writing_ = true;
+  rpc_->Write(*response, [this, self = shared_from_this(), written](bool ok) {
     writing_ = false;
+    account().Release(written);
     if (!ok) Break();
-  }
-  Advance();
+    Advance();
+  });
 }
 
-void PipelineStream::OnCancel() {
-  {
-    MutexLock lock(mu_);
-    Break();
-  }
-  Advance();
-}
-
-void PipelineStream::OnDone() {
+void PipelineStream::OnEnd() {
   gateway_.metrics().streams().Add(-1);
-  self_.reset();
+  Break();
+  Advance();
 }
 
 }  // namespace flotilla::server

@@ -1,5 +1,5 @@
 // The server's end of one Pipeline stream: thousands of callers' operations in few messages. A
-// message is decoded on gRPC's thread, handed to the node in one task, and what the node answered
+// message is handed to the node in one task, and what the node answered
 // within one turn of its executor is written as one message.
 //
 // The size of a read's answer is unknown in advance. So a stream submits few reads at first, and
@@ -13,12 +13,10 @@
 #include <string>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
-#include "base/mutex.h"
 #include "google/protobuf/arena.h"
-#include "grpcpp/support/server_callback.h"
 #include "server/api/gateway.h"
 #include "server/codec/request_codec.h"
+#include "server/rpc/server_calls.h"
 
 namespace flotilla::v1 {
 class PipelineRequest;
@@ -27,11 +25,11 @@ class PipelineResponse;
 
 namespace flotilla::server {
 
-// Owns itself from Start until the stream is done and its last operation answered.
-class PipelineStream : public grpc::ServerBidiReactor<v1::PipelineRequest, v1::PipelineResponse>,
-                       public AnswerSink,
-                       public std::enable_shared_from_this<PipelineStream> {
+// Lives until the call has ended and its last operation is answered.
+class PipelineStream : public AnswerSink, public std::enable_shared_from_this<PipelineStream> {
  public:
+  using Rpc = BidiRpc<v1::PipelineRequest, v1::PipelineResponse>;
+
   // A message with more operations ends the stream.
   static constexpr int kMaxMessageOperations = 4096;
   // At this limit the stream stops reading until answers have been sent.
@@ -43,69 +41,56 @@ class PipelineStream : public grpc::ServerBidiReactor<v1::PipelineRequest, v1::P
   // The assumed size of a read's answer until the stream has seen one.
   static constexpr size_t kFirstReadBytes = 1 << 20;
 
-  // The reactor that gRPC drives.
-  static PipelineStream* Start(Gateway& gateway, const RequestCodec& codec, std::string principal);
+  static void Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc,
+                    std::string principal);
 
   void OnAnswer(Answer answer) override;
 
  private:
-  PipelineStream(Gateway& gateway, const RequestCodec& codec, std::string principal);
+  PipelineStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc,
+                 std::string principal);
 
-  // gRPC's events, on its threads.
-  void OnReadDone(bool ok) override;
-  void OnWriteDone(bool ok) override;
-  void OnCancel() override;
-  void OnDone() override;
+  void OnRead(bool ok);
+  void OnEnd();
 
-  // On the executor, at the end of a turn that answered something.
-  void Flush();
-
-  // What to do next, decided under the lock and done outside: gRPC may call back from inside.
-  enum class Step { kNothing, kRead, kSubmit, kWrite, kFinish };
-  Step NextStep() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Writes, submits, reads or finishes, as far as the state allows.
   void Advance();
-  void SubmitSome();
+  void ReadNext();
+  void Submit(size_t count);
   void WriteSome();
 
   // How many of the accepted operations may be submitted now.
-  size_t Submittable() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  size_t Submittable() const;
   // Whether operations of the latest message may have to wait for room in the budget.
-  bool IsShortOfRoom() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  // Runs on the executor while operations wait. Submits those whose deadline has passed, since they
+  bool IsShortOfRoom() const;
+  // Runs while operations wait. Submits those whose deadline has passed, since they
   // no longer need room.
   void WatchDeadlines();
-  void NoteAnswer(const Answer& answer) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Break() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void NoteAnswer(const Answer& answer);
+  void Break();
 
   Gateway& gateway_;
   const RequestCodec& codec_;
   const std::string principal_;
-  std::shared_ptr<PipelineStream> self_;  // from Start to OnDone
+  std::shared_ptr<Rpc> rpc_;  // null once finished
 
-  // Used by the one read, and the one write, under way.
+  // Used by the one read under way.
   google::protobuf::Arena request_arena_;
   v1::PipelineRequest* request_ = nullptr;
-  google::protobuf::Arena response_arena_;
 
-  size_t writing_bytes_ = 0;  // of the answers in the write under way
-
-  std::vector<Answer> turn_;  // used only on the executor
-
-  Mutex mu_;
-  std::vector<ClientOperation> accepted_ ABSL_GUARDED_BY(mu_);  // of the last message
-  size_t submitted_ ABSL_GUARDED_BY(mu_) = 0;                   // how many of accepted_
-  std::deque<Answer> unsent_ ABSL_GUARDED_BY(mu_);
-  size_t pending_ ABSL_GUARDED_BY(mu_) = 0;      // operations without an answer in a finished write
-  size_t asked_reads_ ABSL_GUARDED_BY(mu_) = 0;  // submitted and not answered
-  size_t read_bytes_ ABSL_GUARDED_BY(mu_) = kFirstReadBytes;  // expected size of a read's answer
-  grpc::Status end_ ABSL_GUARDED_BY(mu_);
-  bool watching_ ABSL_GUARDED_BY(mu_) = false;  // WatchDeadlines is scheduled
-  bool reading_ ABSL_GUARDED_BY(mu_) = false;
-  bool submitting_ ABSL_GUARDED_BY(mu_) = false;
-  bool writing_ ABSL_GUARDED_BY(mu_) = false;
-  bool half_closed_ ABSL_GUARDED_BY(mu_) = false;  // the client sends no more
-  bool broken_ ABSL_GUARDED_BY(mu_) = false;       // nobody will read answers
-  bool finished_ ABSL_GUARDED_BY(mu_) = false;
+  std::vector<ClientOperation> accepted_;  // of the last message
+  size_t submitted_ = 0;                   // how many of accepted_
+  std::deque<Answer> unsent_;
+  size_t pending_ = 0;                   // operations without an answer in a finished write
+  size_t asked_reads_ = 0;               // submitted and not answered
+  size_t read_bytes_ = kFirstReadBytes;  // expected size of a read's answer
+  grpc::Status end_;
+  bool watching_ = false;  // WatchDeadlines is scheduled
+  bool reading_ = false;
+  bool flushing_ = false;  // an Advance is posted for new answers
+  bool writing_ = false;
+  bool half_closed_ = false;  // the client sends no more
+  bool broken_ = false;       // nobody will read answers
 };
 
 }  // namespace flotilla::server

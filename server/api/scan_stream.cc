@@ -6,33 +6,30 @@
 
 #include "flotilla/v1/kv.pb.h"
 #include "node/api/errors.h"
+#include "server/api/call_info.h"
 #include "server/codec/error_codec.h"
 #include "server/codec/grpc_status.h"
 #include "server/codec/reply_codec.h"
 
 namespace flotilla::server {
 
-ScanStream* ScanStream::Start(Gateway& gateway, const RequestCodec& codec,
-                              const v1::ScanRequest& request, CallInfo call) {
-  std::shared_ptr<ScanStream> stream(new ScanStream(gateway, codec, request, std::move(call)));
-  stream->self_ = stream;
-  stream->AskForPage();
-  return stream.get();
+void ScanStream::Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc) {
+  std::shared_ptr<ScanStream>(new ScanStream(gateway, codec, std::move(rpc)))->AskForPage();
 }
 
-ScanStream::ScanStream(Gateway& gateway, const RequestCodec& codec, const v1::ScanRequest& request,
-                       CallInfo call)
+ScanStream::ScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc)
     : AnswerSink(gateway.budget()),
       gateway_(gateway),
       codec_(codec),
-      call_(std::move(call)),
-      request_(std::make_unique<v1::ScanRequest>(request)),
+      call_(InfoOf(rpc->context, gateway.clock())),
+      rpc_(std::move(rpc)),
+      request_(std::make_unique<v1::ScanRequest>(rpc_->request)),
       page_(std::make_unique<v1::ScanResponse>()) {
-  if (const uint32_t timeout = request.header().timeout_ms(); timeout != 0) {
+  if (const uint32_t timeout = request_->header().timeout_ms(); timeout != 0) {
     const MonoTime patience = call_.now + std::chrono::milliseconds(timeout);
     call_.deadline = std::min(call_.deadline, node::AnswerBy(patience, call_.now, kWayToCaller));
   }
-  if (MergedScan::Serves(request)) merged_ = std::make_unique<MergedScan>(codec.limits());
+  if (MergedScan::Serves(*request_)) merged_ = std::make_unique<MergedScan>(codec.limits());
 }
 
 void ScanStream::AskForPage() {
@@ -45,7 +42,7 @@ void ScanStream::AskForPage() {
   if (!begun.ok()) {
     v1::Error refusal;
     EncodeError(node::InvalidRequest(begun), Effect::kRead, &refusal);
-    return Fail(ToGrpcStatus(refusal));
+    return Finish(ToGrpcStatus(refusal));
   }
   AskForMore();
 }
@@ -73,8 +70,8 @@ void ScanStream::OnAnswer(Answer answer) {
   v1::PipelineResult result;
   EncodeAnswer(std::move(answer), &result);
   --unanswered_;
-  if (failed_) return;
-  if (result.has_error()) return Fail(ToGrpcStatus(result.error()));
+  if (rpc_ == nullptr) return;
+  if (result.has_error()) return Finish(ToGrpcStatus(result.error()));
   if (merged_ != nullptr) return TakePart(id, std::move(result));
   *page_ = std::move(*result.mutable_scan());
   WritePage();
@@ -86,13 +83,11 @@ void ScanStream::TakePart(uint64_t id, v1::PipelineResult result) {
 }
 
 void ScanStream::WritePage() {
-  if (PrepareNext()) return StartWrite(page_.get());
-  StartWriteAndFinish(page_.get(), grpc::WriteOptions(), grpc::Status::OK);
+  rpc_->Write(*page_, [self = shared_from_this()](bool ok) { self->OnWritten(ok); });
 }
 
-void ScanStream::Fail(const grpc::Status& why) {
-  failed_ = true;
-  Finish(why);
+void ScanStream::Finish(const grpc::Status& status) {
+  std::exchange(rpc_, nullptr)->Finish(status);
 }
 
 bool ScanStream::PrepareNext() {
@@ -105,12 +100,10 @@ bool ScanStream::PrepareNext() {
   return !page_->next_page_token().empty();
 }
 
-void ScanStream::OnWriteDone(bool ok) {
+void ScanStream::OnWritten(bool ok) {
   account().Release(account().held());
-  if (ok) return AskForPage();
-  Finish(grpc::Status::CANCELLED);
+  if (ok && PrepareNext()) return AskForPage();
+  Finish(ok ? grpc::Status::OK : grpc::Status::CANCELLED);
 }
-
-void ScanStream::OnDone() { self_.reset(); }
 
 }  // namespace flotilla::server

@@ -8,10 +8,10 @@
 #include <memory>
 #include <vector>
 
-#include "grpcpp/support/server_callback.h"
 #include "server/api/gateway.h"
 #include "server/api/merged_scan.h"
 #include "server/codec/request_codec.h"
+#include "server/rpc/server_calls.h"
 
 namespace flotilla::v1 {
 class PipelineOperation;
@@ -22,19 +22,17 @@ class ScanResponse;
 
 namespace flotilla::server {
 
-// Owns itself from Start until the stream is done and its last page answered.
-class ScanStream : public grpc::ServerWriteReactor<v1::ScanResponse>,
-                   public AnswerSink,
-                   public std::enable_shared_from_this<ScanStream> {
+// Lives while a page is asked for or written.
+class ScanStream : public AnswerSink, public std::enable_shared_from_this<ScanStream> {
  public:
-  static ScanStream* Start(Gateway& gateway, const RequestCodec& codec,
-                           const v1::ScanRequest& request, CallInfo call);
+  using Rpc = WriterRpc<v1::ScanRequest, v1::ScanResponse>;
+
+  static void Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);
 
   void OnAnswer(Answer answer) override;
 
  private:
-  ScanStream(Gateway& gateway, const RequestCodec& codec, const v1::ScanRequest& request,
-             CallInfo call);
+  ScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);
 
   void AskForPage();
   // Requests what the page still lacks, or writes the page if it is complete.
@@ -42,22 +40,19 @@ class ScanStream : public grpc::ServerWriteReactor<v1::ScanResponse>,
   void Submit(std::vector<v1::PipelineOperation> questions);
   void TakePart(uint64_t id, v1::PipelineResult result);
   void WritePage();
-  void Fail(const grpc::Status& why);
+  void Finish(const grpc::Status& status);
   // Prepares the request for the next page. Returns false after the last page.
   bool PrepareNext();
-
-  void OnWriteDone(bool ok) override;
-  void OnDone() override;
+  void OnWritten(bool ok);
 
   Gateway& gateway_;
   const RequestCodec& codec_;
   CallInfo call_;
-  std::shared_ptr<ScanStream> self_;  // from Start to OnDone
+  std::shared_ptr<Rpc> rpc_;  // null once finished
 
   // Merges the pages of all shards; null if the caller named a shard.
   std::unique_ptr<MergedScan> merged_;
   size_t unanswered_ = 0;
-  bool failed_ = false;
 
   // Used in turn: by the page being asked for, then by the page being written.
   const std::unique_ptr<v1::ScanRequest> request_;

@@ -1,38 +1,39 @@
 #include "server/api/unary_call.h"
 
+#include <memory>
 #include <utility>
 #include <vector>
 
 #include "flotilla/v1/kv.pb.h"
-#include "grpcpp/server_context.h"
-#include "server/api/call_info.h"
-#include "server/codec/grpc_status.h"
 #include "server/codec/reply_codec.h"
 
 namespace flotilla::server {
 
-grpc::ServerUnaryReactor* UnaryCall::Start(Gateway& gateway, const RequestCodec& codec,
-                                           grpc::CallbackServerContext& context,
-                                           v1::PipelineOperation& operation, Deliver deliver) {
-  std::shared_ptr<UnaryCall> call(new UnaryCall(gateway, std::move(deliver)));
-  call->self_ = call;
+namespace {
+
+class UnaryCall : public AnswerSink, public std::enable_shared_from_this<UnaryCall> {
+ public:
+  UnaryCall(AnswerBudget& budget, UnaryReply reply)
+      : AnswerSink(budget), reply_(std::move(reply)) {}
+
+  void OnAnswer(Answer answer) override {
+    v1::PipelineResult result;
+    EncodeAnswer(std::move(answer), &result);
+    std::exchange(reply_, nullptr)(result, [self = shared_from_this()](bool) {});
+  }
+
+ private:
+  UnaryReply reply_;
+};
+
+}  // namespace
+
+void StartUnaryCall(Gateway& gateway, const RequestCodec& codec, const CallInfo& call,
+                    v1::PipelineOperation& operation, UnaryReply reply) {
   std::vector<ClientOperation> operations;
-  operations.push_back(codec.Decode(operation, InfoOf(context, gateway.clock())));
-  gateway.Submit(std::move(operations), call);
-  return call.get();
+  operations.push_back(codec.Decode(operation, call));
+  gateway.Submit(std::move(operations),
+                 std::make_shared<UnaryCall>(gateway.budget(), std::move(reply)));
 }
-
-UnaryCall::UnaryCall(Gateway& gateway, Deliver deliver)
-    : AnswerSink(gateway.budget()), deliver_(std::move(deliver)) {}
-
-void UnaryCall::OnAnswer(Answer answer) {
-  v1::PipelineResult result;
-  EncodeAnswer(std::move(answer), &result);
-  if (result.has_error()) return Finish(ToGrpcStatus(result.error()));
-  deliver_(result);
-  Finish(grpc::Status::OK);
-}
-
-void UnaryCall::OnDone() { self_.reset(); }
 
 }  // namespace flotilla::server

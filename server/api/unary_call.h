@@ -2,12 +2,9 @@
 #ifndef FLOTILLA_SERVER_API_UNARY_CALL_H_
 #define FLOTILLA_SERVER_API_UNARY_CALL_H_
 
-#include <functional>
-#include <memory>
-
-#include "grpcpp/support/server_callback.h"
 #include "server/api/gateway.h"
 #include "server/codec/request_codec.h"
+#include "server/rpc/grpc_loop.h"
 
 namespace flotilla::v1 {
 class PipelineOperation;
@@ -16,29 +13,12 @@ class PipelineResult;
 
 namespace flotilla::server {
 
-// Owns itself from Start until the answer has left.
-class UnaryCall : public grpc::ServerUnaryReactor,
-                  public AnswerSink,
-                  public std::enable_shared_from_this<UnaryCall> {
- public:
-  // Takes the response of its kind out of the result.
-  using Deliver = std::function<void(v1::PipelineResult& result)>;
+// Sends the result. `sent` holds the answer's share of the budget until it has left.
+using UnaryReply = absl::AnyInvocable<void(v1::PipelineResult& result, Completion sent)>;
 
-  // Empties the operation. Returns the reactor that gRPC drives.
-  static grpc::ServerUnaryReactor* Start(Gateway& gateway, const RequestCodec& codec,
-                                         grpc::CallbackServerContext& context,
-                                         v1::PipelineOperation& operation, Deliver deliver);
-
-  void OnAnswer(Answer answer) override;
-
- private:
-  UnaryCall(Gateway& gateway, Deliver deliver);
-
-  void OnDone() override;
-
-  const Deliver deliver_;
-  std::shared_ptr<UnaryCall> self_;  // from Start to OnDone
-};
+// Empties the operation.
+void StartUnaryCall(Gateway& gateway, const RequestCodec& codec, const CallInfo& call,
+                    v1::PipelineOperation& operation, UnaryReply reply);
 
 }  // namespace flotilla::server
 

@@ -62,6 +62,8 @@ void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
              Count(status.log.bytes));
   WriteGauge(writer, "flotilla_log_queued_bytes", "Bytes that wait to be written to the log.",
              Count(status.log.queued_bytes));
+  writer.Family("flotilla_log_syncs_total", "counter", "Batches that the log has synced.");
+  writer.Sample("flotilla_log_syncs_total", {}, Count(status.log.durable_lsn.value()));
   WriteGauge(writer, "flotilla_log_disk_full", "Whether writes are refused for want of space.",
              status.log.disk_full ? 1 : 0);
   WriteGauge(writer, "flotilla_directory_map_version",

@@ -3,12 +3,16 @@
 #include <chrono>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "grpc/grpc.h"
 #include "grpcpp/ext/proto_server_reflection_plugin.h"
+#include "grpcpp/generic/async_generic_service.h"
 #include "grpcpp/impl/server_builder_option.h"
 #include "grpcpp/impl/server_builder_plugin.h"
+#include "grpcpp/security/server_credentials.h"
 #include "grpcpp/server.h"
 #include "grpcpp/server_builder.h"
-#include "server/net/unknown_calls.h"
+#include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {
 namespace {
@@ -56,11 +60,37 @@ void RefuseCompression(grpc::ServerBuilder& builder) {
   }
 }
 
+// Both servers of a node report to the loop's one queue. gRPC's core allows that, but its builder
+// makes a queue for each server, and shows the core's server in time only to a port's credentials.
+// So this poses as a port, and binds nothing.
+class QueueRegistration : public grpc::ServerCredentials {
+ public:
+  explicit QueueRegistration(grpc::CompletionQueue& queue) : queue_(queue) {}
+
+ private:
+  void SetAuthMetadataProcessor(const std::shared_ptr<grpc::AuthMetadataProcessor>&) override {}
+  int AddPortToServer(const std::string&, grpc_server* server) override {
+    grpc_server_register_completion_queue(server, queue_.cq(), nullptr);
+    return 1;
+  }
+
+  grpc::CompletionQueue& queue_;
+};
+
+// A client of another version of the API should learn more than "unimplemented".
+grpc::Status UnknownMethod(const std::string& method) {
+  return {
+      grpc::StatusCode::UNIMPLEMENTED,
+      absl::StrCat("this server has no ", method,
+                   "; it serves flotilla.v1 to clients, and peers on a port of their own: check "
+                   "the address and the version of the client")};
+}
+
 class Endpoint : public GrpcEndpoint {
  public:
-  Endpoint(std::unique_ptr<Listener> listener, CredentialsFactory& credentials,
-           const std::vector<grpc::Service*>& services, const Options& options)
-      : address_(listener->address()), listener_(std::move(listener)) {
+  Endpoint(GrpcLoop& loop, std::unique_ptr<Listener> listener, CredentialsFactory& credentials,
+           const std::vector<RpcService*>& services, const Options& options)
+      : address_(listener->address()), listener_(std::move(listener)), calls_(loop) {
     if (options.reflection) grpc::reflection::InitProtoReflectionServerBuilderPlugin();
     grpc::ServerBuilder builder;
     const int max_message_bytes = static_cast<int>(options.max_message_bytes);
@@ -70,12 +100,17 @@ class Endpoint : public GrpcEndpoint {
     SetKeepalive(builder, options.audience);
     builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kCallsPerConnection);
     if (!options.reflection) builder.SetOption(std::make_unique<WithoutPlugins>());
-    for (grpc::Service* service : services) builder.RegisterService(service);
-    builder.RegisterCallbackGenericService(&unknown_calls_);
+    for (RpcService* service : services) builder.RegisterService(&service->methods());
+    builder.RegisterAsyncGenericService(&unknown_calls_);
+    unused_queue_ = builder.AddCompletionQueue();
+    builder.AddListeningPort("loop", std::make_shared<QueueRegistration>(*loop.queue()));
     acceptor_ = builder.experimental().AddExternalConnectionAcceptor(
         grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
         credentials.ForListener(options.audience));
     server_ = builder.BuildAndStart();
+    for (RpcService* service : services) service->Serve(calls_);
+    calls_.Serve(unknown_calls_, &grpc::AsyncGenericService::RequestCall,
+                 [](const auto& call) { call->Finish(UnknownMethod(call->context.method())); });
     listener_->Open([this](int fd) { Welcome(fd); });
   }
   ~Endpoint() override { Shutdown(Duration(0)); }
@@ -85,7 +120,7 @@ class Endpoint : public GrpcEndpoint {
   void Shutdown(Duration limit) override {
     listener_->Close();
     server_->Shutdown(std::chrono::system_clock::now() + limit);
-    server_->Wait();
+    calls_.WaitForAllCalls();
   }
 
  private:
@@ -97,18 +132,21 @@ class Endpoint : public GrpcEndpoint {
 
   const Address address_;
   const std::unique_ptr<Listener> listener_;
-  UnknownCalls unknown_calls_;
+  CallAcceptor calls_;
+  grpc::AsyncGenericService unknown_calls_;
+  std::unique_ptr<grpc::ServerCompletionQueue> unused_queue_;  // the builder insists on one
   std::unique_ptr<Acceptor> acceptor_;
   std::unique_ptr<grpc::Server> server_;
 };
 
 }  // namespace
 
-std::unique_ptr<GrpcEndpoint> GrpcEndpoint::Start(std::unique_ptr<Listener> listener,
+std::unique_ptr<GrpcEndpoint> GrpcEndpoint::Start(GrpcLoop& loop,
+                                                  std::unique_ptr<Listener> listener,
                                                   CredentialsFactory& credentials,
-                                                  const std::vector<grpc::Service*>& services,
+                                                  const std::vector<RpcService*>& services,
                                                   const Options& options) {
-  return std::make_unique<Endpoint>(std::move(listener), credentials, services, options);
+  return std::make_unique<Endpoint>(loop, std::move(listener), credentials, services, options);
 }
 
 }  // namespace flotilla::server

@@ -10,12 +10,11 @@
 #include "base/clock.h"
 #include "server/net/credentials.h"
 #include "server/net/listener.h"
-
-namespace grpc {
-class Service;
-}  // namespace grpc
+#include "server/rpc/rpc_service.h"
 
 namespace flotilla::server {
+
+class GrpcLoop;
 
 class GrpcEndpoint {
  public:
@@ -25,17 +24,18 @@ class GrpcEndpoint {
     bool reflection = false;
   };
 
-  // Opens the port once everything behind it is ready. Services outlive the endpoint.
-  static std::unique_ptr<GrpcEndpoint> Start(std::unique_ptr<Listener> listener,
+  // Opens the port once everything behind it is ready. The services outlive the endpoint, and the
+  // loop runs until then.
+  static std::unique_ptr<GrpcEndpoint> Start(GrpcLoop& loop, std::unique_ptr<Listener> listener,
                                              CredentialsFactory& credentials,
-                                             const std::vector<grpc::Service*>& services,
+                                             const std::vector<RpcService*>& services,
                                              const Options& options);
   virtual ~GrpcEndpoint() = default;
 
   // "host:port", as bound.
   virtual const Address& address() const = 0;
   // Takes no new calls, lets those under way finish for `limit`, then cancels them; returns when
-  // the last is gone. Idempotent.
+  // the last is gone. Idempotent. Call it off the loop.
   virtual void Shutdown(Duration limit) = 0;
 };
 

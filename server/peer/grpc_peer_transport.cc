@@ -16,21 +16,26 @@ namespace wire = internal::v1;
 
 // Lives until its answer.
 struct ExchangeCall {
+  explicit ExchangeCall(Outstanding& calls) : ticket(calls) {}
+
+  const Outstanding::Ticket ticket;
   DialTarget target;
   std::unique_ptr<wire::PeerService::Stub> stub;
   grpc::ClientContext context;
   wire::ExchangeRequest request;
   wire::ExchangeResponse response;
+  grpc::Status status;
   absl::AnyInvocable<void(absl::StatusOr<std::string>)> done;
 };
 
 }  // namespace
 
-GrpcPeerTransport::GrpcPeerTransport(const PeerOptions& options, Executor& executor, Clock& clock,
+GrpcPeerTransport::GrpcPeerTransport(const PeerOptions& options, GrpcLoop& loop, Clock& clock,
                                      CredentialsFactory& credentials, NameResolver& names,
                                      Logger& logger, MetricsRegistry& metrics, uint64_t seed)
     : environment_{.options = options,
-                   .executor = executor,
+                   .executor = loop.executor(),
+                   .queue = loop.queue(),
                    .clock = clock,
                    .credentials = credentials,
                    .logger = logger,
@@ -41,11 +46,6 @@ GrpcPeerTransport::GrpcPeerTransport(const PeerOptions& options, Executor& execu
                    .pulses = {},
                    .outstanding = {}},
       service_(NewPeerService(environment_)) {}
-
-GrpcPeerTransport::~GrpcPeerTransport() {
-  Close();
-  WaitForStreams();
-}
 
 void GrpcPeerTransport::Close() {
   for (auto& [node, peer] : peers_) {
@@ -107,26 +107,24 @@ void GrpcPeerTransport::Exchange(const std::string& address, std::string hello,
           done(absl::UnavailableError(why));
         });
   }
-  environment_.outstanding.Add();
-  const auto call = std::make_shared<ExchangeCall>();
+  const auto call = std::make_shared<ExchangeCall>(environment_.outstanding);
   call->stub = wire::PeerService::NewStub(DialPeer(environment_, target));
   call->context.set_deadline(std::chrono::system_clock::now() +
                              environment_.options.connect_timeout);
   call->request.set_hello(std::move(hello));
   call->done = std::move(done);
   call->target = std::move(target);
-  call->stub->async()->Exchange(
-      &call->context, &call->request, &call->response, [this, call](const grpc::Status& status) {
-        environment_.executor.Post([this, call, status] {
-          if (status.ok()) return call->done(std::move(*call->response.mutable_hello()));
-          if (status.error_code() != grpc::StatusCode::FAILED_PRECONDITION) {
-            environment_.names.ReportUnreachable(call->target);
-          }
-          call->done(absl::Status(static_cast<absl::StatusCode>(status.error_code()),
-                                  status.error_message()));
-        });
-        environment_.outstanding.Remove();
-      });
+  Completion* const answered = Then([this, call](bool) {
+    const grpc::Status& status = call->status;
+    if (status.ok()) return call->done(std::move(*call->response.mutable_hello()));
+    if (status.error_code() != grpc::StatusCode::FAILED_PRECONDITION) {
+      environment_.names.ReportUnreachable(call->target);
+    }
+    call->done(
+        absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message()));
+  });
+  call->stub->AsyncExchange(&call->context, call->request, environment_.queue)
+      ->Finish(&call->response, &call->status, answered);
 }
 
 }  // namespace flotilla::server

@@ -12,24 +12,20 @@
 #include "node/api/peer_transport.h"
 #include "server/peer/peer_environment.h"
 #include "server/peer/peer_link.h"
-
-namespace grpc {
-class Service;
-}  // namespace grpc
+#include "server/rpc/rpc_service.h"
 
 namespace flotilla::server {
 
 // All methods run on the executor unless their comment says otherwise.
 class GrpcPeerTransport : public node::PeerTransport {
  public:
-  // All outlive the transport; the executor has stopped before the transport is destroyed.
-  GrpcPeerTransport(const PeerOptions& options, Executor& executor, Clock& clock,
+  // All outlive the transport. Call Close and WaitForStreams before the loop stops.
+  GrpcPeerTransport(const PeerOptions& options, GrpcLoop& loop, Clock& clock,
                     CredentialsFactory& credentials, NameResolver& names, Logger& logger,
                     MetricsRegistry& metrics, uint64_t seed);
-  ~GrpcPeerTransport() override;
 
   // What GrpcEndpoint serves to peers. From any thread.
-  grpc::Service& service() { return *service_; }
+  RpcService& service() { return *service_; }
 
   // Sets the receiver of events. Set it before any SetPeer, and reset it to null before the node is
   // destroyed.
@@ -54,7 +50,7 @@ class GrpcPeerTransport : public node::PeerTransport {
   PeerLink* LinkTo(NodeId node, node::PeerChannel channel) const;
 
   PeerEnvironment environment_;
-  const std::unique_ptr<grpc::Service> service_;
+  const std::unique_ptr<RpcService> service_;
   std::map<NodeId, Peer> peers_;
 };
 

@@ -5,7 +5,6 @@
 #include "grpcpp/channel.h"
 #include "grpcpp/create_channel.h"
 #include "grpcpp/support/channel_arguments.h"
-#include "server/peer/callback_threads.h"
 
 namespace flotilla::server {
 namespace {
@@ -19,7 +18,6 @@ int Millis(Duration duration) {
 }  // namespace
 
 std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const DialTarget& target) {
-  KeepCallbackThreads();
   const PeerOptions& options = environment.options;
   grpc::ChannelArguments arguments;
   // Without it all channels to one address share one connection, and bulk delays heartbeats.
@@ -34,6 +32,7 @@ std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const Dial
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, Millis(kKeepalive));
   arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   // gRPC gets only resolved addresses. Otherwise it would resolve the name for every connection,
   // within the connect timeout.

@@ -56,18 +56,13 @@ void PeerLink::Dial() {
   Executor& executor = environment_.executor;
   // The events name their stream, so that a late one of a former stream is told apart.
   const auto name = std::make_shared<const PeerStream*>(nullptr);
-  PeerStream::Events events{.up =
-                                [weak, name, &executor](NodeId node) {
-                                  executor.Post([weak, name, node] {
-                                    if (const auto link = weak.lock()) link->OnUp(*name, node);
-                                  });
-                                },
-                            .down =
-                                [weak, name, &executor](const absl::Status& why) {
-                                  executor.Post([weak, name, why] {
-                                    if (const auto link = weak.lock()) link->OnDown(*name, why);
-                                  });
-                                }};
+  PeerStream::Events events;
+  events.up = [weak, name](NodeId node) {
+    if (const auto link = weak.lock()) link->OnUp(*name, node);
+  };
+  events.down = [weak, name](const absl::Status& why) {
+    if (const auto link = weak.lock()) link->OnDown(*name, why);
+  };
   stream_ = PeerStream::Open(environment_, target_, channel_, environment_.events->LocalHello(),
                              pulse_, std::move(events));
   *name = stream_.get();

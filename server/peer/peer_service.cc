@@ -1,10 +1,13 @@
 #include "server/peer/peer_service.h"
 
 #include <array>
+#include <optional>
 #include <utility>
 
+#include "base/status_macros.h"
 #include "flotilla/internal/v1/peer.grpc.pb.h"
 #include "server/codec/grpc_status.h"
+#include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {
 namespace {
@@ -15,139 +18,54 @@ constexpr char kNotThere[] = "this node is only starting";
 
 using ReceivedBytes = std::array<Counter*, node::kPeerChannelCount>;
 
-// One stream from a peer. Owns itself from Start until gRPC and the executor are done with it.
-class Receiver : public grpc::ServerBidiReactor<wire::StreamRequest, wire::StreamResponse>,
-                 public std::enable_shared_from_this<Receiver> {
+// One stream from a peer. It lives while a read or write is pending.
+class Receiver : public std::enable_shared_from_this<Receiver> {
  public:
-  static Receiver* Start(PeerEnvironment& environment, const ReceivedBytes& received) {
-    const std::shared_ptr<Receiver> receiver(new Receiver(environment, received));
-    receiver->self_ = receiver;
-    receiver->Advance();
-    return receiver.get();
+  using Rpc = BidiRpc<wire::StreamRequest, wire::StreamResponse>;
+
+  Receiver(PeerEnvironment& environment, const ReceivedBytes& received, std::shared_ptr<Rpc> rpc)
+      : environment_(environment), received_(received), rpc_(std::move(rpc)) {}
+
+  void ReadNext() {
+    rpc_->Read(&request_, [self = shared_from_this()](bool ok) { self->OnRead(ok); });
   }
 
  private:
-  Receiver(PeerEnvironment& environment, const ReceivedBytes& received)
-      : environment_(environment), received_(received) {}
-
-  enum class Step { kNothing, kRead, kWrite, kFinish };
-
-  Step NextStep() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    if (finished_) return Step::kNothing;
-    if (answer_ && !over_ && !writing_) {
-      answer_ = false;
-      writing_ = true;
-      response_.Clear();
-      if (!std::exchange(welcomed_, true)) {
-        response_.set_node_id(environment_.options.self.value());
-        response_.set_answers(true);
-      } else {
-        response_.set_received_bytes(received_bytes_);
-      }
-      return Step::kWrite;
-    }
-    if (over_ && !reading_ && !writing_) {
-      finished_ = true;
-      return Step::kFinish;
-    }
-    const bool full = unhandled_bytes_ >= environment_.options.max_unhandled_bytes;
-    if (!over_ && !reading_ && !shaking_hands_ && !full) {
-      reading_ = true;
-      return Step::kRead;
-    }
-    return Step::kNothing;
-  }
-
-  // Decides under the lock and acts outside: gRPC may call back from inside.
-  void Advance() {
-    while (true) {
-      Step step;
-      grpc::Status verdict;
-      {
-        MutexLock lock(mu_);
-        step = NextStep();
-        verdict = verdict_;
-      }
-      if (step == Step::kNothing) return;
-      if (step == Step::kRead) StartRead(&request_);
-      if (step == Step::kWrite) StartWrite(&response_);
-      if (step == Step::kFinish) return Finish(verdict);
-    }
-  }
-
-  void OnReadDone(bool ok) override {
-    if (!ok) {
-      End(grpc::Status::OK);
-    } else if (!introduced_) {
-      introduced_ = true;
-      ShakeHands();
+  void OnRead(bool ok) {
+    absl::Status taken;
+    if (ok) taken = pulse_ == nullptr ? ShakeHands() : Deliver();
+    if (ok && taken.ok()) {
+      ReadNext();
     } else {
-      HandOver();
+      verdict_ = ToGrpcStatus(taken);
     }
+    Respond();
   }
 
-  void ShakeHands() {
-    if (request_.channel() >= node::kPeerChannelCount) {
-      return End(grpc::Status(grpc::StatusCode::INVALID_ARGUMENT, "no such channel"));
-    }
+  absl::Status ShakeHands() {
+    if (request_.channel() >= node::kPeerChannelCount)
+      return absl::InvalidArgumentError("no such channel");
     channel_ = static_cast<node::PeerChannel>(request_.channel());
-    {
-      MutexLock lock(mu_);
-      reading_ = false;
-      shaking_hands_ = true;
-    }
-    environment_.executor.Post([self = shared_from_this()] { self->Judge(); });
-  }
-
-  // On the executor.
-  void Judge() {
-    node::PeerEvents* const events = environment_.events;
-    const absl::StatusOr<NodeId> from = events == nullptr ? absl::UnavailableError(kNotThere)
-                                                          : events->OnHandshake(request_.hello());
-    if (!from.ok()) return End(ToGrpcStatus(from.status()));
-    from_ = *from;
+    if (environment_.events == nullptr) return absl::UnavailableError(kNotThere);
+    FLOTILLA_ASSIGN_OR_RETURN(from_, environment_.events->OnHandshake(request_.hello()));
     pulse_ = environment_.PulseOf(from_);
-    {
-      MutexLock lock(mu_);
-      shaking_hands_ = false;
-      answer_ = true;
-    }
-    Advance();
+    answer_due_ = true;
+    return absl::OkStatus();
   }
 
-  // The next message is read while the executor handles this one, within the byte limit.
-  void HandOver() {
+  absl::Status Deliver() {
+    // Taking the request frees its buffers, which may be large.
+    wire::StreamRequest request = std::exchange(request_, {});
     pulse_->Beat();
-    auto messages = std::make_shared<wire::StreamRequest>();
-    messages->Swap(&request_);
-    const size_t bytes = messages->ByteSizeLong();
-    received_[static_cast<int>(channel_)]->Add(bytes);
-    size_t arrived = 0;
-    for (const std::string& message : messages->messages()) arrived += message.size();
-    if (!Join(*messages)) {
-      return End(grpc::Status(grpc::StatusCode::RESOURCE_EXHAUSTED, "a message is too large"));
+    received_[static_cast<int>(channel_)]->Add(request.ByteSizeLong());
+    for (const std::string& message : request.messages()) received_bytes_ += message.size();
+    if (!Join(request)) return absl::ResourceExhaustedError("a message is too large");
+    answer_due_ = answer_due_ || request.asks();
+    if (environment_.events == nullptr) return absl::OkStatus();  // the node has gone
+    for (const std::string& message : request.messages()) {
+      environment_.events->OnPeerMessage(from_, channel_, message);
     }
-    const bool complete = messages->messages_size() > 0;
-    {
-      MutexLock lock(mu_);
-      reading_ = false;
-      received_bytes_ += arrived;
-      answer_ = answer_ || messages->asks();
-      if (complete) unhandled_bytes_ += bytes;
-    }
-    if (complete) DeliverLater(std::move(messages), bytes);
-    Advance();
-  }
-
-  void DeliverLater(std::shared_ptr<wire::StreamRequest> messages, size_t bytes) {
-    environment_.executor.Post([self = shared_from_this(), messages = std::move(messages), bytes] {
-      self->Deliver(*messages);
-      {
-        MutexLock lock(self->mu_);
-        self->unhandled_bytes_ -= bytes;
-      }
-      self->Advance();
-    });
+    return absl::OkStatus();
   }
 
   // Reassembles a fragmented message and buffers an incomplete one. Returns false if the message
@@ -166,69 +84,42 @@ class Receiver : public grpc::ServerBidiReactor<wire::StreamRequest, wire::Strea
     return partial_.size() <= environment_.options.max_message_bytes;
   }
 
-  void Deliver(const wire::StreamRequest& messages) {
-    node::PeerEvents* const events = environment_.events;
-    if (events == nullptr) return;  // the node has gone
-    for (const std::string& message : messages.messages()) {
-      events->OnPeerMessage(from_, channel_, message);
+  void Respond() {
+    if (writing_) return;
+    if (verdict_.has_value()) return rpc_->Finish(*verdict_);
+    if (!std::exchange(answer_due_, false)) return;
+    wire::StreamResponse response;
+    if (std::exchange(welcomed_, true)) {
+      response.set_received_bytes(received_bytes_);
+    } else {
+      response.set_node_id(environment_.options.self.value());
+      response.set_answers(true);
     }
+    writing_ = true;
+    rpc_->Write(response, [self = shared_from_this()](bool) {
+      self->writing_ = false;
+      self->Respond();
+    });
   }
-
-  void End(grpc::Status verdict) {
-    {
-      MutexLock lock(mu_);
-      reading_ = false;
-      shaking_hands_ = false;
-      if (!over_) verdict_ = std::move(verdict);
-      over_ = true;
-    }
-    Advance();
-  }
-
-  void OnWriteDone(bool) override {
-    {
-      MutexLock lock(mu_);
-      writing_ = false;
-    }
-    Advance();
-  }
-
-  void OnCancel() override {
-    {
-      MutexLock lock(mu_);
-      over_ = true;
-    }
-    Advance();
-  }
-
-  void OnDone() override { self_.reset(); }
 
   PeerEnvironment& environment_;
   const ReceivedBytes& received_;
-  std::shared_ptr<Receiver> self_;  // from Start to OnDone
-  wire::StreamRequest request_;     // of the one read under way
-  wire::StreamResponse response_;
-  // Set before anything that uses them is posted.
-  bool introduced_ = false;
+  const std::shared_ptr<Rpc> rpc_;
+  wire::StreamRequest request_;  // of the one read under way
+  // The hello sets these three.
   node::PeerChannel channel_ = node::PeerChannel::kUrgent;
-  NodeId from_;  // executor only
+  NodeId from_;
   std::shared_ptr<PeerPulse> pulse_;
-  std::string partial_;  // the fragments received so far; only the reader uses it
 
-  Mutex mu_;
-  grpc::Status verdict_ ABSL_GUARDED_BY(mu_);
-  size_t unhandled_bytes_ ABSL_GUARDED_BY(mu_) = 0;
-  bool reading_ ABSL_GUARDED_BY(mu_) = false;
-  bool writing_ ABSL_GUARDED_BY(mu_) = false;
-  bool shaking_hands_ ABSL_GUARDED_BY(mu_) = false;
-  bool welcomed_ ABSL_GUARDED_BY(mu_) = false;
-  bool answer_ ABSL_GUARDED_BY(mu_) = false;  // a reply is due; the first one accepts the hello
-  uint64_t received_bytes_ ABSL_GUARDED_BY(mu_) = 0;
-  bool over_ ABSL_GUARDED_BY(mu_) = false;
-  bool finished_ ABSL_GUARDED_BY(mu_) = false;
+  std::string partial_;  // the fragments received so far
+  uint64_t received_bytes_ = 0;
+  bool answer_due_ = false;  // the first answer accepts the hello
+  bool welcomed_ = false;
+  bool writing_ = false;
+  std::optional<grpc::Status> verdict_;  // set when reading has ended
 };
 
-class PeerService final : public wire::PeerService::CallbackService {
+class PeerService final : public RpcService {
  public:
   explicit PeerService(PeerEnvironment& environment) : environment_(environment) {
     for (int i = 0; i < node::kPeerChannelCount; ++i) {
@@ -238,34 +129,35 @@ class PeerService final : public wire::PeerService::CallbackService {
     }
   }
 
-  grpc::ServerUnaryReactor* Exchange(grpc::CallbackServerContext* context,
-                                     const wire::ExchangeRequest* request,
-                                     wire::ExchangeResponse* response) override {
-    grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
-    environment_.executor.Post([this, reactor, request, response] {
-      node::PeerEvents* const events = environment_.events;
-      const absl::StatusOr<std::string> reply = events == nullptr
-                                                    ? absl::UnavailableError(kNotThere)
-                                                    : events->OnExchange(request->hello());
-      if (reply.ok()) response->set_hello(*reply);
-      reactor->Finish(ToGrpcStatus(reply.status()));
-    });
-    return reactor;
-  }
+  grpc::Service& methods() override { return methods_; }
 
-  grpc::ServerBidiReactor<wire::StreamRequest, wire::StreamResponse>* Stream(
-      grpc::CallbackServerContext*) override {
-    return Receiver::Start(environment_, received_);
+  void Serve(CallAcceptor& calls) override {
+    calls.Serve(methods_, &Methods::RequestExchange, [this](const auto& call) { Exchange(*call); });
+    calls.Serve(methods_, &Methods::RequestStream, [this](const auto& call) {
+      std::make_shared<Receiver>(environment_, received_, call)->ReadNext();
+    });
   }
 
  private:
+  using Methods = wire::PeerService::AsyncService;
+
+  void Exchange(UnaryRpc<wire::ExchangeRequest, wire::ExchangeResponse>& call) {
+    node::PeerEvents* const events = environment_.events;
+    const absl::StatusOr<std::string> reply = events == nullptr
+                                                  ? absl::UnavailableError(kNotThere)
+                                                  : events->OnExchange(call.request.hello());
+    if (reply.ok()) call.response.set_hello(*reply);
+    call.Finish(ToGrpcStatus(reply.status()));
+  }
+
+  Methods methods_;
   PeerEnvironment& environment_;
   ReceivedBytes received_{};
 };
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> NewPeerService(PeerEnvironment& environment) {
+std::unique_ptr<RpcService> NewPeerService(PeerEnvironment& environment) {
   return std::make_unique<PeerService>(environment);
 }
 

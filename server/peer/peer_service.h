@@ -6,15 +6,12 @@
 #include <memory>
 
 #include "server/peer/peer_environment.h"
-
-namespace grpc {
-class Service;
-}  // namespace grpc
+#include "server/rpc/rpc_service.h"
 
 namespace flotilla::server {
 
 // The environment outlives the service.
-std::unique_ptr<grpc::Service> NewPeerService(PeerEnvironment& environment);
+std::unique_ptr<RpcService> NewPeerService(PeerEnvironment& environment);
 
 }  // namespace flotilla::server
 

@@ -1,5 +1,6 @@
 #include "server/peer/peer_stream.h"
 
+#include <optional>
 #include <utility>
 
 #include "flotilla/internal/v1/peer.grpc.pb.h"
@@ -13,14 +14,12 @@ namespace {
 
 namespace wire = internal::v1;
 
-// A hold keeps gRPC from ending the call while Send may still start a write; it is let go when the
-// stream is closing and no write is under way.
-class Stream : public PeerStream,
-               public grpc::ClientBidiReactor<wire::StreamRequest, wire::StreamResponse> {
+class Stream : public PeerStream, public std::enable_shared_from_this<Stream> {
  public:
   Stream(PeerEnvironment& environment, const DialTarget& target, node::PeerChannel channel,
          std::string hello, std::shared_ptr<PeerPulse> pulse, Events events)
-      : environment_(environment),
+      : ticket_(std::in_place, environment.outstanding),
+        environment_(environment),
         pulse_(std::move(pulse)),
         events_(std::move(events)),
         stub_(wire::PeerService::NewStub(DialPeer(environment, target))),
@@ -29,120 +28,101 @@ class Stream : public PeerStream,
     request_.set_channel(static_cast<uint32_t>(channel));
   }
 
-  void Start(std::shared_ptr<Stream> self) {
-    environment_.outstanding.Add();
-    self_ = std::move(self);
-    stub_->async()->Stream(&context_, this);
-    AddHold();
-    StartRead(&response_);
-    StartWrite(&request_);
-    StartCall();
+  void Start() {
+    call_ = stub_->PrepareAsyncStream(&context_, environment_.queue);
+    call_->StartCall(Tag(&Stream::OnStarted));
   }
 
   bool Send(std::string message) override {
-    {
-      MutexLock lock(mu_);
-      if (!up_ || closing_ || !queue_.Push(std::move(message))) return false;
-    }
+    if (!up_ || broken_ || !queue_.Push(std::move(message))) return false;
     WriteQueued();
     return true;
   }
 
   void Ask() override {
-    {
-      MutexLock lock(mu_);
-      queue_.WantAnswer();
-    }
+    queue_.WantAnswer();
     WriteQueued();
   }
 
-  uint64_t OpenQuestion() const override {
-    MutexLock lock(mu_);
-    return queue_.open_question();
-  }
+  uint64_t OpenQuestion() const override { return queue_.open_question(); }
 
   void Close() override { context_.TryCancel(); }
 
  private:
-  void OnReadDone(bool ok) override {
-    if (!ok) return EndSoon();
+  Completion* Tag(void (Stream::*handler)(bool ok)) {
+    return Then([self = shared_from_this(), handler](bool ok) { (*self.*handler)(ok); });
+  }
+
+  void OnStarted(bool ok) {
+    if (!ok) return Break();
+    Read();
+    Write();  // the hello
+  }
+
+  void Read() {
+    reading_ = true;
+    call_->Read(&response_, Tag(&Stream::OnRead));
+  }
+
+  void OnRead(bool ok) {
+    reading_ = false;
+    if (!ok) return Break();
     pulse_->Beat();
-    bool first = false;
-    {
-      MutexLock lock(mu_);
-      first = !std::exchange(up_, true);
-      if (first) {
-        queue_.SetAnswers(response_.answers());
-      } else {
-        queue_.OnAnswer(response_.received_bytes(), environment_.clock.Now());
-      }
+    if (std::exchange(up_, true)) {
+      queue_.OnAnswer(response_.received_bytes(), environment_.clock.Now());
+    } else {
+      queue_.SetAnswers(response_.answers());
+      events_.up(NodeId(response_.node_id()));
     }
-    if (first) events_.up(NodeId(response_.node_id()));
-    StartRead(&response_);
+    Read();
     WriteQueued();
-  }
-
-  void OnWriteDone(bool ok) override {
-    bool let_go = false;
-    {
-      MutexLock lock(mu_);
-      writing_ = false;
-      closing_ = closing_ || !ok;
-      let_go = LetGo();
-    }
-    if (let_go) return RemoveHold();
-    WriteQueued();
-  }
-
-  void OnDone(const grpc::Status& status) override {
-    events_.down(
-        absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message()));
-    environment_.outstanding.Remove();
-    self_.reset();
-  }
-
-  void EndSoon() {
-    bool let_go = false;
-    {
-      MutexLock lock(mu_);
-      closing_ = true;
-      let_go = LetGo();
-    }
-    if (let_go) RemoveHold();
-  }
-
-  // Whether the caller must release the hold. Returns true at most once.
-  bool LetGo() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    return closing_ && !writing_ && !std::exchange(let_go_, true);
   }
 
   // Everything that queued while the last write was under way goes as one message, as far as the
   // window lets it.
   void WriteQueued() {
-    {
-      MutexLock lock(mu_);
-      if (writing_ || closing_ || !up_) return;
-      if (!queue_.Fill(request_, environment_.clock.Now())) return;
-      writing_ = true;
-    }
-    StartWrite(&request_);
+    if (up_ && !writing_ && !broken_ && queue_.Fill(request_, environment_.clock.Now())) Write();
   }
 
+  void Write() {
+    writing_ = true;
+    call_->Write(request_, Tag(&Stream::OnWritten));
+  }
+
+  void OnWritten(bool ok) {
+    writing_ = false;
+    if (!ok || broken_) return Break();
+    WriteQueued();
+  }
+
+  // The last operation to complete asks for the call's status.
+  void Break() {
+    broken_ = true;
+    if (reading_ || writing_) return;
+    call_->Finish(&status_, Tag(&Stream::OnFinished));
+  }
+
+  void OnFinished(bool) {
+    events_.down({static_cast<absl::StatusCode>(status_.error_code()), status_.error_message()});
+    ticket_.reset();
+  }
+
+  std::optional<Outstanding::Ticket> ticket_;
   PeerEnvironment& environment_;
   const std::shared_ptr<PeerPulse> pulse_;
   const Events events_;
   const std::unique_ptr<wire::PeerService::Stub> stub_;
   grpc::ClientContext context_;
-  std::shared_ptr<Stream> self_;   // from Start to OnDone
-  wire::StreamRequest request_;    // of the one write under way
+  std::unique_ptr<grpc::ClientAsyncReaderWriter<wire::StreamRequest, wire::StreamResponse>> call_;
+  wire::StreamRequest request_;
   wire::StreamResponse response_;  // of the one read under way
+  grpc::Status status_;
 
-  mutable Mutex mu_;
-  SendQueue queue_ ABSL_GUARDED_BY(mu_);
-  bool up_ ABSL_GUARDED_BY(mu_) = false;
-  bool writing_ ABSL_GUARDED_BY(mu_) = true;  // the hello, from the start
-  bool closing_ ABSL_GUARDED_BY(mu_) = false;
-  bool let_go_ ABSL_GUARDED_BY(mu_) = false;
+  SendQueue queue_;
+  bool up_ = false;
+  bool reading_ = false;
+  bool writing_ = false;
+  bool broken_ = false;
 };
 
 }  // namespace
@@ -152,7 +132,7 @@ std::shared_ptr<PeerStream> PeerStream::Open(PeerEnvironment& environment, const
                                              std::shared_ptr<PeerPulse> pulse, Events events) {
   auto stream = std::make_shared<Stream>(environment, target, channel, std::move(hello),
                                          std::move(pulse), std::move(events));
-  stream->Start(stream);
+  stream->Start();
   return stream;
 }
 

@@ -16,10 +16,9 @@
 
 namespace flotilla::server {
 
-// Thread-safe.
 class PeerStream {
  public:
-  // Both run on threads of gRPC. `up`: the peer took our hello and says who it is. `down`: the
+  // `up`: the peer took our hello and says who it is. `down`: the
   // connection broke or was never made; exactly once, and nothing comes after it.
   struct Events {
     std::function<void(NodeId node)> up;

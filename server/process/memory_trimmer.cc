@@ -1,19 +1,19 @@
 #include "server/process/memory_trimmer.h"
 
-#include <malloc.h>
-
 #include <chrono>
 #include <utility>
 
 #include "server/process/process_stats.h"
+
+#ifdef FLOTILLA_TCMALLOC
+#include <gperftools/malloc_extension.h>
+#endif
 
 namespace flotilla::server {
 
 namespace {
 
 constexpr std::chrono::seconds kInterval(5);
-// Releasing less than this is not worth the cost of allocating it again.
-constexpr size_t kWorthwhile = size_t{32} << 20;
 // An idle node uses less than this fraction of one core.
 constexpr double kIdleLoad = 0.1;
 
@@ -45,7 +45,9 @@ void MemoryTrimmer::Look() {
   const double cpu_seconds = ReadProcessStats().cpu_seconds;
   const double used = cpu_seconds - std::exchange(cpu_seconds_, cpu_seconds);
   if (used > kIdleLoad * std::chrono::duration<double>(kInterval).count()) return;
-  if (mallinfo2().fordblks >= kWorthwhile) malloc_trim(0);
+#ifdef FLOTILLA_TCMALLOC
+  MallocExtension::instance()->ReleaseFreeMemory();
+#endif
 }
 
 }  // namespace flotilla::server

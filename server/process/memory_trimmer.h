@@ -1,5 +1,5 @@
 // Returns the allocator's free memory to the system. After a burst of load, the memory of memtables
-// and log caches is free, but in fragments that glibc would keep forever.
+// and log caches is free, but an idle allocator would keep it forever.
 #ifndef FLOTILLA_SERVER_PROCESS_MEMORY_TRIMMER_H_
 #define FLOTILLA_SERVER_PROCESS_MEMORY_TRIMMER_H_
 

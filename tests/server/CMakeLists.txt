@@ -26,9 +26,9 @@ flotilla_test(server
 # What goes through gRPC.
 flotilla_test(server_grpc
   SOURCES
-    callback_threads_test.cc
     cluster_service_test.cc
     fake_node.h
+    grpc_loop_test.cc
     kv_service_test.cc
     peer_transport_test.cc
     send_queue_test.cc

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/posix_clock.h"
-#include "base/posix_executor.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "gmock/gmock.h"
 #include "google/rpc/status.pb.h"
@@ -18,6 +17,7 @@
 #include "node/api/errors.h"
 #include "server/net/credentials.h"
 #include "server/net/grpc_endpoint.h"
+#include "server/rpc/grpc_loop.h"
 #include "tests/server/fake_node.h"
 #include "tests/support/fixed_names.h"
 
@@ -35,7 +35,8 @@ class ClusterServiceTest : public testing::Test {
     node_.status.self.node = NodeId(1);
     KnowShard({sharding::Slot{0}, sharding::Slot{16383}}, NodeId(1));
     auto listener = Listener::Listen({"127.0.0.1", 0}, {});
-    endpoint_ = GrpcEndpoint::Start(*std::move(listener), *credentials_, {service_.get()}, {});
+    endpoint_ =
+        GrpcEndpoint::Start(loop_, *std::move(listener), *credentials_, {service_.get()}, {});
     stub_ = v1::ClusterService::NewStub(
         grpc::CreateChannel(FormatValue(endpoint_->address()), credentials_->ForDialer()));
   }
@@ -108,12 +109,11 @@ class ClusterServiceTest : public testing::Test {
   uint64_t begun_ = 0;
   PosixClock clock_;
   FakeNode node_;
-  PosixExecutor executor_{clock_, "test"};
+  GrpcLoop loop_{clock_, "test"};
   node::AllowAll allow_all_;
   FixedNames names_;
   const std::unique_ptr<CredentialsFactory> credentials_ = NewInsecureCredentials();
-  const std::unique_ptr<grpc::Service> service_ =
-      NewClusterService(node_, executor_, allow_all_, names_, "test");
+  const std::unique_ptr<RpcService> service_ = NewClusterService(node_, allow_all_, names_, "test");
   std::unique_ptr<GrpcEndpoint> endpoint_;
   std::unique_ptr<v1::ClusterService::Stub> stub_;
   v1::PlanChangesResponse plan_;

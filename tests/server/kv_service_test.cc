@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "base/posix_clock.h"
-#include "base/posix_executor.h"
 #include "flotilla/v1/kv_service.grpc.pb.h"
 #include "gmock/gmock.h"
 #include "grpcpp/grpcpp.h"
@@ -21,6 +20,7 @@
 #include "server/api/pipeline_stream.h"
 #include "server/net/credentials.h"
 #include "server/net/grpc_endpoint.h"
+#include "server/rpc/grpc_loop.h"
 #include "tests/server/fake_node.h"
 
 namespace flotilla::server {
@@ -33,7 +33,7 @@ using testing::Not;
 // Counts what is posted, to show what costs a turn.
 class CountingExecutor : public Executor {
  public:
-  explicit CountingExecutor(Clock& clock) : executor_(clock, "test") {}
+  explicit CountingExecutor(Executor& executor) : executor_(executor) {}
   void Post(Task task) override {
     ++posts;
     executor_.Post(std::move(task));
@@ -46,7 +46,7 @@ class CountingExecutor : public Executor {
   std::atomic<int> posts = 0;
 
  private:
-  PosixExecutor executor_;
+  Executor& executor_;
 };
 
 class KvServiceTest : public testing::Test {
@@ -55,9 +55,14 @@ class KvServiceTest : public testing::Test {
 
   KvServiceTest() {
     auto listener = Listener::Listen({"127.0.0.1", 0}, {});
-    endpoint_ = GrpcEndpoint::Start(*std::move(listener), *credentials_, {service_.get()}, {});
+    endpoint_ =
+        GrpcEndpoint::Start(loop_, *std::move(listener), *credentials_, {service_.get()}, {});
     channel_ = grpc::CreateChannel(FormatValue(endpoint_->address()), credentials_->ForDialer());
     stub_ = v1::KvService::NewStub(channel_);
+  }
+  ~KvServiceTest() override {
+    endpoint_.reset();
+    loop_.executor().Stop();
   }
 
   static v1::PipelineRequest PutsFrom(uint64_t first, int count) {
@@ -103,14 +108,15 @@ class KvServiceTest : public testing::Test {
 
   PosixClock clock_;
   FakeNode node_;
-  CountingExecutor executor_{clock_};
+  GrpcLoop loop_{clock_, "test"};
+  CountingExecutor executor_{loop_.executor()};
   MetricsRegistry registry_;
   NullLogger logger_;
   RequestMetrics metrics_{registry_};
   Gateway gateway_{node_, executor_, clock_, logger_, metrics_, {}};
   RequestCodec codec_{RequestOptions()};
   const std::unique_ptr<CredentialsFactory> credentials_ = NewInsecureCredentials();
-  const std::unique_ptr<grpc::Service> service_ = NewKvService(gateway_, codec_);
+  const std::unique_ptr<RpcService> service_ = NewKvService(gateway_, codec_);
   std::unique_ptr<GrpcEndpoint> endpoint_;
   std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<v1::KvService::Stub> stub_;

@@ -76,12 +76,12 @@ class Peer {
     options.redial_least = milliseconds(5);
     options.redial_most = milliseconds(20);
     options.max_queued_bytes[0] = 1000;
-    transport_ = std::make_unique<GrpcPeerTransport>(options, executor_, clock_, *credentials_,
-                                                     names, logger_, metrics_, id);
+    transport_ = std::make_unique<GrpcPeerTransport>(options, loop_, clock_, *credentials_, names,
+                                                     logger_, metrics_, id);
     transport_->SetEvents(&events);
     auto listener = Listener::Listen(address, {});
-    endpoint_ = GrpcEndpoint::Start(*std::move(listener), *credentials_, {&transport_->service()},
-                                    {.audience = Audience::kPeers});
+    endpoint_ = GrpcEndpoint::Start(loop_, *std::move(listener), *credentials_,
+                                    {&transport_->service()}, {.audience = Audience::kPeers});
   }
   ~Peer() {
     endpoint_->Shutdown(Duration(0));
@@ -136,7 +136,8 @@ class Peer {
   NullLogger logger_;
   MetricsRegistry metrics_;
   const std::unique_ptr<CredentialsFactory> credentials_ = NewInsecureCredentials();
-  PosixExecutor executor_{clock_, "peer"};
+  GrpcLoop loop_{clock_, "peer"};
+  PosixExecutor& executor_ = loop_.executor();
   std::unique_ptr<GrpcPeerTransport> transport_;
   std::unique_ptr<GrpcEndpoint> endpoint_;
 };

@@ -13,6 +13,7 @@ ROOMS = {
     "raft": {".": "", "member": ".", "roles": ". member", "core": ". member roles"},
     "storage": {".": "", "disks": "", "wal": ".", "leveldb": ".", "snapshot": ". leveldb"},
     "sharding": {".": "", "planner": "."},
+    "bench": {".": "", "load": "."},
     "node": {
         "api": "",
         "peer": "api",
@@ -25,13 +26,14 @@ ROOMS = {
     "server": {
         "config": "",
         "codec": "",
-        "api": "codec",
-        "net": "config",
+        "rpc": "",
+        "api": "codec rpc",
+        "net": "config rpc",
         "logging": "config",
         "process": "logging",
-        "peer": "codec net",
+        "peer": "codec rpc net",
         "http": "logging net process",
-        ".": "config codec api net logging process peer http",
+        ".": "config codec rpc api net logging process peer http",
     },
     "client": {
         "calls": "",
