@@ -138,10 +138,12 @@ class Client::Impl {
       return Status();
     }
     pending_bytes_.fetch_sub(cost, std::memory_order_relaxed);
-    return Status(StatusCode::kResourceExhausted,
-                  "more than max_pending_bytes (" + std::to_string(options_.max_pending_bytes) +
-                      ") are unanswered; wait for some results",
-                  reason::kClientOverloaded);
+    return Status(Status::Fields{.code = StatusCode::kResourceExhausted,
+                                 .message = "more than max_pending_bytes (" +
+                                            std::to_string(options_.max_pending_bytes) +
+                                            ") are unanswered; wait for some results",
+                                 .reason = std::string(reason::kClientOverloaded),
+                                 .retry_after = options_.backoff_min});
   }
 
   void Submit(client::Call call) {

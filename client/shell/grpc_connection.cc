@@ -42,6 +42,8 @@ std::shared_ptr<grpc::Channel> Dial(const DialTarget& target) {
     // Despite its name this is also how long one attempt to connect may take.
     arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kOneOfSeveralMs);
   }
+  // The client retries by itself, so every message is spared gRPC's filter for that.
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   // Proxy variables in the environment are meant for web traffic, so the client ignores them.
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);

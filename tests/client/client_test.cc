@@ -119,6 +119,7 @@ TEST(Client, TooManyUnansweredBytesAreRefusedAtOnce) {
   for (int i = 0; i < 20; ++i) puts.push_back(client->PutAsync("k", std::string(10'000, 'x')));
   auto refused = puts.back().get();
   EXPECT_EQ(refused.status().reason(), reason::kClientOverloaded);
+  EXPECT_GT(refused.status().retry_after().count(), 0);
   EXPECT_EQ(refused.status().outcome(), Outcome::kNotApplied);
 }
 
