@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-asan test-tsan lint format sim mutants up down \
            compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
-           bench-shards clean
+           bench bench-full bench-shards clean
 .PHONY: help $(targets)
 
 help:
@@ -27,6 +27,8 @@ help:
 	@echo 'make compose-test  the docker-compose cluster under faults'
 	@echo 'make recovery      leaders killed, cut off and connected again: how long clients wait'
 	@echo 'make bench-smoke   a short benchmark beside etcd'
+	@echo 'make bench         the headline figures beside etcd (ROUNDS=3)'
+	@echo 'make bench-full    every dimension, with pictures; it resumes (ONLY=shards,ycsb)'
 	@echo 'make bench-shards  a split, a move and idle shards: pause, time, memory (SIZE_MB=1000)'
 	@echo 'make clean         remove what the build made'
 

@@ -1,4 +1,4 @@
-# Loads on whole clusters (scripts/bench-smoke, bench-shards, demo, reshard-demo, compose-test).
+# Loads on whole clusters (scripts/bench, bench-shards, demo, reshard-demo, compose-test).
 
 flotilla_library(bench_history
   SOURCES
@@ -39,29 +39,32 @@ flotilla_executable(chaos_client
     CLI11::CLI11
     flotilla::bench_chaos)
 
-flotilla_proto(etcd_kv GRPC PROTOS bench/etcd_kv.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
+flotilla_proto(unary_requests
+  PROTOS bench/load/unary_requests.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
 
 flotilla_library(bench_load
   SOURCES
-    etcd_store.cc
-    flotilla_store.cc
     latency_histogram.cc
-    load.cc
+    load/flotilla_store.cc
+    load/load.cc
+    load/store.cc
+    load/unary_calls.cc
+    load/unary_stores.cc
+    load/workload.cc
     machine_halts.cc
     process_cpu.cc
-    store.cc
-    workload.cc
   HEADERS
     ack_gaps.h
     call_window.h
-    etcd_store.h
-    flotilla_store.h
     latency_histogram.h
-    load.h
+    load/flotilla_store.h
+    load/load.h
+    load/store.h
+    load/unary_calls.h
+    load/unary_stores.h
+    load/workload.h
     machine_halts.h
     process_cpu.h
-    store.h
-    workload.h
   DEPS
     absl::any_invocable
     absl::status
@@ -70,11 +73,12 @@ flotilla_library(bench_load
     flotilla::client
   PRIVATE_DEPS
     absl::strings
-    flotilla::proto_etcd_kv)
+    flotilla::proto_unary_requests
+    gRPC::grpc++)
 
 flotilla_executable(load_generator
   SOURCES
-    load_generator.cc
+    load/load_generator.cc
   DEPS
     CLI11::CLI11
     flotilla::bench_load

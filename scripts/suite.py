@@ -195,10 +195,10 @@ class Suite:
 
     def python_style(self):
         """The linter on all new Python, the type checker on what is not a test."""
-        checks = (["flake8", "chaos", "tests/chaos", "scripts/python_api.py",
-                   "tests/integration/test_released.py", "tests/tidy/crowds.py",
-                   "tests/tidy/prose.py", "tests/tidy/rooms.py"],
-                  ["mypy", "chaos", "scripts/python_api.py"])
+        checks = (["flake8", "bench", "tests/bench", "chaos", "tests/chaos",
+                   "scripts/python_api.py", "tests/integration/test_released.py",
+                   "tests/tidy/crowds.py", "tests/tidy/prose.py", "tests/tidy/rooms.py"],
+                  ["mypy", "bench", "chaos", "scripts/python_api.py"])
         return sum((counts_of(run(check), " ".join(check)) for check in checks), Counts())
 
     def chaos(self):

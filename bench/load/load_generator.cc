@@ -11,10 +11,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_join.h"
-#include "bench/etcd_store.h"
-#include "bench/flotilla_store.h"
-#include "bench/load.h"
-#include "bench/workload.h"
+#include "bench/load/flotilla_store.h"
+#include "bench/load/load.h"
+#include "bench/load/unary_stores.h"
+#include "bench/load/workload.h"
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
@@ -26,8 +26,11 @@ struct Arguments {
   std::string store = "flotilla";
   std::vector<std::string> endpoints;
   int connections = 16;
+  double timeout_seconds = 0;
+  std::string mix = "put";
   double warm_up_seconds = 2;
   double seconds = 5;
+  ClientOptions client;
   WorkloadOptions workload;
   LoadOptions load;
 };
@@ -37,14 +40,19 @@ Duration FromSeconds(double seconds) {
 }
 
 void Describe(CLI::App& app, Arguments& arguments) {
-  static const std::map<std::string, Operation::Kind> kKinds = {{"put", Operation::Kind::kPut},
-                                                                {"get", Operation::Kind::kGet}};
   static const std::map<std::string, CallStyle> kStyles = {{"threads", CallStyle::kThreads},
                                                            {"events", CallStyle::kEvents}};
-  app.add_option("--store", arguments.store)->check(CLI::IsMember({"flotilla", "etcd"}));
+  app.add_option("--store", arguments.store)->check(CLI::IsMember({"flotilla", "unary", "etcd"}));
   app.add_option("--endpoints", arguments.endpoints, "host:port,...")->delimiter(',')->required();
-  app.add_option("--connections", arguments.connections, "etcd: TCP connections");
-  app.add_option("--workload", arguments.workload.kind)->transform(CLI::CheckedTransformer(kKinds));
+  app.add_option("--connections", arguments.connections, "etcd, unary: TCP connections")
+      ->check(CLI::PositiveNumber);
+  app.add_option("--timeout", arguments.timeout_seconds, "etcd, unary: seconds for a call");
+  app.add_option("--pending-bytes", arguments.client.max_pending_bytes,
+                 "flotilla: what the client admits");
+  app.add_option("--workload", arguments.mix, "fill writes each key once, and ends")
+      ->check(CLI::IsMember(Mixes()));
+  app.add_option("--rate", arguments.load.per_second, "an open loop: operations a second")
+      ->check(CLI::NonNegativeNumber);
   app.add_option("--style", arguments.load.style, "threads (synchronous calls) or events")
       ->transform(CLI::CheckedTransformer(kStyles));
   app.add_option("--callers", arguments.load.callers)->check(CLI::PositiveNumber);
@@ -58,10 +66,11 @@ void Describe(CLI::App& app, Arguments& arguments) {
 }
 
 absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments) {
-  if (arguments.store == "etcd") {
-    return std::make_unique<EtcdStore>(arguments.endpoints, arguments.connections);
-  }
-  auto client = Client::Connect(absl::StrJoin(arguments.endpoints, ","));
+  const UnaryOptions unary{arguments.endpoints, arguments.connections,
+                           FromSeconds(arguments.timeout_seconds)};
+  if (arguments.store == "etcd") return NewEtcdStore(unary);
+  if (arguments.store == "unary") return NewUnaryFlotillaStore(unary);
+  auto client = Client::Connect(absl::StrJoin(arguments.endpoints, ","), arguments.client);
   if (!client.ok()) return absl::InvalidArgumentError(client.status().ToString());
   return std::make_unique<FlotillaStore>(*std::move(client));
 }
@@ -78,6 +87,11 @@ nlohmann::ordered_json Report(const Arguments& arguments, const LoadResult& resu
   const auto percentile = [&](double share) {
     return Milliseconds(result.latencies.Percentile(share));
   };
+  nlohmann::ordered_json seconds = nlohmann::ordered_json::array();
+  for (const LatencyHistogram& second : result.seconds) {
+    seconds.push_back(
+        {{"per_s", second.count()}, {"p99_ms", Milliseconds(second.Percentile(0.99))}});
+  }
   return {
       {"store", arguments.store},
       {"callers", arguments.load.callers},
@@ -91,21 +105,28 @@ nlohmann::ordered_json Report(const Arguments& arguments, const LoadResult& resu
       {"max_ms", percentile(1)},
       {"server_cpu_us", per_operation(result.server_cpu)},
       {"generator_cpu_us", per_operation(result.generator_cpu)},
+      {"longest_gap_ms", Milliseconds(result.longest_gap)},
+      {"started", result.started},
+      {"seconds", seconds},
   };
 }
 
 int Main(int argc, char** argv) {
   Arguments arguments;
-  CLI::App app("Measures a key-value store under a closed load.");
+  CLI::App app("Measures a key-value store under load.");
   Describe(app, arguments);
   CLI11_PARSE(app, argc, argv);
   arguments.load.warm_up = FromSeconds(arguments.warm_up_seconds);
   arguments.load.measured = FromSeconds(arguments.seconds);
+  const Mix& mix = arguments.workload.mix = Mixes().at(arguments.mix);
+  if (mix.keys == KeyChoice::kInOrder) arguments.load.operations = arguments.workload.keys;
 
   const auto store = Connect(arguments);
   absl::Status status = store.status();
   LoadResult result;
-  if (store.ok()) {
+  if (store.ok() && !(*store)->Takes(mix.usual)) {
+    status = absl::InvalidArgumentError("--store " + arguments.store + " lacks " + arguments.mix);
+  } else if (store.ok()) {
     status = RunLoad(**store, Workload(arguments.workload), arguments.load, &result);
   }
   if (!status.ok()) {

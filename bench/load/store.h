@@ -1,10 +1,12 @@
 // What the load generator drives: a key-value store behind the calls that are measured. One
 // implementation per back end, so that all meet the same callers, keys and values.
-#ifndef FLOTILLA_BENCH_STORE_H_
-#define FLOTILLA_BENCH_STORE_H_
+#ifndef FLOTILLA_BENCH_LOAD_STORE_H_
+#define FLOTILLA_BENCH_LOAD_STORE_H_
 
 #include <cstdint>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -12,11 +14,13 @@
 namespace flotilla::bench {
 
 struct Operation {
-  enum class Kind : uint8_t { kPut, kGet };
+  enum class Kind : uint8_t { kPut, kGet, kBatch, kScan, kReadModifyWrite };
 
   Kind kind = Kind::kPut;
-  std::string key;
-  std::string value;  // kPut
+  std::string key;  // a scan begins here
+  std::string value;
+  std::vector<std::pair<std::string, std::string>> batch;  // keys and values, written atomically
+  std::string scan_end;
 };
 
 // Thread-safe.
@@ -26,12 +30,17 @@ class Store {
 
   virtual ~Store() = default;
 
+  virtual bool Takes(Operation::Kind /*kind*/) const { return true; }
   // Waits for the answer. A get of a missing key is not an error.
   virtual absl::Status Execute(Operation operation);
   // Calls `done` with the answer, usually on a thread of the store; `done` must not block.
-  virtual void Start(Operation operation, Done done) = 0;
+  void Start(Operation operation, Done done);
+
+ private:
+  // Makes one call. Start has divided a read-modify-write into two.
+  virtual void Call(Operation operation, Done done) = 0;
 };
 
 }  // namespace flotilla::bench
 
-#endif  // FLOTILLA_BENCH_STORE_H_
+#endif  // FLOTILLA_BENCH_LOAD_STORE_H_

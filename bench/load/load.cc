@@ -1,14 +1,16 @@
-#include "bench/load.h"
+#include "bench/load/load.h"
 
 #include <atomic>
 #include <latch>
 #include <memory>
+#include <optional>
 #include <thread>
 #include <utility>
 
 #include "base/mutex.h"
 #include "base/posix_clock.h"
 #include "base/status_macros.h"
+#include "bench/ack_gaps.h"
 #include "bench/process_cpu.h"
 
 namespace flotilla::bench {
@@ -18,34 +20,55 @@ namespace {
 // What the callers share. An operation counts when its answer comes within the measured span.
 class Run {
  public:
-  Run(Store& store, const Workload& workload, LoadResult& result)
-      : store_(store), workload_(workload), result_(result) {}
+  Run(Store& store, const Workload& workload, uint64_t operations, LoadResult& result)
+      : store_(store), workload_(workload), operations_(operations), result_(result) {}
 
   Store& store() { return store_; }
-  Operation Draw(Random& random) const { return workload_.Draw(random); }
   MonoTime Now() const { return clock_.Now(); }
+  // Returns the next operation, or nothing once the load is over.
+  std::optional<Operation> Draw(Random& random) {
+    if (stopped_ || (started_++ >= operations_ && operations_ > 0)) return std::nullopt;
+    return workload_.Draw(random);
+  }
 
-  void Begin() { measuring_ = true; }
-  void End() { measuring_ = false; }
+  void Begin() {
+    begin_ = Now();
+    gaps_.emplace(begin_);
+    measuring_ = true;
+  }
+  void End() {
+    measuring_ = false;
+    result_.span = Now() - begin_;
+    result_.longest_gap = gaps_->TakeLongest(Now());
+    result_.started = operations_ > 0 ? operations_ : started_.load();
+  }
   void Stop() { stopped_ = true; }
-  bool stopped() const { return stopped_.load(std::memory_order_relaxed); }
 
   void Answer(MonoTime started, const absl::Status& status) {
-    if (!measuring_.load(std::memory_order_relaxed)) return;
-    if (status.ok()) {
-      result_.latencies.Record(Now() - started);
-    } else {
+    if (!measuring_) return;
+    if (!status.ok()) {
       MutexLock lock(mu_);
       if (result_.failures++ == 0) result_.first_failure = status;
+      return;
     }
+    const MonoTime now = Now();
+    gaps_->Acknowledged(now);
+    result_.latencies.Record(now - started);
+    const auto second = static_cast<size_t>((now - begin_) / std::chrono::seconds(1));
+    if (second < result_.seconds.size()) result_.seconds[second].Record(now - started);
   }
 
  private:
   Store& store_;
   const Workload& workload_;
+  const uint64_t operations_;
   const PosixClock clock_;
-  std::atomic<bool> measuring_{false};
+  std::atomic<uint64_t> started_{0};
   std::atomic<bool> stopped_{false};
+  // Publishes the two members below it.
+  std::atomic<bool> measuring_{false};
+  MonoTime begin_;
+  std::optional<AckGaps> gaps_;
   Mutex mu_;  // guards the failures in result_
   LoadResult& result_;
 };
@@ -53,7 +76,7 @@ class Run {
 class Callers {
  public:
   virtual ~Callers() = default;
-  // Returns when each has had the answer to its last operation. Precondition: the run is stopped.
+  // Returns when each has had the answer to its last operation.
   virtual void Join() = 0;
 };
 
@@ -62,10 +85,9 @@ class ThreadCallers final : public Callers {
   ThreadCallers(Run& run, int count) {
     for (int i = 0; i < count; ++i) {
       threads_.emplace_back([&run, random = Random(i)]() mutable {
-        while (!run.stopped()) {
-          Operation operation = run.Draw(random);
+        while (std::optional<Operation> operation = run.Draw(random)) {
           const MonoTime started = run.Now();
-          run.Answer(started, run.store().Execute(std::move(operation)));
+          run.Answer(started, run.store().Execute(*std::move(operation)));
         }
       });
     }
@@ -94,10 +116,10 @@ class EventCallers final : public Callers {
   };
 
   void Send(Caller& caller) {
-    if (run_.stopped()) return finished_.count_down();
-    Operation operation = run_.Draw(caller.random);
+    std::optional<Operation> operation = run_.Draw(caller.random);
+    if (!operation.has_value()) return finished_.count_down();
     caller.started = run_.Now();
-    run_.store().Start(std::move(operation), [this, &caller](const absl::Status& status) {
+    run_.store().Start(*std::move(operation), [this, &caller](const absl::Status& status) {
       run_.Answer(caller.started, status);
       Send(caller);
     });
@@ -108,7 +130,47 @@ class EventCallers final : public Callers {
   std::vector<std::unique_ptr<Caller>> callers_;
 };
 
+class OpenLoop final : public Callers {
+ public:
+  OpenLoop(Run& run, double per_second)
+      : run_(run),
+        thread_([this, per_second] { Send(std::chrono::duration<double>(1 / per_second)); }) {}
+
+  void Join() override {
+    thread_.join();
+    MutexLock lock(mu_);
+    while (unanswered_ > 0) all_answered_.Wait(mu_);
+  }
+
+ private:
+  void Send(std::chrono::duration<double> interval) {
+    Random random(0);
+    MonoTime due = run_.Now();
+    while (std::optional<Operation> operation = run_.Draw(random)) {
+      due += std::chrono::duration_cast<Duration>(interval);
+      std::this_thread::sleep_for(due - run_.Now());
+      Count(1);
+      run_.store().Start(*std::move(operation), [this, due](const absl::Status& status) {
+        run_.Answer(due, status);
+        Count(-1);
+      });
+    }
+  }
+  void Count(int change) {
+    MutexLock lock(mu_);
+    unanswered_ += change;
+    if (unanswered_ == 0) all_answered_.NotifyAll();
+  }
+
+  Run& run_;
+  Mutex mu_;
+  CondVar all_answered_;
+  int64_t unanswered_ ABSL_GUARDED_BY(mu_) = 0;
+  std::thread thread_;
+};
+
 std::unique_ptr<Callers> StartCallers(Run& run, const LoadOptions& options) {
+  if (options.per_second > 0) return std::make_unique<OpenLoop>(run, options.per_second);
   if (options.style == CallStyle::kThreads) {
     return std::make_unique<ThreadCallers>(run, options.callers);
   }
@@ -119,11 +181,10 @@ absl::Status Measure(Run& run, const LoadOptions& options, LoadResult& result) {
   std::this_thread::sleep_for(options.warm_up);
   FLOTILLA_ASSIGN_OR_RETURN(const Duration servers_before, CpuTimeOf(options.servers));
   const Duration generator_before = OwnCpuTime();
-  const MonoTime begin = run.Now();
+  result.seconds.resize(options.measured / std::chrono::seconds(1));
   run.Begin();
   std::this_thread::sleep_for(options.measured);
   run.End();
-  result.span = run.Now() - begin;
   FLOTILLA_ASSIGN_OR_RETURN(const Duration servers_after, CpuTimeOf(options.servers));
   result.server_cpu = servers_after - servers_before;
   result.generator_cpu = OwnCpuTime() - generator_before;
@@ -134,7 +195,13 @@ absl::Status Measure(Run& run, const LoadOptions& options, LoadResult& result) {
 
 absl::Status RunLoad(Store& store, const Workload& workload, const LoadOptions& options,
                      LoadResult* result) {
-  Run run(store, workload, *result);
+  Run run(store, workload, options.operations, *result);
+  if (options.operations > 0) {
+    run.Begin();
+    StartCallers(run, options)->Join();
+    run.End();
+    return absl::OkStatus();
+  }
   const std::unique_ptr<Callers> callers = StartCallers(run, options);
   absl::Status measured = Measure(run, options, *result);
   run.Stop();

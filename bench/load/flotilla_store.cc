@@ -1,4 +1,4 @@
-#include "bench/flotilla_store.h"
+#include "bench/load/flotilla_store.h"
 
 #include <utility>
 
@@ -19,15 +19,28 @@ absl::Status FlotillaStore::Execute(Operation operation) {
   if (operation.kind == Operation::Kind::kPut) {
     return ToAbslStatus(client_->Put(std::move(operation.key), std::move(operation.value)));
   }
-  return ToAbslStatus(client_->Get(std::move(operation.key)));
+  if (operation.kind == Operation::Kind::kGet) {
+    return ToAbslStatus(client_->Get(std::move(operation.key)));
+  }
+  return Store::Execute(std::move(operation));
 }
 
-void FlotillaStore::Start(Operation operation, Done done) {
+void FlotillaStore::Call(Operation operation, Done done) {
   auto report = [done = std::move(done)](const auto& result) mutable {
     done(ToAbslStatus(result));
   };
   if (operation.kind == Operation::Kind::kPut) {
     (void)client_->PutAsync(std::move(operation.key), std::move(operation.value))
+        .then(std::move(report));
+  } else if (operation.kind == Operation::Kind::kBatch) {
+    std::vector<Mutation> puts;
+    puts.reserve(operation.batch.size());
+    for (auto& [key, value] : operation.batch) {
+      puts.push_back(Mutation::Put(std::move(key), std::move(value)));
+    }
+    (void)client_->BatchAsync(std::move(puts)).then(std::move(report));
+  } else if (operation.kind == Operation::Kind::kScan) {
+    (void)client_->ScanPageAsync({std::move(operation.key), std::move(operation.scan_end)})
         .then(std::move(report));
   } else {
     (void)client_->GetAsync(std::move(operation.key)).then(std::move(report));

@@ -1,0 +1,1 @@
+"""Benchmarks. The Python part is in suite/."""

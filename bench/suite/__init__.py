@@ -1,0 +1,1 @@
+"""Flotilla beside etcd on this machine: `make bench` and `make bench-full`."""

@@ -1,0 +1,43 @@
+"""One thing to measure: a cluster, a load on it, and what happens to the cluster meanwhile."""
+
+import dataclasses
+from typing import Any
+
+# What the load generator prints, and what measure.py adds.
+Report = dict[str, Any]
+
+
+@dataclasses.dataclass(frozen=True)
+class Case:
+    # "flotilla" through its C++ client, the same by "unary" gRPC calls, or "etcd".
+    store: str = "flotilla"
+    nodes: int = 3
+    flags: tuple[str, ...] = ()  # of flotillad; none: the cluster as it comes
+    workload: str = "put"
+    style: str = "events"
+    callers: int = 256
+    rate: int = 0  # above 0 the loop is open
+    pending_bytes: int = 256 << 20  # what the C++ client admits; this is its default
+    keys: int = 100_000
+    value_bytes: int = 256
+    filled: bool = False  # every key is written first
+    warm_up: float = 1
+    seconds: float = 3
+    # Each is "kill", "split" or "move". They are spread evenly over the measured time.
+    events: tuple[str, ...] = ()
+    may_fail: bool = False
+
+    def on_etcd(self) -> "Case":
+        return dataclasses.replace(self, store="etcd", style="events", flags=())
+
+    def with_shards(self, shards: int) -> "Case":
+        return dataclasses.replace(self, flags=(*self.flags, f"--shards={shards}"))
+
+    def fill(self) -> "Case":
+        return dataclasses.replace(self, workload="fill", style="events", callers=1024, rate=0,
+                                   events=(), may_fail=False)
+
+    def load_arguments(self) -> list[str]:
+        names = ("store", "workload", "style", "callers", "rate", "keys", "value_bytes", "warm_up",
+                 "seconds", "pending_bytes")
+        return [f"--{name.replace('_', '-')}={getattr(self, name)}" for name in names]

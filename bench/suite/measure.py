@@ -1,0 +1,76 @@
+"""Runs one case once, on a cluster of its own."""
+
+import json
+import subprocess
+import time
+
+from bench.suite import machine, targets
+from bench.suite.case import Case, Report
+from cluster.local_cluster import PROGRAMS
+
+QUIET_SECONDS_MAX = 3
+# A load gets this long beyond its own duration; a fill has only this.
+GRACE_SECONDS = 900
+
+
+def measure(case: Case) -> Report:
+    machine.wait_until_quiet(QUIET_SECONDS_MAX)
+    others = machine.OtherWork()
+    with targets.fresh(case) as target:
+        if case.filled:
+            _load(case.fill(), target, [])
+        report = _load(case, target, []) if "kill" in case.events else _with_costs(case, target)
+    return {**report, "other_work": others.share()}
+
+
+def is_disturbed(report: Report) -> bool:
+    return bool(report["other_work"] > machine.QUIET_SHARE)
+
+
+def progress_line(name: str, report: Report) -> str:
+    line = (f"{name:24} {report['per_s']:8.0f}/s  p50 {report['p50_ms']:6.2f}  "
+            f"p99 {report['p99_ms']:6.2f}  p99.9 {report['p999_ms']:6.2f} ms  "
+            f"CPU {report['server_cpu_us']:6.1f} + {report['generator_cpu_us']:5.1f} us")
+    noise = f"  NOT QUIET: other work took {report['other_work']:.0%}"
+    return line + noise if is_disturbed(report) else line
+
+
+def _with_costs(case: Case, target: targets.Target) -> Report:
+    def counters() -> dict[str, float]:
+        return {"syncs": target.log_syncs(),
+                "bytes_written": sum(map(machine.bytes_written, target.pids))}
+
+    before = counters()
+    report = _load(case, target, [f"--server-pids={','.join(map(str, target.pids))}"])
+    for name, after in counters().items():
+        report[name] = (after - before[name]) / report["started"]
+    report["memory_mib"] = max(map(machine.peak_memory_bytes, target.pids)) / 2**20
+    return report
+
+
+def _load(case: Case, target: targets.Target, arguments: list[str]) -> Report:
+    command = [f"{PROGRAMS}/load_generator", *case.load_arguments(), *target.arguments, *arguments]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as generator:
+        try:
+            events = _cause_events(case, target)
+            output, _ = generator.communicate(timeout=case.warm_up + case.seconds + GRACE_SECONDS)
+        finally:
+            generator.kill()
+    if generator.returncode != 0:
+        raise RuntimeError(f"the load generator ended with {generator.returncode}: {case}")
+    report: Report = {**json.loads(output), "events": events}
+    if not report["operations"] or (report["failures"] and not case.may_fail):
+        raise RuntimeError(f"{report['failures']} calls failed ({report['first_failure']}): {case}")
+    return report
+
+
+def _cause_events(case: Case, target: targets.Target) -> list[tuple[float, str]]:
+    """Returns each event with its second of the measured time."""
+    begin = time.monotonic() + case.warm_up
+    caused = []
+    for number, event in enumerate(case.events):
+        due = begin + case.seconds * (number + 0.25) / len(case.events)
+        time.sleep(max(0.0, due - time.monotonic()))
+        caused.append((time.monotonic() - begin, event))
+        target.undergo(event)
+    return caused

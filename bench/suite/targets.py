@@ -1,0 +1,85 @@
+"""Fresh clusters of either store, behind one interface."""
+
+import contextlib
+import os
+import pathlib
+import re
+import signal
+import tempfile
+from collections.abc import Iterable, Iterator
+
+from bench.suite.case import Case
+from cluster import addresses, etcd, placement, processes
+from cluster.local_cluster import READY_SECONDS_MAX, LocalCluster, plan, temporary_parent
+
+
+class Flotilla:
+    def __init__(self, cluster: LocalCluster) -> None:
+        self._cluster = cluster
+        processes.wait_until(lambda: not placement.unsettled(cluster, cluster.nodes),
+                             READY_SECONDS_MAX, "the shards settle", pause=0.1)
+        self.pids: list[int] = cluster.pids
+        self.arguments = [f"--endpoints={','.join(cluster.endpoints)}"]
+
+    def log_syncs(self) -> float:
+        return _sum_of("flotilla_log_syncs_total",
+                       (node.http for node in self._cluster.running.values()))
+
+    def undergo(self, event: str) -> None:
+        client = self._cluster.client
+        if event == "kill":
+            self._cluster.kill(client.leader())
+            return
+        shard = max(placement.shards_of(self._cluster).values(),
+                    key=lambda each: int(each["last_slot"] - each["first_slot"]))
+        if event == "split":
+            client.run("shard", "split", shard["shard_id"])
+            return
+        spare = self._cluster.nodes.keys() - {replica["node_id"] for replica in shard["replicas"]}
+        client.run("shard", "move", shard["shard_id"], shard["leader_node_id"], min(spare))
+
+
+class Etcd:
+    """etcd as it is served best: all calls go to its leader, unless that will be killed."""
+
+    def __init__(self, cluster: etcd.EtcdCluster, case: Case) -> None:
+        self._endpoints: list[str] = cluster.endpoints
+        self._leader: str = cluster.leader_endpoint()
+        self.pids: list[int] = cluster.pids
+        self.arguments = [f"--endpoints={self._leader}"]
+        if "kill" in case.events:
+            followers = ",".join(each for each in self._endpoints if each != self._leader)
+            # A call that was forwarded to the dead leader would wait for seconds.
+            self.arguments = [f"--endpoints={followers}", "--timeout=0.1"]
+
+    def log_syncs(self) -> float:
+        return _sum_of("etcd_disk_wal_fsync_duration_seconds_count", self._endpoints)
+
+    def undergo(self, event: str) -> None:
+        if event != "kill":
+            raise RuntimeError(f"etcd has no {event}")
+        os.kill(self.pids[self._endpoints.index(self._leader)], signal.SIGKILL)
+
+
+Target = Flotilla | Etcd
+
+
+@contextlib.contextmanager
+def fresh(case: Case) -> Iterator[Target]:
+    with tempfile.TemporaryDirectory(prefix="flotilla-bench.", dir=temporary_parent()) as name:
+        folder = pathlib.Path(name)
+        if case.store == "etcd":
+            with etcd.EtcdCluster(etcd.program(), folder, case.nodes) as anchor:
+                yield Etcd(anchor, case)
+        else:
+            with LocalCluster(plan(folder, case.nodes), case.flags) as cluster:
+                yield Flotilla(cluster)
+
+
+def anchor_name() -> str:
+    return f"etcd {etcd.version(etcd.program())}"
+
+
+def _sum_of(metric: str, hosts: Iterable[str]) -> float:
+    pages = "".join(addresses.http_get(host, "/metrics") for host in hosts)
+    return sum(map(float, re.findall(rf"^{metric} (\S+)$", pages, re.MULTILINE)))
