@@ -41,7 +41,7 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.max_pending_bytes = options.max_pending_bytes.bytes;
   node.round_spacing = options.round_spacing;
   node.flush_log_bytes = options.flush_log_bytes.bytes;
-  node.memtable_budget_bytes = 2 * options.engine_memtable_bytes.bytes;
+  node.memtable_budget_bytes = options.engine_memtable_bytes.bytes;
   node.snapshot_bytes_per_second = options.snapshot_bytes_per_second.bytes;
   node.snapshot_max_sends = options.snapshot_max_sends;
   node.snapshot_max_receives = options.snapshot_max_receives;

@@ -19,6 +19,7 @@ flotilla_library(storage
     leveldb/leveldb_status.cc
     leveldb/leveldb_table_check.cc
     leveldb/open_files.cc
+    leveldb/row_cache.cc
     snapshot/snapshot_cursor.cc
     snapshot/snapshot_files.cc
     snapshot/snapshot_manifest.cc
@@ -62,6 +63,7 @@ flotilla_library(storage
     leveldb/leveldb_table_check.h
     leveldb/memory_only.h
     leveldb/open_files.h
+    leveldb/row_cache.h
     snapshot/snapshot_cursor.h
     snapshot/snapshot_files.h
     wal/log_batch_queue.h

@@ -112,9 +112,9 @@ constexpr Setting kSettings[] = {
     Of<&O::log_segment_bytes>("log.segment-size", "Of one file of the write-ahead log."),
     Of<&O::log_budget_bytes>("log.budget", "Beyond this the write-ahead log is compacted harder."),
     Of<&O::flush_log_bytes>("log.flush-after", "Log of a shard after which its engine is flushed."),
-    Of<&O::engine_cache_bytes>("engine.cache", "Block cache of all shards together."),
-    Of<&O::engine_memtable_bytes>("engine.memtable",
-                                  "Unflushed writes of one shard; a node aims at twice this."),
+    Of<&O::engine_cache_bytes>("engine.cache", "Cache of blocks and rows, of all shards together."),
+    Of<&O::engine_memtable_bytes>(
+        "engine.memtable", "Unflushed writes of one shard, and the aim for up to 16 together."),
     Of<&O::min_free_space>("min-free-space", "Writes but deletes are refused with less disk free."),
 
     Of<&O::lose_unsynced>("test.lose-unsynced",

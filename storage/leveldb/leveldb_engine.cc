@@ -112,10 +112,12 @@ absl::StatusOr<std::unique_ptr<StateReader>> LevelDBEngine::OpenView() const {
 }
 
 absl::StatusOr<std::optional<std::string>> LevelDBEngine::GetFromMemory(std::string_view key) {
+  if (std::optional<std::string> known = read_rows_.Find(key)) return known;
   if (!reclaim_mu_.TryLock()) return Engine::GetFromMemory(key);
   const MemoryOnly memory_only;
   absl::StatusOr<std::optional<std::string>> row = Get(key);
   reclaim_mu_.Unlock();
+  if (row.ok() && row->has_value()) read_rows_.Add(key, **row);
   return row;
 }
 
@@ -126,6 +128,7 @@ void LevelDBEngine::FillRows(const WriteBatch& batch, LogIndex applied) {
   for (const WriteBatch::Operation* const last : LastOfEachKey(batch)) {
     const WriteBatch::Operation& operation = *last;
     FLOTILLA_CHECK_MSG(operation.key != kAppliedKey, "the empty key is the engine's");
+    read_rows_.Forget(operation.key);
     if (operation.value.has_value()) {
       rows_.Put(operation.key, *operation.value);
     } else {

@@ -13,6 +13,7 @@
 #include "leveldb/write_batch.h"
 #include "storage/engine.h"
 #include "storage/leveldb/leveldb_database.h"
+#include "storage/leveldb/row_cache.h"
 
 namespace flotilla::storage {
 
@@ -88,6 +89,7 @@ class LevelDBEngine : public Engine {
 
   // Used only by the writer.
   leveldb::WriteBatch rows_;
+  RowCache read_rows_{*opener_.options.block_cache};
   LogIndex applied_;
   uint64_t bytes_until_space_check_ = 0;
   uint64_t reopen_at_manifest_bytes_ = 0;

@@ -3,6 +3,8 @@
 #include <string>
 #include <vector>
 
+#include "base/random.h"
+#include "storage/leveldb/row_cache.h"
 #include "tests/storage/engine_world.h"
 #include <gtest/gtest.h>
 
@@ -52,6 +54,33 @@ TEST_F(LevelDBMemoryTest, WritesToMemoryLeaveNewMemtablesToWriteAndBecomeDurable
   EXPECT_GT(in_memory, 400);
   ASSERT_TRUE(engine->Flush().ok());
   EXPECT_EQ(world_->last_report().index, LogIndex(500));
+}
+
+TEST_F(LevelDBMemoryTest, ARowThatWasReadFollowsEveryKindOfWrite) {
+  const auto engine = world_->Open().value();
+  Random random(1);
+  for (uint64_t index = 1; index <= 300; ++index) {
+    std::optional<std::string> value;
+    WriteBatch batch;
+    batch.Delete("k");
+    if (random.Chance(2, 3)) batch.Put("k", value.emplace(std::to_string(index)));
+    const bool written = random.Chance(1, 2) && engine->WriteToMemory(batch, LogIndex(index));
+    ASSERT_TRUE(written || engine->Write(batch, LogIndex(index)).ok());
+    engine->Stats();
+    ASSERT_EQ(engine->GetFromMemory("k").value(), value);
+    ASSERT_EQ(engine->GetFromMemory("k").value(), value);
+  }
+}
+
+TEST(RowCache, DatabasesShareTheBudgetAndKeepTheirRowsApart) {
+  const std::unique_ptr<leveldb::Cache> shared(leveldb::NewLRUCache(64 << 10));
+  RowCache one(*shared);
+  RowCache other(*shared);
+  one.Add("k", "v");
+  EXPECT_EQ(one.Find("k"), "v");
+  EXPECT_EQ(other.Find("k"), std::nullopt);
+  for (int i = 0; i < 10'000; ++i) other.Add(std::to_string(i), "v");
+  EXPECT_EQ(one.Find("k"), std::nullopt);
 }
 
 }  // namespace
