@@ -16,8 +16,8 @@ from bench.suite.measure import is_disturbed, measure, progress_line
 from cluster import processes
 from cluster.local_cluster import PROGRAMS, ROOT
 
-# A node as it comes has 32 MiB of memtables and a block cache of 64 MiB.
-CACHE_BYTES = 96 << 20
+# A node as it comes has 16 MiB of memtables and a block cache of 64 MiB.
+CACHE_BYTES = 80 << 20
 LARGE_VALUE_BYTES = 1024
 PICTURE_FROM_SECONDS = 30
 COLUMNS = {"per_s": "calls/s", "p50_ms": "p50 ms", "p99_ms": "p99 ms", "p999_ms": "p99.9 ms",

@@ -16,8 +16,9 @@ def describe() -> str:
     return f"{CORES} cores ({model[1] if model else os.uname().machine}), {gibibytes:.0f} GiB"
 
 
-def bytes_written(pid: int) -> int:
-    return _number_after("write_bytes", f"/proc/{pid}/io")
+def bytes_written() -> int:
+    """To all disks. A process's own count takes a whole large page for each write into it."""
+    return 1024 * _number_after("pgpgout", "/proc/vmstat")
 
 
 def peak_memory_bytes(pid: int) -> int:
@@ -59,5 +60,5 @@ def _read(path: str) -> str:
 
 
 def _number_after(name: str, path: str) -> int:
-    found = re.search(rf"^{name}:\s*(\d+)", _read(path), re.MULTILINE)
+    found = re.search(rf"^{name}:?\s+(\d+)", _read(path), re.MULTILINE)
     return int(found[1]) if found else 0

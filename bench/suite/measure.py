@@ -37,8 +37,7 @@ def progress_line(name: str, report: Report) -> str:
 
 def _with_costs(case: Case, target: targets.Target) -> Report:
     def counters() -> dict[str, float]:
-        return {"syncs": target.log_syncs(),
-                "bytes_written": sum(map(machine.bytes_written, target.pids))}
+        return {"syncs": target.log_syncs(), "bytes_written": machine.bytes_written()}
 
     before = counters()
     report = _load(case, target, [f"--server-pids={','.join(map(str, target.pids))}"])
