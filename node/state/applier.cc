@@ -147,9 +147,9 @@ void Applier::Apply(std::vector<raft::Entry> entries, ApplyDone done, size_t* in
 
 void Applier::ApplyInPlace(std::vector<raft::Entry> entries, ApplyDone done) {
   Holder& holder = *holder_;
-  const absl::Status prepared = ApplyNow(holder, std::move(entries));
+  absl::Status prepared = ApplyNow(holder, std::move(entries));
   if (!prepared.ok() || !holder.engine->WriteToMemory(holder.batch, state().index)) {
-    return RunWrite([prepared](Holder&) { return prepared; }, std::move(done));
+    return RunWrite([prepared](Holder&) mutable { return prepared; }, std::move(done));
   }
   // Engine::Stats may read the disk.
   holder.stats.bytes += holder.batch.bytes();

@@ -9,16 +9,16 @@ namespace flotilla::storage {
 
 class MemoryOnly {
  public:
-  MemoryOnly() { active_ = true; }
-  ~MemoryOnly() { active_ = false; }
+  MemoryOnly() { on_this_thread = true; }
+  ~MemoryOnly() { on_this_thread = false; }
   MemoryOnly(const MemoryOnly&) = delete;
   MemoryOnly& operator=(const MemoryOnly&) = delete;
 
-  static bool active() { return active_; }
+  static bool active() { return on_this_thread; }
   static leveldb::Status Refusal() { return leveldb::Status::IOError("not in memory"); }
 
  private:
-  static inline thread_local bool active_ = false;
+  static inline thread_local bool on_this_thread = false;
 };
 
 }  // namespace flotilla::storage

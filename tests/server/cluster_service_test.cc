@@ -308,7 +308,7 @@ TEST_F(ClusterServiceTest, CancelsWhereTheDirectoryIsLed) {
 }
 
 TEST_F(ClusterServiceTest, WithoutALeaderOfTheDirectoryEveryCallForItSaysSo) {
-  const absl::Status nobody = node::NotForThisNode("the directory has no leader now");
+  absl::Status nobody = node::NotForThisNode("the directory has no leader now");
   node_.on_cancel = [&](kv::OperationId) { return nobody; };
   node_.on_begin = [&](const sharding::Step&) { return nobody; };
   node_.on_plan = [&](const auto&) { return nobody; };
