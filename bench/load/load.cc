@@ -11,6 +11,7 @@
 #include "base/posix_clock.h"
 #include "base/status_macros.h"
 #include "bench/ack_gaps.h"
+#include "bench/call_window.h"
 #include "bench/process_cpu.h"
 
 namespace flotilla::bench {
@@ -138,8 +139,7 @@ class OpenLoop final : public Callers {
 
   void Join() override {
     thread_.join();
-    MutexLock lock(mu_);
-    while (unanswered_ > 0) all_answered_.Wait(mu_);
+    calls_.Drain();
   }
 
  private:
@@ -149,23 +149,16 @@ class OpenLoop final : public Callers {
     while (std::optional<Operation> operation = run_.Draw(random)) {
       due += std::chrono::duration_cast<Duration>(interval);
       std::this_thread::sleep_for(due - run_.Now());
-      Count(1);
+      calls_.Enter();
       run_.store().Start(*std::move(operation), [this, due](const absl::Status& status) {
         run_.Answer(due, status);
-        Count(-1);
+        calls_.Leave(Status());
       });
     }
   }
-  void Count(int change) {
-    MutexLock lock(mu_);
-    unanswered_ += change;
-    if (unanswered_ == 0) all_answered_.NotifyAll();
-  }
 
   Run& run_;
-  Mutex mu_;
-  CondVar all_answered_;
-  int64_t unanswered_ ABSL_GUARDED_BY(mu_) = 0;
+  CallWindow calls_{SIZE_MAX};
   std::thread thread_;
 };
 

@@ -41,3 +41,11 @@ class Case:
         names = ("store", "workload", "style", "callers", "rate", "keys", "value_bytes", "warm_up",
                  "seconds", "pending_bytes")
         return [f"--{name.replace('_', '-')}={getattr(self, name)}" for name in names]
+
+
+def beside_etcd(cases: dict[str, Case], suffix: str = "-etcd") -> dict[str, Case]:
+    """Each case, followed by the same on etcd."""
+    both: dict[str, Case] = {}
+    for name, case in cases.items():
+        both |= {name: case, name + suffix: case.on_etcd()}
+    return both

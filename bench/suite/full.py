@@ -11,7 +11,7 @@ import pathlib
 import statistics
 
 from bench.suite import machine, picture
-from bench.suite.case import Case, Report
+from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure, progress_line
 from cluster import processes
 from cluster.local_cluster import PROGRAMS, ROOT
@@ -23,22 +23,13 @@ PICTURE_FROM_SECONDS = 30
 COLUMNS = {"per_s": "calls/s", "p50_ms": "p50 ms", "p99_ms": "p99 ms", "p999_ms": "p99.9 ms",
            "server_cpu_us": "server CPU us", "generator_cpu_us": "client CPU us",
            "failures": "failed", "memory_mib": "MiB a node"}
-
-
-def _beside_etcd(cases: dict[str, Case]) -> dict[str, Case]:
-    both: dict[str, Case] = {}
-    for name, case in cases.items():
-        both |= {name: case, f"{name}-etcd": case.on_etcd()}
-    return both
-
-
 GROUPS = {
-    "callers": _beside_etcd({str(4**n): Case(callers=4**n) for n in range(7)}),
-    "values": _beside_etcd({str(16**n): Case(value_bytes=16**n) for n in range(1, 5)}),
+    "callers": beside_etcd({str(4**n): Case(callers=4**n) for n in range(7)}),
+    "values": beside_etcd({str(16**n): Case(value_bytes=16**n) for n in range(1, 5)}),
     "shards": {str(4**n): Case(callers=1024).with_shards(4**n) for n in range(5)},
-    "nodes": _beside_etcd({str(n): Case(nodes=n) for n in (3, 5, 7)}),
-    "ycsb": _beside_etcd({mix: Case(workload=f"ycsb-{mix}", filled=True) for mix in "abcdef"}),
-    "scans": _beside_etcd({str(n): Case(workload="scan", callers=n, filled=True) for n in (1, 64)}),
+    "nodes": beside_etcd({str(n): Case(nodes=n) for n in (3, 5, 7)}),
+    "ycsb": beside_etcd({mix: Case(workload=f"ycsb-{mix}", filled=True) for mix in "abcdef"}),
+    "scans": beside_etcd({str(n): Case(workload="scan", callers=n, filled=True) for n in (1, 64)}),
     "overload": {f"{rate}-{mib}MiB": Case(rate=rate, pending_bytes=mib << 20, warm_up=2, seconds=6,
                                           may_fail=True)
                  for mib in (256, 4) for rate in (50_000, 100_000, 200_000, 400_000)},

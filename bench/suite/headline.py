@@ -11,7 +11,7 @@ import statistics
 from collections.abc import Sequence
 
 from bench.suite import machine, targets
-from bench.suite.case import Case, Report
+from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure, progress_line
 from cluster import processes
 
@@ -44,10 +44,7 @@ Round = dict[str, Report]
 
 
 def cases() -> dict[str, Case]:
-    ordered: dict[str, Case] = {}
-    for name, case in COMPARED.items():
-        ordered |= {name: case, f"{name} etcd": case.on_etcd()}
-    return ordered | ALONE
+    return beside_etcd(COMPARED, " etcd") | ALONE
 
 
 def _faster(reports: Round, name: str, than: str = "") -> float:
