@@ -7,9 +7,9 @@
 // last reported durable point; the owner replays the rest. Because the applied index is part of
 // every batch, the state itself says where it stands: Durable() right after opening.
 //
-// Calls block and belong on a Sequence, unless their name ends in Memory. Write and Flush belong to
-// one writer; everything else may run in parallel with it, on other sequences. Views and iterators
-// go before their engine.
+// Calls block and belong on a Sequence, unless their name ends in Memory. Those two, Write and
+// Flush belong to one writer; everything else may run in parallel with it, on other sequences.
+// Views and iterators go before their engine.
 #ifndef FLOTILLA_STORAGE_ENGINE_H_
 #define FLOTILLA_STORAGE_ENGINE_H_
 

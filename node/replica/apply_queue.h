@@ -14,8 +14,6 @@ class ApplyQueue {
  public:
   void Add(raft::Entry entry) {
     bytes_ += entry.ByteSize();
-    only_puts_ = only_puts_ && entry.kind == raft::EntryKind::kCommand &&
-                 kv::HoldsOnlyPuts(View(entry.payload));
     entries_.push_back(std::move(entry));
   }
   std::vector<raft::Entry> TakeAll() { return std::exchange(*this, {}).entries_; }
@@ -29,12 +27,20 @@ class ApplyQueue {
 
   bool empty() const { return entries_.empty(); }
   size_t bytes() const { return bytes_; }
-  bool only_puts() const { return only_puts_; }
+  // Decodes only the entries that are new since the last call.
+  bool HoldsOnlyPuts() {
+    for (; leading_puts_ < entries_.size(); ++leading_puts_) {
+      const raft::Entry& entry = entries_[leading_puts_];
+      const bool is_command = entry.kind == raft::EntryKind::kCommand;
+      if (!is_command || !kv::HoldsOnlyPuts(View(entry.payload))) return false;
+    }
+    return true;
+  }
 
  private:
   std::vector<raft::Entry> entries_;
   size_t bytes_ = 0;
-  bool only_puts_ = true;
+  size_t leading_puts_ = 0;  // entries at the front that are known to hold only puts
 };
 
 }  // namespace flotilla::node

@@ -189,10 +189,11 @@ void Replica::ApplyNext() {
 }
 
 // A row costs much less in a large batch. Each tick brings a turn, which looks at the time again.
-bool Replica::MayGather() const {
-  return apply_queue_.only_puts() && HasLeader() && !shared_.install.has_value() &&
+bool Replica::MayGather() {
+  return HasLeader() && !shared_.install.has_value() &&
          apply_queue_.bytes() < context_.options.gather_bytes &&
-         shared_.Now() < shared_.apply_started + context_.options.gather_for;
+         shared_.Now() < shared_.apply_started + context_.options.gather_for &&
+         apply_queue_.HoldsOnlyPuts();
 }
 
 void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {

@@ -85,7 +85,7 @@ class Replica {
   void Persist(raft::PersistRequest request);
   void Fetch(const raft::FetchRequest& request, int attempt = 1);
   void ApplyNext();
-  bool MayGather() const;
+  bool MayGather();
   void OnApplied(absl::StatusOr<Applier::Applied> applied);
   void OnDurable(storage::DurablePoint point);
   void Fail(const absl::Status& why);

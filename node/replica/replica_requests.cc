@@ -11,8 +11,6 @@ namespace flotilla::node {
 
 namespace {
 
-// So many writes are worth a round of their own, and overlapping rounds keep all stages busy.
-constexpr size_t kWritesOfAFullEntry = 256;
 // One batch of reads is executed while the next is on its way. What comes meanwhile shares a batch.
 constexpr size_t kReadBatches = 2;
 // An idle replica asks for a read index this often. The age that a stale read reports is about that
@@ -135,8 +133,7 @@ void ReplicaRequests::ProposeOrForwardWrites() {
 
 void ReplicaRequests::ProposeInRound() {
   const bool joins = context_.write_rounds.MayJoin(shared_.shard);
-  const bool full = writes_.waiting() >= kWritesOfAFullEntry ||
-                    writes_.waiting_bytes() >= context_.options.max_entry_bytes;
+  const bool full = writes_.waiting_bytes() >= context_.options.max_entry_bytes;
   if (!joins && !full) return;
   ProposeWaiting();
   if (joins && writes_.in_flight() > 0) context_.write_rounds.Await(shared_.shard);
