@@ -47,7 +47,11 @@ leveldb::ReadOptions LevelDBReading(const leveldb::Snapshot* snapshot) {
 }
 
 // LevelDB waits for its background job when it is deleted.
-LevelDBDatabase::~LevelDBDatabase() { pool.Settle(); }
+LevelDBDatabase::~LevelDBDatabase() {
+  const LevelDBEnv::CompactionNeed need(*env);
+  pool.Settle();
+  db.reset();
+}
 
 absl::Status LevelDBDatabase::Explain(const leveldb::Status& status) const {
   absl::Status ours = FromLevelDB(status);

@@ -157,8 +157,9 @@ bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   if (!open.ok() || !reclaim_mu_.TryLock()) return false;
   const MemoryOnly memory_only;
-  FillRows(batch, applied);
-  const bool written = !NeedsWriterThread(**open) && (*open)->db->Write({}, &rows_).ok();
+  const bool may_write = !NeedsWriterThread(**open);
+  if (may_write) FillRows(batch, applied);
+  const bool written = may_write && (*open)->db->Write({}, &rows_).ok();
   if (written) {
     (*open)->env->BatchReturned(applied, rows_.ApproximateSize());
     applied_ = applied;
@@ -195,6 +196,8 @@ absl::Status LevelDBEngine::Flush() {
 }
 
 leveldb::Status LevelDBEngine::WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows) {
+  std::optional<LevelDBEnv::CompactionNeed> need;
+  if (Level0Files(*open.db) >= kLevel0SlowdownFiles) need.emplace(*open.env);
   leveldb::Status written;
   do {
     written = open.db->Write(leveldb::WriteOptions(), rows);
@@ -286,6 +289,8 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   // The latest deletions are still in the memtable.
   if (from.empty()) {
     if (!CheckSpaceToFlush((*open)->env->durability()).ok()) return from;
+    // The deletions go first, so that a compaction that was put off has less to write.
+    WriteNow(**open, nullptr);
     FlushAndWait(**open);
   }
   const ManifestPosition position = (*open)->env->manifest();
@@ -298,6 +303,7 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   const leveldb::Slice first = from;
   const leveldb::Slice last = end.has_value() ? leveldb::Slice(*end) : leveldb::Slice();
   const LevelDBEnv::MemtableHold hold(*(*open)->env);
+  const LevelDBEnv::CompactionNeed need(*(*open)->env);
   (*open)->db->CompactRange(&first, end.has_value() ? &last : nullptr);
   return end;
 }
@@ -306,6 +312,7 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
 // written or its write has failed.
 void LevelDBEngine::FlushAndWait(LevelDBDatabase& open) {
   const leveldb::Slice top = TopKey();
+  const LevelDBEnv::CompactionNeed need(*open.env);
   open.db->CompactRange(&top, &top);
 }
 

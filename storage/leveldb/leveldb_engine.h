@@ -31,6 +31,8 @@ struct LevelDBOptions {
   uint64_t manifest_bytes_max = 4 << 20;
   // Writes are refused while the disk has less free: compaction needs room to make room.
   uint64_t reserved_disk_bytes = 64 << 20;
+  // With less free, LevelDB compacts only when a caller waits for it.
+  uint64_t compaction_room_bytes = 0;
 };
 
 class LevelDBEngine : public Engine {

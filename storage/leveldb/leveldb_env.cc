@@ -156,6 +156,7 @@ absl::Status LevelDBEnv::CreateEmptyLog(const std::string& path, uint64_t number
   FLOTILLA_RETURN_IF_ERROR(CreateFresh(path, &file));
   MutexLock lock(mu_);
   durability_.LogCreated(number);
+  ResumeJob();
   return absl::OkStatus();
 }
 
@@ -317,7 +318,34 @@ leveldb::Status LevelDBEnv::UnlockFile(leveldb::FileLock* lock) {
 
 // LevelDB schedules at most one job per database at a time, holding its mutex.
 void LevelDBEnv::Schedule(void (*function)(void*), void* argument) {
-  world_.pool.Run([function, argument] { function(argument); });
+  world_.pool.Run([this, function, argument] { RunOrPutOff([=] { function(argument); }); });
+}
+
+void LevelDBEnv::RunOrPutOff(Task job) {
+  const uint64_t room = world_.compaction_room_bytes;
+  if (room > 0 && world_.disk.FreeBytes(folder_).value_or(room) < room) {
+    MutexLock lock(mu_);
+    if (compaction_needs_ == 0 && !durability_.flushing()) {
+      put_off_job_ = std::move(job);
+      return;
+    }
+  }
+  job();
+}
+
+void LevelDBEnv::ResumeJob() {
+  if (put_off_job_ != nullptr) world_.pool.Run(std::exchange(put_off_job_, nullptr));
+}
+
+LevelDBEnv::CompactionNeed::CompactionNeed(LevelDBEnv& env) : env_(env) {
+  MutexLock lock(env_.mu_);
+  ++env_.compaction_needs_;
+  env_.ResumeJob();
+}
+
+LevelDBEnv::CompactionNeed::~CompactionNeed() {
+  MutexLock lock(env_.mu_);
+  --env_.compaction_needs_;
 }
 
 void LevelDBEnv::StartThread(void (*)(void*), void*) {

@@ -42,6 +42,8 @@ struct LevelDBWorld {
   OpenFiles& files;
   // A sync failed: the process (or simulated node) must stop. From any thread.
   const std::function<void(const absl::Status&)>& on_fatal;
+  // See LevelDBOptions.
+  uint64_t compaction_room_bytes = 0;
 
   // Passes the result of a sync on; a failed one is fatal.
   absl::Status Synced(absl::Status result) const {
@@ -103,6 +105,20 @@ class LevelDBEnv final : public leveldb::Env {
   // returns true.
   bool AwaitMemtable();
 
+  // A compaction that runs out of space fails the database, and again after each opening. So
+  // LevelDB's background job is put off while space is short, until the next memtable is flushed.
+  // Whoever may wait for a compaction holds one of these, which lets the job run regardless.
+  class CompactionNeed {
+   public:
+    explicit CompactionNeed(LevelDBEnv& env);
+    ~CompactionNeed();
+    CompactionNeed(const CompactionNeed&) = delete;
+    CompactionNeed& operator=(const CompactionNeed&) = delete;
+
+   private:
+    LevelDBEnv& env_;
+  };
+
   // --- leveldb::Env.
 
   leveldb::Status NewSequentialFile(const std::string& path,
@@ -140,6 +156,8 @@ class LevelDBEnv final : public leveldb::Env {
   // Counts the removal. Returns true if it must wait for the end of a checkpoint.
   bool DeferRemoval(const std::string& path);
   void EndRemovalPause();
+  void RunOrPutOff(Task job);
+  void ResumeJob() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const LevelDBWorld world_;
   const std::string folder_;
@@ -156,6 +174,8 @@ class LevelDBEnv final : public leveldb::Env {
   bool memtable_held_ ABSL_GUARDED_BY(mu_) = false;
   bool memtable_refused_ ABSL_GUARDED_BY(mu_) = false;
   CondVar memtable_released_;
+  int compaction_needs_ ABSL_GUARDED_BY(mu_) = 0;
+  Task put_off_job_ ABSL_GUARDED_BY(mu_);
   int removal_pauses_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<std::string> deferred_removals_ ABSL_GUARDED_BY(mu_);
 };

@@ -154,6 +154,34 @@ TEST_F(LevelDBEnvTest, AFullDiskIsRememberedAsTheReason) {
   EXPECT_TRUE(fatal_.empty());
 }
 
+TEST_F(LevelDBEnvTest, WithoutRoomAJobWaitsForAFlushOrForSomebodyWhoNeedsIt) {
+  LevelDBWorld world = world_;
+  world.compaction_room_bytes = 1 << 20;
+  LevelDBEnv env(world, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{}, nullptr);
+  Create(env, "db/000003.log");
+  env.Opened(LogIndex(1));
+  int runs = 0;
+  const auto schedule = [&] {
+    env.Schedule([](void* count) { ++*static_cast<int*>(count); }, &runs);
+    pool_.Settle();
+    return runs;
+  };
+  EXPECT_EQ(schedule(), 1);
+  disk_.SetOptions({.capacity_bytes = 1 << 19});
+  EXPECT_EQ(schedule(), 1);
+  {
+    const LevelDBEnv::CompactionNeed need(env);
+    pool_.Settle();
+    EXPECT_EQ(runs, 2);
+    EXPECT_EQ(schedule(), 3);
+  }
+  EXPECT_EQ(schedule(), 3);
+  Create(env, "db/000004.log");
+  pool_.Settle();
+  EXPECT_EQ(runs, 4);
+  EXPECT_EQ(schedule(), 5);
+}
+
 // A checkpoint shares tables by hard links.
 TEST_F(LevelDBEnvTest, ATableCreatedAgainLeavesItsOldContentsToOthers) {
   WriteSynced(env_, kTable, "shared");
