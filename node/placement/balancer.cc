@@ -376,6 +376,8 @@ void Balancer::SendOrders(const ClusterReports& reports, const Shards& shards) {
   for (const auto& [id, under_way] : under_way_) {
     const auto shard = shards.find(id);
     if (shard == shards.end()) continue;
+    // A hand-over of the directory would lose the record of the steps that were planned with it.
+    if (id == kv::kDirectoryShard && IsHandOver(under_way.step) && recording_) continue;
     // A step that has ended may still be waiting for its turn to be recorded.
     if (EndOf(under_way, &shard->second, reports.now, is_up).has_value()) continue;
     const std::optional<ShardOrder> order = NextOrder(under_way, shard->second, is_up);

@@ -51,6 +51,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1798171721940, "space returned between a refused write and its report"},
     {1798171722248, "the arcs were judged in the middle of a split"},
     {1798171725332, "a replica that had missed a split sent every retry to the parent's leader"},
+    {1798198010920, "the directory's hand-over lost the repairs planned with it, each time"},
 };
 
 inline constexpr RegressionSeed kRaftRegressions[] = {
