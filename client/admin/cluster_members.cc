@@ -109,6 +109,12 @@ std::vector<ClusterNode> ClusterStatus::members() const {
   for (const auto& [node_id, status] : answers) members[node_id].trouble = TroubleOf(*status);
   for (const ShardStatus& shard : shards()) {
     for (const ShardReplica& replica : shard.replicas) {
+      // A copy of the directory may lack a node that joined just before the majority was lost.
+      if (!known.from_leader && members.count(replica.node_id) == 0) {
+        ListedNode holder;
+        holder.node_id = replica.node_id;
+        members[holder.node_id] = MakeNode(holder, SignsOf(holder.node_id, nodes));
+      }
       const auto member = members.find(replica.node_id);
       if (member == members.end()) continue;
       ++member->second.replicas;

@@ -107,6 +107,13 @@ TEST_F(ClusterHealthTest, ADeadNodeDegradesItsShards) {
   EXPECT_EQ(health.failures_tolerated, 0);
 }
 
+TEST_F(ClusterHealthTest, ANodeThatAnOldCopyOfTheDirectoryLacksIsKnownByItsReplicas) {
+  Silence(1);
+  Silence(3);
+  cluster_.nodes[1].directory.nodes.pop_back();
+  EXPECT_EQ(StateOf(3), "down");
+}
+
 TEST_F(ClusterHealthTest, WithoutAMajorityNothingIsServed) {
   Silence(2);
   Silence(3);

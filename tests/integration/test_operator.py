@@ -94,7 +94,6 @@ def test_who_does_not_lead_says_who_does_or_that_nobody_does(cluster: Cluster) -
 
 def test_without_a_majority_nothing_looks_well(cluster: Cluster, flotilla: Tool) -> None:
     cluster.start()
-    # It then knows the others by the directory.
     assert flotilla("cluster", "status", "--wait", "60s").returncode == 0
     for node in cluster.nodes[1:]:
         node.kill()
