@@ -11,10 +11,8 @@
 
 x-node: &node
   image: flotilla:${FLOTILLA_TAG:-latest}
-  build:
-    context: .
-    args:
-      PREBUILT: ${PREBUILT:-.}
+  # node1 builds it for all. Compose v2 fails if several services build one image at once.
+  pull_policy: never
   environment:
     FLOTILLA_DATA_DIR: /var/lib/flotilla
     FLOTILLA_JOIN: node1:6171,node2:6171,node3:6171
@@ -48,6 +46,10 @@ x-node: &node
 services:
   node1:
     <<: *node
+    build:
+      context: .
+      args:
+        PREBUILT: ${PREBUILT:-.}
     hostname: node1
     command:
       - --node-id=1

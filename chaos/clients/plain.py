@@ -17,6 +17,7 @@ from chaos.clients.client import PATIENCE_SECONDS, account_key, account_of
 _CONNECT_SECONDS_MAX = 1.0
 _OPTIONS = [
     # A library that repeats writes behind our back would make a liar of the store.
+    ("grpc.enable_http_proxy", 0),
     ("grpc.enable_retries", 0),
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.initial_reconnect_backoff_ms", 100),

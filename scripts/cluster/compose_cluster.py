@@ -64,8 +64,7 @@ class ComposeCluster:
                 "run", "--detach", "--label", f"{PROJECT_LABEL}={self._project}",
                 "--network", self._network, "--entrypoint", "sleep", self._image(), "infinity")
             for program in self._programs:
-                docker("cp", "--quiet", str(PROGRAMS / program),
-                       f"{self._bystander}:/usr/local/bin/")
+                docker("cp", str(PROGRAMS / program), f"{self._bystander}:/usr/local/bin/")
             self.client = Client(self.command("flotilla"), self.endpoints)
             for node_id in NODES:
                 self.wait_healthy(node_id)
