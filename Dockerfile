@@ -22,6 +22,7 @@ FROM debian:bookworm-slim
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
       libabsl20220623 \
+      libcsv3 \
       libgrpc++1.51 \
       libisal2 \
       libleveldb1d \

@@ -3,19 +3,22 @@ flotilla_library(base
     check.cc
     coding.cc
     crc32c.cc
-    disk.cc
-    metrics.cc
     name_book.cc
     name_resolver.cc
-    posix_background_pool.cc
     posix_clock.cc
+    posix_name_resolver.cc
+    random.cc
+  PROGRAM_SOURCES
+    disk.cc
+    metrics.cc
+    posix_background_pool.cc
     posix_descriptor_reserve.cc
     posix_disk.cc
     posix_executor.cc
-    posix_name_resolver.cc
     posix_sequence.cc
-    random.cc
+    utf8.cc
   HEADERS
+    address_text.h
     background_pool.h
     bytes.h
     check.h
@@ -40,6 +43,7 @@ flotilla_library(base
     posix_sequence.h
     random.h
     status_macros.h
+    utf8.h
   DEPS
     Threads::Threads
     absl::any_invocable

@@ -160,70 +160,21 @@ set_target_properties(flotilla_testing PROPERTIES EXPORT_NAME testing)
 target_sources(flotilla_testing PUBLIC
   FILE_SET testing_headers TYPE HEADERS BASE_DIRS include
   FILES include/flotilla/testing/fake_kv_client.h)
+
+# Another project gets the same two targets as from the installed package.
+if(FLOTILLA_CLIENT_ONLY)
+  add_library(flotilla::client ALIAS flotilla_client_shared)
+  target_link_libraries(flotilla_testing PUBLIC flotilla::client PRIVATE flotilla::base)
+  set_target_properties(flotilla_testing PROPERTIES EXCLUDE_FROM_ALL ON)
+  install(TARGETS flotilla_client_shared LIBRARY NAMELINK_SKIP)
+  return()
+endif()
+
 target_link_libraries(flotilla_testing
   PUBLIC $<BUILD_INTERFACE:flotilla::client_core> $<INSTALL_INTERFACE:flotilla_client_shared>
   PRIVATE $<BUILD_INTERFACE:flotilla::base>)
 
-# The command-line tool, apart from its main so that tests can run it.
-flotilla_library(cli
-  SOURCES
-    cli/command_line.cc
-    cli/commands/admin_operation.cc
-    cli/commands/cluster_command.cc
-    cli/commands/data_commands.cc
-    cli/commands/debug_wal_command.cc
-    cli/commands/export_command.cc
-    cli/commands/health_command.cc
-    cli/commands/import_command.cc
-    cli/commands/node_command.cc
-    cli/commands/op_command.cc
-    cli/commands/plan_command.cc
-    cli/commands/scan_command.cc
-    cli/commands/shard_command.cc
-    cli/commands/txn_command.cc
-    cli/io/context.cc
-    cli/io/duration_text.cc
-    cli/io/exit_code.cc
-    cli/io/input.cc
-    cli/io/json_values.cc
-    cli/io/printer.cc
-    cli/io/progress.cc
-    cli/io/record_format.cc
-    cli/io/text_encoding.cc
-  HEADERS
-    cli/commands/admin_operation.h
-    cli/commands/cluster_command.h
-    cli/commands/data_commands.h
-    cli/commands/debug_wal_command.h
-    cli/commands/health_command.h
-    cli/commands/node_command.h
-    cli/commands/op_command.h
-    cli/commands/plan_command.h
-    cli/commands/scan_command.h
-    cli/commands/shard_command.h
-    cli/commands/transfer_commands.h
-    cli/commands/txn_command.h
-    cli/io/context.h
-    cli/io/duration_text.h
-    cli/io/environment.h
-    cli/io/exit_code.h
-    cli/io/input.h
-    cli/io/json_values.h
-    cli/io/printer.h
-    cli/io/progress.h
-    cli/io/record_format.h
-    cli/io/text_encoding.h
-  DEPS
-    flotilla::client
-    nlohmann_json::nlohmann_json
-  PRIVATE_DEPS
-    CLI11::CLI11
-    flotilla::storage)
-set_source_files_properties(cli/command_line.cc PROPERTIES
-  COMPILE_DEFINITIONS FLOTILLA_VERSION="${PROJECT_VERSION}")
-flotilla_executable(flotilla SOURCES cli/main.cc DEPS flotilla::cli INSTALL)
+add_subdirectory(cli)
 
 # The example of docs/client.md, compiled with the tree; scripts/consumer-test compiles it outside.
 flotilla_executable(quickstart SOURCES examples/quickstart.cc DEPS flotilla::client)
-
-include(FlotillaPackage)

@@ -4,6 +4,8 @@
 #include <cctype>
 #include <cstddef>
 
+#include "base/address_text.h"
+
 namespace flotilla::client {
 
 namespace {
@@ -11,7 +13,7 @@ namespace {
 constexpr std::string_view kDefaultPort = "6170";
 
 std::string_view Trim(std::string_view text) {
-  const auto is_blank = [](char c) { return c == ' ' || c == '\t'; };
+  const auto is_blank = [](char c) { return c == ' ' || c == '\t' || c == '\r'; };
   while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
   while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
   return text;
@@ -33,21 +35,28 @@ bool IsPort(std::string_view text) {
 }
 
 StatusOr<std::string> ParseEndpoint(std::string_view endpoint) {
+  const std::string_view address = WithoutPlainScheme(endpoint);
+  if (address.find("://") != std::string_view::npos) {
+    return Malformed(endpoint, "the scheme of a URL must be http, because nodes have no TLS");
+  }
+  if (address.find_first_of("/?@") != std::string_view::npos) {
+    return Malformed(endpoint, "a URL here has neither a path nor a user");
+  }
+  if (address.find_first_of(" \t;\"'") != std::string_view::npos) {
+    return Malformed(endpoint, "endpoints stand without quotes, with commas between them");
+  }
   // The colon before the port is the last one, behind the bracket of an IPv6 address.
-  const size_t bracket = endpoint.rfind(']');
-  const size_t colon = endpoint.rfind(':');
+  const size_t bracket = address.rfind(']');
+  const size_t colon = address.rfind(':');
   const bool has_port =
       colon != std::string_view::npos && (bracket == std::string_view::npos || colon > bracket);
-  const std::string_view host = has_port ? endpoint.substr(0, colon) : endpoint;
-  const std::string_view port = has_port ? endpoint.substr(colon + 1) : kDefaultPort;
+  const std::string_view host = has_port ? address.substr(0, colon) : address;
+  const std::string_view port = has_port ? address.substr(colon + 1) : kDefaultPort;
   if (host.empty()) return Malformed(endpoint, "the host is missing");
   if (!IsPort(port)) return Malformed(endpoint, "the port is not a number from 1 to 65535");
   const bool bracketed = host.front() == '[' && host.back() == ']' && host.size() > 2;
   if (!bracketed && host.find_first_of(":[]") != std::string_view::npos) {
     return Malformed(endpoint, "an IPv6 address stands in brackets");
-  }
-  if (host.find_first_of(" \t/") != std::string_view::npos) {
-    return Malformed(endpoint, "the host is malformed");
   }
   return std::string(host) + ":" + std::string(port);
 }
@@ -55,9 +64,10 @@ StatusOr<std::string> ParseEndpoint(std::string_view endpoint) {
 }  // namespace
 
 StatusOr<std::vector<std::string>> ParseEndpoints(std::string_view text) {
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // a file's byte order mark
   std::vector<std::string> endpoints;
   while (true) {
-    const size_t comma = text.find(',');
+    const size_t comma = text.find_first_of(",\n");
     const std::string_view part = Trim(text.substr(0, comma));
     if (!part.empty()) {
       StatusOr<std::string> endpoint = ParseEndpoint(part);

@@ -7,6 +7,12 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 add_compile_options(-fno-semantic-interposition)
 
+# Another project chooses its own build type and tools. Its warnings are meant for its own code.
+if(FLOTILLA_CLIENT_ONLY)
+  add_compile_options(-w)
+  return()
+endif()
+
 # Installed programs find our library beside them, wherever the prefix is.
 include(GNUInstallDirs)
 set(CMAKE_INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}")
@@ -35,15 +41,16 @@ endif()
 
 # Paths in assertions and debug information are relative to the source tree, however the compiler
 # was handed them: absolute by CMake, relative to the build tree by ccache.
-file(RELATIVE_PATH source_from_build ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
-add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/= -ffile-prefix-map=${source_from_build}=)
+file(RELATIVE_PATH source_from_build ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
+add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=
+                    -ffile-prefix-map=${source_from_build}=)
 
 # Work trees at different paths share one cache: ccache sees only paths relative to the tree.
 # It reads a precompiled header of 100 MB for each source, twice as fast into huge pages.
 find_program(FLOTILLA_CCACHE ccache)
 if(FLOTILLA_CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER
-      ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1
+      ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
       CCACHE_SLOPPINESS=pch_defines,time_macros GLIBC_TUNABLES=glibc.malloc.hugetlb=1
       ${FLOTILLA_CCACHE})
 endif()

@@ -4,18 +4,22 @@
 include(GoogleTest)
 
 # What clang needs before it can read the sources without building them (scripts/lint).
-add_custom_target(generated_headers)
+add_custom_target(flotilla_generated_headers)
 
-# flotilla_library(<folder> [SOURCES <.cc>...] HEADERS <.h>...
+# flotilla_library(<folder> [SOURCES <.cc>...] [PROGRAM_SOURCES <.cc>...] HEADERS <.h>...
 #                  [DEPS <target>...] [PRIVATE_DEPS <target>...])
 #
 # The library of a folder: target flotilla_<folder>, alias flotilla::<folder>, included as
 # "<folder>/header.h". DEPS are what its headers include, PRIVATE_DEPS what only its sources do.
+# Only the programs need PROGRAM_SOURCES, so a build of the client alone leaves them out.
 # Every header must compile alone. One that belongs to a source does, since that includes it first
 # (as clang-format orders); target all_verify_interface_header_sets checks the others.
 function(flotilla_library folder)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "SOURCES;HEADERS;DEPS;PRIVATE_DEPS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "SOURCES;PROGRAM_SOURCES;HEADERS;DEPS;PRIVATE_DEPS")
   _flotilla_check_arguments(flotilla_library)
+  if(NOT FLOTILLA_CLIENT_ONLY)
+    list(APPEND arg_SOURCES ${arg_PROGRAM_SOURCES})
+  endif()
 
   set(target flotilla_${folder})
   if(arg_SOURCES)
@@ -26,7 +30,10 @@ function(flotilla_library folder)
     set(scope INTERFACE)
     add_library(${target} INTERFACE)
   endif()
-  add_library(flotilla::${folder} ALIAS ${target})
+  # To another project, flotilla::client is the shared library (client/CMakeLists.txt).
+  if(NOT (FLOTILLA_CLIENT_ONLY AND folder STREQUAL "client"))
+    add_library(flotilla::${folder} ALIAS ${target})
+  endif()
   set(alone ${arg_HEADERS})
   foreach(source IN LISTS arg_SOURCES)
     string(REGEX REPLACE "\\.cc$" ".h" header ${source})
@@ -130,7 +137,7 @@ function(flotilla_proto name)
 
   set(target flotilla_proto_${name})
   add_custom_target(${target}_generated DEPENDS ${generated})
-  add_dependencies(generated_headers ${target}_generated)
+  add_dependencies(flotilla_generated_headers ${target}_generated)
 
   add_library(${target} STATIC ${generated})
   add_library(flotilla::proto_${name} ALIAS ${target})

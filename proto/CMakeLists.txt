@@ -7,6 +7,10 @@ flotilla_proto(kv_service GRPC PROTOS flotilla/v1/kv_service.proto DEPS flotilla
 flotilla_proto(cluster_service GRPC PROTOS flotilla/v1/cluster_service.proto
   DEPS flotilla::proto_cluster)
 
+if(FLOTILLA_CLIENT_ONLY)
+  return()
+endif()
+
 # Between nodes.
 flotilla_proto(peer GRPC PROTOS flotilla/internal/v1/peer.proto)
 

@@ -196,9 +196,12 @@ class Suite:
     def python_style(self):
         """The linter on all new Python, the type checker on what is not a test."""
         checks = (["flake8", "bench", "tests/bench", "chaos", "tests/chaos",
-                   "scripts/python_api.py", "tests/integration/test_released.py",
+                   "scripts/python_api.py", "tests/integration/test_released.py", "packaging",
+                   "tests/integration/test_dependency.py", "tests/integration/test_export.py",
+                   "tests/integration/test_import.py", "tests/integration/shell.py",
+                   "tests/mutants/in_place.py",
                    "tests/tidy/crowds.py", "tests/tidy/prose.py", "tests/tidy/rooms.py"],
-                  ["mypy", "bench", "chaos", "scripts/python_api.py"])
+                  ["mypy", "bench", "chaos", "packaging/manual.py", "scripts/python_api.py"])
         return sum((counts_of(run(check), " ".join(check)) for check in checks), Counts())
 
     def chaos(self):

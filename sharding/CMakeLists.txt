@@ -1,15 +1,16 @@
 flotilla_library(sharding
   SOURCES
     arc_cover.cc
-    node_record.cc
     page_token.cc
-    plan_step.cc
     scan_merge.cc
+    slot.cc
+    slot_ring.cc
+  PROGRAM_SOURCES
+    node_record.cc
+    plan_step.cc
     shard_claim.cc
     shard_map.cc
     shard_map_codec.cc
-    slot.cc
-    slot_ring.cc
     planner/byte_balance.cc
     planner/drain.cc
     planner/leader_balance.cc

@@ -1,8 +1,5 @@
 // Declares the commands and options of `flotilla`. The files in commands/ implement them.
 #include <algorithm>
-#include <charconv>
-#include <functional>
-#include <limits>
 #include <map>
 #include <memory>
 #include <utility>
@@ -19,10 +16,11 @@
 #include "client/cli/commands/transfer_commands.h"
 #include "client/cli/commands/txn_command.h"
 #include "client/cli/io/context.h"
-#include "client/cli/io/duration_text.h"
 #include "client/cli/io/environment.h"
 #include "client/cli/io/exit_code.h"
 #include "client/cli/io/text_encoding.h"
+#include "client/cli/option_kinds.h"
+#include "client/cli/transfer_options.h"
 #include "sharding/slot.h"
 #include <CLI/CLI.hpp>
 
@@ -80,93 +78,6 @@ class CommandLine {
   CLI::App app_{"The client of Flotilla, a distributed key-value store.", "flotilla"};
   ExitCode exit_code_ = kExitOk;
 };
-
-CLI::Option* AddDuration(CLI::App& app, const std::string& name,
-                         std::function<void(std::chrono::milliseconds)> set,
-                         const std::string& description) {
-  const auto malformed = [](const std::string& text) {
-    return ParseDuration(text).has_value() ? "" : "\"" + text + "\" is no time such as 250ms or 5s";
-  };
-  return app
-      .add_option_function<std::string>(
-          name, [set = std::move(set)](const std::string& text) { set(*ParseDuration(text)); },
-          description)
-      ->check(CLI::Validator(malformed, ""))
-      ->type_name("TIME");
-}
-
-template <typename Number>
-std::optional<Number> ParseDecimal(const std::string& text) {
-  Number number{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const bool whole = error == std::errc() && end == text.data() + text.size();
-  return whole ? std::optional<Number>(number) : std::nullopt;
-}
-
-template <typename Number>
-struct NumberRange {
-  Number min = std::numeric_limits<Number>::min();
-  Number max = std::numeric_limits<Number>::max();
-};
-
-// CLI11's own numbers saturate and wrap, and take "010" for 8.
-template <typename Number>
-CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::function<void(Number)> set,
-                       const std::string& description, NumberRange<Number> range = {}) {
-  const auto malformed = [range](const std::string& text) {
-    const std::optional<Number> number = ParseDecimal<Number>(text);
-    return number.has_value() && *number >= range.min && *number <= range.max
-               ? ""
-               : "\"" + text + "\" is no decimal number from " + std::to_string(range.min) +
-                     " to " + std::to_string(range.max);
-  };
-  const auto take = [set = std::move(set)](const CLI::results_t& texts) {
-    const std::optional<Number> number = ParseDecimal<Number>(texts.front());
-    if (number.has_value()) set(*number);
-    return number.has_value();
-  };
-  return app.add_option(name, take, description)
-      ->check(CLI::Validator(malformed, ""))
-      ->type_name("N");
-}
-
-template <typename Number>
-CLI::Option* AddNumber(CLI::App& app, const std::string& name, Number& number,
-                       const std::string& description, NumberRange<Number> range = {}) {
-  return AddNumber<Number>(
-      app, name, [&number](Number value) { number = value; }, description, range);
-}
-
-void AddNode(CLI::App& command, const char* name, uint64_t& node, const char* description) {
-  AddNumber(command, name, node, description, {.min = 1})->required();
-}
-
-void AddKey(CLI::App& command, std::string& key) {
-  command.add_option("key", key, "The key")->required()->type_name("KEY");
-}
-
-void AddValue(CLI::App& command, std::optional<std::string>& value) {
-  command.add_option("value", value, "The value; without it, standard input")->type_name("VALUE");
-}
-
-void AddRange(CLI::App& command, KeyRange& range) {
-  command.add_option("--from", range.from, "The first key")->type_name("KEY");
-  command.add_option("--to", range.to, "The key behind the last one")->type_name("KEY");
-}
-
-CLI::Option* AddPrefix(CLI::App& command, const char* name, KeyRange& range) {
-  return command
-      .add_option_function<std::string>(
-          name, [&range](const std::string& prefix) { range = KeyRange::Prefix(prefix); },
-          "Keys that begin with this")
-      ->type_name("PREFIX")
-      ->excludes("--from")
-      ->excludes("--to");
-}
-
-void AddStale(CLI::App& command, bool& stale) {
-  command.add_flag("--stale", stale, "What the asked node has, without asking a majority");
-}
 
 CommandLine::CommandLine(Context& context) : context_(context) {
   app_.footer(kExitCodes);
@@ -357,49 +268,15 @@ void CommandLine::AddTxn() {
   OnRun(command, RunTxn, txn);
 }
 
-const std::map<std::string, RecordFormat>& RecordFormats() {
-  static const auto* const kFormats = new std::map<std::string, RecordFormat>{
-      {"json", RecordFormat::kJsonLines}, {"tab", RecordFormat::kTabSeparated}};
-  return *kFormats;
-}
-
 void CommandLine::AddTransfers() {
   auto import = std::make_shared<ImportArguments>();
-  CLI::App* command =
-      Add(app_, "import", "Put records from JSON lines or tab-separated lines", kTransfers);
-  command->add_option("file", import->file, "Without it or -, standard input")->type_name("FILE");
-  const auto format_names = CLI::IsMember({"json", "tab"}).description("");
-  command
-      ->add_option_function<std::string>(
-          "--format",
-          [import = import.get()](const std::string& name) {
-            import->format = RecordFormats().at(name);
-          },
-          "json or tab; else as the first line looks")
-      ->check(format_names)
-      ->type_name("FORMAT");
-  AddNumber(*command, "--skip", import->skip, "Leave out so many records at the beginning");
-  AddNumber(*command, "--in-flight", import->in_flight, "Records under way at the same time")
-      ->check(CLI::Range(1, 100000).description(""))
-      ->default_str(std::to_string(import->in_flight));
+  CLI::App* command = Add(app_, "import", "Put records from CSV, TSV or JSON", kTransfers);
+  AddImportOptions(*command, *import);
   OnRun(command, RunImport, import);
 
   auto exported = std::make_shared<ExportArguments>();
   command = Add(app_, "export", "Write a range as lines that import reads", kTransfers);
-  command->add_option("file", exported->file, "Without it or -, standard output")
-      ->type_name("FILE");
-  command
-      ->add_option_function<std::string>(
-          "--format",
-          [exported = exported.get()](const std::string& name) {
-            exported->format = RecordFormats().at(name);
-          },
-          "json (the default) or tab")
-      ->check(format_names)
-      ->type_name("FORMAT");
-  AddRange(*command, exported->range);
-  AddPrefix(*command, "--prefix", exported->range);
-  AddStale(*command, exported->stale);
+  AddExportOptions(*command, *exported);
   OnRun(command, RunExport, exported);
 }
 

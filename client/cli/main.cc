@@ -1,4 +1,5 @@
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <iostream>
@@ -35,6 +36,11 @@ StatusOr<std::unique_ptr<Admin>> ConnectAdmin(const std::string& endpoints,
   return Admin::Connect(endpoints, options);
 }
 
+bool AwaitInput(std::chrono::milliseconds time) {
+  pollfd input{.fd = STDIN_FILENO, .events = POLLIN};
+  return poll(&input, 1, static_cast<int>(time.count())) != 0;
+}
+
 // The first socket would take the number of a closed standard descriptor. This opens a placeholder
 // there that fails on use.
 void OccupyStandardDescriptors() {
@@ -57,7 +63,8 @@ int Main(int argc, char** argv) {
                           .err_is_terminal = isatty(STDERR_FILENO) == 1,
                           .connect = Connect,
                           .describe_cluster = DescribeCluster,
-                          .connect_admin = ConnectAdmin};
+                          .connect_admin = ConnectAdmin,
+                          .await_input = AwaitInput};
   return RunCommandLine({argv + 1, argv + argc}, environment);
 }
 

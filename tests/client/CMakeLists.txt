@@ -1,8 +1,10 @@
 flotilla_test(client
   SOURCES
+    cli_fixture.h
     cli_node_test.cc
     cli_shard_test.cc
     cli_test.cc
+    cli_transfer_test.cc
     cluster_admin_test.cc
     cluster_health_test.cc
     core_fixture.h

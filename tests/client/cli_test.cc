@@ -3,135 +3,16 @@
 #include <fstream>
 #include <sstream>
 
-#include "client/cli/io/environment.h"
-#include "flotilla/testing/fake_kv_client.h"
+#include "tests/client/cli_fixture.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 namespace flotilla::client::cli {
 namespace {
 
-using testing::FakeKvClient;
 using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
-
-// What a test wants of pages, and learns about them.
-struct Paging {
-  int scans = 0;
-  bool only_first_deletes = false;
-};
-
-// Hands every call to a client that the test keeps.
-class Forwarder final : public KvClient {
- public:
-  Forwarder(KvClient& to, Paging& paging) : to_(to), paging_(paging) {}
-
- private:
-  Future<StatusOr<GetResult>> DoGet(std::string key, ReadOptions o) override {
-    return to_.GetAsync(std::move(key), o);
-  }
-  Future<StatusOr<BatchGetResult>> DoBatchGet(std::vector<std::string> keys,
-                                              ReadOptions o) override {
-    return to_.BatchGetAsync(std::move(keys), o);
-  }
-  Future<StatusOr<ScanPage>> DoScanPage(KeyRange range, ScanOptions o, bool count_only) override {
-    ++paging_.scans;
-    if (!count_only) return to_.ScanPageAsync(std::move(range), o);
-    StatusOr<uint64_t> count = to_.Count(range, o);
-    if (!count.ok()) return MakeReadyFuture(StatusOr<ScanPage>(count.status()));
-    ScanPage page;
-    page.count = *count;
-    return MakeReadyFuture(StatusOr<ScanPage>(std::move(page)));
-  }
-  Future<StatusOr<PutResult>> DoPut(std::string key, std::string value, WriteOptions o) override {
-    return to_.PutAsync(std::move(key), std::move(value), o);
-  }
-  Future<StatusOr<DeleteResult>> DoDelete(std::string key, WriteOptions o) override {
-    return to_.DeleteAsync(std::move(key), o);
-  }
-  Future<StatusOr<CasResult>> DoCompareAndSwap(Condition condition, std::string value,
-                                               WriteOptions o) override {
-    return to_.CompareAndSwapAsync(std::move(condition), std::move(value), o);
-  }
-  Future<StatusOr<IncrementResult>> DoIncrement(std::string key, int64_t delta,
-                                                WriteOptions o) override {
-    return to_.IncrementAsync(std::move(key), delta, o);
-  }
-  Future<StatusOr<AppendResult>> DoAppend(std::string key, std::string value,
-                                          WriteOptions o) override {
-    return to_.AppendAsync(std::move(key), std::move(value), o);
-  }
-  Future<StatusOr<DeleteRangeResult>> DoDeleteRangePage(KeyRange range,
-                                                        DeleteRangeOptions o) override {
-    if (paging_.only_first_deletes && !o.page_token.empty()) {
-      return MakeReadyFuture(StatusOr<DeleteRangeResult>(
-          Status(StatusCode::kResourceExhausted, "no room", reason::kDiskFull)));
-    }
-    return to_.DeleteRangePageAsync(std::move(range), o);
-  }
-  Future<StatusOr<BatchResult>> DoBatch(std::vector<Mutation> mutations, WriteOptions o) override {
-    return to_.BatchAsync(std::move(mutations), o);
-  }
-  Future<StatusOr<TxnResult>> DoTxn(Transaction transaction, WriteOptions o) override {
-    return to_.TxnAsync(std::move(transaction), o);
-  }
-
-  KvClient& to_;
-  Paging& paging_;
-};
-
-struct Ran {
-  int code;
-  std::string out;
-  std::string err;
-};
-
-class CliTest : public ::testing::Test {
- protected:
-  Ran Run(std::vector<std::string> args, const std::string& input = "") {
-    std::istringstream in(input);
-    return RunOn(in, std::move(args));
-  }
-  Ran RunOn(std::istream& in, std::vector<std::string> args) {
-    std::ostringstream out;
-    if (out_fails_) out.setstate(std::ios::badbit);
-    std::ostringstream err;
-    Environment environment{
-        in,
-        out,
-        err,
-        terminal_,
-        terminal_,
-        [this](const std::string& endpoints, const ClientOptions& options) {
-          endpoints_ = endpoints;
-          timeout_ = options.timeout;
-          return StatusOr<std::unique_ptr<KvClient>>(std::make_unique<Forwarder>(store_, paging_));
-        },
-        [this](const std::string&, std::chrono::milliseconds) {
-          return StatusOr<ClusterStatus>(cluster_);
-        },
-        {}};
-    const int code = RunCommandLine(std::move(args), environment);
-    return {code, out.str(), err.str()};
-  }
-  void FailNext(StatusCode code, std::string_view why, Outcome outcome) {
-    Status::Fields fields;
-    fields.code = code;
-    fields.message = "because";
-    fields.reason = why;
-    fields.outcome = outcome;
-    store_.FailNext(Status(fields));
-  }
-
-  bool terminal_ = false;
-  bool out_fails_ = false;
-  FakeKvClient store_;
-  Paging paging_;
-  ClusterStatus cluster_;
-  std::string endpoints_;
-  std::chrono::milliseconds timeout_{0};
-};
 
 TEST_F(CliTest, HelpGroupsTheCommands) {
   const Ran ran = Run({"--help"});
@@ -406,74 +287,6 @@ TEST_F(CliTest, AMalformedTransactionIsRefused) {
   }
 }
 
-TEST_F(CliTest, ImportReadsJsonLinesAndTabSeparatedLines) {
-  const Ran json = Run({"import"},
-                       "{\"key\":\"a\",\"value\":\"1\"}\n\n"
-                       "{\"key\":{\"base64\":\"/w==\"},\"value\":\"\\u00e4\"}\n");
-  EXPECT_EQ(json.code, 0) << json.err;
-  EXPECT_THAT(json.err, StartsWith("imported 2 records"));
-  EXPECT_EQ(Run({"import"}, "b\ttwo\\nlines\nc\t\n").code, 0);
-  EXPECT_EQ(Run({"get", "b"}).out, "two\nlines\n");
-  EXPECT_EQ(Run({"get", "\xff"}).out, "ä\n");
-  EXPECT_EQ(Run({"scan", "--count"}).out, "4\n");
-}
-
-TEST_F(CliTest, ImportKeepsTheOrderOfRecordsOfOneKey) {
-  std::string lines;
-  for (int i = 0; i < 100; ++i) lines += "k\t" + std::to_string(i) + "\n";
-  EXPECT_EQ(Run({"import"}, lines).code, 0);
-  EXPECT_EQ(Run({"get", "k"}).out, "99\n");
-}
-
-TEST_F(CliTest, ImportStopsAtTheFirstBadLineAndSaysHowToGoOn) {
-  const Ran ran = Run({"import"}, "a\t1\nb\t2\nno tab\nc\t3\n");
-  EXPECT_EQ(ran.code, 2);
-  EXPECT_THAT(ran.err, HasSubstr("import, line 3"));
-  EXPECT_THAT(ran.err, HasSubstr("no tab between key and value"));
-  EXPECT_THAT(ran.err, HasSubstr("--skip 2 "));
-  EXPECT_EQ(Run({"scan", "--keys-only"}).out, "a\nb\n");
-  EXPECT_EQ(Run({"import", "--skip", "2"}, "a\t1\nb\t2\nc\t3\n").code, 0);
-  EXPECT_EQ(Run({"scan", "--keys-only"}).out, "a\nb\nc\n");
-}
-
-TEST_F(CliTest, ImportThatFailsSaysHowManyAreStored) {
-  FailNext(StatusCode::kUnavailable, reason::kNoLeader, Outcome::kNotApplied);
-  const Ran ran = Run({"import"}, "a\t1\nb\t2\n");
-  EXPECT_EQ(ran.code, 4);
-  EXPECT_THAT(ran.err, HasSubstr("import, record 1"));
-  EXPECT_THAT(ran.err, HasSubstr("--skip 0 "));
-}
-
-TEST_F(CliTest, ImportThatFailsBeforeTheEndSaysHowManyAreStored) {
-  FailNext(StatusCode::kUnavailable, reason::kNoLeader, Outcome::kNotApplied);
-  const Ran ran = Run({"import", "--in-flight", "1"}, "a\t1\nb\t2\nc\t3\n");
-  EXPECT_EQ(ran.code, 4);
-  EXPECT_THAT(ran.err, HasSubstr("import, record 1"));
-  EXPECT_THAT(ran.err, HasSubstr("--skip 0 "));
-}
-
-TEST_F(CliTest, ImportCountsNothingBehindARecordThatFailed) {
-  FailNext(StatusCode::kUnavailable, reason::kNoLeader, Outcome::kNotApplied);
-  const Ran ran = Run({"import"}, "a\t1\nb\t2\na\t3\nc\t4\n");
-  EXPECT_EQ(ran.code, 4);
-  EXPECT_THAT(ran.err, HasSubstr("--skip 0 "));
-}
-
-TEST_F(CliTest, ImportNamesARecordThatFailsBehindTheLastLine) {
-  FailNext(StatusCode::kUnavailable, reason::kNoLeader, Outcome::kNotApplied);
-  const Ran ran = Run({"import"}, "a\t1\nb\t2\n\t3\nd\t4\n");
-  EXPECT_THAT(ran.err, HasSubstr("import, record 1"));
-  const Ran empty_key = Run({"import"}, "a\t1\nb\t2\n\t3\nd\t4\n");
-  EXPECT_EQ(empty_key.code, 2);
-  EXPECT_THAT(empty_key.err, HasSubstr("import, record 3"));
-  EXPECT_THAT(empty_key.err, HasSubstr("--skip 2 "));
-}
-
-TEST_F(CliTest, ADashIsStandardInputAndOutput) {
-  EXPECT_EQ(Run({"import", "-"}, "a\t1\n").code, 0);
-  EXPECT_EQ(Run({"export", "-", "--format", "tab"}).out, "a\t1\n");
-}
-
 TEST_F(CliTest, NumbersAreDecimalAndFit) {
   for (const char* by : {"99999999999999999999", "-99999999999999999999", "9223372036854775808",
                          "0x10", "", "1 ", "+1", "1.5"}) {
@@ -526,38 +339,21 @@ TEST_F(CliTest, AFolderWithoutALogIsAnError) {
   EXPECT_THAT(ran.err, HasSubstr(folder.string() + "/log"));
 }
 
-TEST_F(CliTest, ExportWritesWhatImportReads) {
-  (void)Run({"put", "text", "tab\tand \"quotes\""});
-  (void)Run({"put", "\x01\xff", std::string("\0\n\\", 3)});
-  (void)Run({"put", "{tag}", "v"});
-  const Ran before = Run({"scan", "-o", "json", "--keys-only"});
-  for (const char* format : {"json", "tab"}) {
-    const Ran exported = Run({"export", "--format", format});
-    EXPECT_EQ(exported.code, 0);
-    (void)Run({"del", "--from", "", "--to", "\xff"});
-    EXPECT_EQ(Run({"scan", "--count"}).out, "0\n");
-    EXPECT_EQ(Run({"import"}, exported.out).code, 0);
-    EXPECT_EQ(Run({"get", "text"}).out, "tab\tand \"quotes\"\n");
-    EXPECT_EQ(Run({"get", "\x01\xff", "-o", "raw"}).out, std::string("\0\n\\", 3));
-  }
+TEST_F(CliTest, ATransactionMayComeFromWindows) {
+  std::string utf16 = "\xff\xfe";
+  for (const char c : std::string(R"({"then":[{"put":"a","value":"1"}]})")) utf16 += {c, '\0'};
+  EXPECT_EQ(Run({"txn"}, utf16).code, 0);
+  EXPECT_EQ(Run({"get", "a"}).out, "1\n");
+  EXPECT_THAT(Run({"txn"}, "{\"then\":\"\xe4\"}").err, HasSubstr("neither UTF-8"));
 }
 
-TEST_F(CliTest, ImportKnowsTabSeparatedLinesOfKeysWithAHashTag) {
-  (void)Run({"put", "{tag}k", "v"});
-  const Ran exported = Run({"export", "--format", "tab"});
-  EXPECT_EQ(exported.out, "{tag}k\tv\n");
-  EXPECT_EQ(Run({"import"}, exported.out).code, 0);
-  EXPECT_EQ(Run({"import"}, "{\"key\":\t\"a\",\t\"value\":\"1\"}\n").code, 0);
-  EXPECT_THAT(Run({"import"}, "{\"key\":\n").err, HasSubstr("it is not a JSON object"));
-}
-
-TEST_F(CliTest, ExportEndsWhenNobodyReadsItAnyMore) {
-  for (int i = 0; i < 5000; ++i) ASSERT_TRUE(store_.Put(std::to_string(i), "v").ok());
-  out_fails_ = true;
-  const Ran ran = Run({"export"});
-  EXPECT_EQ(ran.code, 1);
-  EXPECT_THAT(ran.err, HasSubstr("check the file, pipe or disk"));
-  EXPECT_LE(paging_.scans, 2);
+TEST_F(CliTest, AMistypedTransactionIsExplained) {
+  EXPECT_THAT(Run({"txn", R"({"then":[{"increment":"n","value":5}]})"}).err, HasSubstr("\"by\""));
+  EXPECT_THAT(Run({"txn", R"({"if":[{"key":"a","exists":true}],"if":[]})"}).err,
+              HasSubstr("\"if\" is given twice"));
+  EXPECT_THAT(Run({"txn", "{\n'if'"}).err, HasSubstr("line 2, column 1"));
+  EXPECT_THAT(Run({"txn"}, std::string(100000, '[') + std::string(100000, ']')).err,
+              HasSubstr("too deeply"));
 }
 
 TEST_F(CliTest, ClusterStatusShowsNodesAndWhatIsWrong) {

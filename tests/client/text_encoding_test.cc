@@ -2,7 +2,6 @@
 
 #include "base/random.h"
 #include "client/cli/io/duration_text.h"
-#include "client/cli/io/record_format.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::client::cli {
@@ -38,14 +37,6 @@ TEST(TextEncoding, EveryEncodingIsLossless) {
     for (char& c : bytes) c = static_cast<char>(random.Below(256));
     EXPECT_EQ(FromBase64(ToBase64(bytes)), bytes);
     EXPECT_EQ(UnescapeField(EscapeField(bytes)), bytes);
-    for (RecordFormat format : {RecordFormat::kJsonLines, RecordFormat::kTabSeparated}) {
-      const std::string line = FormatRecord({bytes, bytes}, format);
-      EXPECT_EQ(line.find('\n'), std::string::npos);
-      auto record = ParseRecord(line, format);
-      ASSERT_TRUE(record.ok()) << record.status() << line;
-      EXPECT_EQ(record->key, bytes);
-      EXPECT_EQ(record->value, bytes);
-    }
   }
 }
 

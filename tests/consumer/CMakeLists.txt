@@ -1,5 +1,5 @@
-# A project of somebody else: knows Flotilla only as an installed package, is in C++17 and has no
-# gRPC, protobuf or Abseil headers in sight. scripts/consumer-test builds it.
+# A project of somebody else: it takes Flotilla as an installed package, or from a git URL. It is in
+# C++17 and has no gRPC, protobuf or Abseil headers in sight.
 cmake_minimum_required(VERSION 3.16)
 project(Consumer LANGUAGES CXX)
 
@@ -8,7 +8,13 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 add_compile_options(-Wall -Wextra -Werror)
 
-find_package(Flotilla 0.1 REQUIRED)
+if(FLOTILLA_URL)
+  include(FetchContent)
+  FetchContent_Declare(Flotilla GIT_REPOSITORY ${FLOTILLA_URL} GIT_TAG main)
+  FetchContent_MakeAvailable(Flotilla)
+else()
+  find_package(Flotilla 0.1 REQUIRED)
+endif()
 
 add_executable(quickstart ${QUICKSTART})
 target_link_libraries(quickstart PRIVATE flotilla::client)

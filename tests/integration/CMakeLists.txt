@@ -32,3 +32,9 @@ add_executable(client_integration_test client_test.cc ../client/kv_client_contra
 target_link_libraries(client_integration_test PRIVATE flotilla::client flotilla::test_main)
 flotilla_integration_test(cli)
 flotilla_integration_test(client)
+flotilla_integration_test(export)
+flotilla_integration_test(import)
+
+# This one compiles the client on every core.
+flotilla_integration_test(dependency)
+set_tests_properties(integration/dependency PROPERTIES RUN_SERIAL ON TIMEOUT 900)

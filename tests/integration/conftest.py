@@ -1,5 +1,6 @@
 """Fixtures of the tests that run real processes."""
 
+import os
 import pathlib
 import sys
 
@@ -8,7 +9,15 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import pytest  # noqa: E402
 
 import api  # noqa: E402
-from cluster import Cluster  # noqa: E402
+from cluster import Cluster, Node  # noqa: E402
+from shell import Shell  # noqa: E402
+
+
+def pytest_configure() -> None:
+    """Keeps Python's gRPC and HTTP clients from sending loopback traffic to a proxy."""
+    for name in list(os.environ):
+        if name.lower().endswith("_proxy"):
+            del os.environ[name]
 
 
 def pytest_addoption(parser):
@@ -59,3 +68,11 @@ def shared_node(program, tmp_path_factory):
     single = Cluster(program, tmp_path_factory.mktemp("shared"), size=1)
     yield single.start().nodes[0]
     single.stop()
+
+
+@pytest.fixture
+def shell(program: pathlib.Path, shared_node: Node, tmp_path: pathlib.Path) -> Shell:
+    """A shell in an empty folder, with an empty store."""
+    made = Shell(program, shared_node, tmp_path)
+    made.run("flotilla del --all || [ $? = 3 ]")  # 3: it was empty
+    return made

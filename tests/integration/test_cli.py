@@ -74,6 +74,7 @@ def test_what_is_exported_can_be_imported(flotilla, tmp_path):
     assert "imported 5,000 records" in flotilla("import", stdin=text).stderr
     out = tmp_path / "out.jsonl"
     assert flotilla("export", "--prefix", "r/", str(out)).returncode == 0
+    records[0]["export"], records[-1]["export_count"] = "begin", 5000
     assert [json.loads(line) for line in out.read_text().splitlines()] == records
     assert output_of(flotilla("del", "--prefix", "r/")) == "5000\n"
     assert flotilla("import", str(out)).returncode == 0

@@ -103,6 +103,8 @@ json ToJson(const NodeStatus& node) {
   }
   object["node_id"] = node.node_id;
   object["cluster_id"] = node.cluster_id;
+  // Many readers of JSON round a number of 64 bits.
+  object["cluster_id_string"] = std::to_string(node.cluster_id);
   object["phase"] = node.phase;
   object["detail"] = node.detail;
   object["ready"] = node.ready;

@@ -1,52 +1,93 @@
-#include <fstream>
-#include <utility>
+#include <cerrno>
+#include <functional>
+#include <system_error>
 
 #include "client/cli/commands/transfer_commands.h"
+#include "client/cli/io/output_file.h"
 #include "client/cli/io/progress.h"
+#include "client/cli/records/record_writer.h"
 
 namespace flotilla::client::cli {
 
 namespace {
 
-ExitCode Export(Context& context, const ExportArguments& arguments, KvClient& client,
-                std::ostream& out) {
-  Environment& environment = context.environment();
-  Progress progress(environment, "export", std::nullopt);
+// Both functions return false if the output fails.
+struct Output {
+  std::function<bool(std::string_view)> write;
+  std::function<bool()> finish;
+};
+
+std::string LastError() { return std::generic_category().message(errno != 0 ? errno : EIO); }
+
+ExitCode ReportUnwritable(Context& context) {
+  return context.Report(
+      "export", Status(StatusCode::kInternal, "the output cannot be written: " + LastError()));
+}
+
+ExitCode Export(Context& context, const ExportArguments& arguments, const Output& output) {
+  KvClient* client = context.Connect();
+  if (client == nullptr) return kExitUsage;
+  Progress progress(context.environment(), "export", std::nullopt);
+  RecordWriter writer(arguments.format,
+                      arguments.count.value_or(arguments.format == RecordFormat::kJson));
+  if (!output.write(writer.Begin())) return ReportUnwritable(context);
   ScanOptions options;
   if (arguments.stale) options.level = ReadLevel::kStale;
-  for (auto& entry : client.Scan(arguments.range, options)) {
+  for (auto& entry : client->Scan(arguments.range, options)) {
     if (!entry.ok()) {
+      (void)output.write(writer.End(/*whole=*/false));
+      progress.Clear();
       return context.Report("export, after " + std::to_string(progress.records()) + " records",
                             entry.status());
     }
-    const std::string line = FormatRecord({entry->key, entry->value}, arguments.format);
-    out << line << "\n";
-    if (!out) break;  // the reader of a pipe went away, or the disk is full
-    progress.Add(line.size() + 1);
+    const std::string text = writer.Add(entry->key, entry->value);
+    if (!output.write(text)) return ReportUnwritable(context);
+    progress.Add(text.size());
   }
-  out.flush();
-  if (!out) {
-    return context.Report("export", Status(StatusCode::kInternal, "the output cannot be written"));
-  }
-  environment.err << "exported " << progress.Summary() << "\n";
+  progress.Clear();
+  if (!output.write(writer.End(/*whole=*/true)) || !output.finish())
+    return ReportUnwritable(context);
+  context.environment().err << "exported " << progress.Summary() << "\n";
   return kExitOk;
+}
+
+ExitCode ExportToStandardOutput(Context& context, const ExportArguments& arguments) {
+  std::ostream& out = context.environment().out;
+  const ExitCode code =
+      Export(context, arguments,
+             {.write = [&](std::string_view text) { return (out << text).good(); },
+              .finish = [&] { return out.flush().good(); }});
+  if (code != kExitOk) {
+    context.environment().err << "more:  the output is not whole; flotilla export FILE keeps an "
+                                 "older FILE until the new one is complete\n";
+  }
+  return code;
+}
+
+ExitCode ExportToFile(Context& context, const ExportArguments& arguments, const std::string& name) {
+  std::ostream& err = context.environment().err;
+  OutputFile file;
+  if (!file.Open(name)) {
+    return ReportUsageError(err, "cannot write " + name + ": " + LastError(),
+                            "name a file in a folder that you may write to");
+  }
+  const ExitCode code = Export(context, arguments,
+                               {.write = [&](std::string_view text) { return file.Write(text); },
+                                .finish = [&] { return file.Commit(); }});
+  if (code != kExitOk)
+    err << "more:  " << name
+        << (file.target_is_untouched() ? " is left as it was\n" : " is not whole\n");
+  if (arguments.format == RecordFormat::kJson && (name.ends_with(".csv") || name.ends_with(".tsv")))
+    err << "note:  the format is JSON lines, whatever the file's name; --format chooses\n";
+  return code;
 }
 
 }  // namespace
 
 ExitCode RunExport(Context& context, const ExportArguments& arguments) {
-  Environment& environment = context.environment();
-  KvClient* client = context.Connect();
-  if (client == nullptr) return kExitUsage;
-  if (!arguments.file.has_value() || *arguments.file == "-") {
-    return Export(context, arguments, *client, environment.out);
-  }
-  std::ofstream file(*arguments.file, std::ios::binary | std::ios::trunc);
-  if (!file) {
-    return ReportUsageError(environment.err, "cannot write " + *arguments.file,
-                            "name a file in a folder that you may write to");
-  }
-  return Export(context, arguments, *client, file);
+  const std::string name = arguments.file.value_or("-");
+  return name == "-" ? ExportToStandardOutput(context, arguments)
+                     : ExportToFile(context, arguments, name);
 }
 
 }  // namespace flotilla::client::cli

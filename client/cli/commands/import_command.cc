@@ -1,12 +1,12 @@
 #include <chrono>
-#include <deque>
+#include <filesystem>
 #include <fstream>
-#include <set>
-#include <system_error>
 #include <utility>
+#include <vector>
 
+#include "client/cli/commands/import_window.h"
 #include "client/cli/commands/transfer_commands.h"
-#include "client/cli/io/progress.h"
+#include "client/cli/records/input_form.h"
 
 namespace flotilla::client::cli {
 
@@ -14,163 +14,175 @@ namespace {
 
 // The default is long enough for a failover or two; --timeout overrides it.
 constexpr std::chrono::milliseconds kImportTimeout = std::chrono::seconds(60);
-constexpr size_t kBytesInFlightMax = 64 << 20;
+constexpr size_t kRecordsShown = 10;
 
-// Keeps puts in flight and collects their results in record order. After the first failure, every
-// call returns that error.
-class ImportWindow {
+// Finds what every cluster refuses, whatever its settings.
+std::optional<Flaw> CheckLimits(const Record& record) {
+  if (record.key.empty())
+    return Flaw{record.line, "the key is empty", "mend the line or remove it"};
+  if (record.key.size() <= kMaxKeyBytes && record.value.size() <= kMaxValueBytes)
+    return std::nullopt;
+  return Flaw{record.line, "the record is too large", "a key has at most 4 KiB, and a value 8 MiB"};
+}
+
+// Reads the input once to find what is ambiguous, and once more to store it.
+class Importer {
  public:
-  ImportWindow(KvClient& client, size_t size, std::chrono::milliseconds timeout, Progress& progress)
-      : client_(client), size_(size), progress_(progress) {
-    options_.timeout = timeout;
-  }
+  Importer(Context& context, const ImportArguments& arguments, std::istream& in)
+      : context_(context),
+        arguments_(arguments),
+        err_(context.environment().err),
+        bytes_(context.environment(), in),
+        form_(bytes_, arguments.input) {}
 
-  // Returns the error of an earlier record, if one is known by now. `line_bytes` is the record's
-  // size in the input.
-  Status Add(Record record, size_t line_bytes) {
-    // Two puts of one key in flight could be applied in either order.
-    while (keys_.contains(record.key)) {
-      if (Status failed = AwaitOldest(); !failed.ok()) return failed;
-    }
-    while (puts_.size() >= size_ || (bytes_ > kBytesInFlightMax && !puts_.empty())) {
-      if (Status failed = AwaitOldest(); !failed.ok()) return failed;
-    }
-    Pending& pending = puts_.emplace_back();
-    pending.bytes = record.key.size() + record.value.size();
-    bytes_ += pending.bytes;
-    pending.line_bytes = line_bytes;
-    pending.key = keys_.insert(record.key).first;
-    pending.put = client_.PutAsync(std::move(record.key), std::move(record.value), options_);
-    return Status();
-  }
-  Status Drain() {
-    while (failed_.ok() && !puts_.empty()) {
-      (void)AwaitOldest();
-    }
-    return failed_;
+  ExitCode Run() {
+    std::optional<Flaw> flaw = form_.Detect();
+    if (!flaw.has_value()) flaw = Preview();
+    if (!flaw.has_value()) return arguments_.dry_run ? Show() : Store();
+    bytes_.Rewind(ByteSource::Pass::kFinal);  // clears its status line
+    const ExitCode code = Report(*flaw);
+    err_ << "more:  nothing was stored\n";
+    return code;
   }
 
  private:
-  struct Pending {
-    Future<StatusOr<PutResult>> put;
-    std::set<std::string>::iterator key;
-    size_t bytes = 0;
-    size_t line_bytes = 0;
-  };
-
-  Status AwaitOldest() {
-    if (!failed_.ok()) return failed_;
-    Pending oldest = std::move(puts_.front());
-    puts_.pop_front();
-    bytes_ -= oldest.bytes;
-    keys_.erase(oldest.key);
-    failed_ = oldest.put.get().status();
-    if (failed_.ok()) progress_.Add(oldest.line_bytes);
-    return failed_;
+  // Hands `take` each record behind the skipped ones, until it returns false.
+  template <typename Take>
+  std::optional<Flaw> ReadAll(ByteSource::Pass pass, Take take) {
+    TextReader text(form_.source(), pass);
+    const std::unique_ptr<RecordReader> reader = form_.NewReader(text);
+    uint64_t records = 0;
+    for (Record record; reader->Read(record);) {
+      if (++records > arguments_.input.skip && !take(record)) return std::nullopt;
+    }
+    if (!text.has_read_all()) return text.flaw();
+    notes_ = reader->notes();
+    if (records == 0) notes_.insert("the input holds no records");
+    return CheckCount(reader->marks(), records);
   }
 
-  KvClient& client_;
-  const size_t size_;
-  WriteOptions options_;
-  Progress& progress_;
-  std::deque<Pending> puts_;
-  std::set<std::string> keys_;  // of puts_
-  size_t bytes_ = 0;            // of puts_
-  Status failed_;
-};
+  std::optional<Flaw> CheckCount(const ExportMarks& marks, uint64_t records) {
+    std::optional<std::string> missing = marks.WhatIsMissing(records);
+    if (arguments_.whole == true && marks.ends == 0 && !missing.has_value())
+      missing = "the input lacks the count of an export";
+    if (!missing.has_value()) return std::nullopt;
+    // People filter an export on its way through a pipe.
+    if (arguments_.whole.value_or(bytes_.is_file()))
+      return Flaw{0, *missing, "export it again; --partial imports what is there"};
+    notes_.insert(*missing);
+    return std::nullopt;
+  }
 
-class Importer {
- public:
-  Importer(Context& context, const ImportArguments& arguments, KvClient& client, std::istream& in,
-           std::optional<uint64_t> input_bytes)
-      : context_(context),
-        arguments_(arguments),
-        in_(in),
-        progress_(context.environment(), "import", input_bytes),
-        window_(client, arguments.in_flight, context.TimeoutOr(kImportTimeout), progress_) {}
+  std::optional<Flaw> Preview() {
+    std::optional<Flaw> malformed;
+    // The pass goes on behind a malformed record, because a later flaw may explain it.
+    const std::optional<Flaw> flaw = ReadAll(ByteSource::Pass::kPreview, [&](const Record& record) {
+      if (malformed.has_value() || form_.has_independent_lines()) return true;
+      malformed = record.flaw.has_value() ? record.flaw : CheckLimits(record);
+      return true;
+    });
+    return flaw.has_value() ? flaw : malformed;
+  }
 
-  ExitCode Run() {
-    Status failed = ReadAll();
-    // The records before a malformed line are still stored.
-    const Status drained = window_.Drain();
-    if (failed.ok()) failed = drained;
-    Environment& environment = context_.environment();
-    if (!failed.ok()) {
-      const uint64_t stored = arguments_.skip + progress_.records();
-      const std::string place = malformed_line_ != 0 ? "line " + std::to_string(malformed_line_)
-                                                     : "record " + std::to_string(stored + 1);
-      const ExitCode code = context_.ReportWrite("import, " + place, failed);
-      environment.err << "more:  --skip " << stored << " goes on behind what is stored\n";
-      return code;
+  ExitCode Show() {
+    Progress progress(context_.environment(), "check", bytes_.size());
+    std::vector<Row> rows;
+    std::optional<Flaw> malformed;
+    const std::optional<Flaw> flaw = ReadAll(ByteSource::Pass::kFinal, [&](const Record& record) {
+      malformed = record.flaw.has_value() ? record.flaw : CheckLimits(record);
+      if (malformed.has_value()) return false;
+      progress.Add(record.input_bytes);
+      if (rows.size() < kRecordsShown)
+        rows.push_back(
+            {{"key", record.key, Field::Use::kKey}, {"value", record.value, Field::Use::kValue}});
+      return true;
+    });
+    progress.Clear();
+    Print(rows);
+    if (malformed.has_value()) return Report(*malformed);
+    if (flaw.has_value()) return Report(*flaw);
+    err_ << "would import " << progress.records() << " records (" << form_.Describe()
+         << "); nothing was stored\n";
+    PrintNotes();
+    return kExitOk;
+  }
+
+  ExitCode Store() {
+    Progress progress(context_.environment(), "import", bytes_.size());
+    ImportWindow window(*context_.Connect(), arguments_.in_flight,
+                        context_.TimeoutOr(kImportTimeout), progress);
+    std::optional<Flaw> malformed;
+    const std::optional<Flaw> flaw = ReadAll(ByteSource::Pass::kFinal, [&](Record& record) {
+      malformed = record.flaw;
+      return !malformed.has_value() && window.Add(std::move(record)).ok();
+    });
+    const Status written = window.Drain();
+    progress.Clear();
+    const uint64_t stored = arguments_.input.skip + progress.records();
+    if (!written.ok()) {
+      const ExitCode code =
+          context_.ReportWrite("import, record " + std::to_string(stored + 1), written);
+      return AdviseSkip(code, stored, /*record_is_bad=*/code == kExitUsage);
     }
-    environment.err << "imported " << progress_.Summary() << "\n";
-    if (context_.options.output == OutputFormat::kJson) {
-      context_.MakePrinter().Print({{"imported", progress_.records(), Field::Use::kValue},
-                                    {"bytes", progress_.bytes(), Field::Use::kDetail}});
+    if (malformed.has_value())
+      return AdviseSkip(Report(*malformed), stored, /*record_is_bad=*/true);
+    if (flaw.has_value()) return AdviseSkip(Report(*flaw), stored, /*record_is_bad=*/false);
+    err_ << "imported " << progress.Summary() << "\n";
+    PrintNotes();
+    if (context_.WantsJson()) {
+      Print({{{"imported", progress.records(), Field::Use::kValue},
+              {"bytes", progress.bytes(), Field::Use::kDetail}}});
     }
     return kExitOk;
   }
 
- private:
-  Status ReadAll() {
-    std::optional<RecordFormat> format = arguments_.format;
-    uint64_t to_skip = arguments_.skip;
-    std::string line;
-    for (uint64_t number = 1; std::getline(in_, line); ++number) {
-      if (line.empty()) continue;
-      if (!format.has_value()) format = GuessFormat(line);
-      if (to_skip > 0) {
-        --to_skip;
-        continue;
-      }
-      StatusOr<Record> record = ParseRecord(line, *format);
-      if (!record.ok()) {
-        malformed_line_ = number;
-        return record.status();
-      }
-      if (Status failed = window_.Add(*std::move(record), line.size() + 1); !failed.ok()) {
-        return failed;
-      }
-    }
-    if (!in_.bad()) return Status();
-    return Status(StatusCode::kInternal, "the input cannot be read");
+  ExitCode Report(const Flaw& flaw) {
+    if (bytes_.failed()) return context_.Report("import", Status(StatusCode::kInternal, flaw.why));
+    return ReportWriteError(
+        err_, flaw.line == 0 ? "import" : "import, line " + std::to_string(flaw.line),
+        Status(StatusCode::kInvalidArgument, flaw.why, reason::kInvalidRequest), flaw.advice);
+  }
+
+  ExitCode AdviseSkip(ExitCode code, uint64_t stored, bool record_is_bad) {
+    err_ << "more:  --skip " << stored << " goes on behind what is stored";
+    if (record_is_bad)
+      err_ << ", once this record is mended; --skip " << stored + 1 << " leaves it out";
+    err_ << "\n";
+    return code;
+  }
+
+  void Print(const std::vector<Row>& rows) {
+    Printer printer = context_.MakePrinter();
+    for (const Row& row : rows) printer.Print(row);
+  }
+
+  void PrintNotes() {
+    for (const std::string& note : notes_) err_ << "note:  " << note << "\n";
   }
 
   Context& context_;
   const ImportArguments& arguments_;
-  std::istream& in_;
-  Progress progress_;
-  ImportWindow window_;
-  uint64_t malformed_line_ = 0;  // 0: none
+  std::ostream& err_;
+  ByteSource bytes_;
+  InputForm form_;
+  std::set<std::string> notes_;  // of the last whole pass
 };
-
-std::optional<uint64_t> SizeOf(std::ifstream& file) {
-  file.seekg(0, std::ios::end);
-  const std::streamoff size = file.tellg();
-  file.clear();
-  file.seekg(0);
-  return size > 0 ? std::optional<uint64_t>(static_cast<uint64_t>(size)) : std::nullopt;
-}
 
 }  // namespace
 
 ExitCode RunImport(Context& context, const ImportArguments& arguments) {
   Environment& environment = context.environment();
+  const std::string name = arguments.file.value_or("-");
   std::ifstream file;
-  std::optional<uint64_t> size;
-  const bool from_file = arguments.file.has_value() && *arguments.file != "-";
-  if (from_file) {
-    file.open(*arguments.file, std::ios::binary);
-    if (!file) {
-      return ReportUsageError(environment.err, "cannot read " + *arguments.file,
-                              "name a file that exists, or pipe the records in");
-    }
-    size = SizeOf(file);
-  }
-  KvClient* client = context.Connect();
-  if (client == nullptr) return kExitUsage;
-  std::istream& in = from_file ? file : environment.in;
-  return Importer(context, arguments, *client, in, size).Run();
+  if (name != "-") file.open(name, std::ios::binary);
+  std::error_code unknown;
+  if (file.is_open() && std::filesystem::is_directory(name, unknown))
+    return ReportUsageError(environment.err, name + " is a folder", "name a file in it");
+  if (!file)
+    return ReportUsageError(environment.err, "cannot read " + name,
+                            "name a file that exists, or pipe the records in");
+  if (!arguments.dry_run && context.Connect() == nullptr) return kExitUsage;
+  return Importer(context, arguments, file.is_open() ? file : environment.in).Run();
 }
 
 }  // namespace flotilla::client::cli

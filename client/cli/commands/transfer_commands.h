@@ -8,15 +8,16 @@
 #include <string>
 
 #include "client/cli/io/context.h"
-#include "client/cli/io/record_format.h"
+#include "client/cli/records/record.h"
 #include "flotilla/types.h"
 
 namespace flotilla::client::cli {
 
 struct ImportArguments {
   std::optional<std::string> file;  // none or "-": standard input
-  std::optional<RecordFormat> format;
-  uint64_t skip = 0;  // records at the beginning that are stored already
+  InputOptions input;
+  bool dry_run = false;
+  std::optional<bool> whole;  // whether an export must be whole; by default, in a file
   size_t in_flight = 4096;
 };
 // Puts every record, thousands concurrently, keeping the order of records with the same key. Stops
@@ -26,7 +27,8 @@ ExitCode RunImport(Context& context, const ImportArguments& arguments);
 
 struct ExportArguments {
   std::optional<std::string> file;  // none or "-": standard output
-  RecordFormat format = RecordFormat::kJsonLines;
+  RecordFormat format = RecordFormat::kJson;
+  std::optional<bool> count;  // by default, JSON carries it
   KeyRange range;
   bool stale = false;
 };

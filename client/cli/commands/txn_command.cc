@@ -1,11 +1,13 @@
 #include "client/cli/commands/txn_command.h"
 
 #include <initializer_list>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "client/cli/io/input.h"
 #include "client/cli/io/json_values.h"
+#include "client/cli/io/text_decoder.h"
 #include <nlohmann/json.hpp>
 
 namespace flotilla::client::cli {
@@ -16,6 +18,30 @@ using nlohmann::json;
 
 Status Malformed(std::string why) {
   return Status(StatusCode::kInvalidArgument, std::move(why), reason::kInvalidRequest);
+}
+
+// The library would keep only the last of two fields with one name, and so drop a condition.
+Status ParseJson(const std::string& text, json& parsed) {
+  constexpr int kDepthMax = 16;
+  Status status;
+  std::vector<std::set<std::string>> names(kDepthMax + 1);  // by depth
+  const auto watch = [&](int depth, json::parse_event_t event, const json& token) {
+    if (depth >= kDepthMax) status = Malformed("the transaction is nested too deeply");
+    if (!status.ok()) return true;
+    if (event == json::parse_event_t::object_start) names[depth + 1].clear();
+    if (event == json::parse_event_t::key &&
+        !names[depth].insert(token.get<std::string>()).second) {
+      status = Malformed("the field " + token.dump() + " is given twice");
+    }
+    return true;
+  };
+  try {
+    parsed = json::parse(text, watch);
+  } catch (const json::exception& error) {
+    const std::string what = error.what();
+    return Malformed("the transaction is not JSON:" + what.substr(what.find(']') + 1, 200));
+  }
+  return status;
 }
 
 Status CheckFields(const json& object, std::initializer_list<const char*> known) {
@@ -67,6 +93,7 @@ StatusOr<Mutation> ParseMutation(const json& object) {
     return key.ok() ? StatusOr<Mutation>(Mutation::Delete(*std::move(key))) : key.status();
   }
   if (object.contains("increment")) {
+    if (object.contains("value")) return Malformed(R"(the amount of an increment is "by")");
     auto key = BytesField(object, "increment");
     if (!key.ok()) return key.status();
     auto by = IntegerField(object, "by", 1);
@@ -113,8 +140,10 @@ void PrintResults(Context& context, const TxnResult& result) {
 }  // namespace
 
 StatusOr<Transaction> ParseTransaction(std::string_view text) {
-  const json object = json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (object.is_discarded()) return Malformed("the transaction is not JSON");
+  const std::optional<std::string> decoded = DecodeText(text);
+  if (!decoded.has_value()) return Malformed("the transaction is neither UTF-8 nor UTF-16");
+  json object;
+  if (Status bad = ParseJson(*decoded, object); !bad.ok()) return bad;
   if (Status bad = CheckFields(object, {"if", "then", "else"}); !bad.ok()) return bad;
   Transaction transaction;
   Status bad = ParseList<Condition>(object, "if", ParseCondition, transaction.conditions);

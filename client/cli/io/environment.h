@@ -38,6 +38,10 @@ struct Environment {
     std::this_thread::sleep_for(time);
     return true;
   };
+  // Waits until `in` has bytes or has ended. Returns false if the time passes first.
+  std::function<bool(std::chrono::milliseconds time)> await_input = [](std::chrono::milliseconds) {
+    return true;
+  };
 };
 
 // `args` without the program's name. Returns the exit code (exit_code.h).

@@ -95,7 +95,12 @@ ExitCode ReportError(std::ostream& err, std::string_view what, const Status& sta
 }
 
 ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status) {
-  return Report(err, what, status, InWords(status.outcome()), NextStepFor(status));
+  return ReportWriteError(err, what, status, NextStepFor(status));
+}
+
+ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status,
+                          std::string_view what_next) {
+  return Report(err, what, status, InWords(status.outcome()), what_next);
 }
 
 ExitCode ReportUsageError(std::ostream& err, std::string_view why, std::string_view what_next) {

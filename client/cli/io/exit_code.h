@@ -28,6 +28,8 @@ ExitCode ReportError(std::ostream& err, std::string_view what, const Status& sta
                      std::string_view what_next);
 // Like ReportError, but also states the write's outcome.
 ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status);
+ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status,
+                          std::string_view what_next);
 ExitCode ReportUsageError(std::ostream& err, std::string_view why, std::string_view what_next);
 
 }  // namespace flotilla::client::cli

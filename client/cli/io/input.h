@@ -10,7 +10,8 @@
 
 namespace flotilla::client::cli {
 
-// No cluster takes a longer value, whatever its settings.
+// No cluster takes a longer key or value, whatever its settings.
+inline constexpr size_t kMaxKeyBytes = 4 << 10;
 inline constexpr size_t kMaxValueBytes = 8 << 20;
 // This exceeds the largest call, even with every byte escaped.
 inline constexpr size_t kMaxTransactionBytes = 64 << 20;

@@ -38,6 +38,8 @@ class Progress {
   Progress(Environment& environment, std::string verb, std::optional<uint64_t> total);
 
   void Add(uint64_t bytes);
+  // Makes room for a message.
+  void Clear() { line_.Clear(); }
 
   uint64_t records() const { return records_; }
   uint64_t bytes() const { return bytes_; }

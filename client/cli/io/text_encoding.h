@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-namespace flotilla::client::cli {
+#include "base/utf8.h"
 
-bool IsUtf8(std::string_view bytes);
+namespace flotilla::client::cli {
 
 // RFC 4648, with padding.
 std::string ToBase64(std::string_view bytes);

@@ -1,0 +1,30 @@
+#include "client/cli/records/record_writer.h"
+
+#include "client/cli/io/text_encoding.h"
+#include "client/cli/records/export_marks.h"
+
+namespace flotilla::client::cli {
+
+std::string RecordWriter::Begin() const {
+  return counted_ && format_ == RecordFormat::kTab ? std::string(kBeginLine) + '\n' : "";
+}
+
+std::string RecordWriter::Add(std::string_view key, std::string_view value) {
+  ++records_;
+  if (format_ == RecordFormat::kTab) return EscapeField(key) + "\t" + EscapeField(value) + "\n";
+  const std::string open = "{\"key\":" + ToJson(key) + ",\"value\":" + ToJson(value);
+  if (!counted_) return open + "}\n";
+  return records_ == 1 ? open + "," + ToJson(kBeginField) + ":" + ToJson(kBeginValue)
+                       : "}\n" + open;
+}
+
+std::string RecordWriter::End(bool whole) const {
+  if (!counted_) return "";
+  const std::string count = std::to_string(records_);
+  if (format_ == RecordFormat::kTab)
+    return whole ? std::string(kBeforeCount).append(count).append(kAfterCount) + '\n' : "";
+  if (records_ == 0) return "";
+  return whole ? "," + ToJson(kCountField) + ":" + count + "}\n" : "}\n";
+}
+
+}  // namespace flotilla::client::cli

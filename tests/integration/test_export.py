@@ -1,0 +1,53 @@
+"""An export is whole, or says that it is not and leaves the older one alone."""
+
+import pytest
+
+from shell import Shell
+
+FILL = "seq 1000 | sed 's/.*/k&,v&/' | flotilla import"
+UNREACHABLE = "flotilla --endpoints 127.0.0.1:1 --timeout 200ms"
+
+
+@pytest.mark.parametrize("command, code", [
+    (f"{UNREACHABLE} export backup", 4),
+    ("trap '' XFSZ; ulimit -f 8; flotilla export backup", 1),  # as on a full disk
+    ("ulimit -c 0 -f 8; flotilla export backup; exit $?", 153),  # killed while it writes
+])
+def test_a_failed_export_keeps_the_older_file(shell: Shell, command: str, code: int) -> None:
+    shell.run(f"{FILL} && echo yesterday >backup")
+    shell.run(command, code)
+    assert shell.run("ls; cat backup").stdout == "backup\nyesterday\n"
+
+
+def test_standard_output_is_said_to_be_incomplete(shell: Shell) -> None:
+    assert "not whole" in shell.run(f"{UNREACHABLE} export >backup", code=4).stderr
+    assert "not whole" in shell.run(f"{FILL}; flotilla export >/dev/full", code=1).stderr
+
+
+def test_links_modes_and_descriptors_stay_what_they_are(shell: Shell) -> None:
+    shell.run(f"{FILL} && install -m 600 /dev/null real && ln -s real link && flotilla export link")
+    assert shell.run("readlink link; stat -c %a real; wc -l <real").stdout == "real\n600\n1000\n"
+    shell.run("flotilla export /dev/stdout | cmp - real")
+    shell.run("touch out; ln out same; flotilla export /dev/stdout >out; cmp same real")
+
+
+def test_a_writable_file_in_a_closed_folder_is_filled(shell: Shell) -> None:
+    shell.run(f"{FILL} && mkdir closed && touch closed/backup && chmod 555 closed")
+    shell.run("[ $UID != 0 ] || plainly='setpriv --bounding-set=-dac_override --inh-caps=-all'; "
+              "$plainly flotilla export closed/backup && flotilla export | cmp - closed/backup")
+
+
+@pytest.mark.parametrize("options", ["", "--format tab --count"])
+def test_import_checks_the_count(shell: Shell, options: str) -> None:
+    shell.run(f"{FILL} && flotilla export backup {options} && flotilla del --all")
+    for damage in "head -n 500", "head -c -3", "sed 7d":
+        refused = shell.run(f"{damage} backup >part; flotilla import part", code=2)
+        assert "not whole" in refused.stderr
+        shell.run("cat part | flotilla import --whole", code=2)
+    shell.run("flotilla import --whole </dev/null", code=2)
+    assert shell.records() == {}
+
+    assert "999 of 1000" in shell.run("cat part | flotilla import").stderr
+    shell.run("flotilla import --partial part")
+    shell.run("cat backup backup | flotilla import --whole --skip 5")
+    assert len(shell.records()) == 1000
