@@ -9,11 +9,13 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "base/status_macros.h"
 #include "server/config/configuration.h"
+#include "yaml-cpp/eventhandler.h"
 #include "yaml-cpp/yaml.h"
 
 namespace flotilla::server {
@@ -60,19 +62,75 @@ absl::Status RefuseDuplicates(const std::vector<Assignment>& assignments) {
   return absl::OkStatus();
 }
 
+// yaml-cpp decodes UTF-16 itself, but takes the line ends of old Macs for text.
+std::string WithLineFeeds(const std::string& text) {
+  if (text.find('\0') != std::string::npos) return text;
+  return absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}});
+}
+
+struct IgnoredEvents final : YAML::EventHandler {
+  using Mark = const YAML::Mark&;
+  using Text = const std::string&;
+  void OnDocumentStart(Mark) override {}
+  void OnDocumentEnd() override {}
+  void OnNull(Mark, YAML::anchor_t) override {}
+  void OnAlias(Mark, YAML::anchor_t) override {}
+  void OnScalar(Mark, Text, YAML::anchor_t, Text) override {}
+  void OnSequenceStart(Mark, Text, YAML::anchor_t, YAML::EmitterStyle::value) override {}
+  void OnSequenceEnd() override {}
+  void OnMapStart(Mark, Text, YAML::anchor_t, YAML::EmitterStyle::value) override {}
+  void OnMapEnd() override {}
+};
+
+// YAML::LoadAll finds empty documents for ever at a stray comma, so this looks first.
+bool DocumentsEnd(const std::string& text) {
+  constexpr int kDocumentsMax = 1000;
+  std::istringstream in(text);
+  YAML::Parser parser(in);
+  IgnoredEvents sink;
+  for (int documents = 0; documents < kDocumentsMax; ++documents) {
+    if (!parser.HandleNextDocument(sink)) return true;
+  }
+  return false;
+}
+
+bool ReadsBackUnquoted(const std::string& value) {
+  if (value.empty() || value.find_first_of("[]{}#&*!|>'\"%@`\r\n") != std::string::npos)
+    return false;
+  const auto read = ReadConfigText(absl::StrCat("name: ", value, "  # origin\n"), "");
+  return read.ok() && read->size() == 1 && read->front().value == value;
+}
+
 }  // namespace
+
+std::string ToYaml(const std::string& value) {
+  if (ReadsBackUnquoted(value)) return value;
+  // The library's emitter would replace the bytes of a path that are other than UTF-8.
+  std::string text = "\"";
+  for (const char c : value) {
+    if (c == '"' || c == '\\') text += '\\';
+    text += absl::ascii_iscntrl(c) ? absl::StrCat("\\x", absl::Hex(c, absl::kZeroPad2))
+                                   : std::string(1, c);
+  }
+  return text + '"';
+}
 
 absl::StatusOr<std::vector<Assignment>> ReadConfigText(const std::string& text,
                                                        const std::string& file_name) {
   std::vector<Assignment> assignments;
   try {
-    const YAML::Node root = YAML::Load(text);
-    if (root.IsNull()) return assignments;
-    if (!root.IsMap()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("file ", file_name, ": settings are written `name: value`, one a line"));
+    const std::string lines = WithLineFeeds(text);
+    if (!DocumentsEnd(lines))
+      return absl::InvalidArgumentError(absl::StrCat("file ", file_name, ": it has a stray comma"));
+    // A new document begins at "---", and where an indented start ends.
+    for (const YAML::Node& root : YAML::LoadAll(lines)) {
+      if (root.IsNull()) continue;
+      if (!root.IsMap()) {
+        return absl::InvalidArgumentError(
+            absl::StrCat("file ", file_name, ": settings are written `name: value`, one a line"));
+      }
+      FLOTILLA_RETURN_IF_ERROR(Flatten(root, "", file_name, &assignments));
     }
-    FLOTILLA_RETURN_IF_ERROR(Flatten(root, "", file_name, &assignments));
     FLOTILLA_RETURN_IF_ERROR(RefuseDuplicates(assignments));
   } catch (const YAML::Exception& error) {
     return absl::InvalidArgumentError(absl::StrCat(Place(file_name, error.mark), ": ", error.msg));

@@ -57,12 +57,6 @@ absl::Status CheckConsent(const Configuration& configuration, bool may_lose_data
       " on the command line to accept that"));
 }
 
-// So that the printed configuration reads back as YAML.
-std::string Quoted(const std::string& value) {
-  const bool plain = !value.empty() && value.find_first_of("[]{}#&*!|>'\"%@`") == std::string::npos;
-  return plain ? value : absl::StrCat("\"", value, "\"");
-}
-
 }  // namespace
 
 absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arguments) {
@@ -170,7 +164,7 @@ std::string PrintConfiguration(const Configuration& configuration) {
     const auto origin = configuration.origins.find(setting.name);
     const std::string value = setting.format(configuration.options);
     // An empty setting is printed as a comment, because the parser rejects empty values.
-    absl::StrAppend(&text, value.empty() ? "# " : "", AbslView(setting.name), ": ", Quoted(value),
+    absl::StrAppend(&text, value.empty() ? "# " : "", AbslView(setting.name), ": ", ToYaml(value),
                     "  # ", origin == configuration.origins.end() ? "default" : origin->second,
                     "\n");
   }

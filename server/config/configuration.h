@@ -47,6 +47,8 @@ absl::StatusOr<std::vector<Assignment>> ReadEnvironment(const std::vector<std::s
 absl::StatusOr<std::vector<Assignment>> ReadConfigText(const std::string& text,
                                                        const std::string& file_name);
 absl::StatusOr<std::vector<Assignment>> ReadConfigFile(const std::string& file_name);
+// Returns a scalar that reads back as `value`.
+std::string ToYaml(const std::string& value);
 
 // Applies in order: later ones win.
 absl::StatusOr<Configuration> Merge(const std::vector<Assignment>& assignments);

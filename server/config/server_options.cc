@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
+#include "base/utf8.h"
 #include "sharding/slot.h"
 #include "storage/wal/log_format.h"
 
@@ -83,6 +84,9 @@ absl::Status ValidateCluster(const ServerOptions& options) {
   if (options.replicas < 1 || options.replicas > kMaxReplicas) {
     return absl::InvalidArgumentError(
         absl::StrCat("replicas is ", options.replicas, "; it must be from 1 to ", kMaxReplicas));
+  }
+  if (!IsUtf8(options.zone)) {
+    return absl::InvalidArgumentError("zone is not UTF-8; save the settings in that encoding");
   }
   if (options.weight > kMaxWeight) {
     return absl::InvalidArgumentError(

@@ -5,9 +5,11 @@
 #include <limits>
 #include <string>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/address_text.h"
 #include "base/status_macros.h"
 
 namespace flotilla::server {
@@ -15,7 +17,7 @@ namespace {
 
 absl::Status Wrong(std::string_view text, std::string_view wanted) {
   return absl::InvalidArgumentError(
-      absl::StrCat("\"", AbslView(text), "\" is not ", AbslView(wanted)));
+      absl::StrCat("\"", absl::Utf8SafeCEscape(AbslView(text)), "\" is not ", AbslView(wanted)));
 }
 
 template <typename Number>
@@ -106,11 +108,13 @@ absl::Status ParseValue(std::string_view text, ByteSize* value) {
 absl::Status ParseValue(std::string_view text, Duration* value) {
   int64_t nanos = 0;
   if (!ParseQuantity(text, kTimeUnits, &nanos)) return Wrong(text, "a time, like 250ms or 10s");
-  *value = Duration(nanos);
+  // A finer value could not be printed. 1.001s, for one, comes out a nanosecond short.
+  *value = std::chrono::round<std::chrono::microseconds>(Duration(nanos));
   return absl::OkStatus();
 }
 
 absl::Status ParseValue(std::string_view text, Address* value) {
+  text = WithoutPlainScheme(text);
   const size_t colon = text.rfind(':');
   if (colon == std::string_view::npos || colon == 0 ||
       !ParseNumber(text.substr(colon + 1), &value->port)) {

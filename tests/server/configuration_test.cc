@@ -82,6 +82,39 @@ TEST(Configuration, PrintsWhatItReadsBack) {
   }
 }
 
+TEST(Configuration, PrintsAnyTextSoThatItReadsBack) {
+  for (const std::string zone : {"a: b", "null", "~", "a:", "- a", " a ", "a #b", "\"a\"",
+                                 "#C:\\temp", ",a", "?", "a\nb", "a\r", "\x04", "Zürich", "---"}) {
+    const auto second = FromFile(PrintConfiguration(*FromFlags({"--zone=" + zone})));
+    ASSERT_TRUE(second.ok()) << zone << second.status();
+    EXPECT_EQ(second->options.zone, zone);
+  }
+}
+
+TEST(Configuration, PrintsAFractionOfASecondSoThatItReadsBack) {
+  EXPECT_THAT(PrintConfiguration(*FromFlags({"--slow-request=1.001s"})),
+              HasSubstr("slow-request: 1001ms "));
+}
+
+TEST(Configuration, ReadsAFileAsEditorsSaveIt) {
+  std::string utf16 = "\xff\xfe";
+  for (const char c : std::string("weight: 2\r\nzone: a\r\n")) utf16 += {c, '\0'};
+  for (const std::string& text : std::vector<std::string>{
+           utf16, "\xef\xbb\xbfzone: a", "# ours\rweight: 2\rzone: a\r", "  weight: 2\nzone: a\n",
+           "%YAML 1.2\n---\nzone: a\n", "---\nweight: 2\n---\nzone: a\n"}) {
+    const auto read = FromFile(text);
+    ASSERT_TRUE(read.ok()) << text << read.status();
+    EXPECT_EQ(read->options.zone, "a") << text;
+  }
+  EXPECT_THAT(MessageOf(FromFlags({"--zone=Z\xfcrich"}).status()), HasSubstr("UTF-8"));
+  EXPECT_THAT(MessageOf(FromFile("{zone: a},").status()), HasSubstr("stray comma"));
+}
+
+TEST(Configuration, TakesAddressesAsUrls) {
+  EXPECT_EQ(FormatValue(FromFlags({"--join=http://a:1/,b:2"})->options.join), "a:1,b:2");
+  EXPECT_FALSE(FromFlags({"--join=https://a:1"}).ok());
+}
+
 TEST(Configuration, PrintsNothingThatCannotBeReadBackForAClusterOfOne) {
   const auto first = FromFlags({});
   ASSERT_TRUE(first.ok()) << first.status();
