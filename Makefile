@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-asan test-tsan lint format sim mutants up down \
            compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
-           bench bench-full bench-shards clean
+           bench bench-full bench-shards package clean
 .PHONY: help $(targets)
 
 help:
@@ -14,6 +14,7 @@ help:
 	@echo
 	@echo 'make setup         install the packages that everything needs (Debian 12)'
 	@echo 'make build         build the release binaries into build/release'
+	@echo 'make package       build Debian packages into out/packages, and try them (TRY=0: not)'
 	@echo 'make test-asan     the tests under AddressSanitizer and UndefinedBehaviorSanitizer'
 	@echo 'make test-tsan     the tests under ThreadSanitizer'
 	@echo 'make lint          clang-tidy and clang-format on all files'
