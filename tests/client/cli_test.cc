@@ -44,7 +44,7 @@ Writing:
   txn                           If all conditions hold do some writes, else others
 
 Many at once:
-  import                        Put records from JSON lines or tab-separated lines
+  import                        Put records from CSV, TSV or JSON
   export                        Write a range as lines that import reads
 
 Looking after a cluster:
