@@ -26,6 +26,7 @@ flotilla_library(base
     clock.h
     coding.h
     crc32c.h
+    decimal.h
     disk.h
     executor.h
     ids.h

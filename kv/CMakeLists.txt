@@ -6,35 +6,53 @@ flotilla_library(kv
     data_operations.cc
     directory.cc
     directory_operations.cc
-    pending_rows.cc
-    read.cc
+    key_rows.cc
     limits_codec.cc
     operation_record.cc
+    pending_rows.cc
+    read.cc
     read_codec.cc
+    redis_calls.cc
     replica_rows.cc
     result.cc
     rows.cc
     sessions.cc
     state_machine.cc
     validation.cc
+    redis/arguments.cc
+    redis/call.cc
+    redis/commands.cc
+    redis/hash_commands.cc
+    redis/key_commands.cc
+    redis/reply.cc
+    redis/string_commands.cc
   HEADERS
     applied_state.h
     arc_codec.h
     command.h
+    command_scope.h
     data_operations.h
-    decimal.h
     directory.h
     entry_budget.h
+    expiry.h
     formats.h
+    key_rows.h
     limits.h
     limits_codec.h
     operation_record.h
     pending_rows.h
     read.h
+    redis_calls.h
     result.h
     rows.h
     sessions.h
     state_machine.h
+    redis/arguments.h
+    redis/call.h
+    redis/commands.h
+    redis/lifetimes.h
+    redis/reply.h
+    redis/store.h
   DEPS
     absl::flat_hash_map
     absl::flat_hash_set

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "base/clock.h"
 #include "base/ids.h"
+#include "kv/expiry.h"
 #include "kv/limits.h"
 #include "raft/types.h"
 #include "sharding/shard_descriptor.h"
@@ -43,6 +44,7 @@ struct AppliedState {
   // clock is an hour ahead, or the first write after an outage, would end every session at once.
   Duration session_time{0};
   uint64_t revision = 0;  // the newest version given out; only grows
+  Upkeep upkeep;
 
   raft::Configuration configuration;  // as of index
   LogIndex configuration_index;

@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::string_view kTokenName = "session token";
 constexpr std::string_view kPayloadName = "entry payload";
+constexpr uint8_t kPayloadWithElapsed = 2;
 
 const std::string& KeyOf(const SimpleOperation& operation) {
   return std::visit([](const auto& simple) -> const std::string& { return simple.key; }, operation);
@@ -36,6 +37,8 @@ struct FirstKey {
   const std::string* operator()(const SplitShard&) const { return nullptr; }
   const std::string* operator()(const CallOffSplit&) const { return nullptr; }
   const std::string* operator()(const SweepShard&) const { return nullptr; }
+  const std::string* operator()(const Reap&) const { return nullptr; }
+  const std::string* operator()(const redis::Call& call) const { return call.FirstKey(); }
 };
 
 }  // namespace
@@ -72,12 +75,19 @@ absl::StatusOr<SessionToken> DecodeSessionToken(std::string_view bytes) {
   return token;
 }
 
-std::string EncodeEntryPayload(WallTime log_time, const std::vector<std::string_view>& commands) {
-  size_t size = 24;
+std::string EncodeEntryPayload(WallTime log_time, const std::vector<std::string_view>& commands,
+                               Elapsed elapsed) {
+  size_t size = 40;
   for (const std::string_view command : commands) size += command.size() + 5;
   std::string out;
   out.reserve(size);
-  PutFormat(out, Format::kEntryPayload);
+  if (elapsed.measured_ms == 0 && elapsed.outage_ms_max == 0) {
+    PutFormat(out, Format::kEntryPayload);
+  } else {
+    PutFormatHeader(out, static_cast<uint8_t>(Format::kEntryPayload), kPayloadWithElapsed);
+    PutVarint(out, elapsed.measured_ms);
+    PutVarint(out, elapsed.outage_ms_max);
+  }
   PutFixed64(out, static_cast<uint64_t>(log_time.time_since_epoch().count()));
   PutVarint(out, commands.size());
   for (const std::string_view command : commands) PutString(out, command);
@@ -86,8 +96,12 @@ std::string EncodeEntryPayload(WallTime log_time, const std::vector<std::string_
 
 absl::StatusOr<EntryPayload> DecodeEntryPayload(std::string_view bytes) {
   Decoder in(bytes);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kEntryPayload, kPayloadName));
+  FormatHeader header;
+  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kEntryPayload),
+                                            kPayloadWithElapsed, kPayloadName, &header));
   EntryPayload payload;
+  if (header.version == kPayloadWithElapsed)
+    payload.elapsed = {.measured_ms = in.Varint(), .outage_ms_max = in.Varint()};
   payload.log_time = WallTime(Duration(static_cast<int64_t>(in.Fixed64())));
   const uint64_t count = in.Varint();
   // Every command takes a byte at least, so a damaged count cannot make us reserve more.

@@ -16,7 +16,9 @@
 #include "absl/status/statusor.h"
 #include "base/clock.h"
 #include "base/ids.h"
+#include "kv/expiry.h"
 #include "kv/limits.h"
+#include "kv/redis/call.h"
 #include "sharding/slot.h"
 
 namespace flotilla::kv {
@@ -51,6 +53,7 @@ struct WriteIdentity {
 struct Put {
   std::string key;
   std::string value;
+  uint64_t ttl_ms = 0;  // 0: the key stays, whatever deadline it had
 };
 struct Delete {
   std::string key;
@@ -66,6 +69,7 @@ struct Condition {
 struct CompareAndSwap {
   Condition condition;
   std::string value;
+  uint64_t ttl_ms = 0;  // as in Put
 };
 // Decimal signed 64-bit in text, as Redis INCR; a missing key counts as 0.
 struct Increment {
@@ -105,7 +109,7 @@ struct CloseSession {};
 // Keeps it alive and carries acknowledged_below.
 struct KeepAlive {};
 
-// The last three are the shard's own: its leader proposes them, no client can.
+// The last four are the shard's own: its leader proposes them, no client can.
 
 // Cuts the shard's arc in two. Both halves contain everything in the log up to the end of this
 // entry; from then on the slots from `at` on are the child's. Both take the next version. Has no
@@ -126,10 +130,14 @@ struct CallOffSplit {
 struct SweepShard {
   uint32_t rows = 2'000;
 };
+// Deletes a page of expired keys and of dropped fields. Its entry also moves the shard's clock.
+struct Reap {
+  uint32_t rows = 0;
+};
 
-using Operation =
-    std::variant<Put, Delete, CompareAndSwap, Increment, Append, DeleteRange, Batch, Txn,
-                 OpenSession, CloseSession, KeepAlive, SplitShard, CallOffSplit, SweepShard>;
+using Operation = std::variant<Put, Delete, CompareAndSwap, Increment, Append, DeleteRange, Batch,
+                               Txn, OpenSession, CloseSession, KeepAlive, SplitShard, CallOffSplit,
+                               SweepShard, Reap, redis::Call>;
 
 struct Command {
   uint32_t keyspace = 0;  // 0 is the default, nothing else exists yet
@@ -149,17 +157,20 @@ std::optional<sharding::Slot> SlotOf(const Command& command);
 
 std::string EncodeCommand(const Command& command);
 absl::StatusOr<Command> DecodeCommand(std::string_view bytes);
-// Reads only the head of an encoded command. Returns nullopt unless it is a Put.
+// Reads only the head of an encoded command. Returns nullopt unless it is a Put without a time to
+// live.
 std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes);
 
 // The payload of an EntryKind::kCommand.
 //
 // `log_time` is stamped by the leader; apply takes the maximum with the shard's, so that time in
 // the log never goes back whatever the wall clocks do.
-std::string EncodeEntryPayload(WallTime log_time, const std::vector<std::string_view>& commands);
+std::string EncodeEntryPayload(WallTime log_time, const std::vector<std::string_view>& commands,
+                               Elapsed elapsed = {});
 struct EntryPayload {
   WallTime log_time;
   std::vector<std::string_view> commands;  // views into the payload
+  Elapsed elapsed;
 };
 absl::StatusOr<EntryPayload> DecodeEntryPayload(std::string_view bytes);
 bool HoldsOnlyPuts(std::string_view payload);

@@ -30,6 +30,10 @@ enum class OperationKind : uint8_t {
   kSweepShard = 13,  // of SweepShard::rows as they are unless told otherwise; no longer written
   kSweepRows = 14,
   kCallOffSplit = 15,
+  kExpiringPut = 16,
+  kExpiringSwap = 17,
+  kReap = 18,
+  kRedisCall = 19,
 };
 
 enum class IdentityKind : uint8_t { kNone = 0, kSession = 1 };
@@ -40,18 +44,20 @@ struct OperationEncoder {
   void Kind(OperationKind kind) const { PutFixed8(out, static_cast<uint8_t>(kind)); }
 
   void operator()(const Put& put) const {
-    Kind(OperationKind::kPut);
+    Kind(put.ttl_ms == 0 ? OperationKind::kPut : OperationKind::kExpiringPut);
     PutString(out, put.key);
     PutString(out, put.value);
+    if (put.ttl_ms != 0) PutVarint(out, put.ttl_ms);
   }
   void operator()(const Delete& del) const {
     Kind(OperationKind::kDelete);
     PutString(out, del.key);
   }
   void operator()(const CompareAndSwap& cas) const {
-    Kind(OperationKind::kCompareAndSwap);
+    Kind(cas.ttl_ms == 0 ? OperationKind::kCompareAndSwap : OperationKind::kExpiringSwap);
     PutCondition(cas.condition);
     PutString(out, cas.value);
+    if (cas.ttl_ms != 0) PutVarint(out, cas.ttl_ms);
   }
   void operator()(const Increment& increment) const {
     Kind(OperationKind::kIncrement);
@@ -97,6 +103,14 @@ struct OperationEncoder {
   void operator()(const SweepShard& sweep) const {
     Kind(OperationKind::kSweepRows);
     PutVarint(out, sweep.rows);
+  }
+  void operator()(const Reap& reap) const {
+    Kind(OperationKind::kReap);
+    PutVarint(out, reap.rows);
+  }
+  void operator()(const redis::Call& call) const {
+    Kind(OperationKind::kRedisCall);
+    redis::PutCall(out, call);
   }
 
   void PutCondition(const Condition& condition) const {
@@ -150,6 +164,8 @@ SimpleOperation TakeSimple(Decoder& in) {
   switch (static_cast<OperationKind>(in.Fixed8())) {
     case OperationKind::kPut:
       return Put{.key = TakeString(in), .value = TakeString(in)};
+    case OperationKind::kExpiringPut:
+      return Put{.key = TakeString(in), .value = TakeString(in), .ttl_ms = in.Varint()};
     case OperationKind::kDelete:
       return Delete{.key = TakeString(in)};
     case OperationKind::kIncrement:
@@ -182,6 +198,8 @@ Operation TakeOperation(Decoder& in) {
   switch (static_cast<OperationKind>(in.Fixed8())) {
     case OperationKind::kPut:
       return Put{.key = TakeString(in), .value = TakeString(in)};
+    case OperationKind::kExpiringPut:
+      return Put{.key = TakeString(in), .value = TakeString(in), .ttl_ms = in.Varint()};
     case OperationKind::kDelete:
       return Delete{.key = TakeString(in)};
     case OperationKind::kCompareAndSwap:
@@ -213,6 +231,13 @@ Operation TakeOperation(Decoder& in) {
       return CallOffSplit{.shard_version = in.Varint()};
     case OperationKind::kSweepShard:
       return SweepShard{};
+    case OperationKind::kExpiringSwap:
+      return CompareAndSwap{
+          .condition = TakeCondition(in), .value = TakeString(in), .ttl_ms = in.Varint()};
+    case OperationKind::kReap:
+      return Reap{.rows = TakeUint32(in)};
+    case OperationKind::kRedisCall:
+      return redis::TakeCall(in);
     case OperationKind::kSweepRows:
       return SweepShard{.rows = TakeUint32(in)};
     default:
@@ -256,7 +281,7 @@ std::string EncodeCommand(const Command& command) {
   }
   PutFormat(out, Format::kCommand);
   PutVarint(out, command.keyspace);
-  PutVarint(out, 0);  // set aside for time to live
+  PutVarint(out, 0);  // reserved
   PutIdentity(out, command.identity);
   std::visit(OperationEncoder{out}, command.operation);
   return out;
@@ -267,9 +292,9 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kCommand, kName));
   Command command;
   command.keyspace = TakeUint32(in);
-  const uint64_t time_to_live = in.Varint();
-  if (in.ok() && time_to_live != 0) {
-    return absl::UnimplementedError("command has a time to live; this build knows none");
+  const uint64_t reserved = in.Varint();
+  if (in.ok() && reserved != 0) {
+    return absl::UnimplementedError("command uses a field that this build does not know");
   }
   command.identity = TakeIdentity(in);
   command.operation = TakeOperation(in);
@@ -281,7 +306,7 @@ std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
   Decoder in(bytes);
   if (!ReadFormat(in, Format::kCommand, kName).ok()) return std::nullopt;
   in.Varint();  // the keyspace
-  in.Varint();  // the time to live
+  in.Varint();  // reserved
   const WriteIdentity identity = TakeIdentity(in);
   const bool is_put = static_cast<OperationKind>(in.Fixed8()) == OperationKind::kPut;
   return is_put && in.ok() ? std::optional(identity) : std::nullopt;

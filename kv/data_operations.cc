@@ -3,8 +3,8 @@
 #include <utility>
 #include <variant>
 
+#include "base/decimal.h"
 #include "base/status_macros.h"
-#include "kv/decimal.h"
 #include "kv/rows.h"
 
 namespace flotilla::kv {
@@ -24,34 +24,39 @@ CommandResult Failure(ResultCode code) { return {.code = code}; }
 absl::StatusOr<std::optional<DataOperations::Found>> DataOperations::Find(
     std::string_view key) const {
   FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::string> bytes,
-                            rows_.Get(DataRowKey(keyspace_, key)));
+                            scope_.rows.Get(DataRowKey(scope_.keyspace, key)));
   if (!bytes.has_value()) return std::nullopt;
   FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
+  if (row.expiry.HasPassed(scope_.upkeep.clock_ms)) return std::nullopt;
   return Found{.version = row.version,
                .created_version = row.created_version,
-               .value = std::string(row.value)};
+               .value = std::string(row.is_hash ? "" : row.value),
+               .expiry = row.expiry,
+               .is_hash = row.is_hash};
 }
 
 absl::StatusOr<std::optional<DataOperations::Found>> DataOperations::FindAndPay(
     std::string_view key) const {
   absl::StatusOr<std::optional<Found>> found = Find(key);
-  if (found.ok() && found->has_value()) budget_.Spend((*found)->value.size());
+  if (found.ok() && found->has_value()) scope_.budget.Spend((*found)->value.size());
   return found;
 }
 
-CommandResult DataOperations::Write(std::string_view key, std::string_view value,
-                                    const std::optional<Found>& before) {
-  const uint64_t version = ++revision_;
-  rows_.Put(DataRowKey(keyspace_, key),
-            EncodeDataRow({.version = version,
-                           .created_version = before ? before->created_version : version,
-                           .value = value}));
-  return {.version = version};
+absl::StatusOr<CommandResult> DataOperations::Write(std::string_view key, std::string_view value,
+                                                    const std::optional<Found>& before,
+                                                    Expiry expiry) {
+  const uint64_t version = ++scope_.revision;
+  const DataRow row{.version = version,
+                    .created_version = before ? before->created_version : version,
+                    .value = value,
+                    .expiry = expiry};
+  FLOTILLA_RETURN_IF_ERROR(keys_.Put(DataRowKey(scope_.keyspace, key), row));
+  return CommandResult{.version = version};
 }
 
-// Replaces the row without a look at it: a read would cost more than all the rest of a put.
+// Takes nothing from the old row, because a read would cost more than all the rest of a put.
 absl::StatusOr<CommandResult> DataOperations::operator()(const Put& put) {
-  return Write(put.key, put.value, std::nullopt);
+  return Write(put.key, put.value, std::nullopt, scope_.ExpiryAfter(put.ttl_ms));
 }
 
 // Free of charge: nothing of the row is kept, and it is found once. Only a batch can take that
@@ -60,8 +65,8 @@ absl::StatusOr<CommandResult> DataOperations::operator()(const Delete& del) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Found> before, Find(del.key));
   if (!before.has_value()) return Failure(ResultCode::kNotFound);
   deleted_bytes_ += before->value.size();
-  rows_.Delete(DataRowKey(keyspace_, del.key));
-  return CommandResult{.version = ++revision_};
+  FLOTILLA_RETURN_IF_ERROR(keys_.Delete(DataRowKey(scope_.keyspace, del.key)));
+  return CommandResult{.version = ++scope_.revision};
 }
 
 absl::StatusOr<CommandResult> DataOperations::operator()(const Increment& increment) {
@@ -71,20 +76,22 @@ absl::StatusOr<CommandResult> DataOperations::operator()(const Increment& increm
   const std::optional<int64_t> sum = AddExactly(*number, increment.delta);
   if (!sum.has_value()) return Failure(ResultCode::kOverflow);
   std::string text = std::to_string(*sum);
-  CommandResult result = Write(increment.key, text, before);
+  const Expiry expiry = before ? before->expiry : Expiry();
+  FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, Write(increment.key, text, before, expiry));
   result.value = std::move(text);
   return result;
 }
 
 absl::StatusOr<CommandResult> DataOperations::operator()(const Append& append) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Found> before, FindAndPay(append.key));
-  if (!before.has_value()) return Write(append.key, append.value, before);
-  if (before->value.size() + append.value.size() > limits_.max_value_bytes) {
+  if (!before.has_value()) return Write(append.key, append.value, before, Expiry());
+  if (before->is_hash) return Failure(ResultCode::kWrongType);
+  if (before->value.size() + append.value.size() > scope_.limits.max_value_bytes) {
     return Failure(ResultCode::kTooLarge);
   }
   lengthened_bytes_ += before->value.size();
   if (lengthened_bytes_ > EntryBudget::kMaxLengthenedBytes) return Failure(ResultCode::kTooLarge);
-  return Write(append.key, before->value + append.value, before);
+  return Write(append.key, before->value + append.value, before, before->expiry);
 }
 
 namespace {
@@ -99,7 +106,7 @@ bool Matches(const Condition& condition, const std::optional<Row>& row) {
     case Condition::Kind::kVersion:
       return condition.version == (row.has_value() ? row->version : 0);
     case Condition::Kind::kValue:
-      return row.has_value() && row->value == condition.value;
+      return row.has_value() && !row->is_hash && row->value == condition.value;
   }
   return false;
 }
@@ -108,7 +115,9 @@ bool Matches(const Condition& condition, const std::optional<Row>& row) {
 
 absl::StatusOr<CommandResult> DataOperations::operator()(const CompareAndSwap& cas) {
   FLOTILLA_ASSIGN_OR_RETURN(std::optional<Found> before, FindAndPay(cas.condition.key));
-  if (Matches(cas.condition, before)) return Write(cas.condition.key, cas.value, before);
+  if (Matches(cas.condition, before)) {
+    return Write(cas.condition.key, cas.value, before, scope_.ExpiryAfter(cas.ttl_ms));
+  }
   CommandResult result = Failure(ResultCode::kCompareFailed);
   if (before.has_value()) {
     result.version = before->version;
@@ -125,15 +134,17 @@ absl::StatusOr<bool> DataOperations::Holds(const Condition& condition) const {
 absl::StatusOr<CommandResult> DataOperations::RunAll(
     const std::vector<SimpleOperation>& operations) {
   storage::WriteBatch batch;
-  PendingRows rows(rows_, batch);
-  uint64_t revision = revision_;
-  DataOperations layer(keyspace_, limits_, rows, revision, budget_);
+  PendingRows rows(scope_.rows, batch);
+  uint64_t revision = scope_.revision;
+  Upkeep upkeep = scope_.upkeep;
+  DataOperations layer({scope_.keyspace, scope_.limits, scope_.engine, rows, revision, upkeep,
+                        scope_.budget, scope_.unix_ms});
   CommandResult all;
-  budget_.SpendOnResults(operations.size());
+  scope_.budget.SpendOnResults(operations.size());
   for (const SimpleOperation& operation : operations) {
     const uint64_t deleted_bytes = layer.deleted_bytes_;
     FLOTILLA_ASSIGN_OR_RETURN(CommandResult one, std::visit(layer, operation));
-    budget_.Spend(layer.deleted_bytes_ - deleted_bytes);
+    scope_.budget.Spend(layer.deleted_bytes_ - deleted_bytes);
     // A delete that finds nothing has done what it was asked for.
     if (one.code != ResultCode::kOk && one.code != ResultCode::kNotFound) {
       CommandResult failure = Failure(one.code);
@@ -142,9 +153,10 @@ absl::StatusOr<CommandResult> DataOperations::RunAll(
     }
     all.nested.push_back(std::move(one));
   }
-  if (revision != revision_) all.version = revision;
-  revision_ = revision;
-  rows_.Append(std::move(batch));
+  if (revision != scope_.revision) all.version = revision;
+  scope_.revision = revision;
+  scope_.upkeep = upkeep;
+  scope_.rows.Append(std::move(batch));
   return all;
 }
 
@@ -164,14 +176,14 @@ absl::StatusOr<CommandResult> DataOperations::operator()(const Txn& txn) {
 }
 
 absl::StatusOr<CommandResult> DataOperations::Run(const DeleteRange& range,
-                                                  const storage::StateReader& engine,
+
                                                   const sharding::Arc& arc) {
   std::vector<std::string> doomed;
   CommandResult result;
   uint32_t rows_read = 0;
   uint64_t bytes_read = 0;
   const std::string end =
-      range.to.empty() ? DataRowsEnd(keyspace_) : DataRowKey(keyspace_, range.to);
+      range.to.empty() ? DataRowsEnd(scope_.keyspace) : DataRowKey(scope_.keyspace, range.to);
   const auto visit = [&](std::string_view row_key, std::string_view value) {
     const std::string_view key = UserKey(row_key);
     if (doomed.size() == range.limit || rows_read == kMaxRowsPerDeletePage ||
@@ -181,16 +193,19 @@ absl::StatusOr<CommandResult> DataOperations::Run(const DeleteRange& range,
     }
     ++rows_read;
     bytes_read += key.size() + value.size();
+    const absl::StatusOr<DataRow> row = DecodeDataRow(value);
+    if (row.ok() && row->expiry.HasPassed(scope_.upkeep.clock_ms)) return true;
     if (arc.Contains(sharding::SlotOf(key))) doomed.emplace_back(row_key);
     return true;
   };
-  FLOTILLA_RETURN_IF_ERROR(rows_.Walk(engine, DataRowKey(keyspace_, range.from), end, visit));
-  budget_.SpendOnDeletePage(bytes_read);
-  for (std::string& row_key : doomed) rows_.Delete(std::move(row_key));
+  FLOTILLA_RETURN_IF_ERROR(
+      scope_.rows.Walk(scope_.engine, DataRowKey(scope_.keyspace, range.from), end, visit));
+  scope_.budget.SpendOnDeletePage(bytes_read);
+  for (std::string& row_key : doomed) FLOTILLA_RETURN_IF_ERROR(keys_.Delete(std::move(row_key)));
   result.deleted = doomed.size();
   result.arc = arc;
-  revision_ += doomed.size();
-  if (!doomed.empty()) result.version = revision_;
+  scope_.revision += doomed.size();
+  if (!doomed.empty()) result.version = scope_.revision;
   return result;
 }
 

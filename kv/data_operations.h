@@ -11,9 +11,8 @@
 
 #include "absl/status/statusor.h"
 #include "kv/command.h"
-#include "kv/entry_budget.h"
-#include "kv/limits.h"
-#include "kv/pending_rows.h"
+#include "kv/command_scope.h"
+#include "kv/key_rows.h"
 #include "kv/result.h"
 #include "sharding/shard_descriptor.h"
 #include "storage/engine.h"
@@ -24,10 +23,8 @@ namespace flotilla::kv {
 // what a client may hear of is a ResultCode. One for a command; cheap.
 class DataOperations {
  public:
-  // `revision` is the newest version given out so far; it goes up as operations succeed.
-  DataOperations(uint32_t keyspace, const Limits& limits, PendingRows& rows, uint64_t& revision,
-                 EntryBudget& budget)
-      : keyspace_(keyspace), limits_(limits), rows_(rows), revision_(revision), budget_(budget) {}
+  explicit DataOperations(const CommandScope& scope)
+      : scope_(scope), keys_(scope.rows, scope.upkeep, scope.budget) {}
 
   absl::StatusOr<CommandResult> operator()(const Put& put);
   absl::StatusOr<CommandResult> operator()(const Delete& del);
@@ -37,16 +34,17 @@ class DataOperations {
   absl::StatusOr<CommandResult> operator()(const Batch& batch);
   absl::StatusOr<CommandResult> operator()(const Txn& txn);
 
-  // Reads `engine`, the state below `rows`, and skips what `arc` does not own.
-  absl::StatusOr<CommandResult> Run(const DeleteRange& range, const storage::StateReader& engine,
-                                    const sharding::Arc& arc);
+  // Skips what `arc` does not own.
+  absl::StatusOr<CommandResult> Run(const DeleteRange& range, const sharding::Arc& arc);
 
  private:
-  // A row that was found.
+  // A row that was found, and has yet to expire.
   struct Found {
     uint64_t version = 0;
     uint64_t created_version = 0;
     std::string value;
+    Expiry expiry;
+    bool is_hash = false;  // its value counts as empty
   };
 
   absl::StatusOr<std::optional<Found>> Find(std::string_view key) const;
@@ -54,16 +52,13 @@ class DataOperations {
   absl::StatusOr<std::optional<Found>> FindAndPay(std::string_view key) const;
   absl::StatusOr<bool> Holds(const Condition& condition) const;
   // Writes the row with a new version. `before` is the row that it replaces.
-  CommandResult Write(std::string_view key, std::string_view value,
-                      const std::optional<Found>& before);
+  absl::StatusOr<CommandResult> Write(std::string_view key, std::string_view value,
+                                      const std::optional<Found>& before, Expiry expiry);
   // All of them, or none and the first failure.
   absl::StatusOr<CommandResult> RunAll(const std::vector<SimpleOperation>& operations);
 
-  const uint32_t keyspace_;
-  const Limits& limits_;
-  PendingRows& rows_;
-  uint64_t& revision_;
-  EntryBudget& budget_;
+  const CommandScope scope_;
+  KeyRows keys_;
   // Of the values that this command found and deleted, or made longer.
   uint64_t deleted_bytes_ = 0;
   uint64_t lengthened_bytes_ = 0;

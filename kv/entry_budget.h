@@ -28,9 +28,15 @@ class EntryBudget {
   void SpendOnReplay(const CommandResult& answer) {
     Spend(answer.value.has_value() ? answer.value->size() : 0);
     SpendOnResults(answer.nested.size());
+    // Only a Redis reply is longer than what a result pays anyway.
+    for (const CommandResult& one : answer.nested) {
+      if (one.value.has_value() && one.value->size() > kBytesPerResult) Spend(one.value->size());
+    }
   }
   // A page of a delete-range walks over the rows that earlier ones of the same entry deleted.
   void SpendOnDeletePage(uint64_t bytes_read) { spent_ += kBytesPerDeletePage + bytes_read; }
+  // A walk over the fields of a hash looks at every row that waits to be written.
+  void SpendOnWalk() { spent_ += kBytesPerWalk; }
 
   bool IsSpent() const { return spent_ >= kMaxBytes; }
   uint64_t spent() const { return spent_; }
@@ -38,6 +44,7 @@ class EntryBudget {
  private:
   static constexpr uint64_t kBytesPerResult = 256;  // what it takes in memory, about
   static constexpr uint64_t kBytesPerDeletePage = 1 << 20;
+  static constexpr uint64_t kBytesPerWalk = 32 << 10;
 
   uint64_t spent_ = 0;
 };

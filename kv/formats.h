@@ -17,6 +17,7 @@ enum class Format : uint8_t {
   kCommand = 'C',
   kEntryPayload = 'E',
   kShardRow = 'G',
+  kHashRow = 'H',
   kReadResult = 'P',
   kReadRequest = 'Q',
   kResult = 'R',

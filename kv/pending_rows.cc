@@ -23,18 +23,23 @@ absl::StatusOr<std::optional<std::string>> PendingRows::Get(const std::string& k
   return batch_.operations()[*at].value;
 }
 
+void PendingRows::ListChanges(const std::string& from, const std::string& to,
+                              Changes& changes) const {
+  IndexNewRows();
+  for (const WriteBatch::Operation& change : batch_.operations()) {
+    if (from <= change.key && change.key < to) changes.push_back(&change);
+  }
+  below_.ListChanges(from, to, changes);
+}
+
 absl::Status PendingRows::Walk(
     const storage::StateReader& engine, const std::string& from, const std::string& to,
     absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) const {
-  IndexNewRows();
-  std::vector<const WriteBatch::Operation*> changes;
-  // Sorted below, and no two have one key: order does not escape.
-  for (const size_t position : index_) {
-    const WriteBatch::Operation& change = batch_.operations()[position];
-    if (from <= change.key && change.key < to) changes.push_back(&change);
-  }
-  std::sort(changes.begin(), changes.end(),
-            [](const auto* a, const auto* b) { return a->key < b->key; });
+  Changes changes;
+  ListChanges(from, to, changes);
+  std::ranges::stable_sort(changes, {}, &WriteBatch::Operation::key);
+  changes.erase(std::ranges::unique(changes, {}, &WriteBatch::Operation::key).begin(),
+                changes.end());
 
   const std::unique_ptr<storage::RowIterator> rows = engine.NewIterator();
   rows->Seek(from);

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
@@ -23,12 +24,17 @@
 
 namespace flotilla::kv {
 
+using Changes = std::vector<const storage::WriteBatch::Operation*>;
+
 // What a command reads rows from.
 class RowSource {
  public:
   virtual ~RowSource() = default;
   // nullopt when there is no such row; kDataLoss.
   virtual absl::StatusOr<std::optional<std::string>> Get(const std::string& key) const = 0;
+  // Adds the unwritten changes of [from, to), the newest layer's first.
+  virtual void ListChanges(const std::string& /*from*/, const std::string& /*to*/,
+                           Changes& /*changes*/) const {}
 };
 
 class EngineRows final : public RowSource {
@@ -50,11 +56,12 @@ class PendingRows final : public RowSource {
   PendingRows& operator=(const PendingRows&) = delete;
 
   absl::StatusOr<std::optional<std::string>> Get(const std::string& key) const override;
+  void ListChanges(const std::string& from, const std::string& to, Changes& changes) const override;
   void Put(std::string key, std::string value) { batch_.Put(std::move(key), std::move(value)); }
   void Delete(std::string key) { batch_.Delete(std::move(key)); }
   void Append(storage::WriteBatch later) { batch_.Append(std::move(later)); }
 
-  // Calls `visit` with the rows of [from, to) in key order, those of `engine` as this layer changes
+  // Calls `visit` with the rows of [from, to) in key order, those of `engine` as the layers change
   // them, until it returns false. It must not write here. `engine` is the state below all layers.
   absl::Status Walk(
       const storage::StateReader& engine, const std::string& from, const std::string& to,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
+#include "kv/redis_calls.h"
 #include "kv/rows.h"
 
 namespace flotilla::kv {
@@ -14,9 +15,11 @@ namespace {
 
 Row ToRow(std::string_view key, const DataRow& row) {
   return {.key = std::string(key),
-          .value = std::string(row.value),
+          .value = std::string(row.is_hash ? "" : row.value),
           .version = row.version,
-          .created_version = row.created_version};
+          .created_version = row.created_version,
+          .expire_unix_ms = row.expiry.unix_ms,
+          .is_hash = row.is_hash};
 }
 
 // Fills in the result of one read.
@@ -55,6 +58,14 @@ class Reader {
     return page.reverse ? ScanDown(page, *rows) : ScanUp(page, *rows);
   }
 
+  absl::Status operator()(const redis::Call& call) {
+    if (!Owns(*call.FirstKey())) return WrongShard();
+    FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> replies,
+                              ReadRedisCall(call, keyspace_, state_, as_of_));
+    for (std::string& reply : replies) result_.rows.emplace_back(Row{.value = std::move(reply)});
+    return absl::OkStatus();
+  }
+
  private:
   bool Owns(std::string_view key) const {
     const sharding::Arc& arc = as_of_.descriptor.arc;
@@ -83,6 +94,7 @@ class Reader {
                               state_.Get(DataRowKey(keyspace_, key)));
     if (!bytes.has_value()) return std::nullopt;
     FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
+    if (row.expiry.HasPassed(as_of_.upkeep.clock_ms)) return std::nullopt;
     return ToRow(key, row);
   }
 
@@ -133,11 +145,12 @@ class Reader {
     ++visited_;
     const std::string_view key = UserKey(rows.key());
     if (!Owns(key) || !IsWanted(page, key)) return absl::OkStatus();
+    FLOTILLA_ASSIGN_OR_RETURN(DataRow row, DecodeDataRow(rows.value()));
+    if (row.expiry.HasPassed(as_of_.upkeep.clock_ms)) return absl::OkStatus();
     if (page.count_only) {
       ++result_.count;
       return absl::OkStatus();
     }
-    FLOTILLA_ASSIGN_OR_RETURN(DataRow row, DecodeDataRow(rows.value()));
     if (page.keys_only) row.value = {};
     bytes_ += key.size() + row.value.size();
     result_.rows.push_back(ToRow(key, row));

@@ -16,6 +16,7 @@
 #include "base/ids.h"
 #include "kv/applied_state.h"
 #include "kv/limits.h"
+#include "kv/redis/call.h"
 #include "sharding/slot.h"
 #include "storage/engine.h"
 
@@ -52,7 +53,7 @@ struct ScanPage {
 inline constexpr uint32_t kMaxRowsVisited = 100'000;
 struct ReadRequest {
   uint32_t keyspace = 0;
-  std::variant<Get, BatchGet, ScanPage> operation;
+  std::variant<Get, BatchGet, ScanPage, redis::Call> operation;
 };
 
 struct Row {
@@ -62,6 +63,8 @@ struct Row {
   // Of the write that made the row: a Put, which does not look at what it replaces, or else the
   // first write after the key was absent. Conditional writes, increments and appends keep it.
   uint64_t created_version = 0;
+  uint64_t expire_unix_ms = 0;  // Expiry::unix_ms; 0: the key stays
+  bool is_hash = false;         // the value is then empty
 
   friend bool operator==(const Row&, const Row&) = default;
 };
@@ -70,6 +73,7 @@ struct ReadResult {
   // kWrongShard: a key's slot is not in the arc of the state that was read.
   bool wrong_shard = false;
   // Get: zero or one. BatchGet: one optional per key, in order. ScanPage: rows in scan order.
+  // redis::Call: one per reply, as its value.
   std::vector<std::optional<Row>> rows;
   uint64_t count = 0;  // ScanPage with count_only
   // ScanPage: where the next page begins, whatever shards own the rest by then; nullopt: the range

@@ -15,7 +15,10 @@ namespace {
 constexpr std::string_view kRequestName = "read request";
 constexpr std::string_view kResultName = "read result";
 
-enum class ReadKind : uint8_t { kGet = 1, kBatchGet = 2, kScanPage = 3 };
+enum class ReadKind : uint8_t { kGet = 1, kBatchGet = 2, kScanPage = 3, kRedisCall = 4 };
+
+enum RowFlag : uint8_t { kPresent = 1 << 0, kExpires = 1 << 1, kIsHash = 1 << 2 };
+constexpr uint8_t kAllRowFlags = kPresent | kExpires | kIsHash;
 
 enum ScanFlag : uint8_t {
   kReverse = 1 << 0,
@@ -63,6 +66,10 @@ struct OperationEncoder {
     PutVarint(out, page.shard_version);
     if (page.slots.has_value()) PutArc(out, *page.slots);
   }
+  void operator()(const redis::Call& call) const {
+    PutFixed8(out, static_cast<uint8_t>(ReadKind::kRedisCall));
+    redis::PutCall(out, call);
+  }
 };
 
 BatchGet TakeBatchGet(Decoder& in) {
@@ -88,22 +95,26 @@ ScanPage TakeScanPage(Decoder& in) {
 }
 
 void PutRow(std::string& out, const std::optional<Row>& row) {
-  PutFixed8(out, row.has_value() ? 1 : 0);
-  if (!row.has_value()) return;
+  if (!row.has_value()) return PutFixed8(out, 0);
+  PutFixed8(out,
+            kPresent | (row->expire_unix_ms != 0 ? kExpires : 0) | (row->is_hash ? kIsHash : 0));
   PutString(out, row->key);
   PutString(out, row->value);
   PutVarint(out, row->version);
   PutVarint(out, row->created_version);
+  if (row->expire_unix_ms != 0) PutVarint(out, row->expire_unix_ms);
 }
 
 std::optional<Row> TakeRow(Decoder& in) {
-  const uint8_t present = in.Fixed8();
-  if (present > 1) in.Fail();
-  if (present != 1) return std::nullopt;
+  const uint8_t flags = in.Fixed8();
+  if (flags == 0) return std::nullopt;
+  if ((flags & kPresent) == 0 || (flags & ~kAllRowFlags) != 0) in.Fail();
   return Row{.key = TakeString(in),
              .value = TakeString(in),
              .version = in.Varint(),
-             .created_version = in.Varint()};
+             .created_version = in.Varint(),
+             .expire_unix_ms = (flags & kExpires) != 0 ? in.Varint() : 0,
+             .is_hash = (flags & kIsHash) != 0};
 }
 
 }  // namespace
@@ -129,6 +140,9 @@ absl::StatusOr<ReadRequest> DecodeReadRequest(std::string_view bytes) {
       break;
     case ReadKind::kScanPage:
       request.operation = TakeScanPage(in);
+      break;
+    case ReadKind::kRedisCall:
+      request.operation = redis::TakeCall(in);
       break;
     default:
       in.Fail();

@@ -18,6 +18,10 @@ constexpr std::string_view kShardName = "shard row";
 // A shard that has nothing to do with splits is written as before there were any.
 constexpr uint8_t kShardRowWithSplits = 2;
 constexpr uint8_t kAppliedRowWithBytes = 2;
+constexpr uint8_t kAppliedRowWithUpkeep = 3;
+constexpr uint64_t Upkeep::*kUpkeepFields[] = {&Upkeep::clock_ms, &Upkeep::first_deadline_ms,
+                                               &Upkeep::owning_keys, &Upkeep::dropped_begin,
+                                               &Upkeep::dropped_end};
 
 bool HasSplits(const AppliedState& state) {
   return !state.origins.empty() || state.last_split.has_value() || state.sweep_from.has_value();
@@ -66,7 +70,8 @@ void TakeSplits(Decoder& in, AppliedState& state) {
 }  // namespace
 
 std::string EncodeAppliedRow(const AppliedState& state) {
-  const uint8_t version = state.owned_bytes_max ? kAppliedRowWithBytes : kFormatVersion;
+  uint8_t version = state.owned_bytes_max ? kAppliedRowWithBytes : kFormatVersion;
+  if (state.upkeep != Upkeep()) version = kAppliedRowWithUpkeep;
   std::string out;
   PutFormatHeader(out, static_cast<uint8_t>(Format::kAppliedRow), version);
   PutVarint(out, state.index.value());
@@ -74,6 +79,10 @@ std::string EncodeAppliedRow(const AppliedState& state) {
   PutVarint(out, static_cast<uint64_t>(state.log_time.time_since_epoch().count()));
   PutVarint(out, static_cast<uint64_t>(state.session_time.count()));
   PutVarint(out, state.revision);
+  if (version == kAppliedRowWithUpkeep) {
+    for (const auto field : kUpkeepFields) PutVarint(out, state.upkeep.*field);
+    PutFixed8(out, state.owned_bytes_max ? 1 : 0);
+  }
   if (state.owned_bytes_max) PutVarint(out, *state.owned_bytes_max);
   return out;
 }
@@ -82,13 +91,18 @@ absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state) {
   Decoder in(row);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kAppliedRow),
-                                            kAppliedRowWithBytes, kAppliedName, &header));
+                                            kAppliedRowWithUpkeep, kAppliedName, &header));
   state->index = LogIndex(in.Varint());
   state->term = Term(in.Varint());
   state->log_time = WallTime(TakeDuration(in));
   state->session_time = TakeDuration(in);
   state->revision = in.Varint();
-  if (header.version >= kAppliedRowWithBytes) state->owned_bytes_max = in.Varint();
+  bool has_bytes = header.version == kAppliedRowWithBytes;
+  if (header.version == kAppliedRowWithUpkeep) {
+    for (const auto field : kUpkeepFields) state->upkeep.*field = in.Varint();
+    has_bytes = in.Bool();
+  }
+  if (has_bytes) state->owned_bytes_max = in.Varint();
   return in.Finish(kAppliedName);
 }
 

@@ -64,7 +64,7 @@ enum class Level { kTop, kNested };
 CommandResult TakeBody(Decoder& in, Level level) {
   CommandResult result;
   const uint8_t code = in.Fixed8();
-  if (code > static_cast<uint8_t>(ResultCode::kShardChanging)) in.Fail();
+  if (code > static_cast<uint8_t>(ResultCode::kWrongType)) in.Fail();
   result.code = static_cast<ResultCode>(code);
   const uint64_t fields = in.Varint();
   // Only operations of a batch nest, and those have no operations of their own.
@@ -126,11 +126,15 @@ std::string_view ToString(ResultCode code) {
       return "session of a parent shard";
     case ResultCode::kShardChanging:
       return "shard changing";
+    case ResultCode::kWrongType:
+      return "wrong type";
   }
   return "unknown";
 }
 
-bool IsRecorded(ResultCode code) { return code <= ResultCode::kTooLarge; }
+bool IsRecorded(ResultCode code) {
+  return code <= ResultCode::kTooLarge || code == ResultCode::kWrongType;
+}
 
 std::string EncodeResult(const CommandResult& result) {
   std::string out;

@@ -35,6 +35,7 @@ enum class ResultCode : uint8_t {
   // ever have been applied here, whatever was tried: another session may take it over.
   kSessionOfParent = 12,
   kShardChanging = 13,  // the shard's members are changing; try again
+  kWrongType = 14,      // an answer: append to a hash
 };
 std::string_view ToString(ResultCode code);
 // Whether a session keeps it for retries.
@@ -47,11 +48,12 @@ struct CommandResult {
   // Present where the operation returns one: increment (the new number), failed compare (what is
   // there).
   std::optional<std::string> value;
-  // Batch, Txn: one per executed operation, in order; empty when one failed.
+  // Batch, Txn: one per executed operation, in order; empty when one failed. redis::Call: one per
+  // reply, as its value.
   std::vector<CommandResult> nested;
   // Batch, Txn: the position of the operation that failed with `code`, which undid all before it.
   std::optional<uint32_t> failed_operation;
-  // Txn: which side ran.
+  // Txn: which side ran. redis::Call: whether the watched keys were unchanged.
   bool conditions_held = false;
   // DeleteRange: how many went, and where to go on (empty: done).
   uint64_t deleted = 0;

@@ -15,6 +15,9 @@ namespace {
 constexpr char kReplicaPrefix = 0x01;
 constexpr char kSessionPrefix = 0x02;
 constexpr char kDataPrefix = 0x10;
+constexpr char kDeadlinePrefix = 0x14;
+constexpr char kFieldPrefix = 0x15;
+constexpr char kDroppedPrefix = 0x16;
 constexpr size_t kDataPrefixBytes = 1 + sizeof(uint32_t);
 
 constexpr std::string_view kDataRowName = "data row";
@@ -62,27 +65,78 @@ std::string EncodeDataRow(const DataRow& row) {
   constexpr size_t kLongestHeader = 3 + 10 + 10 + 1;
   std::string out;
   out.reserve(kLongestHeader + row.value.size());
-  PutFormat(out, Format::kDataRow);
+  PutFormat(out, row.is_hash ? Format::kHashRow : Format::kDataRow);
   PutVarint(out, row.version);
   PutVarint(out, row.version - row.created_version);
-  PutVarint(out, 0);  // set aside for the time of expiry
+  PutVarint(out, row.expiry.deadline_ms);
+  if (row.expiry.is_set()) PutVarint(out, row.expiry.unix_ms);
   out.append(row.value);
   return out;
 }
 
 absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes) {
   Decoder in(bytes);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kDataRow, kDataRowName));
-  DataRow row{.version = in.Varint()};
+  const bool is_hash = bytes.starts_with(static_cast<char>(Format::kHashRow));
+  FLOTILLA_RETURN_IF_ERROR(
+      ReadFormat(in, is_hash ? Format::kHashRow : Format::kDataRow, kDataRowName));
+  DataRow row{.version = in.Varint(), .is_hash = is_hash};
   const uint64_t since_creation = in.Varint();
-  const uint64_t expiry = in.Varint();
+  row.expiry.deadline_ms = in.Varint();
+  if (row.expiry.is_set()) row.expiry.unix_ms = in.Varint();
   if (!in.ok() || since_creation >= row.version) {
     return absl::DataLossError("data row is malformed");
   }
-  if (expiry != 0) return absl::UnimplementedError("data row expires; this build knows no expiry");
   row.created_version = row.version - since_creation;
   row.value = in.rest();
   return row;
+}
+
+std::string DeadlineRowKey(const DeadlineRowId& id) {
+  std::string out(1, kDeadlinePrefix);
+  PutOrdered64(out, id.deadline_ms);
+  out.append(id.data_row_key);
+  return out;
+}
+
+std::string DeadlineRowsEnd() { return std::string(1, kDeadlinePrefix + 1); }
+
+DeadlineRowId DecodeDeadlineRowKey(std::string_view row_key) {
+  Decoder in(row_key.substr(1));
+  return {.deadline_ms = in.Ordered64(), .data_row_key = in.rest()};
+}
+
+std::string EncodeHashHead(const redis::HashHead& head) {
+  std::string out;
+  for (const uint64_t number : {head.id, head.fields, head.bytes, head.added})
+    PutVarint(out, number);
+  return out;
+}
+
+absl::StatusOr<redis::HashHead> DecodeHashHead(std::string_view bytes) {
+  Decoder in(bytes);
+  const redis::HashHead head{
+      .id = in.Varint(), .fields = in.Varint(), .bytes = in.Varint(), .added = in.Varint()};
+  FLOTILLA_RETURN_IF_ERROR(in.Finish("hash row"));
+  return head;
+}
+
+std::string FieldRowKey(const FieldRowId& id) {
+  std::string out(1, kFieldPrefix);
+  PutOrdered64(out, id.hash);
+  PutOrdered64(out, id.checksum);
+  out.append(id.field);
+  return out;
+}
+
+FieldRowId DecodeFieldRowKey(std::string_view row_key) {
+  Decoder in(row_key.substr(1));
+  return {.hash = in.Ordered64(), .checksum = in.Ordered64(), .field = in.rest()};
+}
+
+std::string DroppedRowKey(uint64_t number) {
+  std::string out(1, kDroppedPrefix);
+  PutOrdered64(out, number);
+  return out;
 }
 
 std::string SessionRowsBegin() { return std::string(1, kSessionPrefix); }

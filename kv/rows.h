@@ -6,6 +6,9 @@
 //   0x02 shard index position entry           SessionRow: what one entry did in one session
 //   0x10 keyspace key                         DataRow
 //   0x11, 0x12, 0x13                          kept for locks, leases and the change log
+//   0x14 deadline data-row-key                empty: the index of deadlines
+//   0x15 hash checksum field                  a field of a hash
+//   0x16 number                               where the fields of a dropped hash go on
 //
 // Numbers in keys are big-endian, so that rows are in the order of the numbers, and the rows of a
 // keyspace in the order of the users' keys: a range scan is one iterator.
@@ -23,6 +26,7 @@
 #include "base/ids.h"
 #include "kv/applied_state.h"
 #include "kv/command.h"
+#include "kv/redis/store.h"
 #include "kv/result.h"
 
 namespace flotilla::kv {
@@ -52,9 +56,34 @@ struct DataRow {
   uint64_t version = 0;
   uint64_t created_version = 0;
   std::string_view value;  // into the decoded bytes
+  Expiry expiry;
+  bool is_hash = false;  // the value is then a HashHead
 };
 std::string EncodeDataRow(const DataRow& row);
 absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes);
+
+// --- What keys own. -----------------------------------------------------------------------------
+
+struct DeadlineRowId {
+  uint64_t deadline_ms = 0;
+  std::string_view data_row_key;
+};
+std::string DeadlineRowKey(const DeadlineRowId& id);
+std::string DeadlineRowsEnd();
+DeadlineRowId DecodeDeadlineRowKey(std::string_view row_key);
+
+std::string EncodeHashHead(const redis::HashHead& head);
+absl::StatusOr<redis::HashHead> DecodeHashHead(std::string_view bytes);
+
+// Fields are ordered by the checksum of their names, so that a number can serve as a cursor.
+struct FieldRowId {
+  uint64_t hash = 0;
+  uint64_t checksum = 0;
+  std::string_view field;
+};
+std::string FieldRowKey(const FieldRowId& id);
+FieldRowId DecodeFieldRowKey(std::string_view row_key);
+std::string DroppedRowKey(uint64_t number);
 
 // --- Sessions. ----------------------------------------------------------------------------------
 

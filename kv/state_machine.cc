@@ -13,7 +13,9 @@
 #include "kv/command.h"
 #include "kv/data_operations.h"
 #include "kv/entry_budget.h"
+#include "kv/key_rows.h"
 #include "kv/pending_rows.h"
+#include "kv/redis_calls.h"
 #include "kv/rows.h"
 #include "kv/sessions.h"
 #include "raft/message_codec.h"
@@ -33,6 +35,12 @@ constexpr uint64_t kMaxBytesPerSweep = 1 << 20;
 // One call of Apply ends after this much, of entries and of what they drew from their budgets. How
 // entries are cut into calls does not change what they do.
 constexpr uint64_t kMaxBytesPerApply = 8 << 20;
+
+uint64_t BytesOfFields(std::string_view data_row) {
+  const absl::StatusOr<DataRow> row = DecodeDataRow(data_row);
+  return row.ok() && row->is_hash ? DecodeHashHead(row->value).value_or(redis::HashHead()).bytes
+                                  : 0;
+}
 
 class KvStateMachine final : public StateMachine {
  public:
@@ -65,6 +73,7 @@ class KvStateMachine final : public StateMachine {
   absl::Status ApplyConfiguration(const raft::Entry& entry, Scope scope);
   absl::Status ApplyCommands(const raft::Entry& entry, Scope scope,
                              std::vector<CommandResult>* results);
+  void AdvanceClock(const EntryPayload& payload);
   void AdvanceTime(WallTime stamp);
 
   absl::StatusOr<CommandResult> ApplyCommand(const Command& command, uint32_t position,
@@ -81,6 +90,7 @@ class KvStateMachine final : public StateMachine {
   AppliedState applied_;
   Sessions sessions_;
   EntryBudget budget_;
+  WallTime stamp_;  // of the entry that is being applied
 };
 
 absl::Status KvStateMachine::Apply(const storage::StateReader& state,
@@ -112,6 +122,7 @@ absl::Status KvStateMachine::Apply(const storage::StateReader& state,
 }
 
 bool KvStateMachine::AreBlind(std::span<const raft::Entry> entries) const {
+  if (applied_.upkeep.owning_keys > 0) return false;
   for (const raft::Entry& entry : entries) {
     if (entry.kind != raft::EntryKind::kCommand) return false;
     const absl::StatusOr<EntryPayload> payload = DecodeEntryPayload(View(entry.payload));
@@ -148,6 +159,7 @@ absl::Status KvStateMachine::ApplyConfiguration(const raft::Entry& entry, Scope 
 absl::Status KvStateMachine::ApplyCommands(const raft::Entry& entry, Scope scope,
                                            std::vector<CommandResult>* results) {
   FLOTILLA_ASSIGN_OR_RETURN(const EntryPayload payload, DecodeEntryPayload(View(entry.payload)));
+  AdvanceClock(payload);
   AdvanceTime(payload.log_time);
   sessions_.BeginEntry(entry.index, applied_.session_time, scope.rows);
   results->reserve(payload.commands.size());
@@ -158,6 +170,14 @@ absl::Status KvStateMachine::ApplyCommands(const raft::Entry& entry, Scope scope
   }
   sessions_.EndEntry(scope.rows);
   return absl::OkStatus();
+}
+
+void KvStateMachine::AdvanceClock(const EntryPayload& payload) {
+  stamp_ = payload.log_time;
+  if (!applied_.upkeep.HasDeadlines()) return;
+  const auto [measured, outage_max] = payload.elapsed;
+  const uint64_t by_wall = UnixMillis(stamp_) - UnixMillis(std::min(stamp_, applied_.log_time));
+  applied_.upkeep.clock_ms += std::max(measured, std::min(by_wall, measured + outage_max));
 }
 
 void KvStateMachine::AdvanceTime(WallTime stamp) {
@@ -180,6 +200,11 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyCommand(const Command& comman
   }
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   if (const auto* sweep = std::get_if<SweepShard>(&command.operation)) return Sweep(*sweep, scope);
+  if (const auto* reap = std::get_if<Reap>(&command.operation)) {
+    FLOTILLA_RETURN_IF_ERROR(
+        KeyRows(scope.rows, applied_.upkeep, budget_).Reap(scope.engine, reap->rows));
+    return CommandResult{};
+  }
   if (!Owns(command)) return CommandResult{.code = ResultCode::kWrongShard};
   return Execute(command, scope);
 }
@@ -245,15 +270,19 @@ bool KvStateMachine::Owns(const Command& command) const {
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::Execute(const Command& command, Scope scope) {
-  DataOperations operations(command.keyspace, applied_.limits, scope.rows, applied_.revision,
-                            budget_);
+  const CommandScope command_scope{command.keyspace, applied_.limits,   scope.engine,
+                                   scope.rows,       applied_.revision, applied_.upkeep,
+                                   budget_,          UnixMillis(stamp_)};
+  DataOperations operations(command_scope);
   return std::visit(
       [&](const auto& operation) -> absl::StatusOr<CommandResult> {
         using T = std::decay_t<decltype(operation)>;
         if constexpr (std::is_invocable_v<DataOperations&, const T&>) {
           return operations(operation);
         } else if constexpr (std::is_same_v<T, DeleteRange>) {
-          return operations.Run(operation, scope.engine, applied_.descriptor.arc);
+          return operations.Run(operation, applied_.descriptor.arc);
+        } else if constexpr (std::is_same_v<T, redis::Call>) {
+          return ApplyRedisCall(operation, command_scope);
         } else {
           // Commands about sessions never get here.
           return CommandResult{.code = ResultCode::kInvalid};
@@ -310,7 +339,7 @@ absl::StatusOr<CommandResult> KvStateMachine::Sweep(const SweepShard& sweep, Sco
     const uint64_t bytes = row_key.size() + value.size();
     bytes_read += bytes;
     if (applied_.descriptor.arc.Contains(sharding::SlotOf(UserKey(row_key)))) {
-      if (applied_.owned_bytes_max) *applied_.owned_bytes_max += bytes;
+      if (applied_.owned_bytes_max) *applied_.owned_bytes_max += bytes + BytesOfFields(value);
     } else {
       unowned.emplace_back(row_key);
     }
@@ -320,7 +349,8 @@ absl::StatusOr<CommandResult> KvStateMachine::Sweep(const SweepShard& sweep, Sco
       scope.rows.Walk(scope.engine, *applied_.sweep_from, AllDataRowsEnd(), visit));
   budget_.SpendOnDeletePage(bytes_read);
   result.deleted = unowned.size();
-  for (std::string& row_key : unowned) scope.rows.Delete(std::move(row_key));
+  KeyRows keys(scope.rows, applied_.upkeep, budget_);
+  for (std::string& row_key : unowned) FLOTILLA_RETURN_IF_ERROR(keys.Delete(std::move(row_key)));
   applied_.sweep_from = std::move(next);
   scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
   return result;

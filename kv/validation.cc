@@ -5,6 +5,7 @@
 #include "base/status_macros.h"
 #include "kv/command.h"
 #include "kv/read.h"
+#include "kv/redis/commands.h"
 
 namespace flotilla::kv {
 
@@ -38,12 +39,18 @@ absl::Status CheckKeyspace(uint32_t keyspace) {
   return Refuse("unknown keyspace " + std::to_string(keyspace) + "; there is only the default");
 }
 
+absl::Status CheckTimeToLive(uint64_t ttl_ms) {
+  constexpr uint64_t kCenturyMs = uint64_t{36'525} * 24 * 60 * 60 * 1000;
+  return CheckLimit("a time to live, in milliseconds,", ttl_ms, kCenturyMs);
+}
+
 class CommandChecker {
  public:
   explicit CommandChecker(const Limits& limits) : limits_(limits) {}
 
   absl::Status operator()(const Put& put) {
     FLOTILLA_RETURN_IF_ERROR(CheckKey(put.key));
+    FLOTILLA_RETURN_IF_ERROR(CheckTimeToLive(put.ttl_ms));
     return CheckValue(put.value);
   }
   absl::Status operator()(const Delete& del) { return CheckKey(del.key); }
@@ -54,6 +61,7 @@ class CommandChecker {
   }
   absl::Status operator()(const CompareAndSwap& cas) {
     FLOTILLA_RETURN_IF_ERROR(CheckCondition(cas.condition));
+    FLOTILLA_RETURN_IF_ERROR(CheckTimeToLive(cas.ttl_ms));
     return CheckValue(cas.value);
   }
   absl::Status operator()(const DeleteRange& range) {
@@ -91,6 +99,27 @@ class CommandChecker {
   }
   absl::Status operator()(const CallOffSplit&) { return absl::OkStatus(); }
   absl::Status operator()(const SweepShard&) { return absl::OkStatus(); }
+  absl::Status operator()(const Reap&) { return absl::OkStatus(); }
+  absl::Status operator()(const redis::Call& call) {
+    if (call.FirstKey() == nullptr) return Refuse("a call without keys");
+    size_t keys = call.watched.size();
+    for (const redis::WatchedKey& watched : call.watched) {
+      FLOTILLA_RETURN_IF_ERROR(CheckKey(watched.key));
+      FLOTILLA_RETURN_IF_ERROR(CheckSlot(watched.key));
+    }
+    for (const redis::Words& words : call.commands) {
+      const redis::Command* command = words.empty() ? nullptr : redis::FindCommand(words[0]);
+      if (command == nullptr || !command->Takes(words.size()))
+        return Refuse("a malformed Redis command");
+      for (size_t i = 1; i < words.size(); ++i) {
+        const bool is_key = command->IsKey(i);
+        FLOTILLA_RETURN_IF_ERROR(is_key ? CheckKey(words[i]) : CheckValue(words[i]));
+        if (is_key) FLOTILLA_RETURN_IF_ERROR(CheckSlot(words[i]));
+        keys += is_key ? 1 : 0;
+      }
+    }
+    return CheckLimit("a call, in keys of one slot,", keys, limits_.max_batch_get);
+  }
 
   absl::Status CheckSize() const {
     return CheckLimit("a command, in bytes,", bytes_, limits_.max_command_bytes);
@@ -136,7 +165,8 @@ absl::Status CheckIdentity(const Command& command) {
   const WriteIdentity& identity = command.identity;
   const bool of_shard = std::holds_alternative<SplitShard>(command.operation) ||
                         std::holds_alternative<CallOffSplit>(command.operation) ||
-                        std::holds_alternative<SweepShard>(command.operation);
+                        std::holds_alternative<SweepShard>(command.operation) ||
+                        std::holds_alternative<Reap>(command.operation);
   if (of_shard && identity.session.has_value()) return Refuse("a shard's own command in a session");
   const bool opens = std::holds_alternative<OpenSession>(command.operation);
   const bool about_session = opens || std::holds_alternative<CloseSession>(command.operation) ||
@@ -167,6 +197,13 @@ struct ReadChecker {
   absl::Status operator()(const ScanPage& page) const {
     if (page.max_rows == 0) return Refuse("a page of no rows; max_rows must be 1 at least");
     return CheckRange(page.from, page.to, limits);
+  }
+  absl::Status operator()(const redis::Call& call) const {
+    CommandChecker checker(limits);
+    FLOTILLA_RETURN_IF_ERROR(checker(call));
+    if (redis::AnyHas(call, redis::kWrites) || !call.watched.empty())
+      return Refuse("a read that needs the log");
+    return checker.CheckSize();
   }
 };
 

@@ -144,6 +144,7 @@ flotilla_library(node
     state/leaving_folders.h
     state/replica_state.h
     state/retired_states.h
+    state/shard_clock.h
     state/space_reclaimer.h
   DEPS
     flotilla::base

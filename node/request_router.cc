@@ -22,6 +22,13 @@ size_t BytesOf(const kv::ReadRequest& read) {
     for (const std::string& key : batch->keys) bytes += key.size();
     return bytes;
   }
+  if (const auto* call = std::get_if<kv::redis::Call>(&read.operation)) {
+    size_t bytes = 0;
+    for (const kv::redis::Words& words : call->commands) {
+      for (const std::string& word : words) bytes += word.size();
+    }
+    return bytes;
+  }
   const auto& scan = std::get<kv::ScanPage>(read.operation);
   return scan.from.size() + scan.to.size();
 }

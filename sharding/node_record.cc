@@ -10,13 +10,13 @@ namespace flotilla::sharding {
 namespace {
 
 constexpr uint8_t kKind = 'N';
-constexpr uint8_t kNewestVersion = 1;
+constexpr uint8_t kWithRedisAddress = 2;
 
 }  // namespace
 
 std::string EncodeNodeRecord(const NodeRecord& record) {
   std::string out;
-  PutFormatHeader(out, kKind, kNewestVersion);
+  PutFormatHeader(out, kKind, record.redis_address.empty() ? 1 : kWithRedisAddress);
   PutVarint(out, record.node.value());
   PutFixed64(out, record.incarnation.value());
   PutString(out, record.peer_address);
@@ -24,12 +24,14 @@ std::string EncodeNodeRecord(const NodeRecord& record) {
   PutString(out, record.zone);
   PutVarint(out, record.weight);
   PutFixed8(out, static_cast<uint8_t>(record.duty));
+  if (!record.redis_address.empty()) PutString(out, record.redis_address);
   return out;
 }
 
 absl::StatusOr<NodeRecord> DecodeNodeRecord(std::string_view bytes) {
   Decoder in(bytes);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kKind, kNewestVersion, "node record"));
+  FormatHeader header;
+  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kKind, kWithRedisAddress, "node record", &header));
   NodeRecord record;
   record.node = NodeId(in.Varint());
   record.incarnation = Incarnation(in.Fixed64());
@@ -42,6 +44,7 @@ absl::StatusOr<NodeRecord> DecodeNodeRecord(std::string_view bytes) {
   const uint8_t duty = in.Fixed8();
   if (duty < 1 || duty > 3 || record.node.is_none()) in.Fail();
   record.duty = static_cast<NodeDuty>(duty);
+  if (header.version == kWithRedisAddress) record.redis_address = in.String();
   FLOTILLA_RETURN_IF_ERROR(in.Finish("node record"));
   return record;
 }

@@ -30,6 +30,7 @@ struct NodeRecord {
   // Capacity, relative to other nodes; with 0 a node is given nothing.
   uint32_t weight = 1;
   NodeDuty duty = NodeDuty::kServe;
+  std::string redis_address;  // empty: it has no such port
 
   friend bool operator==(const NodeRecord&, const NodeRecord&) = default;
 };

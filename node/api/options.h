@@ -22,6 +22,7 @@ struct NodeOptions {
   uint32_t initial_nodes = 1;
   std::string advertise_peer;
   std::string advertise_client;
+  std::string advertise_redis;  // empty: the node has no such port
   // Nodes of one zone fail together. Empty: a zone of its own.
   std::string zone;
   // Capacity, relative to other nodes; with 0 it is given no replicas.
@@ -72,6 +73,8 @@ struct NodeOptions {
   size_t in_place_bytes = 128 << 10;
   // A follower gathers committed puts up to either limit, and applies them as one batch.
   Duration gather_for = std::chrono::milliseconds(200);
+  // After a restart, a leader trusts its wall clock for this much of the time that keys have lived.
+  Duration expiry_outage_max = std::chrono::minutes(1);
   size_t gather_bytes = 128 << 10;
   // A flush of the engine is asked for when the log beyond its durable index holds more than this.
   uint64_t flush_log_bytes = 64 << 20;

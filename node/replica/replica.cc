@@ -116,6 +116,7 @@ void Replica::Turn() {
   if (shared_.failure.has_value()) return;
   if (shared_.core.leader().node.is_none()) requests_.RefusePursuedElsewhere();
   if (!shared_.install.has_value()) {
+    requests_.ReapWhenDue();
     requests_.ProposeOrForwardWrites();
     requests_.RegisterReads();
   }
@@ -157,6 +158,7 @@ void Replica::CarryOut(raft::Outputs outputs) {
 
 void Replica::Persist(raft::PersistRequest request) {
   ++outstanding_persists_;
+  requests_.OnAppended(request.entries);
   const LogIndex last = request.entries.empty() ? LogIndex() : request.entries.back().index;
   storage::AppendRecord record{.hard_state = request.hard_state,
                                .entries = std::move(request.entries),

@@ -5,7 +5,9 @@
 
 #include "base/status_macros.h"
 #include "kv/command.h"
+#include "kv/redis/commands.h"
 #include "node/api/errors.h"
+#include "node/requests/request_keys.h"
 
 namespace flotilla::node {
 
@@ -37,6 +39,8 @@ bool NeedsSpace(const SharedBytes& command) {
   const absl::StatusOr<kv::Command> decoded = kv::DecodeCommand(View(command));
   if (!decoded.ok()) return true;
   const kv::Operation& operation = decoded->operation;
+  if (const auto* call = std::get_if<kv::redis::Call>(&operation))
+    return kv::redis::AnyHas(*call, kv::redis::kGrows);
   return !std::holds_alternative<kv::Delete>(operation) &&
          !std::holds_alternative<kv::DeleteRange>(operation) &&
          !std::holds_alternative<kv::OpenSession>(operation) &&
@@ -53,10 +57,10 @@ std::optional<sharding::Slot> SlotOf(const SharedBytes& command) {
 }
 
 std::optional<sharding::Slot> SlotOf(const kv::ReadRequest& read) {
-  if (const auto* get = std::get_if<kv::Get>(&read.operation)) return sharding::SlotOf(get->key);
   if (const auto* page = std::get_if<kv::ScanPage>(&read.operation)) {
     return sharding::SlotOfRange(page->from, page->to);
   }
+  if (!std::holds_alternative<kv::BatchGet>(read.operation)) return sharding::SlotOf(KeyOf(read));
   std::optional<sharding::Slot> shared;
   for (const std::string& key : std::get<kv::BatchGet>(read.operation).keys) {
     const sharding::Slot slot = sharding::SlotOf(key);
@@ -66,15 +70,25 @@ std::optional<sharding::Slot> SlotOf(const kv::ReadRequest& read) {
   return shared;
 }
 
+// A new replica, such as the child of a split, has had no outage.
+Duration OutageMax(const ReplicaShared& shared) {
+  const bool is_new = !shared.applier.has_state() || shared.applier.state().IsNewborn();
+  return is_new ? Duration::zero() : shared.context.options.expiry_outage_max;
+}
+
 }  // namespace
 
 ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed)
     : shared_(shared),
       context_(shared.context),
       load_(shared.Now()),
-      meter_(Random(seed).Split(), context_.options.split_load > 0, shared.Now()) {}
+      meter_(Random(seed).Split(), context_.options.split_load > 0, shared.Now()),
+      clock_(shared.Now(), OutageMax(shared)) {}
 
-ReplicaRequests::~ReplicaRequests() { context_.env.executor.Cancel(deadline_timer_); }
+ReplicaRequests::~ReplicaRequests() {
+  context_.env.executor.Cancel(deadline_timer_);
+  context_.env.executor.Cancel(reap_timer_);
+}
 
 // These checks need only local knowledge. The state machine checks ownership again, per command.
 std::optional<Error> ReplicaRequests::Refuse(const RequestContext& context,
@@ -121,6 +135,29 @@ void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
   shared_.RequestTurn();
 }
 
+void ReplicaRequests::ReapWhenDue() {
+  const std::optional<MonoTime> due = clock_.NextReapAt(shared_.applied.upkeep);
+  if (!due.has_value() || reaping_ || !shared_.IsLeader()) return;
+  const MonoTime now = shared_.Now();
+  if (*due <= now) {
+    reaping_ = true;
+    RunCommand(clock_.BeginReap(now, shared_.applied),
+               shared_.Alive([this](const WriteReply&) { reaping_ = false; }));
+  } else if (*due < now + context_.options.tick) {
+    context_.env.executor.Cancel(reap_timer_);
+    reap_timer_ =
+        context_.env.executor.PostAt(*due, shared_.Alive([this] { shared_.RequestTurn(); }));
+  }
+}
+
+void ReplicaRequests::OnAppended(const std::vector<raft::Entry>& entries) {
+  const Term own_term = shared_.IsLeader() ? shared_.core.term() : Term();
+  const auto is_received = [&](const raft::Entry& entry) {
+    return entry.kind == raft::EntryKind::kCommand && entry.term != own_term;
+  };
+  if (std::ranges::any_of(entries, is_received)) clock_.OnReceived(shared_.Now());
+}
+
 void ReplicaRequests::ProposeOrForwardWrites() {
   if (!writes_.has_waiting()) return;
   if (shared_.IsLeader()) {
@@ -147,13 +184,15 @@ void ReplicaRequests::ProposeWaiting() {
     std::vector<std::string_view> commands;
     commands.reserve(batch.size());
     for (const PendingWrite& write : batch) commands.push_back(View(write.request.command));
+    const kv::Elapsed elapsed = clock_.ElapsedAt(now);
     const absl::StatusOr<raft::Position> position =
-        shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands)));
+        shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands, elapsed)));
     if (!position.ok()) {
       // Too much is uncommitted, or leadership is on its way elsewhere: both pass.
       writes_.ReturnBatch(std::move(batch));
       return;
     }
+    clock_.OnProposed(elapsed);
     context_.metrics.entries_proposed.Add();
     context_.metrics.commands_proposed.Add(batch.size());
     writes_.Proposed(*position, std::move(batch));
@@ -173,6 +212,7 @@ void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
 void ReplicaRequests::OnSnapshotInstalled(LogIndex index) {
   writes_.AppliedWithoutResults(index);
   freshness_.Applied(index);
+  clock_.OnReceived(shared_.Now());
 }
 
 void ReplicaRequests::MarkStage(Stage stage, LogIndex upto) {

@@ -16,6 +16,7 @@
 #include "node/requests/pending_reads.h"
 #include "node/requests/pending_writes.h"
 #include "node/requests/request_rate.h"
+#include "node/state/shard_clock.h"
 
 namespace flotilla::node {
 
@@ -32,6 +33,7 @@ class ReplicaRequests {
 
   // A turn calls these, in this order.
   void RefusePursuedElsewhere();
+  void ReapWhenDue();
   void ProposeOrForwardWrites();
   void RegisterReads();
   void ArmDeadlineTimer();
@@ -40,6 +42,7 @@ class ReplicaRequests {
   void Tick();
   void OnRoleChange();
   void OnLeadershipLost();
+  void OnAppended(const std::vector<raft::Entry>& entries);
   void OnReadReady(const raft::ReadReady& ready);
   // Answers the writes of these entries.
   void OnApplied(std::vector<kv::EntryResult> results);
@@ -81,6 +84,10 @@ class ReplicaRequests {
   RequestRate load_;
   // Counts only while this replica leads.
   LoadMeter meter_;
+
+  ShardClock clock_;
+  bool reaping_ = false;
+  TimerId reap_timer_ = 0;
 
   // The timer is pending while `deadline_armed_for_` has a value.
   TimerId deadline_timer_ = 0;

@@ -16,6 +16,9 @@ std::string_view KeyOf(const kv::ReadRequest& read) {
   if (const auto* batch = std::get_if<kv::BatchGet>(&read.operation)) {
     return batch->keys.empty() ? std::string_view() : batch->keys.front();
   }
+  if (const auto* call = std::get_if<kv::redis::Call>(&read.operation)) {
+    return call->FirstKey() == nullptr ? std::string_view() : *call->FirstKey();
+  }
   return std::get<kv::ScanPage>(read.operation).from;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "kv/redis/commands.h"
 #include "node/state/applier.h"
 
 namespace flotilla::node {
@@ -16,6 +17,15 @@ size_t BytesOf(const kv::ReadResult& result) {
     if (row.has_value()) bytes += row->key.size() + row->value.size();
   }
   return bytes;
+}
+
+bool MayRunInPlace(const kv::ReadRequest& read) {
+  constexpr size_t kFewWords = 64;
+  const auto* call = std::get_if<kv::redis::Call>(&read.operation);
+  if (call == nullptr) return std::holds_alternative<kv::Get>(read.operation);
+  size_t words = 0;
+  for (const kv::redis::Words& command : call->commands) words += command.size();
+  return words <= kFewWords && !kv::redis::AnyHas(*call, kv::redis::kWalks);
 }
 
 // Serves gets only.
@@ -68,7 +78,7 @@ void Applier::ReadInPlace(Reading& reading, size_t& in_place_bytes) {
   const RowsInMemory rows(*reading.engine);
   reading.results.reserve(reading.reads.size());
   for (const kv::ReadRequest& read : reading.reads) {
-    if (in_place_bytes == 0 || !std::holds_alternative<kv::Get>(read.operation)) return;
+    if (in_place_bytes == 0 || !MayRunInPlace(read)) return;
     absl::StatusOr<kv::ReadResult> result = kv::ExecuteRead(rows, state(), read);
     if (!result.ok()) return;
     in_place_bytes -= std::min(in_place_bytes, kLookUpBytes + BytesOf(*result));

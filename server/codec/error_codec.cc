@@ -102,6 +102,9 @@ Failure FailureOf(kv::ResultCode code) {
     case kv::ResultCode::kTooLarge:
       return {Code::kFailedPrecondition, v1::REASON_VALUE_TOO_LARGE, v1::OUTCOME_NOT_APPLIED,
               "the value would become longer than max-value-size allows"};
+    case kv::ResultCode::kWrongType:
+      return {Code::kInvalidArgument, v1::REASON_INVALID_REQUEST, v1::OUTCOME_NOT_APPLIED,
+              "the key holds a Redis hash"};
     case kv::ResultCode::kSessionUnknown:
       return {Code::kFailedPrecondition, v1::REASON_SESSION_UNKNOWN, v1::OUTCOME_NOT_APPLIED,
               "the session expired, was closed, or never existed; open another"};

@@ -1,6 +1,6 @@
 // Numbers as Increment keeps them: decimal text, as Redis does, so that Get shows what was counted.
-#ifndef FLOTILLA_KV_DECIMAL_H_
-#define FLOTILLA_KV_DECIMAL_H_
+#ifndef FLOTILLA_BASE_DECIMAL_H_
+#define FLOTILLA_BASE_DECIMAL_H_
 
 #include <charconv>
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace flotilla::kv {
+namespace flotilla {
 
 // Accepts exactly what std::to_string(int64_t) writes: no spaces, plus sign, leading zeros or -0.
 inline std::optional<int64_t> ParseDecimal(std::string_view text) {
@@ -28,6 +28,6 @@ inline std::optional<int64_t> AddExactly(int64_t a, int64_t b) {
   return sum;
 }
 
-}  // namespace flotilla::kv
+}  // namespace flotilla
 
-#endif  // FLOTILLA_KV_DECIMAL_H_
+#endif  // FLOTILLA_BASE_DECIMAL_H_

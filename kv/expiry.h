@@ -1,0 +1,57 @@
+// When keys expire (decision 25).
+//
+// A shard has a clock of its own: the sum of the time that its leaders have measured between its
+// entries. Deadlines are read from that clock, so all replicas agree and wall clocks may jump.
+#ifndef FLOTILLA_KV_EXPIRY_H_
+#define FLOTILLA_KV_EXPIRY_H_
+
+#include <chrono>
+#include <cstdint>
+
+#include "base/clock.h"
+
+namespace flotilla::kv {
+
+// While any key has a deadline, the leader logs an entry at least this often.
+inline constexpr std::chrono::milliseconds kLongestTick{1000};
+
+inline uint64_t UnixMillis(WallTime time) {
+  return time < WallTime() ? 0 : time.time_since_epoch() / std::chrono::milliseconds(1);
+}
+
+// How far an entry moves the shard's clock.
+struct Elapsed {
+  // The leader's monotonic clock has shown this much since the entry before.
+  uint64_t measured_ms = 0;
+  // The leader has restarted meanwhile. The wall clock may add this much for the outage.
+  uint64_t outage_ms_max = 0;
+};
+
+struct Expiry {
+  uint64_t deadline_ms = 0;  // of the shard's clock; 0: the key stays
+  // The same moment by the wall clock of the leader that set it. It is only shown.
+  uint64_t unix_ms = 0;
+
+  bool is_set() const { return deadline_ms != 0; }
+  bool HasPassed(uint64_t clock_ms) const { return is_set() && clock_ms > deadline_ms; }
+};
+
+// What a shard knows about the rows that it must remove by itself.
+struct Upkeep {
+  uint64_t clock_ms = 0;           // it runs only while there is a deadline
+  uint64_t first_deadline_ms = 0;  // every deadline is at or behind it; 0: there is none
+  // These keys own further rows: a deadline's, or a hash's fields. Without any, a put can be blind.
+  uint64_t owning_keys = 0;
+  // The hashes with numbers in [dropped_begin, dropped_end) have left their fields behind.
+  uint64_t dropped_begin = 0;
+  uint64_t dropped_end = 0;
+
+  bool HasDeadlines() const { return first_deadline_ms != 0; }
+  bool HasExpiredRows() const { return HasDeadlines() && clock_ms > first_deadline_ms; }
+  bool HasDroppedFields() const { return dropped_begin < dropped_end; }
+  friend bool operator==(const Upkeep&, const Upkeep&) = default;
+};
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_EXPIRY_H_

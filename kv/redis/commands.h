@@ -1,0 +1,73 @@
+// The Redis commands that a shard runs, with the replies of Redis 7.0.
+//
+// The log holds their words. So what a command does is part of the log's format, and a change of it
+// needs a new kind of operation (decision 26).
+#ifndef FLOTILLA_KV_REDIS_COMMANDS_H_
+#define FLOTILLA_KV_REDIS_COMMANDS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "kv/redis/call.h"
+#include "kv/redis/reply.h"
+#include "kv/redis/store.h"
+
+namespace flotilla::kv::redis {
+
+struct Request {
+  const Words& words;
+  Store& store;
+  bool resp3;
+
+  const std::string& name() const { return words[0]; }
+  const std::string& key() const { return words[1]; }
+};
+
+// Where a command has its keys.
+enum class Keys : uint8_t { kFirst, kAll, kPairs };
+
+enum Trait : uint8_t {
+  kReads = 0,
+  kWrites = 1 << 0,
+  kGrows = 1 << 1 | kWrites,  // a full disk refuses it
+  kWalks = 1 << 2,            // over the fields of a hash
+  kDivides = 1 << 3,          // its keys may lie in several slots
+};
+
+// Counts the name too. A negative arity is a minimum.
+inline bool FitsArity(int arity, size_t words) {
+  return arity < 0 ? words >= static_cast<size_t>(-arity) : words == static_cast<size_t>(arity);
+}
+
+struct Command {
+  std::string_view name;
+  int arity;
+  Reply (*run)(const Request& request);
+  int traits = kReads;
+  Keys keys = Keys::kFirst;
+
+  bool Takes(size_t words) const { return FitsArity(arity, words); }
+  bool Has(Trait trait) const { return (traits & trait) == trait; }
+  bool IsKey(size_t word) const {
+    return word == 1 || keys == Keys::kAll || (keys == Keys::kPairs && word % 2 == 1);
+  }
+};
+
+std::span<const Command> StringCommands();
+std::span<const Command> KeyCommands();
+std::span<const Command> HashCommands();
+// Returns null for an unknown name.
+const Command* FindCommand(std::string_view name);
+bool AnyHas(const Call& call, Trait trait);
+
+// Runs a valid call, and stops early once it has handled 64 MiB. Returns nullopt if a watched key
+// has changed.
+std::optional<std::vector<Reply>> Run(const Call& call, Store& store);
+
+}  // namespace flotilla::kv::redis
+
+#endif  // FLOTILLA_KV_REDIS_COMMANDS_H_

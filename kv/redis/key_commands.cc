@@ -1,0 +1,131 @@
+// Commands on keys of any type.
+#include "kv/redis/arguments.h"
+#include "kv/redis/commands.h"
+#include "kv/redis/lifetimes.h"
+
+namespace flotilla::kv::redis {
+
+namespace {
+
+Reply Exists(const Request& request) {
+  uint64_t found = 0;
+  for (size_t i = 1; i < request.words.size(); ++i) {
+    if (request.store.Find(request.words[i]).has_value()) ++found;
+  }
+  return Count(found);
+}
+
+Reply Delete(const Request& request) {
+  uint64_t deleted = 0;
+  for (size_t i = 1; i < request.words.size(); ++i) {
+    if (!request.store.Find(request.words[i]).has_value()) continue;
+    request.store.Erase(request.words[i], 0);
+    ++deleted;
+  }
+  return Count(deleted);
+}
+
+Reply Type(const Request& request) {
+  const std::optional<Item> item = request.store.Find(request.key());
+  if (!item.has_value()) return "+none\r\n";
+  return item->hash.has_value() ? "+hash\r\n" : "+string\r\n";
+}
+
+Reply Rename(const Request& request) {
+  std::optional<Item> item = request.store.Find(request.key());
+  if (!item.has_value()) return Error("ERR no such key");
+  const std::string& target = request.words[2];
+  const bool only_new = request.name() == "renamenx";
+  if (only_new && request.store.Find(target).has_value()) return Count(0);
+  if (target == request.key()) return kOk;
+  request.store.Erase(request.key(), item->hash.value_or(HashHead()).id);
+  item->created_version = 0;
+  request.store.Write(target, *item);
+  return only_new ? Count(1) : kOk;
+}
+
+struct ExpireConditions {
+  bool nx = false;
+  bool xx = false;
+  bool gt = false;
+  bool lt = false;
+
+  // Returns the error, if there is one.
+  std::optional<Reply> Parse(std::span<const std::string> words) {
+    for (const std::string& word : words) {
+      const auto takes = [&](std::string_view name, bool& flag) {
+        flag |= Is(word, name);
+        return Is(word, name);
+      };
+      if (takes("nx", nx) || takes("xx", xx) || takes("gt", gt) || takes("lt", lt)) continue;
+      return Error("ERR Unsupported option " + word);
+    }
+    if (nx && (xx || gt || lt))
+      return Error("ERR NX and XX, GT or LT options at the same time are not compatible");
+    if (gt && lt) return Error("ERR GT and LT options at the same time are not compatible");
+    return std::nullopt;
+  }
+
+  // Only an absolute time is compared by the wall clock.
+  bool Allow(const std::optional<Lifetime>& old, const Lifetime& wanted, TimeUnit unit) const {
+    if (!old.has_value()) return !xx && !gt;
+    const auto order = unit.is_absolute ? wanted.end_unix_ms <=> old->end_unix_ms
+                                        : wanted.left_ms <=> old->left_ms;
+    return !nx && (!gt || std::is_gt(order)) && (!lt || std::is_lt(order));
+  }
+};
+
+Reply Expire(const Request& request) {
+  ExpireConditions conditions;
+  if (auto error = conditions.Parse(std::span(request.words).subspan(3))) return *error;
+  const std::optional<int64_t> time = ParseDecimal(request.words[2]);
+  if (!time.has_value()) return kNotAnInteger;
+  const TimeUnit unit{request.name().starts_with('p') ? 1 : 1000, request.name().ends_with("at")};
+  const std::optional<Lifetime> lifetime = LifetimeOf(*time, unit, request.store);
+  if (!lifetime.has_value()) return InvalidExpireTime(request);
+  std::optional<Item> item = request.store.Find(request.key());
+  if (!item.has_value() || !conditions.Allow(item->lifetime, *lifetime, unit)) return Count(0);
+  WriteWithLifetime(request, *item, lifetime);
+  return Count(1);
+}
+
+Reply Persist(const Request& request) {
+  std::optional<Item> item = request.store.Find(request.key());
+  if (!item.has_value() || !item->lifetime.has_value()) return Count(0);
+  WriteWithLifetime(request, *item, std::nullopt);
+  return Count(1);
+}
+
+Reply ShowLifetime(const Request& request) {
+  const std::optional<Item> item = request.store.Find(request.key());
+  if (!item.has_value()) return Integer(-2);
+  if (!item->lifetime.has_value()) return Integer(-1);
+  const uint64_t ms =
+      request.name().ends_with("ttl") ? item->lifetime->left_ms : item->lifetime->end_unix_ms;
+  return Count(request.name().starts_with('p') ? ms : (ms + 500) / 1000);
+}
+
+constexpr Command kCommands[] = {
+    {"del", -2, Delete, kWrites | kDivides, Keys::kAll},
+    {"unlink", -2, Delete, kWrites | kDivides, Keys::kAll},
+    {"exists", -2, Exists, kDivides, Keys::kAll},
+    {"touch", -2, Exists, kDivides, Keys::kAll},
+    {"type", 2, Type},
+    {"rename", 3, Rename, kGrows, Keys::kAll},
+    {"renamenx", 3, Rename, kGrows, Keys::kAll},
+    {"expire", -3, Expire, kGrows},
+    {"pexpire", -3, Expire, kGrows},
+    {"expireat", -3, Expire, kGrows},
+    {"pexpireat", -3, Expire, kGrows},
+    {"persist", 2, Persist, kGrows},
+    {"ttl", 2, ShowLifetime},
+    {"pttl", 2, ShowLifetime},
+    {"expiretime", 2, ShowLifetime},
+    {"pexpiretime", 2, ShowLifetime},
+};
+
+}  // namespace
+
+std::span<const Command> KeyCommands() { return kCommands; }
+
+}  // namespace flotilla::kv::redis

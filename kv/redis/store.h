@@ -1,0 +1,69 @@
+// What Redis commands see of a shard: strings and hashes, of which the expired ones are absent.
+#ifndef FLOTILLA_KV_REDIS_STORE_H_
+#define FLOTILLA_KV_REDIS_STORE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/function_ref.h"
+
+namespace flotilla::kv::redis {
+
+struct HashHead {
+  uint64_t id = 0;  // names the rows of its fields, and is never reused
+  uint64_t fields = 0;
+  uint64_t bytes = 0;
+  uint64_t added = 0;  // fields ever
+};
+
+struct Lifetime {
+  int64_t left_ms = 0;
+  int64_t end_unix_ms = 0;
+};
+
+struct Item {
+  std::string value;
+  std::optional<HashHead> hash;
+  std::optional<Lifetime> lifetime;
+  uint64_t version = 0;
+  uint64_t created_version = 0;  // 0: the item is new
+};
+
+struct Field {
+  std::string_view name;
+  std::string_view value;
+  uint64_t order = 0;   // in which the fields were added
+  uint64_t cursor = 0;  // walks ascend by it; several fields may share one
+};
+
+// A damaged engine shows as absent keys here. The store remembers the error, and voids the call.
+class Store {
+ public:
+  virtual ~Store() = default;
+
+  virtual std::optional<Item> Find(std::string_view key) = 0;
+  virtual void Write(std::string_view key, const Item& item) = 0;
+  // The fields of `kept_hash` stay.
+  virtual void Erase(std::string_view key, uint64_t kept_hash) = 0;
+
+  virtual HashHead NewHash() = 0;
+  virtual std::optional<std::string> FindField(const HashHead& hash, std::string_view name) = 0;
+  // Both keep the head's counts. The caller writes the head.
+  virtual void WriteField(HashHead& hash, std::string_view name, std::string_view value) = 0;
+  virtual void EraseField(HashHead& hash, std::string_view name) = 0;
+  // Visits the fields from `cursor` on, until `visit` returns false.
+  virtual void WalkFields(const HashHead& hash, uint64_t cursor,
+                          absl::FunctionRef<bool(const Field&)> visit) = 0;
+
+  virtual int64_t unix_ms() const = 0;
+  virtual size_t max_value_bytes() const = 0;
+  // Counts what this call has read and written so far.
+  virtual uint64_t bytes_handled() const = 0;
+};
+
+}  // namespace flotilla::kv::redis
+
+#endif  // FLOTILLA_KV_REDIS_STORE_H_

@@ -1,0 +1,72 @@
+// Measures the time between a shard's entries, and says when its leader must log one (decision 25).
+//
+// A replica counts from the moment at which it proposed or received the last entry. That entry was
+// proposed no later, so the shard's clock can lose time but never runs ahead.
+#ifndef FLOTILLA_NODE_STATE_SHARD_CLOCK_H_
+#define FLOTILLA_NODE_STATE_SHARD_CLOCK_H_
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
+#include "base/clock.h"
+#include "kv/applied_state.h"
+#include "kv/command.h"
+
+namespace flotilla::node {
+
+class ShardClock {
+ public:
+  // The replica may have been down for a while before `now`, of which `outage_max` can count.
+  ShardClock(MonoTime now, Duration outage_max)
+      : counted_until_(now), outage_max_(outage_max), reaped_at_(now - kReapPause) {}
+
+  // Call this when commands or a snapshot have come from a leader.
+  void OnReceived(MonoTime now) {
+    counted_until_ = now;
+    outage_max_ = Duration::zero();
+  }
+
+  kv::Elapsed ElapsedAt(MonoTime now) const {
+    return {.measured_ms = Millis(now - counted_until_), .outage_ms_max = Millis(outage_max_)};
+  }
+  void OnProposed(kv::Elapsed elapsed) {
+    counted_until_ += std::chrono::milliseconds(elapsed.measured_ms);
+    outage_max_ = Duration::zero();
+  }
+
+  // Returns nullopt if the shard needs no upkeep.
+  std::optional<MonoTime> NextReapAt(const kv::Upkeep& upkeep) const {
+    const MonoTime earliest = reaped_at_ + kReapPause;
+    if (upkeep.HasExpiredRows() || upkeep.HasDroppedFields()) return earliest;
+    if (!upkeep.HasDeadlines()) return std::nullopt;
+    if (outage_max_ > Duration::zero()) return earliest;
+    const uint64_t wait =
+        std::min(upkeep.first_deadline_ms + 1 - upkeep.clock_ms, Millis(kv::kLongestTick));
+    return std::max(earliest, counted_until_ + std::chrono::milliseconds(wait));
+  }
+
+  // A page grows with the writes since the last one, so that reaping keeps up with any load.
+  kv::Reap BeginReap(MonoTime now, const kv::AppliedState& applied) {
+    const uint64_t written = applied.revision - std::min(applied.revision, reaped_revision_);
+    reaped_at_ = now;
+    reaped_revision_ = applied.revision;
+    return {.rows = static_cast<uint32_t>(std::min(kFewestRows + written, kMostRows))};
+  }
+
+ private:
+  static constexpr Duration kReapPause = std::chrono::milliseconds(10);
+  static constexpr uint64_t kFewestRows = 64;
+  static constexpr uint64_t kMostRows = 4096;
+
+  static uint64_t Millis(Duration time) { return time / std::chrono::milliseconds(1); }
+
+  MonoTime counted_until_;
+  Duration outage_max_;
+  MonoTime reaped_at_;
+  uint64_t reaped_revision_ = 0;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_STATE_SHARD_CLOCK_H_
