@@ -71,6 +71,41 @@ flotilla_library(server_gateway
     flotilla::proto_cluster
 )
 
+# The Redis protocol without its sockets, so that the simulator can link it too.
+flotilla_library(server_redis
+  SOURCES
+    redis/cluster_commands.cc
+    redis/connection_commands.cc
+    redis/conversation.cc
+    redis/key_walk.cc
+    redis/keyspace_commands.cc
+    redis/listing_commands.cc
+    redis/node_commands.cc
+    redis/request_parser.cc
+    redis/server_commands.cc
+    redis/shard_caller.cc
+    redis/slot_routing.cc
+    redis/topology.cc
+    redis/transaction_commands.cc
+    redis/wave.cc
+  HEADERS
+    redis/conversation.h
+    redis/key_walk.h
+    redis/node_commands.h
+    redis/request_parser.h
+    redis/scan_cursors.h
+    redis/service.h
+    redis/shard_caller.h
+    redis/slot_routing.h
+    redis/topology.h
+    redis/vocabulary.h
+    redis/wave.h
+  DEPS
+    flotilla::server_gateway
+  PRIVATE_DEPS
+    absl::strings
+)
+
 # The process: services and transport over gRPC, threads, HTTP.
 flotilla_library(server
   SOURCES
@@ -78,6 +113,7 @@ flotilla_library(server
     node_host.cc
     node_options.cc
     ports.cc
+    redis_endpoint.cc
     api/call_info.cc
     api/cluster_service.cc
     api/health_service.cc
@@ -120,6 +156,7 @@ flotilla_library(server
     node_host.h
     node_options.h
     ports.h
+    redis_endpoint.h
     api/call_info.h
     api/cluster_service.h
     api/health_service.h
@@ -172,6 +209,7 @@ flotilla_library(server
     flotilla::server_codec
     flotilla::server_config
     flotilla::server_gateway
+    flotilla::server_redis
     flotilla::storage
     gRPC::grpc++
   PRIVATE_DEPS

@@ -39,8 +39,9 @@ int RefuseConfiguration(const absl::Status& why) {
 }
 
 void WarnWhenOpen(const ServerOptions& options, Logger& logger) {
-  for (const Address& address : {options.listen_client, options.listen_peer, options.listen_http}) {
-    if (IsLoopback(address)) continue;
+  for (const Address& address :
+       {options.listen_client, options.listen_peer, options.listen_http, options.listen_redis}) {
+    if (address.empty() || IsLoopback(address)) continue;
     logger.Warning("insecure", {{"listen", FormatValue(address)},
                                 {"why",
                                  "open to the network, without encryption and access "
@@ -105,7 +106,8 @@ Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
   signals.SetStarted();
   logger.Info("started", {{"client", FormatValue(host->options().listen_client)},
                           {"peer", FormatValue(host->options().listen_peer)},
-                          {"http", FormatValue(host->options().listen_http)}});
+                          {"http", FormatValue(host->options().listen_http)},
+                          {"redis", FormatValue(host->options().listen_redis)}});
   signals.Wait();
   logger.Info("stopping");
   host->Stop(options.stop_timeout);

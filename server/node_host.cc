@@ -33,6 +33,7 @@
 #include "server/process/descriptor_budget.h"
 #include "server/process/memory_trimmer.h"
 #include "server/process/version.h"
+#include "server/redis_endpoint.h"
 #include "server/rpc/grpc_loop.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 
@@ -125,6 +126,7 @@ class Host : public NodeHost {
         loop_, std::move(ports.peers), *credentials_, {&transport_->service()},
         {.audience = Audience::kPeers, .max_message_bytes = PeerOptions().max_message_bytes});
     ServeClients(std::move(ports.clients));
+    if (ports.redis != nullptr) RunOnExecutor([&] { ServeRedis(std::move(ports.redis)); });
     RunOnExecutor([this] { board_->Start(); });
     return std::nullopt;
   }
@@ -187,6 +189,17 @@ class Host : public NodeHost {
                                     .reflection = options_.reflection});
   }
 
+  void ServeRedis(std::unique_ptr<Listener> listener) {
+    redis_service_.emplace(*node_, *gateway_,
+                           redis::ServiceOptions{.address = FormatValue(options_.advertise_redis),
+                                                 .version = std::string(Version()),
+                                                 .limits = codec_->limits(),
+                                                 .timeout = options_.default_timeout,
+                                                 .redirect = options_.redis_redirect,
+                                                 .seed = DrawSeed()});
+    redis_.emplace(std::move(listener), *redis_service_);
+  }
+
   HttpReply ServeMetrics() {
     return {.body = MetricsPage(metrics_, *board_, logger_.writer()),
             .content_type = "text/plain; version=0.0.4; charset=utf-8"};
@@ -239,6 +252,8 @@ class Host : public NodeHost {
   std::unique_ptr<HttpEndpoint> http_;
   std::unique_ptr<GrpcEndpoint> peers_;
   std::unique_ptr<GrpcEndpoint> clients_;
+  std::optional<redis::Service> redis_service_;
+  std::optional<RedisEndpoint> redis_;
 };
 
 }  // namespace

@@ -29,6 +29,8 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.split_load = options.split_load;
   node.advertise_peer = FormatValue(options.advertise_peer);
   node.advertise_client = FormatValue(options.advertise_client);
+  node.advertise_redis = FormatValue(options.advertise_redis);
+  node.expiry_outage_max = options.expiry_outage_max;
   node.raft.election_timeout_ticks = static_cast<int>(options.election_timeout_ticks);
   node.raft.heartbeat_ticks = static_cast<int>(options.heartbeat_ticks);
   node.raft.entry_cache_bytes = options.entry_cache_bytes.bytes;

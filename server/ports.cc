@@ -29,6 +29,27 @@ Listener::Options ListenerOptions(const char* port, int descriptor_limit,
                                   "Connections closed at once: there are too many.", labels)};
 }
 
+// A port that nobody has asked for stays on loopback, and never keeps the node from starting.
+std::optional<Failure> BindRedis(const Listener::Options& listener_options, ServerOptions* options,
+                                 Logger& logger, Ports* ports) {
+  const bool is_asked = !options->listen_redis.empty();
+  const Address& client = options->listen_client;
+  const bool is_usual = IsLoopback(client) && client.port == ServerOptions().listen_client.port;
+  if (options->redis_enabled && (is_asked || is_usual)) {
+    auto redis = Listener::Listen(is_asked ? options->listen_redis : Address{client.host, 6173},
+                                  listener_options);
+    if (redis.ok()) {
+      ports->redis = *std::move(redis);
+      options->listen_redis = ports->redis->address();
+      return std::nullopt;
+    }
+    if (is_asked) return CannotListen("redis", redis.status());
+    logger.Warning("redis_not_served", {{"why", StdView(redis.status().message())}});
+  }
+  options->listen_redis = options->advertise_redis = {};
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<Failure> BindPorts(const DescriptorBudget& budget, ServerOptions* options,
@@ -53,7 +74,7 @@ std::optional<Failure> BindPorts(const DescriptorBudget& budget, ServerOptions* 
   options->listen_peer = (*peers)->address();
   options->listen_http = (*http)->address();
   *ports = {*std::move(clients), *std::move(peers), HttpEndpoint::Create(*std::move(http))};
-  return std::nullopt;
+  return BindRedis(ListenerOptions("redis", budget.clients, metrics), options, logger, ports);
 }
 
 }  // namespace flotilla::server

@@ -1,4 +1,4 @@
-// The three ports of a node, bound before anything else happens, so that a port in use is found out
+// The ports of a node, bound before anything else happens, so that a port in use is found out
 // before the data folder is touched.
 #ifndef FLOTILLA_SERVER_PORTS_H_
 #define FLOTILLA_SERVER_PORTS_H_
@@ -20,6 +20,7 @@ struct Ports {
   std::unique_ptr<Listener> clients;
   std::unique_ptr<Listener> peers;
   std::unique_ptr<HttpEndpoint> http;
+  std::unique_ptr<Listener> redis;  // may be null
 };
 
 // Binds, and writes the bound addresses into `options`.

@@ -34,13 +34,17 @@ std::string_view ToString(OperationKind kind) {
       return "close_session";
     case OperationKind::kKeepSessionAlive:
       return "keep_session_alive";
+    case OperationKind::kRedisRead:
+      return "redis_read";
+    case OperationKind::kRedisWrite:
+      return "redis_write";
   }
   return "unknown";
 }
 
 bool IsRead(OperationKind kind) {
   return kind == OperationKind::kGet || kind == OperationKind::kBatchGet ||
-         kind == OperationKind::kScan;
+         kind == OperationKind::kScan || kind == OperationKind::kRedisRead;
 }
 
 }  // namespace flotilla::server

@@ -31,8 +31,11 @@ enum class OperationKind : uint8_t {
   kOpenSession = 14,
   kCloseSession = 15,
   kKeepSessionAlive = 16,
+  // These two come by the Redis port only.
+  kRedisRead = 17,
+  kRedisWrite = 18,
 };
-inline constexpr int kOperationKinds = 17;
+inline constexpr int kOperationKinds = 19;
 // "put": as metrics and logs name it.
 std::string_view ToString(OperationKind kind);
 bool IsRead(OperationKind kind);

@@ -103,6 +103,8 @@ bool EncodeWritten(const AnswerContext& answer, kv::CommandResult& result,
     case OperationKind::kGet:
     case OperationKind::kBatchGet:
     case OperationKind::kScan:
+    case OperationKind::kRedisRead:
+    case OperationKind::kRedisWrite:
       return false;
   }
   return false;

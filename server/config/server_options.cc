@@ -1,6 +1,5 @@
 #include "server/config/server_options.h"
 
-#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -35,10 +34,13 @@ struct Port {
   const Address& listen;
   const Address& advertise;
 };
-std::array<Port, 3> PortsOf(const ServerOptions& options) {
-  return {Port{"client", options.listen_client, options.advertise_client},
-          Port{"peer", options.listen_peer, options.advertise_peer},
-          Port{"http", options.listen_http, options.advertise_http}};
+std::vector<Port> PortsOf(const ServerOptions& options) {
+  std::vector<Port> ports = {Port{"client", options.listen_client, options.advertise_client},
+                             Port{"peer", options.listen_peer, options.advertise_peer},
+                             Port{"http", options.listen_http, options.advertise_http}};
+  if (options.redis_enabled && !options.listen_redis.empty())
+    ports.push_back({"redis", options.listen_redis, options.advertise_redis});
+  return ports;
 }
 
 absl::Status ValidatePorts(const ServerOptions& options) {
@@ -153,7 +155,8 @@ void Complete(ServerOptions* options) {
   const std::pair<const Address&, Address&> ports[] = {
       {options->listen_client, options->advertise_client},
       {options->listen_peer, options->advertise_peer},
-      {options->listen_http, options->advertise_http}};
+      {options->listen_http, options->advertise_http},
+      {options->listen_redis, options->advertise_redis}};
   for (const auto& [listen, advertise] : ports) {
     if (advertise.empty()) advertise = listen;
     if (advertise.port == 0) advertise.port = listen.port;

@@ -28,13 +28,18 @@ struct ServerOptions {
   Duration dead_after = std::chrono::minutes(10);
   ByteSize split_bytes{0};
   uint64_t split_load = 0;
+  Duration expiry_outage_max = std::chrono::minutes(1);
 
   Address listen_client{"127.0.0.1", 6170};
   Address listen_peer{"127.0.0.1", 6171};
   Address listen_http{"127.0.0.1", 6172};
+  Address listen_redis;  // empty: as BindPorts decides
   Address advertise_client;
   Address advertise_peer;
   Address advertise_http;
+  Address advertise_redis;
+  bool redis_enabled = true;
+  bool redis_redirect = false;
   bool insecure = false;
   bool reflection = true;
   uint64_t max_connections = 4096;

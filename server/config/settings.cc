@@ -55,16 +55,27 @@ constexpr Setting kSettings[] = {
     Of<&O::split_load>("split-load",
                        "Requests per second, each for one slot, above which a shard is split. To "
                        "be the same on all nodes. 0: never."),
+    Of<&O::expiry_outage_max>(
+        "expiry.max-outage",
+        "How much of a restart counts against times to live, by the wall clock."),
 
     Of<&O::listen_client>("listen-client", "Where clients are served (gRPC)."),
     Of<&O::listen_peer>("listen-peer", "Where other nodes are served (gRPC)."),
     Of<&O::listen_http>("listen-http", "Where /metrics, /livez and /readyz are served (HTTP)."),
+    Of<&O::listen_redis>("listen-redis",
+                         "Where Redis clients are served. Empty: port 6173 if listen-client is "
+                         "port 6170 on loopback, else nowhere."),
     Of<&O::advertise_client>("advertise-client",
                              "The address that clients are told; listen-client when empty."),
     Of<&O::advertise_peer>("advertise-peer",
                            "The address that other nodes dial; listen-peer when empty."),
     Of<&O::advertise_http>("advertise-http",
                            "The address that people are told; listen-http when empty."),
+    Of<&O::advertise_redis>("advertise-redis",
+                            "The address that Redis clients are told; listen-redis when empty."),
+    Of<&O::redis_enabled>("redis.enabled", "Whether there may be a Redis port at all."),
+    Of<&O::redis_redirect>("redis.redirect",
+                           "Whether Redis clients get MOVED for keys that another node leads."),
     Of<&O::insecure>("insecure",
                      "Allows listening beyond loopback without encryption and access control."),
     Of<&O::reflection>("reflection", "Whether gRPC reflection describes the API to tools."),

@@ -26,12 +26,12 @@ MUTANTS = [
     # Numbers.
     mutant("number_wraps_around",
            "A number that leaves 64 bits goes on at the other end.",
-           "kv/decimal.h",
+           "base/decimal.h",
            "  if (__builtin_add_overflow(a, b, &sum)) return std::nullopt;\n",
            "  (void)__builtin_add_overflow(a, b, &sum);\n"),
     mutant("leading_zeros_are_a_number",
            "007 and -0 can be counted on.",
-           "kv/decimal.h",
+           "base/decimal.h",
            "if (digits.front() == '0' && text.size() > 1) return std::nullopt;",
            "if (digits.empty()) return std::nullopt;"),
     # Appends, and what the row remembers.

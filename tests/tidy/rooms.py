@@ -13,6 +13,7 @@ ROOMS = {
     "raft": {".": "", "member": ".", "roles": ". member", "core": ". member roles"},
     "storage": {".": "", "disks": "", "wal": ".", "leveldb": ".", "snapshot": ". leveldb"},
     "sharding": {".": "", "planner": "."},
+    "kv": {"redis": "", ".": "redis"},
     "bench": {".": "", "load": "."},
     "node": {
         "api": "",
@@ -33,7 +34,8 @@ ROOMS = {
         "process": "logging",
         "peer": "codec rpc net",
         "http": "logging net process",
-        ".": "config codec rpc api net logging process peer http",
+        "redis": "api",
+        ".": "config codec rpc api redis net logging process peer http",
     },
     "client": {
         "calls": "",

@@ -1,0 +1,154 @@
+// Commands about the connection itself.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "base/decimal.h"
+#include "server/redis/node_commands.h"
+
+namespace flotilla::server::redis {
+
+namespace {
+
+constexpr const char* kWrongPassword =
+    "-WRONGPASS invalid username-password pair or user is disabled.\r\n";
+
+Reply Ping(Client& /*client*/, const Words& words) {
+  if (words.size() > 2) return WrongArity("ping");
+  return words.size() == 2 ? Bulk(words[1]) : "+PONG\r\n";
+}
+
+Reply Echo(Client& /*client*/, const Words& words) { return Bulk(words[1]); }
+
+// There is one user, who has no password.
+Reply Auth(Client& /*client*/, const Words& words) {
+  if (words.size() > 3) return kSyntaxError;
+  if (words.size() == 3) return words[1] == "default" ? kOk : kWrongPassword;
+  return Error(
+      "ERR AUTH <password> called without any password configured for the default user. Are you "
+      "sure your configuration is correct?");
+}
+
+Reply Rename(Client& client, const std::string& name) {
+  if (std::ranges::any_of(name, [](char c) { return c < '!' || c > '~'; })) {
+    return Error("ERR Client names cannot contain spaces, newlines or special characters.");
+  }
+  if (name.size() > 1024) return Error("ERR a client's name has at most 1024 bytes");
+  client.name = name;
+  return kOk;
+}
+
+Reply Hello(Client& client, const Words& words) {
+  std::optional<int64_t> version = client.resp3 ? 3 : 2;
+  if (words.size() > 1) version = ParseDecimal(words[1]);
+  if (!version.has_value()) return Error("ERR Protocol version is not an integer or out of range");
+  if (version != 2 && version != 3) return Error("NOPROTO unsupported protocol version");
+  for (size_t i = 2; i < words.size(); ++i) {
+    if (Is(words[i], "auth") && i + 2 < words.size()) {
+      if (words[i + 1] != "default") return kWrongPassword;
+      i += 2;
+    } else if (Is(words[i], "setname") && i + 1 < words.size()) {
+      if (Reply reply = Rename(client, words[++i]); IsError(reply)) return reply;
+    } else {
+      return Error(absl::StrCat("ERR Syntax error in HELLO option '", words[i], "'"));
+    }
+  }
+  client.resp3 = version == 3;
+  return absl::StrCat(MapHead(7, client.resp3), Bulk("server"), Bulk("redis"), Bulk("version"),
+                      Bulk(kRedisVersion), Bulk("proto"), Integer(*version), Bulk("id"),
+                      Count(client.id), Bulk("mode"), Bulk("cluster"), Bulk("role"), Bulk("master"),
+                      Bulk("modules"), ArrayHead(0));
+}
+
+Reply Select(Client& /*client*/, const Words& words) {
+  if (!ParseDecimal(words[1]).has_value()) return kNotAnInteger;
+  return words[1] == "0" ? kOk : Error("ERR SELECT is not allowed in cluster mode");
+}
+
+Reply SetReadLevel(Client& client, const Words& words) {
+  client.read_level =
+      words[0] == "readonly" ? node::ReadLevel::kStale : node::ReadLevel::kLinearizable;
+  return kOk;
+}
+
+// Every answered write is on a majority already. This counts that majority without its leader.
+Reply Wait(Client& client, const Words& words) {
+  if (!ParseDecimal(words[1]).has_value()) return kNotAnInteger;
+  if (!ParseDecimal(words[2]).has_value())
+    return Error("ERR timeout is not an integer or out of range");
+  if (words[2].starts_with('-')) return Error("ERR timeout is negative");
+  return Count((client.service.topology.replicas() - 1) / 2);
+}
+
+Reply Quit(Client& client, const Words& /*words*/) {
+  client.quits = true;
+  return kOk;
+}
+
+Reply Reset(Client& client, const Words& /*words*/) {
+  client.name.clear();
+  client.resp3 = client.watch_failed = false;
+  client.redirect = client.service.options.redirect;
+  client.read_level = node::ReadLevel::kLinearizable;
+  client.transaction.reset();
+  client.watched.clear();
+  return "+RESET\r\n";
+}
+
+Reply Id(Client& client, const Words& /*words*/) { return Count(client.id); }
+Reply SetName(Client& client, const Words& words) { return Rename(client, words[2]); }
+Reply GetName(Client& client, const Words& /*words*/) {
+  return client.name.empty() ? Null(client.resp3) : Bulk(client.name);
+}
+
+// Libraries expect the fields that are always 0 here.
+std::string Describe(const Client& client) {
+  return absl::StrCat(
+      "id=", client.id, " addr=", client.address, " name=", client.name,
+      " age=", (client.service.gateway.clock().Now() - client.connected) / std::chrono::seconds(1),
+      " idle=0 flags=", client.transaction.has_value() ? "x" : "N", " db=0 sub=0 psub=0 multi=",
+      client.transaction.has_value() ? std::ssize(client.transaction->commands) : -1,
+      " fd=0 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 user=default resp=",
+      client.resp3 ? 3 : 2, "\n");
+}
+
+Reply Info(Client& client, const Words& /*words*/) { return Verbatim(client, Describe(client)); }
+
+Reply List(Client& client, const Words& /*words*/) {
+  std::string text;
+  for (const auto& [id, each] : client.service.clients) text += Describe(*each);
+  return Verbatim(client, text);
+}
+
+Reply Redirect(Client& client, const Words& words) {
+  if (!Is(words[2], "on") && !Is(words[2], "off")) return kSyntaxError;
+  client.redirect = Is(words[2], "on");
+  return kOk;
+}
+
+constexpr NodeCommand kCommands[] = {
+    {"ping", -1, Ping},
+    {"echo", 2, Echo},
+    {"hello", -1, Hello},
+    {"auth", -2, Auth},
+    {"select", 2, Select},
+    {"readonly", 1, SetReadLevel},
+    {"readwrite", 1, SetReadLevel},
+    {"asking", 1, Ok},
+    {"wait", 3, Wait},
+    {"quit", -1, Quit},
+    {"reset", 1, Reset},
+    {"client|id", 2, Id},
+    {"client|setname", 3, SetName},
+    {"client|getname", 2, GetName},
+    {"client|setinfo", 4, Ok},
+    {"client|no-evict", 3, Ok},
+    {"client|info", 2, Info},
+    {"client|list", 2, List},
+    {"client|redirect", 3, Redirect},
+};
+
+}  // namespace
+
+std::span<const NodeCommand> ConnectionCommands() { return kCommands; }
+
+}  // namespace flotilla::server::redis

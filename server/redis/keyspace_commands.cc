@@ -1,0 +1,153 @@
+// Commands on all keys.
+#include <algorithm>
+#include <utility>
+
+#include "server/redis/key_walk.h"
+#include "server/redis/node_commands.h"
+
+namespace flotilla::server::redis {
+
+namespace {
+
+using kv::redis::ScanOptions;
+
+class Listing final : public KeyWalk {
+ public:
+  Listing(Client& client, ReplyTo done, ScanOptions options, bool has_cursor)
+      : KeyWalk(client, std::move(done)), options_(std::move(options)), has_cursor_(has_cursor) {
+    page_.max_rows = std::min<uint64_t>(page_.max_rows, options_.count);
+  }
+
+ private:
+  void OnPage(kv::ReadResult page) override {
+    for (const std::optional<kv::Row>& row : page.rows) {
+      if (options_.type.has_value() && !Is(*options_.type, row->is_hash ? "hash" : "string"))
+        continue;
+      if (!kv::redis::MatchesGlob(options_.pattern, row->key)) continue;
+      keys_ += Bulk(row->key);
+      ++found_;
+    }
+    seen_ += page.rows.size();
+    if (seen_ < options_.count && keys_.size() < kv::redis::kReplyBytesMax) return Continue();
+    Finish(has_cursor_ ? Result() : Error("ERR the keys exceed 10 MiB; use SCAN"));
+  }
+
+  Reply Result() override {
+    if (!has_cursor_) return ArrayHead(found_) + keys_;
+    return kv::redis::ScanReply(position_.empty() ? 0 : client_.service.cursors.Add(position_),
+                                found_, keys_);
+  }
+
+  const ScanOptions options_;
+  const bool has_cursor_;
+  Reply keys_;
+  size_t found_ = 0;
+  size_t seen_ = 0;
+};
+
+class Counting final : public KeyWalk {
+ public:
+  Counting(Client& client, ReplyTo done) : KeyWalk(client, std::move(done)) {
+    page_.count_only = true;
+  }
+
+ private:
+  void OnPage(kv::ReadResult page) override {
+    count_ += page.count;
+    Continue();
+  }
+  Reply Result() override { return Count(count_); }
+
+  uint64_t count_ = 0;
+};
+
+class Drawing final : public KeyWalk {
+ public:
+  using KeyWalk::KeyWalk;
+
+ private:
+  void OnPage(kv::ReadResult page) override {
+    if (page.rows.empty()) return Continue();
+    Finish(Bulk(page.rows[client_.service.random.Below(page.rows.size())]->key));
+  }
+  Reply Result() override { return Null(client_.resp3); }
+};
+
+class Flushing final : public KeyWalk {
+ public:
+  using KeyWalk::KeyWalk;
+
+ private:
+  void OnPage(kv::ReadResult page) override {
+    deletes_left_ = page.rows.size();
+    if (deletes_left_ == 0) return Continue();
+    for (const std::optional<kv::Row>& row : page.rows) {
+      client_.service.shards->Write(sharding::SlotOf(row->key), kv::Delete{row->key},
+                                    [this, self = shared_from_this()](
+                                        const node::WriteReply& reply) { OnDeleted(reply.error); });
+    }
+  }
+  void OnDeleted(const node::Error& error) {
+    if (!error.ok()) error_ = error;
+    if (--deletes_left_ > 0) return;
+    if (error_.ok()) return Continue();
+    Finish(Failure(error_));
+  }
+  Reply Result() override { return kOk; }
+  Reply Failure(const node::Error& error) override {
+    return Error("UNKNOWN some keys may be left: " + error.message);
+  }
+
+  size_t deletes_left_ = 0;
+  node::Error error_;
+};
+
+void Scan(Client& client, const Words& words, ReplyTo done) {
+  ScanOptions options;
+  if (auto error = ParseScanOptions(std::span(words).subspan(1), options)) return done(*error);
+  std::optional<ScanPosition> position = options.cursor == 0
+                                             ? KeyWalk::Everything(client)
+                                             : client.service.cursors.Find(options.cursor);
+  if (!position.has_value()) return done(kv::redis::kInvalidCursor);
+  std::make_shared<Listing>(client, std::move(done), options, /*has_cursor=*/true)
+      ->Begin(*std::move(position), options.pattern);
+}
+
+void Keys(Client& client, const Words& words, ReplyTo done) {
+  if (words[1].size() > kv::redis::kPatternBytesMax) return done(kv::redis::kPatternTooLong);
+  const ScanOptions options{.count = UINT64_MAX, .pattern = words[1]};
+  std::make_shared<Listing>(client, std::move(done), options, /*has_cursor=*/false)
+      ->Begin(KeyWalk::Everything(client), options.pattern);
+}
+
+void Size(Client& client, const Words& /*words*/, ReplyTo done) {
+  std::make_shared<Counting>(client, std::move(done))->Begin(KeyWalk::Everything(client));
+}
+
+// Draws from the first page of a shard, and tries the shards in a random order.
+void RandomKey(Client& client, const Words& /*words*/, ReplyTo done) {
+  ScanPosition position;
+  for (const SlotRange& range : client.service.topology.ranges()) {
+    position.push_back({.slots = range.arc});
+    std::swap(position.back(), position[client.service.random.Below(position.size())]);
+  }
+  std::make_shared<Drawing>(client, std::move(done))->Begin(std::move(position));
+}
+
+void Flush(Client& client, const Words& words, ReplyTo done) {
+  if (words.size() > 2 || (words.size() == 2 && !Is(words[1], "sync") && !Is(words[1], "async")))
+    return done(kSyntaxError);
+  std::make_shared<Flushing>(client, std::move(done))->Begin(KeyWalk::Everything(client));
+}
+
+constexpr NodeCommand kCommands[] = {
+    {"scan", -2, nullptr, Scan},     {"keys", 2, nullptr, Keys},
+    {"dbsize", 1, nullptr, Size},    {"randomkey", 1, nullptr, RandomKey},
+    {"flushdb", -1, nullptr, Flush}, {"flushall", -1, nullptr, Flush},
+};
+
+}  // namespace
+
+std::span<const NodeCommand> KeyspaceCommands() { return kCommands; }
+
+}  // namespace flotilla::server::redis

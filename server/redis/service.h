@@ -1,0 +1,77 @@
+// What the Redis connections of one node share, and what each has to itself. All of it lives on
+// the node's executor.
+#ifndef FLOTILLA_SERVER_REDIS_SERVICE_H_
+#define FLOTILLA_SERVER_REDIS_SERVICE_H_
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "server/redis/scan_cursors.h"
+#include "server/redis/shard_caller.h"
+#include "server/redis/topology.h"
+
+namespace flotilla::server::redis {
+
+struct ServiceOptions {
+  std::string address;  // as advertised
+  std::string version;
+  kv::Limits limits;
+  Duration timeout = std::chrono::seconds(10);
+  bool redirect = false;
+  uint64_t seed = 0;
+};
+
+struct Client;
+
+struct Service {
+  Service(const node::Node& node, Gateway& to_node, ServiceOptions given)
+      : options(std::move(given)),
+        gateway(to_node),
+        topology(node, gateway.clock(), options.address) {}
+
+  const ServiceOptions options;
+  Gateway& gateway;
+  Topology topology;
+  const std::shared_ptr<ShardCaller> shards =
+      std::make_shared<ShardCaller>(gateway, topology, options.timeout);
+  const MonoTime started = gateway.clock().Now();
+  Random random{options.seed};
+  ScanCursors cursors{random.Below(UINT64_MAX)};
+  std::map<uint64_t, const Client*> clients;  // by id
+  uint64_t connections = 0;                   // ever
+  uint64_t commands = 0;
+};
+
+// What lies between MULTI and EXEC.
+struct Transaction {
+  std::vector<Words> commands;
+  size_t bytes = 0;
+  bool has_error = false;
+};
+
+struct Client {
+  Service& service;
+  const uint64_t id = ++service.connections;
+  const MonoTime connected = service.gateway.clock().Now();
+  std::string address;
+  std::string name;
+  bool resp3 = false;
+  bool redirect = service.options.redirect;
+  node::ReadLevel read_level = node::ReadLevel::kLinearizable;
+  bool quits = false;
+  std::optional<Transaction> transaction;
+  std::vector<kv::redis::WatchedKey> watched;
+  bool watch_failed = false;
+};
+
+// Keeps the client alive until it has run.
+using ReplyTo = absl::AnyInvocable<void(Reply)>;
+
+}  // namespace flotilla::server::redis
+
+#endif  // FLOTILLA_SERVER_REDIS_SERVICE_H_

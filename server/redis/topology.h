@@ -1,0 +1,62 @@
+// The cluster as Redis clients see it: each node is a master of the slots whose shards it leads.
+// It is a copy of what the node knows, at most a tenth of a second old.
+#ifndef FLOTILLA_SERVER_REDIS_TOPOLOGY_H_
+#define FLOTILLA_SERVER_REDIS_TOPOLOGY_H_
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "node/node.h"
+
+namespace flotilla::server::redis {
+
+struct Master {
+  NodeId node;
+  std::string host;
+  std::string port;
+
+  // 40 hexadecimal digits.
+  std::string Name() const;
+};
+
+struct SlotRange {
+  sharding::Arc arc;
+  ShardId shard;  // none: this node has yet to hear of it
+  // This is the node itself if the leader is unknown, unreachable or without a Redis port.
+  NodeId master;
+  bool has_leader = false;
+};
+
+class Topology {
+ public:
+  Topology(const node::Node& node, const Clock& clock, const std::string& own_address);
+
+  // Call this before a series of lookups. It ends the life of all references.
+  void Refresh();
+
+  // The ranges ascend and cover every slot.
+  const std::vector<SlotRange>& ranges() const { return ranges_; }
+  const SlotRange& RangeOf(sharding::Slot slot) const;
+  const std::map<NodeId, Master>& masters() const { return masters_; }
+  const Master& self() const { return self_; }
+  uint64_t epoch() const { return epoch_; }
+  uint32_t replicas() const { return replicas_; }
+
+ private:
+  void ReadRanges();
+
+  const node::Node& node_;
+  const Clock& clock_;
+  const Master self_;
+  MonoTime fresh_until_ = MonoTime::min();
+  std::vector<SlotRange> ranges_;
+  std::map<NodeId, Master> masters_;
+  uint64_t epoch_ = 0;
+  uint32_t replicas_ = 1;
+};
+
+}  // namespace flotilla::server::redis
+
+#endif  // FLOTILLA_SERVER_REDIS_TOPOLOGY_H_

@@ -1,0 +1,143 @@
+#include "server/redis_endpoint.h"
+
+#include <netdb.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <cerrno>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
+
+namespace flotilla::server {
+
+namespace {
+
+bool Control(const Descriptor& epoll, int operation, const Descriptor& file, uint32_t events,
+             uint64_t id) {
+  epoll_event event{.events = events, .data = {.u64 = id}};
+  return ::epoll_ctl(epoll.get(), operation, file.get(), &event) == 0;
+}
+
+std::string PeerOf(const Descriptor& socket) {
+  sockaddr_storage storage{};
+  auto* const address = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t size = sizeof(storage);
+  std::array<char, 64> host{};
+  std::array<char, 8> port{};
+  if (::getpeername(socket.get(), address, &size) == 0) {
+    ::getnameinfo(address, size, host.data(), host.size(), port.data(), port.size(),
+                  NI_NUMERICHOST | NI_NUMERICSERV);
+  }
+  return absl::StrCat(host.data(), ":", port.data());
+}
+
+// The commands of a client that has gone still run, and their replies are dropped.
+void Write(const Descriptor& socket, redis::Conversation& conversation) {
+  while (!conversation.output().empty()) {
+    const std::string_view output = conversation.output();
+    const ssize_t sent = ::send(socket.get(), output.data(), output.size(), MSG_NOSIGNAL);
+    if (sent < 0 && errno == EAGAIN) return;
+    if (sent < 0) ::shutdown(socket.get(), SHUT_WR);
+    conversation.OnSent(sent < 0 ? output.size() : sent);
+  }
+}
+
+enum Wake : uint64_t { kSockets, kStop };
+
+}  // namespace
+
+RedisEndpoint::RedisEndpoint(std::unique_ptr<Listener> listener, redis::Service& service)
+    : listener_(std::move(listener)),
+      service_(service),
+      executor_(service.gateway.executor()),
+      epoll_(::epoll_create1(EPOLL_CLOEXEC)),
+      watched_(::epoll_create1(EPOLL_CLOEXEC)),
+      stop_(::eventfd(0, EFD_CLOEXEC)) {
+  FLOTILLA_CHECK(Control(watched_, EPOLL_CTL_ADD, stop_, EPOLLIN, kStop));
+  Arm(EPOLL_CTL_ADD);
+  watcher_ = std::thread([this] { Watch(); });
+  listener_->Open([this](int fd) {
+    executor_.Post([this, socket = Descriptor(fd)]() mutable { Welcome(std::move(socket)); });
+  });
+}
+
+RedisEndpoint::~RedisEndpoint() {
+  listener_->Close();
+  ::eventfd_write(stop_.get(), 1);
+  watcher_.join();
+}
+
+void RedisEndpoint::Arm(int operation) {
+  FLOTILLA_CHECK(Control(watched_, operation, epoll_, EPOLLIN | EPOLLONESHOT, kSockets));
+}
+
+void RedisEndpoint::Watch() {
+  while (true) {
+    epoll_event event{};
+    if (::epoll_wait(watched_.get(), &event, 1, -1) != 1) continue;
+    if (event.data.u64 == kStop) return;
+    executor_.Post([this] { OnReady(); });
+  }
+}
+
+void RedisEndpoint::Welcome(Descriptor socket) {
+  const uint64_t id = ++last_id_;
+  if (!Control(epoll_, EPOLL_CTL_ADD, socket, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, id))
+    return;
+  const int on = 1;
+  ::setsockopt(socket.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+  auto conversation = std::make_shared<redis::Conversation>(service_, PeerOf(socket),
+                                                            [this, id] { ServeSoon(id); });
+  connections_.emplace(id, Connection{std::move(socket), std::move(conversation)});
+}
+
+void RedisEndpoint::OnReady() {
+  std::array<epoll_event, 256> events;
+  const int count = ::epoll_wait(epoll_.get(), events.data(), events.size(), 0);
+  for (int i = 0; i < count; ++i) {
+    const uint64_t id = events[i].data.u64;
+    Connection& connection = connections_.at(id);
+    connection.may_read = true;
+    connection.peer_has_closed |= (events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
+    Serve(id);
+  }
+  // A busy port is looked at again without the watcher, behind the work that it has brought.
+  if (count > 0) return executor_.Post([this] { OnReady(); });
+  Arm(EPOLL_CTL_MOD);
+}
+
+void RedisEndpoint::ServeSoon(uint64_t id) {
+  due_.push_back(id);
+  if (due_.size() > 1) return;
+  executor_.Post([this] {
+    for (const uint64_t due : std::exchange(due_, {})) Serve(due);
+  });
+}
+
+// Reads one buffer at most, so that connections take turns.
+void RedisEndpoint::Serve(uint64_t id) {
+  const auto found = connections_.find(id);
+  if (found == connections_.end()) return;
+  Connection& connection = found->second;
+  redis::Conversation& conversation = *connection.conversation;
+  if (connection.may_read && conversation.WantsInput()) Read(connection);
+  Write(connection.socket, conversation);
+  if (conversation.IsIdle() && (connection.has_read_all || conversation.quits())) {
+    connections_.erase(found);
+  } else if (connection.may_read && conversation.WantsInput()) {
+    ServeSoon(id);
+  }
+}
+
+void RedisEndpoint::Read(Connection& connection) {
+  const ssize_t size = ::recv(connection.socket.get(), buffer_.data(), buffer_.size(), 0);
+  connection.has_read_all = size == 0 || (size < 0 && errno != EAGAIN);
+  connection.may_read = size == std::ssize(buffer_) || (size > 0 && connection.peer_has_closed);
+  if (size > 0) connection.conversation->Receive({buffer_.data(), static_cast<size_t>(size)});
+}
+
+}  // namespace flotilla::server
