@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-asan test-tsan lint format sim mutants up down \
            compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
-           bench bench-full bench-shards package clean
+           bench bench-full bench-redis bench-shards package clean
 .PHONY: help $(targets)
 
 help:
@@ -30,6 +30,7 @@ help:
 	@echo 'make bench-smoke   a short benchmark beside etcd'
 	@echo 'make bench         the headline figures beside etcd (ROUNDS=3)'
 	@echo 'make bench-full    every dimension, with pictures; it resumes (ONLY=shards,ycsb)'
+	@echo 'make bench-redis   redis-benchmark against three nodes, beside one Redis (ROUNDS=3)'
 	@echo 'make bench-shards  a split, a move and idle shards: pause, time, memory (SIZE_MB=1000)'
 	@echo 'make clean         remove what the build made'
 

@@ -6,13 +6,12 @@ rounds' own ratios. A ratio above 1 means that Flotilla is better.
 
 import dataclasses
 import json
-import os
-import statistics
 from collections.abc import Sequence
 
 from bench.suite import machine, targets
 from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure, progress_line
+from bench.suite.rounds import medians, print_spread, setting
 from cluster import processes
 
 SHARDS_AS_IT_COMES = 16
@@ -99,44 +98,24 @@ def further_figures(reports: Round) -> dict[str, float]:
     }
 
 
-def _rounded(name: str, value: float) -> float:
-    whole = value >= 100 or "_gap_" in name
-    return round(value) if whole else float(f"{value:.3g}")
-
-
 def last_line(anchor: str, rounds: Sequence[Round]) -> str:
-    figures = [main_figures(reports) for reports in rounds]
-    medians = {name: _rounded(name, statistics.median(each[name] for each in figures))
-               for name in figures[0]}
+    figures = medians([main_figures(reports) for reports in rounds])
     return json.dumps({"anchor": anchor, "rounds": len(rounds), "shards": SHARDS_AS_IT_COMES,
-                       **medians}, separators=(",", ":"))
-
-
-def print_spread(rounds: Sequence[Round]) -> None:
-    figures = [main_figures(reports) | further_figures(reports) for reports in rounds]
-    print(f"\n{'':28}{'median':>10}{'least':>10}{'most':>10}")
-    for name in figures[0]:
-        values = [each[name] for each in figures]
-        columns = (statistics.median(values), min(values), max(values))
-        print(f"{name:28}" + "".join(f"{_rounded(name, value):>10}" for value in columns))
-    runs = [is_disturbed(report) for reports in rounds for report in reports.values()]
-    print(f"The machine was NOT QUIET in {sum(runs)} of {len(runs)} runs." if any(runs)
-          else "The machine was quiet.")
+                       **figures}, separators=(",", ":"))
 
 
 def main() -> None:
-    count = os.environ.get("ROUNDS") or "3"
-    if not count.isdecimal() or int(count) == 0:
-        raise RuntimeError(f"ROUNDS must be a number from 1 on, not {count!r}")
+    count = setting("ROUNDS", 3)
     anchor = targets.anchor_name()
     print(f"Flotilla beside {anchor} on {machine.describe()}. CPU: servers + client.", flush=True)
     machine.wait_until_quiet(QUIET_SECONDS_MAX)
-    rounds: list[Round] = [{} for _ in range(int(count))]
+    rounds: list[Round] = [{} for _ in range(count)]
     for number, reports in enumerate(rounds, start=1):
         for name, case in cases().items():
             reports[name] = measure(case)
             print(f"{number}/{count}", progress_line(name, reports[name]), flush=True)
-    print_spread(rounds)
+    print_spread([main_figures(reports) | further_figures(reports) for reports in rounds],
+                 [is_disturbed(report) for reports in rounds for report in reports.values()])
     print(last_line(anchor, rounds))
 
 

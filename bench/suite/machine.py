@@ -4,6 +4,9 @@ import os
 import pathlib
 import re
 import time
+from collections.abc import Sequence
+
+from cluster import processes
 
 # Other work may take this share of all cores while the machine counts as quiet.
 QUIET_SHARE = 0.12
@@ -28,21 +31,21 @@ def peak_memory_bytes(pid: int) -> int:
 class OtherWork:
     """Measures the CPU time that goes to others, or to other guests of the same host.
 
-    A child counts as ours once it has ended.
+    A child counts as ours once it has ended, or if it is among `running`.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, running: Sequence[int] = ()) -> None:
+        self._running = running
         self._begun = time.monotonic()
         self._before = self._seconds()
 
     def share(self) -> float:
         return max(0.0, self._seconds() - self._before) / (time.monotonic() - self._begun) / CORES
 
-    @staticmethod
-    def _seconds() -> float:
+    def _seconds(self) -> float:
         user, nice, system, _, _, _, softirq, steal = map(int, _read("/proc/stat").split()[1:9])
         busy = (user + nice + system + softirq + steal) / os.sysconf("SC_CLK_TCK")
-        return busy - sum(os.times()[:4])
+        return busy - sum(os.times()[:4]) - float(sum(map(processes.cpu_seconds, self._running)))
 
 
 def wait_until_quiet(seconds: float) -> None:

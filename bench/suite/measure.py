@@ -31,8 +31,12 @@ def progress_line(name: str, report: Report) -> str:
     line = (f"{name:24} {report['per_s']:8.0f}/s  p50 {report['p50_ms']:6.2f}  "
             f"p99 {report['p99_ms']:6.2f}  p99.9 {report['p999_ms']:6.2f} ms  "
             f"CPU {report['server_cpu_us']:6.1f} + {report['generator_cpu_us']:5.1f} us")
+    return line + noise_note(report)
+
+
+def noise_note(report: Report) -> str:
     noise = f"  NOT QUIET: other work took {report['other_work']:.0%}"
-    return line + noise if is_disturbed(report) else line
+    return noise if is_disturbed(report) else ""
 
 
 def _with_costs(case: Case, target: targets.Target) -> Report:

@@ -30,6 +30,7 @@ class Node:
     http_port: int
     folder: pathlib.Path
     name: str = ""  # of its host, by which the others find it; without one by its address
+    redis_port: int = 0  # 0 leaves it to the defaults of flotillad
 
     @property
     def client(self):
@@ -48,6 +49,10 @@ class Node:
         return f"{self.host}:{self.http_port}"
 
     @property
+    def redis(self) -> str:
+        return f"{self.host}:{self.redis_port}"
+
+    @property
     def log(self):
         return self.folder / "log.jsonl"
 
@@ -58,10 +63,11 @@ class Node:
         """
         advertised = [f"--advertise-client={self.name}:{self.client_port}",
                       f"--advertise-peer={self.advertised_peer}"] if self.name else []
+        redis = [f"--listen-redis={self.redis}"] if self.redis_port else []
         return [PROGRAMS / "flotillad", f"--node-id={self.node_id}",
                 f"--data-dir={self.folder / 'data'}", f"--join={','.join(peers)}",
                 f"--initial-nodes={founders or len(peers)}", f"--listen-client={self.client}",
-                f"--listen-peer={self.peer}", f"--listen-http={self.http}", *advertised]
+                f"--listen-peer={self.peer}", f"--listen-http={self.http}", *redis, *advertised]
 
     def is_ready(self):
         return bool(addresses.http_get(self.http, "/readyz"))
@@ -73,6 +79,14 @@ def plan(folder, count=3):
     ports = addresses.free_ports(host, 3 * count)
     return [Node(number, host, *ports[3 * (number - 1):3 * number],
                  pathlib.Path(folder) / f"node{number}") for number in range(1, count + 1)]
+
+
+def with_redis_ports(nodes: list[Node]) -> list[Node]:
+    """Gives each node a free port for Redis clients. The nodes share a host."""
+    planned = {port for node in nodes
+               for port in (node.client_port, node.peer_port, node.http_port)}
+    free = set(addresses.free_ports(nodes[0].host, len(planned) + len(nodes))) - planned
+    return [dataclasses.replace(node, redis_port=port) for node, port in zip(nodes, free)]
 
 
 class LocalCluster:

@@ -1,0 +1,99 @@
+"""Runs redis-benchmark, and starts the servers that it measures."""
+
+import contextlib
+import csv
+import dataclasses
+import pathlib
+import shutil
+import subprocess
+from collections.abc import Iterator
+
+from bench.suite import machine, targets
+from bench.suite.case import Report
+from cluster import addresses, processes
+from cluster.local_cluster import READY_SECONDS_MAX, LocalCluster, plan, with_redis_ports
+
+CLIENTS = 256
+KEYS = 100_000
+RUN_SECONDS_MAX = 300
+
+
+@dataclasses.dataclass(frozen=True)
+class Server:
+    host: str
+    port: int
+    pids: list[int]
+    options: tuple[str, ...] = ()  # of redis-benchmark
+
+    def command(self, tool: str) -> list[str]:
+        return [_program(tool), "-h", self.host, "-p", str(self.port)]
+
+    def cpu_seconds(self) -> float:
+        return float(sum(map(processes.cpu_seconds, self.pids)))
+
+
+@contextlib.contextmanager
+def flotilla(folder: pathlib.Path) -> Iterator[Server]:
+    """Three nodes with default settings, behind the port of the first."""
+    nodes = with_redis_ports(plan(folder))
+    with LocalCluster(nodes) as cluster:
+        yield Server(nodes[0].host, nodes[0].redis_port, targets.Flotilla(cluster).pids)
+
+
+@contextlib.contextmanager
+def redis(folder: pathlib.Path) -> Iterator[Server]:
+    """One Redis that syncs before it answers, and takes no snapshots."""
+    # Debian's redis-server is this same link, in a package that also starts a service.
+    link = folder / "redis-server"
+    link.symlink_to(_program("redis-check-rdb"))
+    host = addresses.free_loopback_host()
+    port, = addresses.free_ports(host, 1)
+    log = folder / "redis.log"
+    process = processes.start([link, "--bind", host, "--port", port, "--dir", folder, "--save", "",
+                               "--appendonly", "yes", "--appendfsync", "always"], log)
+    server = Server(host, port, [process.pid])
+
+    def answers() -> bool:
+        if process.poll() is not None:
+            raise RuntimeError(f"Redis ended with {process.returncode}:\n{processes.tail(log)}")
+        return _run([*server.command("redis-cli"), "ping"]).stdout.strip() == "PONG"
+
+    try:
+        processes.wait_until(answers, READY_SECONDS_MAX, "Redis answers")
+        yield server
+    finally:
+        processes.stop(process)
+
+
+def redis_version() -> str:
+    return _run([_program("redis-cli"), "--version"]).stdout.split()[1]
+
+
+def load(server: Server, test: str, pipeline: int, requests: int) -> Report:
+    """Raises RuntimeError if any reply is an error."""
+    others, before = machine.OtherWork(server.pids), server.cpu_seconds()
+    result = _run([*server.command("redis-benchmark"), *server.options, "--csv", "-t", test,
+                   "-c", str(CLIENTS), "-P", str(pipeline), "-r", str(KEYS), "-n", str(requests)])
+    return {**report_of(result), "other_work": others.share(),
+            "server_cpu_us": 1e6 * (server.cpu_seconds() - before) / requests}
+
+
+def report_of(result: subprocess.CompletedProcess[str]) -> Report:
+    rows = list(csv.DictReader(line for line in result.stdout.splitlines() if line.startswith('"')))
+    # With --cluster it prints some error replies, counts them as served, and exits with 0.
+    if result.returncode != 0 or "Error" in result.stdout or len(rows) != 1:
+        raise RuntimeError(f"{' '.join(result.args)} failed:\n{result.stdout[-2000:]}")
+    return {"per_s": float(rows[0]["rps"]), "p50_ms": float(rows[0]["p50_latency_ms"]),
+            "p99_ms": float(rows[0]["p99_latency_ms"])}
+
+
+def _run(command: list[str]) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          timeout=RUN_SECONDS_MAX, check=False)
+
+
+def _program(name: str) -> str:
+    path = shutil.which(name)
+    if path is None:
+        raise RuntimeError(f"{name} is missing: `make setup` installs it, with redis-tools")
+    return path

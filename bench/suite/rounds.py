@@ -1,0 +1,35 @@
+"""Figures that were measured in several rounds: their medians and their spread."""
+
+import os
+import statistics
+from collections.abc import Mapping, Sequence
+
+Figures = Mapping[str, float]
+
+
+def setting(name: str, default: int) -> int:
+    text = os.environ.get(name) or str(default)
+    if not text.isdecimal() or int(text) == 0:
+        raise RuntimeError(f"{name} must be a number from 1 on, not {text!r}")
+    return int(text)
+
+
+def medians(rounds: Sequence[Figures]) -> dict[str, float]:
+    return {name: _rounded(name, statistics.median(each[name] for each in rounds))
+            for name in rounds[0]}
+
+
+def print_spread(rounds: Sequence[Figures], disturbed: Sequence[bool]) -> None:
+    """`disturbed` says of each run whether other work took the machine."""
+    print(f"\n{'':28}{'median':>10}{'least':>10}{'most':>10}")
+    for name in rounds[0]:
+        values = [each[name] for each in rounds]
+        columns = (statistics.median(values), min(values), max(values))
+        print(f"{name:28}" + "".join(f"{_rounded(name, value):>10}" for value in columns))
+    print(f"The machine was NOT QUIET in {sum(disturbed)} of {len(disturbed)} runs."
+          if any(disturbed) else "The machine was quiet.")
+
+
+def _rounded(name: str, value: float) -> float:
+    whole = value >= 100 or "_gap_" in name
+    return round(value) if whole else float(f"{value:.3g}")
