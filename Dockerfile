@@ -36,7 +36,7 @@ COPY --from=build /image/bin/ /usr/local/bin/
 COPY --from=build --chown=flotilla:flotilla /image/data /var/lib/flotilla
 
 USER flotilla
-EXPOSE 6170 6171 6172
+EXPOSE 6170 6171 6172 6173
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["flotillad"]
 CMD ["--help"]

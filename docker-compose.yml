@@ -3,6 +3,7 @@
 #
 #   docker-compose up -d --build
 #   docker-compose exec node1 flotilla put greeting hello
+#   redis-cli -p 6173 get greeting
 #   docker-compose --profile five up -d
 #   docker-compose exec node1 flotilla cluster health --watch
 #
@@ -20,6 +21,7 @@ x-node: &node
     FLOTILLA_LISTEN_CLIENT: 0.0.0.0:6170
     FLOTILLA_LISTEN_PEER: 0.0.0.0:6171
     FLOTILLA_LISTEN_HTTP: 0.0.0.0:6172
+    FLOTILLA_LISTEN_REDIS: 0.0.0.0:6173
     # Listening beyond loopback without TLS must be asked for.
     FLOTILLA_INSECURE: "true"
   healthcheck:
@@ -56,9 +58,11 @@ services:
       - --advertise-client=node1:6170
       - --advertise-peer=node1:6171
       - --advertise-http=node1:6172
+      - --advertise-redis=node1:6173
     ports:
       - 127.0.0.1:${NODE1_CLIENT_PORT:-6170}:6170
       - 127.0.0.1:${NODE1_HTTP_PORT:-6172}:6172
+      - 127.0.0.1:${NODE1_REDIS_PORT:-6173}:6173
     volumes:
       - node1:/var/lib/flotilla
   node2:
@@ -69,9 +73,11 @@ services:
       - --advertise-client=node2:6170
       - --advertise-peer=node2:6171
       - --advertise-http=node2:6172
+      - --advertise-redis=node2:6173
     ports:
       - 127.0.0.1:${NODE2_CLIENT_PORT:-6270}:6170
       - 127.0.0.1:${NODE2_HTTP_PORT:-6272}:6172
+      - 127.0.0.1:${NODE2_REDIS_PORT:-6273}:6173
     volumes:
       - node2:/var/lib/flotilla
   node3:
@@ -82,9 +88,11 @@ services:
       - --advertise-client=node3:6170
       - --advertise-peer=node3:6171
       - --advertise-http=node3:6172
+      - --advertise-redis=node3:6173
     ports:
       - 127.0.0.1:${NODE3_CLIENT_PORT:-6370}:6170
       - 127.0.0.1:${NODE3_HTTP_PORT:-6372}:6172
+      - 127.0.0.1:${NODE3_REDIS_PORT:-6373}:6173
     volumes:
       - node3:/var/lib/flotilla
   node4:
@@ -96,9 +104,11 @@ services:
       - --advertise-client=node4:6170
       - --advertise-peer=node4:6171
       - --advertise-http=node4:6172
+      - --advertise-redis=node4:6173
     ports:
       - 127.0.0.1:${NODE4_CLIENT_PORT:-6470}:6170
       - 127.0.0.1:${NODE4_HTTP_PORT:-6472}:6172
+      - 127.0.0.1:${NODE4_REDIS_PORT:-6473}:6173
     volumes:
       - node4:/var/lib/flotilla
   node5:
@@ -110,9 +120,11 @@ services:
       - --advertise-client=node5:6170
       - --advertise-peer=node5:6171
       - --advertise-http=node5:6172
+      - --advertise-redis=node5:6173
     ports:
       - 127.0.0.1:${NODE5_CLIENT_PORT:-6570}:6170
       - 127.0.0.1:${NODE5_HTTP_PORT:-6572}:6172
+      - 127.0.0.1:${NODE5_REDIS_PORT:-6573}:6173
     volumes:
       - node5:/var/lib/flotilla
 

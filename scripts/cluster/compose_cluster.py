@@ -11,8 +11,8 @@ from cluster.local_cluster import PROGRAMS, ROOT
 
 HOST = "127.0.0.1"
 NODES = {1: "node1", 2: "node2", 3: "node3"}
-PUBLISHED = ("NODE1_CLIENT_PORT", "NODE1_HTTP_PORT", "NODE2_CLIENT_PORT", "NODE2_HTTP_PORT",
-             "NODE3_CLIENT_PORT", "NODE3_HTTP_PORT")
+PORTS = ("CLIENT", "HTTP", "REDIS")
+PUBLISHED = tuple(f"NODE{node_id}_{what}_PORT" for node_id in NODES for what in PORTS)
 PROJECT_LABEL = "com.docker.compose.project"
 SERVICE_LABEL = "com.docker.compose.service"
 HEALTHY_SECONDS_MAX = 120
@@ -47,9 +47,9 @@ class ComposeCluster:
         ports = addresses.free_ports(HOST, len(PUBLISHED))
         published = dict(zip(PUBLISHED, map(str, ports)))
         self._environment = {**os.environ, **published}
-        # As this machine reaches them: for clients, and for HTTP.
+        # As this machine reaches them, in the order of PORTS.
         self.published = {node_id: tuple(f"{HOST}:{published[f'NODE{node_id}_{what}_PORT']}"
-                                         for what in ("CLIENT", "HTTP")) for node_id in NODES}
+                                         for what in PORTS) for node_id in NODES}
         self.endpoints = [f"{name}:6170" for name in NODES.values()]
         self._containers = {}
         self._bystander = None

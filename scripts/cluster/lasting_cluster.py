@@ -7,6 +7,7 @@ removed them.
 
 import argparse
 import contextlib
+import dataclasses
 import fcntl
 import json
 import os
@@ -15,11 +16,12 @@ import shutil
 import signal
 
 from cluster import addresses, processes
-from cluster.local_cluster import PROGRAMS, LocalCluster, Node, plan
+from cluster.local_cluster import PROGRAMS, LocalCluster, Node, plan, with_redis_ports
 
 HOST = "127.0.0.1"
 # As in docker-compose.yml; the first are the defaults of node and client.
 PORTS = {1: (6170, 6171, 6172), 2: (6270, 6271, 6272), 3: (6370, 6371, 6372)}
+REDIS_PORTS = {1: 6173, 2: 6273, 3: 6373}
 STOP_SECONDS_MAX = 30
 
 
@@ -75,6 +77,15 @@ def plan_with_known_ports(folder):
     return plan(folder)
 
 
+def offering_redis(nodes: list[Node]) -> list[Node]:
+    """Nodes keep their Redis ports. Those without get the usual ones, or others if one is taken."""
+    if all(node.redis_port for node in nodes):
+        return nodes
+    if all(addresses.is_free(node.host, REDIS_PORTS[node.node_id]) for node in nodes):
+        return [dataclasses.replace(node, redis_port=REDIS_PORTS[node.node_id]) for node in nodes]
+    return with_redis_ports(nodes)
+
+
 def up(folder):
     folder.mkdir(parents=True, exist_ok=True)
     record = Record(folder)
@@ -84,7 +95,7 @@ def up(folder):
         return
     if record.running():
         stop(record)
-    nodes = record.nodes or plan_with_known_ports(folder)
+    nodes = offering_redis(record.nodes or plan_with_known_ports(folder))
     cluster = LocalCluster(nodes)
     try:
         cluster.start_all(outlive=True)
@@ -101,13 +112,17 @@ def print_what_to_try(nodes):
     program = os.path.relpath(PROGRAMS / "flotilla")
     if nodes[0].client != f"{HOST}:{PORTS[1][0]}":
         program += f" --endpoints {nodes[0].client}"
+    host = "" if nodes[0].host == HOST else f" -h {nodes[0].host}"
+    # A cluster that an older version started may still be running.
+    redis = (f"\n  redis-cli{host} -p {nodes[0].redis_port} set lease mine ex 10"
+             if nodes[0].redis_port else "")
     print(f"""
 Try:
   {program} put greeting hello
   {program} get greeting
   {program} incr visits
   {program} scan
-  {program} cluster status
+  {program} cluster status{redis}
   curl http://{nodes[0].http}/metrics
   make down""")
 
