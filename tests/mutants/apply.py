@@ -74,7 +74,7 @@ MUTANTS = [
         wrong="A compare-and-swap compares with any value that is there.",
         changes=(
             Change("kv/data_operations.cc",
-                   "return row.has_value() && row->value == condition.value;",
+                   "return row.has_value() && !row->is_hash && row->value == condition.value;",
                    "return row.has_value() && !condition.value.empty();"),
         ),
         expected=("not linearizable",)),
@@ -85,8 +85,8 @@ MUTANTS = [
             Change("kv/data_operations.cc",
                    "      failure.failed_operation = static_cast<uint32_t>(all.nested.size());\n",
                    "      failure.failed_operation = static_cast<uint32_t>(all.nested.size());\n"
-                   "      revision_ = revision;\n"
-                   "      rows_.Append(std::move(batch));\n"),
+                   "      scope_.revision = revision;\n"
+                   "      scope_.rows.Append(std::move(batch));\n"),
         ),
         expected=("not linearizable",)),
     Mutant(
@@ -94,7 +94,7 @@ MUTANTS = [
         wrong="A deleted row is still there after the next restart.",
         changes=(
             Change("kv/data_operations.cc",
-                   "  rows_.Delete(DataRowKey(keyspace_, del.key));\n", ""),
+                   "keys_.Delete(DataRowKey(scope_.keyspace, del.key))", "absl::OkStatus()"),
         ),
         expected=("not linearizable", "versions")),
     Mutant(
@@ -102,8 +102,8 @@ MUTANTS = [
         wrong="Two writes of a shard get the same version.",
         changes=(
             Change("kv/data_operations.cc",
-                   "  const uint64_t version = ++revision_;\n",
-                   "  const uint64_t version = ++revision_ / 2 + 1;\n"),
+                   "  const uint64_t version = ++scope_.revision;\n",
+                   "  const uint64_t version = ++scope_.revision / 2 + 1;\n"),
         ),
         expected=("versions",)),
     Mutant(

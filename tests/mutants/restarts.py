@@ -1,6 +1,6 @@
 """What one fault leaves behind and the next one finds."""
 
-from mutants import NO_SELF_CHECK, Change, Mutant
+from mutants import Change, Mutant
 
 MUTANTS = [
     Mutant(
