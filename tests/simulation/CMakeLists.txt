@@ -225,6 +225,26 @@ flotilla_library(simulation_worlds
     flotilla::proto_kv
 )
 
+# Expiring keys and Redis connections, on the parts of the cluster world.
+flotilla_library(simulation_expiry
+  SOURCES
+    expiry/expiry_world.cc
+    expiry/key_callers.cc
+    expiry/key_judge.cc
+    expiry/key_port.cc
+  HEADERS
+    expiry/expiry_world.h
+    expiry/key_callers.h
+    expiry/key_judge.h
+    expiry/key_port.h
+    expiry/promised_time.h
+  DEPS
+    flotilla::server_redis
+    flotilla::simulation_worlds
+  PRIVATE_DEPS
+    absl::strings
+)
+
 flotilla_test(simulation
   SOURCES
     shrink_test.cc
@@ -281,8 +301,10 @@ flotilla_test(flotilla_simulation
   SOURCES
     regression_seeds.h
     cluster/cluster_sweep_test.cc
+    expiry/expiry_sweep_test.cc
     raft/raft_sweep_test.cc
   DEPS
+    flotilla::simulation_expiry
     flotilla::simulation_worlds
   LABEL simulation
 )
@@ -348,6 +370,7 @@ flotilla_executable(simulate
   DEPS
     CLI11::CLI11
     ${allocator}
+    flotilla::simulation_expiry
     flotilla::simulation_worlds
 )
 

@@ -1,7 +1,9 @@
-// simulate --seeds=N [--first=S] [--jobs=J] [--world=cluster|raft]  sweeps; the last line is JSON
+// simulate --seeds=N [--first=S] [--jobs=J] [--world=...]           sweeps; the last line is JSON
 // simulate --seed=S [--trace] [--history=FILE] [--skip=1-3,7] [--world=...]  runs one seed, without
 //                                                                  those of its faults
 // simulate --seed=S --shrink [--world=...]                          finds the faults that it needs
+//
+// The worlds are cluster, expiry and raft.
 //
 // Exits with 0 when every seed passed, 1 when one failed or a situation that so many seeds must
 // have seen never came up, 2 on bad usage.
@@ -13,6 +15,7 @@
 
 #include "CLI/CLI.hpp"
 #include "tests/simulation/cluster/cluster_world.h"
+#include "tests/simulation/expiry/expiry_world.h"
 #include "tests/simulation/raft/raft_world.h"
 #include "tests/simulation/shrink.h"
 #include "tests/simulation/sweep.h"
@@ -69,6 +72,7 @@ int RunMany(const World& world, const SweepOptions& options) {
 int Main(int argc, char** argv) {
   const std::map<std::string, World> worlds = {
       {"cluster", {RunClusterWorld, RequiredClusterMarks()}},
+      {"expiry", {RunExpiryWorld, RequiredExpiryMarks()}},
       {"raft", {RunRaftWorld, RequiredRaftMarks()}}};
   CLI::App app("Runs Flotilla in a simulated world, from a seed.");
   SweepOptions options{.first = FreshSeed(), .progress = stderr};
