@@ -68,6 +68,7 @@ class Callers:
 
     def ask_last(self) -> None:
         """Reads all that was written, while nobody writes."""
+        time.sleep(max(caller.workload.rest_seconds for caller in self._callers))
         self._ask_all(lambda workload: workload.last())
 
     def _ask_all(self, calls: Callable[[Workload], list[Call]]) -> None:

@@ -7,6 +7,7 @@ import dataclasses
 import json
 import pathlib
 import subprocess
+import tempfile
 from collections.abc import Iterable, Sequence
 from typing import Any
 
@@ -17,6 +18,7 @@ from chaos.checkers import traffic
 from chaos.options import Options
 from chaos.schedule import Schedule
 from chaos.service import Service
+from chaos.workloads.redis_port import Expiry
 
 # The worst counts. Nothing but "valid" is a pass.
 VERDICTS = ("valid", "void", "unknown", "invalid")
@@ -36,7 +38,8 @@ def worst(verdicts: Iterable[str]) -> str:
 def judge_file(path: pathlib.Path, periods: Sequence[traffic.Period] = ()) -> dict[str, Any]:
     """What all checkers say of a history, whoever wrote it; void where a period has no traffic."""
     operations = history.pair(history.read_events(path))
-    searched = search(path)
+    expires = any(operation.workload == Expiry.name for operation in operations)
+    searched = search_without_expiry(path) if expires else search(path)
     findings = searched["findings"]
     by_workload: dict[str, list[history.Operation]] = collections.defaultdict(list)
     for operation in operations:
@@ -64,6 +67,19 @@ def search(path: pathlib.Path) -> dict[str, Any]:
         raise history.BadHistory(result.stderr.strip() or f"{path} could not be judged")
     verdict: dict[str, Any] = json.loads(result.stdout.splitlines()[-1])
     return verdict
+
+
+def search_without_expiry(path: pathlib.Path) -> dict[str, Any]:
+    """check_history lacks rules for that workload. Notes replace its events, so indexes stay."""
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=f".{path.name}") as copy:
+        print(json.dumps(history.read_header(path)), file=copy)
+        for event in history.read_events(path):
+            if event.get("workload") == Expiry.name:
+                event = {"index": event["index"], "time": event["time"],
+                         "process": history.NEMESIS, "type": "info", "f": "left-out"}
+            print(json.dumps(event), file=copy)
+        copy.flush()
+        return search(pathlib.Path(copy.name))
 
 
 def run_summary(folder: pathlib.Path, options: Options, schedule: Schedule, service: Service,

@@ -10,12 +10,14 @@ from collections.abc import Mapping
 from typing import TypeVar
 
 from chaos.faults import KINDS
+from chaos.faults.clocks import CLOCK_FAULTS
 from chaos.schedule import FaultKind
 from chaos.workloads import WORKLOADS
 from chaos.workloads.workload import Workload
 
 TARGETS = ("netns", "compose")
 ROOT = pathlib.Path(__file__).resolve().parents[1]
+_MAX_OUTAGE = "--expiry.max-outage"
 
 
 _Kind = TypeVar("_Kind")
@@ -38,6 +40,13 @@ class Options:
     workloads: tuple[type[Workload], ...] = tuple(WORKLOADS.values())
     flags: tuple[str, ...] = ()  # of each node
     folder: pathlib.Path = ROOT / "build" / "chaos"
+
+    def node_flags(self) -> tuple[str, ...]:
+        """A restarted leader with a wrong wall clock may expire keys early, unless that is off."""
+        is_given = any(flag.startswith(_MAX_OUTAGE) for flag in self.flags)
+        if is_given or not any(kind in self.faults for kind in CLOCK_FAULTS):
+            return self.flags
+        return (*self.flags, f"{_MAX_OUTAGE}=0s")
 
     @staticmethod
     def read(environment: Mapping[str, str] = os.environ) -> Options:

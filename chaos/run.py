@@ -28,6 +28,7 @@ from chaos.callers import Caller, Callers
 from chaos.clients.client import Client
 from chaos.clients.library import Library
 from chaos.clients.plain import PlainClient
+from chaos.clients.redis_port import BothPorts, RedisClient
 from chaos.clients.sessions import SessionClient
 from chaos.clusters.cluster import Cluster
 from chaos.clusters.compose import DockerCluster
@@ -38,6 +39,8 @@ from chaos.options import BadOption, Options
 from chaos.schedule import Schedule
 from chaos.service import Service
 from chaos.workloads.collections import ExactlyOnce
+from chaos.workloads.redis_port import OF_REDIS_PORT
+from chaos.workloads.workload import Workload
 
 WARM_UP_SECONDS = 5.0
 COOL_DOWN_SECONDS = 5.0
@@ -96,15 +99,24 @@ class Run:
         def nodes() -> dict[str, str]:
             return {machine.name: machine.client for machine in cluster.machines.values()}
 
+        def redis_ports() -> dict[str, str]:
+            return {machine.name: machine.redis for machine in cluster.machines.values()}
+
+        def client(kind: type[Workload], home: str | None) -> Client:
+            seed = self._random.getrandbits(32)
+            if kind in OF_REDIS_PORT:
+                return RedisClient(redis_ports, home, seed)
+            return (SessionClient if kind is ExactlyOnce else PlainClient)(nodes, home, seed)
+
         names = cluster.names(cluster.machines)
         callers = []
         for place, kind in enumerate(self._options.workloads):
             workload = kind(self._options.seed)
-            plain = SessionClient if kind is ExactlyOnce else PlainClient
             home = names[place % len(names)]
-            clients: list[Client] = [plain(nodes, home, self._random.getrandbits(32)),
-                                     plain(nodes, None, self._random.getrandbits(32)), library]
-            callers += [Caller(workload, client) for client in clients]
+            clients: list[Client] = [client(kind, home), client(kind, None), library]
+            if kind in OF_REDIS_PORT:
+                clients[-1] = BothPorts(writer=client(kind, None), reader=library)
+            callers += [Caller(workload, each) for each in clients]
         return callers
 
 
@@ -141,7 +153,7 @@ def cluster_of(options: Options) -> Iterator[Cluster]:
             yield containers
         return
     with tempfile.TemporaryDirectory(prefix="flotilla-chaos.", dir=temporary_parent()) as data:
-        with NamespaceCluster(pathlib.Path(data), options.nodes, options.flags) as cluster:
+        with NamespaceCluster(pathlib.Path(data), options.nodes, options.node_flags()) as cluster:
             yield cluster
 
 

@@ -10,8 +10,8 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from chaos.checkers import (append, bank, counter, exactly_once, members, monotonic, scan, values,
-                            versions)
+from chaos.checkers import (append, bank, counter, exactly_once, expiry, members, monotonic, scan,
+                            values, versions)
 from chaos.checkers.finding import Finding
 from chaos.history import Operation
 
@@ -32,6 +32,8 @@ CHECKERS: Mapping[str, tuple[Checker, ...]] = {
     "append": (*_BY_VERSION, append.check),
     "scan": (*_BY_VERSION, values.check, scan.check),
     "bank": (bank.check,),
+    "expiry": (expiry.check,),
+    "redis-counter": (counter.check, exactly_once.check),
 }
 
 

@@ -25,6 +25,7 @@ class Machine:
 
     number: int
     client: str   # host:port, as callers of this process reach it
+    redis: str    # the same of its Redis port
     address: str  # its IP address among the nodes
     peer_port: int
 

@@ -114,8 +114,8 @@ class DockerCluster(Cluster):
         self._processes[number] = found["State"]["Pid"]
         network, = found["NetworkSettings"]["Networks"].values()
         self.callers_address = network["Gateway"]
-        self._machines[number] = Machine(number, self._nodes.published[number][0],
-                                         network["IPAddress"], _PEER_PORT)
+        client, _, redis = self._nodes.published[number]
+        self._machines[number] = Machine(number, client, redis, network["IPAddress"], _PEER_PORT)
 
     def _inspect(self, number: int) -> dict[str, Any]:
         found: dict[str, Any] = json.loads(docker("inspect", self._nodes.container(number)))[0]

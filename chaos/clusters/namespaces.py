@@ -90,7 +90,7 @@ class NamespaceCluster(Cluster):
 
     @property
     def machines(self) -> dict[int, Machine]:
-        return {number: Machine(number, node.client, node.host, node.peer_port)
+        return {number: Machine(number, node.client, node.redis, node.host, node.peer_port)
                 for number, node in list(self._nodes.nodes.items())}
 
     def running(self) -> set[int]:

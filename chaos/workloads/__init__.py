@@ -3,8 +3,9 @@ away."""
 
 from chaos.workloads.collections import COLLECTIONS
 from chaos.workloads.ranges import RANGES
+from chaos.workloads.redis_port import OF_REDIS_PORT
 from chaos.workloads.registers import REGISTERS
 from chaos.workloads.workload import Workload
 
 WORKLOADS: dict[str, type[Workload]] = {
-    workload.name: workload for workload in REGISTERS + COLLECTIONS + RANGES}
+    workload.name: workload for workload in REGISTERS + COLLECTIONS + RANGES + OF_REDIS_PORT}

@@ -15,6 +15,8 @@ class Workload(abc.ABC):
     """Shared by all its callers. Thread-safe by `lock`, which they hold for every method."""
 
     name: ClassVar[str]
+    # The cluster is whole and left alone for so long before the calls of `last`.
+    rest_seconds: ClassVar[int] = 0
 
     def __init__(self, seed: int) -> None:
         self.random = random.Random(f"{self.name} {seed}")

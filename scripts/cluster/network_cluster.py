@@ -41,7 +41,8 @@ def enter_new_network() -> None:
 
 def plan(folder: pathlib.Path, count: int = 3) -> list[Node]:
     """Nodes with an address each."""
-    return [Node(number, f"{_NETWORK}.{number}", 6170, 6171, 6172, folder / f"node{number}")
+    return [Node(number, f"{_NETWORK}.{number}", 6170, 6171, 6172, folder / f"node{number}",
+                 redis_port=6173)
             for number in range(1, count + 1)]
 
 
