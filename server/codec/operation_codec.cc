@@ -72,7 +72,7 @@ absl::StatusOr<kv::SimpleOperation> DecodeWriteOperation(v1::WriteOperation& ope
   switch (operation.operation_case()) {
     case v1::WriteOperation::kPut: {
       v1::WriteOperation::Put& put = *operation.mutable_put();
-      return kv::Put{std::move(*put.mutable_key()), std::move(*put.mutable_value())};
+      return kv::Put{std::move(*put.mutable_key()), std::move(*put.mutable_value()), put.ttl_ms()};
     }
     case v1::WriteOperation::kDelete:
       return kv::Delete{std::move(*operation.mutable_delete_()->mutable_key())};
@@ -109,7 +109,8 @@ Decoded DecodeBatchGet(v1::BatchGetRequest& request) {
 
 Decoded DecodeCompareAndSwap(v1::CompareAndSwapRequest& request) {
   FLOTILLA_ASSIGN_OR_RETURN(kv::Condition condition, DecodeCondition(*request.mutable_condition()));
-  return Write(kv::CompareAndSwap{std::move(condition), std::move(*request.mutable_value())});
+  return Write(kv::CompareAndSwap{std::move(condition), std::move(*request.mutable_value()),
+                                  request.ttl_ms()});
 }
 
 Decoded DecodeDeleteRange(v1::DeleteRangeRequest& request, const kv::Limits& limits) {
@@ -197,7 +198,8 @@ absl::StatusOr<DecodedOperation> DecodeOperation(v1::PipelineOperation& operatio
       return DecodeBatchGet(*operation.mutable_batch_get());
     case Case::kPut: {
       v1::PutRequest& put = *operation.mutable_put();
-      return Write(kv::Put{std::move(*put.mutable_key()), std::move(*put.mutable_value())});
+      return Write(
+          kv::Put{std::move(*put.mutable_key()), std::move(*put.mutable_value()), put.ttl_ms()});
     }
     case Case::kDelete:
       return Write(kv::Delete{std::move(*operation.mutable_delete_()->mutable_key())});

@@ -121,6 +121,8 @@ void EncodeRow(kv::Row row, v1::KeyValue* out) {
   out->set_value(std::move(row.value));
   out->set_version(row.version);
   out->set_created_version(row.created_version);
+  out->set_expire_time_ms(row.expire_unix_ms);
+  out->set_is_hash(row.is_hash);
 }
 
 void EncodeState(const node::ReadReply& reply, v1::ReadState* out) {

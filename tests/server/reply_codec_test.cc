@@ -216,6 +216,14 @@ TEST(ReplyCodec, ReadsHaveNoOutcome) {
   EXPECT_EQ(refused.error().outcome(), v1::OUTCOME_NOT_APPLIED);
 }
 
+TEST(ReplyCodec, ARowShowsItsExpiryTimeAndKind) {
+  node::ReadReply reply;
+  reply.result.rows = {kv::Row{.key = "k", .version = 5, .expire_unix_ms = 77, .is_hash = true}};
+  const v1::KeyValue row = Encoded(OperationKind::kGet, reply).get().row();
+  EXPECT_EQ(row.expire_time_ms(), 77u);
+  EXPECT_TRUE(row.is_hash());
+}
+
 TEST(ReplyCodec, AnswersReadsWithRowsAndTheStateTheySaw) {
   node::ReadReply reply;
   reply.result.rows = {kv::Row{.key = "k", .value = "v", .version = 5, .created_version = 4}};

@@ -83,6 +83,30 @@ TEST(RequestCodec, TurnsAPutIntoItsCommand) {
   EXPECT_FALSE(command.identity.session.has_value());
 }
 
+TEST(RequestCodec, CarriesTheTtlOfEveryKindOfPut) {
+  v1::PipelineOperation operation = PutOf("k", "v");
+  operation.mutable_put()->set_ttl_ms(7);
+  EXPECT_EQ(std::get<kv::Put>(CommandOf(Decode(operation)).operation).ttl_ms, 7u);
+
+  v1::CompareAndSwapRequest& cas = *operation.mutable_compare_and_swap();
+  cas.mutable_condition()->set_key("k");
+  cas.mutable_condition()->set_absent(true);
+  cas.set_ttl_ms(8);
+  EXPECT_EQ(std::get<kv::CompareAndSwap>(CommandOf(Decode(operation)).operation).ttl_ms, 8u);
+
+  v1::WriteOperation::Put& put = *operation.mutable_batch()->add_operations()->mutable_put();
+  put.set_key("k");
+  put.set_ttl_ms(9);
+  const auto batch = std::get<kv::Batch>(CommandOf(Decode(operation)).operation);
+  EXPECT_EQ(std::get<kv::Put>(batch.operations.at(0)).ttl_ms, 9u);
+}
+
+TEST(RequestCodec, RefusesATtlBeyondACentury) {
+  v1::PipelineOperation operation = PutOf("k", "v");
+  operation.mutable_put()->set_ttl_ms(3'155'760'000'001);
+  EXPECT_THAT(RefusalOf(Decode(operation)), HasSubstr("time to live"));
+}
+
 TEST(RequestCodec, KeepsTheOrderAndTheIdsOfAMessage) {
   v1::PipelineRequest request;
   for (int i = 0; i < 3; ++i) {
