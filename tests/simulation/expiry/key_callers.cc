@@ -78,12 +78,34 @@ KeyCommand KeyCallers::DrawCommand(const ExpiringKey& key, bool may_write) {
   return command;
 }
 
+// A burst meets its key expired and still stored: after the first round the leader pauses between
+// two reaps, while writes move the clock on.
+std::deque<KeyCommand> KeyCallers::DrawBurst(const ExpiringKey& key) {
+  const KeyCommand expire{.kind = kExpire, .ttl = milliseconds(1)};
+  std::deque<KeyCommand> burst;
+  for (int round = 0; round < 3; ++round) {
+    burst.insert(burst.end(), {{.kind = kAdd, .number = 1},
+                               expire,
+                               DrawCommand(key, false),
+                               expire,
+                               DrawCommand(key, false)});
+  }
+  return burst;
+}
+
 KeyCallers::Call KeyCallers::DrawCall(Caller& caller, NodeIndex node) {
-  Call call{.node = node, .sent = time_.AtSending(), .is_last = finishing_};
+  Call call{
+      .node = node, .on = &caller.keys.back(), .sent = time_.AtSending(), .is_last = finishing_};
   if (finishing_) {
-    call.on = &caller.keys.back();
     for (int field = 0; field < (call.on->key.is_hash ? kFields : 1); ++field)
       call.commands.push_back({.kind = kGet, .field = field});
+    return call;
+  }
+  if (random_.Chance(1, 50)) caller.burst = DrawBurst(call.on->key);
+  if (!may_write_ || call.on->judge.unknown_writes() >= kEnoughUnknown) caller.burst.clear();
+  if (!caller.burst.empty()) {
+    call.commands = {caller.burst.front()};
+    caller.burst.pop_front();
     return call;
   }
   call.on = &caller.keys[caller.keys.size() - random_.Between(1, kKeysInUse)];
@@ -96,7 +118,8 @@ KeyCallers::Call KeyCallers::DrawCall(Caller& caller, NodeIndex node) {
 }
 
 void KeyCallers::CallSoon(size_t caller) {
-  run_.After(random_.Exponential(finishing_ ? milliseconds(5) : think_mean_),
+  const bool hurries = finishing_ || !callers_[caller].burst.empty();
+  run_.After(random_.Exponential(hurries ? milliseconds(1) : think_mean_),
              [this, caller] { Send(caller); });
 }
 

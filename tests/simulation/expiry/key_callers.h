@@ -48,10 +48,13 @@ class KeyCallers {
   struct Caller {
     std::deque<JudgedKey> keys;  // the newest few are in use
     std::optional<Call> call;
+    // These go to the newest key, one by one and without a pause.
+    std::deque<KeyCommand> burst;
   };
 
   void AddKey(Caller& caller);
   KeyCommand DrawCommand(const ExpiringKey& key, bool may_write);
+  std::deque<KeyCommand> DrawBurst(const ExpiringKey& key);
   Call DrawCall(Caller& caller, NodeIndex node);
   void CallSoon(size_t caller);
   void Send(size_t caller);
