@@ -68,6 +68,7 @@ flotilla_library(client_core
     routing/node_set.h
     routing/route_table.h
     shell/blocking.h
+    shell/ttl_checks.h
     spread/page_position.h
     spread/spread_call.h
     spread/spread_calls.h

@@ -28,6 +28,8 @@ struct ScanRow {
   std::string value;
   uint64_t version = 0;
   uint64_t created_version = 0;
+  uint64_t expire_time_ms = 0;
+  bool is_hash = false;
 
   friend bool operator==(const ScanRow&, const ScanRow&) = default;
 };

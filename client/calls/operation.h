@@ -42,6 +42,7 @@ struct Scan {
 struct Put {
   std::string key;
   std::string value;
+  std::chrono::milliseconds ttl{0};
 };
 struct Delete {
   std::string key;
@@ -49,6 +50,7 @@ struct Delete {
 struct CompareAndSwap {
   Condition condition;
   std::string value;
+  std::chrono::milliseconds ttl{0};
 };
 struct Increment {
   std::string key;

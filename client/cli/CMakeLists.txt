@@ -55,6 +55,7 @@ flotilla_library(cli
     io/context.h
     io/decimal.h
     io/duration_text.h
+    io/entry_fields.h
     io/environment.h
     io/exit_code.h
     io/input.h

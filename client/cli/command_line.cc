@@ -128,6 +128,7 @@ void CommandLine::AddReads() {
   CLI::App* command = Add(app_, "get", "Print the value of a key", kReads);
   AddKey(*command, get->keys.front());
   AddStale(*command, get->stale);
+  command->add_flag("--expiry", get->expiry, "When the key expires, in place of its value");
   OnRun(command, RunGet, get);
 
   auto mget = std::make_shared<GetArguments>();
@@ -184,6 +185,7 @@ void CommandLine::AddWrites() {
     CLI::App* command = Add(app_, name, description, kWrites);
     AddKey(*command, write->key);
     AddValue(*command, write->value);
+    if (run == RunPut) AddTtl(*command, write->ttl);
     OnRun(command, run, write);
   };
   add("put", "Set a key to a value", RunPut);
@@ -211,6 +213,7 @@ void CommandLine::AddCas() {
       ->required()
       ->type_name("KEY");
   AddValue(*command, cas->write.value);
+  AddTtl(*command, cas->write.ttl);
   CLI::Option_group* expected = command->add_option_group("Expected", "Exactly one of");
   expected->require_option(1);
   const auto set = [&condition](Condition::Kind kind) {
@@ -264,6 +267,7 @@ void CommandLine::AddTxn() {
       "Example: flotilla txn '{\"if\":[{\"key\":\"{a}lock\",\"absent\":true}],\n"
       "  \"then\":[{\"put\":\"{a}lock\",\"value\":\"me\"},{\"increment\":\"{a}n\",\"by\":2}],\n"
       "  \"else\":[{\"append\":\"{a}log\",\"value\":\"busy\"},{\"delete\":\"{a}x\"}]}'\n"
+      "A put with \"ttl\":\"30s\" expires.\n"
       "Conditions: absent, exists (true), version (a number), value. All keys share a {hash tag}.");
   OnRun(command, RunTxn, txn);
 }

@@ -30,6 +30,18 @@ inline CLI::Option* AddDuration(CLI::App& app, const std::string& name,
       ->type_name("TIME");
 }
 
+inline void AddTtl(CLI::App& command, std::chrono::milliseconds& ttl) {
+  const auto malformed = [](const std::string& text) {
+    return ParseTtl(text).has_value() ? "" : "\"" + text + "\" " + kMalformedTtl;
+  };
+  command
+      .add_option_function<std::string>(
+          "--ttl", [&ttl](const std::string& text) { ttl = *ParseTtl(text); },
+          "The key expires after this, as 30s or 7d; else it stays")
+      ->check(CLI::Validator(malformed, ""))
+      ->type_name("TIME");
+}
+
 template <typename Number>
 struct NumberRange {
   Number min = std::numeric_limits<Number>::min();

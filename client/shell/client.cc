@@ -16,6 +16,7 @@
 #include "client/shell/grpc_cluster.h"
 #include "client/shell/grpc_event_loop.h"
 #include "client/shell/grpc_kv_channel.h"
+#include "client/shell/ttl_checks.h"
 
 namespace flotilla {
 inline namespace client_v1 {
@@ -46,6 +47,11 @@ StatusOr<T> As(StatusOr<client::Result> result) {
   }
   if (Status failed = CheckAnswer(*answer); !failed.ok()) return failed;
   return std::move(*answer);
+}
+
+template <typename T>
+Future<StatusOr<T>> Refused(const Status& why) {
+  return MakeReadyFuture(StatusOr<T>(why));
 }
 
 Status CheckOptions(const ClientOptions& options) {
@@ -222,29 +228,35 @@ Future<StatusOr<ScanPage>> Client::DoScanPage(KeyRange range, ScanOptions option
 
 Future<StatusOr<PutResult>> Client::DoPut(std::string key, std::string value,
                                           WriteOptions options) {
-  return impl_->Execute<PutResult>(client::Put{std::move(key), std::move(value)}, options.timeout,
-                                   std::move(options.traceparent));
+  if (Status bad = client::CheckTtl(options.ttl); !bad.ok()) return Refused<PutResult>(bad);
+  return impl_->Execute<PutResult>(client::Put{std::move(key), std::move(value), options.ttl},
+                                   options.timeout, std::move(options.traceparent));
 }
 
 Future<StatusOr<DeleteResult>> Client::DoDelete(std::string key, WriteOptions options) {
+  if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return Refused<DeleteResult>(bad);
   return impl_->Execute<DeleteResult>(client::Delete{std::move(key)}, options.timeout,
                                       std::move(options.traceparent));
 }
 
 Future<StatusOr<CasResult>> Client::DoCompareAndSwap(Condition condition, std::string value,
                                                      WriteOptions options) {
-  return impl_->Execute<CasResult>(client::CompareAndSwap{std::move(condition), std::move(value)},
-                                   options.timeout, std::move(options.traceparent));
+  if (Status bad = client::CheckTtl(options.ttl); !bad.ok()) return Refused<CasResult>(bad);
+  return impl_->Execute<CasResult>(
+      client::CompareAndSwap{std::move(condition), std::move(value), options.ttl}, options.timeout,
+      std::move(options.traceparent));
 }
 
 Future<StatusOr<IncrementResult>> Client::DoIncrement(std::string key, int64_t delta,
                                                       WriteOptions options) {
+  if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return Refused<IncrementResult>(bad);
   return impl_->Execute<IncrementResult>(client::Increment{std::move(key), delta}, options.timeout,
                                          std::move(options.traceparent));
 }
 
 Future<StatusOr<AppendResult>> Client::DoAppend(std::string key, std::string value,
                                                 WriteOptions options) {
+  if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return Refused<AppendResult>(bad);
   return impl_->Execute<AppendResult>(client::Append{std::move(key), std::move(value)},
                                       options.timeout, std::move(options.traceparent));
 }
@@ -258,11 +270,15 @@ Future<StatusOr<DeleteRangeResult>> Client::DoDeleteRangePage(KeyRange range,
 
 Future<StatusOr<BatchResult>> Client::DoBatch(std::vector<Mutation> mutations,
                                               WriteOptions options) {
+  if (Status bad = client::CheckTtls(mutations, options); !bad.ok())
+    return Refused<BatchResult>(bad);
   return impl_->Execute<BatchResult>(client::Batch{std::move(mutations)}, options.timeout,
                                      std::move(options.traceparent));
 }
 
 Future<StatusOr<TxnResult>> Client::DoTxn(Transaction transaction, WriteOptions options) {
+  if (Status bad = client::CheckTtls(transaction, options); !bad.ok())
+    return Refused<TxnResult>(bad);
   return impl_->Execute<TxnResult>(client::Txn{std::move(transaction)}, options.timeout,
                                    std::move(options.traceparent));
 }

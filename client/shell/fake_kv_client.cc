@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "client/shell/ttl_checks.h"
 
 namespace flotilla {
 inline namespace client_v1 {
@@ -90,8 +91,19 @@ class FakeKvClient::Store {
     std::string value;
     uint64_t version = 0;
     uint64_t created_version = 0;
+    uint64_t expire_time_ms = 0;  // 0: the key stays
   };
   using Rows = std::map<std::string, Row>;
+
+  explicit Store(uint64_t now_ms) : now_ms_(now_ms) {}
+
+  void AdvanceTime(std::chrono::milliseconds time) {
+    MutexLock lock(mu_);
+    if (time.count() > 0) now_ms_ += static_cast<uint64_t>(time.count());
+    std::erase_if(rows_, [this](const auto& row) {
+      return row.second.expire_time_ms != 0 && now_ms_ > row.second.expire_time_ms;
+    });
+  }
 
   void FailNext(Status error) {
     MutexLock lock(mu_);
@@ -117,7 +129,7 @@ class FakeKvClient::Store {
   std::optional<Entry> EntryOf(const std::string& key) {
     const Row* row = Find(key);
     if (row == nullptr) return std::nullopt;
-    return Entry{key, row->value, row->version, row->created_version};
+    return Entry{key, row->value, row->version, row->created_version, row->expire_time_ms};
   }
   bool Holds(const Condition& condition) {
     const Row* row = Find(condition.key);
@@ -135,25 +147,32 @@ class FakeKvClient::Store {
   }
 
   // Replaces the row as a whole.
-  uint64_t Put(const std::string& key, std::string value) {
+  uint64_t Put(const std::string& key, std::string value, std::chrono::milliseconds ttl) {
     ++revision_;
-    rows_[key] = {std::move(value), revision_, revision_};
+    rows_[key] = {std::move(value), revision_, revision_, ExpireTimeAfter(ttl)};
     return revision_;
   }
-  // Keeps the creation version of an existing row.
+  // Keeps the creation version and the deadline of an existing row.
   uint64_t Update(const std::string& key, std::string value) {
     const Row* before = Find(key);
     const uint64_t created = before == nullptr ? revision_ + 1 : before->created_version;
+    const uint64_t expire_time_ms = before == nullptr ? 0 : before->expire_time_ms;
     ++revision_;
-    rows_[key] = {std::move(value), revision_, created};
+    rows_[key] = {std::move(value), revision_, created, expire_time_ms};
     return revision_;
+  }
+  // Keeps only the creation version.
+  uint64_t Swap(const std::string& key, std::string value, std::chrono::milliseconds ttl) {
+    const uint64_t version = Update(key, std::move(value));
+    rows_[key].expire_time_ms = ExpireTimeAfter(ttl);
+    return version;
   }
   // The version of the deletion; 0 when there was no such key.
   uint64_t Delete(const std::string& key) { return rows_.erase(key) == 0 ? 0 : ++revision_; }
   StatusOr<MutationResult> Apply(const Mutation& mutation) {
     switch (mutation.kind) {
       case Mutation::Kind::kPut:
-        return MutationResult{Put(mutation.key, mutation.value), 0, false};
+        return MutationResult{Put(mutation.key, mutation.value, mutation.ttl), 0, false};
       case Mutation::Kind::kDelete:
         return MutationResult{0, 0, Delete(mutation.key) == 0};
       case Mutation::Kind::kIncrement:
@@ -181,6 +200,9 @@ class FakeKvClient::Store {
   }
 
  private:
+  uint64_t ExpireTimeAfter(std::chrono::milliseconds ttl) const {
+    return ttl.count() == 0 ? 0 : now_ms_ + static_cast<uint64_t>(ttl.count());
+  }
   StatusOr<MutationResult> Increment(const std::string& key, int64_t delta) {
     const Row* row = Find(key);
     const std::optional<int64_t> before = ParseNumber(row == nullptr ? "0" : row->value);
@@ -205,16 +227,21 @@ class FakeKvClient::Store {
   }
 
   Mutex mu_;
-  // Both guarded by mu_; Run holds it around every other method.
+  // All guarded by mu_; Run holds it around every other method.
   Rows rows_;
   uint64_t revision_ = 0;
+  uint64_t now_ms_;
   std::deque<Status> failures_ ABSL_GUARDED_BY(mu_);
 };
 
-FakeKvClient::FakeKvClient() : store_(std::make_unique<Store>()) {}
+FakeKvClient::FakeKvClient()
+    : FakeKvClient(std::chrono::system_clock::now().time_since_epoch() /
+                   std::chrono::milliseconds(1)) {}
+FakeKvClient::FakeKvClient(uint64_t start_ms) : store_(std::make_unique<Store>(start_ms)) {}
 FakeKvClient::~FakeKvClient() = default;
 
 void FakeKvClient::FailNext(Status error) { store_->FailNext(std::move(error)); }
+void FakeKvClient::AdvanceTime(std::chrono::milliseconds time) { store_->AdvanceTime(time); }
 
 Answer<GetResult> FakeKvClient::DoGet(std::string key, ReadOptions) {
   return store_->Run<GetResult>(false, [&](Store& store) -> StatusOr<GetResult> {
@@ -269,17 +296,19 @@ Answer<ScanPage> FakeKvClient::DoScanPage(KeyRange range, ScanOptions options, b
   });
 }
 
-Answer<PutResult> FakeKvClient::DoPut(std::string key, std::string value, WriteOptions) {
+Answer<PutResult> FakeKvClient::DoPut(std::string key, std::string value, WriteOptions options) {
   return store_->Run<PutResult>(true, [&](Store& store) -> StatusOr<PutResult> {
+    if (Status bad = client::CheckTtl(options.ttl); !bad.ok()) return bad;
     AtomicCheck check;
     check.Add(key, value);
     if (Status bad = check.Finish(); !bad.ok()) return bad;
-    return PutResult{store.Put(key, std::move(value))};
+    return PutResult{store.Put(key, std::move(value), options.ttl)};
   });
 }
 
-Answer<DeleteResult> FakeKvClient::DoDelete(std::string key, WriteOptions) {
+Answer<DeleteResult> FakeKvClient::DoDelete(std::string key, WriteOptions options) {
   return store_->Run<DeleteResult>(true, [&](Store& store) -> StatusOr<DeleteResult> {
+    if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return bad;
     if (Status bad = CheckKey(key); !bad.ok()) return bad;
     const uint64_t version = store.Delete(key);
     return DeleteResult{version != 0, version};
@@ -287,13 +316,15 @@ Answer<DeleteResult> FakeKvClient::DoDelete(std::string key, WriteOptions) {
 }
 
 Answer<CasResult> FakeKvClient::DoCompareAndSwap(Condition condition, std::string value,
-                                                 WriteOptions) {
+                                                 WriteOptions options) {
   return store_->Run<CasResult>(true, [&](Store& store) -> StatusOr<CasResult> {
+    if (Status bad = client::CheckTtl(options.ttl); !bad.ok()) return bad;
     AtomicCheck check;
     check.Add(condition.key, value);
     if (Status bad = check.Finish(); !bad.ok()) return bad;
     if (store.Holds(condition)) {
-      return CasResult{true, store.Update(condition.key, std::move(value)), std::nullopt};
+      return CasResult{true, store.Swap(condition.key, std::move(value), options.ttl),
+                       std::nullopt};
     }
     const std::optional<Entry> there = store.EntryOf(condition.key);
     if (!there.has_value()) return CasResult{false, 0, std::nullopt};
@@ -301,8 +332,10 @@ Answer<CasResult> FakeKvClient::DoCompareAndSwap(Condition condition, std::strin
   });
 }
 
-Answer<IncrementResult> FakeKvClient::DoIncrement(std::string key, int64_t delta, WriteOptions) {
+Answer<IncrementResult> FakeKvClient::DoIncrement(std::string key, int64_t delta,
+                                                  WriteOptions options) {
   return store_->Run<IncrementResult>(true, [&](Store& store) -> StatusOr<IncrementResult> {
+    if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return bad;
     if (Status bad = CheckKey(key); !bad.ok()) return bad;
     StatusOr<MutationResult> result = store.Apply(Mutation::Increment(key, delta));
     if (!result.ok()) return result.status();
@@ -310,8 +343,10 @@ Answer<IncrementResult> FakeKvClient::DoIncrement(std::string key, int64_t delta
   });
 }
 
-Answer<AppendResult> FakeKvClient::DoAppend(std::string key, std::string value, WriteOptions) {
+Answer<AppendResult> FakeKvClient::DoAppend(std::string key, std::string value,
+                                            WriteOptions options) {
   return store_->Run<AppendResult>(true, [&](Store& store) -> StatusOr<AppendResult> {
+    if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return bad;
     AtomicCheck check;
     check.Add(key, value);
     if (Status bad = check.Finish(); !bad.ok()) return bad;
@@ -342,8 +377,9 @@ Answer<DeleteRangeResult> FakeKvClient::DoDeleteRangePage(KeyRange range,
   });
 }
 
-Answer<BatchResult> FakeKvClient::DoBatch(std::vector<Mutation> mutations, WriteOptions) {
+Answer<BatchResult> FakeKvClient::DoBatch(std::vector<Mutation> mutations, WriteOptions options) {
   return store_->Run<BatchResult>(true, [&](Store& store) -> StatusOr<BatchResult> {
+    if (Status bad = client::CheckTtls(mutations, options); !bad.ok()) return bad;
     AtomicCheck check;
     check.Add(mutations);
     if (Status bad = check.Finish(); !bad.ok()) return bad;
@@ -353,8 +389,9 @@ Answer<BatchResult> FakeKvClient::DoBatch(std::vector<Mutation> mutations, Write
   });
 }
 
-Answer<TxnResult> FakeKvClient::DoTxn(Transaction transaction, WriteOptions) {
+Answer<TxnResult> FakeKvClient::DoTxn(Transaction transaction, WriteOptions options) {
   return store_->Run<TxnResult>(true, [&](Store& store) -> StatusOr<TxnResult> {
+    if (Status bad = client::CheckTtls(transaction, options); !bad.ok()) return bad;
     AtomicCheck check;
     for (const Condition& condition : transaction.conditions) {
       check.Add(condition.key, condition.value);

@@ -32,7 +32,9 @@ sharding::ScanMerge::ShardPage ToMerge(ShardPage page, const sharding::Arc& arc)
     merged.rows.push_back({.key = std::move(entry.key),
                            .value = std::move(entry.value),
                            .version = entry.version,
-                           .created_version = entry.created_version});
+                           .created_version = entry.created_version,
+                           .expire_time_ms = entry.expire_time_ms,
+                           .is_hash = entry.is_hash});
   }
   merged.count = page.count;
   if (!page.resume_key.empty()) merged.resume_key = std::move(page.resume_key);
@@ -91,8 +93,8 @@ Result SpreadScan::End() {
   ScanPage page;
   page.entries.reserve(merged.rows.size());
   for (sharding::ScanRow& row : merged.rows) {
-    page.entries.push_back(
-        {std::move(row.key), std::move(row.value), row.version, row.created_version});
+    page.entries.push_back({std::move(row.key), std::move(row.value), row.version,
+                            row.created_version, row.expire_time_ms, row.is_hash});
   }
   page.count = merged.count;
   page.lag = lag_;

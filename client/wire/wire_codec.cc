@@ -16,6 +16,8 @@ uint32_t MillisecondsOf(Duration timeout) {
   return static_cast<uint32_t>(ms < 1 ? 1 : ms);
 }
 
+uint64_t TtlOf(std::chrono::milliseconds ttl) { return static_cast<uint64_t>(ttl.count()); }
+
 v1::ReadConsistency ConsistencyOf(ReadLevel level) {
   return level == ReadLevel::kStale ? v1::READ_CONSISTENCY_STALE
                                     : v1::READ_CONSISTENCY_LINEARIZABLE;
@@ -44,6 +46,7 @@ void Encode(const Mutation& mutation, v1::WriteOperation& message) {
     case Mutation::Kind::kPut:
       message.mutable_put()->set_key(mutation.key);
       message.mutable_put()->set_value(mutation.value);
+      message.mutable_put()->set_ttl_ms(TtlOf(mutation.ttl));
       break;
     case Mutation::Kind::kDelete:
       message.mutable_delete_()->set_key(mutation.key);
@@ -99,6 +102,7 @@ class OperationWriter {
     auto& request = *message_.mutable_put();
     request.set_key(put.key);
     request.set_value(put.value);
+    request.set_ttl_ms(TtlOf(put.ttl));
     return HeaderOf(request);
   }
   v1::RequestHeader* operator()(const Delete& del) {
@@ -110,6 +114,7 @@ class OperationWriter {
     auto& request = *message_.mutable_compare_and_swap();
     Encode(cas.condition, *request.mutable_condition());
     request.set_value(cas.value);
+    request.set_ttl_ms(TtlOf(cas.ttl));
     return HeaderOf(request);
   }
   v1::RequestHeader* operator()(const Increment& increment) {

@@ -18,6 +18,8 @@ void Decode(v1::KeyValue& row, Entry& entry) {
   entry.value = std::move(*row.mutable_value());
   entry.version = row.version();
   entry.created_version = row.created_version();
+  entry.expire_time_ms = row.expire_time_ms();
+  entry.is_hash = row.is_hash();
 }
 
 milliseconds LagOf(const v1::ReadState& state) {

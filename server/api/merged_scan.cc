@@ -30,7 +30,9 @@ ScanRow RowOf(v1::KeyValue& row) {
   return {.key = std::move(*row.mutable_key()),
           .value = std::move(*row.mutable_value()),
           .version = row.version(),
-          .created_version = row.created_version()};
+          .created_version = row.created_version(),
+          .expire_time_ms = row.expire_time_ms(),
+          .is_hash = row.is_hash()};
 }
 
 void EncodeRow(ScanRow row, v1::KeyValue* out) {
@@ -38,6 +40,8 @@ void EncodeRow(ScanRow row, v1::KeyValue* out) {
   out->set_value(std::move(row.value));
   out->set_version(row.version);
   out->set_created_version(row.created_version);
+  out->set_expire_time_ms(row.expire_time_ms);
+  out->set_is_hash(row.is_hash);
 }
 
 }  // namespace

@@ -106,6 +106,7 @@ class CliTest : public ::testing::Test {
           return StatusOr<ClusterStatus>(cluster_);
         },
         {}};
+    environment.wall_time = [this] { return std::chrono::system_clock::time_point(now_); };
     const int code = RunCommandLine(std::move(args), environment);
     return {code, out.str(), err.str()};
   }
@@ -118,9 +119,16 @@ class CliTest : public ::testing::Test {
     store_.FailNext(Status(fields));
   }
 
+  void AdvanceTime(std::chrono::milliseconds time) {
+    now_ += time;
+    store_.AdvanceTime(time);
+  }
+
+  static constexpr uint64_t kStartMs = 1'000'000;
+  std::chrono::milliseconds now_{kStartMs};
   bool terminal_ = false;
   bool out_fails_ = false;
-  testing::FakeKvClient store_;
+  testing::FakeKvClient store_{kStartMs};
   Paging paging_;
   ClusterStatus cluster_;
   std::string endpoints_;

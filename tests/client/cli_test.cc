@@ -88,6 +88,40 @@ TEST_F(CliTest, GetInEveryFormat) {
             "k    a\\tb   1        1\n");
 }
 
+TEST_F(CliTest, PutCasAndTxnTakeATtl) {
+  (void)Run({"put", "a", "v", "--ttl", "30005ms"});
+  (void)Run({"cas", "b", "v", "--if-absent", "--ttl", "730d"});
+  (void)Run({"txn", R"({"then":[{"put":"c","value":"v","ttl":"1h"}]})"});
+  (void)Run({"put", "d", "v"});
+  EXPECT_EQ(Run({"get", "a", "--expiry"}).out, "1970-01-01T00:17:10.005Z\n");
+  EXPECT_EQ(Run({"get", "b", "--expiry"}).out, "1972-01-01T00:16:40.000Z\n");
+  EXPECT_EQ(Run({"get", "c", "--expiry"}).out, "1970-01-01T01:16:40.000Z\n");
+  EXPECT_EQ(Run({"get", "d", "--expiry"}).out, "never\n");
+}
+
+TEST_F(CliTest, AMalformedOrMisplacedTtlWritesNothing) {
+  for (const char* ttl : {"", "30", "0s", "-1s", "36526d"}) {
+    EXPECT_EQ(Run({"put", "k", "v", "--ttl", ttl}).code, 2) << ttl;
+  }
+  EXPECT_EQ(Run({"append", "k", "v", "--ttl", "1s"}).code, 2);
+  EXPECT_EQ(Run({"txn", R"({"then":[{"put":"k","value":"v","ttl":30}]})"}).code, 2);
+  EXPECT_EQ(Run({"txn", R"({"then":[{"increment":"k","ttl":"1s"}]})"}).code, 2);
+  EXPECT_EQ(Run({"scan"}).out, "");
+}
+
+TEST_F(CliTest, OnlyKeysThatExpireShowAnExpiryTime) {
+  (void)Run({"put", "a", "v"});
+  (void)Run({"put", "b", "v", "--ttl", "1s"});
+  (void)Run({"put", "c", "v"});
+  EXPECT_EQ(Run({"scan"}).out, "a\tv\nb\tv\nc\tv\n");
+  EXPECT_THAT(Run({"get", "b", "-o", "json"}).out, HasSubstr(R"("expire_time_ms":1001000})"));
+  EXPECT_EQ(Run({"scan", "-o", "table"}).out,
+            "KEY  VALUE  VERSION  EXPIRE TIME MS\n"
+            "a    v      1        -\n"
+            "b    v      2        1001000\n"
+            "c    v      3        -\n");
+}
+
 TEST_F(CliTest, ATableSendsNoCommandsToTheTerminal) {
   (void)Run({"put", "k", "\x1b[2J\x07"});
   const std::string table = Run({"get", "k", "-o", "table"}).out;

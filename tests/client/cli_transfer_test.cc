@@ -159,6 +159,54 @@ TEST_F(CliTest, ExportEndsWhenNobodyReadsItAnyMore) {
   EXPECT_LE(paging_.scans, 2);
 }
 
+std::string Expiring(const std::string& key, const std::string& time) {
+  return R"({"key":")" + key + R"(","value":"v","expire_time_ms":)" + time + "}\n";
+}
+
+TEST_F(CliTest, ImportRestoresDeadlinesAndLeavesOutWhatHasExpired) {
+  (void)Run({"put", "a", "v", "--ttl", "1s"});
+  (void)Run({"put", "b", "v", "--ttl", "5s"});
+  (void)Run({"put", "c", "v"});
+  const std::string backup = Run({"export"}).out;
+  (void)Run({"del", "--all"});
+  AdvanceTime(std::chrono::seconds(1));  // "a" has 0 ms left, which as a ttl would mean forever
+  for (const char* flag : {"--dry-run", "--whole"}) {
+    const Ran ran = Run({"import", flag}, backup);
+    EXPECT_EQ(ran.code, 0);
+    EXPECT_THAT(ran.err, HasSubstr(" 2 records"));
+    EXPECT_THAT(ran.err, HasSubstr("expired records left out: 1\n"));
+  }
+  EXPECT_EQ(Run({"export", "--no-count"}).out,
+            Expiring("b", "1005000") + "{\"key\":\"c\",\"value\":\"v\"}\n");
+}
+
+TEST_F(CliTest, SkipCountsOnlyTheExpiredRecordsBeforeAFailure) {
+  const std::string gone = Expiring("gone", "1");
+  const Ran ran = Run({"import"}, gone + Expiring("a", "0") + gone + Expiring("", "0") + gone);
+  EXPECT_THAT(ran.err, HasSubstr("--skip 3 goes on"));
+}
+
+TEST_F(CliTest, ImportRefusesAMalformedExpiryTime) {
+  for (const char* time : {"-1", "1.5", "\"soon\"", "18446744073709551615"}) {
+    EXPECT_EQ(Run({"import"}, Expiring("k", time)).code, 2) << time;
+    EXPECT_EQ(Run({"import", "--dry-run"}, Expiring("k", time)).code, 2) << time;
+  }
+  EXPECT_EQ(Run({"scan"}).out, "");
+}
+
+TEST_F(CliTest, RecordsWithOtherFieldNamesHaveNoExpiry) {
+  (void)Run({"import", "--key-column", "key", "--value-column", "expire_time_ms"},
+            Expiring("k", "1"));
+  EXPECT_EQ(Run({"get", "k"}).out, "1\n");
+}
+
+TEST_F(CliTest, ATabExportSaysThatItDropsDeadlines) {
+  (void)Run({"put", "a", "v", "--ttl", "1s"});
+  const Ran ran = Run({"export", "--format", "tab"});
+  EXPECT_EQ(ran.out, "a\tv\n");
+  EXPECT_THAT(ran.err, HasSubstr("expiry time (--format json keeps it): 1, first \"a\""));
+}
+
 }  // namespace
 
 }  // namespace flotilla::client::cli

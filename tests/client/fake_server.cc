@@ -19,6 +19,7 @@ void Fill(const Entry& entry, v1::KeyValue& row) {
   row.set_value(entry.value);
   row.set_version(entry.version);
   row.set_created_version(entry.created_version);
+  row.set_expire_time_ms(entry.expire_time_ms);
 }
 
 void Fill(const Status& status, v1::Error& error) {
@@ -29,9 +30,15 @@ void Fill(const Status& status, v1::Error& error) {
   if (v1::Reason_Parse("REASON_" + status.reason(), &reason)) error.set_reason(reason);
 }
 
+template <typename Message>
+std::chrono::milliseconds TtlOf(const Message& message) {
+  return std::chrono::milliseconds(message.ttl_ms());
+}
+
 // Copies what messages of both kinds of write list have.
 Mutation MutationOf(const v1::WriteOperation& message) {
-  if (message.has_put()) return Mutation::Put(message.put().key(), message.put().value());
+  if (message.has_put())
+    return Mutation::Put(message.put().key(), message.put().value(), TtlOf(message.put()));
   if (message.has_delete_()) return Mutation::Delete(message.delete_().key());
   if (message.has_append()) {
     return Mutation::Append(message.append().key(), message.append().value());
@@ -80,7 +87,8 @@ class Executor {
       case Case::kScan:
         return Scan();
       case Case::kPut:
-        return With(store_.Put(operation_.put().key(), operation_.put().value()),
+        return With(store_.Put(operation_.put().key(), operation_.put().value(),
+                               {.ttl = TtlOf(operation_.put())}),
                     [&](auto& r) { result_.mutable_put()->set_version(r.version); });
       case Case::kDelete:
         return With(store_.Delete(operation_.delete_().key()), [&](auto& r) {
@@ -166,12 +174,13 @@ class Executor {
   }
   void CompareAndSwap() {
     const v1::CompareAndSwapRequest& cas = operation_.compare_and_swap();
-    With(store_.CompareAndSwap(ConditionOf(cas.condition()), cas.value()), [&](auto& r) {
-      auto& response = *result_.mutable_compare_and_swap();
-      response.set_succeeded(r.swapped);
-      response.set_version(r.version);
-      if (r.current.has_value()) response.set_current_value(*r.current);
-    });
+    With(store_.CompareAndSwap(ConditionOf(cas.condition()), cas.value(), {.ttl = TtlOf(cas)}),
+         [&](auto& r) {
+           auto& response = *result_.mutable_compare_and_swap();
+           response.set_succeeded(r.swapped);
+           response.set_version(r.version);
+           if (r.current.has_value()) response.set_current_value(*r.current);
+         });
   }
   void DeleteRange() {
     const v1::DeleteRangeRequest& range = operation_.delete_range();

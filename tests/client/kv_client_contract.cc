@@ -6,7 +6,10 @@
 
 namespace flotilla::client {
 
+using std::chrono::hours;
+using std::chrono::milliseconds;
 using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 
 std::vector<std::string> KvClientContract::KeysOf(ScanRange scan) {
   std::vector<std::string> keys;
@@ -50,6 +53,66 @@ TEST_P(KvClientContract, APutMakesTheRowAndOtherWritesGoOnWithIt) {
   EXPECT_EQ(kv().Get("n")->created_version, made);
   const uint64_t again = kv().Put("n", "3")->version;
   EXPECT_EQ(kv().Get("n")->created_version, again);
+}
+
+TEST_P(KvClientContract, EveryKindOfPutTakesATtl) {
+  ASSERT_TRUE(kv().Put("a", "v", {.ttl = hours(1)}).ok());
+  ASSERT_TRUE(kv().CompareAndSwap(Condition::Absent("b"), "v", {.ttl = hours(2)}).ok());
+  ASSERT_TRUE(kv().Batch({Mutation::Put("c", "v", hours(3))}).ok());
+  ASSERT_TRUE(kv().Txn(Transaction().Then(Mutation::Put("d", "v", kLongestTtl))).ok());
+  uint64_t before = 0;
+  for (const char* key : {"a", "b", "c", "d"}) {
+    const uint64_t time = kv().Get(key)->expire_time_ms;
+    EXPECT_GT(time, before + 3'000'000) << key;
+    before = time;
+  }
+  EXPECT_EQ(kv().BatchGet({"d"})->entries.at(0)->expire_time_ms, before);
+  EXPECT_EQ(kv().ScanPageAsync({"d", ""}).get()->entries.at(0).expire_time_ms, before);
+}
+
+TEST_P(KvClientContract, IncrementAppendAndAFailedSwapKeepTheDeadline) {
+  ASSERT_TRUE(kv().Put("n", "1", {.ttl = hours(1)}).ok());
+  const uint64_t time = kv().Get("n")->expire_time_ms;
+  ASSERT_TRUE(kv().Increment("n").ok());
+  ASSERT_TRUE(kv().Append("n", "0").ok());
+  ASSERT_FALSE(kv().CompareAndSwap(Condition::Absent("n"), "2", {.ttl = hours(2)})->swapped);
+  EXPECT_EQ(kv().Get("n")->expire_time_ms, time);
+}
+
+TEST_P(KvClientContract, APutOrSwapWithoutATtlClearsTheDeadline) {
+  for (const char* key : {"a", "b"}) ASSERT_TRUE(kv().Put(key, "1", {.ttl = hours(1)}).ok());
+  ASSERT_TRUE(kv().Put("a", "2").ok());
+  ASSERT_TRUE(kv().CompareAndSwap(Condition::Exists("b"), "2")->swapped);
+  for (const char* key : {"a", "b"}) EXPECT_EQ(kv().Get(key)->expire_time_ms, 0) << key;
+}
+
+TEST_P(KvClientContract, ATtlOutOfRangeIsRefused) {
+  for (const milliseconds ttl : {milliseconds(-1), kLongestTtl + milliseconds(1)}) {
+    for (const Status& status :
+         {kv().Put("k", "v", {.ttl = ttl}).status(),
+          kv().CompareAndSwap(Condition::Absent("k"), "v", {.ttl = ttl}).status(),
+          kv().Batch({Mutation::Put("k", "v", ttl)}).status(),
+          kv().Txn(Transaction().Else(Mutation::Put("k", "v", ttl))).status()}) {
+      EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
+      EXPECT_EQ(status.outcome(), Outcome::kNotApplied);
+      EXPECT_THAT(status.message(), HasSubstr("not " + std::to_string(ttl.count())));
+    }
+  }
+}
+
+TEST_P(KvClientContract, OtherWritesRefuseATtl) {
+  const WriteOptions options{.ttl = hours(1)};
+  const Mutation put = Mutation::Put("k", "v");
+  Mutation increment = Mutation::Increment("k");
+  increment.ttl = hours(1);
+  for (const Status& status :
+       {kv().Delete("k", options).status(), kv().Increment("k", 1, options).status(),
+        kv().Append("k", "v", options).status(), kv().Batch({put}, options).status(),
+        kv().Txn(Transaction().Then(put), options).status(), kv().Batch({increment}).status()}) {
+    EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
+    EXPECT_THAT(status.message(), HasSubstr("take a ttl"));
+  }
+  EXPECT_TRUE(IsNotFound(kv().Get("k").status()));
 }
 
 TEST_P(KvClientContract, AnAbsentKeyIsNotFound) {

@@ -6,6 +6,8 @@ import subprocess
 
 import pytest
 
+from cluster import wait_until
+
 
 @pytest.fixture
 def flotilla(program, shared_cluster):
@@ -53,6 +55,15 @@ def test_transactions_take_one_side(flotilla):
     assert flotilla("txn", stdin=txn).returncode == 3
     assert output_of(flotilla("mget", "{a}lock", "{a}n", "{a}log")) == \
         "{a}lock\tme\n{a}n\t2\n{a}log\tbusy\n"
+
+
+def test_keys_with_a_ttl_expire(flotilla):
+    output_of(flotilla("put", "long", "v", "--ttl", "1h"))
+    output_of(flotilla("put", "a", "v", "--ttl", "50ms"))
+    output_of(flotilla("cas", "b", "v", "--if-absent", "--ttl", "50ms"))
+    output_of(flotilla("txn", json.dumps({"then": [{"put": "c", "value": "v", "ttl": "50ms"}]})))
+    wait_until(lambda: output_of(flotilla("scan")) == "long\tv\n", "the short-lived keys are gone")
+    assert output_of(flotilla("get", "long", "--expiry")).endswith("Z\n")
 
 
 def test_errors_say_what_why_and_what_to_do(flotilla):

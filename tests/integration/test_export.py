@@ -1,7 +1,13 @@
 """An export is whole, or says that it is not and leaves the older one alone."""
 
+import json
+import pathlib
+from collections.abc import Callable
+
 import pytest
 
+from cluster import Cluster
+from resp import Wire, add_redis_ports
 from shell import Shell
 
 FILL = "seq 1000 | sed 's/.*/k&,v&/' | flotilla import"
@@ -51,3 +57,27 @@ def test_import_checks_the_count(shell: Shell, options: str) -> None:
     shell.run("flotilla import --partial part")
     shell.run("cat backup backup | flotilla import --whole --skip 5")
     assert len(shell.records()) == 1000
+
+
+def test_a_deadline_survives_export_and_import(shell: Shell) -> None:
+    shell.run("flotilla put k v --ttl 1h && flotilla export backup && flotilla del --all")
+    before = json.loads((shell.folder / "backup").read_text())
+    after = json.loads(shell.run("flotilla import backup && flotilla get k -o json").stdout)
+    assert after["expire_time_ms"] == pytest.approx(before["expire_time_ms"], abs=60_000)
+
+
+def test_a_hash_never_passes_for_an_empty_string(
+        program: pathlib.Path, make_cluster: Callable[..., Cluster],
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(size=1)
+    ports = add_redis_ports(cluster)
+    shell = Shell(program, cluster.start().nodes[0], tmp_path)
+    shell.run("flotilla put empty ''")
+    assert Wire(ports[0])("hset", "h", "field", "v") == b":1\r\n"
+    assert "Redis hash" in shell.run("flotilla get h", code=2).stderr
+    assert json.loads(shell.run("flotilla get h --expiry -o json").stdout)["is_hash"]
+    assert shell.records() == shell.records("flotilla mget empty h") == {"empty": "", "h": None}
+    for form in "json", "tab":
+        exported = shell.run(f"flotilla export backup --count --format {form}")
+        assert 'Redis hashes left out: 1, first "h"' in exported.stderr
+        assert shell.records("flotilla import backup --whole --dry-run") == {"empty": ""}

@@ -1,7 +1,11 @@
 #include "client/cli/commands/data_commands.h"
 
+#include <ctime>
+#include <iomanip>
+#include <sstream>
 #include <utility>
 
+#include "client/cli/io/entry_fields.h"
 #include "client/cli/io/input.h"
 
 namespace flotilla::client::cli {
@@ -20,10 +24,30 @@ std::optional<std::string> ValueOf(Context& context, const WriteArguments& argum
 }
 
 Row RowOf(const Entry& entry) {
-  return {{"key", entry.key, Field::Use::kKey},
-          {"value", entry.value, Field::Use::kValue},
-          {"version", entry.version, Field::Use::kDetail},
-          {"created_version", entry.created_version, Field::Use::kDetail}};
+  Row row = {{"key", entry.key, Field::Use::kKey},
+             ValueField(entry),
+             {"version", entry.version, Field::Use::kDetail},
+             {"created_version", entry.created_version, Field::Use::kDetail}};
+  AddExpiryAndKind(entry, row);
+  return row;
+}
+
+// RFC 3339, in UTC.
+std::string TimeText(uint64_t unix_ms) {
+  const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
+  std::tm parts{};
+  gmtime_r(&seconds, &parts);
+  std::ostringstream text;
+  text << std::put_time(&parts, "%FT%T.") << std::setfill('0') << std::setw(3) << unix_ms % 1000
+       << 'Z';
+  return text.str();
+}
+
+Row ExpiryRowOf(const Entry& entry) {
+  const std::string when = entry.expire_time_ms == 0 ? "never" : TimeText(entry.expire_time_ms);
+  Row row = {{"key", entry.key, Field::Use::kKey}, {"expires", when, Field::Use::kValue}};
+  AddExpiryAndKind(entry, row);
+  return row;
 }
 
 void PrintVersion(Context& context, const std::string& key, uint64_t version) {
@@ -39,7 +63,11 @@ ExitCode RunGet(Context& context, const GetArguments& arguments) {
   const std::string& key = arguments.keys.front();
   auto get = client->Get(key, ReadOptionsOf(arguments.stale));
   if (!get.ok()) return context.Report("get " + Quoted(key), get.status());
-  Row row = RowOf(*get);
+  if (get->is_hash && !arguments.expiry) {
+    return ReportUsageError(context.environment().err, Quoted(key) + " holds a Redis hash",
+                            "HGETALL on the Redis port shows its fields");
+  }
+  Row row = arguments.expiry ? ExpiryRowOf(*get) : RowOf(*get);
   if (arguments.stale) row.push_back({"lag_ms", int64_t{get->lag.count()}, Field::Use::kDetail});
   context.MakePrinter().PrintSingle(row);
   return kExitOk;
@@ -75,7 +103,7 @@ ExitCode RunPut(Context& context, const WriteArguments& arguments) {
   if (client == nullptr) return kExitUsage;
   std::optional<std::string> value = ValueOf(context, arguments);
   if (!value.has_value()) return kExitUsage;
-  auto put = client->Put(arguments.key, *std::move(value));
+  auto put = client->Put(arguments.key, *std::move(value), {.ttl = arguments.ttl});
   if (!put.ok()) return context.ReportWrite("put " + Quoted(arguments.key), put.status());
   PrintVersion(context, arguments.key, put->version);
   return kExitOk;
@@ -99,7 +127,8 @@ ExitCode RunCas(Context& context, const CasArguments& arguments) {
   const std::string& key = arguments.write.key;
   std::optional<std::string> value = ValueOf(context, arguments.write);
   if (!value.has_value()) return kExitUsage;
-  auto cas = client->CompareAndSwap(arguments.condition, *std::move(value));
+  auto cas =
+      client->CompareAndSwap(arguments.condition, *std::move(value), {.ttl = arguments.write.ttl});
   if (!cas.ok()) return context.ReportWrite("cas " + Quoted(key), cas.status());
   Row row = {{"key", key, Field::Use::kKey},
              {"swapped", cas->swapped, Field::Use::kValue},

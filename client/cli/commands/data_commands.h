@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_CLIENT_CLI_COMMANDS_DATA_COMMANDS_H_
 #define FLOTILLA_CLIENT_CLI_COMMANDS_DATA_COMMANDS_H_
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -15,7 +16,9 @@ namespace flotilla::client::cli {
 struct GetArguments {
   std::vector<std::string> keys;
   bool stale = false;
+  bool expiry = false;  // get only
 };
+// Exit code 2 for the value of a Redis hash.
 ExitCode RunGet(Context& context, const GetArguments& arguments);
 // Exit code 3 when any key is missing.
 ExitCode RunMultiGet(Context& context, const GetArguments& arguments);
@@ -23,6 +26,7 @@ ExitCode RunMultiGet(Context& context, const GetArguments& arguments);
 struct WriteArguments {
   std::string key;
   std::optional<std::string> value;  // none: all of standard input
+  std::chrono::milliseconds ttl{0};  // put and cas; 0: the key stays
 };
 ExitCode RunPut(Context& context, const WriteArguments& arguments);
 ExitCode RunAppend(Context& context, const WriteArguments& arguments);

@@ -17,6 +17,22 @@ struct Output {
   std::function<bool()> finish;
 };
 
+// Counts the keys that an export cannot carry in full.
+class Loss {
+ public:
+  void Add(const std::string& key) {
+    if (count_++ == 0) first_ = key;
+  }
+  void Tell(std::ostream& err, std::string_view what) const {
+    if (count_ == 0) return;
+    err << "note:  " << what << ": " << count_ << ", first " << Quoted(first_) << "\n";
+  }
+
+ private:
+  uint64_t count_ = 0;
+  std::string first_;
+};
+
 std::string LastError() { return std::generic_category().message(errno != 0 ? errno : EIO); }
 
 ExitCode ReportUnwritable(Context& context) {
@@ -33,6 +49,8 @@ ExitCode Export(Context& context, const ExportArguments& arguments, const Output
   if (!output.write(writer.Begin())) return ReportUnwritable(context);
   ScanOptions options;
   if (arguments.stale) options.level = ReadLevel::kStale;
+  Loss hashes;
+  Loss deadlines;
   for (auto& entry : client->Scan(arguments.range, options)) {
     if (!entry.ok()) {
       (void)output.write(writer.End(/*whole=*/false));
@@ -40,14 +58,23 @@ ExitCode Export(Context& context, const ExportArguments& arguments, const Output
       return context.Report("export, after " + std::to_string(progress.records()) + " records",
                             entry.status());
     }
-    const std::string text = writer.Add(entry->key, entry->value);
+    if (entry->is_hash) {
+      hashes.Add(entry->key);
+      continue;
+    }
+    if (entry->expire_time_ms != 0 && arguments.format != RecordFormat::kJson)
+      deadlines.Add(entry->key);
+    const std::string text = writer.Add(entry->key, entry->value, entry->expire_time_ms);
     if (!output.write(text)) return ReportUnwritable(context);
     progress.Add(text.size());
   }
   progress.Clear();
   if (!output.write(writer.End(/*whole=*/true)) || !output.finish())
     return ReportUnwritable(context);
-  context.environment().err << "exported " << progress.Summary() << "\n";
+  std::ostream& err = context.environment().err;
+  err << "exported " << progress.Summary() << "\n";
+  hashes.Tell(err, "Redis hashes left out");
+  deadlines.Tell(err, "keys written without their expiry time (--format json keeps it)");
   return kExitOk;
 }
 

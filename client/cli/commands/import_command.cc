@@ -25,6 +25,13 @@ std::optional<Flaw> CheckLimits(const Record& record) {
   return Flaw{record.line, "the record is too large", "a key has at most 4 KiB, and a value 8 MiB"};
 }
 
+Row RowOf(const Record& record) {
+  Row row = {{"key", record.key, Field::Use::kKey}, {"value", record.value, Field::Use::kValue}};
+  if (record.expire_time_ms != 0)
+    row.push_back({kExpiryField, record.expire_time_ms, Field::Use::kDetail});
+  return row;
+}
+
 // Reads the input once to find what is ambiguous, and once more to store it.
 class Importer {
  public:
@@ -73,12 +80,24 @@ class Importer {
     return std::nullopt;
   }
 
+  std::optional<Flaw> CheckExpiry(const Record& record) {
+    if (TtlOf(record, context_.environment()) <= kLongestTtl) return std::nullopt;
+    return Flaw{record.line, "the expiry time is more than a century away",
+                "write it as milliseconds since 1970, or remove it"};
+  }
+
+  std::optional<Flaw> FlawOf(const Record& record) {
+    if (record.flaw.has_value()) return record.flaw;
+    const std::optional<Flaw> flaw = CheckLimits(record);
+    return flaw.has_value() ? flaw : CheckExpiry(record);
+  }
+
   std::optional<Flaw> Preview() {
     std::optional<Flaw> malformed;
     // The pass goes on behind a malformed record, because a later flaw may explain it.
     const std::optional<Flaw> flaw = ReadAll(ByteSource::Pass::kPreview, [&](const Record& record) {
       if (malformed.has_value() || form_.has_independent_lines()) return true;
-      malformed = record.flaw.has_value() ? record.flaw : CheckLimits(record);
+      malformed = FlawOf(record);
       return true;
     });
     return flaw.has_value() ? flaw : malformed;
@@ -87,14 +106,17 @@ class Importer {
   ExitCode Show() {
     Progress progress(context_.environment(), "check", bytes_.size());
     std::vector<Row> rows;
+    uint64_t expired = 0;
     std::optional<Flaw> malformed;
     const std::optional<Flaw> flaw = ReadAll(ByteSource::Pass::kFinal, [&](const Record& record) {
-      malformed = record.flaw.has_value() ? record.flaw : CheckLimits(record);
+      malformed = FlawOf(record);
       if (malformed.has_value()) return false;
+      if (!TtlOf(record, context_.environment()).has_value()) {
+        ++expired;
+        return true;
+      }
       progress.Add(record.input_bytes);
-      if (rows.size() < kRecordsShown)
-        rows.push_back(
-            {{"key", record.key, Field::Use::kKey}, {"value", record.value, Field::Use::kValue}});
+      if (rows.size() < kRecordsShown) rows.push_back(RowOf(record));
       return true;
     });
     progress.Clear();
@@ -103,22 +125,22 @@ class Importer {
     if (flaw.has_value()) return Report(*flaw);
     err_ << "would import " << progress.records() << " records (" << form_.Describe()
          << "); nothing was stored\n";
-    PrintNotes();
+    PrintNotes(expired);
     return kExitOk;
   }
 
   ExitCode Store() {
     Progress progress(context_.environment(), "import", bytes_.size());
-    ImportWindow window(*context_.Connect(), arguments_.in_flight,
+    ImportWindow window(context_.environment(), *context_.Connect(), arguments_.in_flight,
                         context_.TimeoutOr(kImportTimeout), progress);
     std::optional<Flaw> malformed;
     const std::optional<Flaw> flaw = ReadAll(ByteSource::Pass::kFinal, [&](Record& record) {
-      malformed = record.flaw;
+      malformed = record.flaw.has_value() ? record.flaw : CheckExpiry(record);
       return !malformed.has_value() && window.Add(std::move(record)).ok();
     });
     const Status written = window.Drain();
     progress.Clear();
-    const uint64_t stored = arguments_.input.skip + progress.records();
+    const uint64_t stored = arguments_.input.skip + progress.records() + window.expired();
     if (!written.ok()) {
       const ExitCode code =
           context_.ReportWrite("import, record " + std::to_string(stored + 1), written);
@@ -128,7 +150,7 @@ class Importer {
       return AdviseSkip(Report(*malformed), stored, /*record_is_bad=*/true);
     if (flaw.has_value()) return AdviseSkip(Report(*flaw), stored, /*record_is_bad=*/false);
     err_ << "imported " << progress.Summary() << "\n";
-    PrintNotes();
+    PrintNotes(window.expired());
     if (context_.WantsJson()) {
       Print({{{"imported", progress.records(), Field::Use::kValue},
               {"bytes", progress.bytes(), Field::Use::kDetail}}});
@@ -156,7 +178,8 @@ class Importer {
     for (const Row& row : rows) printer.Print(row);
   }
 
-  void PrintNotes() {
+  void PrintNotes(uint64_t expired) {
+    if (expired != 0) err_ << "note:  expired records left out: " << expired << "\n";
     for (const std::string& note : notes_) err_ << "note:  " << note << "\n";
   }
 

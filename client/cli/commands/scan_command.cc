@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cli/io/entry_fields.h"
 #include "client/cli/io/text_encoding.h"
 
 namespace flotilla::client::cli {
@@ -13,8 +14,9 @@ void PrintEntry(Printer& printer, const Entry& entry, bool keys_only) {
   // With keys alone, the keys are what raw output shows.
   const auto key_use = keys_only ? Field::Use::kValue : Field::Use::kKey;
   Row row = {{"key", entry.key, key_use}};
-  if (!keys_only) row.push_back({"value", entry.value, Field::Use::kValue});
+  if (!keys_only) row.push_back(ValueField(entry));
   row.push_back({"version", entry.version, Field::Use::kDetail});
+  AddExpiryAndKind(entry, row);
   printer.Print(row);
 }
 

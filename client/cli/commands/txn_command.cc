@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/io/duration_text.h"
 #include "client/cli/io/input.h"
 #include "client/cli/io/json_values.h"
 #include "client/cli/io/text_decoder.h"
@@ -80,14 +81,26 @@ StatusOr<Condition> ParseCondition(const json& object) {
   return Malformed("absent and exists are true, version is a number from 0");
 }
 
+StatusOr<std::chrono::milliseconds> TtlOf(const json& write) {
+  const auto found = write.find("ttl");
+  if (found == write.end()) return std::chrono::milliseconds(0);
+  if (!write.contains("put")) return Malformed(R"(only a put takes a "ttl")");
+  const auto ttl = found->is_string() ? ParseTtl(found->get<std::string>()) : std::nullopt;
+  if (!ttl.has_value()) return Malformed("the ttl " + found->dump() + " " + kMalformedTtl);
+  return *ttl;
+}
+
 StatusOr<Mutation> ParseMutation(const json& object) {
-  if (Status bad = CheckFields(object, {"put", "delete", "increment", "append", "value", "by"});
+  if (Status bad =
+          CheckFields(object, {"put", "delete", "increment", "append", "value", "by", "ttl"});
       !bad.ok()) {
     return bad;
   }
   const int verbs = static_cast<int>(object.contains("put")) + object.contains("delete") +
                     object.contains("increment") + object.contains("append");
   if (verbs != 1) return Malformed("a write has one of put, delete, increment, append");
+  const auto ttl = TtlOf(object);
+  if (!ttl.ok()) return ttl.status();
   if (object.contains("delete")) {
     auto key = BytesField(object, "delete");
     return key.ok() ? StatusOr<Mutation>(Mutation::Delete(*std::move(key))) : key.status();
@@ -104,7 +117,7 @@ StatusOr<Mutation> ParseMutation(const json& object) {
   if (!key.ok()) return key.status();
   auto value = BytesField(object, "value");
   if (!value.ok()) return value.status();
-  return is_put ? Mutation::Put(*std::move(key), *std::move(value))
+  return is_put ? Mutation::Put(*std::move(key), *std::move(value), *ttl)
                 : Mutation::Append(*std::move(key), *std::move(value));
 }
 

@@ -5,7 +5,7 @@
 //    "else": [{"append":"{a}log","value":"busy"},{"delete":"{a}x"}]}
 //
 // Conditions: "absent":true, "exists":true, "version":N, "value":"...". All bytes are strings or
-// {"base64":"..."}.
+// {"base64":"..."}. A put may have a time to live, as "ttl":"30s".
 #ifndef FLOTILLA_CLIENT_CLI_COMMANDS_TXN_COMMAND_H_
 #define FLOTILLA_CLIENT_CLI_COMMANDS_TXN_COMMAND_H_
 

@@ -10,6 +10,9 @@ namespace flotilla::client::cli {
 
 // nullopt when malformed, zero, or longer than a year.
 std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text);
+// The same for a time to live, which may be in days ("7d") and as long as a century.
+std::optional<std::chrono::milliseconds> ParseTtl(std::string_view text);
+inline constexpr const char* kMalformedTtl = "is no time such as 30s or 7d, from 1ms to a century";
 
 }  // namespace flotilla::client::cli
 

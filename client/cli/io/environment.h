@@ -42,6 +42,7 @@ struct Environment {
   std::function<bool(std::chrono::milliseconds time)> await_input = [](std::chrono::milliseconds) {
     return true;
   };
+  std::function<std::chrono::system_clock::time_point()> wall_time = std::chrono::system_clock::now;
 };
 
 // `args` without the program's name. Returns the exit code (exit_code.h).

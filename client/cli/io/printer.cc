@@ -84,14 +84,24 @@ void Printer::Print(const Row& row) {
       PrintRaw(row);
       return;
     case OutputFormat::kTable:
-      break;
+      AddToTable(row);
+      return;
   }
-  if (table_.empty()) {
-    auto& heading = table_.emplace_back();
-    for (const Field& field : row) heading.push_back(Heading(field.name));
+}
+
+void Printer::AddToTable(const Row& row) {
+  if (table_.empty()) table_.emplace_back();
+  table_.push_back(std::vector(table_.front().size(), CellOf(nullptr)));
+  std::vector<std::string>& heading = table_.front();
+  for (const Field& field : row) {
+    const std::string name = Heading(field.name);
+    const auto column = static_cast<size_t>(std::ranges::find(heading, name) - heading.begin());
+    if (column == heading.size()) {
+      for (auto& cells : table_) cells.push_back(CellOf(nullptr));
+      heading.back() = name;
+    }
+    table_.back()[column] = CellOf(field.value);
   }
-  auto& cells = table_.emplace_back();
-  for (const Field& field : row) cells.push_back(CellOf(field.value));
   if (table_.size() > kTableRowsMax) FlushTable();
 }
 

@@ -41,7 +41,7 @@ class Printer {
   Printer(const Printer&) = delete;
   Printer& operator=(const Printer&) = delete;
 
-  // One of many rows; all have the same fields.
+  // One of many rows. All begin with the same fields, and some may have further details.
   void Print(const Row& row);
   // Prints a one-row result. By default it prints only the values, without table or heading.
   void PrintSingle(const Row& row);
@@ -52,6 +52,7 @@ class Printer {
   void PrintPlain(const Row& row);
   void PrintJson(const Row& row);
   void PrintRaw(const Row& row);
+  void AddToTable(const Row& row);
   void FlushTable();
 
   std::ostream& out_;

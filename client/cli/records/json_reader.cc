@@ -22,6 +22,17 @@ StatusOr<std::string> FieldOf(const json& object, const std::string& name) {
   return BytesField(object, name.c_str());
 }
 
+void ReadExpiry(const json& object, Record& record) {
+  const auto found = object.find(kExpiryField);
+  if (found == object.end() || found->is_null()) return;
+  if (found->is_number_unsigned()) {
+    record.expire_time_ms = found->get<uint64_t>();
+  } else {
+    record.flaw = {record.line, Quoted(kExpiryField) + " is not an integer from 0",
+                   "write it as milliseconds since 1970, or remove it"};
+  }
+}
+
 void CountMarks(const json& object, ExportMarks& marks) {
   const auto begin = object.find(kBeginField);
   if (begin != object.end() && *begin == kBeginValue) ++marks.begins;
@@ -141,6 +152,8 @@ void JsonReader::Parse(Record& record) {
   }
   record.key = *std::move(key);
   record.value = *std::move(value);
+  // A record with other names comes from another program, whose fields mean what it likes.
+  if (key_field_ == "key" && value_field_ == "value") ReadExpiry(object, record);
 }
 
 }  // namespace flotilla::client::cli

@@ -23,9 +23,12 @@ struct Flaw {
   std::string advice;
 };
 
+inline constexpr const char* kExpiryField = "expire_time_ms";
+
 struct Record {
   std::string key;
   std::string value;
+  uint64_t expire_time_ms = 0;  // since 1970; 0: the key stays
   uint64_t line = 0;
   size_t input_bytes = 0;
   // A malformed record keeps its place, so that --skip can pass it.

@@ -9,10 +9,13 @@ std::string RecordWriter::Begin() const {
   return counted_ && format_ == RecordFormat::kTab ? std::string(kBeginLine) + '\n' : "";
 }
 
-std::string RecordWriter::Add(std::string_view key, std::string_view value) {
+std::string RecordWriter::Add(std::string_view key, std::string_view value,
+                              uint64_t expire_time_ms) {
   ++records_;
   if (format_ == RecordFormat::kTab) return EscapeField(key) + "\t" + EscapeField(value) + "\n";
-  const std::string open = "{\"key\":" + ToJson(key) + ",\"value\":" + ToJson(value);
+  std::string open = "{\"key\":" + ToJson(key) + ",\"value\":" + ToJson(value);
+  if (expire_time_ms != 0)
+    open += "," + ToJson(kExpiryField) + ":" + std::to_string(expire_time_ms);
   if (!counted_) return open + "}\n";
   return records_ == 1 ? open + "," + ToJson(kBeginField) + ":" + ToJson(kBeginValue)
                        : "}\n" + open;

@@ -16,9 +16,9 @@ class RecordWriter {
   RecordWriter(RecordFormat format, bool counted) : format_(format), counted_(counted) {}
 
   // Each returns the next piece of output. A counted JSON line stays open until the next call,
-  // because it may turn out to be the last.
+  // because it may turn out to be the last. Only JSON carries an expiry time.
   std::string Begin() const;
-  std::string Add(std::string_view key, std::string_view value);
+  std::string Add(std::string_view key, std::string_view value, uint64_t expire_time_ms);
   std::string End(bool whole) const;
 
  private:

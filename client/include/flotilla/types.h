@@ -25,7 +25,15 @@ struct Entry {
   // The version of the write that created the row. Every put resets it; compare-and-swap, increment
   // and append keep it.
   uint64_t created_version = 0;
+  // When the key expires, in milliseconds since 1970, by the wall clock of the leader that set the
+  // deadline. 0: the key stays.
+  uint64_t expire_time_ms = 0;
+  // The key holds a Redis hash, and `value` is empty.
+  bool is_hash = false;
 };
+
+// The longest time to live is a century.
+inline constexpr std::chrono::milliseconds kLongestTtl = std::chrono::hours(24 * 36'525);
 
 enum class ReadLevel : uint8_t {
   kLinearizable = 1,
@@ -41,6 +49,9 @@ struct ReadOptions {
 struct WriteOptions {
   std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
   std::string traceparent;
+  // The key expires this long after a Put or CompareAndSwap. 0: the key stays, whatever deadline it
+  // had. Other calls refuse a ttl with INVALID_ARGUMENT.
+  std::chrono::milliseconds ttl{0};
 };
 
 // Keys in byte order from `from` up to, but not including, `to`. Empty: no bound on that side.
@@ -96,11 +107,12 @@ struct Mutation {
   enum class Kind : uint8_t { kPut = 1, kDelete = 2, kIncrement = 3, kAppend = 4 };
   Kind kind = Kind::kPut;
   std::string key;
-  std::string value;  // kPut, kAppend
-  int64_t delta = 0;  // kIncrement
+  std::string value;                 // kPut, kAppend
+  int64_t delta = 0;                 // kIncrement
+  std::chrono::milliseconds ttl{0};  // kPut; as in WriteOptions
 
-  static Mutation Put(std::string key, std::string value) {
-    return {Kind::kPut, std::move(key), std::move(value), 0};
+  static Mutation Put(std::string key, std::string value, std::chrono::milliseconds ttl = {}) {
+    return {Kind::kPut, std::move(key), std::move(value), 0, ttl};
   }
   static Mutation Delete(std::string key) { return {Kind::kDelete, std::move(key), {}, 0}; }
   static Mutation Increment(std::string key, int64_t delta = 1) {

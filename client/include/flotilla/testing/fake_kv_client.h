@@ -3,6 +3,8 @@
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TESTING_FAKE_KV_CLIENT_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TESTING_FAKE_KV_CLIENT_H_
 
+#include <chrono>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -16,12 +18,18 @@ namespace testing {
 // Futures are ready when they are returned. Thread-safe.
 class FakeKvClient final : public KvClient {
  public:
+  // The fake's time begins at the wall clock's, or at `start_ms` since 1970. Only AdvanceTime moves
+  // it.
   FakeKvClient();
+  explicit FakeKvClient(uint64_t start_ms);
   ~FakeKvClient() override;
 
   // Makes the next call fail with `error`. A write is still applied if the error's outcome is
   // kApplied or kUnknown. Repeated calls queue more errors.
   void FailNext(Status error);
+
+  // Lets time pass; a negative time counts as 0. A key is gone once more than its ttl has passed.
+  void AdvanceTime(std::chrono::milliseconds time);
 
  private:
   class Store;

@@ -1,0 +1,42 @@
+"""A connection that shows Redis replies byte for byte."""
+
+import socket
+
+from cluster import Cluster, free_ports
+
+
+def encode(*words: object) -> bytes:
+    raw = [word if isinstance(word, bytes) else str(word).encode() for word in words]
+    return b"*%d\r\n" % len(raw) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in raw)
+
+
+def add_redis_ports(cluster: Cluster) -> list[int]:
+    """Call this before the cluster starts."""
+    taken = " ".join(f"{node.client} {node.peer} {node.http}" for node in cluster.nodes)
+    size = len(cluster.nodes)
+    ports = [port for port in free_ports(4 * size) if str(port) not in taken][:size]
+    for node, port in zip(cluster.nodes, ports):
+        node.command.append(f"--listen-redis=127.0.0.1:{port}")
+    return ports
+
+
+class Wire:
+    def __init__(self, port: int) -> None:
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout=60)
+        self.input = self.socket.makefile("rb")
+
+    def read(self) -> bytes:
+        line = self.input.readline()
+        if not line or line[0] not in b"$=*%" or int(line[1:]) < 0:
+            return line
+        if line[0] in b"$=":
+            return line + self.input.read(int(line[1:]) + 2)
+        items = int(line[1:]) * (2 if line.startswith(b"%") else 1)
+        return line + b"".join(self.read() for _ in range(items))
+
+    def __call__(self, *words: object) -> bytes:
+        return self.pipeline([list(words)])[0]
+
+    def pipeline(self, commands: list[list[object]]) -> list[bytes]:
+        self.socket.sendall(b"".join(encode(*words) for words in commands))
+        return [self.read() for _ in commands]
