@@ -35,6 +35,8 @@ class ShardStore final : public redis::Store {
       : scope_(scope), keys_(scope.rows, scope.upkeep, scope.budget), stood_ms_max_(stood_ms_max) {}
 
   const absl::Status& status() const { return status_; }
+  // Even one command can handle too much. The store then does nothing more, and the call is void.
+  bool IsExhausted() const { return bytes_handled() > (256 << 20); }
 
   std::optional<Item> Find(std::string_view key) override {
     const std::optional<std::string> bytes = Get(DataRowKey(scope_.keyspace, key));
@@ -52,6 +54,7 @@ class ShardStore final : public redis::Store {
   }
 
   void Write(std::string_view key, const Item& item) override {
+    if (IsExhausted()) return;
     const std::string head = item.hash.has_value() ? EncodeHashHead(*item.hash) : "";
     const uint64_t version = ++scope_.revision;
     DataRow row{.version = version,
@@ -132,6 +135,7 @@ class ShardStore final : public redis::Store {
   }
 
   std::optional<std::string> Get(const std::string& row_key) {
+    if (IsExhausted()) return std::nullopt;
     std::optional<std::string> row = Checked(scope_.rows.Get(row_key));
     if (row.has_value()) scope_.budget.Spend(row->size());
     return row;
@@ -165,6 +169,7 @@ absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const Comm
                    /*stood_ms_max=*/0);
   std::optional<std::vector<redis::Reply>> replies = redis::Run(call, store);
   FLOTILLA_RETURN_IF_ERROR(store.status());
+  if (store.IsExhausted()) return CommandResult{.code = ResultCode::kTooLarge};
   CommandResult result{.conditions_held = replies.has_value()};
   if (!replies.has_value()) return result;
   if (call.is_transaction && replies->size() < call.commands.size())
@@ -191,6 +196,7 @@ absl::StatusOr<std::vector<std::string>> ReadRedisCall(const redis::Call& call, 
                    kLongestTick.count());
   std::vector<redis::Reply> replies = redis::Run(call, store).value_or(std::vector<redis::Reply>());
   FLOTILLA_RETURN_IF_ERROR(store.status());
+  if (store.IsExhausted()) return absl::InvalidArgumentError("the command reads more than 256 MiB");
   return replies;
 }
 

@@ -102,7 +102,6 @@ class CommandChecker {
   absl::Status operator()(const Reap&) { return absl::OkStatus(); }
   absl::Status operator()(const redis::Call& call) {
     if (call.FirstKey() == nullptr) return Refuse("a call without keys");
-    size_t keys = call.watched.size();
     for (const redis::WatchedKey& watched : call.watched) {
       FLOTILLA_RETURN_IF_ERROR(CheckKey(watched.key));
       FLOTILLA_RETURN_IF_ERROR(CheckSlot(watched.key));
@@ -115,10 +114,9 @@ class CommandChecker {
         const bool is_key = command->IsKey(i);
         FLOTILLA_RETURN_IF_ERROR(is_key ? CheckKey(words[i]) : CheckValue(words[i]));
         if (is_key) FLOTILLA_RETURN_IF_ERROR(CheckSlot(words[i]));
-        keys += is_key ? 1 : 0;
       }
     }
-    return CheckLimit("a call, in keys of one slot,", keys, limits_.max_batch_get);
+    return CheckLimit("a call, in watched keys,", call.watched.size(), limits_.max_batch_get);
   }
 
   absl::Status CheckSize() const {

@@ -103,9 +103,10 @@ Reply Help(Client& /*client*/, const Words& words) {
 }
 
 constexpr NodeCommand kCommands[] = {
-    {"command", -1, Info},     {"command|info", -2, Info},       {"command|count", 2, CountAll},
-    {"command|list", 2, List}, {"command|getkeys", -3, GetKeys}, {"command|help", 2, Help},
-    {"client|help", 2, Help},  {"cluster|help", 2, Help},        {"config|help", 2, Help},
+    {"command", -1, Info},      {"command|info", -2, Info},       {"command|count", 2, CountAll},
+    {"command|list", 2, List},  {"command|getkeys", -3, GetKeys}, {"command|help", 2, Help},
+    {"client|help", 2, Help},   {"cluster|help", 2, Help},        {"config|help", 2, Help},
+    {"function|help", 2, Help},
 };
 
 }  // namespace

@@ -72,8 +72,15 @@ Reply GetConfig(Client& client, const Words& words) {
   return MapHead(count, client.resp3) + pairs;
 }
 
-Reply SetConfig(Client& /*client*/, const Words& /*words*/) {
-  return Error("ERR CONFIG SET is not supported; flotillad takes its settings at the start");
+// The layout of hashes in Redis's memory has no meaning here, so any value is true.
+Reply SetConfig(Client& /*client*/, const Words& words) {
+  if (words.size() % 2 == 1) return WrongArity("config|set");
+  for (size_t i = 2; i < words.size(); i += 2) {
+    if (words[i].starts_with("hash-max-")) continue;
+    return Error(absl::StrCat("ERR CONFIG SET '", words[i],
+                              "' is not supported; flotillad takes its settings at the start"));
+  }
+  return kOk;
 }
 
 Reply ResetStatistics(Client& client, const Words& /*words*/) {
@@ -99,6 +106,7 @@ constexpr NodeCommand kCommands[] = {
     {"config|resetstat", 2, ResetStatistics},
     {"time", 1, Time},
     {"role", 1, Role},
+    {"function|flush", -2, Ok},
 };
 
 }  // namespace

@@ -16,7 +16,7 @@ using node::Reason;
 constexpr size_t kWindow = 2048;
 // The shard forgets a session after twice as long.
 constexpr Duration kLongIdle = std::chrono::minutes(5);
-constexpr Duration kOpeningLimit = std::chrono::seconds(1);
+constexpr Duration kFirstTryLimit = std::chrono::seconds(1);
 constexpr Duration kLagMax = std::chrono::seconds(1);
 
 bool IsFinal(Reason reason) {
@@ -50,7 +50,7 @@ void ShardCaller::Enter(std::unique_ptr<Writing> write) {
     session->shard = shard;
     Submit(OperationKind::kOpenSession,
            node::WriteRequest{
-               .context = {.deadline = now + std::min(timeout_, kOpeningLimit)},
+               .context = {.deadline = now + std::min(timeout_, kFirstTryLimit)},
                .target = {.shard = shard},
                .command = MakeBytes(kv::EncodeCommand({.operation = kv::OpenSession()}))},
            session);
@@ -88,7 +88,10 @@ void ShardCaller::Forget(const std::shared_ptr<Session>& session) {
 
 void ShardCaller::Send(std::unique_ptr<Writing> write) {
   write->command.identity.acknowledged_below = write->session->acknowledged_below;
-  node::WriteRequest request{.context = {.deadline = write->tries.deadline},
+  // A forwarded write or its answer may get lost without a sign, so each try has a limit.
+  const MonoTime limit =
+      gateway_.clock().Now() + kFirstTryLimit * (1 + std::min(write->tries.failed, 2));
+  node::WriteRequest request{.context = {.deadline = std::min(write->tries.deadline, limit)},
                              .command = MakeBytes(kv::EncodeCommand(write->command))};
   Submit(OperationKind::kRedisWrite, std::move(request), std::move(write));
 }

@@ -103,7 +103,7 @@ Reply Merge(const Command& command, const std::vector<Part>& parts, std::vector<
 
 size_t BytesOf(const Words& words) {
   size_t bytes = 0;
-  for (const std::string& word : words) bytes += word.size();
+  for (const std::string& word : words) bytes += sizeof(std::string) + word.size();
   return bytes;
 }
 

@@ -29,6 +29,7 @@ std::optional<Reply> Redirection(const Client& client, sharding::Slot slot, bool
 Reply Merge(const kv::redis::Command& command, const std::vector<Part>& parts,
             std::vector<Reply> replies);
 
+// Returns the memory that they take.
 size_t BytesOf(const Words& words);
 
 }  // namespace flotilla::server::redis

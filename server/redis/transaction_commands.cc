@@ -120,7 +120,7 @@ std::span<const NodeCommand> TransactionCommands() { return kCommands; }
 
 Reply Enqueue(Client& client, const Lookup& found, Words words) {
   Transaction& transaction = *client.transaction;
-  transaction.bytes += BytesOf(words) + words.size() * sizeof(std::string);
+  transaction.bytes += BytesOf(words);
   std::optional<Reply> refusal;
   if (transaction.bytes > client.service.options.limits.max_command_bytes) {
     refusal = Error("ERR the transaction exceeds max-command-size");

@@ -21,13 +21,11 @@ node::Error ErrorOf(const node::WriteReply& reply) {
 
 bool Wave::HasRoomFor(const Words& words) const {
   const kv::Limits& limits = client_.service.options.limits;
-  return empty() ||
-         (commands_.size() < commands_max_ && words_ + words.size() <= limits.max_batch_get &&
-          bytes_ + BytesOf(words) <= std::min(kBytesMax, limits.max_command_bytes));
+  return empty() || (commands_.size() < commands_max_ &&
+                     bytes_ + BytesOf(words) <= std::min(kBytesMax, limits.max_command_bytes));
 }
 
 void Wave::Add(const kv::redis::Command& command, Words words) {
-  words_ += words.size();
   bytes_ += BytesOf(words);
   Pending& pending = commands_.emplace_back(Pending{.command = &command});
   if (std::optional<Reply> refusal = Route(client_, command, std::move(words), pending.parts)) {
@@ -131,7 +129,7 @@ void Wave::Finish() {
   commands_.clear();
   groups_.clear();
   group_of_slot_.clear();
-  words_ = bytes_ = 0;
+  bytes_ = 0;
   std::exchange(done_, nullptr)(std::move(all));
 }
 

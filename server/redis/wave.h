@@ -47,7 +47,6 @@ class Wave {
   std::vector<Pending> commands_;
   std::vector<Group> groups_;
   absl::flat_hash_map<uint16_t, size_t> group_of_slot_;
-  size_t words_ = 0;
   size_t bytes_ = 0;
   // This grows while replies are small, because their size is unknown beforehand.
   size_t commands_max_ = 16;
