@@ -199,7 +199,10 @@ class Suite:
                    "scripts/python_api.py", "tests/integration/test_released.py", "packaging",
                    "tests/integration/test_dependency.py", "tests/integration/test_export.py",
                    "tests/integration/test_import.py", "tests/integration/shell.py",
-                   "tests/mutants/in_place.py",
+                   "tests/integration/resp.py", "tests/integration/test_redis.py",
+                   "tests/integration/test_redis_clients.py",
+                   "tests/integration/test_redis_replies.py",
+                   "tests/mutants/expiry.py", "tests/mutants/in_place.py",
                    "tests/tidy/crowds.py", "tests/tidy/prose.py", "tests/tidy/rooms.py"],
                   ["mypy", "bench", "chaos", "packaging/manual.py", "scripts/python_api.py"])
         return sum((counts_of(run(check), " ".join(check)) for check in checks), Counts())

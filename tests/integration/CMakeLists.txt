@@ -35,6 +35,12 @@ flotilla_integration_test(client)
 flotilla_integration_test(export)
 flotilla_integration_test(import)
 
+add_executable(hiredis_counter hiredis_counter.cc)
+target_link_libraries(hiredis_counter PRIVATE hiredis)
+flotilla_integration_test(redis)
+flotilla_integration_test(redis_clients)
+flotilla_integration_test(redis_replies)
+
 # This one compiles the client on every core.
 flotilla_integration_test(dependency)
 set_tests_properties(integration/dependency PROPERTIES RUN_SERIAL ON TIMEOUT 900)

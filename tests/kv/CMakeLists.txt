@@ -3,6 +3,7 @@ flotilla_test(kv
     codec_test.cc
     directory_test.cc
     entry_budget_test.cc
+    expiry_test.cc
     model.cc
     model.h
     operations_test.cc

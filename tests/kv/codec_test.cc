@@ -141,7 +141,7 @@ absl::StatusOr<std::string> Recode(std::string_view bytes) {
 
 absl::StatusOr<std::string> RecodeEntryPayload(std::string_view bytes) {
   FLOTILLA_ASSIGN_OR_RETURN(const EntryPayload payload, DecodeEntryPayload(bytes));
-  return EncodeEntryPayload(payload.log_time, payload.commands);
+  return EncodeEntryPayload(payload.log_time, payload.commands, payload.elapsed);
 }
 absl::StatusOr<std::string> RecodeAppliedRow(std::string_view bytes) {
   AppliedState state;
@@ -162,7 +162,7 @@ absl::StatusOr<std::string> RecodeSessionRow(std::string_view bytes) {
   return EncodeSessionRow(row);
 }
 
-std::vector<Codec> AllCodecs() {
+std::vector<Codec> PlainCodecs() {
   const std::string answers = GoldenAnswers();
   const std::string command = EncodeCommand(GoldenCommand());
   return {{.name = "session_token",
@@ -173,18 +173,19 @@ std::vector<Codec> AllCodecs() {
           {.name = "command", .golden = command, .recode = Recode<DecodeCommand, EncodeCommand>},
           {.name = "entry_payload",
            .golden = EncodeEntryPayload(GoldenState().log_time, {command, command}),
-           .recode = RecodeEntryPayload},
+           .recode = RecodeEntryPayload,
+           .newest_version = 2},
           {.name = "result",
            .golden = EncodeResult(GoldenResult()),
            .recode = Recode<DecodeResult, EncodeResult>},
           {.name = "applied_row",
            .golden = EncodeAppliedRow(GoldenState()),
            .recode = RecodeAppliedRow,
-           .newest_version = 2},
+           .newest_version = 3},
           {.name = "applied_row_after_splits",
            .golden = EncodeAppliedRow(GoldenStateAfterSplits()),
            .recode = RecodeAppliedRow,
-           .newest_version = 2},
+           .newest_version = 3},
           {.name = "shard_row",
            .golden = EncodeShardRow(GoldenState()),
            .recode = RecodeShardRow,
@@ -216,6 +217,40 @@ std::vector<Codec> AllCodecs() {
           {.name = "read_result",
            .golden = EncodeReadResult(GoldenReadResult()),
            .recode = Recode<DecodeReadResult, EncodeReadResult>}};
+}
+
+std::vector<Codec> ExpiryAndRedisCodecs() {
+  const auto command = [](std::string name, Operation operation) {
+    return Codec{std::move(name), EncodeCommand({.operation = std::move(operation)}),
+                 Recode<DecodeCommand, EncodeCommand>};
+  };
+  const redis::Call call{
+      .commands = {{"ttl", "k"}}, .watched = {{"k", 7}}, .is_transaction = true, .unix_ms = 9};
+  return {command("expiring_put", Batch{{Put{"k", "v", 5}}}),
+          command("expiring_swap", CompareAndSwap{{.key = "k"}, "v", 5}),
+          command("reap", Reap{64}),
+          command("redis_call", call),
+          {.name = "entry_payload_with_elapsed",
+           .golden = EncodeEntryPayload(WallTime(), {"c"}, {5, 60}),
+           .recode = RecodeEntryPayload,
+           .newest_version = 2},
+          {.name = "applied_row_with_upkeep",
+           .golden = EncodeAppliedRow({.upkeep = {1, 2, 3, 4, 5}, .owned_bytes_max = 6}),
+           .recode = RecodeAppliedRow,
+           .newest_version = 3},
+          {.name = "expiring_hash_row",
+           .golden = EncodeDataRow({9, 8, EncodeHashHead({1, 2, 3, 4}), {5, 6}, true}),
+           .recode = Recode<DecodeDataRow, EncodeDataRow>,
+           .open_ended = true},
+          {.name = "read_result_with_expiry",
+           .golden = EncodeReadResult({.rows = {Row{"k", "", 9, 8, 6, true}}}),
+           .recode = Recode<DecodeReadResult, EncodeReadResult>}};
+}
+
+std::vector<Codec> AllCodecs() {
+  std::vector<Codec> all = PlainCodecs();
+  for (Codec& codec : ExpiryAndRedisCodecs()) all.push_back(std::move(codec));
+  return all;
 }
 
 class KvCodec : public testing::TestWithParam<size_t> {
@@ -344,16 +379,10 @@ TEST(CommandCodec, GivesBackEveryFieldOfATransaction) {
   EXPECT_EQ(std::get<Append>(txn.otherwise[1]).value, "x");
 }
 
-TEST(CommandCodec, RefusesWhatANewerBuildMayMeanByTimeToLive) {
+TEST(CommandCodec, RefusesWhatANewerBuildMayMeanByTheReservedField) {
   std::string bytes = EncodeCommand({.operation = Put{"k", "v"}});
   bytes[4] = 1;
   EXPECT_EQ(DecodeCommand(bytes).status().code(), absl::StatusCode::kUnimplemented);
-}
-
-TEST(DataRowCodec, RefusesWhatANewerBuildMayMeanByExpiry) {
-  std::string bytes = EncodeDataRow({.version = 1, .created_version = 1, .value = "v"});
-  bytes[5] = 1;
-  EXPECT_EQ(DecodeDataRow(bytes).status().code(), absl::StatusCode::kUnimplemented);
 }
 
 TEST(DataRowCodec, RefusesARowThatWasCreatedBeforeTheFirstVersion) {

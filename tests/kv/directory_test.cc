@@ -333,7 +333,11 @@ TEST(NodeRecordCodec, ReadsAndWritesTheGoldenFile) {
     EXPECT_FALSE(sharding::DecodeNodeRecord(golden.substr(0, size)).ok()) << size;
   }
   std::string newer = golden;
-  ++newer[1];
+  newer[1] = 2;
+  record.redis_address = "n:1";
+  EXPECT_EQ(sharding::EncodeNodeRecord(record), newer + "\x03n:1");
+  EXPECT_EQ(*sharding::DecodeNodeRecord(newer + "\x03n:1"), record);
+  newer[1] = 3;
   EXPECT_TRUE(absl::IsUnimplemented(sharding::DecodeNodeRecord(newer).status()));
 }
 

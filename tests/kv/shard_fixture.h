@@ -52,14 +52,14 @@ class TestShard {
   }
 
   // The next entry, with this shard's clock.
-  raft::Entry MakeEntry(const std::vector<Command>& commands) const {
+  raft::Entry MakeEntry(const std::vector<Command>& commands, Elapsed elapsed = {}) const {
     std::vector<std::string> encoded;
     for (const Command& command : commands) encoded.push_back(EncodeCommand(command));
     const std::vector<std::string_view> views(encoded.begin(), encoded.end());
     return {.index = machine_->applied().index.next(),
             .term = Term(1),
             .kind = raft::EntryKind::kCommand,
-            .payload = MakeBytes(EncodeEntryPayload(now_, views))};
+            .payload = MakeBytes(EncodeEntryPayload(now_, views, elapsed))};
   }
   absl::StatusOr<std::vector<EntryResult>> TryApply(const std::vector<raft::Entry>& entries) {
     storage::WriteBatch batch;
