@@ -14,4 +14,6 @@ data-dir: /var/lib/flotilla
 # listen-peer: 0.0.0.0:6171
 # advertise-client: node1:6170
 # advertise-peer: node1:6171
+# listen-redis: 0.0.0.0:6173
+# advertise-redis: node1:6173
 # insecure: true
