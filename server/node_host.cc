@@ -196,7 +196,9 @@ class Host : public NodeHost {
                                                  .limits = codec_->limits(),
                                                  .timeout = options_.default_timeout,
                                                  .redirect = options_.redis_redirect,
-                                                 .seed = DrawSeed()});
+                                                 .seed = DrawSeed(),
+                                                 .broken = {options_.breakage.stale_reads,
+                                                            options_.breakage.no_sessions}});
     redis_.emplace(std::move(listener), *redis_service_);
   }
 

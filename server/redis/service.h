@@ -24,6 +24,7 @@ struct ServiceOptions {
   Duration timeout = std::chrono::seconds(10);
   bool redirect = false;
   uint64_t seed = 0;
+  BrokenPromises broken;
 };
 
 struct Client;
@@ -38,7 +39,7 @@ struct Service {
   Gateway& gateway;
   Topology topology;
   const std::shared_ptr<ShardCaller> shards =
-      std::make_shared<ShardCaller>(gateway, topology, options.timeout);
+      std::make_shared<ShardCaller>(gateway, topology, options.timeout, options.broken);
   const MonoTime started = gateway.clock().Now();
   Random random{options.seed};
   ScanCursors cursors{random.Below(UINT64_MAX)};

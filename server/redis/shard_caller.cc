@@ -88,6 +88,7 @@ void ShardCaller::Forget(const std::shared_ptr<Session>& session) {
 
 void ShardCaller::Send(std::unique_ptr<Writing> write) {
   write->command.identity.acknowledged_below = write->session->acknowledged_below;
+  if (broken_.no_sessions) write->command.identity.session.reset();
   // A forwarded write or its answer may get lost without a sign, so each try has a limit.
   const MonoTime limit =
       gateway_.clock().Now() + kFirstTryLimit * (1 + std::min(write->tries.failed, 2));
@@ -97,6 +98,7 @@ void ShardCaller::Send(std::unique_ptr<Writing> write) {
 }
 
 void ShardCaller::Send(std::unique_ptr<Reading> read) {
+  if (broken_.stale_reads) read->level = node::ReadLevel::kStale;
   node::ReadRequest request{
       .context = {.deadline = read->tries.deadline}, .level = read->level, .read = read->read};
   Submit(OperationKind::kRedisRead, std::move(request), std::move(read));
@@ -163,7 +165,7 @@ void ShardCaller::RetryOrFail(std::unique_ptr<Writing> write, node::Error error)
 
 void ShardCaller::OnReply(std::unique_ptr<Reading> read, Answer& answer) {
   auto& reply = std::get<node::ReadReply>(answer.reply);
-  if (reply.lag > kLagMax) {
+  if (reply.lag > kLagMax && !broken_.stale_reads) {
     read->level = node::ReadLevel::kLinearizable;
     return Send(std::move(read));
   }

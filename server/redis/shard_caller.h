@@ -20,11 +20,21 @@
 
 namespace flotilla::server::redis {
 
+// Deliberate faults (server/config/breakage.h).
+struct BrokenPromises {
+  bool stale_reads = false;
+  bool no_sessions = false;
+};
+
 // Lives on the node's executor, in a shared_ptr.
 class ShardCaller final : public AnswerSink, public std::enable_shared_from_this<ShardCaller> {
  public:
-  ShardCaller(Gateway& gateway, Topology& topology, Duration timeout)
-      : AnswerSink(gateway.budget()), gateway_(gateway), topology_(topology), timeout_(timeout) {}
+  ShardCaller(Gateway& gateway, Topology& topology, Duration timeout, BrokenPromises broken)
+      : AnswerSink(gateway.budget()),
+        gateway_(gateway),
+        topology_(topology),
+        timeout_(timeout),
+        broken_(broken) {}
 
   // `done` runs once, and later. An error's outcome covers all tries.
   void Write(sharding::Slot slot, kv::Operation operation, node::WriteDone done);
@@ -81,6 +91,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   Gateway& gateway_;
   Topology& topology_;
   const Duration timeout_;
+  const BrokenPromises broken_;
   std::map<ShardId, std::shared_ptr<Session>> sessions_;
   absl::flat_hash_map<uint64_t, Sent> sent_;
   uint64_t last_id_ = 0;
