@@ -78,12 +78,12 @@ Duration OutageMax(const ReplicaShared& shared) {
 
 }  // namespace
 
-ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed)
+ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed, MonoTime last_entry_by)
     : shared_(shared),
       context_(shared.context),
       load_(shared.Now()),
       meter_(Random(seed).Split(), context_.options.split_load > 0, shared.Now()),
-      clock_(shared.Now(), OutageMax(shared)) {}
+      clock_(last_entry_by, OutageMax(shared)) {}
 
 ReplicaRequests::~ReplicaRequests() {
   context_.env.executor.Cancel(deadline_timer_);

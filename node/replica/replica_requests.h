@@ -22,7 +22,8 @@ namespace flotilla::node {
 
 class ReplicaRequests {
  public:
-  ReplicaRequests(ReplicaShared& shared, uint64_t seed);
+  // The last entry of the replica's log was proposed no later than `last_entry_by`.
+  ReplicaRequests(ReplicaShared& shared, uint64_t seed, MonoTime last_entry_by);
   ~ReplicaRequests();
 
   // These refuse a request at once, or queue it for the next turn.

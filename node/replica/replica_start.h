@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,8 @@ struct ReplicaStart {
   ReplicaState state;  // empty: it waits for its first snapshot
   std::string engine_note;
   uint64_t seed = 0;
+  // The keys of a new child have aged since its parent applied the split.
+  std::optional<MonoTime> split_at;
 };
 
 // Opens a group that the log recovered, with its applied state. Blocking, at start only. kDataLoss

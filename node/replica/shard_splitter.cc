@@ -200,9 +200,11 @@ bool ShardSplitter::AwaitsFlush() const {
 bool ShardSplitter::ContinueChild() {
   ContinuePreparingChild();
   if (OwesChild()) {
+    if (!split_at_.has_value()) split_at_ = shared_.Now();
     MakeChild();
     return true;
   }
+  split_at_.reset();
   making_child_ = false;
   child_generation_.reset();
   return false;
@@ -240,6 +242,7 @@ void ShardSplitter::MakeChild() {
 ReplicaStart ShardSplitter::StartOfChild(Generation generation) const {
   ReplicaStart start;
   start.generation = generation;
+  start.split_at = split_at_;
   start.raft.group = shared_.applied.last_split->child.shard;
   start.raft.self = shared_.self;
   start.raft.hard_state = {

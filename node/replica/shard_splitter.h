@@ -83,6 +83,8 @@ class ShardSplitter {
   // The leader holds a split here until the members, or at least a majority, are prepared.
   std::optional<SplitPreparation> preparing_split_;
   ChildPreparation child_;
+  // This replica has owed the child since then.
+  std::optional<MonoTime> split_at_;
   // The state at the split is being copied, or is on its way to become the child's replica.
   bool making_child_ = false;
   // Names the child's folder from its preparation until the copy begins.

@@ -54,6 +54,10 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1798198010920, "the directory's hand-over lost the repairs planned with it, each time"},
 };
 
+inline constexpr RegressionSeed kExpiryRegressions[] = {
+    {1798202494930, "the keys of a child did not age while it was being made"},
+};
+
 inline constexpr RegressionSeed kRaftRegressions[] = {
     {1795247561326, "a snapshot that was refused because all of it was there was offered for ever"},
 };

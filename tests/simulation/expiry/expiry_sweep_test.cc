@@ -2,6 +2,7 @@
 #include <cstdio>
 
 #include "tests/simulation/expiry/expiry_world.h"
+#include "tests/simulation/regression_seeds.h"
 #include "tests/simulation/sweep.h"
 #include "tests/simulation/sweep_settings.h"
 #include <gmock/gmock.h>
@@ -20,6 +21,13 @@ TEST(ExpirySweep, EverySeedKeepsItsPromisesAndReplays) {
   EXPECT_TRUE(summary.failures.empty());
   if (options.seeds < kSeedsForAllMarks) GTEST_SKIP() << "too few seeds to expect all situations";
   EXPECT_THAT(summary.Missing(RequiredExpiryMarks()), ::testing::IsEmpty());
+}
+
+TEST(ExpirySweep, SeedsThatFailedOncePass) {
+  for (const RegressionSeed& known : kExpiryRegressions) {
+    EXPECT_EQ(RunExpiryWorld({.seed = known.seed}).failure, "")
+        << known.seed << ": " << known.found;
+  }
 }
 
 }  // namespace
