@@ -32,7 +32,7 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
                                  context.env.executor, std::bind_front(&Replica::OnDurable, this),
                                  context.retired),
               .fail = std::bind_front(&Replica::Fail, this)},
-      requests_(shared_, start.seed, start.split_at.value_or(shared_.Now())),
+      requests_(shared_, start.seed, start.split_at),
       membership_(shared_),
       sender_(
           shared_.shard, shared_.self, shared_.applier, context,

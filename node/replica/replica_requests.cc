@@ -71,19 +71,20 @@ std::optional<sharding::Slot> SlotOf(const kv::ReadRequest& read) {
 }
 
 // A new replica, such as the child of a split, has had no outage.
-Duration OutageMax(const ReplicaShared& shared) {
-  const bool is_new = !shared.applier.has_state() || shared.applier.state().IsNewborn();
+Duration OutageMax(const ReplicaShared& shared, bool is_new_child) {
+  const bool is_new = !shared.applier.has_state() || is_new_child;
   return is_new ? Duration::zero() : shared.context.options.expiry_outage_max;
 }
 
 }  // namespace
 
-ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed, MonoTime last_entry_by)
+ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed,
+                                 std::optional<MonoTime> split_at)
     : shared_(shared),
       context_(shared.context),
       load_(shared.Now()),
       meter_(Random(seed).Split(), context_.options.split_load > 0, shared.Now()),
-      clock_(last_entry_by, OutageMax(shared)) {}
+      clock_(split_at.value_or(shared.Now()), OutageMax(shared, split_at.has_value())) {}
 
 ReplicaRequests::~ReplicaRequests() {
   context_.env.executor.Cancel(deadline_timer_);

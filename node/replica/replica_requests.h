@@ -22,8 +22,8 @@ namespace flotilla::node {
 
 class ReplicaRequests {
  public:
-  // The last entry of the replica's log was proposed no later than `last_entry_by`.
-  ReplicaRequests(ReplicaShared& shared, uint64_t seed, MonoTime last_entry_by);
+  // Only a child that has just been made has a `split_at` (ReplicaStart).
+  ReplicaRequests(ReplicaShared& shared, uint64_t seed, std::optional<MonoTime> split_at);
   ~ReplicaRequests();
 
   // These refuse a request at once, or queue it for the next turn.

@@ -56,6 +56,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
 
 inline constexpr RegressionSeed kExpiryRegressions[] = {
     {1798202494930, "the keys of a child did not age while it was being made"},
+    {1798202764279, "a child that restarted before its first flush did not count the outage"},
 };
 
 inline constexpr RegressionSeed kRaftRegressions[] = {
