@@ -38,13 +38,13 @@ struct Service {
   const ServiceOptions options;
   Gateway& gateway;
   Topology topology;
+  std::map<uint64_t, const Client*> clients;  // by id; outlives the calls of `shards`
   const std::shared_ptr<ShardCaller> shards =
       std::make_shared<ShardCaller>(gateway, topology, options.timeout, options.broken);
   const MonoTime started = gateway.clock().Now();
   Random random{options.seed};
   ScanCursors cursors{random.Below(UINT64_MAX)};
-  std::map<uint64_t, const Client*> clients;  // by id
-  uint64_t connections = 0;                   // ever
+  uint64_t connections = 0;  // ever
   uint64_t commands = 0;
 };
 
