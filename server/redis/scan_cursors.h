@@ -45,7 +45,7 @@ class ScanCursors {
   static constexpr size_t kBytesMax = 32 << 20;
 
   static size_t BytesOf(const ScanPosition& position) {
-    size_t bytes = sizeof(position);
+    size_t bytes = sizeof(ScanPosition);
     for (const Stretch& stretch : position) bytes += sizeof(stretch) + stretch.from.size();
     return bytes;
   }

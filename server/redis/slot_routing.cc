@@ -60,7 +60,8 @@ std::optional<Reply> Route(const Client& client, const Command& command, Words w
                            std::vector<Part>& parts) {
   if (command.keys == Keys::kPairs && words.size() % 2 == 0) return WrongArity(command.name);
   if (command.keys == Keys::kFirst) {
-    parts.push_back({.slot = sharding::SlotOf(words[1]), .words = std::move(words)});
+    const sharding::Slot slot = sharding::SlotOf(words[1]);
+    parts.push_back({.slot = slot, .words = std::move(words)});
   } else {
     Divide(std::move(words), command.keys == Keys::kPairs ? 2 : 1, parts);
   }
