@@ -39,6 +39,15 @@ if(FLOTILLA_SANITIZE)
   add_link_options(-fsanitize=${FLOTILLA_SANITIZE})
 endif()
 
+# Hardening makes a memory error harder to exploit. The sanitizers bring checks of their own.
+include(CheckPIESupported)
+check_pie_supported()
+add_link_options(-Wl,-z,relro,-z,now,-z,noexecstack)
+if(NOT FLOTILLA_SANITIZE)
+  add_compile_options(-fstack-protector-strong -fstack-clash-protection -Wformat-security
+                      $<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2>)
+endif()
+
 # Paths in assertions and debug information are relative to the source tree, however the compiler
 # was handed them: absolute by CMake, relative to the build tree by ccache.
 file(RELATIVE_PATH source_from_build ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
