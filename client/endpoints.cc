@@ -42,7 +42,7 @@ StatusOr<std::string> ParseEndpoint(std::string_view endpoint) {
   if (address.find_first_of("/?@") != std::string_view::npos) {
     return Malformed(endpoint, "a URL here has neither a path nor a user");
   }
-  if (address.find_first_of(" \t;\"'") != std::string_view::npos) {
+  if (address.find_first_of(" \t\r;\"'") != std::string_view::npos) {
     return Malformed(endpoint, "endpoints stand without quotes, with commas between them");
   }
   // The colon before the port is the last one, behind the bracket of an IPv6 address.

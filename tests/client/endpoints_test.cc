@@ -31,7 +31,7 @@ TEST(Endpoints, MayBeUrlsAndLines) {
 TEST(Endpoints, MalformedOnesAreNamed) {
   for (const char* bad :
        {"", " , ", ":1", "a:", "a:b", "a:0", "a:70000", "fe80::1", "a b:1", "https://a:1",
-        "http://a:1/v1", "http://", "me@a", "a;b", "\"a\"", "[]:1"}) {
+        "http://a:1/v1", "http://", "me@a", "a;b", "\"a\"", "[]:1", "http://\r:1"}) {
     auto parsed = ParseEndpoints(bad);
     EXPECT_EQ(parsed.status().code(), StatusCode::kInvalidArgument) << bad;
     EXPECT_THAT(parsed.status().message(), HasSubstr("expected host:port"));
