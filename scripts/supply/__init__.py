@@ -1,0 +1,1 @@
+"""What Flotilla ships from Debian, and which of it has known vulnerabilities."""
