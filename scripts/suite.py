@@ -202,9 +202,11 @@ class Suite:
                    "tests/integration/resp.py", "tests/integration/test_redis.py",
                    "tests/integration/test_redis_clients.py",
                    "tests/integration/test_redis_replies.py",
+                   "scripts/supply", "tests/supply", "tests/integration/test_hardening.py",
                    "tests/mutants/expiry.py", "tests/mutants/in_place.py",
                    "tests/tidy/crowds.py", "tests/tidy/prose.py", "tests/tidy/rooms.py"],
-                  ["mypy", "bench", "chaos", "packaging/manual.py", "scripts/python_api.py"])
+                  ["mypy", "bench", "chaos", "packaging/manual.py", "scripts/python_api.py",
+                   "scripts/supply"])
         return sum((counts_of(run(check), " ".join(check)) for check in checks), Counts())
 
     def chaos(self):
