@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-asan test-tsan lint format sim mutants up down \
            compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
-           bench bench-full bench-redis bench-shards package clean
+           bench bench-full bench-redis bench-shards package sbom check-dependencies fuzz clean
 .PHONY: help $(targets)
 
 help:
@@ -15,11 +15,14 @@ help:
 	@echo 'make setup         install the packages that everything needs (Debian 12)'
 	@echo 'make build         build the release binaries into build/release'
 	@echo 'make package       build Debian packages into out/packages, and try them (TRY=0: not)'
+	@echo 'make sbom          list what the packages and the image contain, into out/sbom'
+	@echo 'make check-dependencies  look those lists up in Debian security data (FILE=tracker.json)'
 	@echo 'make test-asan     the tests under AddressSanitizer and UndefinedBehaviorSanitizer'
 	@echo 'make test-tsan     the tests under ThreadSanitizer'
 	@echo 'make lint          clang-tidy and clang-format on all files'
 	@echo 'make format        format all C++ files'
 	@echo 'make sim           simulate fresh seeds (SEEDS=500), or one (SEED=n) with its trace'
+	@echo 'make fuzz          feed the parsers with mutated inputs (ROUNDS=200000, SEED=n, ONLY=name)'
 	@echo 'make mutants       plant bugs, one at a time: the simulator must find each (ONLY=name)'
 	@echo 'make chaos         break real nodes under load, judge the answers, draw a report'
 	@echo 'make chaos-matrix  every workload under every fault'
