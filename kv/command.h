@@ -140,7 +140,7 @@ using Operation = std::variant<Put, Delete, CompareAndSwap, Increment, Append, D
                                SweepShard, Reap, redis::Call>;
 
 struct Command {
-  uint32_t keyspace = 0;  // 0 is the default, nothing else exists yet
+  uint32_t keyspace = 0;  // 0 is the users', and kSystemKeyspace the only other
   WriteIdentity identity;
   Operation operation;
 };

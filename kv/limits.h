@@ -10,6 +10,10 @@
 
 namespace flotilla::kv {
 
+// The nodes keep what concerns the whole cluster in this keyspace, such as its users. Clients
+// cannot name it, and its rows always have the default limits.
+inline constexpr uint32_t kSystemKeyspace = 255;
+
 // Hard limits; configuration may lower them.
 struct Limits {
   size_t max_key_bytes = 4 << 10;

@@ -148,7 +148,8 @@ class Reader {
     FLOTILLA_ASSIGN_OR_RETURN(DataRow row, DecodeDataRow(rows.value()));
     if (row.expiry.HasPassed(as_of_.upkeep.clock_ms)) return absl::OkStatus();
     if (page.count_only) {
-      ++result_.count;
+      result_.count +=
+          page.counts_bytes ? key.size() + row.value.size() + BytesOfFields(rows.value()) : 1;
       return absl::OkStatus();
     }
     if (page.keys_only) row.value = {};

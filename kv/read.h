@@ -49,6 +49,8 @@ struct ScanPage {
   // Keys of other slots are left out. The caller takes the first one for the shard's: where it is
   // not, the answer is wrong_shard. What the shard has of the others, ReadResult::arc says.
   std::optional<sharding::Arc> slots;
+  // With count_only, the count is of the bytes in keys, values and fields.
+  bool counts_bytes = false;
 };
 inline constexpr uint32_t kMaxRowsVisited = 100'000;
 struct ReadRequest {

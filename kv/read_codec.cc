@@ -24,9 +24,10 @@ enum ScanFlag : uint8_t {
   kReverse = 1 << 0,
   kKeysOnly = 1 << 1,
   kCountOnly = 1 << 2,
-  kOfSlots = 1 << 3
+  kOfSlots = 1 << 3,
+  kCountsBytes = 1 << 4
 };
-constexpr uint8_t kAllScanFlags = kReverse | kKeysOnly | kCountOnly | kOfSlots;
+constexpr uint8_t kAllScanFlags = kReverse | kKeysOnly | kCountOnly | kOfSlots | kCountsBytes;
 
 enum ResultFlag : uint8_t { kWrongShard = 1 << 0, kHasResumeKey = 1 << 1, kHasArc = 1 << 2 };
 constexpr uint8_t kAllResultFlags = kWrongShard | kHasResumeKey | kHasArc;
@@ -62,6 +63,7 @@ struct OperationEncoder {
     if (page.keys_only) flags |= kKeysOnly;
     if (page.count_only) flags |= kCountOnly;
     if (page.slots.has_value()) flags |= kOfSlots;
+    if (page.counts_bytes) flags |= kCountsBytes;
     PutFixed8(out, flags);
     PutVarint(out, page.shard_version);
     if (page.slots.has_value()) PutArc(out, *page.slots);
@@ -89,6 +91,7 @@ ScanPage TakeScanPage(Decoder& in) {
   page.reverse = (flags & kReverse) != 0;
   page.keys_only = (flags & kKeysOnly) != 0;
   page.count_only = (flags & kCountOnly) != 0;
+  page.counts_bytes = (flags & kCountsBytes) != 0;
   page.shard_version = in.Varint();
   if ((flags & kOfSlots) != 0) page.slots = TakeArc(in);
   return page;

@@ -120,6 +120,12 @@ absl::StatusOr<redis::HashHead> DecodeHashHead(std::string_view bytes) {
   return head;
 }
 
+uint64_t BytesOfFields(std::string_view data_row) {
+  const absl::StatusOr<DataRow> row = DecodeDataRow(data_row);
+  return row.ok() && row->is_hash ? DecodeHashHead(row->value).value_or(redis::HashHead()).bytes
+                                  : 0;
+}
+
 std::string FieldRowKey(const FieldRowId& id) {
   std::string out(1, kFieldPrefix);
   PutOrdered64(out, id.hash);

@@ -74,6 +74,8 @@ DeadlineRowId DecodeDeadlineRowKey(std::string_view row_key);
 
 std::string EncodeHashHead(const redis::HashHead& head);
 absl::StatusOr<redis::HashHead> DecodeHashHead(std::string_view bytes);
+// Returns 0 unless the encoded row is that of a hash.
+uint64_t BytesOfFields(std::string_view data_row);
 
 // Fields are ordered by the checksum of their names, so that a number can serve as a cursor.
 struct FieldRowId {

@@ -36,12 +36,6 @@ constexpr uint64_t kMaxBytesPerSweep = 1 << 20;
 // entries are cut into calls does not change what they do.
 constexpr uint64_t kMaxBytesPerApply = 8 << 20;
 
-uint64_t BytesOfFields(std::string_view data_row) {
-  const absl::StatusOr<DataRow> row = DecodeDataRow(data_row);
-  return row.ok() && row->is_hash ? DecodeHashHead(row->value).value_or(redis::HashHead()).bytes
-                                  : 0;
-}
-
 class KvStateMachine final : public StateMachine {
  public:
   explicit KvStateMachine(AppliedState applied)
@@ -270,8 +264,11 @@ bool KvStateMachine::Owns(const Command& command) const {
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::Execute(const Command& command, Scope scope) {
+  // System rows take their versions from the log, and so leave no gaps in those of users.
+  uint64_t of_system = applied_.index.value();
+  uint64_t& revision = command.keyspace == kSystemKeyspace ? of_system : applied_.revision;
   const CommandScope command_scope{command.keyspace, applied_.limits,   scope.engine,
-                                   scope.rows,       applied_.revision, applied_.upkeep,
+                                   scope.rows,       revision,          applied_.upkeep,
                                    budget_,          UnixMillis(stamp_)};
   DataOperations operations(command_scope);
   return std::visit(

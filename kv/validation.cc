@@ -35,8 +35,13 @@ absl::Status CheckRange(std::string_view from, std::string_view to, const Limits
 }
 
 absl::Status CheckKeyspace(uint32_t keyspace) {
-  if (keyspace == 0) return absl::OkStatus();
+  if (keyspace == 0 || keyspace == kSystemKeyspace) return absl::OkStatus();
   return Refuse("unknown keyspace " + std::to_string(keyspace) + "; there is only the default");
+}
+
+const Limits& LimitsIn(uint32_t keyspace, const Limits& configured) {
+  static constexpr Limits kDefaults;
+  return keyspace == kSystemKeyspace ? kDefaults : configured;
 }
 
 absl::Status CheckTimeToLive(uint64_t ttl_ms) {
@@ -210,14 +215,14 @@ struct ReadChecker {
 absl::Status Validate(const Command& command, const Limits& limits) {
   FLOTILLA_RETURN_IF_ERROR(CheckKeyspace(command.keyspace));
   FLOTILLA_RETURN_IF_ERROR(CheckIdentity(command));
-  CommandChecker checker(limits);
+  CommandChecker checker(LimitsIn(command.keyspace, limits));
   FLOTILLA_RETURN_IF_ERROR(std::visit(checker, command.operation));
   return checker.CheckSize();
 }
 
 absl::Status Validate(const ReadRequest& request, const Limits& limits) {
   FLOTILLA_RETURN_IF_ERROR(CheckKeyspace(request.keyspace));
-  return std::visit(ReadChecker{limits}, request.operation);
+  return std::visit(ReadChecker{LimitsIn(request.keyspace, limits)}, request.operation);
 }
 
 }  // namespace flotilla::kv

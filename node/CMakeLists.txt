@@ -60,6 +60,7 @@ flotilla_library(node
     requests/pending_writes.cc
     requests/request_keeper.cc
     requests/request_keys.cc
+    requests/request_needs.cc
     state/applier.cc
     state/applier_child.cc
     state/applier_reads.cc
@@ -136,6 +137,7 @@ flotilla_library(node
     requests/request_budget.h
     requests/request_keeper.h
     requests/request_keys.h
+    requests/request_needs.h
     requests/request_rate.h
     state/applier.h
     state/child_draft.h

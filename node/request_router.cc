@@ -9,29 +9,11 @@
 #include "kv/directory.h"
 #include "node/api/errors.h"
 #include "node/requests/request_keys.h"
+#include "node/requests/request_needs.h"
 
 namespace flotilla::node {
 
 namespace {
-
-// Returns the memory that the request holds while it waits.
-size_t BytesOf(const kv::ReadRequest& read) {
-  if (const auto* get = std::get_if<kv::Get>(&read.operation)) return get->key.size();
-  if (const auto* batch = std::get_if<kv::BatchGet>(&read.operation)) {
-    size_t bytes = 0;
-    for (const std::string& key : batch->keys) bytes += key.size();
-    return bytes;
-  }
-  if (const auto* call = std::get_if<kv::redis::Call>(&read.operation)) {
-    size_t bytes = 0;
-    for (const kv::redis::Words& words : call->commands) {
-      for (const std::string& word : words) bytes += word.size();
-    }
-    return bytes;
-  }
-  const auto& scan = std::get<kv::ScanPage>(read.operation);
-  return scan.from.size() + scan.to.size();
-}
 
 Error TooManyPending() { return Overloaded("too many requests are pending on this node"); }
 
@@ -41,20 +23,17 @@ void HandTo(Replica& replica, PendingRead read) { replica.requests().Read(std::m
 }  // namespace
 
 void RequestRouter::Write(WriteRequest request, WriteDone done) {
-  // Only a request without a shard is decoded here. The hot path leaves the command as it is.
+  // The hot path names its shard, may write every key, and so leaves the command as it is.
   const bool unnamed = request.target.shard.is_none();
+  const bool restricted = IsRestricted(request.context);
   absl::StatusOr<kv::Command> command = kv::Command();
-  if (unnamed) command = kv::DecodeCommand(View(request.command));
-  std::optional<Error> refusal;
-  if (!command.ok()) {
-    refusal = InvalidRequest(command.status());
-  } else {
-    refusal = Admit(request.context, Action::kWrite, request.target,
-                    unnamed ? KeyOf(*command) : std::string_view());
-  }
+  if (unnamed || restricted) command = kv::DecodeCommand(View(request.command));
+  std::optional<Error> refusal =
+      command.ok() ? Admit(request.target) : InvalidRequest(command.status());
+  if (!refusal.has_value() && restricted) refusal = Authorize(request.context, *command);
   std::optional<RequestBudget::Share> share;
   if (!refusal.has_value()) {
-    share = budget_.Take(View(request.command).size());
+    share = TakeShare(request.context, View(request.command).size());
     if (!share.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {
@@ -72,11 +51,13 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
 }
 
 void RequestRouter::Read(ReadRequest request, ReadDone done) {
-  std::optional<Error> refusal =
-      Admit(request.context, Action::kRead, request.target, KeyOf(request.read));
+  std::optional<Error> refusal = Admit(request.target);
+  if (!refusal.has_value() && IsRestricted(request.context)) {
+    refusal = Authorize(request.context, request.read);
+  }
   std::optional<RequestBudget::Share> share;
   if (!refusal.has_value()) {
-    share = budget_.Take(BytesOf(request.read));
+    share = TakeShare(request.context, BytesOf(request.read));
     if (!share.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {
@@ -87,17 +68,32 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
   Try(PendingRead{std::move(request), std::move(done), *std::move(share), pursuit});
 }
 
-std::optional<Error> RequestRouter::Admit(const RequestContext& context, Action action,
-                                          const Target& target, std::string_view key) const {
+std::optional<Error> RequestRouter::Admit(const Target& target) const {
   if (context_.phase == NodePhase::kStopping) return ShuttingDown();
   if (context_.phase != NodePhase::kServing) return NotReady(join_.Describe());
   if (target.shard == kv::kDirectoryShard) {
     return InvalidRequest(absl::InvalidArgumentError("the directory is not for clients"));
   }
-  const absl::Status allowed =
-      context_.env.authorizer.Authorize(context.principal, action, {.from = key, .to = ""});
-  if (!allowed.ok()) return PermissionDenied(allowed);
   return std::nullopt;
+}
+
+bool RequestRouter::IsRestricted(const RequestContext& context) const {
+  return context.principal != kNodePrincipal &&
+         !context_.env.authorizer.AllowsAllKeys(context.principal);
+}
+
+template <typename Request>
+std::optional<Error> RequestRouter::Authorize(const RequestContext& context,
+                                              const Request& request) const {
+  const absl::Status allowed =
+      PermissionCheck(context_.env.authorizer, context.principal).Of(request);
+  return allowed.ok() ? std::nullopt : std::optional(NotAuthorized(allowed));
+}
+
+// A node's own requests are few, and must get through while clients overload it.
+std::optional<RequestBudget::Share> RequestRouter::TakeShare(const RequestContext& context,
+                                                             size_t bytes) {
+  return context.principal == kNodePrincipal ? RequestBudget::Share() : budget_.Take(bytes);
 }
 
 // A caller that names a shard does its own routing and gets every refusal. So does a node that

@@ -29,8 +29,11 @@ class RequestRouter {
   void Try(PendingRead read);
 
  private:
-  std::optional<Error> Admit(const RequestContext& context, Action action, const Target& target,
-                             std::string_view key) const;
+  std::optional<Error> Admit(const Target& target) const;
+  bool IsRestricted(const RequestContext& context) const;
+  template <typename Request>
+  std::optional<Error> Authorize(const RequestContext& context, const Request& request) const;
+  std::optional<RequestBudget::Share> TakeShare(const RequestContext& context, size_t bytes);
   Pursuit PursuitOf(const Target& target);
   void TryUnnamed(PendingWrite write, kv::Command command);
   // `key` may point into the request.

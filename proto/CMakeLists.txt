@@ -6,6 +6,7 @@ flotilla_proto(cluster PROTOS flotilla/v1/cluster.proto DEPS flotilla::proto_kv)
 flotilla_proto(kv_service GRPC PROTOS flotilla/v1/kv_service.proto DEPS flotilla::proto_kv)
 flotilla_proto(cluster_service GRPC PROTOS flotilla/v1/cluster_service.proto
   DEPS flotilla::proto_cluster)
+flotilla_proto(auth GRPC PROTOS flotilla/v1/auth.proto)
 
 if(FLOTILLA_CLIENT_ONLY)
   return()
@@ -13,6 +14,8 @@ endif()
 
 # Between nodes.
 flotilla_proto(peer GRPC PROTOS flotilla/internal/v1/peer.proto)
+flotilla_proto(access_policy PROTOS flotilla/internal/v1/access_policy.proto
+  DEPS flotilla::proto_auth)
 
 # Compiled in, not taken from gRPC's own library, so that reflection can describe it and grpcurl can
 # call it.

@@ -1,5 +1,4 @@
-// The one place that decides who may do what. Allows everything for now; access control later
-// replaces the implementation and touches no caller.
+// Decides who may do what. A node asks it about every request, forwarded ones included.
 #ifndef FLOTILLA_NODE_API_AUTHORIZER_H_
 #define FLOTILLA_NODE_API_AUTHORIZER_H_
 
@@ -9,6 +8,9 @@
 
 namespace flotilla::node {
 
+// The principal of a node's own requests, which may do everything. No user can have this name.
+inline constexpr std::string_view kNodePrincipal = "(node)";
+
 enum class Action { kRead, kWrite, kAdministrate };
 
 // Keys in [from, to); `to` empty: no end. One key k is [k, k + '\0').
@@ -17,13 +19,15 @@ struct KeyRange {
   std::string_view to;
 };
 
-// Thread-safe.
+// Lives on the node's executor.
 class Authorizer {
  public:
   virtual ~Authorizer() = default;
-  // OK or kPermissionDenied.
+  // kPermissionDenied, or kUnavailable while the rules are uncertain.
   virtual absl::Status Authorize(std::string_view principal, Action action,
                                  const KeyRange& range) = 0;
+  // Whether the principal may read and write every key, which spares a look at the request.
+  virtual bool AllowsAllKeys(std::string_view principal) = 0;
 };
 
 class AllowAll : public Authorizer {
@@ -31,6 +35,7 @@ class AllowAll : public Authorizer {
   absl::Status Authorize(std::string_view, Action, const KeyRange&) override {
     return absl::OkStatus();
   }
+  bool AllowsAllKeys(std::string_view) override { return true; }
 };
 
 }  // namespace flotilla::node

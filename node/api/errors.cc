@@ -34,6 +34,29 @@ Error PermissionDenied(const absl::Status& why) {
               std::string(StdView(why.message())));
 }
 
+Error NotAuthorized(const absl::Status& why) {
+  if (!absl::IsUnavailable(why)) return PermissionDenied(why);
+  Error error = Make(why.code(), Reason::kNotReady, std::string(StdView(why.message())));
+  error.retry_after = kRetrySoon;
+  return error;
+}
+
+Error Unauthenticated(std::string why) {
+  return Make(absl::StatusCode::kUnauthenticated, Reason::kUnauthenticated, std::move(why));
+}
+
+Error RateLimited(std::string what, Duration retry_after) {
+  Error error = Make(absl::StatusCode::kResourceExhausted, Reason::kRateLimited, std::move(what));
+  error.retry_after = retry_after;
+  return error;
+}
+
+Error QuotaExceeded(std::string what) {
+  Error error = Make(absl::StatusCode::kResourceExhausted, Reason::kQuotaExceeded, std::move(what));
+  error.retry_after = kRetryLater;
+  return error;
+}
+
 Error NotLeader(const Route& route) {
   Error error = Make(absl::StatusCode::kUnavailable, Reason::kNotLeader,
                      "this node does not lead shard " + ToString(route.shard));

@@ -13,6 +13,11 @@ namespace flotilla::node {
 
 Error InvalidRequest(const absl::Status& why);
 Error PermissionDenied(const absl::Status& why);
+// Converts an Authorizer's refusal. It is worth a retry if the rules were uncertain.
+Error NotAuthorized(const absl::Status& why);
+Error Unauthenticated(std::string why);
+Error RateLimited(std::string what, Duration retry_after);
+Error QuotaExceeded(std::string what);
 Error NotLeader(const Route& route);
 Error NoLeader();
 Error WrongShard(const Route& known);

@@ -53,6 +53,12 @@ std::string_view ToString(Reason reason) {
       return "NOT_READY";
     case Reason::kSessionOfParent:
       return "SESSION_OF_PARENT";
+    case Reason::kUnauthenticated:
+      return "UNAUTHENTICATED";
+    case Reason::kRateLimited:
+      return "RATE_LIMITED";
+    case Reason::kQuotaExceeded:
+      return "QUOTA_EXCEEDED";
   }
   return "UNKNOWN";
 }

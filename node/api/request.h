@@ -74,6 +74,9 @@ enum class Reason : uint8_t {
   kReplicaFailed,     // DATA_LOSS or UNAVAILABLE: this node cannot serve the shard, others can
   kNotReady,          // UNAVAILABLE: the node has not joined a cluster yet
   kSessionOfParent,   // FAILED_PRECONDITION: register a session here and write again
+  kUnauthenticated,   // UNAUTHENTICATED: credentials are missing or wrong
+  kRateLimited,       // RESOURCE_EXHAUSTED: the user is too fast; retry after
+  kQuotaExceeded,     // RESOURCE_EXHAUSTED: the user has too much data or too many connections
 };
 std::string_view ToString(Reason reason);
 

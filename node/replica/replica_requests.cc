@@ -5,9 +5,9 @@
 
 #include "base/status_macros.h"
 #include "kv/command.h"
-#include "kv/redis/commands.h"
 #include "node/api/errors.h"
 #include "node/requests/request_keys.h"
+#include "node/requests/request_needs.h"
 
 namespace flotilla::node {
 
@@ -32,20 +32,6 @@ ReadReply ToReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Dur
   }
   if (result->wrong_shard) return {.error = WrongShard(route), .result = {}, .lag = {}};
   return {.error = {}, .result = *std::move(result), .lag = lag};
-}
-
-// Deletes, and the sessions that they need, are accepted while space is short.
-bool NeedsSpace(const SharedBytes& command) {
-  const absl::StatusOr<kv::Command> decoded = kv::DecodeCommand(View(command));
-  if (!decoded.ok()) return true;
-  const kv::Operation& operation = decoded->operation;
-  if (const auto* call = std::get_if<kv::redis::Call>(&operation))
-    return kv::redis::AnyHas(*call, kv::redis::kGrows);
-  return !std::holds_alternative<kv::Delete>(operation) &&
-         !std::holds_alternative<kv::DeleteRange>(operation) &&
-         !std::holds_alternative<kv::OpenSession>(operation) &&
-         !std::holds_alternative<kv::CloseSession>(operation) &&
-         !std::holds_alternative<kv::KeepAlive>(operation);
 }
 
 // These return the slot of a request that has just one. A request for several slots would reach
@@ -241,7 +227,9 @@ void ReplicaRequests::Read(PendingRead read) {
   if (std::optional<Error> refusal = Refuse(read.request.context, read.request.target)) {
     return read.Answer({.error = *std::move(refusal), .result = {}, .lag = {}});
   }
-  CountServed([&read] { return SlotOf(read.request.read); });
+  if (read.request.context.principal != kNodePrincipal) {
+    CountServed([&read] { return SlotOf(read.request.read); });
+  }
   if (read.request.level == ReadLevel::kLinearizable) {
     context_.read_rounds.OnRequest();
     reads_.Add(std::move(read));

@@ -40,6 +40,12 @@ v1::Reason ReasonOf(const node::Error& error) {
       return v1::REASON_NOT_READY;
     case node::Reason::kSessionOfParent:
       return v1::REASON_SESSION_OF_PARENT;
+    case node::Reason::kUnauthenticated:
+      return v1::REASON_UNAUTHENTICATED;
+    case node::Reason::kRateLimited:
+      return v1::REASON_RATE_LIMITED;
+    case node::Reason::kQuotaExceeded:
+      return v1::REASON_QUOTA_EXCEEDED;
   }
   return v1::REASON_INTERNAL;
 }

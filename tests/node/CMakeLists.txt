@@ -38,6 +38,7 @@ flotilla_test(node
     replica/snapshot_test.cc
     replica/split_test.cc
     requests/any_node_test.cc
+    requests/authorization_test.cc
     requests/divided_get_test.cc
     requests/forwarder_test.cc
     requests/node_requests_test.cc

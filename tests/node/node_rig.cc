@@ -78,16 +78,17 @@ absl::Status NodeRig::TryStart(uint64_t id) {
   options.in_place_bytes = 0;
   if (adjust_) adjust_(options);
   Random random = machine.ProcessRandom();
-  NodeEnvironment environment{.clock = machine.clock(),
-                              .executor = machine.executor(),
-                              .sequences = *process->sequences,
-                              .disk = machine.disk(),
-                              .engines = *process->engines,
-                              .transport = *process->transport,
-                              .logger = logger_,
-                              .authorizer = authorizer_,
-                              .seed = random.Next(),
-                              .on_fatal = [this, id](absl::Status why) { fatal_[id] = why; }};
+  NodeEnvironment environment{
+      .clock = machine.clock(),
+      .executor = machine.executor(),
+      .sequences = *process->sequences,
+      .disk = machine.disk(),
+      .engines = *process->engines,
+      .transport = *process->transport,
+      .logger = logger_,
+      .authorizer = own_authorizers_.contains(id) ? *own_authorizers_.at(id) : authorizer_,
+      .seed = random.Next(),
+      .on_fatal = [this, id](absl::Status why) { fatal_[id] = why; }};
   absl::StatusOr<std::unique_ptr<Node>> node = Node::Start(options, std::move(environment));
   if (!node.ok()) {
     process.reset();

@@ -35,6 +35,8 @@ class NodeRig {
   // What Node::Start says; the machine runs nothing after an error.
   absl::Status TryStart(uint64_t id);
   void StartAll();
+  // Call it before the node starts.
+  void SetAuthorizer(uint64_t id, Authorizer& own) { own_authorizers_[id] = &own; }
   // What the machine's engines say (failing_engine.h), until it is set to OK.
   void FailEngines(uint64_t id, absl::Status status) { engine_errors_[id] = std::move(status); }
   // SIGKILL: the page cache stays, peers see their connections break.
@@ -84,6 +86,7 @@ class NodeRig {
   const std::function<void(NodeOptions&)> adjust_;
   tests::EventCounter logger_;
   AllowAll authorizer_;
+  std::map<uint64_t, Authorizer*> own_authorizers_;
   std::map<uint64_t, std::unique_ptr<simulation::SimMachine>> machines_;
   std::map<uint64_t, std::unique_ptr<Process>> processes_;
   std::map<uint64_t, absl::Status> engine_errors_;
