@@ -21,6 +21,7 @@ flotilla_library(base
     address_text.h
     background_pool.h
     bytes.h
+    certificate_names.h
     check.h
     check_reporter.h
     clock.h

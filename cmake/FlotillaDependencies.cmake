@@ -3,7 +3,7 @@
 # Targets to name in DEPS: absl::status absl::statusor absl::strings ..., leveldb::leveldb,
 # isal, csv, protobuf::libprotobuf, gRPC::grpc++, CLI11::CLI11, yaml-cpp,
 # nlohmann_json::nlohmann_json, PkgConfig::HTTPLIB, PkgConfig::TCMALLOC, benchmark::benchmark,
-# GTest::gmock.
+# GTest::gmock, OpenSSL::SSL, argon2.
 
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED CONFIG)
@@ -15,6 +15,8 @@ if(FLOTILLA_CLIENT_ONLY)
 endif()
 
 find_library(FLOTILLA_CSV csv REQUIRED)
+find_library(FLOTILLA_ARGON2 argon2 REQUIRED)
+find_package(OpenSSL 3 REQUIRED)
 find_package(leveldb REQUIRED CONFIG)
 find_package(CLI11 REQUIRED CONFIG)
 find_package(yaml-cpp REQUIRED CONFIG)

@@ -6,12 +6,14 @@ flotilla_library(server_config
     config/configuration.cc
     config/server_options.cc
     config/settings.cc
+    config/tls_mode.cc
     config/value_text.cc
   HEADERS
     config/breakage.h
     config/configuration.h
     config/server_options.h
     config/settings.h
+    config/tls_mode.h
     config/value_text.h
   DEPS
     absl::statusor
@@ -45,6 +47,46 @@ flotilla_library(server_codec
     absl::strings
 )
 
+# Users, their rights and their limits, and the rows in which the cluster keeps them.
+flotilla_library(server_access
+  SOURCES
+    access/guard.cc
+    access/key_set.cc
+    access/password_checker.cc
+    access/policy.cc
+    access/policy_changes.cc
+    access/policy_editor.cc
+    access/policy_watch.cc
+    access/secrets.cc
+    access/share.cc
+    access/storage_meter.cc
+    access/visitor.cc
+    system/system_rows.cc
+  HEADERS
+    access/guard.h
+    access/key_set.h
+    access/password_checker.h
+    access/policy.h
+    access/policy_changes.h
+    access/policy_editor.h
+    access/policy_watch.h
+    access/secrets.h
+    access/share.h
+    access/storage_meter.h
+    access/visitor.h
+    system/members.h
+    system/system_rows.h
+  DEPS
+    absl::flat_hash_set
+    flotilla::node
+    flotilla::server_codec
+  PRIVATE_DEPS
+    absl::strings
+    argon2
+    flotilla::proto_access_policy
+    OpenSSL::Crypto
+)
+
 # From a client's operation to the node and back, and what a node tells of its cluster, without
 # gRPC: the simulator links it too.
 flotilla_library(server_gateway
@@ -65,6 +107,7 @@ flotilla_library(server_gateway
   DEPS
     flotilla::base
     flotilla::node
+    flotilla::server_access
     flotilla::server_codec
   PRIVATE_DEPS
     absl::strings
@@ -80,6 +123,7 @@ flotilla_library(server_redis
     redis/key_walk.cc
     redis/keyspace_commands.cc
     redis/listing_commands.cc
+    redis/login.cc
     redis/node_commands.cc
     redis/request_parser.cc
     redis/server_commands.cc
@@ -91,6 +135,7 @@ flotilla_library(server_redis
   HEADERS
     redis/conversation.h
     redis/key_walk.h
+    redis/login.h
     redis/node_commands.h
     redis/request_parser.h
     redis/scan_cursors.h
@@ -114,6 +159,8 @@ flotilla_library(server
     node_options.cc
     ports.cc
     redis_endpoint.cc
+    api/admission.cc
+    api/auth_service.cc
     api/call_info.cc
     api/cluster_service.cc
     api/health_service.cc
@@ -122,21 +169,28 @@ flotilla_library(server
     api/scan_stream.cc
     api/unary_call.cc
     codec/grpc_status.cc
+    http/guarded_pages.cc
     http/health_pages.cc
+    http/http_connection.cc
     http/http_endpoint.cc
     http/http_message.cc
     http/metrics_page.cc
     http/status_board.cc
+    logging/audit_log.cc
     logging/json_logger.cc
     logging/log_writer.cc
     logging/stage_log.cc
     net/bound_sockets.cc
+    net/certificate.cc
+    net/certificate_watch.cc
+    net/client_socket.cc
     net/credentials.cc
     net/grpc_endpoint.cc
     net/listener.cc
     peer/grpc_peer_transport.cc
     peer/lasting_names.cc
     peer/peer_dialer.cc
+    peer/peer_identity.cc
     peer/peer_link.cc
     peer/peer_names.cc
     peer/peer_service.cc
@@ -157,6 +211,8 @@ flotilla_library(server
     node_options.h
     ports.h
     redis_endpoint.h
+    api/admission.h
+    api/auth_service.h
     api/call_info.h
     api/cluster_service.h
     api/health_service.h
@@ -165,16 +221,22 @@ flotilla_library(server
     api/scan_stream.h
     api/unary_call.h
     codec/grpc_status.h
+    http/guarded_pages.h
     http/health_pages.h
+    http/http_connection.h
     http/http_endpoint.h
     http/http_message.h
     http/metrics_page.h
     http/status_board.h
+    logging/audit_log.h
     logging/json_logger.h
     logging/log_queue.h
     logging/log_writer.h
     logging/stage_log.h
     net/bound_sockets.h
+    net/certificate.h
+    net/certificate_watch.h
+    net/client_socket.h
     net/credentials.h
     net/descriptor.h
     net/grpc_endpoint.h
@@ -183,6 +245,7 @@ flotilla_library(server
     peer/lasting_names.h
     peer/peer_dialer.h
     peer/peer_environment.h
+    peer/peer_identity.h
     peer/peer_link.h
     peer/peer_names.h
     peer/peer_service.h
@@ -214,6 +277,7 @@ flotilla_library(server
     gRPC::grpc++
   PRIVATE_DEPS
     absl::strings
+    flotilla::proto_auth
     flotilla::proto_google_rpc
     flotilla::proto_health
     flotilla::proto_peer
@@ -222,6 +286,7 @@ flotilla_library(server
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_kv_service>
     gRPC::grpc++_reflection
     nlohmann_json::nlohmann_json
+    OpenSSL::SSL
 )
 # tcmalloc saves a tenth of a put's CPU time. Sanitizers bring an allocator of their own.
 if(NOT FLOTILLA_SANITIZE)

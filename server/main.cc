@@ -39,9 +39,7 @@ int RefuseConfiguration(const absl::Status& why) {
 }
 
 void WarnWhenOpen(const ServerOptions& options, Logger& logger) {
-  for (const Address& address :
-       {options.listen_client, options.listen_peer, options.listen_http, options.listen_redis}) {
-    if (address.empty() || IsLoopback(address)) continue;
+  for (const Address& address : ExposedAddresses(options)) {
     logger.Warning("insecure", {{"listen", FormatValue(address)},
                                 {"why",
                                  "open to the network, without encryption and access "

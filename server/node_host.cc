@@ -12,16 +12,20 @@
 #include "base/posix_name_resolver.h"
 #include "base/posix_sequence.h"
 #include "base/status_macros.h"
-#include "node/api/authorizer.h"
 #include "node/node.h"
+#include "server/access/policy_editor.h"
+#include "server/access/storage_meter.h"
+#include "server/api/auth_service.h"
 #include "server/api/cluster_service.h"
 #include "server/api/gateway.h"
 #include "server/api/health_service.h"
 #include "server/api/kv_service.h"
 #include "server/api/request_metrics.h"
+#include "server/http/guarded_pages.h"
 #include "server/http/health_pages.h"
 #include "server/http/metrics_page.h"
 #include "server/http/status_board.h"
+#include "server/logging/audit_log.h"
 #include "server/logging/stage_log.h"
 #include "server/net/credentials.h"
 #include "server/net/grpc_endpoint.h"
@@ -88,7 +92,9 @@ class Host : public NodeHost {
         logger_(logger),
         on_fatal_(std::move(on_fatal)),
         request_metrics_(metrics_),
-        credentials_(NewInsecureCredentials()),
+        audit_(options.audit_file.empty() ? JoinPath(options.data_dir, "audit.jsonl")
+                                          : options.audit_file,
+               NodeId(options.node_id), clock, logger, metrics_),
         descriptors_(descriptors),
         disks_(options, descriptors.files_from),
         compactions_(kCompactionThreads),
@@ -110,22 +116,19 @@ class Host : public NodeHost {
   }
 
   std::optional<Failure> Start() {
+    if (auto failure = Secure()) return failure;
     Ports ports;
     if (auto failure = BindPorts(descriptors_, &options_, metrics_, logger_, &ports))
       return failure;
     Complete(&options_);
-    transport_.emplace(PeerOptionsOf(options_), loop_, clock_, *credentials_, names_, logger_,
+    transport_.emplace(PeerOptionsOf(options_), loop_, clock_, credentials_, names_, logger_,
                        metrics_, DrawSeed());
     if (auto failure = StartNode()) return failure;
-    http_ = std::move(ports.http);
-    http_->Serve(
-        {{"/metrics", [this](const HttpQuery&) { return ServeMetrics(); }},
-         {"/livez", [this](const HttpQuery& query) { return LivePage(*board_, query); }},
-         {"/readyz", [this](const HttpQuery& query) { return ReadyPage(*board_, query); }}});
     peers_ = GrpcEndpoint::Start(
-        loop_, std::move(ports.peers), *credentials_, {&transport_->service()},
+        loop_, std::move(ports.peers), credentials_, {&transport_->service()},
         {.audience = Audience::kPeers, .max_message_bytes = PeerOptions().max_message_bytes});
     ServeClients(std::move(ports.clients));
+    ServeHttp(std::move(ports.http));
     if (ports.redis != nullptr) RunOnExecutor([&] { ServeRedis(std::move(ports.redis)); });
     RunOnExecutor([this] { board_->Start(); });
     return std::nullopt;
@@ -142,11 +145,31 @@ class Host : public NodeHost {
     clients_->Shutdown(kIdleStreams);
     peers_->Shutdown(Duration(0));
     http_->Stop();
+    audit_.Flush();
   }
 
   const ServerOptions& options() const override { return options_; }
 
  private:
+  std::optional<Failure> Secure() {
+    const auto refuse = [](const char* what, const absl::Status& why, const char* remedy) {
+      return Failure{ExitCode::kUsage, what, std::string(StdView(why.message())), remedy};
+    };
+    // A new data folder must stay empty until the node has formatted it.
+    if (!options_.audit_file.empty() && !options_.audit_file.starts_with(options_.data_dir)) {
+      const absl::Status writable = audit_.Probe();
+      if (!writable.ok())
+        return refuse("cannot keep the audit log", writable, "check --audit.file");
+    }
+    if (!UsesTls(options_)) return std::nullopt;
+    const absl::Status loaded = certificates_.emplace(options_, logger_, metrics_).Start();
+    if (!loaded.ok())
+      return refuse("cannot use TLS", loaded,
+                    "flotilla cert ca and flotilla cert node make the files (docs/security.md)");
+    credentials_ = CredentialsFactory(*certificates_, options_, audit_);
+    return std::nullopt;
+  }
+
   std::optional<Failure> StartNode() {
     absl::Status started = disks_.CleanUp();
     if (!started.ok()) return CannotOpen(options_.data_dir, started);
@@ -159,7 +182,7 @@ class Host : public NodeHost {
                                         .engines = engines_,
                                         .transport = *transport_,
                                         .logger = logger_,
-                                        .authorizer = authorizer_,
+                                        .authorizer = guard_,
                                         .stages = options_.log_stages ? &stages_ : nullptr,
                                         .metrics = &metrics_,
                                         .seed = DrawSeed(),
@@ -169,24 +192,49 @@ class Host : public NodeHost {
       if (!node.ok()) return;
       node_ = *std::move(node);
       transport_->SetEvents(node_.get());
+      WatchSystemRows();
     });
     if (!started.ok()) return CannotOpen(options_.data_dir, started);
     board_.emplace(*node_, executor_, clock_, [this](bool ready) { OnReady(ready); });
+    board_->Require([this] { return guard_.IsCertain(); });
     return std::nullopt;
   }
 
+  void WatchSystemRows() {
+    system_rows_.emplace(*node_, clock_);
+    policy_watch_
+        .emplace(guard_, PolicyWatch::Environment{NodeId(options_.node_id), *system_rows_,
+                                                  executor_, disks_.top(), access_work_,
+                                                  JoinPath(options_.data_dir, "ACCESS")})
+        .Start();
+    policy_editor_.emplace(guard_, *system_rows_, *node_);
+    storage_meter_.emplace(guard_, *node_, executor_).Start();
+  }
+
+  void ServeHttp(std::unique_ptr<Listener> listener) {
+    http_ = HttpEndpoint::Create(std::move(listener), credentials_);
+    http_->Serve(
+        {{"/livez", [this](const HttpQuery& query) { return LivePage(*board_, query); }},
+         {"/readyz", [this](const HttpQuery& query) { return ReadyPage(*board_, query); }}},
+        GuardPages(guard_, executor_,
+                   {{"/metrics", [this](const HttpQuery&) { return ServeMetrics(); }}}));
+  }
+
   void ServeClients(std::unique_ptr<Listener> listener) {
-    gateway_.emplace(*node_, executor_, clock_, logger_, request_metrics_,
-                     GatewayOptionsOf(options_));
+    Gateway::Options of_gateway = GatewayOptionsOf(options_);
+    of_gateway.guard = &guard_;
+    gateway_.emplace(*node_, executor_, clock_, logger_, request_metrics_, of_gateway);
     codec_.emplace(RequestOptionsOf(options_));
     kv_service_ = NewKvService(*gateway_, *codec_);
     cluster_service_ =
-        NewClusterService(*node_, authorizer_, SystemNames(), std::string(Version()));
-    clients_ = GrpcEndpoint::Start(loop_, std::move(listener), *credentials_,
-                                   {kv_service_.get(), cluster_service_.get(), health_.get()},
-                                   {.audience = Audience::kClients,
-                                    .max_message_bytes = options_.max_message_bytes.bytes,
-                                    .reflection = options_.reflection});
+        NewClusterService(*node_, &guard_, credentials_, SystemNames(), std::string(Version()));
+    auth_service_ = NewAuthService(guard_, *policy_editor_, executor_);
+    clients_ = GrpcEndpoint::Start(
+        loop_, std::move(listener), credentials_,
+        {kv_service_.get(), cluster_service_.get(), auth_service_.get(), health_.get()},
+        {.audience = Audience::kClients,
+         .max_message_bytes = options_.max_message_bytes.bytes,
+         .reflection = options_.reflection});
   }
 
   void ServeRedis(std::unique_ptr<Listener> listener) {
@@ -199,7 +247,7 @@ class Host : public NodeHost {
                                                  .seed = DrawSeed(),
                                                  .broken = {options_.breakage.stale_reads,
                                                             options_.breakage.no_sessions}});
-    redis_.emplace(std::move(listener), *redis_service_);
+    redis_.emplace(std::move(listener), credentials_, *redis_service_);
   }
 
   HttpReply ServeMetrics() {
@@ -229,8 +277,9 @@ class Host : public NodeHost {
   const MemoryTrimmer trimmer_;
   MetricsRegistry metrics_;
   RequestMetrics request_metrics_;
-  node::AllowAll authorizer_;
-  const std::unique_ptr<CredentialsFactory> credentials_;
+  AuditLog audit_;
+  std::optional<CertificateWatch> certificates_;
+  CredentialsFactory credentials_;
   const DescriptorBudget descriptors_;
   NodeDisks disks_;
   PosixBackgroundPool compactions_;
@@ -242,15 +291,22 @@ class Host : public NodeHost {
   StageLog stages_{logger_};
   GrpcLoop loop_;
   PosixExecutor& executor_ = loop_.executor();
+  PosixBackgroundPool access_work_{1};
+  Guard guard_{clock_, executor_, access_work_, audit_, options_.access_max_age};
   std::optional<GrpcPeerTransport> transport_;
   std::unique_ptr<node::Node> node_;
+  std::optional<SystemRows> system_rows_;
+  std::optional<PolicyWatch> policy_watch_;
+  std::optional<PolicyEditor> policy_editor_;
+  std::optional<StorageMeter> storage_meter_;
   std::optional<StatusBoard> board_;
   std::optional<Gateway> gateway_;
   std::optional<RequestCodec> codec_;
   std::unique_ptr<RpcService> kv_service_;
   std::unique_ptr<RpcService> cluster_service_;
-  const std::unique_ptr<HealthService> health_ =
-      HealthService::Create({"", "flotilla.v1.KvService", "flotilla.v1.ClusterService"});
+  std::unique_ptr<RpcService> auth_service_;
+  const std::unique_ptr<HealthService> health_ = HealthService::Create(
+      {"", "flotilla.v1.KvService", "flotilla.v1.ClusterService", "flotilla.v1.AuthService"});
   std::unique_ptr<HttpEndpoint> http_;
   std::unique_ptr<GrpcEndpoint> peers_;
   std::unique_ptr<GrpcEndpoint> clients_;

@@ -73,7 +73,7 @@ std::optional<Failure> BindPorts(const DescriptorBudget& budget, ServerOptions* 
   options->listen_client = (*clients)->address();
   options->listen_peer = (*peers)->address();
   options->listen_http = (*http)->address();
-  *ports = {*std::move(clients), *std::move(peers), HttpEndpoint::Create(*std::move(http))};
+  *ports = {*std::move(clients), *std::move(peers), *std::move(http)};
   return BindRedis(ListenerOptions("redis", budget.clients, metrics), options, logger, ports);
 }
 

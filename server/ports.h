@@ -9,7 +9,6 @@
 #include "base/logger.h"
 #include "base/metrics.h"
 #include "server/config/server_options.h"
-#include "server/http/http_endpoint.h"
 #include "server/net/listener.h"
 #include "server/process/descriptor_budget.h"
 #include "server/process/failure.h"
@@ -19,7 +18,7 @@ namespace flotilla::server {
 struct Ports {
   std::unique_ptr<Listener> clients;
   std::unique_ptr<Listener> peers;
-  std::unique_ptr<HttpEndpoint> http;
+  std::unique_ptr<Listener> http;
   std::unique_ptr<Listener> redis;  // may be null
 };
 

@@ -1,15 +1,12 @@
 #include "server/redis_endpoint.h"
 
-#include <netdb.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
 #include <array>
-#include <cerrno>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "base/check.h"
 
 namespace flotilla::server {
@@ -22,27 +19,14 @@ bool Control(const Descriptor& epoll, int operation, const Descriptor& file, uin
   return ::epoll_ctl(epoll.get(), operation, file.get(), &event) == 0;
 }
 
-std::string PeerOf(const Descriptor& socket) {
-  sockaddr_storage storage{};
-  auto* const address = reinterpret_cast<sockaddr*>(&storage);
-  socklen_t size = sizeof(storage);
-  std::array<char, 64> host{};
-  std::array<char, 8> port{};
-  if (::getpeername(socket.get(), address, &size) == 0) {
-    ::getnameinfo(address, size, host.data(), host.size(), port.data(), port.size(),
-                  NI_NUMERICHOST | NI_NUMERICSERV);
-  }
-  return absl::StrCat(host.data(), ":", port.data());
-}
-
 // The commands of a client that has gone still run, and their replies are dropped.
-void Write(const Descriptor& socket, redis::Conversation& conversation) {
+void Write(ClientSocket& socket, redis::Conversation& conversation) {
   while (!conversation.output().empty()) {
     const std::string_view output = conversation.output();
-    const ssize_t sent = ::send(socket.get(), output.data(), output.size(), MSG_NOSIGNAL);
-    if (sent < 0 && errno == EAGAIN) return;
-    if (sent < 0) ::shutdown(socket.get(), SHUT_WR);
-    conversation.OnSent(sent < 0 ? output.size() : sent);
+    const ClientSocket::Transfer sent = socket.Write(output);
+    if (sent.bytes == 0 && !sent.has_ended) return;
+    if (sent.has_ended) ::shutdown(socket.fd(), SHUT_WR);
+    conversation.OnSent(sent.has_ended ? output.size() : sent.bytes);
   }
 }
 
@@ -50,8 +34,10 @@ enum Wake : uint64_t { kSockets, kStop };
 
 }  // namespace
 
-RedisEndpoint::RedisEndpoint(std::unique_ptr<Listener> listener, redis::Service& service)
+RedisEndpoint::RedisEndpoint(std::unique_ptr<Listener> listener,
+                             const CredentialsFactory& credentials, redis::Service& service)
     : listener_(std::move(listener)),
+      credentials_(credentials),
       service_(service),
       executor_(service.gateway.executor()),
       epoll_(::epoll_create1(EPOLL_CLOEXEC)),
@@ -90,9 +76,10 @@ void RedisEndpoint::Welcome(Descriptor socket) {
     return;
   const int on = 1;
   ::setsockopt(socket.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-  auto conversation = std::make_shared<redis::Conversation>(service_, PeerOf(socket),
+  ClientSocket client(std::move(socket), credentials_, "-ERR this port requires TLS\r\n");
+  auto conversation = std::make_shared<redis::Conversation>(service_, client.address(),
                                                             [this, id] { ServeSoon(id); });
-  connections_.emplace(id, Connection{std::move(socket), std::move(conversation)});
+  connections_.emplace(id, Connection{std::move(client), std::move(conversation)});
 }
 
 void RedisEndpoint::OnReady() {
@@ -101,7 +88,7 @@ void RedisEndpoint::OnReady() {
   for (int i = 0; i < count; ++i) {
     const uint64_t id = events[i].data.u64;
     Connection& connection = connections_.at(id);
-    connection.may_read = true;
+    connection.may_read = !connection.has_read_all;
     connection.peer_has_closed |= (events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
     Serve(id);
   }
@@ -127,6 +114,7 @@ void RedisEndpoint::Serve(uint64_t id) {
   if (connection.may_read && conversation.WantsInput()) Read(connection);
   Write(connection.socket, conversation);
   if (conversation.IsIdle() && (connection.has_read_all || conversation.quits())) {
+    connection.socket.Shutdown();
     connections_.erase(found);
   } else if (connection.may_read && conversation.WantsInput()) {
     ServeSoon(id);
@@ -134,10 +122,17 @@ void RedisEndpoint::Serve(uint64_t id) {
 }
 
 void RedisEndpoint::Read(Connection& connection) {
-  const ssize_t size = ::recv(connection.socket.get(), buffer_.data(), buffer_.size(), 0);
-  connection.has_read_all = size == 0 || (size < 0 && errno != EAGAIN);
-  connection.may_read = size == std::ssize(buffer_) || (size > 0 && connection.peer_has_closed);
-  if (size > 0) connection.conversation->Receive({buffer_.data(), static_cast<size_t>(size)});
+  const auto [size, has_ended] = connection.socket.Read(buffer_);
+  connection.has_read_all = has_ended;
+  connection.may_read =
+      !has_ended && (size == buffer_.size() || (size > 0 && connection.peer_has_closed));
+  if (size == 0) return;
+  if (!std::exchange(connection.has_spoken, true)) {
+    if (const auto client = connection.socket.Certified()) {
+      connection.conversation->Certify(client->name, client->end);
+    }
+  }
+  connection.conversation->Receive({buffer_.data(), size});
 }
 
 }  // namespace flotilla::server

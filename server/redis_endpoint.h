@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/container/node_hash_map.h"
+#include "server/net/client_socket.h"
 #include "server/net/listener.h"
 #include "server/redis/conversation.h"
 
@@ -17,13 +18,15 @@ namespace flotilla::server {
 class RedisEndpoint {
  public:
   // Serves at once. The service's executor stops before the endpoint is destroyed.
-  RedisEndpoint(std::unique_ptr<Listener> listener, redis::Service& service);
+  RedisEndpoint(std::unique_ptr<Listener> listener, const CredentialsFactory& credentials,
+                redis::Service& service);
   ~RedisEndpoint();
 
  private:
   struct Connection {
-    Descriptor socket;
+    ClientSocket socket;
     std::shared_ptr<redis::Conversation> conversation;
+    bool has_spoken = false;
     bool may_read = false;
     bool peer_has_closed = false;
     bool has_read_all = false;
@@ -40,6 +43,7 @@ class RedisEndpoint {
   void Read(Connection& connection);
 
   const std::unique_ptr<Listener> listener_;
+  const CredentialsFactory& credentials_;
   redis::Service& service_;
   Executor& executor_;
   const Descriptor epoll_;

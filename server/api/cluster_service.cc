@@ -10,6 +10,7 @@
 #include "base/status_macros.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "node/api/errors.h"
+#include "server/api/admission.h"
 #include "server/codec/cluster_codec.h"
 #include "server/codec/error_codec.h"
 #include "server/codec/grpc_status.h"
@@ -21,10 +22,11 @@ namespace {
 
 class ClusterService final : public RpcService {
  public:
-  ClusterService(node::Node& node, node::Authorizer& authorizer, NameResolver& names,
-                 std::string server_version)
+  ClusterService(node::Node& node, Guard* guard, const CredentialsFactory& credentials,
+                 NameResolver& names, std::string server_version)
       : node_(node),
-        authorizer_(authorizer),
+        guard_(guard),
+        credentials_(credentials),
         names_(names),
         server_version_(std::move(server_version)) {}
 
@@ -32,14 +34,17 @@ class ClusterService final : public RpcService {
 
   void Serve(CallAcceptor& calls) override {
     const auto anyone = [this](const auto& call) {
-      Handle(call->request, call->response,
-             [call](const grpc::Status& status) { call->Finish(status); });
+      const Finish finish = [call](const grpc::Status& status) { call->Finish(status); };
+      Admit(call->context, guard_, Clearance::kUser, finish,
+            [this, call, finish](const auto&) { Handle(call->request, call->response, finish); });
     };
-    const auto administrator = [this, anyone](const auto& call) {
-      const absl::Status allowed =
-          authorizer_.Authorize(/*principal=*/"", node::Action::kAdministrate, node::KeyRange{});
-      if (!allowed.ok()) return call->Finish(ToGrpcStatus(allowed));
-      anyone(call);
+    const auto administrator = [this](const auto& call) {
+      const Finish finish = [call](const grpc::Status& status) { call->Finish(status); };
+      Admit(call->context, guard_, Clearance::kAdministrator, finish,
+            [this, call, finish](const auto& visitor) {
+              Handle(call->request, call->response,
+                     Audited(visitor, "cluster_change", call->request, finish));
+            });
     };
     calls.Serve(methods_, &Methods::RequestGetClusterStatus, anyone);
     calls.Serve(methods_, &Methods::RequestGetShardMap, anyone);
@@ -54,14 +59,19 @@ class ClusterService final : public RpcService {
 
  private:
   using Methods = v1::ClusterService::AsyncService;
-  // Ends a call, and keeps its request and response alive until then.
-  using Finish = std::function<void(const grpc::Status&)>;
+  using Finish = FinishCall;
   using Done = absl::AnyInvocable<void(absl::Status)>;
 
   void Handle(const v1::GetClusterStatusRequest&, v1::GetClusterStatusResponse& response,
               const Finish& finish) {
     EncodeStatus(node_.Status(), &response);
-    response.set_ready(node_.Ready());
+    response.set_ready(node_.Ready() && (guard_ == nullptr || guard_->IsCertain()));
+    if (credentials_.TakesTls()) {
+      const auto certificate = credentials_.Certificate();
+      response.set_certificate_seconds_left(
+          (std::min(certificate->end, certificate->authority_end) - guard_->clock().WallNow()) /
+          std::chrono::seconds(1));
+    }
     response.set_server_version(server_version_);
     response.mutable_directory()->set_unknown_slots(CountUnknownSlots(node_.ShardMap()));
     for (UnresolvedName& unresolved : names_.Unresolved()) {
@@ -203,16 +213,19 @@ class ClusterService final : public RpcService {
 
   Methods methods_;
   node::Node& node_;
-  node::Authorizer& authorizer_;
+  Guard* const guard_;
+  const CredentialsFactory& credentials_;
   NameResolver& names_;
   const std::string server_version_;
 };
 
 }  // namespace
 
-std::unique_ptr<RpcService> NewClusterService(node::Node& node, node::Authorizer& authorizer,
+std::unique_ptr<RpcService> NewClusterService(node::Node& node, Guard* guard,
+                                              const CredentialsFactory& credentials,
                                               NameResolver& names, std::string server_version) {
-  return std::make_unique<ClusterService>(node, authorizer, names, std::move(server_version));
+  return std::make_unique<ClusterService>(node, guard, credentials, names,
+                                          std::move(server_version));
 }
 
 }  // namespace flotilla::server

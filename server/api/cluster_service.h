@@ -6,14 +6,16 @@
 #include <string>
 
 #include "base/name_resolver.h"
-#include "node/api/authorizer.h"
 #include "node/node.h"
+#include "server/access/guard.h"
+#include "server/net/credentials.h"
 #include "server/rpc/rpc_service.h"
 
 namespace flotilla::server {
 
-// All outlive the service.
-std::unique_ptr<RpcService> NewClusterService(node::Node& node, node::Authorizer& authorizer,
+// All outlive the service. Without a guard, everyone may do everything.
+std::unique_ptr<RpcService> NewClusterService(node::Node& node, Guard* guard,
+                                              const CredentialsFactory& credentials,
                                               NameResolver& names, std::string server_version);
 
 }  // namespace flotilla::server

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/api/errors.h"
+#include "node/requests/request_needs.h"
 #include "server/codec/reply_codec.h"
 
 namespace flotilla::server {
@@ -51,28 +52,57 @@ Gateway::Gateway(node::Node& node, Executor& executor, Clock& clock, Logger& log
 
 void Gateway::Submit(std::vector<ClientOperation> operations, std::shared_ptr<AnswerSink> sink) {
   executor_.Post([this, operations = std::move(operations), sink = std::move(sink)]() mutable {
+    if (sink->visitor() != nullptr) sink->visitor()->Check();
     for (ClientOperation& operation : operations) Run(std::move(operation), sink);
   });
 }
 
 void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& sink) {
   const AnswerContext context = operation.answer;
-  if (auto* refused = std::get_if<node::Error>(&operation.request)) {
-    Finish({context, std::move(*refused)}, {}, *sink);
-  } else if (auto* write = std::get_if<node::WriteRequest>(&operation.request)) {
-    Trace trace{write->context.request_id, write->context.traceparent};
-    node_.Write(std::move(*write),
-                [this, context, trace = std::move(trace), sink](node::WriteReply reply) {
-                  Finish({context, std::move(reply)}, trace, *sink);
-                });
-  } else {
-    auto& read = std::get<node::ReadRequest>(operation.request);
-    Trace trace{read.context.request_id, read.context.traceparent};
-    node_.Read(std::move(read),
-               [this, context, trace = std::move(trace), sink](node::ReadReply reply) {
-                 Finish({context, std::move(reply)}, trace, *sink);
-               });
+  if (sink->visitor() != nullptr && !sink->visitor()->refusal().ok()) {
+    operation.request = sink->visitor()->refusal();
   }
+  if (auto* refused = std::get_if<node::Error>(&operation.request)) {
+    return Finish({context, std::move(*refused)}, {}, *sink);
+  }
+  auto* const write = std::get_if<node::WriteRequest>(&operation.request);
+  auto* const read = std::get_if<node::ReadRequest>(&operation.request);
+  const node::RequestContext& of_request = write != nullptr ? write->context : read->context;
+  Trace trace{of_request.request_id, of_request.traceparent};
+  if (guard() != nullptr) trace.share = guard()->LimitedShareOf(of_request.principal);
+  if (trace.share != nullptr) {
+    if (auto over = Charge(*trace.share, operation))
+      return RefuseSlowly(context, of_request.deadline, *std::move(over), sink);
+  }
+  auto done = [this, context, trace = std::move(trace), sink](auto reply) {
+    Finish({context, std::move(reply)}, trace, *sink);
+  };
+  if (write != nullptr) return node_.Write(std::move(*write), std::move(done));
+  node_.Read(std::move(*read), std::move(done));
+}
+
+std::optional<node::Error> Gateway::Charge(Share& share, const ClientOperation& operation) {
+  if (const auto* read = std::get_if<node::ReadRequest>(&operation.request)) {
+    return share.Take(operation.weight, node::BytesOf(read->read), clock_.Now());
+  }
+  const SharedBytes& command = std::get<node::WriteRequest>(operation.request).command;
+  if (auto full = share.RefuseGrowth(); full.has_value() && node::NeedsSpace(command)) return full;
+  return share.Take(operation.weight, View(command).size(), clock_.Now());
+}
+
+// A refusal costs the node nearly as much as a read. The pause slows a caller that ignores hints.
+void Gateway::RefuseSlowly(const AnswerContext& context, MonoTime deadline, node::Error why,
+                           const std::shared_ptr<AnswerSink>& sink) {
+  constexpr Duration kPause = std::chrono::milliseconds(40);
+  // Refusals that end on the same beat share a message.
+  const MonoTime beat((context.received.time_since_epoch() / kPause + 2) * kPause);
+  Answer answer{context, node::Error()};
+  Replace(answer, std::move(why));
+  ++sink->held_refusals_;
+  executor_.PostAt(std::min(deadline, beat), [this, answer = std::move(answer), sink]() mutable {
+    --sink->held_refusals_;
+    Finish(std::move(answer), {}, *sink);
+  });
 }
 
 void Gateway::Fit(Answer& answer, const AnswerAccount& account) const {
@@ -100,7 +130,13 @@ void Gateway::LogSlow(const Answer& answer, Duration duration, const Trace& trac
 }
 
 void Gateway::Finish(Answer answer, const Trace& trace, AnswerSink& sink) {
+  if (answer.context.kind == OperationKind::kOpenSession && ErrorOf(answer).ok() &&
+      sink.visitor() != nullptr) {
+    std::string& token = std::get<node::WriteReply>(answer.reply).result.session_token;
+    token = sink.visitor()->Seal(token);
+  }
   Fit(answer, sink.account());
+  if (trace.share != nullptr) trace.share->AddBytes(answer.bytes, clock_.Now());
   sink.account().Take(answer.bytes);
   const Duration duration = clock_.Now() - answer.context.received;
   metrics_.CountAnswer(answer.context.kind, duration, ErrorOf(answer));

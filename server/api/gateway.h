@@ -10,6 +10,7 @@
 #include "base/executor.h"
 #include "base/logger.h"
 #include "node/node.h"
+#include "server/access/visitor.h"
 #include "server/api/answer_budget.h"
 #include "server/api/log_limit.h"
 #include "server/api/request_metrics.h"
@@ -19,7 +20,9 @@ namespace flotilla::server {
 
 class AnswerSink {
  public:
-  explicit AnswerSink(AnswerBudget& budget) : account_(budget) {}
+  // A sink that serves many callers has no visitor, and identifies them itself.
+  explicit AnswerSink(AnswerBudget& budget, std::shared_ptr<Visitor> visitor = nullptr)
+      : account_(budget), visitor_(std::move(visitor)) {}
   virtual ~AnswerSink() = default;
   // On the node's executor; once per submitted operation, in any order.
   virtual void OnAnswer(Answer answer) = 0;
@@ -28,8 +31,16 @@ class AnswerSink {
   AnswerAccount& account() { return account_; }
   const AnswerAccount& account() const { return account_; }
 
+  Visitor* visitor() const { return visitor_.get(); }
+  // The caller is over a limit, and should not be read from until it has its refusals.
+  bool is_muted() const { return held_refusals_ > 0; }
+
  private:
+  friend class Gateway;
+
   AnswerAccount account_;
+  const std::shared_ptr<Visitor> visitor_;
+  size_t held_refusals_ = 0;
 };
 
 // Lives on the node's executor.
@@ -41,6 +52,7 @@ class Gateway {
     // The limit on the total size of unsent answers.
     size_t max_unsent_bytes = 256 << 20;
     Duration slow_request = std::chrono::seconds(1);
+    Guard* guard = nullptr;  // null: there are no users
   };
   // All references outlive the gateway, which outlives every submitted operation.
   Gateway(node::Node& node, Executor& executor, Clock& clock, Logger& logger,
@@ -50,6 +62,7 @@ class Gateway {
   void Submit(std::vector<ClientOperation> operations, std::shared_ptr<AnswerSink> sink);
 
   Executor& executor() { return executor_; }
+  Guard* guard() const { return options_.guard; }
   Clock& clock() { return clock_; }
   RequestMetrics& metrics() { return metrics_; }
   AnswerBudget& budget() { return budget_; }
@@ -61,9 +74,13 @@ class Gateway {
   struct Trace {
     SharedBytes request_id;
     SharedBytes traceparent;
+    Share* share = nullptr;  // pays for the answer
   };
 
   void Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& sink);
+  std::optional<node::Error> Charge(Share& share, const ClientOperation& operation);
+  void RefuseSlowly(const AnswerContext& context, MonoTime deadline, node::Error why,
+                    const std::shared_ptr<AnswerSink>& sink);
   void Finish(Answer answer, const Trace& trace, AnswerSink& sink);
   void LogSlow(const Answer& answer, Duration duration, const Trace& trace);
   // Replaces the answer with an error if it is too large to send or to buffer.

@@ -40,9 +40,8 @@ class KvService final : public RpcService {
           &Result::mutable_keep_session_alive);
     calls.Serve(methods_, &Methods::RequestScan,
                 [this](const auto& call) { ScanStream::Start(gateway_, codec_, call); });
-    calls.Serve(methods_, &Methods::RequestPipeline, [this](const auto& call) {
-      PipelineStream::Start(gateway_, codec_, call, /*principal=*/"");
-    });
+    calls.Serve(methods_, &Methods::RequestPipeline,
+                [this](const auto& call) { PipelineStream::Start(gateway_, codec_, call); });
   }
 
  private:
@@ -53,16 +52,22 @@ class KvService final : public RpcService {
   // The last two say where the operation keeps this kind of request, and the result its response.
   void Unary(CallAcceptor& calls, auto method, auto request_in, auto response_in) {
     calls.Serve(methods_, method, [this, request_in, response_in](const auto& call) {
-      Operation operation;
-      (operation.*request_in)()->Swap(&call->request);
-      StartUnaryCall(gateway_, codec_, InfoOf(call->context, gateway_.clock()), operation,
-                     [call, response_in](Result& result, Completion sent) {
-                       if (result.has_error())
-                         return call->Finish(ToGrpcStatus(result.error()), std::move(sent));
-                       call->response.Swap((result.*response_in)());
-                       call->Finish(grpc::Status::OK, std::move(sent));
-                     });
+      const auto visitor = VisitorOf(call->context, gateway_.guard(), CallLength::kSingle);
+      visitor->Identify([this, call, visitor, request_in, response_in] {
+        Operation operation;
+        (operation.*request_in)()->Swap(&call->request);
+        StartUnaryCall(gateway_, codec_, visitor, InfoOf(call->context, gateway_.clock()),
+                       operation, ReplyTo(call, response_in));
+      });
     });
+  }
+
+  static UnaryReply ReplyTo(const auto& call, auto response_in) {
+    return [call, response_in](Result& result, Completion sent) {
+      if (result.has_error()) return call->Finish(ToGrpcStatus(result.error()), std::move(sent));
+      call->response.Swap((result.*response_in)());
+      call->Finish(grpc::Status::OK, std::move(sent));
+    };
   }
 
   Methods methods_;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "flotilla/v1/kv.pb.h"
+#include "server/api/call_info.h"
 #include "server/codec/reply_codec.h"
 
 namespace flotilla::server {
@@ -25,20 +26,17 @@ MonoTime DeadlineOf(const ClientOperation& operation) {
 
 }  // namespace
 
-void PipelineStream::Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc,
-                           std::string principal) {
-  const std::shared_ptr<PipelineStream> stream(
-      new PipelineStream(gateway, codec, std::move(rpc), std::move(principal)));
+void PipelineStream::Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc) {
+  const std::shared_ptr<PipelineStream> stream(new PipelineStream(gateway, codec, std::move(rpc)));
   stream->rpc_->on_end = [stream] { stream->OnEnd(); };
   stream->Advance();
 }
 
 PipelineStream::PipelineStream(Gateway& gateway, const RequestCodec& codec,
-                               std::shared_ptr<Rpc> rpc, std::string principal)
-    : AnswerSink(gateway.budget()),
+                               std::shared_ptr<Rpc> rpc)
+    : AnswerSink(gateway.budget(), VisitorOf(rpc->context, gateway.guard(), CallLength::kStream)),
       gateway_(gateway),
       codec_(codec),
-      principal_(std::move(principal)),
       rpc_(std::move(rpc)) {
   gateway_.metrics().streams().Add(1);
 }
@@ -51,7 +49,8 @@ void PipelineStream::Advance() {
     if (!reading_ && !writing_) std::exchange(rpc_, nullptr)->Finish(end_);
     return;
   }
-  const bool full = pending_ >= kMaxPendingOperations || submitted_ < accepted_.size() ||
+  const bool full = is_muted() || pending_ >= kMaxPendingOperations ||
+                    submitted_ < accepted_.size() ||
                     (account().held() > 0 && account().room() == 0);
   if (!half_closed_ && !reading_ && !full) ReadNext();
 }
@@ -60,7 +59,10 @@ void PipelineStream::ReadNext() {
   reading_ = true;
   request_arena_.Reset();
   request_ = Arena::CreateMessage<v1::PipelineRequest>(&request_arena_);
-  rpc_->Read(request_, [self = shared_from_this()](bool ok) { self->OnRead(ok); });
+  rpc_->Read(request_, [self = shared_from_this()](bool ok) {
+    if (!ok) return self->OnRead(false);
+    self->visitor()->Identify([self] { self->OnRead(true); });
+  });
 }
 
 void PipelineStream::OnRead(bool ok) {
@@ -75,7 +77,8 @@ void PipelineStream::OnRead(bool ok) {
   } else if (!broken_) {
     CallInfo call;
     call.now = gateway_.clock().Now();
-    call.principal = principal_;
+    call.principal = visitor()->user();
+    call.seal = visitor();
     accepted_ = codec_.Decode(*request_, call);
     submitted_ = 0;
     pending_ += accepted_.size();

@@ -41,14 +41,12 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
   // The assumed size of a read's answer until the stream has seen one.
   static constexpr size_t kFirstReadBytes = 1 << 20;
 
-  static void Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc,
-                    std::string principal);
+  static void Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);
 
   void OnAnswer(Answer answer) override;
 
  private:
-  PipelineStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc,
-                 std::string principal);
+  PipelineStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);
 
   void OnRead(bool ok);
   void OnEnd();
@@ -71,7 +69,6 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
 
   Gateway& gateway_;
   const RequestCodec& codec_;
-  const std::string principal_;
   std::shared_ptr<Rpc> rpc_;  // null once finished
 
   // Used by the one read under way.

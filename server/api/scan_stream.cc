@@ -14,11 +14,12 @@
 namespace flotilla::server {
 
 void ScanStream::Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc) {
-  std::shared_ptr<ScanStream>(new ScanStream(gateway, codec, std::move(rpc)))->AskForPage();
+  const std::shared_ptr<ScanStream> stream(new ScanStream(gateway, codec, std::move(rpc)));
+  stream->visitor()->Identify([stream] { stream->AskForPage(); });
 }
 
 ScanStream::ScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc)
-    : AnswerSink(gateway.budget()),
+    : AnswerSink(gateway.budget(), VisitorOf(rpc->context, gateway.guard(), CallLength::kStream)),
       gateway_(gateway),
       codec_(codec),
       call_(InfoOf(rpc->context, gateway.clock())),
@@ -56,6 +57,7 @@ void ScanStream::AskForMore() {
 
 void ScanStream::Submit(std::vector<v1::PipelineOperation> questions) {
   call_.now = gateway_.clock().Now();
+  call_.principal = visitor()->user();
   std::vector<ClientOperation> operations;
   operations.reserve(questions.size());
   for (v1::PipelineOperation& question : questions) {
@@ -102,7 +104,9 @@ bool ScanStream::PrepareNext() {
 
 void ScanStream::OnWritten(bool ok) {
   account().Release(account().held());
-  if (ok && PrepareNext()) return AskForPage();
+  if (ok && PrepareNext()) {
+    return visitor()->Identify([self = shared_from_this()] { self->AskForPage(); });
+  }
   Finish(ok ? grpc::Status::OK : grpc::Status::CANCELLED);
 }
 

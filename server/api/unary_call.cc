@@ -13,8 +13,8 @@ namespace {
 
 class UnaryCall : public AnswerSink, public std::enable_shared_from_this<UnaryCall> {
  public:
-  UnaryCall(AnswerBudget& budget, UnaryReply reply)
-      : AnswerSink(budget), reply_(std::move(reply)) {}
+  UnaryCall(AnswerBudget& budget, std::shared_ptr<Visitor> visitor, UnaryReply reply)
+      : AnswerSink(budget, std::move(visitor)), reply_(std::move(reply)) {}
 
   void OnAnswer(Answer answer) override {
     v1::PipelineResult result;
@@ -28,12 +28,15 @@ class UnaryCall : public AnswerSink, public std::enable_shared_from_this<UnaryCa
 
 }  // namespace
 
-void StartUnaryCall(Gateway& gateway, const RequestCodec& codec, const CallInfo& call,
-                    v1::PipelineOperation& operation, UnaryReply reply) {
+void StartUnaryCall(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Visitor> visitor,
+                    CallInfo call, v1::PipelineOperation& operation, UnaryReply reply) {
+  call.principal = visitor->user();
+  call.seal = visitor.get();
   std::vector<ClientOperation> operations;
   operations.push_back(codec.Decode(operation, call));
-  gateway.Submit(std::move(operations),
-                 std::make_shared<UnaryCall>(gateway.budget(), std::move(reply)));
+  gateway.Submit(
+      std::move(operations),
+      std::make_shared<UnaryCall>(gateway.budget(), std::move(visitor), std::move(reply)));
 }
 
 }  // namespace flotilla::server

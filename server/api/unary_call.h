@@ -16,9 +16,9 @@ namespace flotilla::server {
 // Sends the result. `sent` holds the answer's share of the budget until it has left.
 using UnaryReply = absl::AnyInvocable<void(v1::PipelineResult& result, Completion sent)>;
 
-// Empties the operation.
-void StartUnaryCall(Gateway& gateway, const RequestCodec& codec, const CallInfo& call,
-                    v1::PipelineOperation& operation, UnaryReply reply);
+// Empties the operation. The visitor has been identified.
+void StartUnaryCall(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Visitor> visitor,
+                    CallInfo call, v1::PipelineOperation& operation, UnaryReply reply);
 
 }  // namespace flotilla::server
 

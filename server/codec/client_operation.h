@@ -58,6 +58,8 @@ using NodeRequest = std::variant<node::Error, node::WriteRequest, node::ReadRequ
 struct ClientOperation {
   AnswerContext answer;
   NodeRequest request;
+  // It counts as so many requests towards its user's limit.
+  size_t weight = 1;
 };
 
 struct Answer {

@@ -17,14 +17,17 @@ namespace {
 // The header that applies to one operation: its own fields override those of the enclosing message.
 class EffectiveHeader {
  public:
-  EffectiveHeader(const v1::RequestHeader& own, const v1::RequestHeader& shared)
-      : own_(own), shared_(shared) {}
+  EffectiveHeader(const v1::RequestHeader& own, const v1::RequestHeader& shared, SessionSeal* seal)
+      : own_(own), shared_(shared), seal_(seal) {}
 
   const std::string& keyspace() const { return Pick(own_.keyspace(), shared_.keyspace()); }
   uint64_t shard_id() const { return Pick(own_.shard_id(), shared_.shard_id()); }
   uint64_t shard_version() const { return Pick(own_.shard_version(), shared_.shard_version()); }
   const std::string& session_token() const {
     return Pick(own_.session_token(), shared_.session_token());
+  }
+  std::optional<std::string_view> unsealed_token() const {
+    return seal_ == nullptr ? session_token() : seal_->Unseal(session_token());
   }
   uint64_t sequence() const { return Pick(own_.sequence(), shared_.sequence()); }
   uint64_t acknowledged_below() const {
@@ -41,6 +44,7 @@ class EffectiveHeader {
 
   const v1::RequestHeader& own_;
   const v1::RequestHeader& shared_;
+  SessionSeal* const seal_;
 };
 
 const v1::RequestHeader& OwnHeader(const v1::PipelineOperation& operation) {
@@ -149,7 +153,10 @@ absl::StatusOr<kv::WriteIdentity> IdentityOf(const EffectiveHeader& header, uint
     }
     return identity;
   }
-  FLOTILLA_ASSIGN_OR_RETURN(identity.session, kv::DecodeSessionToken(header.session_token()));
+  const std::optional<std::string_view> token = header.unsealed_token();
+  if (!token.has_value())
+    return absl::FailedPreconditionError("this user has no such session; open another");
+  FLOTILLA_ASSIGN_OR_RETURN(identity.session, kv::DecodeSessionToken(*token));
   if (sequence == 0 && !about_session) {
     return absl::InvalidArgumentError("a session token without a sequence number, from 1");
   }
@@ -161,7 +168,8 @@ absl::StatusOr<kv::WriteIdentity> IdentityOf(const EffectiveHeader& header, uint
 node::Error Refusal(const absl::Status& status) {
   node::Error error;
   error.code = status.code();
-  error.reason = node::Reason::kInvalidRequest;
+  error.reason = absl::IsFailedPrecondition(status) ? node::Reason::kSessionUnknown
+                                                    : node::Reason::kInvalidRequest;
   error.message = std::string(StdView(status.message()));
   return error;
 }
@@ -232,7 +240,7 @@ absl::StatusOr<NodeRequest> RequestCodec::ToRequest(v1::PipelineOperation& opera
                                                     const Shared& shared,
                                                     AnswerContext* answer) const {
   const v1::RequestHeader& own = OwnHeader(operation);
-  const EffectiveHeader header(own, shared.header);
+  const EffectiveHeader header(own, shared.header, shared.call.seal);
   // OpenSession itself runs outside any session.
   const bool in_session =
       !header.session_token().empty() && answer->kind != OperationKind::kOpenSession;

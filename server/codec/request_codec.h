@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_SERVER_CODEC_REQUEST_CODEC_H_
 #define FLOTILLA_SERVER_CODEC_REQUEST_CODEC_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,14 @@ struct RequestOptions {
 // deadline, so a later answer could not report the call's outcome (node::AnswerBy).
 inline constexpr Duration kWayToCaller = std::chrono::milliseconds(100);
 
+// Ties session tokens to a caller.
+class SessionSeal {
+ public:
+  virtual ~SessionSeal() = default;
+  // Returns the shard's token as a view into the caller's, or nullopt if that is another's.
+  virtual std::optional<std::string_view> Unseal(const std::string& sealed) = 0;
+};
+
 // What is known of a call besides its message.
 struct CallInfo {
   MonoTime now;
@@ -45,6 +54,7 @@ struct CallInfo {
   // These apply if the message's header leaves them empty.
   std::string request_id;
   std::string traceparent;
+  SessionSeal* seal = nullptr;  // null: tokens are taken as they are
 };
 
 // Immutable, thread-safe.

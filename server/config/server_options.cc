@@ -43,13 +43,39 @@ std::vector<Port> PortsOf(const ServerOptions& options) {
   return ports;
 }
 
+bool IsExposed(const Port& port, const ServerOptions& options) {
+  const TlsMode closed_from =
+      &port.listen == &options.listen_peer ? TlsMode::kPeers : TlsMode::kRequire;
+  return !IsLoopback(port.listen) && (!UsesTls(options) || options.tls_mode < closed_from);
+}
+
+absl::Status ValidateSecurity(const ServerOptions& options) {
+  const bool names_all =
+      !options.tls_ca.empty() && !options.tls_cert.empty() && !options.tls_key.empty();
+  const bool is_wanted =
+      UsesTls(options) || options.tls_require_client_cert || options.tls_mode != TlsMode::kRequire;
+  if (is_wanted && options.tls_dir.empty() && !names_all) {
+    return absl::InvalidArgumentError("TLS needs tls.dir, or all of tls.ca, tls.cert and tls.key");
+  }
+  if (options.tls_require_client_cert && options.tls_mode != TlsMode::kRequire &&
+      !options.insecure) {
+    return absl::InvalidArgumentError(
+        "tls.require-client-cert keeps nobody out while tls.mode allows plain text; pass "
+        "--insecure to accept that");
+  }
+  if (options.access_max_age < std::chrono::seconds(1)) {
+    return absl::InvalidArgumentError("access.max-age must be at least 1s");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ValidatePorts(const ServerOptions& options) {
   for (const Port& port : PortsOf(options)) {
-    if (!IsLoopback(port.listen) && !options.insecure) {
+    if (IsExposed(port, options) && !options.insecure) {
       return absl::InvalidArgumentError(absl::StrCat(
           "listen-", port.name, " ", FormatValue(port.listen),
           " is open to the network, without encryption or access control; pass --insecure to "
-          "accept that"));
+          "accept that, or require TLS with --tls.dir (docs/security.md)"));
     }
     if (IsWildcard(port.listen) && port.advertise.empty()) {
       return absl::InvalidArgumentError(
@@ -145,8 +171,22 @@ bool IsLoopback(const Address& address) {
   return address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.");
 }
 
+bool UsesTls(const ServerOptions& options) {
+  return !options.tls_dir.empty() || !options.tls_ca.empty() || !options.tls_cert.empty() ||
+         !options.tls_key.empty();
+}
+
+std::vector<Address> ExposedAddresses(const ServerOptions& options) {
+  std::vector<Address> exposed;
+  for (const Port& port : PortsOf(options)) {
+    if (IsExposed(port, options)) exposed.push_back(port.listen);
+  }
+  return exposed;
+}
+
 absl::Status Validate(const ServerOptions& options) {
   FLOTILLA_RETURN_IF_ERROR(ValidateCluster(options));
+  FLOTILLA_RETURN_IF_ERROR(ValidateSecurity(options));
   FLOTILLA_RETURN_IF_ERROR(ValidatePorts(options));
   return ValidateLimits(options);
 }

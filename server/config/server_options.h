@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "server/config/breakage.h"
+#include "server/config/tls_mode.h"
 #include "server/config/value_text.h"
 
 namespace flotilla::server {
@@ -43,6 +44,15 @@ struct ServerOptions {
   bool insecure = false;
   bool reflection = true;
   uint64_t max_connections = 4096;
+
+  std::string tls_dir;
+  std::string tls_ca;
+  std::string tls_cert;
+  std::string tls_key;
+  TlsMode tls_mode = TlsMode::kRequire;
+  bool tls_require_client_cert = false;
+  Duration access_max_age = std::chrono::seconds(1);
+  std::string audit_file;
 
   LogLevel log_level = LogLevel::kInfo;
   Duration slow_request = std::chrono::seconds(1);
@@ -91,6 +101,9 @@ absl::Status Validate(const ServerOptions& options);
 void Complete(ServerOptions* options);
 
 bool IsLoopback(const Address& address);
+bool UsesTls(const ServerOptions& options);
+// The listen addresses at which other machines may speak plain text.
+std::vector<Address> ExposedAddresses(const ServerOptions& options);
 
 }  // namespace flotilla::server
 

@@ -82,6 +82,23 @@ constexpr Setting kSettings[] = {
     Of<&O::max_connections>("max-connections",
                             "Connections of clients and peers together; more are closed at once."),
 
+    Of<&O::tls_dir>("tls.dir",
+                    "Turns TLS on: the folder with ca.crt, node-N.crt and node-N.key, as flotilla "
+                    "cert makes them. New files take effect by themselves."),
+    Of<&O::tls_ca>("tls.ca", "The trusted authorities (PEM), in place of the file in tls.dir."),
+    Of<&O::tls_cert>("tls.cert", "This node's certificate, likewise."),
+    Of<&O::tls_key>("tls.key", "This node's private key, likewise."),
+    Of<&O::tls_mode>("tls.mode",
+                     "From plain text to TLS: accept (takes both), prefer (also dials with TLS), "
+                     "peers (plain text from clients only), require."),
+    Of<&O::tls_require_client_cert>(
+        "tls.require-client-cert",
+        "Whether clients need a certificate to connect. Peers always do."),
+    Of<&O::access_max_age>(
+        "access.max-age",
+        "Once there are users, a node that cannot confirm them for so long stops serving keys."),
+    Of<&O::audit_file>("audit.file", "The audit log; audit.jsonl in data-dir when empty."),
+
     Of<&O::log_level>("log-level", "Least level of log lines: debug, info, warning, error."),
     Of<&O::slow_request>("slow-request", "Requests that take longer are logged."),
     Of<&O::log_stages>("log-stages",

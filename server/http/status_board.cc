@@ -19,7 +19,7 @@ void StatusBoard::Stop() {
 void StatusBoard::Report() {
   auto report = std::make_shared<StatusReport>();
   report->status = node_.Status();
-  report->ready = !stopped_ && node_.Ready();
+  report->ready = !stopped_ && node_.Ready() && knows_cluster_();
   report->when = clock_.Now();
   const bool ready = report->ready;
   {

@@ -29,6 +29,8 @@ class StatusBoard {
   StatusBoard(node::Node& node, Executor& executor, Clock& clock,
               std::function<void(bool ready)> on_ready);
 
+  // Adds a condition of readiness, which runs on the executor. Call it before Start.
+  void Require(std::function<bool()> knows_cluster) { knows_cluster_ = std::move(knows_cluster); }
   // Publishes a report now and every kInterval. Call it on the executor.
   void Start();
   // Marks the node as permanently not ready. Call it on the executor.
@@ -45,6 +47,7 @@ class StatusBoard {
   Executor& executor_;
   Clock& clock_;
   const std::function<void(bool ready)> on_ready_;
+  std::function<bool()> knows_cluster_ = [] { return true; };
   bool ready_ = false;
   bool stopped_ = false;
   TimerId timer_ = 0;

@@ -68,22 +68,23 @@ JsonLogger::JsonLogger(Clock& clock, NodeId node, LogLevel least, int descriptor
       node_(node),
       least_(least),
       writer_(descriptor, {.describe_loss = [this](uint64_t lines) {
-                return MakeLine(LogLevel::kWarning, "log_lines_lost", {{"lines", lines}});
+                return JsonLine(clock_.WallNow(), node_, LogLevel::kWarning, "log_lines_lost",
+                                {{"lines", lines}});
               }}) {}
 
 void JsonLogger::Write(LogLevel level, std::string_view event,
                        std::initializer_list<LogField> fields) {
-  writer_.Write(MakeLine(level, event, fields));
+  writer_.Write(JsonLine(clock_.WallNow(), node_, level, event, fields));
 }
 
-std::string JsonLogger::MakeLine(LogLevel level, std::string_view event,
-                                 std::initializer_list<LogField> fields) const {
+std::string JsonLine(WallTime time, NodeId node, LogLevel level, std::string_view event,
+                     std::initializer_list<LogField> fields) {
   std::string line;
   line.reserve(256);
   line += R"({"ts":")";
-  AppendTimestamp(&line, clock_.WallNow());
+  AppendTimestamp(&line, time);
   line.append(R"(","level":")").append(ToString(level));
-  line.append(R"(","node":)").append(flotilla::ToString(node_));
+  line.append(R"(","node":)").append(flotilla::ToString(node));
   AppendQuoted(&line.append(R"(,"event":)"), event);
   for (const LogField& field : fields) {
     AppendQuoted(&(line += ','), field.name);

@@ -11,6 +11,9 @@
 
 namespace flotilla::server {
 
+std::string JsonLine(WallTime time, NodeId node, LogLevel level, std::string_view event,
+                     std::initializer_list<LogField> fields);
+
 // The logger never blocks on the log's reader (log_writer.h).
 class JsonLogger : public Logger {
  public:
@@ -28,9 +31,6 @@ class JsonLogger : public Logger {
   const LogWriter& writer() const { return writer_; }
 
  private:
-  std::string MakeLine(LogLevel level, std::string_view event,
-                       std::initializer_list<LogField> fields) const;
-
   Clock& clock_;
   const NodeId node_;
   const LogLevel least_;

@@ -12,6 +12,7 @@
 #include "grpcpp/security/server_credentials.h"
 #include "grpcpp/server.h"
 #include "grpcpp/server_builder.h"
+#include "server/net/client_socket.h"
 #include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {
@@ -86,6 +87,13 @@ grpc::Status UnknownMethod(const std::string& method) {
                    "the address and the version of the client")};
 }
 
+std::unique_ptr<Acceptor> AddAcceptor(grpc::ServerBuilder& builder,
+                                      std::shared_ptr<grpc::ServerCredentials> credentials) {
+  return builder.experimental().AddExternalConnectionAcceptor(
+      grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
+      std::move(credentials));
+}
+
 class Endpoint : public GrpcEndpoint {
  public:
   Endpoint(GrpcLoop& loop, std::unique_ptr<Listener> listener, CredentialsFactory& credentials,
@@ -97,6 +105,8 @@ class Endpoint : public GrpcEndpoint {
     builder.SetMaxReceiveMessageSize(max_message_bytes);
     builder.SetMaxSendMessageSize(max_message_bytes);
     RefuseCompression(builder);
+    builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
+                               Millis(std::chrono::seconds(20)));
     SetKeepalive(builder, options.audience);
     builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kCallsPerConnection);
     if (!options.reflection) builder.SetOption(std::make_unique<WithoutPlugins>());
@@ -104,14 +114,21 @@ class Endpoint : public GrpcEndpoint {
     builder.RegisterAsyncGenericService(&unknown_calls_);
     unused_queue_ = builder.AddCompletionQueue();
     builder.AddListeningPort("loop", std::make_shared<QueueRegistration>(*loop.queue()));
-    acceptor_ = builder.experimental().AddExternalConnectionAcceptor(
-        grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
-        credentials.ForListener(options.audience));
+    if (credentials.TakesPlainText(options.audience)) {
+      plain_ = AddAcceptor(builder, grpc::InsecureServerCredentials());
+    }
+    if (credentials.TakesTls())
+      tls_ = AddAcceptor(builder, credentials.ForTlsListener(options.audience));
     server_ = builder.BuildAndStart();
     for (RpcService* service : services) service->Serve(calls_);
     calls_.Serve(unknown_calls_, &grpc::AsyncGenericService::RequestCall,
                  [](const auto& call) { call->Finish(UnknownMethod(call->context.method())); });
-    listener_->Open([this](int fd) { Welcome(fd); });
+    if (plain_ != nullptr && tls_ != nullptr) {
+      listener_->OpenToSpeakers(
+          [this](int fd) { Welcome(PeekFirstByte(fd) == FirstByte::kTls ? *tls_ : *plain_, fd); });
+    } else {
+      listener_->Open([this](int fd) { Welcome(tls_ != nullptr ? *tls_ : *plain_, fd); });
+    }
   }
   ~Endpoint() override { Shutdown(Duration(0)); }
 
@@ -124,10 +141,10 @@ class Endpoint : public GrpcEndpoint {
   }
 
  private:
-  void Welcome(int fd) {
+  static void Welcome(Acceptor& acceptor, int fd) {
     Acceptor::NewConnectionParameters connection;
     connection.fd = fd;
-    acceptor_->HandleNewConnection(&connection);
+    acceptor.HandleNewConnection(&connection);
   }
 
   const Address address_;
@@ -135,7 +152,9 @@ class Endpoint : public GrpcEndpoint {
   CallAcceptor calls_;
   grpc::AsyncGenericService unknown_calls_;
   std::unique_ptr<grpc::ServerCompletionQueue> unused_queue_;  // the builder insists on one
-  std::unique_ptr<Acceptor> acceptor_;
+  // At least one of these two is set.
+  std::unique_ptr<Acceptor> plain_;
+  std::unique_ptr<Acceptor> tls_;
   std::unique_ptr<grpc::Server> server_;
 };
 

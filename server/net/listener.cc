@@ -52,6 +52,11 @@ void Listener::Open(Welcome welcome) {
   thread_ = std::thread([this] { Run(); });
 }
 
+void Listener::OpenToSpeakers(Welcome welcome) {
+  awaits_speech_ = true;
+  Open(std::move(welcome));
+}
+
 void Listener::Close() {
   closing_.store(true);
   ::eventfd_write(wake_.get(), 1);
@@ -65,8 +70,17 @@ void Listener::Run() {
     events.push_back({listener.get(), POLLIN, 0});
   }
   events.push_back({wake_.get(), POLLIN, 0});
+  const size_t own = events.size();
   while (!closing_.load()) {
-    if (::poll(events.data(), events.size(), -1) <= 0) continue;
+    events.resize(own);
+    for (const Silent& one : silent_) events.push_back({one.socket.get(), POLLIN, 0});
+    if (::poll(events.data(), events.size(), silent_.empty() ? -1 : 1000) < 0) continue;
+    for (size_t i = 0; i < silent_.size(); ++i) {
+      if (events[own + i].revents != 0) welcome_(silent_[i].socket.Release());
+    }
+    std::erase_if(silent_, [now = clock_.Now()](const Silent& one) {
+      return one.socket.get() < 0 || one.until < now;
+    });
     for (size_t i = 0; i < bound_.sockets.size(); ++i) {
       if ((events[i].revents & POLLIN) != 0) AcceptAll(bound_.sockets[i]);
     }
@@ -90,7 +104,11 @@ void Listener::AcceptAll(const Descriptor& listener) {
     const int on = 1;
     ::setsockopt(connection.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     Count(options_.accepted);
-    welcome_(connection.Release());
+    if (awaits_speech_) {
+      silent_.push_back({std::move(connection), clock_.Now() + std::chrono::seconds(10)});
+    } else {
+      welcome_(connection.Release());
+    }
   }
 }
 

@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/metrics.h"
+#include "base/posix_clock.h"
 #include "server/config/value_text.h"
 #include "server/net/bound_sockets.h"
 #include "server/net/descriptor.h"
@@ -43,11 +44,18 @@ class Listener {
 
   // Starts a thread that calls `welcome`. At most once.
   void Open(Welcome welcome);
+  // Like Open, but welcomes a connection only once it has sent something, within ten seconds.
+  void OpenToSpeakers(Welcome welcome);
   // Stops listening and joins the thread. Idempotent.
   void Close();
 
  private:
   Listener(BoundSockets bound, Options options, Descriptor wake, Descriptor spare);
+
+  struct Silent {
+    Descriptor socket;
+    MonoTime until;
+  };
 
   void Run();
   void AcceptAll(const Descriptor& listener);
@@ -59,6 +67,9 @@ class Listener {
   Descriptor wake_;
   Descriptor spare_;
   Welcome welcome_;
+  bool awaits_speech_ = false;
+  std::vector<Silent> silent_;
+  PosixClock clock_;
   std::atomic<bool> closing_ = false;
   std::thread thread_;
 };

@@ -7,6 +7,7 @@
 #include "grpcpp/channel.h"
 #include "grpcpp/client_context.h"
 #include "server/peer/peer_dialer.h"
+#include "server/peer/peer_identity.h"
 #include "server/peer/peer_service.h"
 
 namespace flotilla::server {
@@ -108,7 +109,7 @@ void GrpcPeerTransport::Exchange(const std::string& address, std::string hello,
         });
   }
   const auto call = std::make_shared<ExchangeCall>(environment_.outstanding);
-  call->stub = wire::PeerService::NewStub(DialPeer(environment_, target));
+  call->stub = wire::PeerService::NewStub(DialPeer(environment_, target, NodeId()));
   call->context.set_deadline(std::chrono::system_clock::now() +
                              environment_.options.connect_timeout);
   call->request.set_hello(std::move(hello));
@@ -116,7 +117,12 @@ void GrpcPeerTransport::Exchange(const std::string& address, std::string hello,
   call->target = std::move(target);
   Completion* const answered = Then([this, call](bool) {
     const grpc::Status& status = call->status;
-    if (status.ok()) return call->done(std::move(*call->response.mutable_hello()));
+    if (status.ok()) {
+      const absl::Status genuine =
+          CheckPeerIdentity(call->context.auth_context().get(), call->response.hello());
+      if (!genuine.ok()) return call->done(genuine);
+      return call->done(std::move(*call->response.mutable_hello()));
+    }
     if (status.error_code() != grpc::StatusCode::FAILED_PRECONDITION) {
       environment_.names.ReportUnreachable(call->target);
     }

@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "base/certificate_names.h"
 #include "grpcpp/channel.h"
 #include "grpcpp/create_channel.h"
 #include "grpcpp/support/channel_arguments.h"
@@ -17,7 +18,8 @@ int Millis(Duration duration) {
 
 }  // namespace
 
-std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const DialTarget& target) {
+std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const DialTarget& target,
+                                        NodeId peer) {
   const PeerOptions& options = environment.options;
   grpc::ChannelArguments arguments;
   // Without it all channels to one address share one connection, and bulk delays heartbeats.
@@ -35,8 +37,9 @@ std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const Dial
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   // gRPC gets only resolved addresses. Otherwise it would resolve the name for every connection,
-  // within the connect timeout.
-  arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, target.endpoint);
+  // within the connect timeout. TLS checks the authority against the certificate.
+  arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY,
+                      environment.credentials.DialsTls() ? CertifiedNameOf(peer) : target.endpoint);
   arguments.SetMaxReceiveMessageSize(static_cast<int>(options.max_message_bytes));
   arguments.SetMaxSendMessageSize(static_cast<int>(options.max_message_bytes));
   return grpc::CreateCustomChannel(target.uri, environment.credentials.ForDialer(), arguments);

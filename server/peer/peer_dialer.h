@@ -13,8 +13,10 @@ class Channel;
 
 namespace flotilla::server {
 
-// `target` must be resolved. Thread-safe.
-std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const DialTarget& target);
+// `target` must be resolved. With TLS it must prove to be `peer`, or any node if that is none.
+// Thread-safe.
+std::shared_ptr<grpc::Channel> DialPeer(PeerEnvironment& environment, const DialTarget& target,
+                                        NodeId peer);
 
 }  // namespace flotilla::server
 

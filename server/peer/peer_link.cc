@@ -63,8 +63,8 @@ void PeerLink::Dial() {
   events.down = [weak, name](const absl::Status& why) {
     if (const auto link = weak.lock()) link->OnDown(*name, why);
   };
-  stream_ = PeerStream::Open(environment_, target_, channel_, environment_.events->LocalHello(),
-                             pulse_, std::move(events));
+  stream_ = PeerStream::Open(environment_, target_, peer_, channel_,
+                             environment_.events->LocalHello(), pulse_, std::move(events));
   *name = stream_.get();
   // A peer whose process hangs takes the connection but never answers the hello.
   const Duration patience = 2 * environment_.options.connect_timeout;

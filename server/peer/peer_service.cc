@@ -7,6 +7,7 @@
 #include "base/status_macros.h"
 #include "flotilla/internal/v1/peer.grpc.pb.h"
 #include "server/codec/grpc_status.h"
+#include "server/peer/peer_identity.h"
 #include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {
@@ -17,6 +18,13 @@ namespace wire = internal::v1;
 constexpr char kNotThere[] = "this node is only starting";
 
 using ReceivedBytes = std::array<Counter*, node::kPeerChannelCount>;
+
+absl::Status CheckCaller(PeerEnvironment& environment, const grpc::ServerContext& call,
+                         std::string_view hello) {
+  absl::Status status = CheckPeerIdentity(call.auth_context().get(), hello);
+  if (!status.ok()) environment.credentials.NoteRefusal(call.peer(), StdView(status.message()));
+  return status;
+}
 
 // One stream from a peer. It lives while a read or write is pending.
 class Receiver : public std::enable_shared_from_this<Receiver> {
@@ -43,6 +51,7 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
   }
 
   absl::Status ShakeHands() {
+    FLOTILLA_RETURN_IF_ERROR(CheckCaller(environment_, rpc_->context, request_.hello()));
     if (request_.channel() >= node::kPeerChannelCount)
       return absl::InvalidArgumentError("no such channel");
     channel_ = static_cast<node::PeerChannel>(request_.channel());
@@ -142,6 +151,8 @@ class PeerService final : public RpcService {
   using Methods = wire::PeerService::AsyncService;
 
   void Exchange(UnaryRpc<wire::ExchangeRequest, wire::ExchangeResponse>& call) {
+    const absl::Status genuine = CheckCaller(environment_, call.context, call.request.hello());
+    if (!genuine.ok()) return call.Finish(ToGrpcStatus(genuine));
     node::PeerEvents* const events = environment_.events;
     const absl::StatusOr<std::string> reply = events == nullptr
                                                   ? absl::UnavailableError(kNotThere)

@@ -16,13 +16,14 @@ namespace wire = internal::v1;
 
 class Stream : public PeerStream, public std::enable_shared_from_this<Stream> {
  public:
-  Stream(PeerEnvironment& environment, const DialTarget& target, node::PeerChannel channel,
-         std::string hello, std::shared_ptr<PeerPulse> pulse, Events events)
+  Stream(PeerEnvironment& environment, const DialTarget& target, NodeId peer,
+         node::PeerChannel channel, std::string hello, std::shared_ptr<PeerPulse> pulse,
+         Events events)
       : ticket_(std::in_place, environment.outstanding),
         environment_(environment),
         pulse_(std::move(pulse)),
         events_(std::move(events)),
-        stub_(wire::PeerService::NewStub(DialPeer(environment, target))),
+        stub_(wire::PeerService::NewStub(DialPeer(environment, target, peer))),
         queue_(environment.options.max_queued_bytes[static_cast<int>(channel)]) {
     request_.set_hello(std::move(hello));
     request_.set_channel(static_cast<uint32_t>(channel));
@@ -128,9 +129,10 @@ class Stream : public PeerStream, public std::enable_shared_from_this<Stream> {
 }  // namespace
 
 std::shared_ptr<PeerStream> PeerStream::Open(PeerEnvironment& environment, const DialTarget& target,
-                                             node::PeerChannel channel, std::string hello,
-                                             std::shared_ptr<PeerPulse> pulse, Events events) {
-  auto stream = std::make_shared<Stream>(environment, target, channel, std::move(hello),
+                                             NodeId peer, node::PeerChannel channel,
+                                             std::string hello, std::shared_ptr<PeerPulse> pulse,
+                                             Events events) {
+  auto stream = std::make_shared<Stream>(environment, target, peer, channel, std::move(hello),
                                          std::move(pulse), std::move(events));
   stream->Start();
   return stream;

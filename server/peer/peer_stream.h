@@ -28,7 +28,7 @@ class PeerStream {
   // `target` must be resolved. Every message from the peer on this stream counts as a beat of
   // `pulse`.
   static std::shared_ptr<PeerStream> Open(PeerEnvironment& environment, const DialTarget& target,
-                                          node::PeerChannel channel, std::string hello,
+                                          NodeId peer, node::PeerChannel channel, std::string hello,
                                           std::shared_ptr<PeerPulse> pulse, Events events);
   virtual ~PeerStream() = default;
 

@@ -1,16 +1,15 @@
 // Commands about the connection itself.
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/decimal.h"
+#include "server/redis/login.h"
 #include "server/redis/node_commands.h"
 
 namespace flotilla::server::redis {
 
 namespace {
-
-constexpr const char* kWrongPassword =
-    "-WRONGPASS invalid username-password pair or user is disabled.\r\n";
 
 Reply Ping(Client& /*client*/, const Words& words) {
   if (words.size() > 2) return WrongArity("ping");
@@ -19,14 +18,12 @@ Reply Ping(Client& /*client*/, const Words& words) {
 
 Reply Echo(Client& /*client*/, const Words& words) { return Bulk(words[1]); }
 
-// There is one user, who has no password.
-Reply Auth(Client& /*client*/, const Words& words) {
-  if (words.size() > 3) return kSyntaxError;
-  if (words.size() == 3) return words[1] == "default" ? kOk : kWrongPassword;
-  return Error(
-      "ERR AUTH <password> called without any password configured for the default user. Are you "
-      "sure your configuration is correct?");
+void Auth(Client& client, const Words& words, ReplyTo done) {
+  if (words.size() > 3) return done(kSyntaxError);
+  LogIn(client, words.size() == 3 ? words[1] : "", words.back(), std::move(done));
 }
+
+Reply WhoAmI(Client& client, const Words& /*words*/) { return Bulk(UserOf(client)); }
 
 Reply Rename(Client& client, const std::string& name) {
   if (std::ranges::any_of(name, [](char c) { return c < '!' || c > '~'; })) {
@@ -37,14 +34,14 @@ Reply Rename(Client& client, const std::string& name) {
   return kOk;
 }
 
-Reply Hello(Client& client, const Words& words) {
+Reply Greet(Client& client, const Words& words) {
   std::optional<int64_t> version = client.resp3 ? 3 : 2;
   if (words.size() > 1) version = ParseDecimal(words[1]);
   if (!version.has_value()) return Error("ERR Protocol version is not an integer or out of range");
   if (version != 2 && version != 3) return Error("NOPROTO unsupported protocol version");
+  if (std::optional<Reply> refusal = RefuseStranger(client)) return *refusal;
   for (size_t i = 2; i < words.size(); ++i) {
     if (Is(words[i], "auth") && i + 2 < words.size()) {
-      if (words[i + 1] != "default") return kWrongPassword;
       i += 2;
     } else if (Is(words[i], "setname") && i + 1 < words.size()) {
       if (Reply reply = Rename(client, words[++i]); IsError(reply)) return reply;
@@ -57,6 +54,16 @@ Reply Hello(Client& client, const Words& words) {
                       Bulk(kRedisVersion), Bulk("proto"), Integer(*version), Bulk("id"),
                       Count(client.id), Bulk("mode"), Bulk("cluster"), Bulk("role"), Bulk("master"),
                       Bulk("modules"), ArrayHead(0));
+}
+
+void Hello(Client& client, const Words& words, ReplyTo done) {
+  size_t at = 2;
+  while (at < words.size() && Is(words[at], "setname")) at += 2;
+  if (at + 2 >= words.size() || !Is(words[at], "auth")) return done(Greet(client, words));
+  LogIn(client, words[at + 1], words[at + 2],
+        [&client, words, done = std::move(done)](const Reply& reply) mutable {
+          done(IsError(reply) ? reply : Greet(client, words));
+        });
 }
 
 Reply Select(Client& /*client*/, const Words& words) {
@@ -85,6 +92,7 @@ Reply Quit(Client& client, const Words& /*words*/) {
 }
 
 Reply Reset(Client& client, const Words& /*words*/) {
+  LogOut(client);
   client.name.clear();
   client.resp3 = client.watch_failed = false;
   client.redirect = client.service.options.redirect;
@@ -103,19 +111,21 @@ Reply GetName(Client& client, const Words& /*words*/) {
 // Libraries expect the fields that are always 0 here.
 std::string Describe(const Client& client) {
   return absl::StrCat(
-      "id=", client.id, " addr=", client.address, " name=", client.name,
+      "id=", client.id, " addr=", client.visitor->claim().address, " name=", client.name,
       " age=", (client.service.gateway.clock().Now() - client.connected) / std::chrono::seconds(1),
       " idle=0 flags=", client.transaction.has_value() ? "x" : "N", " db=0 sub=0 psub=0 multi=",
       client.transaction.has_value() ? std::ssize(client.transaction->commands) : -1,
-      " fd=0 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 user=default resp=",
-      client.resp3 ? 3 : 2, "\n");
+      " fd=0 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 user=", UserOf(client),
+      " resp=", client.resp3 ? 3 : 2, "\n");
 }
 
 Reply Info(Client& client, const Words& /*words*/) { return Verbatim(client, Describe(client)); }
 
 Reply List(Client& client, const Words& /*words*/) {
   std::string text;
-  for (const auto& [id, each] : client.service.clients) text += Describe(*each);
+  for (const auto& [id, each] : client.service.clients) {
+    if (MaySee(client, *each)) text += Describe(*each);
+  }
   return Verbatim(client, text);
 }
 
@@ -128,8 +138,9 @@ Reply Redirect(Client& client, const Words& words) {
 constexpr NodeCommand kCommands[] = {
     {"ping", -1, Ping},
     {"echo", 2, Echo},
-    {"hello", -1, Hello},
-    {"auth", -2, Auth},
+    {"hello", -1, nullptr, Hello},
+    {"auth", -2, nullptr, Auth},
+    {"acl|whoami", 2, WhoAmI},
     {"select", 2, Select},
     {"readonly", 1, SetReadLevel},
     {"readwrite", 1, SetReadLevel},

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/redis/login.h"
+
 namespace flotilla::server::redis {
 
 namespace {
@@ -14,10 +16,16 @@ bool SteersTransaction(const std::string& name) {
          name == "quit" || name == "reset";
 }
 
+bool IsForAnyone(const std::string& name) {
+  return name == "auth" || name == "hello" || name == "quit" || name == "reset";
+}
+
 }  // namespace
 
 Conversation::Conversation(Service& service, std::string address, Task on_progress)
-    : client_{.service = service, .address = std::move(address)},
+    : client_{.service = service,
+              .visitor = std::make_shared<Visitor>(service.gateway.guard(),
+                                                   Claim{.address = std::move(address)})},
       on_progress_(std::move(on_progress)),
       parser_(service.options.limits.max_command_bytes),
       account_(service.gateway.budget()) {
@@ -25,6 +33,13 @@ Conversation::Conversation(Service& service, std::string address, Task on_progre
 }
 
 Conversation::~Conversation() { client_.service.clients.erase(client_.id); }
+
+void Conversation::Certify(std::string user, WallTime until) {
+  client_.visitor = std::make_shared<Visitor>(client_.service.gateway.guard(),
+                                              Claim{.address = client_.visitor->claim().address,
+                                                    .certified_user = std::move(user),
+                                                    .certified_until = until});
+}
 
 bool Conversation::WantsInput() const { return !quits() && parser_.buffered() < kInputBytesMax; }
 
@@ -66,7 +81,11 @@ void Conversation::Proceed() {
 
 bool Conversation::Take(Parsed& parsed) {
   Words& words = parsed.words;
-  const Lookup found = parsed.error.empty() ? LookUp(words) : Lookup{.error = parsed.error};
+  Lookup found = parsed.error.empty() ? LookUp(words) : Lookup{.error = parsed.error};
+  if (found.error.empty() && (found.on_keys != nullptr || !IsForAnyone(words[0]))) {
+    if (std::optional<Reply> refusal = RefuseStranger(client_))
+      found = {.error = *std::move(refusal)};
+  }
   if (found.on_keys != nullptr && !client_.transaction.has_value()) {
     if (!wave_.HasRoomFor(words)) return false;
     wave_.Add(*found.on_keys, std::move(words));

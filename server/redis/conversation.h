@@ -25,6 +25,9 @@ class Conversation : public std::enable_shared_from_this<Conversation> {
   Conversation(Service& service, std::string address, Task on_progress);
   ~Conversation();
 
+  // Call it before the first bytes, if the connection has a client certificate.
+  void Certify(std::string user, WallTime until);
+
   bool WantsInput() const;
   void Receive(std::string_view bytes);
 

@@ -82,12 +82,15 @@ class Flushing final : public KeyWalk {
     deletes_left_ = page.rows.size();
     if (deletes_left_ == 0) return Continue();
     for (const std::optional<kv::Row>& row : page.rows) {
-      client_.service.shards->Write(sharding::SlotOf(row->key), kv::Delete{row->key},
-                                    [this, self = shared_from_this()](
-                                        const node::WriteReply& reply) { OnDeleted(reply.error); });
+      client_.service.shards->Write(
+          *client_.visitor, sharding::SlotOf(row->key), kv::Delete{row->key},
+          [this, self = shared_from_this()](const node::WriteReply& reply) {
+            OnDeleted(reply.error);
+          });
     }
   }
   void OnDeleted(const node::Error& error) {
+    has_begun_ |= error.ok() || error.outcome != node::Outcome::kNotApplied;
     if (!error.ok()) error_ = error;
     if (--deletes_left_ > 0) return;
     if (error_.ok()) return Continue();
@@ -95,9 +98,11 @@ class Flushing final : public KeyWalk {
   }
   Reply Result() override { return kOk; }
   Reply Failure(const node::Error& error) override {
+    if (!has_begun_) return ToReply(error);
     return Error("UNKNOWN some keys may be left: " + error.message);
   }
 
+  bool has_begun_ = false;
   size_t deletes_left_ = 0;
   node::Error error_;
 };

@@ -59,7 +59,7 @@ struct Client {
   Service& service;
   const uint64_t id = ++service.connections;
   const MonoTime connected = service.gateway.clock().Now();
-  std::string address;
+  std::shared_ptr<Visitor> visitor;
   std::string name;
   bool resp3 = false;
   bool redirect = service.options.redirect;

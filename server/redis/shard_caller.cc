@@ -21,23 +21,40 @@ constexpr Duration kLagMax = std::chrono::seconds(1);
 
 bool IsFinal(Reason reason) {
   return reason == Reason::kInvalidRequest || reason == Reason::kPermissionDenied ||
-         reason == Reason::kDiskFull || reason == Reason::kShuttingDown;
+         reason == Reason::kDiskFull || reason == Reason::kShuttingDown ||
+         reason == Reason::kRateLimited || reason == Reason::kQuotaExceeded;
+}
+
+// Each try asks anew, since a retry or a long walk may outlast the credentials.
+const std::string& CurrentUserOf(Visitor& caller) {
+  caller.Check();
+  return caller.user();
+}
+
+size_t CommandsIn(const auto& operation) {
+  const auto* call = std::get_if<Call>(&operation);
+  return call == nullptr ? 1 : std::max<size_t>(1, call->commands.size());
 }
 
 }  // namespace
 
-void ShardCaller::Write(sharding::Slot slot, kv::Operation operation, node::WriteDone done) {
+void ShardCaller::Write(Visitor& caller, sharding::Slot slot, kv::Operation operation,
+                        node::WriteDone done) {
   auto write = std::make_unique<Writing>();
   write->slot = slot;
   write->command.operation = std::move(operation);
   write->done = std::move(done);
-  write->tries.deadline = gateway_.clock().Now() + timeout_;
+  write->tries = {gateway_.clock().Now() + timeout_, caller.shared_from_this()};
   Enter(std::move(write));
 }
 
-void ShardCaller::Read(kv::ReadRequest read, node::ReadLevel level, node::ReadDone done) {
-  Send(std::make_unique<Reading>(Reading{
-      std::move(read), level, std::move(done), {.deadline = gateway_.clock().Now() + timeout_}}));
+void ShardCaller::Read(Visitor& caller, kv::ReadRequest read, node::ReadLevel level,
+                       node::ReadDone done) {
+  Send(std::make_unique<Reading>(
+      Reading{std::move(read),
+              level,
+              std::move(done),
+              {gateway_.clock().Now() + timeout_, caller.shared_from_this()}}));
 }
 
 void ShardCaller::Enter(std::unique_ptr<Writing> write) {
@@ -92,27 +109,33 @@ void ShardCaller::Send(std::unique_ptr<Writing> write) {
   // A forwarded write or its answer may get lost without a sign, so each try has a limit.
   const MonoTime limit =
       gateway_.clock().Now() + kFirstTryLimit * (1 + std::min(write->tries.failed, 2));
-  node::WriteRequest request{.context = {.deadline = std::min(write->tries.deadline, limit)},
+  node::WriteRequest request{.context = {.principal = CurrentUserOf(*write->tries.caller),
+                                         .deadline = std::min(write->tries.deadline, limit)},
                              .command = MakeBytes(kv::EncodeCommand(write->command))};
-  Submit(OperationKind::kRedisWrite, std::move(request), std::move(write));
+  const size_t weight = CommandsIn(write->command.operation);
+  Submit(OperationKind::kRedisWrite, std::move(request), std::move(write), weight);
 }
 
 void ShardCaller::Send(std::unique_ptr<Reading> read) {
   if (broken_.stale_reads) read->level = node::ReadLevel::kStale;
-  node::ReadRequest request{
-      .context = {.deadline = read->tries.deadline}, .level = read->level, .read = read->read};
-  Submit(OperationKind::kRedisRead, std::move(request), std::move(read));
+  node::ReadRequest request{.context = {.principal = CurrentUserOf(*read->tries.caller),
+                                        .deadline = read->tries.deadline},
+                            .level = read->level,
+                            .read = read->read};
+  const size_t weight = CommandsIn(read->read.operation);
+  Submit(OperationKind::kRedisRead, std::move(request), std::move(read), weight);
 }
 
-void ShardCaller::Submit(OperationKind kind, NodeRequest request, Sent sent) {
+void ShardCaller::Submit(OperationKind kind, NodeRequest request, Sent sent, size_t weight) {
   if (unsubmitted_.empty()) {
     gateway_.executor().Post([self = shared_from_this()] {
       self->gateway_.Submit(std::exchange(self->unsubmitted_, {}), self);
     });
   }
   sent_.emplace(++last_id_, std::move(sent));
-  unsubmitted_.push_back(
-      {{.id = last_id_, .kind = kind, .received = gateway_.clock().Now()}, std::move(request)});
+  unsubmitted_.push_back({{.id = last_id_, .kind = kind, .received = gateway_.clock().Now()},
+                          std::move(request),
+                          weight});
 }
 
 void ShardCaller::OnAnswer(Answer answer) {
@@ -180,7 +203,9 @@ void ShardCaller::OnReply(std::unique_ptr<Reading> read, Answer& answer) {
 std::optional<MonoTime> ShardCaller::NextTry(Tries& tries, const node::Error& error) {
   const Duration backoff = std::chrono::milliseconds(2 << std::min(tries.failed++, 6));
   const MonoTime next = gateway_.clock().Now() + std::max(backoff, error.retry_after);
-  return IsFinal(error.reason) || next >= tries.deadline ? std::nullopt : std::optional(next);
+  return IsFinal(error.reason) || !tries.caller->refusal().ok() || next >= tries.deadline
+             ? std::nullopt
+             : std::optional(next);
 }
 
 Reply ToReply(const node::Error& error) {
@@ -191,6 +216,15 @@ Reply ToReply(const node::Error& error) {
       return Error("ERR " + error.message);
     case Reason::kPermissionDenied:
       return Error("NOPERM " + error.message);
+    case Reason::kUnauthenticated:
+      return Error("NOAUTH Authentication required.");
+    case Reason::kRateLimited:
+      return Error(
+          "RATELIMIT " + error.message + "; retry after " +
+          std::to_string(std::chrono::ceil<std::chrono::milliseconds>(error.retry_after).count()) +
+          " ms");
+    case Reason::kQuotaExceeded:
+      return Error("QUOTA " + error.message);
     case Reason::kDiskFull:
       return Error("OOM " + error.message);
     case Reason::kOverloaded:

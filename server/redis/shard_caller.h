@@ -37,9 +37,9 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
         broken_(broken) {}
 
   // `done` runs once, and later. An error's outcome covers all tries.
-  void Write(sharding::Slot slot, kv::Operation operation, node::WriteDone done);
+  void Write(Visitor& caller, sharding::Slot slot, kv::Operation operation, node::WriteDone done);
   // A stale read becomes a linearizable one where the replica is more than a second behind.
-  void Read(kv::ReadRequest read, node::ReadLevel level, node::ReadDone done);
+  void Read(Visitor& caller, kv::ReadRequest read, node::ReadLevel level, node::ReadDone done);
 
  private:
   struct Writing;
@@ -53,6 +53,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   };
   struct Tries {
     MonoTime deadline;
+    std::shared_ptr<Visitor> caller;
     int failed = 0;
   };
   struct Writing {
@@ -78,7 +79,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   void Forget(const std::shared_ptr<Session>& session);
   void Send(std::unique_ptr<Writing> write);
   void Send(std::unique_ptr<Reading> read);
-  void Submit(OperationKind kind, NodeRequest request, Sent sent);
+  void Submit(OperationKind kind, NodeRequest request, Sent sent, size_t weight = 1);
 
   void OnAnswer(Answer answer) override;
   void OnReply(const std::shared_ptr<Session>& session, Answer& answer);

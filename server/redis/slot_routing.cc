@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/decimal.h"
 #include "node/api/errors.h"
+#include "node/requests/request_needs.h"
 
 namespace flotilla::server::redis {
 
@@ -34,6 +35,17 @@ absl::Status Validate(Words& words, const kv::Limits& limits) {
   return status;
 }
 
+// The node checks again, but would refuse the command's neighbours in the pipeline with it.
+std::optional<Reply> RefuseForbidden(const Client& client, const Command& command,
+                                     const Words& words) {
+  Guard* const guard = client.service.gateway.guard();
+  if (guard == nullptr || !guard->is_enabled()) return std::nullopt;
+  const absl::Status allowed =
+      node::PermissionCheck(*guard, client.visitor->user()).Of(command, words);
+  if (!absl::IsPermissionDenied(allowed)) return std::nullopt;
+  return ToReply(node::PermissionDenied(allowed));
+}
+
 // Returns the number in a reply's first line, or -1.
 int64_t NumberOf(std::string_view reply) {
   return ParseDecimal(reply.substr(1, reply.find('\r') - 1)).value_or(-1);
@@ -59,6 +71,7 @@ Reply MergeValues(const std::vector<Part>& parts, const std::vector<Reply>& repl
 std::optional<Reply> Route(const Client& client, const Command& command, Words words,
                            std::vector<Part>& parts) {
   if (command.keys == Keys::kPairs && words.size() % 2 == 0) return WrongArity(command.name);
+  if (std::optional<Reply> denied = RefuseForbidden(client, command, words)) return denied;
   if (command.keys == Keys::kFirst) {
     const sharding::Slot slot = sharding::SlotOf(words[1]);
     parts.push_back({.slot = slot, .words = std::move(words)});

@@ -11,6 +11,7 @@
 #include "client/cli/records/input_form.h"
 #include "client/cli/records/record_writer.h"
 #include "client/endpoints.h"
+#include "server/access/visitor.h"
 #include "server/config/configuration.h"
 #include "server/config/settings.h"
 #include "server/config/value_text.h"
@@ -29,6 +30,16 @@ TEST(FuzzDriver, NamesTheInputThatEndedTheParser) {
     return !input.empty() || std::raise(SIGKILL) == 0;
   };
   EXPECT_NONFATAL_FAILURE(Fuzz({"valid"}, dies_of_nothing), "input: \"\"\nagain: make fuzz");
+}
+
+TEST(Fuzz, AuthorizationHeader) {
+  Fuzz({"Basic YWRhOnNlY3JldA==", "Bearer flt_abc"}, [](std::string_view input) {
+    server::Claim claim;
+    claim.TakeHeader(input);
+    // A malformed header must not fall back to the certificate's user.
+    EXPECT_EQ(claim.secret.has_value(), !input.empty());
+    return !claim.secret.value_or("").empty();
+  });
 }
 
 TEST(Fuzz, HttpRequest) {

@@ -1,5 +1,6 @@
 flotilla_test(server
   SOURCES
+    access_test.cc
     bound_sockets_test.cc
     configuration_test.cc
     descriptor_budget_test.cc
@@ -16,6 +17,7 @@ flotilla_test(server
     value_text_test.cc
   DEPS
     PkgConfig::HTTPLIB
+    flotilla::proto_access_policy
     flotilla::simulation
     flotilla::server
     flotilla::server_codec

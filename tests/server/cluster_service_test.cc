@@ -13,7 +13,6 @@
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
 #include "kv/directory.h"
-#include "node/api/authorizer.h"
 #include "node/api/errors.h"
 #include "server/net/credentials.h"
 #include "server/net/grpc_endpoint.h"
@@ -110,10 +109,10 @@ class ClusterServiceTest : public testing::Test {
   PosixClock clock_;
   FakeNode node_;
   GrpcLoop loop_{clock_, "test"};
-  node::AllowAll allow_all_;
   FixedNames names_;
   const std::unique_ptr<CredentialsFactory> credentials_ = NewInsecureCredentials();
-  const std::unique_ptr<RpcService> service_ = NewClusterService(node_, allow_all_, names_, "test");
+  const std::unique_ptr<RpcService> service_ =
+      NewClusterService(node_, /*guard=*/nullptr, *credentials_, names_, "test");
   std::unique_ptr<GrpcEndpoint> endpoint_;
   std::unique_ptr<v1::ClusterService::Stub> stub_;
   v1::PlanChangesResponse plan_;

@@ -153,7 +153,8 @@ TEST_F(PagesTest, MetricsShowEveryReplica) {
 }
 
 std::unique_ptr<HttpEndpoint> NewEndpoint() {
-  return HttpEndpoint::Create(*Listener::Listen({"127.0.0.1", 0}, {}));
+  static const CredentialsFactory kPlainText;
+  return HttpEndpoint::Create(*Listener::Listen({"127.0.0.1", 0}, {}), kPlainText);
 }
 
 const std::map<std::string, HttpPage> kPages = {
@@ -219,7 +220,8 @@ TEST(HttpMessage, RefusesWhatIsNoRequest) {
   for (const char* bad : {"\r\n\r\n", "GET\r\n\r\n", "GET /\r\n\r\n", "GET / FTP/1.1\r\n\r\n"}) {
     EXPECT_EQ(ParseHttpRequest(bad)->status, 400) << bad;
   }
-  EXPECT_EQ(ParseHttpRequest("PUT / HTTP/1.1\r\n\r\n")->status, 405);
+  EXPECT_EQ(ParseHttpRequest("PUT / HTTP/1.1\r\nContent-Length: x\r\n\r\n")->status, 400);
+  EXPECT_EQ(ParseHttpRequest("PUT / HTTP/1.1\r\nContent-Length: 99999999\r\n\r\n")->status, 413);
   EXPECT_EQ(ParseHttpRequest(std::string(9000, 'x'))->status, 431);
 }
 

@@ -1,0 +1,40 @@
+// The names in certificates and of their files, which the tool, the client and the nodes agree on.
+#ifndef FLOTILLA_BASE_CERTIFICATE_NAMES_H_
+#define FLOTILLA_BASE_CERTIFICATE_NAMES_H_
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+
+namespace flotilla {
+
+// A node's certificate holds both of these DNS names: for none, and for its own id. The domain
+// "internal" is reserved, so no public authority signs them.
+inline std::string CertifiedNameOf(NodeId node) {
+  return (node.is_none() ? "node" : "node-" + ToString(node)) + ".flotilla.internal";
+}
+
+// A client's certificate has its user as the common name. That of a node has spaces.
+inline constexpr const char* kNameRule = "a name has 1 to 64 letters, digits or characters of _.@-";
+inline bool IsUserName(std::string_view name) {
+  const auto fits = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           std::string_view("_.@-").find(c) != std::string_view::npos;
+  };
+  return !name.empty() && name.size() <= 64 && std::ranges::all_of(name, fits);
+}
+
+// These are paths without the ending ".crt" or ".key".
+inline std::string AuthorityStem(const std::string& folder) { return folder + "/ca"; }
+inline std::string NodeStem(const std::string& folder, NodeId node) {
+  return folder + "/node-" + ToString(node);
+}
+inline std::string ClientStem(const std::string& folder, const std::string& user) {
+  return folder + "/client-" + user;
+}
+
+}  // namespace flotilla
+
+#endif  // FLOTILLA_BASE_CERTIFICATE_NAMES_H_

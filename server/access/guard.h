@@ -1,0 +1,64 @@
+// The guard holds a node's copy of the policy and enforces it (decision 27).
+//
+//   connection --> Visitor --> Gateway --> RequestRouter, here and on the leader
+//                  who is it?  its Share?  Authorize: these keys?
+#ifndef FLOTILLA_SERVER_ACCESS_GUARD_H_
+#define FLOTILLA_SERVER_ACCESS_GUARD_H_
+
+#include <atomic>
+#include <map>
+#include <string>
+
+#include "base/logger.h"
+#include "server/access/password_checker.h"
+#include "server/access/share.h"
+
+namespace flotilla::server {
+
+// Lives on the node's executor.
+class Guard final : public node::Authorizer {
+ public:
+  // `audit` takes changes at the level info, and refusals as warnings.
+  Guard(const Clock& clock, Executor& executor, BackgroundPool& hashing, Logger& audit,
+        Duration max_age)
+      : clock_(clock), audit_(audit), max_age_(max_age), passwords_(executor, hashing) {}
+
+  void Adopt(Policy policy);
+  // The policy was the cluster's newest at this time.
+  void Confirm(MonoTime when) { confirmed_ = when; }
+
+  const Policy& policy() const { return policy_; }
+  bool knows_policy() const { return knows_policy_; }
+  // Whether the policy is recent enough to serve keys by.
+  bool IsCertain() const;
+  // Thread-safe.
+  bool is_enabled() const { return is_enabled_; }
+
+  absl::Status Authorize(std::string_view principal, node::Action action,
+                         const node::KeyRange& range) override;
+  bool AllowsAllKeys(std::string_view principal) override;
+
+  // The reference stays valid, even if the user is removed.
+  Share& ShareOf(const std::string& user) { return shares_[user]; }
+  // Returns null unless the user's requests are limited.
+  Share* LimitedShareOf(const std::string& user);
+
+  const Clock& clock() const { return clock_; }
+  Logger& audit() { return audit_; }
+  PasswordChecker& passwords() { return passwords_; }
+
+ private:
+  const Clock& clock_;
+  Logger& audit_;
+  const Duration max_age_;
+  PasswordChecker passwords_;
+  Policy policy_;
+  bool knows_policy_ = false;
+  MonoTime confirmed_ = MonoTime::min();
+  std::atomic<bool> is_enabled_ = false;
+  std::map<std::string, Share> shares_;
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_ACCESS_GUARD_H_

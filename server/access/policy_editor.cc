@@ -1,0 +1,117 @@
+#include "server/access/policy_editor.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "flotilla/internal/v1/access_policy.pb.h"
+#include "server/system/members.h"
+
+namespace flotilla::server {
+
+struct PolicyEditor::Edit {
+  const v1::ChangeAccessRequest& request;
+  v1::ChangeAccessResponse& response;
+  ChangeContext context;
+  Done done;
+  StoredPolicy stored;
+  int tries_left = 8;
+};
+
+void PolicyEditor::Load(StoredPolicy& stored, Done done) {
+  rows_.Get(kPolicyRow, [this, &stored,
+                         done = std::move(done)](const absl::StatusOr<std::string>& bytes) {
+    if (!bytes.ok()) return done(absl::UnavailableError(bytes.status().message()));
+    const absl::Status decoded = DecodePolicy(*bytes, stored);
+    const bool is_old = decoded.ok() && stored.revision() < guard_.policy().revision;
+    done(is_old ? absl::UnavailableError("the stored policy is older than this node's") : decoded);
+  });
+}
+
+void PolicyEditor::Describe(const std::string& caller, v1::GetAccessResponse& response, Done done) {
+  const auto stored = std::make_shared<StoredPolicy>();
+  Load(*stored, [stored, caller, &response, done = std::move(done)](const absl::Status& loaded) {
+    if (loaded.ok()) DescribePolicy(*stored, caller, response);
+    done(loaded);
+  });
+}
+
+void PolicyEditor::Change(const std::string& caller, const v1::ChangeAccessRequest& request,
+                          v1::ChangeAccessResponse& response, Done done) {
+  // This early check keeps strangers from costing a hash. ApplyChange has the last word.
+  if (absl::Status may = MayChange(guard_.policy(), caller, request); !may.ok()) return done(may);
+  // The caller was identified by this node's copy, which may have missed a revocation.
+  if (!guard_.IsCertain())
+    return done(absl::UnavailableError("this node cannot confirm the cluster's users now"));
+  if (request.password().size() > 1024 || request.ByteSizeLong() > 64 << 10) {
+    return done(
+        absl::InvalidArgumentError("a password has at most 1024 bytes, and a change 64 KiB"));
+  }
+  const auto edit = std::make_shared<Edit>(Edit{
+      request, response, {.caller = caller, .now = guard_.clock().WallNow()}, std::move(done)});
+  if (request.password().empty()) return Apply(edit);
+  guard_.passwords().Hash(request.password(), [this, edit](std::string hash) {
+    edit->context.password_hash = std::move(hash);
+    Apply(edit);
+  });
+}
+
+void PolicyEditor::Apply(const std::shared_ptr<Edit>& edit) {
+  if (edit->tries_left-- == 0)
+    return edit->done(absl::UnavailableError("other changes keep coming between"));
+  Load(edit->stored, [this, edit](absl::Status status) {
+    const bool was_enabled = edit->stored.enabled();
+    if (status.ok())
+      status = ApplyChange(edit->request, edit->context, edit->stored, edit->response);
+    if (!status.ok()) return edit->done(status);
+    if (edit->stored.enabled() && !was_enabled) return AwaitAllGuarded(edit);
+    Store(edit);
+  });
+}
+
+void PolicyEditor::AwaitAllGuarded(const std::shared_ptr<Edit>& edit) {
+  rows_.List(kGuardedRows, kGuardedRowsEnd, [this, edit](const node::ReadReply& reply) {
+    if (!reply.error.ok()) return edit->done(absl::UnavailableError(reply.error.message));
+    const std::set<NodeId> members = MembersOf(node_.Status());
+    if (members.empty())
+      return edit->done(absl::UnavailableError("this node does not know the cluster's nodes yet"));
+    for (const NodeId member : members) {
+      const auto is_its_word = [&](const std::optional<kv::Row>& row) {
+        return row->key == SystemRows::KeyOf(kGuardedRows + ToString(member)) &&
+               row->value == RevisionText(edit->stored.guarded_since());
+      };
+      if (std::ranges::any_of(reply.result.rows, is_its_word)) continue;
+      return edit->done(absl::UnavailableError(
+          "node " + ToString(member) +
+          " has not heard of the users yet, and would stay open; start or remove it"));
+    }
+    Store(edit);
+  });
+}
+
+void PolicyEditor::Store(const std::shared_ptr<Edit>& edit) {
+  const std::string bytes = EncodePolicy(edit->stored);
+  if (bytes.size() > kv::Limits().max_value_bytes) {
+    return edit->done(
+        absl::FailedPreconditionError("all users and roles together would exceed 1 MiB"));
+  }
+  const uint64_t revision = edit->stored.revision();
+  const std::string revision_key = SystemRows::KeyOf(kPolicyRevisionRow);
+  const kv::Condition unchanged{
+      .kind = revision == 1 ? kv::Condition::Kind::kAbsent : kv::Condition::Kind::kValue,
+      .key = revision_key,
+      .value = RevisionText(revision - 1)};
+  kv::Txn txn{.conditions = {unchanged},
+              .then = {kv::Put{SystemRows::KeyOf(kPolicyRow), bytes},
+                       kv::Put{revision_key, RevisionText(revision)}}};
+  rows_.Write(std::move(txn), [this, edit](const node::WriteReply& reply) {
+    const node::Error& error = reply.error;
+    if (error.outcome != node::Outcome::kNotApplied)
+      return edit->done(absl::UnknownError(error.message));
+    if (!error.ok()) return edit->done(absl::UnavailableError(error.message));
+    if (!reply.result.conditions_held) return Apply(edit);
+    edit->done(absl::OkStatus());
+  });
+}
+
+}  // namespace flotilla::server

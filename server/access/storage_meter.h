@@ -1,0 +1,41 @@
+// Measures what each user with a limit on stored bytes has: all keys that the user may write.
+//
+// A put never reads the row that it replaces (decision 7), so only a walk can tell. The meter walks
+// for a fiftieth of the time at most.
+#ifndef FLOTILLA_SERVER_ACCESS_STORAGE_METER_H_
+#define FLOTILLA_SERVER_ACCESS_STORAGE_METER_H_
+
+#include <string>
+#include <vector>
+
+#include "node/node.h"
+#include "server/access/guard.h"
+
+namespace flotilla::server {
+
+// Lives on the node's executor.
+class StorageMeter {
+ public:
+  StorageMeter(Guard& guard, node::Node& node, Executor& executor)
+      : guard_(guard), node_(node), executor_(executor) {}
+
+  void Start() { BeginNextUser(); }
+
+ private:
+  void BeginNextUser();
+  void ReadPage();
+  void OnPage(const kv::ReadResult& page);
+
+  Guard& guard_;
+  node::Node& node_;
+  Executor& executor_;
+  std::string user_;
+  std::vector<kv::ScanPage> pages_;  // still to be read, the next one last
+  uint64_t bytes_ = 0;
+  uint64_t walked_bytes_ = 0;  // of all users in this round
+  MonoTime round_began_;
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_ACCESS_STORAGE_METER_H_

@@ -1,0 +1,54 @@
+#include "server/http/guarded_pages.h"
+
+#include <utility>
+
+namespace flotilla::server {
+
+namespace {
+
+void Refuse(const node::Error& why, const HttpResponder& respond) {
+  HttpReply reply{.status = 429, .body = why.message + "\n"};
+  if (why.reason == node::Reason::kUnauthenticated) {
+    reply.status = 401;
+    reply.headers["WWW-Authenticate"] = R"(Basic realm="Flotilla", charset="UTF-8")";
+  }
+  respond([reply] { return reply; });
+}
+
+void Show(const HttpPage& page, const HttpRequest& request, const HttpResponder& respond) {
+  respond([page, reads = request.only_reads(), query = request.query] {
+    return reads ? page(query) : HttpReply{.status = 405};
+  });
+}
+
+}  // namespace
+
+HttpHandler GuardPages(Guard& guard, Executor& executor, std::map<std::string, HttpPage> pages,
+                       std::map<std::string, GuardedHandler> handlers) {
+  return [&guard, &executor, pages = std::move(pages), handlers = std::move(handlers)](
+             HttpRequest request, Claim claim, const HttpResponder& respond) {
+    GuardedHandler handle;
+    for (const auto& [prefix, handler] : handlers) {
+      if (request.path.starts_with(prefix)) handle = handler;
+    }
+    if (const auto page = pages.find(request.path); page != pages.end()) {
+      if (!guard.is_enabled()) return Show(page->second, request, respond);
+      handle = [page](const HttpRequest& asked, const auto&, const HttpResponder& to) {
+        Show(page->second, asked, to);
+      };
+    }
+    if (handle == nullptr)
+      return respond(
+          [reads = request.only_reads()] { return HttpReply{.status = reads ? 404 : 405}; });
+    executor.Post([&guard, handle, request = std::move(request), claim = std::move(claim),
+                   respond]() mutable {
+      const auto visitor = std::make_shared<Visitor>(&guard, std::move(claim));
+      visitor->Identify([visitor, handle, request = std::move(request), respond]() mutable {
+        if (!visitor->refusal().ok()) return Refuse(visitor->refusal(), respond);
+        handle(std::move(request), visitor, respond);
+      });
+    });
+  };
+}
+
+}  // namespace flotilla::server

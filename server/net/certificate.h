@@ -1,0 +1,49 @@
+// A node's certificate with its key and its authorities, checked and ready for use.
+#ifndef FLOTILLA_SERVER_NET_CERTIFICATE_H_
+#define FLOTILLA_SERVER_NET_CERTIFICATE_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "base/clock.h"
+#include "base/ids.h"
+#include "openssl/types.h"
+
+namespace flotilla::server {
+
+// Holds either the names of the three files, or the PEM text in them.
+struct TlsFiles {
+  std::string authorities;
+  std::string certificate;
+  std::string key;
+
+  friend bool operator==(const TlsFiles&, const TlsFiles&) = default;
+};
+
+// Immutable.
+struct NodeCertificate {
+  TlsFiles pem;
+  WallTime end;
+  WallTime authority_end;  // the earliest in the chain above the node
+  // For the ports that are not gRPC's.
+  std::shared_ptr<SSL_CTX> context;
+};
+
+// kInvalidArgument unless peers with the same authorities would take it for `node` now.
+absl::StatusOr<std::shared_ptr<const NodeCertificate>> CheckCertificate(
+    TlsFiles pem, NodeId node, bool requires_client_certificate);
+
+// What a verified certificate says of a client.
+struct CertifiedClient {
+  std::string name;
+  WallTime end;
+};
+CertifiedClient ClientOf(const X509& certificate);
+std::optional<CertifiedClient> ClientOf(std::string_view pem);
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_NET_CERTIFICATE_H_

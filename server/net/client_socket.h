@@ -1,0 +1,60 @@
+// A client's connection to the Redis or HTTP port, with or without TLS. Its first byte tells which.
+#ifndef FLOTILLA_SERVER_NET_CLIENT_SOCKET_H_
+#define FLOTILLA_SERVER_NET_CLIENT_SOCKET_H_
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "server/net/credentials.h"
+#include "server/net/descriptor.h"
+
+namespace flotilla::server {
+
+enum class FirstByte { kAwaited, kTls, kPlainText, kNever };
+FirstByte PeekFirstByte(int socket);
+
+// Never blocks. The handshake is a part of Read.
+class ClientSocket {
+ public:
+  struct Transfer {
+    size_t bytes = 0;  // 0: wait for the socket, unless it has ended
+    bool has_ended = false;
+  };
+
+  // `hint` is the only answer to a client that should have used TLS.
+  ClientSocket(Descriptor socket, const CredentialsFactory& credentials, std::string_view hint);
+
+  // Fills less than the buffer only if nothing more has arrived.
+  Transfer Read(std::span<char> buffer);
+  // After a wait, the next call must begin with the same bytes.
+  Transfer Write(std::string_view bytes);
+  // Tells the client that nothing more will come.
+  void Shutdown();
+
+  int fd() const { return socket_.get(); }
+  // Whether Read waits for room to send a part of the handshake.
+  bool WaitsToWrite() const;
+  // "host:port"
+  const std::string& address() const { return address_; }
+  // Valid once Read has returned bytes.
+  std::optional<CertifiedClient> Certified() const;
+
+ private:
+  // Returns what Read is to return, unless reading can begin.
+  std::optional<Transfer> ChooseProtocol();
+  bool HasEnded(int result);
+
+  Descriptor socket_;
+  std::string address_;
+  const CredentialsFactory& credentials_;
+  bool knows_protocol_;
+  std::string_view hint_;
+  std::shared_ptr<SSL> tls_;
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_NET_CLIENT_SOCKET_H_

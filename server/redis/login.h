@@ -1,0 +1,24 @@
+// Who a Redis connection belongs to.
+#ifndef FLOTILLA_SERVER_REDIS_LOGIN_H_
+#define FLOTILLA_SERVER_REDIS_LOGIN_H_
+
+#include <optional>
+#include <string>
+
+#include "server/redis/service.h"
+
+namespace flotilla::server::redis {
+
+// A failed login leaves the connection with its former user. `user` may be empty.
+void LogIn(Client& client, const std::string& user, const std::string& secret, ReplyTo done);
+// Forgets a password or token. A certificate stays.
+void LogOut(Client& client);
+// Returns the reply for a connection whose credentials are missing, or have stopped being valid.
+std::optional<Reply> RefuseStranger(const Client& client);
+// Redis calls the user of an open server "default".
+std::string UserOf(const Client& client);
+bool MaySee(const Client& client, const Client& other);
+
+}  // namespace flotilla::server::redis
+
+#endif  // FLOTILLA_SERVER_REDIS_LOGIN_H_

@@ -1,0 +1,33 @@
+#include "server/system/system_rows.h"
+
+#include <utility>
+
+namespace flotilla::server {
+
+node::RequestContext SystemRows::NewContext() const {
+  return {.principal = std::string(node::kNodePrincipal),
+          .deadline = clock_.Now() + std::chrono::seconds(3)};
+}
+
+void SystemRows::Get(const std::string& name, Got done) {
+  node_.Read(
+      {.context = NewContext(), .read = {kv::kSystemKeyspace, kv::Get{KeyOf(name)}}},
+      [done = std::move(done)](node::ReadReply reply) mutable {
+        if (!reply.error.ok()) return done(absl::Status(reply.error.code, reply.error.message));
+        done(reply.result.rows.empty() ? std::string() : std::move(reply.result.rows[0]->value));
+      });
+}
+
+void SystemRows::List(const std::string& from, const std::string& to, node::ReadDone done) {
+  const sharding::Slot slot = sharding::SlotOf(KeyOf(from));
+  const kv::ScanPage page{.from = KeyOf(from), .to = KeyOf(to), .slots = sharding::Arc{slot, slot}};
+  node_.Read({.context = NewContext(), .read = {kv::kSystemKeyspace, page}}, std::move(done));
+}
+
+void SystemRows::Write(kv::Operation operation, node::WriteDone done) {
+  const kv::Command command{.keyspace = kv::kSystemKeyspace, .operation = std::move(operation)};
+  node_.Write({.context = NewContext(), .command = MakeBytes(kv::EncodeCommand(command))},
+              std::move(done));
+}
+
+}  // namespace flotilla::server

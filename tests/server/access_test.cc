@@ -1,0 +1,179 @@
+#include <memory>
+
+#include "flotilla/internal/v1/access_policy.pb.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "node/requests/request_needs.h"
+#include "server/access/policy_changes.h"
+#include "server/access/secrets.h"
+#include "server/access/visitor.h"
+
+namespace flotilla::server {
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+using Verdict = PasswordChecker::Verdict;
+
+class AccessTest : public testing::Test, public Clock, public Executor {
+ protected:
+  AccessTest() {
+    v1::ChangeAccessRequest role = Request(v1::ACCESS_CHANGE_ADD_ROLE);
+    role.mutable_role()->set_name("shop");
+    v1::Grant& grant = *role.mutable_role()->add_grants();
+    grant.set_permission(v1::PERMISSION_WRITE);
+    grant.set_prefix("shop/");
+    for (const auto& request :
+         {role, Request(v1::ACCESS_CHANGE_ADD_USER, "root", "admin"),
+          Request(v1::ACCESS_CHANGE_ADD_USER, "ada", "shop"), Request(v1::ACCESS_CHANGE_ENABLE)}) {
+      EXPECT_EQ(Change(request), absl::OkStatus());
+    }
+  }
+
+  MonoTime Now() const override { return MonoTime(time_); }
+  WallTime WallNow() const override { return WallTime(time_); }
+  void Post(Task task) override { task(); }
+  TimerId PostAt(MonoTime, Task) override { return 0; }
+  void Cancel(TimerId) override {}
+
+  static v1::ChangeAccessRequest Request(v1::AccessChange change, const std::string& user = "",
+                                         const std::string& role = "") {
+    v1::ChangeAccessRequest request;
+    request.set_change(change);
+    request.set_user(user);
+    if (!role.empty()) request.add_roles(role);
+    request.set_token_ttl_ms(5000);
+    return request;
+  }
+
+  absl::Status Change(const v1::ChangeAccessRequest& request, const std::string& caller = "root") {
+    StoredPolicy next = stored_;
+    absl::Status status =
+        ApplyChange(request, {.caller = caller, .now = WallNow()}, next, response_);
+    if (status.ok()) stored_ = next;
+    guard_.Adopt(Policy::Of(stored_));
+    guard_.Confirm(Now());
+    return status;
+  }
+
+  absl::StatusCode MayWrite(kv::Operation operation) {
+    return node::PermissionCheck(guard_, "ada")
+        .Of(kv::Command{.operation = std::move(operation)})
+        .code();
+  }
+
+  Duration time_ = seconds(1000);
+  NullLogger audit_;
+  DeferredBackgroundPool hashing_;
+  Guard guard_{*this, *this, hashing_, audit_, seconds(1)};
+  StoredPolicy stored_;
+  v1::ChangeAccessResponse response_;
+};
+
+TEST(KeySet, CoversExactlyTheRangesWhoseKeysAllHaveAPrefix) {
+  // Each end of a prefix is among these keys, so they stand for all.
+  std::vector<std::string> keys = {""};
+  for (const char first : std::string("\0\1ab\xff", 5)) {
+    keys.emplace_back(1, first);
+    for (const char second : std::string("\0\1ab\xff", 5)) keys.push_back({first, second});
+  }
+  const std::vector<std::string> prefixes = {
+      "", "a", "aa", "a\xff", "\xff", "\xff\xff", std::string(1, '\0')};
+  for (const std::string& one : prefixes) {
+    for (const std::string& other : prefixes) {
+      const KeySet set({one, other});
+      for (size_t from = 0; from < keys.size(); ++from) {
+        bool all = true;
+        for (size_t last = from; last < keys.size(); ++last) {
+          all = all && (keys[last].starts_with(one) || keys[last].starts_with(other));
+          ASSERT_EQ(set.Covers({keys[from], keys[(last + 1) % keys.size()]}), all)
+              << from << " to " << last;
+        }
+      }
+    }
+  }
+  EXPECT_TRUE(KeySet({"a", "b"}).Covers({"a", "c"}));
+}
+
+TEST_F(AccessTest, AShardsOwnCommandsAreNotForUsers) {
+  EXPECT_EQ(MayWrite(kv::Put{"shop/1"}), absl::StatusCode::kOk);
+  EXPECT_EQ(MayWrite(kv::Reap()), absl::StatusCode::kPermissionDenied);
+}
+
+TEST_F(AccessTest, AnOldPolicyServesOperatorsButNoKeys) {
+  time_ += seconds(1);
+  EXPECT_EQ(MayWrite(kv::Put{"shop/1"}), absl::StatusCode::kUnavailable);
+  EXPECT_FALSE(guard_.AllowsAllKeys("root"));
+  EXPECT_TRUE(guard_.Authorize("root", node::Action::kAdministrate, {}).ok());
+}
+
+TEST_F(AccessTest, TokensAndCertificatesEndOnOpenConnections) {
+  ASSERT_TRUE(Change(Request(v1::ACCESS_CHANGE_CREATE_TOKEN, "ada")).ok());
+  Visitor by_token(&guard_, {.secret = response_.token_secret()});
+  Visitor by_certificate(&guard_,
+                         {.certified_user = "ada", .certified_until = WallNow() + seconds(5)});
+  for (const char* user : {"ada", ""}) {
+    for (Visitor* visitor : {&by_token, &by_certificate}) {
+      visitor->Check();
+      EXPECT_EQ(visitor->user(), user);
+      EXPECT_EQ(visitor->refusal().ok(), !visitor->user().empty());
+    }
+    time_ += seconds(5);
+  }
+}
+
+TEST_F(AccessTest, ALateRetryDoesNotUndoALaterChange) {
+  v1::ChangeAccessRequest add = Request(v1::ACCESS_CHANGE_ADD_USER, "bob");
+  add.set_change_id(7);
+  ASSERT_TRUE(Change(add).ok());
+  ASSERT_TRUE(Change(Request(v1::ACCESS_CHANGE_REMOVE_USER, "bob")).ok());
+  EXPECT_TRUE(Change(add).ok());
+  EXPECT_EQ(guard_.policy().Find("bob"), nullptr);
+}
+
+TEST_F(AccessTest, TwoAdministratorsCannotRemoveEachOther) {
+  ASSERT_TRUE(Change(Request(v1::ACCESS_CHANGE_GRANT_ROLES, "ada", "admin")).ok());
+  EXPECT_TRUE(Change(Request(v1::ACCESS_CHANGE_REMOVE_USER, "root"), "ada").ok());
+  EXPECT_TRUE(absl::IsPermissionDenied(Change(Request(v1::ACCESS_CHANGE_REMOVE_USER, "ada"))));
+}
+
+TEST_F(AccessTest, ARememberedPasswordIsNoOracleForAHostThatGuesses) {
+  const std::string hash = HashPassword("right");
+  EXPECT_THAT(hash, testing::StartsWith("$argon2id$"));
+  std::vector<Verdict> verdicts;
+  const auto guess = [&](const char* host, const std::string& password) {
+    guard_.passwords().Check({host, "ada", password, hash},
+                             [&](Verdict verdict) { verdicts.push_back(verdict); });
+  };
+  guess("home", "right");
+  hashing_.Settle();
+  for (int i = 0; i < 16; ++i) guess("abroad", std::to_string(i));
+  guess("abroad", "right");
+  guess("home", "right");
+  EXPECT_THAT(verdicts, testing::ElementsAre(Verdict::kRight, Verdict::kBusy, Verdict::kRight));
+}
+
+TEST_F(AccessTest, ACutOrChangedPolicyIsRefused) {
+  const std::string bytes = EncodePolicy(stored_);
+  ASSERT_TRUE(DecodePolicy(bytes, stored_).ok());
+  for (size_t i = 1; i < bytes.size(); ++i) {
+    std::string changed = bytes;
+    ++changed[i];
+    EXPECT_FALSE(DecodePolicy(changed, stored_).ok()) << i;
+    EXPECT_FALSE(DecodePolicy(bytes.substr(0, i), stored_).ok()) << i;
+  }
+}
+
+TEST_F(AccessTest, AShareGrantsItsBurstAndThenItsRate) {
+  Share share;
+  share.SetLimits({.requests_per_second = 100, .burst = seconds(2)});
+  int passed = 0;
+  for (int i = 0; i < 10'000; ++i)
+    passed += share.Take(1, 0, Now() + milliseconds(i)).has_value() ? 0 : 1;
+  EXPECT_NEAR(passed, 200 + 1000, 1);
+}
+
+}  // namespace
+
+}  // namespace flotilla::server
