@@ -2,10 +2,12 @@
 # it, the library that programs link (flotilla::client).
 
 set(public_headers
+  include/flotilla/access.h
   include/flotilla/admin.h
   include/flotilla/client.h
   include/flotilla/cluster_plan.h
   include/flotilla/cluster_status.h
+  include/flotilla/credentials.h
   include/flotilla/export.h
   include/flotilla/future.h
   include/flotilla/kv_client.h
@@ -102,23 +104,29 @@ flotilla_library(client_codec
 # The same with its thread and gRPC: what the programs and tests of this tree link.
 flotilla_library(client
   SOURCES
+    shell/access.cc
+    shell/any_node.cc
     shell/client.cc
     shell/grpc_admin_channel.cc
     shell/grpc_cluster.cc
     shell/grpc_connection.cc
     shell/grpc_event_loop.cc
     shell/grpc_kv_channel.cc
+    shell/login.cc
   HEADERS
+    shell/any_node.h
     shell/grpc_admin_channel.h
     shell/grpc_cluster.h
     shell/grpc_connection.h
     shell/grpc_event_loop.h
     shell/grpc_kv_channel.h
+    shell/login.h
   DEPS
     flotilla::client_core
     gRPC::grpc++
   PRIVATE_DEPS
     flotilla::client_codec
+    flotilla::proto_auth
     flotilla::proto_cluster_service
     flotilla::proto_google_rpc
     flotilla::proto_kv_service
@@ -148,6 +156,8 @@ target_compile_features(flotilla_client_shared INTERFACE cxx_std_17)
 target_link_options(flotilla_client_shared PRIVATE
   -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exported_symbols.map)
 target_link_libraries(flotilla_client_shared PRIVATE
+  absl::strings
+  flotilla::proto_auth
   flotilla::proto_cluster_service
   flotilla::proto_google_rpc
   flotilla::proto_kv_service

@@ -206,6 +206,10 @@ void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
                  reason::kUnreachable);
   }
   if (!map.ok()) {
+    if (map.status().code() == StatusCode::kUnauthenticated && routes_.empty()) {
+      // Without a map these calls were never sent, and every node would refuse them.
+      while (PendingCall* call = await_map_.PopFront()) Finish(*call, map.status());
+    }
     last_link_error_ = map.status();
     nodes_.Disfavour(link);
     map_source_.clear();

@@ -33,9 +33,17 @@ std::string EndpointOf(const ClusterStatus& cluster, uint64_t node) {
   return "";
 }
 
+std::optional<Status> DenialIn(const ClusterStatus& cluster) {
+  for (const NodeStatus& node : cluster.nodes) {
+    if (node.status.code() == StatusCode::kUnauthenticated) return node.status;
+  }
+  return std::nullopt;
+}
+
 // The error for a shard that has no leader or is unknown to all nodes that answered.
 Status NoLeader(const ClusterStatus& cluster, const std::optional<ShardStatus>& shard,
                 uint64_t id) {
+  if (auto denial = DenialIn(cluster)) return *denial;
   if (shard.has_value()) {
     return Status(StatusCode::kUnavailable, Name(id) + " has no leader now", reason::kNoLeader);
   }
@@ -94,6 +102,7 @@ ClusterAdmin::ClusterAdmin(AdminOptions options, std::unique_ptr<AdminChannel> c
     : options_(std::move(options)), channel_(std::move(channel)) {}
 
 Status ClusterAdmin::Rest(const Patience& patience, uint64_t shard, const std::string& what) {
+  if (patience.last_error.code() == StatusCode::kUnauthenticated) return patience.last_error;
   if (channel_->Now() >= patience.until) {
     if (patience.last_error.ok()) return Status(StatusCode::kDeadlineExceeded, "gave up: " + what);
     Status::Fields fields;
@@ -112,7 +121,8 @@ AdminReply ClusterAdmin::CallLeader(const ClusterStatus& cluster, uint64_t leade
                                     const Call& call) {
   std::string endpoint = EndpointOf(cluster, leader);
   AdminReply reply;
-  reply.status = Status(StatusCode::kUnavailable, "the leader does not answer");
+  reply.status =
+      DenialIn(cluster).value_or(Status(StatusCode::kUnavailable, "the leader does not answer"));
   for (int redirects = 0; redirects <= kMaxRedirects && !endpoint.empty(); ++redirects) {
     reply = call(endpoint);
     if (reply.status.ok() || reply.leader_endpoint == endpoint) return reply;

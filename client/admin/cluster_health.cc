@@ -230,10 +230,22 @@ class Examination {
               std::to_string(status.directory.unknown_slots) + " of the slots");
     }
     if (status.disk_full) Add("disk_full", node.node_id, "the disk of " + name + " is full");
+    ExamineCertificate(status);
     for (const NameFailure& failure : status.unresolved_names) {
       Add("name_unresolved", node.node_id,
           name + " cannot resolve the name " + failure.name + ": " + failure.why);
     }
+  }
+
+  void ExamineCertificate(const NodeStatus& status) {
+    constexpr int64_t kDay = 86'400;
+    const int64_t left = status.certificate_seconds_left.value_or(INT64_MAX);
+    if (left > 14 * kDay) return;
+    const std::string when =
+        left <= kDay ? "a day" : std::to_string((left + kDay - 1) / kDay) + " days";
+    Add("certificate_expiring", status.node_id,
+        "the certificate of " + NameOf(status.node_id) + ", or its authority, " +
+            (left <= 0 ? "has expired" : "expires within " + when));
   }
 
   void Tolerate(uint64_t failures) {

@@ -46,6 +46,7 @@ Status LateStatus(const PendingCall& call, std::string_view endpoints) {
   } else {
     fields.code = last.code();
     fields.reason = last.reason();
+    fields.retry_after = last.retry_after();
     fields.message = "gave up at the deadline";
   }
   if (!last.ok()) fields.message += "; the last try: " + last.message();

@@ -7,13 +7,14 @@ namespace flotilla::client {
 
 namespace {
 
-constexpr std::array<std::string_view, 22> kReasonNames = {
+constexpr std::array<std::string_view, 25> kReasonNames = {
     "UNSPECIFIED",     "INVALID_REQUEST",    "NOT_LEADER",          "NO_LEADER",
     "WRONG_SHARD",     "OVERLOADED",         "DISK_FULL",           "DEADLINE_EXCEEDED",
     "LEADERSHIP_LOST", "SESSION_UNKNOWN",    "SHUTTING_DOWN",       "PERMISSION_DENIED",
     "REPLICA_FAILED",  "NOT_READY",          "NOT_A_NUMBER",        "NUMBER_OVERFLOW",
     "VALUE_TOO_LARGE", "SEQUENCE_FORGOTTEN", "SESSION_WINDOW_FULL", "INTERNAL",
-    "UNSUPPORTED",     "SESSION_OF_PARENT",
+    "UNSUPPORTED",     "SESSION_OF_PARENT",  "UNAUTHENTICATED",     "RATE_LIMITED",
+    "QUOTA_EXCEEDED",
 };
 
 Remedy RemedyFor(StatusCode code) {
@@ -53,6 +54,7 @@ Remedy RemedyFor(const ServerError& error) {
     case Reason::kSessionOfParent:
       return Remedy::kNewSession;
     case Reason::kOverloaded:
+    case Reason::kRateLimited:
     case Reason::kSessionWindowFull:
     case Reason::kLeadershipLost:
       return Remedy::kTryLater;
@@ -61,6 +63,8 @@ Remedy RemedyFor(const ServerError& error) {
     case Reason::kInvalidRequest:
     case Reason::kSessionUnknown:
     case Reason::kPermissionDenied:
+    case Reason::kUnauthenticated:
+    case Reason::kQuotaExceeded:
     case Reason::kNotANumber:
     case Reason::kNumberOverflow:
     case Reason::kValueTooLarge:

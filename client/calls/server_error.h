@@ -37,6 +37,9 @@ enum class Reason : int {
   kInternal = 19,
   kUnsupported = 20,
   kSessionOfParent = 21,
+  kUnauthenticated = 22,
+  kRateLimited = 23,
+  kQuotaExceeded = 24,
 };
 // As in "NO_LEADER"; "REASON_99" for one of a newer server.
 std::string ToString(Reason reason);

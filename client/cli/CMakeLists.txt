@@ -2,8 +2,12 @@
 flotilla_library(cli
   SOURCES
     command_line.cc
+    security_options.cc
     transfer_options.cc
+    certs/authority.cc
+    commands/access_commands.cc
     commands/admin_operation.cc
+    commands/cert_command.cc
     commands/cluster_command.cc
     commands/data_commands.cc
     commands/debug_wal_command.cc
@@ -37,9 +41,13 @@ flotilla_library(cli
     records/table_reader.cc
     records/text_reader.cc
   HEADERS
+    command_tree.h
     option_kinds.h
     transfer_options.h
+    certs/authority.h
+    commands/access_commands.h
     commands/admin_operation.h
+    commands/cert_command.h
     commands/cluster_command.h
     commands/data_commands.h
     commands/debug_wal_command.h
@@ -63,6 +71,7 @@ flotilla_library(cli
     io/output_file.h
     io/printer.h
     io/progress.h
+    io/secret_line.h
     io/text_decoder.h
     io/text_encoding.h
     records/byte_source.h
@@ -83,8 +92,13 @@ flotilla_library(cli
     flotilla::client
     nlohmann_json::nlohmann_json
   PRIVATE_DEPS
+    absl::time
     csv
-    flotilla::storage)
+    flotilla::storage
+    OpenSSL::Crypto)
+# These run once, and CLI11's templates take three times as long to compile with optimisation.
+set_source_files_properties(command_line.cc security_options.cc transfer_options.cc PROPERTIES
+  COMPILE_OPTIONS -O0 SKIP_PRECOMPILE_HEADERS ON)
 set_source_files_properties(command_line.cc PROPERTIES
   COMPILE_DEFINITIONS FLOTILLA_VERSION="${PROJECT_VERSION}")
 flotilla_executable(flotilla SOURCES main.cc DEPS flotilla::cli INSTALL)

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/cli/command_tree.h"
 #include "client/cli/commands/cluster_command.h"
 #include "client/cli/commands/data_commands.h"
 #include "client/cli/commands/debug_wal_command.h"
@@ -37,9 +38,7 @@ constexpr const char* kWrites = "Writing";
 constexpr const char* kTransfers = "Many at once";
 constexpr const char* kOperations = "Looking after a cluster";
 
-// Adds the commands to an application. Each command's arguments live in a shared object that its
-// callback keeps; the callback sets the exit code.
-class CommandLine {
+class CommandLine : CommandTree {
  public:
   explicit CommandLine(Context& context);
   ExitCode Run(std::vector<std::string> args);
@@ -57,29 +56,10 @@ class CommandLine {
   void AddNodes();
   void AddSteps();
   void AddShards();
-  // Adds a command that accepts --json.
-  CLI::App* AddAdminCommand(CLI::App& noun, const char* name, const char* description);
   void AddDebug();
-
-  CLI::App* Add(CLI::App& parent, const char* name, const char* description, const char* group) {
-    CLI::App* command = parent.add_subcommand(name, description);
-    command->group(group);
-    command->fallthrough();
-    return command;
-  }
-  template <typename Arguments>
-  void OnRun(CLI::App* command, ExitCode (*run)(Context&, const Arguments&),
-             std::shared_ptr<Arguments> arguments) {
-    command->final_callback(
-        [this, run, arguments = std::move(arguments)] { exit_code_ = run(context_, *arguments); });
-  }
-
-  Context& context_;
-  CLI::App app_{"The client of Flotilla, a distributed key-value store.", "flotilla"};
-  ExitCode exit_code_ = kExitOk;
 };
 
-CommandLine::CommandLine(Context& context) : context_(context) {
+CommandLine::CommandLine(Context& context) : CommandTree(context) {
   app_.footer(kExitCodes);
   app_.require_subcommand(1);
   app_.fallthrough();
@@ -98,6 +78,7 @@ CommandLine::CommandLine(Context& context) : context_(context) {
   AddShards();
   AddSteps();
   AddDebug();
+  AddSecurity(*this);
 }
 
 void CommandLine::AddGlobalOptions() {
@@ -302,13 +283,6 @@ void CommandLine::AddCluster() {
 
   OnRun(AddAdminCommand(*cluster, "plan", "What the balancer would do now, and what it cannot"),
         RunClusterPlan, std::make_shared<ClusterPlanArguments>());
-}
-
-CLI::App* CommandLine::AddAdminCommand(CLI::App& noun, const char* name, const char* description) {
-  CLI::App* command = Add(noun, name, description, "Commands");
-  command->add_flag_callback(
-      "--json", [this] { context_.options.output = OutputFormat::kJson; }, "The same as -o json");
-  return command;
 }
 
 void CommandLine::AddNodes() {

@@ -1,7 +1,9 @@
 #include <fcntl.h>
 #include <poll.h>
+#include <termios.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <iostream>
 #include <memory>
 #include <utility>
@@ -10,6 +12,7 @@
 #include "client/endpoints.h"
 #include "client/shell/grpc_cluster.h"
 #include "client/shell/grpc_connection.h"
+#include <grpc/support/log.h>
 
 namespace flotilla::client::cli {
 
@@ -25,10 +28,17 @@ StatusOr<std::unique_ptr<KvClient>> Connect(const std::string& endpoints,
 }
 
 StatusOr<ClusterStatus> DescribeCluster(const std::string& endpoints,
+                                        const Credentials& credentials,
                                         std::chrono::milliseconds timeout) {
   auto parsed = ParseEndpoints(endpoints);
   if (!parsed.ok()) return parsed.status();
-  return AskAllNodes(*parsed, timeout);
+  auto login = Login::Of(credentials);
+  if (!login.ok()) return login.status();
+  ClusterStatus cluster = AskAllNodes(*parsed, *login, timeout);
+  for (const NodeStatus& node : cluster.nodes) {
+    if (node.status.code() == StatusCode::kUnauthenticated) return node.status;
+  }
+  return cluster;
 }
 
 StatusOr<std::unique_ptr<Admin>> ConnectAdmin(const std::string& endpoints,
@@ -39,6 +49,19 @@ StatusOr<std::unique_ptr<Admin>> ConnectAdmin(const std::string& endpoints,
 bool AwaitInput(std::chrono::milliseconds time) {
   pollfd input{.fd = STDIN_FILENO, .events = POLLIN};
   return poll(&input, 1, static_cast<int>(time.count())) != 0;
+}
+
+std::string AskSecret(const std::string& prompt) {
+  termios usual{};
+  tcgetattr(STDIN_FILENO, &usual);
+  termios hidden = usual;
+  hidden.c_lflag = (hidden.c_lflag & ~ECHO) | ECHONL;
+  tcsetattr(STDIN_FILENO, TCSANOW, &hidden);
+  std::cerr << prompt << std::flush;
+  std::string secret;
+  std::getline(std::cin, secret);
+  tcsetattr(STDIN_FILENO, TCSANOW, &usual);
+  return secret;
 }
 
 // The first socket would take the number of a closed standard descriptor. This opens a placeholder
@@ -62,9 +85,17 @@ int Main(int argc, char** argv) {
                           .out_is_terminal = isatty(STDOUT_FILENO) == 1,
                           .err_is_terminal = isatty(STDERR_FILENO) == 1,
                           .connect = Connect,
-                          .describe_cluster = DescribeCluster,
+
                           .connect_admin = ConnectAdmin,
-                          .await_input = AwaitInput};
+                          .await_input = AwaitInput,
+                          .credentials = Credentials::FromEnvironment()};
+  environment.describe_cluster = [&](const std::string& endpoints,
+                                     std::chrono::milliseconds timeout) {
+    return DescribeCluster(endpoints, environment.credentials, timeout);
+  };
+  if (isatty(STDIN_FILENO) == 1) environment.ask_secret = AskSecret;
+  // gRPC would print every failed handshake, which the error says once.
+  if (::secure_getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function([](gpr_log_func_args*) {});
   return RunCommandLine({argv + 1, argv + argc}, environment);
 }
 

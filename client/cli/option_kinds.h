@@ -76,6 +76,18 @@ CLI::Option* AddNumber(CLI::App& app, const std::string& name, Number& number,
       app, name, [&number](Number value) { number = value; }, description, range);
 }
 
+inline CLI::Option* AddSize(CLI::App& command, const std::string& name,
+                            std::optional<uint64_t>& bytes, const std::string& description) {
+  return command.add_option(name, bytes, description)
+      ->transform(CLI::AsSizeValue(/*kb_is_1000=*/true).description(""))
+      ->transform(CLI::Validator(
+          [](const std::string& text) {
+            return text.find('-') == std::string::npos ? "" : text + " is negative";
+          },
+          ""))
+      ->type_name("SIZE");
+}
+
 inline void AddNode(CLI::App& command, const char* name, uint64_t& node, const char* description) {
   AddNumber(command, name, node, description, {.min = 1})->required();
 }

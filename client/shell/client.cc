@@ -81,11 +81,12 @@ client::CoreOptions CoreOptionsOf(const ClientOptions& options,
 
 class Client::Impl {
  public:
-  Impl(const ClientOptions& options, std::vector<std::string> endpoints)
+  Impl(const ClientOptions& options, std::vector<std::string> endpoints, client::Login login)
       : options_(options),
+        login_(std::move(login)),
         endpoints_(std::move(endpoints)),
         loop_(clock_, [this] { (void)Turn(); }),
-        channel_(loop_, clock_),
+        channel_(loop_, clock_, login_),
         core_(std::make_unique<client::ClientCore>(
             CoreOptionsOf(options, endpoints_), clock_, loop_,
             // Only for jitter; different clients must not keep in step.
@@ -129,6 +130,7 @@ class Client::Impl {
   }
 
   const std::vector<std::string>& endpoints() const { return endpoints_; }
+  const client::Login& login() const { return login_; }
 
  private:
   Status TakeIn(size_t bytes) {
@@ -173,6 +175,7 @@ class Client::Impl {
   }
 
   const ClientOptions options_;
+  const client::Login login_;
   const std::vector<std::string> endpoints_;
   PosixClock clock_;
   client::GrpcEventLoop loop_;
@@ -190,7 +193,9 @@ StatusOr<std::unique_ptr<Client>> Client::Connect(std::string_view endpoints,
   if (Status refused = CheckOptions(options); !refused.ok()) return refused;
   auto parsed = client::ParseEndpoints(endpoints);
   if (!parsed.ok()) return parsed.status();
-  auto impl = std::make_unique<Impl>(options, *std::move(parsed));
+  auto login = client::Login::Of(options.credentials);
+  if (!login.ok()) return login.status();
+  auto impl = std::make_unique<Impl>(options, *std::move(parsed), *std::move(login));
   return std::unique_ptr<Client>(new Client(std::move(impl)));
 }
 
@@ -198,7 +203,7 @@ Client::Client(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Client::~Client() = default;
 
 ClusterStatus Client::DescribeCluster(std::chrono::milliseconds timeout) {
-  return client::AskAllNodes(impl_->endpoints(), timeout);
+  return client::AskAllNodes(impl_->endpoints(), impl_->login(), timeout);
 }
 
 Future<StatusOr<GetResult>> Client::DoGet(std::string key, ReadOptions options) {

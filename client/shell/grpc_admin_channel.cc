@@ -12,7 +12,6 @@
 #include "client/shell/grpc_connection.h"
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
-#include "google/rpc/status.pb.h"
 #include <grpcpp/client_context.h>
 
 namespace flotilla::client {
@@ -22,18 +21,6 @@ namespace {
 // A change waits for a majority, and a split also waits for that majority to flush its data.
 constexpr std::chrono::seconds kChangeTimeout{90};
 constexpr std::chrono::seconds kNamePatience{10};
-
-// Returns the error details that the server attached; nullopt if it sent none, as when the
-// connection failed.
-std::optional<v1::Error> DetailsOf(const grpc::Status& status) {
-  google::rpc::Status details;
-  if (!details.ParseFromString(status.error_details())) return std::nullopt;
-  for (const auto& detail : details.details()) {
-    v1::Error error;
-    if (detail.UnpackTo(&error)) return error;
-  }
-  return std::nullopt;
-}
 
 AdminReply ReplyOf(const grpc::Status& status, const DialTarget& target) {
   AdminReply reply;
@@ -65,10 +52,13 @@ v1::NodeDuty Encode(NodeDuty duty) {
 
 class GrpcAdminChannel final : public AdminChannel {
  public:
-  GrpcAdminChannel(std::vector<std::string> endpoints, std::chrono::milliseconds attempt_timeout)
-      : endpoints_(std::move(endpoints)), attempt_timeout_(attempt_timeout) {}
+  GrpcAdminChannel(std::vector<std::string> endpoints, Login login,
+                   std::chrono::milliseconds attempt_timeout)
+      : endpoints_(std::move(endpoints)),
+        login_(std::move(login)),
+        attempt_timeout_(attempt_timeout) {}
 
-  ClusterStatus Describe() override { return AskAllNodes(endpoints_, attempt_timeout_); }
+  ClusterStatus Describe() override { return AskAllNodes(endpoints_, login_, attempt_timeout_); }
 
   AdminReply TransferLeadership(const std::string& endpoint, uint64_t shard,
                                 uint64_t node) override {
@@ -76,7 +66,7 @@ class GrpcAdminChannel final : public AdminChannel {
     request.set_shard_id(shard);
     request.set_target_node_id(node);
     v1::TransferLeadershipResponse response;
-    Call call(endpoint);
+    Call call(endpoint, login_);
     return call.Reply(call.stub->TransferLeadership(&call.context, request, &response));
   }
 
@@ -86,7 +76,7 @@ class GrpcAdminChannel final : public AdminChannel {
     request.set_duty(Encode(order.duty));
     request.set_force(order.force);
     v1::SetNodeDutyResponse response;
-    Call call(endpoint);
+    Call call(endpoint, login_);
     return call.Reply(call.stub->SetNodeDuty(&call.context, request, &response));
   }
 
@@ -115,7 +105,7 @@ class GrpcAdminChannel final : public AdminChannel {
 
   AdminReply ListOperations(const std::string& endpoint) override {
     v1::ListOperationsResponse response;
-    Call call(endpoint);
+    Call call(endpoint, login_);
     AdminReply reply = call.Reply(call.stub->ListOperations(&call.context, {}, &response));
     reply.operations = DecodeOperations(response);
     return reply;
@@ -125,7 +115,7 @@ class GrpcAdminChannel final : public AdminChannel {
     v1::CancelOperationRequest request;
     request.set_operation_id(operation);
     v1::CancelOperationResponse response;
-    Call call(endpoint);
+    Call call(endpoint, login_);
     return call.Reply(call.stub->CancelOperation(&call.context, request, &response));
   }
 
@@ -138,7 +128,7 @@ class GrpcAdminChannel final : public AdminChannel {
       one->set_duty(Encode(change.duty));
     }
     v1::PlanChangesResponse response;
-    Call call(endpoint);
+    Call call(endpoint, login_);
     AdminReply reply = call.Reply(call.stub->PlanChanges(&call.context, request, &response));
     reply.plan = DecodePlan(response);
     return reply;
@@ -150,16 +140,17 @@ class GrpcAdminChannel final : public AdminChannel {
  private:
   AdminReply Begin(const std::string& endpoint, const v1::BeginOperationRequest& request) {
     v1::BeginOperationResponse response;
-    Call call(endpoint);
+    Call call(endpoint, login_);
     AdminReply reply = call.Reply(call.stub->BeginOperation(&call.context, request, &response));
     reply.operation_id = response.operation_id();
     return reply;
   }
 
   struct Call {
-    explicit Call(const std::string& endpoint)
+    Call(const std::string& endpoint, const Login& login)
         : target(AwaitTargets({endpoint}, kNamePatience, kNamePatience).front()),
-          stub(v1::ClusterService::NewStub(Dial(target))) {
+          stub(v1::ClusterService::NewStub(Dial(target, login))) {
+      login.Sign(context);
       context.set_deadline(
           gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                        gpr_time_from_seconds(kChangeTimeout.count(), GPR_TIMESPAN)));
@@ -172,15 +163,17 @@ class GrpcAdminChannel final : public AdminChannel {
   };
 
   const std::vector<std::string> endpoints_;
+  const Login login_;
   const std::chrono::milliseconds attempt_timeout_;
   PosixClock clock_;
 };
 
 }  // namespace
 
-std::unique_ptr<AdminChannel> NewGrpcAdminChannel(std::vector<std::string> endpoints,
+std::unique_ptr<AdminChannel> NewGrpcAdminChannel(std::vector<std::string> endpoints, Login login,
                                                   std::chrono::milliseconds attempt_timeout) {
-  return std::make_unique<GrpcAdminChannel>(std::move(endpoints), attempt_timeout);
+  return std::make_unique<GrpcAdminChannel>(std::move(endpoints), std::move(login),
+                                            attempt_timeout);
 }
 
 }  // namespace flotilla::client
@@ -195,7 +188,10 @@ StatusOr<std::unique_ptr<Admin>> Admin::Connect(std::string_view endpoints, Admi
     return Status(StatusCode::kInvalidArgument, "AdminOptions: timeouts must be positive",
                   reason::kInvalidRequest);
   }
-  auto channel = client::NewGrpcAdminChannel(*std::move(parsed), options.attempt_timeout);
+  auto login = client::Login::Of(options.credentials);
+  if (!login.ok()) return login.status();
+  auto channel =
+      client::NewGrpcAdminChannel(*std::move(parsed), *std::move(login), options.attempt_timeout);
   return std::unique_ptr<Admin>(
       std::make_unique<client::ClusterAdmin>(std::move(options), std::move(channel)));
 }

@@ -8,11 +8,12 @@
 #include <vector>
 
 #include "client/admin/admin_channel.h"
+#include "client/shell/login.h"
 
 namespace flotilla::client {
 
 // The channel is thread-safe. `attempt_timeout` limits a round of status requests to all nodes.
-std::unique_ptr<AdminChannel> NewGrpcAdminChannel(std::vector<std::string> endpoints,
+std::unique_ptr<AdminChannel> NewGrpcAdminChannel(std::vector<std::string> endpoints, Login login,
                                                   std::chrono::milliseconds attempt_timeout);
 
 }  // namespace flotilla::client

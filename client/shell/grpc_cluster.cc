@@ -28,13 +28,15 @@ struct Question {
 };
 
 std::vector<std::unique_ptr<Question>> AskAtOnce(const std::vector<std::string>& endpoints,
+                                                 const Login& login,
                                                  std::chrono::milliseconds timeout) {
   grpc::CompletionQueue queue;
   std::vector<std::unique_ptr<Question>> questions;
   for (DialTarget& target : AwaitTargets(endpoints, timeout, kFirstNamePatience * timeout)) {
     auto question = std::make_unique<Question>();
     question->target = std::move(target);
-    question->stub = v1::ClusterService::NewStub(Dial(question->target));
+    question->stub = v1::ClusterService::NewStub(Dial(question->target, login));
+    login.Sign(question->context);
     question->context.set_deadline(gpr_time_add(
         gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(timeout.count(), GPR_TIMESPAN)));
     auto call = question->stub->AsyncGetClusterStatus(&question->context, {}, &queue);
@@ -57,7 +59,7 @@ bool Before(const NodeStatus& a, const NodeStatus& b) {
 
 }  // namespace
 
-ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints,
+ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints, const Login& login,
                           std::chrono::milliseconds timeout) {
   ClusterStatus cluster;
   std::set<std::string> asked(endpoints.begin(), endpoints.end());
@@ -65,7 +67,7 @@ ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints,
   std::vector<std::pair<uint64_t, std::string>> named;
   std::vector<std::string> round(asked.begin(), asked.end());
   while (!round.empty()) {
-    for (const auto& question : AskAtOnce(round, timeout)) {
+    for (const auto& question : AskAtOnce(round, login, timeout)) {
       NodeStatus node;
       if (question->status.ok()) {
         node = DecodeNodeStatus(question->response);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "client/shell/login.h"
 #include "flotilla/cluster_status.h"
 
 namespace flotilla::client {
@@ -13,7 +14,7 @@ namespace flotilla::client {
 // Queries `endpoints`, then the further nodes that they name, each round in parallel. A round
 // blocks to resolve new host names (AwaitTargets) and then for at most `timeout`. A node that does
 // not answer appears in the result with its error.
-ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints,
+ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints, const Login& login,
                           std::chrono::milliseconds timeout);
 
 }  // namespace flotilla::client

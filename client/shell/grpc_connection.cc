@@ -7,6 +7,9 @@
 
 #include "base/posix_clock.h"
 #include "base/posix_name_resolver.h"
+#include "client/calls/server_error.h"
+#include "flotilla/v1/error.pb.h"
+#include "google/rpc/status.pb.h"
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/support/channel_arguments.h>
@@ -28,7 +31,7 @@ constexpr Duration kNameIntervalMost = std::chrono::milliseconds(10);
 
 }  // namespace
 
-std::shared_ptr<grpc::Channel> Dial(const DialTarget& target) {
+std::shared_ptr<grpc::Channel> Dial(const DialTarget& target, const Login& login) {
   if (!target.is_known()) return grpc::CreateChannel(target.endpoint, nullptr);
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
@@ -48,7 +51,7 @@ std::shared_ptr<grpc::Channel> Dial(const DialTarget& target) {
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
-  return grpc::CreateCustomChannel(target.uri, grpc::InsecureChannelCredentials(), arguments);
+  return grpc::CreateCustomChannel(target.uri, login.ForChannel(), arguments);
 }
 
 std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, Duration patience,
@@ -78,10 +81,24 @@ namespace {
 std::string Essence(const std::string& message) {
   constexpr std::string_view kInnermost = "Failed to connect to remote host: ";
   const size_t at = message.rfind(kInnermost);
-  return at == std::string::npos ? message : message.substr(at + kInnermost.size());
+  if (at != std::string::npos) return message.substr(at + kInnermost.size());
+  const bool was_dropped =
+      message.starts_with("failed to connect") &&
+      (message.ends_with("Socket closed") || message.ends_with("reset by peer"));
+  return was_dropped ? message + "; the node may require TLS or a client certificate" : message;
 }
 
 }  // namespace
+
+std::optional<v1::Error> DetailsOf(const grpc::Status& status) {
+  google::rpc::Status details;
+  if (!details.ParseFromString(status.error_details())) return std::nullopt;
+  for (const auto& detail : details.details()) {
+    v1::Error error;
+    if (detail.UnpackTo(&error)) return error;
+  }
+  return std::nullopt;
+}
 
 Status StatusOfCall(const grpc::Status& status, const DialTarget& target) {
   if (!target.is_known()) {
@@ -92,6 +109,10 @@ Status StatusOfCall(const grpc::Status& status, const DialTarget& target) {
       status.ok() ? StatusCode::kUnavailable : static_cast<StatusCode>(status.error_code());
   const std::string message =
       status.ok() ? "the node closed the connection" : Essence(status.error_message());
+  if (const std::optional<v1::Error> error = DetailsOf(status)) {
+    return Status(code, target.endpoint + ": " + message,
+                  ToString(static_cast<Reason>(error->reason())));
+  }
   const bool away = code == StatusCode::kUnavailable || code == StatusCode::kCancelled;
   return Status(code, target.endpoint + ": " + message,
                 away ? reason::kUnreachable : std::string_view());

@@ -3,26 +3,36 @@
 #define FLOTILLA_CLIENT_SHELL_GRPC_CONNECTION_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/name_resolver.h"
+#include "client/shell/login.h"
 #include "flotilla/status.h"
 #include <grpcpp/channel.h>
 #include <grpcpp/support/status.h>
+
+namespace flotilla::v1 {
+class Error;
+}  // namespace flotilla::v1
 
 namespace flotilla::client {
 
 // A channel with a TCP connection of its own, which begins to connect with its first call. Fresh
 // for every try: waiting between tries is the core's decision, and gRPC's own back-off would add to
 // it. All calls fail at once when the target is not known.
-std::shared_ptr<grpc::Channel> Dial(const DialTarget& target);
+std::shared_ptr<grpc::Channel> Dial(const DialTarget& target, const Login& login);
 
 // Resolves all endpoints. Blocks for at most `patience`, or `first_patience` while no address at
 // all is known.
 std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, Duration patience,
                                      Duration first_patience);
+
+// Returns the error details that the server attached; nullopt if it sent none, as when the
+// connection failed.
+std::optional<v1::Error> DetailsOf(const grpc::Status& status);
 
 // Converts the status of a gRPC call that failed as a whole.
 Status StatusOfCall(const grpc::Status& status, const DialTarget& target);

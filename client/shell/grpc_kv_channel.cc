@@ -49,9 +49,11 @@ class StreamEvent final : public CompletionEvent {
 // completions, which arrive even after cancellation.
 class Stream : public std::enable_shared_from_this<Stream> {
  public:
-  Stream(GrpcEventLoop& loop, const Clock& clock, std::string endpoint, KvConnectionEvents& events)
+  Stream(GrpcEventLoop& loop, const Clock& clock, const Login& login, std::string endpoint,
+         KvConnectionEvents& events)
       : loop_(loop),
         clock_(clock),
+        login_(login),
         endpoint_(std::move(endpoint)),
         open_by_(clock.Now() + kConnectLimit),
         events_(&events) {}
@@ -90,13 +92,15 @@ class Stream : public std::enable_shared_from_this<Stream> {
     map_context_ = std::make_unique<grpc::ClientContext>();
     map_context_->set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                                             gpr_time_from_nanos(timeout.count(), GPR_TIMESPAN)));
+    login_.Sign(*map_context_);
     map_call_ = cluster_->AsyncGetShardMap(map_context_.get(), {}, &loop_.queue());
     map_call_->Finish(&map_, &map_status_, map_event_.Arm(shared_from_this()));
   }
 
  private:
   void Start() {
-    const std::shared_ptr<grpc::Channel> channel = Dial(target_);
+    const std::shared_ptr<grpc::Channel> channel = Dial(target_, login_);
+    login_.Sign(context_);
     kv_ = v1::KvService::NewStub(channel);
     cluster_ = v1::ClusterService::NewStub(channel);
     call_ = kv_->PrepareAsyncPipeline(&context_, &loop_.queue());
@@ -173,6 +177,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
 
   GrpcEventLoop& loop_;
   const Clock& clock_;
+  const Login& login_;
   const std::string endpoint_;
   const MonoTime open_by_;
   DialTarget target_;
@@ -226,7 +231,7 @@ class GrpcKvConnection final : public KvConnection {
 std::unique_ptr<KvConnection> GrpcKvChannel::Connect(const std::string& endpoint,
                                                      KvConnectionEvents& events) {
   return std::make_unique<GrpcKvConnection>(
-      std::make_shared<Stream>(loop_, clock_, endpoint, events));
+      std::make_shared<Stream>(loop_, clock_, login_, endpoint, events));
 }
 
 }  // namespace flotilla::client

@@ -7,13 +7,15 @@
 
 #include "client/routing/kv_channel.h"
 #include "client/shell/grpc_event_loop.h"
+#include "client/shell/login.h"
 
 namespace flotilla::client {
 
 class GrpcKvChannel final : public KvChannel {
  public:
-  // The loop and the clock outlive the channel.
-  GrpcKvChannel(GrpcEventLoop& loop, const Clock& clock) : loop_(loop), clock_(clock) {}
+  // All three outlive the channel.
+  GrpcKvChannel(GrpcEventLoop& loop, const Clock& clock, const Login& login)
+      : loop_(loop), clock_(clock), login_(login) {}
 
   std::unique_ptr<KvConnection> Connect(const std::string& endpoint,
                                         KvConnectionEvents& events) override;
@@ -21,6 +23,7 @@ class GrpcKvChannel final : public KvChannel {
  private:
   GrpcEventLoop& loop_;
   const Clock& clock_;
+  const Login& login_;
 };
 
 }  // namespace flotilla::client

@@ -149,6 +149,9 @@ NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response) {
     status.replicas.push_back(Decode(replica));
   }
   status.directory = Decode(response.directory());
+  if (response.has_certificate_seconds_left()) {
+    status.certificate_seconds_left = response.certificate_seconds_left();
+  }
   for (const v1::UnresolvedName& name : response.unresolved_names()) {
     status.unresolved_names.push_back({name.name(), name.why()});
   }

@@ -10,6 +10,7 @@ KvClient* Context::Connect() {
   if (client_ != nullptr) return client_.get();
   ClientOptions client_options;
   client_options.timeout = TimeoutOr(client_options.timeout);
+  client_options.credentials = environment_.credentials;
   auto client = environment_.connect(options.endpoints, client_options);
   if (!client.ok()) {
     (void)Report("connect", client.status());
@@ -28,6 +29,10 @@ StatusOr<ClusterStatus> Context::DescribeCluster() {
   }
   if (cluster->nodes.empty()) return Status(StatusCode::kUnavailable, "no node is known");
   return cluster->nodes.front().status;
+}
+
+AdminOptions Context::ForAnyNode() const {
+  return {.timeout = TimeoutOr(std::chrono::seconds(10)), .credentials = environment_.credentials};
 }
 
 Printer Context::MakePrinter() const {

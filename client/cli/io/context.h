@@ -40,6 +40,7 @@ class Context {
   // Requests every node's status. Fails if no node answers.
   StatusOr<ClusterStatus> DescribeCluster();
 
+  AdminOptions ForAnyNode() const;
   Printer MakePrinter() const;
   // `what` as in "put \"k\"".
   ExitCode Report(std::string_view what, const Status& status) const {

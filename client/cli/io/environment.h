@@ -43,6 +43,10 @@ struct Environment {
     return true;
   };
   std::function<std::chrono::system_clock::time_point()> wall_time = std::chrono::system_clock::now;
+  // The options change these, and every connection uses them.
+  Credentials credentials;
+  // Asks at the terminal, without an echo. Null if standard input is none.
+  std::function<std::string(const std::string& prompt)> ask_secret;
 };
 
 // `args` without the program's name. Returns the exit code (exit_code.h).

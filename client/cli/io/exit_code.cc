@@ -26,6 +26,8 @@ std::string_view NextStepFor(const Status& status) {
   }
   if (why == reason::kNoLeader) return "flotilla cluster status: a majority of the nodes must run";
   if (why == reason::kDiskFull) return "free space on the nodes' disks; writes go on by themselves";
+  if (why == reason::kRateLimited || why == reason::kQuotaExceeded)
+    return "flotilla user list shows your limits";
   if (why == reason::kNotANumber) return "flotilla get shows the value";
   // These errors explain themselves, and a retry cannot help.
   if (why == "VALUE_TOO_LARGE") return "docs/client.md lists the limits";
@@ -44,8 +46,9 @@ std::string_view NextStepFor(const Status& status) {
       return "flotilla cluster status; a longer --timeout rides out failovers";
     case StatusCode::kResourceExhausted:
       return "try again with less load";
-    case StatusCode::kPermissionDenied:
     case StatusCode::kUnauthenticated:
+      return "check --user and --certs, FLOTILLA_PASSWORD or FLOTILLA_TOKEN";
+    case StatusCode::kPermissionDenied:
       return "ask the cluster's operator for access";
     default:
       return "try again; the servers' logs say more";

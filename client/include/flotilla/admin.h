@@ -18,6 +18,7 @@
 
 #include "flotilla/cluster_plan.h"
 #include "flotilla/cluster_status.h"
+#include "flotilla/credentials.h"
 #include "flotilla/export.h"
 #include "flotilla/status.h"
 
@@ -38,6 +39,7 @@ struct AdminOptions {
   std::chrono::milliseconds attempt_timeout{2000};
   // Called by the thread that called the operation, about five times a second. May be empty.
   std::function<void(const AdminProgress&)> on_progress;
+  Credentials credentials{};
 };
 
 struct SplitOptions {

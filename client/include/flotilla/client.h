@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "flotilla/cluster_status.h"
+#include "flotilla/credentials.h"
 #include "flotilla/export.h"
 #include "flotilla/future.h"
 #include "flotilla/kv_client.h"
@@ -37,6 +38,7 @@ struct ClientOptions {
   // The limit on the keys and values of all pending calls. Beyond it, calls fail at once with
   // RESOURCE_EXHAUSTED (reason::kClientOverloaded).
   size_t max_pending_bytes = 256 << 20;
+  Credentials credentials{};
 };
 
 class FLOTILLA_EXPORT Client final : public KvClient {

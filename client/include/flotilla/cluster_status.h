@@ -126,6 +126,8 @@ struct NodeStatus {
   std::vector<ReplicaStatus> replicas;
   DirectoryStatus directory;
   std::vector<NameFailure> unresolved_names;
+  // Until the node's certificate or its authority ends. Unset without TLS.
+  std::optional<int64_t> certificate_seconds_left{};
 };
 
 // A replica as its shard's leader and its own node describe it.
@@ -177,8 +179,8 @@ struct ClusterNode {
 struct HealthProblem {
   // "no_answer", "shard_without_leader", "shard_without_quorum", "shard_short_of_voters",
   // "replica_lagging", "replica_failed", "node_down", "node_unreachable", "node_not_listed",
-  // "node_not_ready", "node_draining", "disk_full", "name_unresolved", "directory_unknown" or
-  // "slots_unknown".
+  // "node_not_ready", "node_draining", "disk_full", "name_unresolved", "directory_unknown",
+  // "slots_unknown" or "certificate_expiring".
   std::string kind;
   std::string text;              // a sentence
   std::vector<uint64_t> shards;  // the affected shards; 0: the directory

@@ -59,6 +59,8 @@ inline constexpr std::string_view kOverloaded = "OVERLOADED";
 inline constexpr std::string_view kDiskFull = "DISK_FULL";
 inline constexpr std::string_view kNotANumber = "NOT_A_NUMBER";
 inline constexpr std::string_view kSessionUnknown = "SESSION_UNKNOWN";
+inline constexpr std::string_view kRateLimited = "RATE_LIMITED";
+inline constexpr std::string_view kQuotaExceeded = "QUOTA_EXCEEDED";
 // Reasons that the client itself produces:
 inline constexpr std::string_view kUnreachable = "UNREACHABLE";             // no node answered
 inline constexpr std::string_view kClientClosed = "CLIENT_CLOSED";          // destroyed meanwhile

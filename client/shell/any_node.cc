@@ -1,0 +1,57 @@
+#include "client/shell/any_node.h"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "client/admin/cluster_admin.h"
+#include "client/endpoints.h"
+#include <grpcpp/client_context.h>
+
+namespace flotilla::client {
+
+StatusOr<AnyNode> AnyNode::Of(std::string_view endpoints, const AdminOptions& options) {
+  auto parsed = ParseEndpoints(endpoints);
+  if (!parsed.ok()) return parsed.status();
+  auto login = Login::Of(options.credentials);
+  if (!login.ok()) return login.status();
+  return AnyNode{*std::move(parsed), *std::move(login), options.timeout};
+}
+
+Status AnyNode::Call(const Try& call) const {
+  const auto patience = std::min<std::chrono::milliseconds>(timeout, std::chrono::seconds(8));
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  Status telling;
+  for (size_t turn = 0;; ++turn) {
+    const DialTarget target =
+        AwaitTargets({endpoints[turn % endpoints.size()]}, patience, patience).front();
+    grpc::ClientContext context;
+    context.set_deadline(std::chrono::system_clock::now() + patience);
+    login.Sign(context);
+    const grpc::Status answer = call(Dial(target, login), &context);
+    if (answer.ok()) return Status();
+    Status failure = TakeFailure(answer, target);
+    if (!MayPass(failure) && failure.code() != StatusCode::kUnknown) return failure;
+    // The refusal of a node says more than the absence of another.
+    if (telling.ok() || !answer.error_message().starts_with("failed to connect")) telling = failure;
+    if (std::chrono::steady_clock::now() >= deadline) return telling;
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+}
+
+Status AnyNode::Change(const Try& call) const {
+  bool may_be_applied = false;
+  Status status =
+      Call([&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
+        grpc::Status answer = call(channel, context);
+        const bool broke = channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_READY &&
+                           !answer.error_message().starts_with("failed to connect");
+        may_be_applied |= broke || answer.error_code() == grpc::StatusCode::UNKNOWN ||
+                          answer.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
+        return answer;
+      });
+  if (status.ok() || !may_be_applied) return status;
+  return Status({status.code(), status.message(), status.reason(), Outcome::kUnknown});
+}
+
+}  // namespace flotilla::client
