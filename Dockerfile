@@ -22,6 +22,7 @@ FROM debian:bookworm-slim
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
       libabsl20220623 \
+      libargon2-1 \
       libcsv3 \
       libgrpc++1.51 \
       libisal2 \
@@ -29,11 +30,13 @@ RUN apt-get update \
       libprotobuf32 \
       libtcmalloc-minimal4 \
       libyaml-cpp0.7 \
+      openssl \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/log/apt /var/log/dpkg.log \
     && useradd --system --uid 6170 --home-dir /var/lib/flotilla --no-create-home flotilla
 COPY --from=build /image/bin/ /usr/local/bin/
 # A new volume takes its owner from the folder that it covers.
 COPY --from=build --chown=flotilla:flotilla /image/data /var/lib/flotilla
+COPY --from=build --chown=flotilla:flotilla /image/data /etc/flotilla/certs
 
 USER flotilla
 EXPOSE 6170 6171 6172 6173

@@ -3,16 +3,21 @@
 #
 #   docker-compose up -d --build
 #   docker-compose exec node1 flotilla put greeting hello
-#   redis-cli -p 6173 get greeting
 #   docker-compose --profile five up -d
 #   docker-compose exec node1 flotilla cluster health --watch
 #
 # The first start, every later start and a rejoin are the same command. Published ports are bound to
-# loopback: there is no encryption and no access control yet.
+# loopback. Every port requires TLS and a certificate, which the host gets like this:
+#
+#   docker-compose exec -T node1 tar -C /etc/flotilla --exclude 'node-*' -c certs | tar -x
+#   redis-cli -p 6173 --tls --cacert certs/ca.crt \
+#     --cert certs/client-root.crt --key certs/client-root.key get greeting
+#
+# TLS=peers INSECURE=true docker-compose up -d lets clients use plain text as well.
 
 x-node: &node
   image: flotilla:${FLOTILLA_TAG:-latest}
-  # node1 builds it for all. Compose v2 fails if several services build one image at once.
+  # "certs" builds it for all. Compose v2 fails if several services build one image at once.
   pull_policy: never
   environment:
     FLOTILLA_DATA_DIR: /var/lib/flotilla
@@ -22,8 +27,16 @@ x-node: &node
     FLOTILLA_LISTEN_PEER: 0.0.0.0:6171
     FLOTILLA_LISTEN_HTTP: 0.0.0.0:6172
     FLOTILLA_LISTEN_REDIS: 0.0.0.0:6173
-    # Listening beyond loopback without TLS must be asked for.
-    FLOTILLA_INSECURE: "true"
+    FLOTILLA_TLS_DIR: /etc/flotilla/certs
+    FLOTILLA_TLS_MODE: ${TLS:-require}
+    FLOTILLA_TLS_REQUIRE_CLIENT_CERT: "true"
+    FLOTILLA_INSECURE: ${INSECURE:-false}
+    # These two are for the tool inside a container.
+    FLOTILLA_CERTS: /etc/flotilla/certs
+    FLOTILLA_USER: root
+  depends_on:
+    certs:
+      condition: service_completed_successfully
   healthcheck:
     # Of this node alone: "flotilla cluster status" fails when any other is down.
     test:
@@ -31,9 +44,9 @@ x-node: &node
       - bash
       - -c
       - >-
-        exec 3<>/dev/tcp/127.0.0.1/6172 &&
-        printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3 &&
-        read -r _ code _ <&3 && [ "$$code" = 200 ]
+        cd "$$FLOTILLA_CERTS" && printf 'GET /readyz HTTP/1.0\r\n\r\n' |
+        openssl s_client -quiet -connect 127.0.0.1:6172 -CAfile ca.crt
+        -cert client-root.crt -key client-root.key 2>&1 | grep -q '^HTTP/1.1 200'
     interval: 2s
     timeout: 5s
     retries: 15
@@ -46,12 +59,30 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
 
 services:
-  node1:
-    <<: *node
+  # Renews all certificates with every "up". It alone sees the authority's key.
+  certs:
+    image: flotilla:${FLOTILLA_TAG:-latest}
+    pull_policy: never
     build:
       context: .
       args:
         PREBUILT: ${PREBUILT:-.}
+    entrypoint:
+      - bash
+      - -ec
+      - |
+        cert() { flotilla cert "$$@" --certs /etc/flotilla/certs --ca-key ~/ca.key; }
+        [ -e ~/ca.key ] || cert ca
+        for n in 1 2 3 4 5; do cert node $$n node$$n; done
+        cert client root
+    network_mode: none
+    read_only: true
+    cap_drop: [ALL]
+    volumes:
+      - authority:/var/lib/flotilla
+      - certs:/etc/flotilla/certs
+  node1:
+    <<: *node
     hostname: node1
     command:
       - --node-id=1
@@ -65,6 +96,7 @@ services:
       - 127.0.0.1:${NODE1_REDIS_PORT:-6173}:6173
     volumes:
       - node1:/var/lib/flotilla
+      - certs:/etc/flotilla/certs:ro
   node2:
     <<: *node
     hostname: node2
@@ -80,6 +112,7 @@ services:
       - 127.0.0.1:${NODE2_REDIS_PORT:-6273}:6173
     volumes:
       - node2:/var/lib/flotilla
+      - certs:/etc/flotilla/certs:ro
   node3:
     <<: *node
     hostname: node3
@@ -95,6 +128,7 @@ services:
       - 127.0.0.1:${NODE3_REDIS_PORT:-6373}:6173
     volumes:
       - node3:/var/lib/flotilla
+      - certs:/etc/flotilla/certs:ro
   node4:
     <<: *node
     profiles: [five]
@@ -111,6 +145,7 @@ services:
       - 127.0.0.1:${NODE4_REDIS_PORT:-6473}:6173
     volumes:
       - node4:/var/lib/flotilla
+      - certs:/etc/flotilla/certs:ro
   node5:
     <<: *node
     profiles: [five]
@@ -127,8 +162,11 @@ services:
       - 127.0.0.1:${NODE5_REDIS_PORT:-6573}:6173
     volumes:
       - node5:/var/lib/flotilla
+      - certs:/etc/flotilla/certs:ro
 
 volumes:
+  authority:
+  certs:
   node1:
   node2:
   node3:

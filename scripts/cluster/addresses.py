@@ -3,6 +3,7 @@
 import contextlib
 import random
 import socket
+import ssl
 import urllib.error
 import urllib.request
 
@@ -39,10 +40,15 @@ def is_free(host, port):
         return True
 
 
-def http_get(endpoint, path, seconds=2):
-    """The body of a successful answer; empty while there is none."""
+def http_get(endpoint, path, seconds=2, authority=None):
+    """The body of a successful answer; empty while there is none. An `authority` means HTTPS."""
+    opener, scheme = _DIRECT, "http"
+    if authority:
+        secure = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=authority))
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), secure)
+        scheme = "https"
     try:
-        with _DIRECT.open(f"http://{endpoint}{path}", timeout=seconds) as response:
+        with opener.open(f"{scheme}://{endpoint}{path}", timeout=seconds) as response:
             return response.read().decode()
     except (urllib.error.URLError, OSError):
         return ""

@@ -46,7 +46,8 @@ class ComposeCluster:
         self._compose, self._project, self._programs = compose, project, programs
         ports = addresses.free_ports(HOST, len(PUBLISHED))
         published = dict(zip(PUBLISHED, map(str, ports)))
-        self._environment = {**os.environ, **published}
+        # The callers on this machine use plain text, and those beside the nodes TLS.
+        self._environment = {**os.environ, **published, "TLS": "peers", "INSECURE": "true"}
         # As this machine reaches them, in the order of PORTS.
         self.published = {node_id: tuple(f"{HOST}:{published[f'NODE{node_id}_{what}_PORT']}"
                                          for what in PORTS) for node_id in NODES}
@@ -62,6 +63,8 @@ class ComposeCluster:
                                     f"label={PROJECT_LABEL}={self._project}").split()
             self._bystander = docker(
                 "run", "--detach", "--label", f"{PROJECT_LABEL}={self._project}",
+                "--volume", f"{self._project}_certs:/certs:ro",
+                "--env", "FLOTILLA_CERTS=/certs", "--env", "FLOTILLA_USER=root",
                 "--network", self._network, "--entrypoint", "sleep", self._image(), "infinity")
             for program in self._programs:
                 docker("cp", str(PROGRAMS / program), f"{self._bystander}:/usr/local/bin/")

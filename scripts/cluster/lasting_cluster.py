@@ -3,6 +3,8 @@
 Its data and logs are in ${XDG_STATE_HOME:-~/.local/state}/flotilla/cluster, or in the folder that
 FLOTILLA_CLUSTER_DIR names. They stay, too: the next `up` goes on with them, unless `down --delete`
 removed them.
+
+The nodes use TLS among themselves, and offer it to clients. TLS=require makes clients use it.
 """
 
 import argparse
@@ -14,6 +16,7 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 
 from cluster import addresses, processes
 from cluster.local_cluster import PROGRAMS, LocalCluster, Node, plan, with_redis_ports
@@ -23,6 +26,7 @@ HOST = "127.0.0.1"
 PORTS = {1: (6170, 6171, 6172), 2: (6270, 6271, 6272), 3: (6370, 6371, 6372)}
 REDIS_PORTS = {1: 6173, 2: 6273, 3: 6373}
 STOP_SECONDS_MAX = 30
+CERTS = "cluster-certs"
 
 
 def state_folder():
@@ -55,6 +59,8 @@ class Record:
         """Removes the nodes' data and the record; nothing else, wherever the folder is."""
         for node in self.nodes:
             shutil.rmtree(node.folder, ignore_errors=True)
+        if self.nodes:
+            shutil.rmtree(self._path.with_name(CERTS), ignore_errors=True)
         self._path.unlink(missing_ok=True)
 
     def save(self, nodes, pids):
@@ -86,6 +92,13 @@ def offering_redis(nodes: list[Node]) -> list[Node]:
     return with_redis_ports(nodes)
 
 
+def renew_certificates(certs: pathlib.Path, nodes: list[Node]) -> None:
+    commands = [] if (certs / "ca.crt").exists() else [["ca"]]
+    commands += [["client", "root"], *(["node", str(node.node_id), node.host] for node in nodes)]
+    for words in commands:
+        subprocess.check_output([PROGRAMS / "flotilla", "cert", *words, "--certs", certs])
+
+
 def up(folder):
     folder.mkdir(parents=True, exist_ok=True)
     record = Record(folder)
@@ -96,11 +109,13 @@ def up(folder):
     if record.running():
         stop(record)
     nodes = offering_redis(record.nodes or plan_with_known_ports(folder))
-    cluster = LocalCluster(nodes)
+    renew_certificates(folder / CERTS, nodes)
+    cluster = LocalCluster(nodes, [f"--tls.dir={folder / CERTS}",
+                                   f"--tls.mode={os.environ.get('TLS', 'peers')}"])
     try:
         cluster.start_all(outlive=True)
         record.save(nodes, cluster.pids)
-        cluster.wait_ready()
+        cluster.wait_ready(folder / CERTS / "ca.crt")
     except BaseException:
         cluster.kill_all()
         raise
@@ -113,6 +128,11 @@ def print_what_to_try(nodes):
     if nodes[0].client != f"{HOST}:{PORTS[1][0]}":
         program += f" --endpoints {nodes[0].client}"
     host = "" if nodes[0].host == HOST else f" -h {nodes[0].host}"
+    certs = nodes[0].folder.with_name(CERTS)
+    secured, curl = f"{program} --certs {certs} --user root", "curl http"
+    if not addresses.http_get(nodes[0].http, "/livez"):
+        program, curl = secured, f"curl --cacert {certs}/ca.crt https"
+        host += f" --tls --cacert {certs}/ca.crt"
     # A cluster that an older version started may still be running.
     redis = (f"\n  redis-cli{host} -p {nodes[0].redis_port} set lease mine ex 10"
              if nodes[0].redis_port else "")
@@ -123,7 +143,8 @@ Try:
   {program} incr visits
   {program} scan
   {program} cluster status{redis}
-  curl http://{nodes[0].http}/metrics
+  {secured} auth status
+  {curl}://{nodes[0].http}/metrics
   make down""")
 
 

@@ -69,8 +69,8 @@ class Node:
                 f"--initial-nodes={founders or len(peers)}", f"--listen-client={self.client}",
                 f"--listen-peer={self.peer}", f"--listen-http={self.http}", *redis, *advertised]
 
-    def is_ready(self):
-        return bool(addresses.http_get(self.http, "/readyz"))
+    def is_ready(self, authority=None):
+        return bool(addresses.http_get(self.http, "/readyz", authority=authority))
 
 
 def plan(folder, count=3):
@@ -146,11 +146,11 @@ class LocalCluster:
             lambda: self.client.phases().get(node.node_id) == "serving",
             READY_SECONDS_MAX, f"node {node.node_id} joins")
 
-    def wait_ready(self):
+    def wait_ready(self, authority=None):
         """Until every node says that it is ready; RuntimeError as soon as one has ended instead."""
         def all_ready():
             self._require_running()
-            return all(node.is_ready() for node in self.nodes.values())
+            return all(node.is_ready(authority) for node in self.nodes.values())
 
         processes.wait_until(all_ready, READY_SECONDS_MAX, "all nodes get ready")
 
