@@ -3,7 +3,8 @@
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-asan test-tsan lint format sim mutants up down \
            compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
-           bench bench-full bench-redis bench-shards package sbom check-dependencies fuzz clean
+           bench bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
+           security-test clean
 .PHONY: help $(targets)
 
 help:
@@ -29,6 +30,7 @@ help:
 	@echo 'make chaos-controls  stores broken on purpose: each must be found out'
 	@echo 'make check-history judge any history (FILE=history.jsonl)'
 	@echo 'make compose-test  the docker-compose cluster under faults'
+	@echo 'make security-test TLS, users and limits: try every door, and measure what they cost'
 	@echo 'make recovery      leaders killed, cut off and connected again: how long clients wait'
 	@echo 'make bench-smoke   a short benchmark beside etcd'
 	@echo 'make bench         the headline figures beside etcd (ROUNDS=3)'

@@ -39,6 +39,8 @@ class Modules:
     """The generated modules by short names: api.kv.GetRequest, api.kv_service.KvServiceStub."""
 
     _PATHS = {
+        "auth": "flotilla.v1.auth_pb2",
+        "auth_service": "flotilla.v1.auth_pb2_grpc",
         "kv": "flotilla.v1.kv_pb2",
         "kv_service": "flotilla.v1.kv_service_pb2_grpc",
         "cluster": "flotilla.v1.cluster_pb2",

@@ -202,11 +202,12 @@ class Suite:
                    "tests/integration/resp.py", "tests/integration/test_redis.py",
                    "tests/integration/test_redis_clients.py",
                    "tests/integration/test_redis_replies.py",
+                   "scripts/drills",
                    "scripts/supply", "tests/supply", "tests/integration/test_hardening.py",
                    "tests/mutants/expiry.py", "tests/mutants/in_place.py",
                    "tests/tidy/crowds.py", "tests/tidy/prose.py", "tests/tidy/rooms.py"],
                   ["mypy", "bench", "chaos", "packaging/manual.py", "scripts/python_api.py",
-                   "scripts/supply"])
+                   "scripts/drills", "scripts/supply"])
         return sum((counts_of(run(check), " ".join(check)) for check in checks), Counts())
 
     def chaos(self):
@@ -217,6 +218,15 @@ class Suite:
         exit_code = run(["scripts/chaos"], env=environment)
         return Counts(skipped=1) if exit_code == NOT_HERE else counts_of(exit_code, "make chaos")
 
+    def drills(self) -> Counts:
+        """The figures are left out, because they need a quiet machine."""
+        environment = dict(os.environ, MEASURE="0", FLOTILLA_BUILD_DIR=str(self.build_folder))
+        total = Counts()
+        for name in ("security-test",):
+            exit_code = run([f"scripts/{name}"], env=environment)
+            total += Counts(skipped=1) if exit_code == NOT_HERE else counts_of(exit_code, name)
+        return total
+
     def outside(self):
         """A project outside of this one builds against the installed package."""
         return counts_of(run(["scripts/consumer-test", str(self.build_folder)]), "consumer-test")
@@ -226,7 +236,7 @@ SUITES = {
     "test": dict(
         preset="release",
         parts=["build", "style", "unit", "grpc", "thread_safety", "simulation", "integration",
-               "python", "python_style", "chaos", "outside"],
+               "python", "python_style", "chaos", "drills", "outside"],
         environment={"FLOTILLA_SIM_SEEDS": "1000"},
     ),
     "test-asan": dict(
