@@ -14,6 +14,7 @@ flotilla_library(kv
     read_codec.cc
     redis_calls.cc
     replica_rows.cc
+    restoring.cc
     result.cc
     rows.cc
     sessions.cc
@@ -26,6 +27,7 @@ flotilla_library(kv
     redis/key_commands.cc
     redis/reply.cc
     redis/string_commands.cc
+    restore/page.cc
   HEADERS
     applied_state.h
     arc_codec.h
@@ -43,6 +45,7 @@ flotilla_library(kv
     pending_rows.h
     read.h
     redis_calls.h
+    restoring.h
     result.h
     rows.h
     sessions.h
@@ -53,6 +56,7 @@ flotilla_library(kv
     redis/lifetimes.h
     redis/reply.h
     redis/store.h
+    restore/page.h
   DEPS
     absl::flat_hash_map
     absl::flat_hash_set

@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "kv/expiry.h"
 #include "kv/limits.h"
+#include "kv/restore/page.h"
 #include "raft/types.h"
 #include "sharding/shard_descriptor.h"
 #include "storage/engine.h"
@@ -62,6 +63,7 @@ struct AppliedState {
   // kept so far, and the bytes of all entries since the split. An engine's own figure still counts
   // for long what the other half has, and would have the shard split again and again.
   std::optional<uint64_t> owned_bytes_max;
+  RestoreState restore;
 
   bool StandsAtSplit() const { return last_split.has_value() && last_split->index == index; }
   // What the child of that split begins with. Precondition: StandsAtSplit().

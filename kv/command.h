@@ -19,6 +19,7 @@
 #include "kv/expiry.h"
 #include "kv/limits.h"
 #include "kv/redis/call.h"
+#include "kv/restore/page.h"
 #include "sharding/slot.h"
 
 namespace flotilla::kv {
@@ -26,9 +27,13 @@ namespace flotilla::kv {
 // Identifies a session by its registration. Tokens are never reused, so a delayed old request is
 // refused once its session has expired. Opaque to clients, encoded by EncodeSessionToken.
 struct SessionToken {
-  ShardId shard;          // the shard in whose log it was registered
-  LogIndex index;         // of the registering entry
-  uint32_t position = 0;  // of the command inside that entry
+  ShardId shard;   // the shard in whose log it was registered
+  LogIndex index;  // of the registering entry
+  // Of the command inside that entry. The highest byte is the shard's RestoreState::epoch.
+  uint32_t position = 0;
+
+  static constexpr int kEpochShift = 24;
+  uint8_t epoch() const { return position >> kEpochShift; }
 
   friend auto operator<=>(const SessionToken&, const SessionToken&) = default;
   template <typename H>
@@ -137,7 +142,7 @@ struct Reap {
 
 using Operation = std::variant<Put, Delete, CompareAndSwap, Increment, Append, DeleteRange, Batch,
                                Txn, OpenSession, CloseSession, KeepAlive, SplitShard, CallOffSplit,
-                               SweepShard, Reap, redis::Call>;
+                               SweepShard, Reap, redis::Call, RestorePage>;
 
 struct Command {
   uint32_t keyspace = 0;  // 0 is the users', and kSystemKeyspace the only other

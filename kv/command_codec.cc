@@ -34,6 +34,7 @@ enum class OperationKind : uint8_t {
   kExpiringSwap = 17,
   kReap = 18,
   kRedisCall = 19,
+  kRestorePage = 21,
 };
 
 enum class IdentityKind : uint8_t { kNone = 0, kSession = 1 };
@@ -111,6 +112,10 @@ struct OperationEncoder {
   void operator()(const redis::Call& call) const {
     Kind(OperationKind::kRedisCall);
     redis::PutCall(out, call);
+  }
+  void operator()(const RestorePage& page) const {
+    Kind(OperationKind::kRestorePage);
+    PutRestorePage(out, page);
   }
 
   void PutCondition(const Condition& condition) const {
@@ -238,6 +243,8 @@ Operation TakeOperation(Decoder& in) {
       return Reap{.rows = TakeUint32(in)};
     case OperationKind::kRedisCall:
       return redis::TakeCall(in);
+    case OperationKind::kRestorePage:
+      return TakeRestorePage(in);
     case OperationKind::kSweepRows:
       return SweepShard{.rows = TakeUint32(in)};
     default:

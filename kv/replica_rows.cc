@@ -17,6 +17,7 @@ constexpr std::string_view kShardName = "shard row";
 
 // A shard that has nothing to do with splits is written as before there were any.
 constexpr uint8_t kShardRowWithSplits = 2;
+constexpr uint8_t kShardRowWithRestore = 3;
 constexpr uint8_t kAppliedRowWithBytes = 2;
 constexpr uint8_t kAppliedRowWithUpkeep = 3;
 constexpr uint64_t Upkeep::*kUpkeepFields[] = {&Upkeep::clock_ms, &Upkeep::first_deadline_ms,
@@ -107,7 +108,8 @@ absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state) {
 }
 
 std::string EncodeShardRow(const AppliedState& state) {
-  const uint8_t version = HasSplits(state) ? kShardRowWithSplits : kFormatVersion;
+  uint8_t version = HasSplits(state) ? kShardRowWithSplits : kFormatVersion;
+  if (state.restore.id != 0) version = kShardRowWithRestore;
   std::string out;
   PutFormatHeader(out, static_cast<uint8_t>(Format::kShardRow), version);
   PutDescriptor(out, state.descriptor);
@@ -128,6 +130,11 @@ std::string EncodeShardRow(const AppliedState& state) {
   }
   PutFixed8(out, state.sweep_from.has_value() ? 1 : 0);
   if (state.sweep_from.has_value()) PutString(out, *state.sweep_from);
+  if (version < kShardRowWithRestore) return out;
+  PutFixed64(out, state.restore.id);
+  PutFixed64(out, state.restore.source.value());
+  PutFixed8(out, state.restore.epoch);
+  PutFixed8(out, state.restore.running ? 1 : 0);
   return out;
 }
 
@@ -135,13 +142,19 @@ absl::Status DecodeShardRow(std::string_view row, AppliedState* state) {
   Decoder in(row);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kShardRow),
-                                            kShardRowWithSplits, kShardName, &header));
+                                            kShardRowWithRestore, kShardName, &header));
   state->descriptor = TakeDescriptor(in);
   state->configuration_index = LogIndex(in.Varint());
   const std::string_view configuration = in.String();
   state->limits = TakeLimits(in);
   state->session_limits = TakeSessionLimits(in);
   if (header.version >= kShardRowWithSplits) TakeSplits(in, *state);
+  if (header.version >= kShardRowWithRestore) {
+    state->restore = {.id = in.Fixed64(),
+                      .source = ClusterId(in.Fixed64()),
+                      .epoch = in.Fixed8(),
+                      .running = in.Bool()};
+  }
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kShardName));
   FLOTILLA_ASSIGN_OR_RETURN(state->configuration, raft::DecodeConfiguration(configuration));
   return absl::OkStatus();

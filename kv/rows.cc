@@ -126,9 +126,14 @@ uint64_t BytesOfFields(std::string_view data_row) {
                                   : 0;
 }
 
-std::string FieldRowKey(const FieldRowId& id) {
+std::string FieldRowsPrefix(uint64_t hash) {
   std::string out(1, kFieldPrefix);
-  PutOrdered64(out, id.hash);
+  PutOrdered64(out, hash);
+  return out;
+}
+
+std::string FieldRowKey(const FieldRowId& id) {
+  std::string out = FieldRowsPrefix(id.hash);
   PutOrdered64(out, id.checksum);
   out.append(id.field);
   return out;

@@ -84,6 +84,8 @@ struct FieldRowId {
   std::string_view field;
 };
 std::string FieldRowKey(const FieldRowId& id);
+// The keys of all fields of the hash begin with this.
+std::string FieldRowsPrefix(uint64_t hash);
 FieldRowId DecodeFieldRowKey(std::string_view row_key);
 std::string DroppedRowKey(uint64_t number);
 

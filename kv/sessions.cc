@@ -59,7 +59,7 @@ void Sessions::EndEntry(PendingRows& rows) {
   read_row_.clear();
 }
 
-void Sessions::Open(const SessionToken& token, PendingRows& rows) {
+void Sessions::Open(const SessionToken& token, uint32_t position, PendingRows& rows) {
   while (!by_use_.empty() && by_use_.size() >= limits_.max_sessions) {
     Forget(by_use_.begin(), rows);
   }
@@ -67,7 +67,22 @@ void Sessions::Open(const SessionToken& token, PendingRows& rows) {
   by_use_.back().token_ = token;
   const auto session = std::prev(by_use_.end());
   by_token_.emplace(token, session);
-  MarkUsed(session, token.position, rows);
+  MarkUsed(session, position, rows);
+}
+
+absl::Status Sessions::Adopt(const SessionToken& token, uint32_t position,
+                             uint64_t acknowledged_below, std::string_view answers,
+                             PendingRows& rows) {
+  if (by_token_.contains(token)) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Answer> listed, ListAnswers(answers));
+  Open(token, position, rows);
+  Session* const session = Use(token, position, acknowledged_below, rows);
+  for (const Answer& answer : listed) {
+    if (answer.sequence < acknowledged_below || HoldsAnswer({token, answer.sequence})) continue;
+    FLOTILLA_ASSIGN_OR_RETURN(const CommandResult result, DecodeAnswer(answers, answer));
+    Record(session, answer.sequence, result);
+  }
+  return absl::OkStatus();
 }
 
 Session* Sessions::Use(const SessionToken& token, uint32_t position, uint64_t acknowledged_below,

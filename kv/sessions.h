@@ -82,7 +82,12 @@ class Sessions {
   void EndEntry(PendingRows& rows);
 
   // Registers a session, at the cost of the least recently used when there are too many.
-  void Open(const SessionToken& token, PendingRows& rows);
+  void Open(const SessionToken& token, uint32_t position, PendingRows& rows);
+  // Registers a session of a backup with its answers, unless it is known. kDataLoss when those are
+  // malformed.
+  absl::Status Adopt(const SessionToken& token, uint32_t position, uint64_t acknowledged_below,
+                     std::string_view answers, PendingRows& rows);
+  bool empty() const { return by_use_.empty(); }
   // Finds a session, counts it as used by the command at `position` of the entry, and forgets
   // answers below `acknowledged_below`. Null when unknown or expired.
   Session* Use(const SessionToken& token, uint32_t position, uint64_t acknowledged_below,

@@ -16,6 +16,7 @@
 #include "kv/key_rows.h"
 #include "kv/pending_rows.h"
 #include "kv/redis_calls.h"
+#include "kv/restoring.h"
 #include "kv/rows.h"
 #include "kv/sessions.h"
 #include "raft/message_codec.h"
@@ -76,6 +77,8 @@ class KvStateMachine final : public StateMachine {
                                                Scope scope);
   CommandResult OpenNewSession(uint32_t position, Scope scope);
   bool Owns(const Command& command) const;
+  bool AwaitsRestore(const Command& command) const;
+  CommandScope ScopeOf(uint32_t keyspace, uint64_t& revision, Scope scope);
   absl::StatusOr<CommandResult> Execute(const Command& command, Scope scope);
   CommandResult Split(const SplitShard& split, Scope scope);
   CommandResult CallOff(const CallOffSplit& split, Scope scope);
@@ -184,6 +187,7 @@ void KvStateMachine::AdvanceTime(WallTime stamp) {
 absl::StatusOr<CommandResult> KvStateMachine::ApplyCommand(const Command& command,
                                                            uint32_t position, Scope scope) {
   if (!Validate(command, applied_.limits).ok()) return CommandResult{.code = ResultCode::kInvalid};
+  if (AwaitsRestore(command)) return CommandResult{.code = ResultCode::kShardChanging};
   if (command.identity.session.has_value()) return ApplyInSession(command, position, scope);
   if (std::holds_alternative<OpenSession>(command.operation)) {
     return OpenNewSession(position, scope);
@@ -199,14 +203,20 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyCommand(const Command& comman
         KeyRows(scope.rows, applied_.upkeep, budget_).Reap(scope.engine, reap->rows));
     return CommandResult{};
   }
+  if (const auto* page = std::get_if<RestorePage>(&command.operation)) {
+    return ApplyRestorePage(*page, position, ScopeOf(0, applied_.revision, scope), applied_,
+                            sessions_);
+  }
   if (!Owns(command)) return CommandResult{.code = ResultCode::kWrongShard};
   return Execute(command, scope);
 }
 
 CommandResult KvStateMachine::OpenNewSession(uint32_t position, Scope scope) {
   const SessionToken token{
-      .shard = applied_.descriptor.shard, .index = applied_.index, .position = position};
-  sessions_.Open(token, scope.rows);
+      .shard = applied_.descriptor.shard,
+      .index = applied_.index,
+      .position = uint32_t{applied_.restore.epoch} << SessionToken::kEpochShift | position};
+  sessions_.Open(token, position, scope.rows);
   return {.session_token = EncodeSessionToken(token)};
 }
 
@@ -224,8 +234,10 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
         applied_.origins.begin(), applied_.origins.end(), [&](const ShardOrigin& origin) {
           return origin.parent == identity.session->shard && origin.split < identity.session->index;
         });
-    return CommandResult{.code = of_parent ? ResultCode::kSessionOfParent
-                                           : ResultCode::kSessionUnknown};
+    // The shards that a restored token names are those of another cluster.
+    const bool is_restored = identity.session->epoch() != applied_.restore.epoch;
+    return CommandResult{.code = of_parent && !is_restored ? ResultCode::kSessionOfParent
+                                                           : ResultCode::kSessionUnknown};
   }
   if (std::holds_alternative<KeepAlive>(command.operation)) return CommandResult{};
   if (std::holds_alternative<CloseSession>(command.operation)) {
@@ -263,13 +275,24 @@ bool KvStateMachine::Owns(const Command& command) const {
   return slot.has_value() && applied_.descriptor.arc.Contains(*slot);
 }
 
+// While a restore runs, only the shard's own commands and the system rows get through.
+bool KvStateMachine::AwaitsRestore(const Command& command) const {
+  if (!applied_.restore.running || command.keyspace == kSystemKeyspace) return false;
+  return command.identity.session.has_value() || FirstKeyOf(command) != nullptr ||
+         std::holds_alternative<OpenSession>(command.operation) ||
+         std::holds_alternative<DeleteRange>(command.operation);
+}
+
+CommandScope KvStateMachine::ScopeOf(uint32_t keyspace, uint64_t& revision, Scope scope) {
+  return {keyspace, applied_.limits, scope.engine, scope.rows,
+          revision, applied_.upkeep, budget_,      UnixMillis(stamp_)};
+}
+
 absl::StatusOr<CommandResult> KvStateMachine::Execute(const Command& command, Scope scope) {
   // System rows take their versions from the log, and so leave no gaps in those of users.
   uint64_t of_system = applied_.index.value();
   uint64_t& revision = command.keyspace == kSystemKeyspace ? of_system : applied_.revision;
-  const CommandScope command_scope{command.keyspace, applied_.limits,   scope.engine,
-                                   scope.rows,       revision,          applied_.upkeep,
-                                   budget_,          UnixMillis(stamp_)};
+  const CommandScope command_scope = ScopeOf(command.keyspace, revision, scope);
   DataOperations operations(command_scope);
   return std::visit(
       [&](const auto& operation) -> absl::StatusOr<CommandResult> {

@@ -1,4 +1,5 @@
 // Validate: what can be refused without looking at the state.
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -6,6 +7,7 @@
 #include "kv/command.h"
 #include "kv/read.h"
 #include "kv/redis/commands.h"
+#include "kv/rows.h"
 
 namespace flotilla::kv {
 
@@ -47,6 +49,38 @@ const Limits& LimitsIn(uint32_t keyspace, const Limits& configured) {
 absl::Status CheckTimeToLive(uint64_t ttl_ms) {
   constexpr uint64_t kCenturyMs = uint64_t{36'525} * 24 * 60 * 60 * 1000;
   return CheckLimit("a time to live, in milliseconds,", ttl_ms, kCenturyMs);
+}
+
+// A row that cannot be read back would stop every replica, so a page is checked to the last byte.
+absl::Status CheckRestorePage(const RestorePage& page, const Limits& limits) {
+  if (page.id == 0) return Refuse("a restore without an id");
+  for (const RestorePage::Key& key : page.keys) {
+    FLOTILLA_RETURN_IF_ERROR(CheckKey(key.key, limits));
+    if (!key.is_hash) {
+      FLOTILLA_RETURN_IF_ERROR(CheckLimit("a value", key.value.size(), limits.max_value_bytes));
+    }
+    if (key.created_version == 0 || key.created_version > key.version ||
+        (key.is_hash && !DecodeHashHead(key.value).ok())) {
+      return Refuse("a malformed key in a restore");
+    }
+  }
+  for (const RestorePage::Field& field : page.fields) {
+    Decoder row(field.row);
+    row.Varint();
+    if (!row.ok()) return Refuse("a malformed field in a restore");
+    FLOTILLA_RETURN_IF_ERROR(CheckLimit("a value", row.rest().size(), limits.max_value_bytes));
+  }
+  for (const RestorePage::Session& session : page.sessions) {
+    const absl::StatusOr<std::vector<Answer>> answers = ListAnswers(session.answers);
+    const auto is_whole = [&](const Answer& one) {
+      return DecodeAnswer(session.answers, one).ok();
+    };
+    if (!DecodeSessionToken(session.token).ok() || !answers.ok() ||
+        !std::ranges::all_of(*answers, is_whole)) {
+      return Refuse("a malformed session in a restore");
+    }
+  }
+  return absl::OkStatus();
 }
 
 class CommandChecker {
@@ -105,6 +139,7 @@ class CommandChecker {
   absl::Status operator()(const CallOffSplit&) { return absl::OkStatus(); }
   absl::Status operator()(const SweepShard&) { return absl::OkStatus(); }
   absl::Status operator()(const Reap&) { return absl::OkStatus(); }
+  absl::Status operator()(const RestorePage& page) { return CheckRestorePage(page, limits_); }
   absl::Status operator()(const redis::Call& call) {
     if (call.FirstKey() == nullptr) return Refuse("a call without keys");
     for (const redis::WatchedKey& watched : call.watched) {
@@ -168,6 +203,7 @@ absl::Status CheckIdentity(const Command& command) {
   const WriteIdentity& identity = command.identity;
   const bool of_shard = std::holds_alternative<SplitShard>(command.operation) ||
                         std::holds_alternative<CallOffSplit>(command.operation) ||
+                        std::holds_alternative<RestorePage>(command.operation) ||
                         std::holds_alternative<SweepShard>(command.operation) ||
                         std::holds_alternative<Reap>(command.operation);
   if (of_shard && identity.session.has_value()) return Refuse("a shard's own command in a session");

@@ -32,7 +32,7 @@ flotilla_library(node
     placement/plan_progress.cc
     placement/requested_step.cc
     placement/step_end.cc
-    replica/byte_rate.cc
+    replica/backup_readers.cc
     replica/checkpoint_maker.cc
     replica/child_preparation.cc
     replica/freshness.cc
@@ -52,7 +52,6 @@ flotilla_library(node
     replica/shard_splitter.cc
     replica/snapshot_receiver.cc
     replica/snapshot_sender.cc
-    replica/transfer_slots.cc
     requests/divided_get.cc
     requests/forwarder.cc
     requests/pending_reads.cc
@@ -69,6 +68,8 @@ flotilla_library(node
     state/replica_state.cc
     state/retired_states.cc
     state/space_reclaimer.cc
+    transfer/byte_rate.cc
+    transfer/transfer_slots.cc
   HEADERS
     cluster_directory.h
     cluster_join.h
@@ -79,6 +80,7 @@ flotilla_library(node
     request_router.h
     shard_locator.h
     api/authorizer.h
+    api/backup.h
     api/environment.h
     api/errors.h
     api/founding_plan.h
@@ -107,7 +109,7 @@ flotilla_library(node
     placement/requested_step.h
     placement/step_end.h
     replica/apply_queue.h
-    replica/byte_rate.h
+    replica/backup_readers.h
     replica/checkpoint_maker.h
     replica/child_preparation.h
     replica/freshness.h
@@ -124,11 +126,9 @@ flotilla_library(node
     replica/replica_start.h
     replica/round_pacer.h
     replica/shard_splitter.h
-    replica/snapshot_limits.h
     replica/snapshot_receiver.h
     replica/snapshot_sender.h
     replica/sweep_pace.h
-    replica/transfer_slots.h
     requests/divided_get.h
     requests/forwarder.h
     requests/pending_reads.h
@@ -148,6 +148,9 @@ flotilla_library(node
     state/retired_states.h
     state/shard_clock.h
     state/space_reclaimer.h
+    transfer/byte_rate.h
+    transfer/snapshot_limits.h
+    transfer/transfer_slots.h
   DEPS
     flotilla::base
     flotilla::kv

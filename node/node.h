@@ -24,6 +24,8 @@
 
 namespace flotilla::node {
 
+class BackupSource;
+
 class Node : public PeerEvents {
  public:
   // Locks and reads the data folder (blocking), then forms, joins or serves by itself. An error
@@ -51,6 +53,9 @@ class Node : public PeerEvents {
   // that the shard is unchanged; kAborted leaves the outcome open.
   virtual void SplitShard(ShardId shard, const kv::SplitShard& split,
                           absl::AnyInvocable<void(absl::Status)> done) = 0;
+
+  // The result is for one call. kNotFound: this node has no replica of the shard.
+  virtual absl::StatusOr<BackupSource*> BackupSourceOf(ShardId shard) = 0;
 
   // Only the directory's leader accepts the next five calls. Another node answers
   // kFailedPrecondition and names the leader.

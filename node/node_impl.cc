@@ -36,6 +36,10 @@ Hello HelloOf(const NodeOptions& options, const DataFolder& folder) {
   return hello;
 }
 
+absl::Status NoReplicaOf(ShardId shard) {
+  return absl::NotFoundError("this node has no replica of shard " + ToString(shard));
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Node>> Node::Start(NodeOptions options, NodeEnvironment env) {
@@ -254,10 +258,15 @@ void NodeImpl::OnDiskChecked(absl::StatusOr<uint64_t> free_bytes) {
 Replica* NodeImpl::FindReplicaOr(ShardId shard,
                                  absl::AnyInvocable<void(absl::Status)>& refuse) const {
   Replica* replica = replicas_->Find(shard);
-  if (replica == nullptr) {
-    refuse(absl::NotFoundError("this node has no replica of shard " + ToString(shard)));
-  }
+  if (replica == nullptr) refuse(NoReplicaOf(shard));
   return replica;
+}
+
+absl::StatusOr<BackupSource*> NodeImpl::BackupSourceOf(ShardId shard) {
+  if (phase_ != NodePhase::kServing) return absl::UnavailableError("this node is not serving");
+  Replica* const replica = replicas_->Find(shard);
+  if (replica == nullptr) return NoReplicaOf(shard);
+  return &replica->backups();
 }
 
 void NodeImpl::ChangeMembership(ShardId shard, const raft::ConfigurationChange& change,

@@ -40,6 +40,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
                           absl::AnyInvocable<void(absl::Status)> done) override;
   void SplitShard(ShardId shard, const kv::SplitShard& split,
                   absl::AnyInvocable<void(absl::Status)> done) override;
+  absl::StatusOr<BackupSource*> BackupSourceOf(ShardId shard) override;
   void SetNodeDuty(NodeId node, sharding::NodeDuty duty,
                    absl::AnyInvocable<void(absl::Status)> done) override {
     directory_->SetNodeDuty(node, duty, std::move(done));

@@ -140,6 +140,14 @@ Error NotReady(const std::string& why) {
   return error;
 }
 
+Error Restoring() {
+  Error error =
+      Make(absl::StatusCode::kUnavailable, Reason::kNotReady,
+           "the shard is being restored; it serves once flotilla backup restore has ended");
+  error.retry_after = kRetryLater;
+  return error;
+}
+
 absl::Status NotForThisNode(std::string_view why) {
   absl::Status status = absl::FailedPreconditionError(AbslView(why));
   status.SetPayload(kNotForThisNode, absl::Cord());

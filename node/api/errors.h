@@ -32,6 +32,7 @@ Error ShuttingDown();
 // cases.
 Error ReplicaFailed(const absl::Status& why);
 Error NotReady(const std::string& why);
+Error Restoring();
 
 // kFailedPrecondition: the request needs the leader of the shard or directory, which this node is
 // not. Unlike a leader's final refusal, it is worth a retry, elsewhere or later.

@@ -39,6 +39,7 @@ struct ReplicaStatus {
   double requests_per_second = 0;  // served by this replica, over the last seconds
   bool failed = false;
   std::string failure;
+  ClusterId restored_from;  // none unless the shard was filled from a backup
 };
 // The directory of nodes and shards, as this node knows it.
 struct DirectoryStatus {

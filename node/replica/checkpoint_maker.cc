@@ -22,6 +22,10 @@ CheckpointMaker::CheckpointMaker(ShardId group, Applier& applier, ReplicaContext
       bulk_(bulk),
       leaving_(context.env.disk, context.retired) {}
 
+std::string CheckpointMaker::FolderOf(uint64_t transfer) const {
+  return JoinPath(context_.folder.ShardPath(group_), "checkpoint-" + std::to_string(transfer));
+}
+
 void CheckpointMaker::Make(std::string folder, std::weak_ptr<void> wanted, Done done) {
   auto job =
       std::make_shared<Job>(Job{std::move(folder), std::move(wanted), std::move(done), nullptr});

@@ -23,6 +23,8 @@ class CheckpointMaker {
   // All outlive this; the sequence is of kind kBulk.
   CheckpointMaker(ShardId group, Applier& applier, ReplicaContext& context, Sequence& bulk);
 
+  // The next start removes a folder of this name.
+  std::string FolderOf(uint64_t transfer) const;
   // Runs after all earlier jobs on the sequence, so an earlier checkpoint's files are gone by then.
   // If `wanted` expires, the maker stops, skips `done` and removes what it wrote.
   void Make(std::string folder, std::weak_ptr<void> wanted, Done done);

@@ -98,7 +98,7 @@ bool LogTrimmer::EnsureFlushed(LogIndex upto) {
 
 LogIndex LogTrimmer::SpareableByPeers() const {
   const LogIndex hint = shared_.core.CompactionHint();
-  return std::min(hint, sender_.OldestIndex().value_or(hint));
+  return std::min({hint, sender_.OldestIndex().value_or(hint), backed_up_.value_or(hint)});
 }
 
 void LogTrimmer::MaybeCompact() {

@@ -4,6 +4,7 @@
 #define FLOTILLA_NODE_REPLICA_LOG_TRIMMER_H_
 
 #include <cstdint>
+#include <optional>
 
 #include "node/replica/replica_shared.h"
 #include "node/replica/snapshot_sender.h"
@@ -26,6 +27,8 @@ class LogTrimmer {
   // The memory that RequestFlush would free; 0 while this is a bad time for it.
   uint64_t FlushableBytes() const;
   void RequestFlush();
+  // Keeps the entries behind this one, as for a lagging peer.
+  void KeepForBackups(std::optional<LogIndex> after) { backed_up_ = after; }
 
   void Tick();
   void OnApplied(const Applier::Applied& applied);
@@ -63,6 +66,7 @@ class LogTrimmer {
   LogIndex compacted_;
   LogIndex last_hint_;  // the compaction hint at the last tick
   bool compacting_ = false;
+  std::optional<LogIndex> backed_up_;
 
   // The memory was given back after the last applied batch.
   bool memory_released_ = false;

@@ -74,6 +74,7 @@ void Replica::OnPeerConnected(NodeId node) {
 
 void Replica::Tick() {
   receiver_.Tick();
+  backups_.Tick();
   if (shared_.failure.has_value()) return;
   requests_.Tick();
   sender_.Tick(shared_.core.configuration());

@@ -17,6 +17,7 @@
 #include "node/peer/directory_messages.h"
 #include "node/peer/envelope.h"
 #include "node/replica/apply_queue.h"
+#include "node/replica/backup_readers.h"
 #include "node/replica/log_trimmer.h"
 #include "node/replica/replica_membership.h"
 #include "node/replica/replica_requests.h"
@@ -40,6 +41,7 @@ class Replica {
   ShardSplitter& splitter() { return splitter_; }
   const ShardSplitter& splitter() const { return splitter_; }
   LogTrimmer& trimmer() { return trimmer_; }
+  BackupSource& backups() { return backups_; }
 
   void Receive(raft::Message message);
   void OnSnapshotOffer(const SnapshotOffer& offer);
@@ -106,6 +108,7 @@ class Replica {
   SnapshotReceiver receiver_;
   LogTrimmer trimmer_;
   ShardSplitter splitter_;
+  BackupReaders backups_{shared_, trimmer_};
 
   // The log names this folder as the replica's state. It is none before the first snapshot.
   Generation generation_;

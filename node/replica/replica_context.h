@@ -16,12 +16,12 @@
 #include "node/api/status.h"
 #include "node/peer/outbox.h"
 #include "node/replica/round_pacer.h"
-#include "node/replica/snapshot_limits.h"
 #include "node/requests/forwarder.h"
 #include "node/requests/request_keeper.h"
 #include "node/state/data_folder.h"
 #include "node/state/retired_states.h"
 #include "node/state/space_reclaimer.h"
+#include "node/transfer/snapshot_limits.h"
 #include "storage/engine.h"
 #include "storage/log.h"
 

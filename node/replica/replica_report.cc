@@ -45,6 +45,7 @@ ReplicaStatus Replica::Status() const {
   status.requests_per_second = requests_.per_second();
   status.failed = shared_.failure.has_value();
   status.failure = std::string(StdView(shared_.failure.value_or(absl::OkStatus()).message()));
+  if (!shared_.applied.restore.running) status.restored_from = shared_.applied.restore.source;
   return status;
 }
 

@@ -82,6 +82,7 @@ std::optional<Error> ReplicaRequests::Refuse(const RequestContext& context,
                                              const Target& target) const {
   if (shared_.failure.has_value()) return ReplicaFailed(*shared_.failure);
   if (context.deadline <= shared_.Now()) return DeadlineExceeded(Outcome::kNotApplied);
+  if (shared_.applied.restore.running && context.principal != kNodePrincipal) return Restoring();
   const uint64_t version = shared_.applied.descriptor.version;
   if (target.version != 0 && shared_.applier.has_state() && target.version != version) {
     return WrongShard(shared_.CurrentRoute());

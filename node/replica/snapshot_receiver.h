@@ -15,8 +15,8 @@
 #include "base/ids.h"
 #include "node/peer/envelope.h"
 #include "node/replica/replica_context.h"
-#include "node/replica/transfer_slots.h"
 #include "node/state/leaving_folders.h"
+#include "node/transfer/transfer_slots.h"
 #include "storage/snapshot/snapshot_files.h"
 
 namespace flotilla::node {

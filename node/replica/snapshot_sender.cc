@@ -17,11 +17,6 @@ constexpr Duration kInterruptedAfter = 3 * kResendAfter;
 constexpr Duration kGiveUpAfter = std::chrono::seconds(15);
 constexpr int kAttempts = 3;
 
-// The name makes RemoveUnnamedGenerations delete the folder after a crash.
-std::string CheckpointFolder(const DataFolder& folder, ShardId group, uint64_t transfer) {
-  return JoinPath(folder.ShardPath(group), "checkpoint-" + std::to_string(transfer));
-}
-
 }  // namespace
 
 SnapshotSender::SnapshotSender(ShardId group, raft::Member self, Applier& applier,
@@ -56,7 +51,7 @@ void SnapshotSender::Start(const raft::SnapshotRequest& request) {
   transfer.id = id;
   transfer.to = request.to;
   transfer.term = request.term;
-  transfer.folder = CheckpointFolder(context_.folder, group_, id);
+  transfer.folder = checkpoints_.FolderOf(id);
   transfer.wanted = std::make_shared<bool>(true);
   context_.env.logger.Info("snapshot_send_started",
                            {{"shard", group_}, {"to", request.to.node}, {"transfer", id}});

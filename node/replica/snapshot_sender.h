@@ -26,8 +26,8 @@
 #include "node/peer/envelope.h"
 #include "node/replica/checkpoint_maker.h"
 #include "node/replica/replica_context.h"
-#include "node/replica/transfer_slots.h"
 #include "node/state/applier.h"
+#include "node/transfer/transfer_slots.h"
 #include "raft/raft_core.h"
 #include "storage/snapshot/snapshot_files.h"
 

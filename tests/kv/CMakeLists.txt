@@ -11,6 +11,7 @@ flotilla_test(kv
     random_commands.h
     random_test.cc
     read_test.cc
+    restore_test.cc
     sessions_test.cc
     shard_fixture.h
     split_test.cc

@@ -131,6 +131,9 @@ struct Codec {
   uint8_t newest_version = 1;
   // Formats whose last field is whatever is left cannot tell when that is cut.
   bool open_ended = false;
+  std::string folder;  // within tests/golden
+
+  std::string ReadGolden() const { return tests::ReadGoldenFile(folder + "kv_" + name + ".hex"); }
 };
 
 template <auto kDecode, auto kEncode>
@@ -189,11 +192,11 @@ std::vector<Codec> PlainCodecs() {
           {.name = "shard_row",
            .golden = EncodeShardRow(GoldenState()),
            .recode = RecodeShardRow,
-           .newest_version = 2},
+           .newest_version = 3},
           {.name = "shard_row_after_splits",
            .golden = EncodeShardRow(GoldenStateAfterSplits()),
            .recode = RecodeShardRow,
-           .newest_version = 2},
+           .newest_version = 3},
           {.name = "data_row",
            .golden = EncodeDataRow({.version = 1000, .created_version = 999, .value = "value"}),
            .recode = Recode<DecodeDataRow, EncodeDataRow>,
@@ -247,9 +250,32 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
            .recode = Recode<DecodeReadResult, EncodeReadResult>}};
 }
 
+std::vector<Codec> RestoreCodecs() {
+  AppliedState state = GoldenState();
+  state.restore = {.id = 42, .source = ClusterId(5), .epoch = 1, .running = true};
+  const RestorePage page{.step = RestorePage::Step::kRows,
+                         .id = 42,
+                         .source = ClusterId(5),
+                         .epoch = 1,
+                         .revision = 9,
+                         .fields = {{"h", 1, "f", "\1v"}},
+                         .keys = {{"k", "v", 9, 8, 7}},
+                         .sessions = {{"t", 3, "a"}}};
+  return {{.name = "shard_row_after_restore",
+           .golden = EncodeShardRow(state),
+           .recode = RecodeShardRow,
+           .newest_version = 3,
+           .folder = "backup/"},
+          {.name = "restore_page",
+           .golden = EncodeCommand({.operation = page}),
+           .recode = Recode<DecodeCommand, EncodeCommand>,
+           .folder = "backup/"}};
+}
+
 std::vector<Codec> AllCodecs() {
   std::vector<Codec> all = PlainCodecs();
   for (Codec& codec : ExpiryAndRedisCodecs()) all.push_back(std::move(codec));
+  for (Codec& codec : RestoreCodecs()) all.push_back(std::move(codec));
   return all;
 }
 
@@ -259,15 +285,14 @@ class KvCodec : public testing::TestWithParam<size_t> {
 };
 
 TEST_P(KvCodec, ReadsWhatAnEarlierBuildWrote) {
-  const std::string golden = tests::ReadGoldenFile("kv_" + codec_.name + ".hex");
+  const std::string golden = codec_.ReadGolden();
   const auto recoded = codec_.recode(golden);
   ASSERT_TRUE(recoded.ok()) << recoded.status();
   EXPECT_EQ(*recoded, golden);
 }
 
 TEST_P(KvCodec, WritesWhatTheGoldenFileHolds) {
-  EXPECT_EQ(tests::ToHex(codec_.golden),
-            tests::ToHex(tests::ReadGoldenFile("kv_" + codec_.name + ".hex")));
+  EXPECT_EQ(tests::ToHex(codec_.golden), tests::ToHex(codec_.ReadGolden()));
 }
 
 TEST_P(KvCodec, RefusesEveryTruncation) {

@@ -131,7 +131,7 @@ MUTANTS = [
         name="queued_snapshot_never_begins",
         wrong="Whoever waits for a snapshot's slot waits for ever.",
         changes=(
-            Change("node/replica/transfer_slots.cc",
+            Change("node/transfer/transfer_slots.cc",
                    "    --state_->taken;\n    state_->GrantNext();\n",
                    "    --state_->taken;\n"),
         ),

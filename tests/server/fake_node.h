@@ -57,6 +57,9 @@ class FakeNode : public node::Node {
                         absl::AnyInvocable<void(absl::Status)> done) override {
     done(on_change(change));
   }
+  absl::StatusOr<node::BackupSource*> BackupSourceOf(ShardId) override {
+    return absl::NotFoundError("no replica");
+  }
   void TransferLeadership(ShardId, NodeId, absl::AnyInvocable<void(absl::Status)> done) override {
     done(node::NotForThisNode("node 2 leads the shard, not this one"));
   }

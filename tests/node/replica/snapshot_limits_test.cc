@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "node/node.h"
-#include "node/replica/byte_rate.h"
-#include "node/replica/transfer_slots.h"
+#include "node/transfer/byte_rate.h"
+#include "node/transfer/transfer_slots.h"
 #include "tests/node/fake_transport.h"
 #include "tests/node/replica/snapshot_rig.h"
 #include <gtest/gtest.h>

@@ -69,6 +69,9 @@ class WatchedNode final : public node::Node {
     return node_->ShardMap();
   }
   bool Ready() const override { return node_->Ready(); }
+  absl::StatusOr<node::BackupSource*> BackupSourceOf(ShardId shard) override {
+    return node_->BackupSourceOf(shard);
+  }
 
   absl::StatusOr<std::string> OnExchange(std::string_view hello) override {
     return node_->OnExchange(hello);

@@ -1,4 +1,4 @@
-#include "node/replica/byte_rate.h"
+#include "node/transfer/byte_rate.h"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 // Limits the concurrent transfers on a node; the rest wait in FIFO order. A node has one instance
 // for sending snapshots and one for receiving them. On the node's executor only.
-#ifndef FLOTILLA_NODE_REPLICA_TRANSFER_SLOTS_H_
-#define FLOTILLA_NODE_REPLICA_TRANSFER_SLOTS_H_
+#ifndef FLOTILLA_NODE_TRANSFER_TRANSFER_SLOTS_H_
+#define FLOTILLA_NODE_TRANSFER_TRANSFER_SLOTS_H_
 
 #include <cstddef>
 #include <deque>
@@ -53,4 +53,4 @@ class TransferSlots {
 
 }  // namespace flotilla::node
 
-#endif  // FLOTILLA_NODE_REPLICA_TRANSFER_SLOTS_H_
+#endif  // FLOTILLA_NODE_TRANSFER_TRANSFER_SLOTS_H_

@@ -1,8 +1,8 @@
 // A limit of bytes per second that several senders share: a token bucket which may be drawn below
 // empty once, so that a piece larger than the bucket passes, and the next one pays for it. Who asks
 // first goes first.
-#ifndef FLOTILLA_NODE_REPLICA_BYTE_RATE_H_
-#define FLOTILLA_NODE_REPLICA_BYTE_RATE_H_
+#ifndef FLOTILLA_NODE_TRANSFER_BYTE_RATE_H_
+#define FLOTILLA_NODE_TRANSFER_BYTE_RATE_H_
 
 #include <cstdint>
 
@@ -30,4 +30,4 @@ class ByteRate {
 
 }  // namespace flotilla::node
 
-#endif  // FLOTILLA_NODE_REPLICA_BYTE_RATE_H_
+#endif  // FLOTILLA_NODE_TRANSFER_BYTE_RATE_H_

@@ -1,12 +1,12 @@
 // What all snapshots of one node share, so that they leave room for the rest of its work: how many
 // are under way, and how many bytes leave per second.
-#ifndef FLOTILLA_NODE_REPLICA_SNAPSHOT_LIMITS_H_
-#define FLOTILLA_NODE_REPLICA_SNAPSHOT_LIMITS_H_
+#ifndef FLOTILLA_NODE_TRANSFER_SNAPSHOT_LIMITS_H_
+#define FLOTILLA_NODE_TRANSFER_SNAPSHOT_LIMITS_H_
 
 #include "node/api/environment.h"
 #include "node/api/options.h"
-#include "node/replica/byte_rate.h"
-#include "node/replica/transfer_slots.h"
+#include "node/transfer/byte_rate.h"
+#include "node/transfer/transfer_slots.h"
 
 namespace flotilla::node {
 
@@ -23,4 +23,4 @@ struct SnapshotLimits {
 
 }  // namespace flotilla::node
 
-#endif  // FLOTILLA_NODE_REPLICA_SNAPSHOT_LIMITS_H_
+#endif  // FLOTILLA_NODE_TRANSFER_SNAPSHOT_LIMITS_H_

@@ -1,4 +1,4 @@
-#include "node/replica/transfer_slots.h"
+#include "node/transfer/transfer_slots.h"
 
 #include <utility>
 

@@ -1,0 +1,144 @@
+#include "node/replica/backup_readers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/status_macros.h"
+
+namespace flotilla::node {
+
+namespace {
+
+constexpr Duration kSilenceMax = std::chrono::seconds(30);
+// A full disk fails every flush, and a backup must work then too.
+constexpr Duration kFlushWaitMax = std::chrono::seconds(5);
+constexpr size_t kReadersMax = 16;
+constexpr size_t kReadBytes = 1 << 20;
+
+}  // namespace
+
+BackupReaders::~BackupReaders() {
+  bulk_.reset();  // waits for what still reads
+  for (const auto& [id, reader] : readers_) {
+    if (reader.checkpoint != nullptr && !reader.checkpoint->folder.empty()) {
+      shared_.context.retired.RemoveFolder(reader.checkpoint->folder);
+    }
+  }
+}
+
+absl::StatusOr<BackupReaders::Reader*> BackupReaders::Greet(uint64_t id) {
+  if (shared_.failure.has_value() || shared_.install.has_value() || !shared_.applier.has_state()) {
+    return absl::UnavailableError("this node's replica has no usable state now");
+  }
+  if (!readers_.contains(id) && readers_.size() >= kReadersMax) {
+    // The longest silence most likely belongs to a backup that has ended.
+    const auto oldest =
+        std::ranges::min_element(readers_, {}, [](const auto& one) { return one.second.heard; });
+    DropCheckpoint(oldest->second);
+    readers_.erase(oldest);
+  }
+  Reader& reader = readers_[id];
+  reader.heard = shared_.Now();
+  return &reader;
+}
+
+absl::StatusOr<std::optional<BackupSource::Copy>> BackupReaders::MakeCopy(uint64_t id,
+                                                                          uint64_t number) {
+  FLOTILLA_ASSIGN_OR_RETURN(Reader* const reader, Greet(id));
+  if (reader->checkpoint == nullptr || reader->checkpoint->number != number) {
+    DropCheckpoint(*reader);
+    if (number == 0) return std::nullopt;
+    reader->checkpoint = std::make_shared<Checkpoint>(
+        Checkpoint{number, shared_.applied.index, shared_.Now() + kFlushWaitMax});
+    reader->has_log_upto = std::min(reader->has_log_upto, trimmer_.durable().index);
+    KeepLog();
+  }
+  const Checkpoint& checkpoint = *reader->checkpoint;
+  if (checkpoint.folder.empty() &&
+      (trimmer_.EnsureFlushed(checkpoint.flush_upto) || shared_.Now() >= checkpoint.flush_until)) {
+    Begin(reader->checkpoint);
+  }
+  if (!checkpoint.made.has_value()) return std::nullopt;
+  FLOTILLA_ASSIGN_OR_RETURN(Copy copy, *checkpoint.made);
+  return copy;
+}
+
+void BackupReaders::Begin(const std::shared_ptr<Checkpoint>& checkpoint) {
+  ReplicaContext& context = shared_.context;
+  if (bulk_ == nullptr) {
+    bulk_ = context.env.sequences.NewSequence(SequenceSource::Use::kBulk, context.env.executor);
+    maker_.emplace(shared_.shard, shared_.applier, context, *bulk_);
+  }
+  checkpoint->folder = maker_->FolderOf(context.next_transfer++);
+  maker_->Make(checkpoint->folder, checkpoint,
+               [this, &made = *checkpoint](absl::StatusOr<storage::SnapshotManifest> manifest) {
+                 if (!manifest.ok()) {
+                   made.made.emplace(absl::UnavailableError(manifest.status().message()));
+                   return;
+                 }
+                 made.files = std::make_shared<storage::SnapshotReader>(shared_.context.env.disk,
+                                                                        made.folder, *manifest);
+                 made.made.emplace(Copy{*std::move(manifest), shared_.applied.log_time});
+               });
+}
+
+void BackupReaders::ReadCopy(uint64_t id, uint64_t number, uint64_t offset,
+                             std::function<void(absl::StatusOr<storage::SnapshotChunk>)> done) {
+  const absl::StatusOr<Reader*> reader = Greet(id);
+  const Checkpoint* const checkpoint = reader.ok() ? (*reader)->checkpoint.get() : nullptr;
+  if (checkpoint == nullptr || checkpoint->number != number || checkpoint->files == nullptr) {
+    return done(absl::AbortedError("the node has dropped its copy of the shard"));
+  }
+  const auto chunk = std::make_shared<absl::StatusOr<storage::SnapshotChunk>>();
+  bulk_->Run(
+      [files = checkpoint->files, offset, chunk] { *chunk = files->Read(offset, kReadBytes); },
+      [chunk, done = std::move(done)] { done(std::move(*chunk)); });
+}
+
+void BackupReaders::ReadLog(uint64_t id, LogIndex after,
+                            std::function<void(absl::StatusOr<Entries>)> done) {
+  const absl::StatusOr<Reader*> reader = Greet(id);
+  if (!reader.ok()) return done(reader.status());
+  Entries reply{.applied = shared_.applied.index};
+  if (!shared_.applied.origins.empty()) reply.origin = shared_.applied.origins.front();
+  (*reader)->has_log_upto = std::min(after, reply.applied);
+  KeepLog();
+  if (after >= reply.applied) return done(std::move(reply));
+  shared_.context.log.ReadEntries(
+      shared_.shard, after.next(), shared_.applied.index, kReadBytes,
+      [reply, done = std::move(done)](absl::StatusOr<std::vector<raft::Entry>> entries) mutable {
+        if (absl::IsNotFound(entries.status())) {
+          return done(absl::OutOfRangeError("the log has dropped these entries"));
+        }
+        if (!entries.ok()) return done(absl::UnavailableError(entries.status().message()));
+        reply.entries = *std::move(entries);
+        done(std::move(reply));
+      });
+}
+
+void BackupReaders::Tick() {
+  if (readers_.empty()) return;
+  const auto is_silent = [this](const auto& one) {
+    return shared_.Now() > one.second.heard + kSilenceMax;
+  };
+  for (auto& one : readers_) {
+    if (is_silent(one)) DropCheckpoint(one.second);
+  }
+  std::erase_if(readers_, is_silent);
+  KeepLog();
+}
+
+void BackupReaders::DropCheckpoint(Reader& reader) {
+  const std::shared_ptr<Checkpoint> dropped = std::move(reader.checkpoint);
+  if (dropped != nullptr && !dropped->folder.empty()) maker_->Remove(dropped->folder);
+}
+
+void BackupReaders::KeepLog() {
+  std::optional<LogIndex> oldest;
+  for (const auto& [id, reader] : readers_) {
+    oldest = std::min(oldest.value_or(reader.has_log_upto), reader.has_log_upto);
+  }
+  trimmer_.KeepForBackups(oldest);
+}
+
+}  // namespace flotilla::node
