@@ -11,6 +11,7 @@ ARROWS = {
     "storage": {"base", "raft"},
     "sharding": {"base"},
     "kv": {"base", "raft", "sharding", "storage"},
+    "backup": {"base", "raft", "sharding", "storage", "kv"},
     "node": {"base", "raft", "sharding", "storage", "kv"},
     "server": {"base", "raft", "sharding", "storage", "kv", "node", "proto"},
     "client": {"base", "sharding", "proto"},
@@ -22,6 +23,8 @@ FOLDERS = set(ARROWS) | {"proto", "tests"}
 SUB_AREAS = {
     # Prints a node's write-ahead log; part of the CLI because that is where operators look.
     "client/cli/commands/debug_": {"storage", "raft", "kv"},
+    # A restore rebuilds shards with the state machine of the nodes.
+    "client/cli/backup/": {"backup", "storage", "raft", "kv"},
 }
 
 # What users of the installed package compile: the standard library and each other, nothing else.

@@ -13,7 +13,7 @@ ROOMS = {
     "raft": {".": "", "member": ".", "roles": ". member", "core": ". member roles"},
     "storage": {".": "", "disks": "", "wal": ".", "leveldb": ".", "snapshot": ". leveldb"},
     "sharding": {".": "", "planner": "."},
-    "kv": {"redis": "", ".": "redis"},
+    "kv": {"redis": "", "restore": "", ".": "redis restore"},
     "bench": {".": "", "load": "."},
     "node": {
         "api": "",
@@ -21,7 +21,8 @@ ROOMS = {
         "requests": "api peer",
         "state": "api peer",
         "placement": "api peer requests",
-        "replica": "api peer requests state",
+        "transfer": "api",
+        "replica": "api peer requests state transfer",
         ".": "api peer requests state placement replica",
     },
     "server": {
@@ -51,7 +52,8 @@ ROOMS = {
         "cli/records": "cli/io",
         "cli/certs": "",
         "cli/commands": "cli/certs cli/io cli/records",
-        "cli": ". shell cli/io cli/commands",
+        "cli/backup": "shell cli/io",
+        "cli": ". shell cli/io cli/backup cli/commands",
         "examples": "",
     },
 }

@@ -1,0 +1,24 @@
+flotilla_library(backup
+  SOURCES
+    archiver.cc
+    catalog.cc
+    files.cc
+    page_sender.cc
+    point.cc
+    rebuilt_shard.cc
+    restore.cc
+    session_merge.cc
+    store.cc
+  HEADERS
+    archiver.h
+    catalog.h
+    cluster.h
+    files.h
+    page_sender.h
+    point.h
+    rebuilt_shard.h
+    restore.h
+    session_merge.h
+    store.h
+  DEPS
+    flotilla::kv)

@@ -1,0 +1,246 @@
+#include "backup/archiver.h"
+
+#include <algorithm>
+#include <limits>
+#include <set>
+#include <utility>
+
+#include "backup/files.h"
+#include "base/crc32c.h"
+#include "base/status_macros.h"
+
+namespace flotilla::backup {
+
+namespace {
+
+constexpr int kPointTries = 50;
+constexpr int kCopyTries = 5;
+constexpr Duration kPoll = std::chrono::milliseconds(10);
+// A replica keeps its log for a reader only within its budget, and while it hears of the reader.
+constexpr Duration kKeepUpEvery = std::chrono::seconds(2);
+constexpr size_t kLogFileBytes = 16 << 20;
+// A log below this size is replayed quickly, however small its checkpoint.
+constexpr uint64_t kShortLogBytes = 64 << 20;
+
+}  // namespace
+
+Archiver::Archiver(Cluster& cluster, Store& store, Catalog& catalog, Options options)
+    : cluster_(cluster), store_(store), catalog_(catalog), options_(std::move(options)) {
+  next_.number = catalog_.points().size() + 1;
+  if (catalog_.points().empty()) return;
+  next_.cluster = catalog_.points().back().cluster;
+  for (const Mark& mark : catalog_.points().back().marks) {
+    positions_[mark.shard] = catalog_.Position(mark.shard);
+  }
+}
+
+absl::StatusOr<Archiver::Progress> Archiver::AddPoint() {
+  progress_ = {};
+  for (int tries = 0; tries < kPointTries; ++tries) {
+    FLOTILLA_ASSIGN_OR_RETURN(const bool added, TryPoint());
+    if (added) return progress_;
+    cluster_.Pause(10 * kPoll);
+  }
+  return absl::UnavailableError("shards keep splitting, or drop their logs before they are read");
+}
+
+absl::StatusOr<bool> Archiver::TryPoint() {
+  FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Layout layout, cluster_.GetLayout());
+  if (!next_.cluster.is_none() && next_.cluster != layout.id) {
+    return absl::FailedPreconditionError("the folder holds the backup of another cluster");
+  }
+  next_.cluster = layout.id;
+  progress_.shards = layout.shards.size();
+  progress_.shards_done = 0;
+  kept_up_ = cluster_.Now();
+  // A parent has a lower id than its children, and so comes first.
+  std::set<ShardId> shards;
+  for (const sharding::ShardDescriptor& shard : layout.shards) shards.insert(shard.shard);
+  for (const ShardId shard : shards) {
+    FLOTILLA_RETURN_IF_ERROR(Follow(shard));
+    ++progress_.shards_done;
+    options_.on_progress(progress_);
+  }
+
+  FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::vector<Mark>> marks, TakeMarks(layout));
+  if (!marks.has_value()) return false;
+  for (const Mark& mark : *marks) {
+    FLOTILLA_RETURN_IF_ERROR(CopyLog(mark.shard, mark.end, Pace::kAtOnce));
+    if (!catalog_.Reaches(mark.shard, mark.floor, mark.end)) return false;
+  }
+  FLOTILLA_RETURN_IF_ERROR(Commit(*std::move(marks)));
+  return true;
+}
+
+absl::Status Archiver::Follow(ShardId shard) {
+  if (catalog_.NewestBase(shard) == nullptr) FLOTILLA_RETURN_IF_ERROR(FollowFromParent(shard));
+  FLOTILLA_RETURN_IF_ERROR(CopyLog(shard, LogIndex(), Pace::kThrottled));
+  if (positions_.contains(shard)) {
+    const Base& base = *catalog_.NewestBase(shard);
+    const uint64_t limit = std::max(kShortLogBytes, base.manifest.TotalBytes());
+    if (catalog_.LogBytesBehind(base) <= limit) return KeepUpWithLogs();
+  }
+  return CopyState(shard);
+}
+
+// The child of a split needs no copy of its own while the backup has its parent at that entry.
+absl::Status Archiver::FollowFromParent(ShardId shard) {
+  const LogIndex behind_all(std::numeric_limits<uint64_t>::max());
+  FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Entries read,
+                            cluster_.ReadLog(shard, behind_all, LogIndex()));
+  if (!read.origin.has_value() || read.origin->parent >= shard) return absl::OkStatus();
+  const auto [parent, split] = *read.origin;
+  FLOTILLA_RETURN_IF_ERROR(CopyLog(parent, split, Pace::kThrottled));
+  if (!catalog_.Reaches(parent, split, split)) return absl::OkStatus();
+  catalog_.Add(next_.bases.emplace_back(Base{shard, split, parent}));
+  positions_[shard] = split;
+  return absl::OkStatus();
+}
+
+// Asks all shards three times: for their floors, for the time, and for their ends. Returns nullopt
+// if one of them has been split.
+absl::StatusOr<std::optional<std::vector<Mark>>> Archiver::TakeMarks(
+    const Cluster::Layout& layout) {
+  std::vector<Mark> marks;
+  for (const sharding::ShardDescriptor& shard : layout.shards) {
+    FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(shard.shard));
+    marks.push_back({.shard = shard.shard, .arc = shard.arc, .floor = probe.index});
+  }
+  std::vector<WallTime> clocks;
+  for (const Mark& mark : marks) {
+    FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(mark.shard));
+    clocks.push_back(probe.now);
+  }
+  // The median leaves one node's wrong clock out.
+  std::ranges::sort(clocks);
+  next_.time = clocks[clocks.size() / 2];
+  if (!catalog_.points().empty()) {
+    next_.time = std::max(next_.time, catalog_.points().back().time + Duration(1));
+  }
+  for (Mark& mark : marks) {
+    FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(mark.shard));
+    if (probe.arc != mark.arc) return std::nullopt;
+    mark.end = std::max(probe.index, mark.floor);
+  }
+  return marks;
+}
+
+absl::Status Archiver::Commit(std::vector<Mark> marks) {
+  FLOTILLA_RETURN_IF_ERROR(WriteLogFile());
+  next_.marks = std::move(marks);
+  FLOTILLA_RETURN_IF_ERROR(store_.Put(NameOfPoint(next_.number), EncodePoint(next_)));
+  catalog_.Close(std::exchange(next_, {.cluster = next_.cluster, .number = next_.number + 1}));
+  log_file_number_ = 1;
+  return absl::OkStatus();
+}
+
+absl::Status Archiver::CopyState(ShardId shard) {
+  absl::StatusOr<Base> base = absl::AbortedError("");
+  for (int tries = 0; tries < kCopyTries && absl::IsAborted(base.status()); ++tries) {
+    base = CopyCheckpoint(shard);
+    cluster_.DropCopy(shard);
+  }
+  if (!base.ok()) return Annotate(base.status(), "shard " + ToString(shard));
+  catalog_.Add(next_.bases.emplace_back(*std::move(base)));
+  positions_.try_emplace(shard, catalog_.Position(shard));
+  return CopyLog(shard, LogIndex(), Pace::kAtOnce);
+}
+
+absl::StatusOr<Base> Archiver::CopyCheckpoint(ShardId shard) {
+  // Replicas have tables of their own, so only the last one's can be reused.
+  const Base* const last = catalog_.NewestBase(shard);
+  const NodeId preferred = last == nullptr ? NodeId() : last->node;
+  std::optional<Base> base;
+  while (!base.has_value()) {
+    FLOTILLA_RETURN_IF_ERROR(KeepUpWithLogs());
+    FLOTILLA_ASSIGN_OR_RETURN(base, cluster_.MakeCopy(shard, preferred));
+    if (!base.has_value()) cluster_.Pause(kPoll);
+  }
+  uint64_t offset = 0;
+  for (const storage::SnapshotFile& table : base->manifest.files) {
+    if (ReadTable(store_, table).ok()) {
+      progress_.reused_bytes += table.size;
+    } else {
+      FLOTILLA_RETURN_IF_ERROR(CopyTable(shard, table, offset));
+    }
+    offset += table.size;
+    FLOTILLA_RETURN_IF_ERROR(KeepUpWithLogs());
+  }
+  return *std::move(base);
+}
+
+absl::Status Archiver::CopyTable(ShardId shard, const storage::SnapshotFile& table,
+                                 uint64_t offset) {
+  std::string bytes;
+  while (bytes.size() < table.size) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::string more,
+                              cluster_.ReadCopy(shard, offset + bytes.size()));
+    if (more.empty()) break;
+    bytes += more;
+    Count(more.size(), Pace::kThrottled);
+    FLOTILLA_RETURN_IF_ERROR(KeepUpWithLogs());
+  }
+  if (bytes.size() != table.size || Crc32c(bytes) != table.crc32c) {
+    return absl::AbortedError(table.name + " has arrived damaged");
+  }
+  return store_.Put(NameOf(table), bytes);
+}
+
+absl::Status Archiver::CopyLog(ShardId shard, LogIndex needed, Pace pace) {
+  const auto followed = positions_.find(shard);
+  if (followed == positions_.end()) return absl::OkStatus();
+  LogIndex& position = followed->second;
+  std::optional<LogIndex> goal;
+  while (!goal.has_value() || position < *goal) {
+    const absl::StatusOr<Cluster::Entries> read =
+        cluster_.ReadLog(shard, position, goal.value_or(needed));
+    if (absl::IsOutOfRange(read.status())) {
+      positions_.erase(followed);
+      break;
+    }
+    if (!read.ok()) return Annotate(read.status(), "shard " + ToString(shard));
+    goal = goal.value_or(read->applied);
+    if (read->entries.empty()) break;
+    const std::string bytes = EncodeEntries(read->entries);
+    catalog_.Add(next_.pieces.emplace_back(
+        LogPiece{shard, position.next(), read->entries.back().index, next_.number, log_file_number_,
+                 log_file_.size(), bytes.size(), Crc32c(bytes)}));
+    log_file_ += bytes;
+    position = read->entries.back().index;
+    if (log_file_.size() >= kLogFileBytes) FLOTILLA_RETURN_IF_ERROR(WriteLogFile());
+    Count(bytes.size(), pace);
+  }
+  return absl::OkStatus();
+}
+
+// A throttle below the cluster's rate of writes would keep a backup from ever ending, so these
+// entries pass it.
+absl::Status Archiver::KeepUpWithLogs() {
+  if (cluster_.Now() < kept_up_ + kKeepUpEvery) return absl::OkStatus();
+  for (const auto& [shard, position] : std::map(positions_)) {
+    FLOTILLA_RETURN_IF_ERROR(CopyLog(shard, LogIndex(), Pace::kAtOnce));
+  }
+  kept_up_ = cluster_.Now();
+  return absl::OkStatus();
+}
+
+absl::Status Archiver::WriteLogFile() {
+  if (log_file_.empty()) return absl::OkStatus();
+  FLOTILLA_RETURN_IF_ERROR(store_.Put(NameOf(next_.pieces.back()), log_file_));
+  log_file_.clear();
+  ++log_file_number_;
+  return absl::OkStatus();
+}
+
+void Archiver::Count(uint64_t bytes, Pace pace) {
+  progress_.copied_bytes += bytes;
+  options_.on_progress(progress_);
+  if (pace == Pace::kAtOnce || options_.bytes_per_second == 0) return;
+  const Duration share = Duration(std::chrono::seconds(bytes)) / options_.bytes_per_second;
+  // The time that these bytes took to arrive counts towards their share.
+  const MonoTime now = cluster_.Now();
+  throttled_until_ = std::max(throttled_until_ + share, now);
+  cluster_.Pause(throttled_until_ - now);
+}
+
+}  // namespace flotilla::backup

@@ -1,0 +1,78 @@
+// Adds points to a backup while the cluster serves (decision 28).
+//
+// It goes on with each shard's log where the last point has left it. It copies a checkpoint only if
+// the shard is new to the backup, the log has a gap, or replaying it would cost more than a copy.
+#ifndef FLOTILLA_BACKUP_ARCHIVER_H_
+#define FLOTILLA_BACKUP_ARCHIVER_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backup/catalog.h"
+#include "backup/cluster.h"
+#include "backup/store.h"
+
+namespace flotilla::backup {
+
+class Archiver {
+ public:
+  struct Progress {
+    size_t shards = 0;
+    size_t shards_done = 0;
+    uint64_t copied_bytes = 0;
+    uint64_t reused_bytes = 0;  // of tables that the backup had already
+  };
+  struct Options {
+    uint64_t bytes_per_second = 0;  // 0: no limit
+    std::function<void(const Progress&)> on_progress = [](const Progress&) {};
+  };
+
+  // The references outlive it. The catalog is the store's, and free of damage.
+  Archiver(Cluster& cluster, Store& store, Catalog& catalog, Options options);
+
+  // The new point has every write that was acknowledged before the call. A failure leaves the
+  // earlier points as they are, and the call may be repeated.
+  absl::StatusOr<Progress> AddPoint();
+
+ private:
+  enum class Pace { kThrottled, kAtOnce };
+
+  absl::StatusOr<bool> TryPoint();
+  absl::Status Follow(ShardId shard);
+  absl::Status FollowFromParent(ShardId shard);
+  absl::StatusOr<std::optional<std::vector<Mark>>> TakeMarks(const Cluster::Layout& layout);
+  absl::Status Commit(std::vector<Mark> marks);
+
+  absl::Status CopyState(ShardId shard);
+  absl::StatusOr<Base> CopyCheckpoint(ShardId shard);
+  absl::Status CopyTable(ShardId shard, const storage::SnapshotFile& table, uint64_t offset);
+
+  // Copies the log up to `needed`, and as far as the replica has it at first. A gap ends the
+  // following, and is no error.
+  absl::Status CopyLog(ShardId shard, LogIndex needed, Pace pace);
+  absl::Status KeepUpWithLogs();
+  absl::Status WriteLogFile();
+  void Count(uint64_t bytes, Pace pace);
+
+  Cluster& cluster_;
+  Store& store_;
+  Catalog& catalog_;
+  const Options options_;
+
+  Point next_;
+  std::string log_file_;
+  uint64_t log_file_number_ = 1;
+  // Holds the shards whose log is being followed, each with the last entry that was copied.
+  std::map<ShardId, LogIndex> positions_;
+  MonoTime kept_up_;
+  MonoTime throttled_until_;
+  Progress progress_;
+};
+
+}  // namespace flotilla::backup
+
+#endif  // FLOTILLA_BACKUP_ARCHIVER_H_

@@ -1,0 +1,127 @@
+#include "backup/page_sender.h"
+
+#include <algorithm>
+
+#include "base/status_macros.h"
+
+namespace flotilla::backup {
+
+namespace {
+
+using kv::RestorePage;
+
+constexpr size_t kPageBytes = 512 << 10;
+constexpr size_t kBufferedBytesMax = 64 << 20;
+constexpr size_t kBytesPerRow = 32;
+// The shard map shows a split within moments.
+constexpr int kSplitWaits = 300;
+constexpr Duration kSplitWait = std::chrono::milliseconds(100);
+
+}  // namespace
+
+PageSender::PageSender(Cluster& cluster, Cluster::Layout layout, uint64_t restore_id)
+    : cluster_(cluster), layout_(std::move(layout)), restore_id_(restore_id) {
+  for (const sharding::ShardDescriptor& shard : layout_.shards) {
+    buffers_.push_back({.page = {.step = RestorePage::Step::kRows, .arc = shard.arc}});
+  }
+}
+
+absl::Status PageSender::TellAll(const RestorePage& step) {
+  return ForEachShard(sharding::Arc(), [&](const auto& shard) { return Send(shard, step); });
+}
+
+absl::Status PageSender::Add(RestorePage::Key key) {
+  Buffer& buffer = BufferOf(key.key);
+  const size_t bytes = key.key.size() + key.value.size();
+  buffer.page.keys.push_back(std::move(key));
+  return Count(buffer, bytes);
+}
+
+absl::Status PageSender::Add(RestorePage::Field field) {
+  Buffer& buffer = BufferOf(field.key);
+  const size_t bytes = field.key.size() + field.name.size() + field.row.size();
+  buffer.page.fields.push_back(std::move(field));
+  return Count(buffer, bytes);
+}
+
+PageSender::Buffer& PageSender::BufferOf(std::string_view key) {
+  return *std::ranges::lower_bound(buffers_, sharding::SlotOf(key), {},
+                                   [](const Buffer& buffer) { return buffer.page.arc.last; });
+}
+
+absl::Status PageSender::Count(Buffer& buffer, size_t bytes) {
+  buffer.bytes += kBytesPerRow + bytes;
+  buffered_bytes_ += kBytesPerRow + bytes;
+  if (buffer.bytes >= kPageBytes) return Flush(buffer);
+  return buffered_bytes_ >= kBufferedBytesMax ? Flush() : absl::OkStatus();
+}
+
+absl::Status PageSender::Flush() {
+  for (Buffer& buffer : buffers_) {
+    if (buffer.bytes > 0) FLOTILLA_RETURN_IF_ERROR(Flush(buffer));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PageSender::Flush(Buffer& buffer) {
+  FLOTILLA_RETURN_IF_ERROR(ForEachShard(buffer.page.arc, [&](const auto& shard) {
+    RestorePage page = buffer.page;
+    const auto is_foreign = [&](const auto& row) {
+      return !shard.arc.Contains(sharding::SlotOf(row.key));
+    };
+    std::erase_if(page.keys, is_foreign);
+    std::erase_if(page.fields, is_foreign);
+    return Send(shard, std::move(page));
+  }));
+  buffer.page.keys.clear();
+  buffer.page.fields.clear();
+  buffered_bytes_ -= std::exchange(buffer.bytes, 0);
+  return absl::OkStatus();
+}
+
+absl::Status PageSender::Send(const SessionMerge& sessions) {
+  return ForEachShard(sharding::Arc(), [&](const auto& shard) -> absl::Status {
+    RestorePage page{.step = RestorePage::Step::kRows};
+    size_t bytes = 0;
+    for (RestorePage::Session& session : sessions.For(shard.arc)) {
+      bytes += kBytesPerRow + session.answers.size();
+      page.sessions.push_back(std::move(session));
+      if (bytes < kPageBytes) continue;
+      FLOTILLA_RETURN_IF_ERROR(Send(shard, page));
+      page.sessions.clear();
+      bytes = 0;
+    }
+    return page.sessions.empty() ? absl::OkStatus() : Send(shard, std::move(page));
+  });
+}
+
+absl::Status PageSender::ForEachShard(const sharding::Arc& arc, ShardWork work) {
+  int waits = 0;
+  for (sharding::Slot next = arc.first; next <= arc.last;) {
+    const sharding::ShardDescriptor shard = *std::ranges::lower_bound(
+        layout_.shards, next, {}, [](const auto& one) { return one.arc.last; });
+    absl::Status done = work(shard);
+    if (done.ok()) {
+      next.value = shard.arc.last.value + 1;
+    } else if (absl::IsOutOfRange(done) && ++waits < kSplitWaits) {
+      cluster_.Pause(kSplitWait);
+      FLOTILLA_ASSIGN_OR_RETURN(layout_, cluster_.GetLayout());
+    } else {
+      return done;
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PageSender::Send(const sharding::ShardDescriptor& shard, RestorePage page) {
+  page.id = restore_id_;
+  page.arc = shard.arc;
+  FLOTILLA_ASSIGN_OR_RETURN(const kv::CommandResult result, cluster_.Restore(shard.shard, page));
+  met_unfinished_ |= !result.replayed;
+  if (result.code == kv::ResultCode::kOk) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "shard " + ToString(shard.shard) + " cannot be restored into: " +
+      result.value.value_or("a key or value is beyond this cluster's limits"));
+}
+
+}  // namespace flotilla::backup

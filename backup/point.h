@@ -1,0 +1,75 @@
+// A point is one complete backup: it says where every shard stood, and lists the files that it has
+// added to those of earlier points. It is written last (docs/formats.md, "Backups").
+#ifndef FLOTILLA_BACKUP_POINT_H_
+#define FLOTILLA_BACKUP_POINT_H_
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/clock.h"
+#include "base/ids.h"
+#include "raft/types.h"
+#include "sharding/slot.h"
+#include "storage/snapshot/snapshot_files.h"
+
+namespace flotilla::backup {
+
+// A state from which a shard's log can be replayed: a checkpoint, or else its parent's at a split.
+struct Base {
+  ShardId shard;
+  LogIndex index;
+  ShardId parent;  // none: this is a checkpoint, with the fields below
+  WallTime log_time;
+  NodeId node;
+  storage::SnapshotManifest manifest;
+};
+
+// Consecutive entries of one shard, inside a file that all shards share.
+struct LogPiece {
+  ShardId shard;
+  LogIndex first;
+  LogIndex last;
+  uint64_t point = 0;  // with `file`, it names that file
+  uint64_t file = 0;
+  uint64_t offset = 0;
+  uint64_t size = 0;
+  uint32_t crc32c = 0;
+};
+
+// The shard had reached `floor` before the point's time, and had not passed `end` by then. The
+// stamps of the entries between the two tell on which side each lies.
+struct Mark {
+  ShardId shard;
+  sharding::Arc arc;
+  LogIndex floor;
+  LogIndex end;
+};
+
+struct Point {
+  ClusterId cluster;
+  uint64_t number = 0;  // from 1
+  WallTime time;
+  std::vector<Mark> marks;  // their arcs cover the ring
+  std::vector<Base> bases;
+  std::vector<LogPiece> pieces;
+};
+
+std::string EncodePoint(const Point& point);
+// kDataLoss when damaged, kUnimplemented when of a newer format.
+absl::StatusOr<Point> DecodePoint(std::string_view bytes);
+
+std::string EncodeEntries(std::span<const raft::Entry> entries);
+absl::StatusOr<std::vector<raft::Entry>> DecodeEntries(std::string_view bytes, LogIndex first);
+
+std::string NameOfPoint(uint64_t number);
+// The name includes size and checksum, so bases share the tables that they have in common.
+std::string NameOf(const storage::SnapshotFile& table);
+std::string NameOf(const LogPiece& piece);
+
+}  // namespace flotilla::backup
+
+#endif  // FLOTILLA_BACKUP_POINT_H_

@@ -1,0 +1,62 @@
+// A shard as it was at some time, rebuilt in a scratch folder by the state machine that nodes run.
+#ifndef FLOTILLA_BACKUP_REBUILT_SHARD_H_
+#define FLOTILLA_BACKUP_REBUILT_SHARD_H_
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "backup/catalog.h"
+#include "kv/rows.h"
+#include "kv/state_machine.h"
+#include "storage/engine.h"
+
+namespace flotilla::backup {
+
+// All references outlive the shards that are rebuilt there, one at a time.
+struct Workshop {
+  Store& store;
+  Disk& disk;
+  storage::EngineSource& engines;
+  std::string folder;
+};
+
+class RebuiltShard {
+ public:
+  static absl::StatusOr<std::unique_ptr<RebuiltShard>> Make(const Workshop& workshop,
+                                                            const Recipe& recipe);
+  // Removes the folder.
+  ~RebuiltShard();
+
+  // False when the recipe's time lies before the shard's split. The state is then an ancestor's,
+  // which has a recipe of its own.
+  bool is_born() const { return applied().descriptor.shard == shard_; }
+  const kv::AppliedState& applied() const { return machine_->applied(); }
+  const storage::StateReader& rows() const { return *engine_; }
+
+  using RowVisitor = absl::FunctionRef<absl::Status(std::string_view key, std::string_view value)>;
+  // Visits the engine's rows whose keys begin with `prefix`, until the first error.
+  absl::Status ForEachRow(std::string_view prefix, RowVisitor visit) const;
+  // Visits those of the users' keys with that prefix that the shard owned, and that were alive.
+  absl::Status ForEachKey(
+      std::string_view prefix,
+      absl::FunctionRef<absl::Status(std::string_view key, const kv::DataRow& row)> visit) const;
+
+ private:
+  RebuiltShard(Workshop workshop, ShardId shard) : workshop_(std::move(workshop)), shard_(shard) {}
+
+  absl::Status Open(const Base& checkpoint);
+  absl::Status Replay(const Recipe::Leg& leg, WallTime time);
+  absl::Status Apply(std::span<const raft::Entry> entries);
+
+  const Workshop workshop_;
+  const ShardId shard_;
+  std::unique_ptr<storage::Engine> engine_;
+  std::unique_ptr<kv::StateMachine> machine_;
+};
+
+}  // namespace flotilla::backup
+
+#endif  // FLOTILLA_BACKUP_REBUILT_SHARD_H_

@@ -1,0 +1,198 @@
+#include "backup/restore.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "backup/files.h"
+#include "backup/page_sender.h"
+#include "base/coding.h"
+#include "base/crc32c.h"
+#include "base/status_macros.h"
+#include "sharding/arc_cover.h"
+
+namespace flotilla::backup {
+
+namespace {
+
+using Step = kv::RestorePage::Step;
+
+constexpr std::string_view kPolicyKey = "{system}access";
+// Clients may hold versions that the old cluster gave out after the restored time. The new ones
+// begin so far above that a stale condition fails.
+constexpr uint64_t kVersionGap = uint64_t{1} << 32;
+
+// Reads each table and piece once.
+class FileCheck {
+ public:
+  explicit FileCheck(Store& store) : store_(store), log_(store) {}
+
+  absl::Status Of(const Base& base) {
+    for (const storage::SnapshotFile& table : base.manifest.files) {
+      if (tables_.insert(NameOf(table)).second) {
+        FLOTILLA_RETURN_IF_ERROR(ReadTable(store_, table).status());
+      }
+    }
+    return absl::OkStatus();
+  }
+  absl::Status Of(const std::vector<LogPiece>& pieces) {
+    for (const LogPiece& piece : pieces) FLOTILLA_RETURN_IF_ERROR(log_.Read(piece).status());
+    return absl::OkStatus();
+  }
+
+ private:
+  Store& store_;
+  LogReader log_;
+  std::set<std::string> tables_;
+};
+
+using ShardVisitor = absl::FunctionRef<absl::Status(const RebuiltShard&)>;
+
+// Rebuilds the shards that existed at the recipes' time, and checks that they had every slot once.
+absl::Status ForEachShard(const std::vector<Recipe>& recipes, const Workshop& workshop,
+                          RestoreProgress& progress, ShardVisitor visit) {
+  const absl::Status torn = absl::DataLossError("the shards of that time do not fit together");
+  sharding::ArcCover cover;
+  progress.shards = recipes.size();
+  for (const Recipe& recipe : recipes) {
+    FLOTILLA_ASSIGN_OR_RETURN(const auto shard, RebuiltShard::Make(workshop, recipe));
+    if (shard->is_born()) {
+      const sharding::Arc& arc = shard->applied().descriptor.arc;
+      if (cover.Add(arc) != std::vector{arc}) return torn;
+      FLOTILLA_RETURN_IF_ERROR(visit(*shard));
+    }
+    ++progress.shards_done;
+  }
+  return cover.Missing().empty() ? absl::OkStatus() : torn;
+}
+
+// The same restore has the same id, and sends the same rows. So it can simply be run again.
+uint64_t IdOf(ClusterId source, const RestoreOptions& options) {
+  std::string what;
+  PutFixed64(what, options.time.time_since_epoch().count());
+  PutString(what, options.prefix);
+  return (source.value() << 33) | (uint64_t{1} << 32) | Crc32c(what);
+}
+
+class Restorer {
+ public:
+  Restorer(PageSender& sender, const Workshop& workshop, const RestoreOptions& options)
+      : sender_(sender), workshop_(workshop), options_(options) {}
+
+  absl::StatusOr<RestoreProgress> Run(ClusterId source, const std::vector<Recipe>& recipes) {
+    FLOTILLA_RETURN_IF_ERROR(Begin(source, recipes));
+    FLOTILLA_RETURN_IF_ERROR(ForEachShard(recipes, workshop_, progress_,
+                                          [this](const auto& shard) { return Send(shard); }));
+    FLOTILLA_RETURN_IF_ERROR(sender_.Flush());
+    // Sessions come last, so that they are fresh when their clients return.
+    FLOTILLA_RETURN_IF_ERROR(sender_.Send(sessions_));
+    FLOTILLA_RETURN_IF_ERROR(sender_.TellAll(
+        {.step = Step::kEnd, .revision = std::max(revision_, hashes_) + kVersionGap}));
+    return progress_;
+  }
+
+ private:
+  absl::Status Begin(ClusterId source, const std::vector<Recipe>& recipes) {
+    const auto has_policy = [](const Recipe& recipe) {
+      return recipe.mark.arc.Contains(sharding::SlotOf(kPolicyKey));
+    };
+    const auto recipe = std::ranges::find_if(recipes, has_policy);
+    if (recipe == recipes.end()) return absl::DataLossError("the backup lacks a shard");
+    FLOTILLA_ASSIGN_OR_RETURN(const auto shard, RebuiltShard::Make(workshop_, *recipe));
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> policy,
+                              shard->rows().Get(kv::DataRowKey(kv::kSystemKeyspace, kPolicyKey)));
+    if (policy.has_value() && options_.on_users != nullptr) {
+      FLOTILLA_ASSIGN_OR_RETURN(const kv::DataRow row, kv::DecodeDataRow(*policy));
+      FLOTILLA_RETURN_IF_ERROR(options_.on_users(std::string(row.value)));
+    }
+    const auto epoch = static_cast<uint8_t>(shard->applied().restore.epoch + 1);
+    absl::Status begun = sender_.TellAll({.step = Step::kBegin, .source = source, .epoch = epoch});
+    // A client has written since the check. Its cluster must go on serving.
+    if (absl::IsFailedPrecondition(begun)) begun.Update(sender_.TellAll({.step = Step::kCancel}));
+    return begun;
+  }
+
+  absl::Status Send(const RebuiltShard& shard) {
+    revision_ = std::max(revision_, shard.applied().revision);
+    sessions_.AddShard(shard.applied());
+    FLOTILLA_RETURN_IF_ERROR(shard.ForEachRow(kv::SessionRowsBegin(), [this](auto key, auto value) {
+      return sessions_.AddRow(key, value);
+    }));
+    return shard.ForEachKey(
+        options_.prefix, [&](std::string_view key, const kv::DataRow& row) -> absl::Status {
+          kv::RestorePage::Key restored{std::string(key),    std::string(row.value), row.version,
+                                        row.created_version, row.expiry.unix_ms,     row.is_hash};
+          if (row.is_hash) FLOTILLA_RETURN_IF_ERROR(SendFields(shard, restored));
+          ++progress_.keys;
+          progress_.bytes += key.size() + row.value.size();
+          options_.on_progress(progress_);
+          return sender_.Add(std::move(restored));
+        });
+  }
+
+  // Hashes of different old shards may share an id, so each gets a new one.
+  absl::Status SendFields(const RebuiltShard& shard, kv::RestorePage::Key& hash) {
+    FLOTILLA_ASSIGN_OR_RETURN(kv::redis::HashHead head, kv::DecodeHashHead(hash.value));
+    const std::string fields = kv::FieldRowsPrefix(head.id);
+    head.id = ++hashes_;
+    hash.value = kv::EncodeHashHead(head);
+    progress_.bytes += head.bytes;
+    return shard.ForEachRow(fields, [&](std::string_view key, std::string_view row) {
+      return sender_.Add(kv::RestorePage::Field{
+          hash.key, head.id, std::string(kv::DecodeFieldRowKey(key).field), std::string(row)});
+    });
+  }
+
+  PageSender& sender_;
+  const Workshop& workshop_;
+  const RestoreOptions& options_;
+  SessionMerge sessions_;
+  uint64_t revision_ = 0;
+  uint64_t hashes_ = 0;
+  RestoreProgress progress_;
+};
+
+}  // namespace
+
+absl::StatusOr<RestoreProgress> Restore(const Catalog& catalog, const Workshop& workshop,
+                                        Cluster& cluster, const RestoreOptions& options) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes, catalog.RecipesFor(options.time));
+  FLOTILLA_ASSIGN_OR_RETURN(Cluster::Layout layout, cluster.GetLayout());
+  const ClusterId source = catalog.points().front().cluster;
+  PageSender sender(cluster, std::move(layout), IdOf(source, options));
+  FLOTILLA_RETURN_IF_ERROR(sender.TellAll({.step = Step::kCheck}));
+  if (!sender.met_unfinished()) {
+    return absl::FailedPreconditionError("this restore has been completed in this cluster before");
+  }
+  FileCheck check(workshop.store);
+  for (const Recipe& recipe : recipes) {
+    FLOTILLA_RETURN_IF_ERROR(check.Of(recipe.checkpoint));
+    for (const Recipe::Leg& leg : recipe.legs) FLOTILLA_RETURN_IF_ERROR(check.Of(leg.pieces));
+  }
+  return Restorer(sender, workshop, options).Run(source, recipes);
+}
+
+absl::StatusOr<RestoreProgress> Verify(const Catalog& catalog, const Workshop& workshop,
+                                       const RestoreOptions& options) {
+  FileCheck check(workshop.store);
+  for (const Point& point : catalog.points()) {
+    for (const Base& base : point.bases) FLOTILLA_RETURN_IF_ERROR(check.Of(base));
+    FLOTILLA_RETURN_IF_ERROR(check.Of(point.pieces));
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes, catalog.RecipesFor(options.time));
+  RestoreProgress progress;
+  const auto count = [&](std::string_view key, const kv::DataRow& row) {
+    ++progress.keys;
+    progress.bytes += key.size() + row.value.size();
+    if (row.is_hash)
+      progress.bytes += kv::DecodeHashHead(row.value).value_or(kv::redis::HashHead()).bytes;
+    options.on_progress(progress);
+    return absl::OkStatus();
+  };
+  FLOTILLA_RETURN_IF_ERROR(ForEachShard(recipes, workshop, progress, [&](const auto& shard) {
+    return shard.ForEachKey(options.prefix, count);
+  }));
+  return progress;
+}
+
+}  // namespace flotilla::backup

@@ -1,0 +1,75 @@
+#include "backup/point.h"
+
+#include "base/coding.h"
+#include "base/crc32c.h"
+#include "base/random.h"
+#include "tests/support/golden_file.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::backup {
+
+namespace {
+
+Point GoldenPoint() {
+  Base checkpoint{.shard = ShardId(1),
+                  .index = LogIndex(10),
+                  .log_time = WallTime(Duration(5)),
+                  .node = NodeId(3)};
+  checkpoint.manifest.group = ShardId(1);
+  checkpoint.manifest.meta.index = LogIndex(10);
+  checkpoint.manifest.meta.term = Term(2);
+  checkpoint.manifest.meta.configuration.voters = {{NodeId(3), ReplicaId(1)}};
+  checkpoint.manifest.meta.configuration.next_replica_id = ReplicaId(2);
+  checkpoint.manifest.files = {{"CURRENT", 16, 7}};
+  return {.cluster = ClusterId(0xabcd),
+          .number = 1,
+          .time = WallTime(Duration(9)),
+          .marks = {{ShardId(1), {{0}, {99}}, LogIndex(12), LogIndex(13)},
+                    {ShardId(2), {{100}, {16383}}, LogIndex(11), LogIndex(11)}},
+          .bases = {checkpoint, {ShardId(2), LogIndex(11), ShardId(1)}},
+          .pieces = {{ShardId(1), LogIndex(11), LogIndex(13), 1, 1, 0, 40, 0x01020304}}};
+}
+
+TEST(Point, IsWrittenAndReadAsTheGoldenFile) {
+  const std::string golden = tests::ReadGoldenFile("backup/point.hex");
+  EXPECT_EQ(tests::ToHex(EncodePoint(GoldenPoint())), tests::ToHex(golden));
+  const absl::StatusOr<Point> point = DecodePoint(golden);
+  ASSERT_TRUE(point.ok()) << point.status();
+  EXPECT_EQ(EncodePoint(*point), golden);
+  EXPECT_EQ(NameOf(point->pieces[0]), "log/0000000001-0000000001");
+  EXPECT_EQ(NameOf(point->bases[0].manifest.files[0]), "tables/0000000007-0000000016-CURRENT");
+}
+
+TEST(Point, EveryTruncationAndFlippedBitIsDamage) {
+  const std::string whole = EncodePoint(GoldenPoint());
+  for (size_t at = 0; at < whole.size(); ++at) {
+    EXPECT_TRUE(absl::IsDataLoss(DecodePoint(whole.substr(0, at)).status())) << at;
+    std::string flipped = whole;
+    flipped[at] ^= 4;
+    EXPECT_TRUE(absl::IsDataLoss(DecodePoint(flipped).status())) << at;
+  }
+}
+
+TEST(Point, AnyBytesUnderARightChecksumAreRefusedOrReadBack) {
+  Random random(1);
+  for (int round = 0; round < 5000; ++round) {
+    std::string bytes = EncodePoint(GoldenPoint());
+    bytes.resize(bytes.size() - 4);
+    bytes[random.Below(bytes.size())] = static_cast<char>(random.Next());
+    PutFixed32(bytes, Crc32c(bytes));
+    const absl::StatusOr<Point> point = DecodePoint(bytes);
+    EXPECT_TRUE(!point.ok() || DecodePoint(EncodePoint(*point)).ok());
+  }
+}
+
+TEST(Point, EntriesComeBackWithTheirIndexes) {
+  const std::vector<raft::Entry> entries = {
+      {LogIndex(5), Term(2), raft::EntryKind::kNoop, MakeBytes("")},
+      {LogIndex(6), Term(3), raft::EntryKind::kCommand, MakeBytes("ab")}};
+  EXPECT_EQ(tests::ToHex(EncodeEntries(entries)), "0201000302026162");
+  EXPECT_TRUE(*DecodeEntries(EncodeEntries(entries), LogIndex(5)) == entries);
+}
+
+}  // namespace
+
+}  // namespace flotilla::backup
