@@ -128,6 +128,7 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
   bool NeedsMap() const;
   // Abandons a silent node once other nodes report a different leader.
   void LeaveDeposed();
+  void MoveToRestoredCluster();
 
   // Time.
   void Schedule(Timed& entry, MonoTime due);

@@ -199,6 +199,7 @@ void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
         Status(StatusCode::kUnavailable,
                link.endpoint() + " knows no shards yet: it starts, or waits to join", "NOT_READY");
   }
+  if (map.ok() && routes_.IsSucceededBy(*map)) MoveToRestoredCluster();
   const auto on_split = [this](ShardId child, ShardId parent) { sessions_.Inherit(child, parent); };
   if (map.ok() && !routes_.Update(*map, on_split)) {
     map = Status(StatusCode::kUnavailable,
@@ -235,6 +236,14 @@ void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
   map_failures_ = 0;
   map_source_.clear();
   ReleaseAwaitingLeader();
+}
+
+// The new cluster has other shards. It has inherited the sessions, so a write that has one keeps
+// it.
+void ClientCore::MoveToRestoredCluster() {
+  routes_ = RouteTable();
+  sessions_.DropAll();
+  for (PendingCall& call : calls_) call.session_inherited = true;
 }
 
 void ClientCore::LeaveDeposed() {

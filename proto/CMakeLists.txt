@@ -17,6 +17,9 @@ flotilla_proto(peer GRPC PROTOS flotilla/internal/v1/peer.proto)
 flotilla_proto(access_policy PROTOS flotilla/internal/v1/access_policy.proto
   DEPS flotilla::proto_auth)
 
+# Between the command-line tool and the nodes.
+flotilla_proto(backup GRPC PROTOS flotilla/tool/v1/backup.proto)
+
 # Compiled in, not taken from gRPC's own library, so that reflection can describe it and grpcurl can
 # call it.
 flotilla_proto(health GRPC PROTOS grpc/health/v1/health.proto IMPORT_ROOT /usr/share/grpc-proto)

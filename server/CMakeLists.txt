@@ -161,6 +161,7 @@ flotilla_library(server
     redis_endpoint.cc
     api/admission.cc
     api/auth_service.cc
+    api/backup_service.cc
     api/call_info.cc
     api/cluster_service.cc
     api/health_service.cc
@@ -213,6 +214,7 @@ flotilla_library(server
     redis_endpoint.h
     api/admission.h
     api/auth_service.h
+    api/backup_service.h
     api/call_info.h
     api/cluster_service.h
     api/health_service.h
@@ -278,6 +280,7 @@ flotilla_library(server
   PRIVATE_DEPS
     absl::strings
     flotilla::proto_auth
+    flotilla::proto_backup
     flotilla::proto_google_rpc
     flotilla::proto_health
     flotilla::proto_peer

@@ -16,6 +16,7 @@
 #include "server/access/policy_editor.h"
 #include "server/access/storage_meter.h"
 #include "server/api/auth_service.h"
+#include "server/api/backup_service.h"
 #include "server/api/cluster_service.h"
 #include "server/api/gateway.h"
 #include "server/api/health_service.h"
@@ -229,12 +230,13 @@ class Host : public NodeHost {
     cluster_service_ =
         NewClusterService(*node_, &guard_, credentials_, SystemNames(), std::string(Version()));
     auth_service_ = NewAuthService(guard_, *policy_editor_, executor_);
-    clients_ = GrpcEndpoint::Start(
-        loop_, std::move(listener), credentials_,
-        {kv_service_.get(), cluster_service_.get(), auth_service_.get(), health_.get()},
-        {.audience = Audience::kClients,
-         .max_message_bytes = options_.max_message_bytes.bytes,
-         .reflection = options_.reflection});
+    backup_service_ = NewBackupService(*node_, guard_, *policy_editor_);
+    clients_ = GrpcEndpoint::Start(loop_, std::move(listener), credentials_,
+                                   {kv_service_.get(), cluster_service_.get(), auth_service_.get(),
+                                    backup_service_.get(), health_.get()},
+                                   {.audience = Audience::kClients,
+                                    .max_message_bytes = options_.max_message_bytes.bytes,
+                                    .reflection = options_.reflection});
   }
 
   void ServeRedis(std::unique_ptr<Listener> listener) {
@@ -305,6 +307,7 @@ class Host : public NodeHost {
   std::unique_ptr<RpcService> kv_service_;
   std::unique_ptr<RpcService> cluster_service_;
   std::unique_ptr<RpcService> auth_service_;
+  std::unique_ptr<RpcService> backup_service_;
   const std::unique_ptr<HealthService> health_ = HealthService::Create(
       {"", "flotilla.v1.KvService", "flotilla.v1.ClusterService", "flotilla.v1.AuthService"});
   std::unique_ptr<HttpEndpoint> http_;

@@ -56,7 +56,7 @@ struct PendingCall : Timed, Linked<struct QueueTag> {
   // Set when a write is first sent, and kept through all its tries. Shared, because calls may
   // outlive the session's time as the current one of its shard.
   std::shared_ptr<WriteSession> session;
-  bool session_inherited = false;  // the shard inherited the session from its parent in a split
+  bool session_inherited = false;  // the shard has the session from a split or a restore
   uint64_t sequence = 0;
   uint64_t session_position = 0;
 

@@ -64,6 +64,10 @@ void SessionKeeper::Drop(ShardId shard, const WriteSession& session) {
   if (state.current.get() == &session) state.current.reset();
 }
 
+void SessionKeeper::DropAll() {
+  for (auto& [shard, state] : shards_) state.current.reset();
+}
+
 bool SessionKeeper::IsShared(const WriteSession& session) const {
   return std::count_if(shards_.begin(), shards_.end(), [&session](const auto& shard) {
            return shard.second.current.get() == &session;

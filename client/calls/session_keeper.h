@@ -49,6 +49,7 @@ class SessionKeeper {
   void Inherit(ShardId child, ShardId parent);
   // The shard does not know the session (any more): new writes take another one.
   void Drop(ShardId shard, const WriteSession& session);
+  void DropAll();
 
   // The write will not be tried again under its session.
   void End(PendingCall& call);

@@ -1,9 +1,14 @@
 # The command-line tool, apart from its main so that tests can run it.
 flotilla_library(cli
   SOURCES
+    backup_options.cc
     command_line.cc
     security_options.cc
     transfer_options.cc
+    backup/backup_commands.cc
+    backup/grpc_backup_cluster.cc
+    backup/opened_backup.cc
+    backup/tar_stream.cc
     certs/authority.cc
     commands/access_commands.cc
     commands/admin_operation.cc
@@ -28,6 +33,7 @@ flotilla_library(cli
     io/output_file.cc
     io/printer.cc
     io/progress.cc
+    io/tar_writer.cc
     io/text_decoder.cc
     io/text_encoding.cc
     records/byte_source.cc
@@ -44,6 +50,10 @@ flotilla_library(cli
     command_tree.h
     option_kinds.h
     transfer_options.h
+    backup/backup_commands.h
+    backup/grpc_backup_cluster.h
+    backup/opened_backup.h
+    backup/tar_stream.h
     certs/authority.h
     commands/access_commands.h
     commands/admin_operation.h
@@ -72,6 +82,7 @@ flotilla_library(cli
     io/printer.h
     io/progress.h
     io/secret_line.h
+    io/tar_writer.h
     io/text_decoder.h
     io/text_encoding.h
     records/byte_source.h
@@ -94,10 +105,13 @@ flotilla_library(cli
   PRIVATE_DEPS
     absl::time
     csv
+    flotilla::backup
+    flotilla::proto_backup
     flotilla::storage
     OpenSSL::Crypto)
 # These run once, and CLI11's templates take three times as long to compile with optimisation.
-set_source_files_properties(command_line.cc security_options.cc transfer_options.cc PROPERTIES
+set_source_files_properties(
+  backup_options.cc command_line.cc security_options.cc transfer_options.cc PROPERTIES
   COMPILE_OPTIONS -O0 SKIP_PRECOMPILE_HEADERS ON)
 set_source_files_properties(command_line.cc PROPERTIES
   COMPILE_DEFINITIONS FLOTILLA_VERSION="${PROJECT_VERSION}")

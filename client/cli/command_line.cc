@@ -77,6 +77,7 @@ CommandLine::CommandLine(Context& context) : CommandTree(context) {
   AddNodes();
   AddShards();
   AddSteps();
+  AddBackup(*this, kOperations);
   AddDebug();
   AddSecurity(*this);
 }

@@ -48,6 +48,7 @@ class CommandTree {
 
 // Adds the options for credentials, and the commands cert, auth, user and role.
 void AddSecurity(CommandTree& tree);
+void AddBackup(CommandTree& tree, const char* group);
 
 }  // namespace flotilla::client::cli
 

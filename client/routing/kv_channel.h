@@ -50,6 +50,7 @@ struct ShardMap {
   std::vector<ShardRoute> shards;
   std::vector<std::string> endpoints;  // of all nodes, for clients
   ClusterId cluster = {};              // none: not known
+  ClusterId restored_from = {};
 };
 
 // What happens on one connection. Never called from within a method of the connection or channel.

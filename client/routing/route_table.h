@@ -27,6 +27,10 @@ class RouteTable {
   using OnSplit = absl::FunctionRef<void(ShardId child, ShardId parent)>;
   bool Update(
       const ShardMap& map, OnSplit on_split = [](ShardId, ShardId) {});
+  // Whether the map is that of a cluster which was restored from this table's.
+  bool IsSucceededBy(const ShardMap& map) const {
+    return !cluster_.is_none() && map.restored_from == cluster_;
+  }
 
   // Records a shard's leader, ignoring hints about an unknown shard or an older version. Returns
   // whether the leader changed.

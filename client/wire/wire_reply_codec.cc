@@ -168,6 +168,7 @@ Reply DecodeReply(v1::PipelineResult& result) {
 ShardMap DecodeShardMap(const v1::GetShardMapResponse& response) {
   ShardMap map;
   map.cluster = ClusterId(response.cluster_id());
+  map.restored_from = ClusterId(response.restored_from_cluster_id());
   for (const v1::Shard& shard : response.shards()) {
     const std::optional<sharding::Arc> arc = ArcOf(shard.first_slot(), shard.last_slot());
     if (!arc.has_value()) continue;

@@ -9,6 +9,22 @@
 
 namespace flotilla::server {
 
+namespace {
+
+// Stores a policy unless the present one has another revision than `before`; 0 stands for none.
+kv::Txn Replacing(uint64_t before, uint64_t revision, const std::string& bytes) {
+  const std::string revision_key = SystemRows::KeyOf(kPolicyRevisionRow);
+  const kv::Condition unchanged{
+      .kind = before == 0 ? kv::Condition::Kind::kAbsent : kv::Condition::Kind::kValue,
+      .key = revision_key,
+      .value = RevisionText(before)};
+  return {.conditions = {unchanged},
+          .then = {kv::Put{SystemRows::KeyOf(kPolicyRow), bytes},
+                   kv::Put{revision_key, RevisionText(revision)}}};
+}
+
+}  // namespace
+
 struct PolicyEditor::Edit {
   const v1::ChangeAccessRequest& request;
   v1::ChangeAccessResponse& response;
@@ -56,6 +72,21 @@ void PolicyEditor::Change(const std::string& caller, const v1::ChangeAccessReque
   });
 }
 
+void PolicyEditor::Restore(std::string_view policy,
+                           const std::function<void(absl::StatusOr<Restored>)>& done) {
+  StoredPolicy stored;
+  if (!DecodePolicy(policy, stored).ok()) {
+    return done(absl::InvalidArgumentError("the backup's users are malformed"));
+  }
+  const bool needs_enabling = stored.enabled() && !guard_.policy().enabled;
+  stored.set_enabled(false);
+  rows_.Write(Replacing(0, stored.revision(), EncodePolicy(stored)),
+              [needs_enabling, done](const node::WriteReply& reply) {
+                if (!reply.error.ok()) return done(absl::UnavailableError(reply.error.message));
+                done(Restored{reply.result.conditions_held, needs_enabling});
+              });
+}
+
 void PolicyEditor::Apply(const std::shared_ptr<Edit>& edit) {
   if (edit->tries_left-- == 0)
     return edit->done(absl::UnavailableError("other changes keep coming between"));
@@ -96,22 +127,15 @@ void PolicyEditor::Store(const std::shared_ptr<Edit>& edit) {
         absl::FailedPreconditionError("all users and roles together would exceed 1 MiB"));
   }
   const uint64_t revision = edit->stored.revision();
-  const std::string revision_key = SystemRows::KeyOf(kPolicyRevisionRow);
-  const kv::Condition unchanged{
-      .kind = revision == 1 ? kv::Condition::Kind::kAbsent : kv::Condition::Kind::kValue,
-      .key = revision_key,
-      .value = RevisionText(revision - 1)};
-  kv::Txn txn{.conditions = {unchanged},
-              .then = {kv::Put{SystemRows::KeyOf(kPolicyRow), bytes},
-                       kv::Put{revision_key, RevisionText(revision)}}};
-  rows_.Write(std::move(txn), [this, edit](const node::WriteReply& reply) {
-    const node::Error& error = reply.error;
-    if (error.outcome != node::Outcome::kNotApplied)
-      return edit->done(absl::UnknownError(error.message));
-    if (!error.ok()) return edit->done(absl::UnavailableError(error.message));
-    if (!reply.result.conditions_held) return Apply(edit);
-    edit->done(absl::OkStatus());
-  });
+  rows_.Write(Replacing(revision - 1, revision, bytes),
+              [this, edit](const node::WriteReply& reply) {
+                const node::Error& error = reply.error;
+                if (error.outcome != node::Outcome::kNotApplied)
+                  return edit->done(absl::UnknownError(error.message));
+                if (!error.ok()) return edit->done(absl::UnavailableError(error.message));
+                if (!reply.result.conditions_held) return Apply(edit);
+                edit->done(absl::OkStatus());
+              });
 }
 
 }  // namespace flotilla::server

@@ -25,6 +25,14 @@ class PolicyEditor {
               v1::ChangeAccessResponse& response, Done done);
   void Describe(const std::string& caller, v1::GetAccessResponse& response, Done done);
 
+  struct Restored {
+    bool taken = false;
+    bool needs_enabling = false;  // access control was on in the backup, and is off here
+  };
+  // A cluster without a policy takes that of a backup, with access control off. Switching it on
+  // then has the usual guards against a lock-out and against a node that stays open.
+  void Restore(std::string_view policy, const std::function<void(absl::StatusOr<Restored>)>& done);
+
  private:
   struct Edit;
   void Load(StoredPolicy& stored, Done done);

@@ -212,6 +212,10 @@ void EncodeShardMap(const node::NodeStatus& status,
                     const std::vector<std::pair<sharding::ShardDescriptor, node::Route>>& shards,
                     v1::GetShardMapResponse* out) {
   out->set_cluster_id(status.cluster.value());
+  for (const node::ReplicaStatus& replica : status.replicas) {
+    if (replica.restored_from.is_none()) continue;
+    out->set_restored_from_cluster_id(replica.restored_from.value());
+  }
   EncodeNodes(status, out);
   for (const auto& [descriptor, route] : shards) {
     v1::Shard* shard = out->add_shards();

@@ -127,6 +127,18 @@ TEST_F(CoreTest, AShardMapOfAnotherClusterIsNotFollowed) {
   for (const Received& received : cluster_.received()) EXPECT_NE(received.shard, ShardId(9));
 }
 
+TEST_F(CoreTest, AClusterThatWasRestoredFromTheClientsOwnIsFollowed) {
+  cluster_.cluster = ClusterId(1);
+  WarmUp();
+  cluster_.cluster = ClusterId(2);
+  cluster_.restored_from = ClusterId(1);
+  cluster_.shards = {{{ShardId(9), sharding::Arc{}, 3}, ""}};
+  cluster_.Kill("a");
+  cluster_.leader = "b";
+  ASSERT_TRUE(Run(Put{"k", "v"})->ok());
+  EXPECT_EQ(cluster_.received().back().shard, ShardId(9));
+}
+
 TEST_F(CoreTest, APartitionedNodeIsLeftAfterTheSilenceLimit) {
   WarmUp();
   cluster_.Isolate("a");

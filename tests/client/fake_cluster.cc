@@ -143,6 +143,7 @@ bool FakeCluster::HasReplica(const std::string& endpoint, ShardId shard) const {
 ShardMap FakeCluster::MapOf(const std::string& asked) const {
   ShardMap map;
   map.cluster = cluster;
+  map.restored_from = restored_from;
   for (const ShardRoute& route : shards) {
     if (HasReplica(asked, route.descriptor.shard)) map.shards.push_back(route);
   }

@@ -48,6 +48,7 @@ class FakeCluster final : public KvChannel {
   bool followers_forward = false;
   // What the map says of itself; none: nothing.
   ClusterId cluster;
+  ClusterId restored_from;
   // The arcs of the map; one over the whole ring unless a test sets others.
   std::vector<ShardRoute> shards;
   // Nodes that have replicas of these shards only: they neither serve nor know the others.

@@ -10,6 +10,7 @@ function(flotilla_integration_test name)
 endfunction()
 
 flotilla_integration_test(any_node)
+flotilla_integration_test(backup)
 flotilla_integration_test(bad_input)
 flotilla_integration_test(clock)
 flotilla_integration_test(cluster)

@@ -1,0 +1,272 @@
+"""A backup brings back what a cluster held at some time, or says why it cannot."""
+
+import datetime
+import itertools
+import json
+import os
+import pathlib
+import subprocess
+import threading
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+
+from api import api
+from cluster import Cluster, retry, wait_until
+from resp import Wire, add_redis_ports
+from shell import Shell
+
+FILL = "seq 2000 | sed 's/.*/k&,v&/' | flotilla import"
+# Incompressible, and 6 MB in all.
+BALLAST = "head -c 4500000 /dev/urandom | base64 -w 3000 | sed = | paste -d, - - | flotilla import"
+
+
+class Site(Shell):
+    """A cluster of its own, and a shell in the folder that all sites of a test share."""
+
+    def __init__(self, program: pathlib.Path, cluster: Cluster, folder: pathlib.Path) -> None:
+        self.redis_port = add_redis_ports(cluster)[0]
+        self.cluster = cluster.start()
+        self.kv = cluster.nodes[0].kv
+        super().__init__(program, cluster.nodes[0], folder)
+        self.environment["TMPDIR"] = str(folder)
+        self.environment["FLOTILLA_ENDPOINTS"] = ",".join(node.client for node in cluster.nodes)
+
+    def backup(self, words: str) -> Any:
+        return json.loads(self.run(f"flotilla backup {words} --json").stdout)
+
+    def refusal(self, words: str, code: int = 1) -> str:
+        return self.run(f"flotilla backup {words}", code).stderr
+
+    def rows(self) -> str:
+        """With their versions and expiry times."""
+        return self.run("flotilla scan -o json").stdout
+
+    def begin(self, words: str) -> "subprocess.Popen[str]":
+        return subprocess.Popen(["flotilla", *words.split()], cwd=self.folder, text=True,
+                                env=self.environment, stdout=subprocess.PIPE)
+
+
+MakeSite = Callable[..., Site]
+
+
+@pytest.fixture
+def site(program: pathlib.Path, make_cluster: Callable[..., Cluster],
+         tmp_path: pathlib.Path) -> MakeSite:
+    numbers = itertools.count()
+
+    def make(shards: int, *flags: str, size: int = 1) -> Site:
+        cluster = make_cluster(size, [f"--shards={shards}", *flags], tmp_path / f"{next(numbers)}")
+        return Site(program, cluster, tmp_path)
+
+    return make
+
+
+@pytest.fixture
+def ended() -> Iterator[list["subprocess.Popen[str]"]]:
+    """The processes in this list end with the test."""
+    processes: list[subprocess.Popen[str]] = []
+    yield processes
+    for process in processes:
+        process.kill()
+        process.communicate()
+
+
+def now() -> str:
+    return datetime.datetime.now(datetime.timezone.utc).isoformat()
+
+
+def test_keys_versions_expiry_and_hashes_reach_other_shards(site: MakeSite) -> None:
+    old, new = site(4), site(3)
+    old.run(f"{FILL} && flotilla put lease x --ttl 1h && flotilla del k7 && flotilla incr n")
+    redis = Wire(old.redis_port)
+    for number in range(40):
+        redis("HSET", f"h{number}", "own", number, "b", "", "a", "x" * number)
+    old.run("flotilla shard split 1")
+    old.backup("create b")
+    assert old.backup("verify b")["keys"] == new.backup("restore b")["keys"] == 2041
+    assert new.rows() == old.rows()
+    restored = Wire(new.redis_port)
+    restored("HSET", "fresh", "own", "new")
+    for number in range(40):
+        assert restored("HGETALL", f"h{number}") == redis("HGETALL", f"h{number}")
+    assert 3400 < int(restored("TTL", "lease")[1:]) <= 3600
+    assert "completed" in new.refusal("restore b")
+    assert not list(old.folder.glob("flotilla-backup.*"))
+
+
+def test_a_retry_in_the_new_cluster_takes_effect_once(site: MakeSite) -> None:
+    old, new = site(1), site(3)
+    token = retry(lambda: old.kv.OpenSession(api.kv.OpenSessionRequest(), timeout=5)).session_token
+
+    def increment(where: Site, sequence: int) -> Any:
+        header = api.kv.RequestHeader(session_token=token, sequence=sequence)
+        request = api.kv.IncrementRequest(header=header, key=b"n", delta=1)
+        return retry(lambda: where.kv.Increment(request, timeout=5))
+
+    first = increment(old, 1)
+    old.backup("create b")
+    new.backup("restore b")
+    again = increment(new, 1)
+    assert (again.replayed, again.value, again.version) == (True, 1, first.version)
+    assert increment(new, 2).value == 2
+
+
+def test_a_pipe_and_a_prefix(site: MakeSite) -> None:
+    old, new = site(2), site(1)
+    old.run(f"{FILL} && flotilla backup create - >b.tar && mkdir b && tar xf b.tar -C b")
+    assert old.backup("verify b")["keys"] == 2000
+    assert "cut off" in new.run("head -c -1100 b.tar | flotilla backup restore -", 1).stderr
+    new.run("set -o pipefail; tar c b | flotilla backup restore - --prefix k19")
+    assert new.records() == old.records("flotilla scan k19")
+
+
+def test_every_chosen_time_is_one_moment_of_all_shards(
+        site: MakeSite, ended: list["subprocess.Popen[str]"]) -> None:
+    """One writer numbers its keys, so a moment is a run of numbers without a gap."""
+    old = site(3, size=3)
+    old.backup("create b")
+    ended.append(old.begin("backup create b --follow --interval 300ms"))
+    written = [0]
+    stop = threading.Event()
+
+    def write() -> None:
+        while not stop.is_set():
+            request = api.kv.PutRequest(key=b"%d" % written[0], value=b"v")
+            retry(lambda: old.kv.Put(request, timeout=5))
+            written[0] += 1
+
+    def moment() -> tuple[int, str, int]:
+        goal = written[0] + 50
+        wait_until(lambda: written[0] >= goal, "more is written")
+        return written[0], now(), written[0] + 1
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        moments = [moment()]
+        old.run("flotilla shard split 1")
+        moments.append(moment())
+        old.run("flotilla shard split 1000000")
+        moments.append(moment())
+    finally:
+        stop.set()
+        writer.join()
+    end = now()
+    wait_until(lambda: old.backup("list b")["to"][:26] > end[:26], "the backup has caught up")
+    for least, time, most in moments:
+        new = site(2)
+        new.backup(f"restore b --at {time}")
+        numbers = sorted(map(int, new.records()))
+        assert numbers == list(range(len(numbers)))
+        assert least <= len(numbers) <= most
+
+
+def test_a_second_backup_copies_only_what_is_new(site: MakeSite) -> None:
+    old = site(1)
+    old.run(BALLAST)
+    assert old.backup("create b")["copied_bytes"] > 6_000_000
+    old.run("flotilla put one more")
+    assert 0 < old.backup("create b")["copied_bytes"] < 1000
+    assert old.backup("verify b")["keys"] == 2001
+
+
+def test_a_gap_in_the_log_costs_only_the_new_tables(site: MakeSite) -> None:
+    old = site(1, "--log.segment-size=1MiB")
+    old.run(BALLAST)
+    old.backup("create b")
+    old.run("flotilla put one more")
+    within = now()
+    old.run("flotilla put two more")
+    # The restarted node has forgotten that a backup wants its log, and has no room for it.
+    node = old.cluster.nodes[0]
+    last = node.status().replicas[0].applied_index
+    node.terminate()
+    node.command.append("--log.budget=4MiB")
+    wait_until(node.start().is_ready, "the node is back")
+    redis = Wire(old.redis_port)
+    for _ in range(10):
+        assert redis("SETNX", "one", "fills only the log" * 50_000) == b":0\r\n"
+    wait_until(lambda: node.status().replicas[0].first_log_index > last, "the log is trimmed")
+    second = old.backup("create b")
+    assert second["copied_bytes"] < 100_000 < 6_000_000 < second["reused_bytes"]
+    assert old.backup("verify b")["keys"] == 2002
+    assert "backup list" in old.refusal(f"verify b --at {within}")
+
+
+def test_a_throttled_backup_outlives_its_node(
+        site: MakeSite, ended: list["subprocess.Popen[str]"]) -> None:
+    old = site(1, size=3)
+    old.run(BALLAST)
+    began = datetime.datetime.now()
+    ended.append(old.begin("backup create b --rate 3MB"))
+
+    def source() -> Any:
+        return [node for node in old.cluster.nodes if list(node.folder.glob("*/1/checkpoint-*"))]
+
+    wait_until(source, "a node has made a checkpoint")[0].kill()
+    assert ended[0].wait(120) == 0
+    assert datetime.datetime.now() - began > datetime.timedelta(seconds=1.9)
+    assert old.backup("verify b")["keys"] == 2000
+    wait_until(lambda: not [node for node in source() if node.running], "the checkpoints are gone")
+
+
+def test_damage_is_found_before_the_cluster_is_touched(site: MakeSite) -> None:
+    old, new = site(2), site(1)
+    old.run(FILL)
+    first = old.backup("create b")["time"]
+    old.run("flotilla put late 1")
+    old.backup("create b")
+    for folder in "tables", "log", "points":
+        file = max((old.folder / "b" / folder).iterdir(),
+                   key=os.path.getsize if folder == "tables" else str)
+        whole = file.read_bytes()
+        file.write_bytes(whole[:-9] + bytes([whole[-9] ^ 1]) + whole[-8:])
+        assert file.name in old.refusal("verify b")
+        assert file.name in new.refusal("restore b")
+        if folder == "points":
+            assert old.backup(f"verify b --at {first}")["keys"] == 2000
+        file.write_bytes(whole)
+    assert new.records() == {}
+    assert new.backup("restore b")["keys"] == 2001
+
+
+def test_wrong_places_are_refused(site: MakeSite) -> None:
+    old, other = site(1), site(4)
+    old.run("flotilla put k v && flotilla backup create b && mkdir papers && touch papers/letter")
+    assert "other files" in old.refusal("create papers")
+    assert "another cluster" in other.refusal("create b")
+    assert "no backup" in other.refusal("restore papers", 3)
+    assert "zone" in other.refusal("restore b --at 12:00", 2)
+    other.run("flotilla put mine 1")
+    assert "it has keys" in other.refusal("restore b")
+    other.run(FILL)
+
+
+def test_an_interrupted_restore_serves_nobody_and_is_run_again(site: MakeSite) -> None:
+    old, new = site(2), site(2)
+    # The restore looks at the second shard before it begins, and dies of the first one's size.
+    old.run(f"{FILL} && head -c 900000 /dev/zero | flotilla put {{b}} && flotilla backup create b")
+    new.run("ulimit -c 0 -f 500; flotilla backup restore b; exit $?", 153)
+    assert "being restored" in new.run("flotilla get k1 --timeout 1s", 4).stderr
+    assert "unfinished" in new.refusal("restore b --prefix k")
+    new.run("flotilla shard split 1")
+    new.backup("restore b")
+    assert new.rows() == old.rows()
+
+
+def test_guarded_keys_stay_guarded(site: MakeSite) -> None:
+    old, new = site(2), site(1)
+    root = "FLOTILLA_USER=root FLOTILLA_PASSWORD=secret-word"
+    ada = "FLOTILLA_USER=ada FLOTILLA_PASSWORD=other-word"
+    old.run(f"{FILL} && echo secret-word | flotilla user add root --role admin && "
+            f"echo other-word | flotilla user add ada && {root} flotilla auth enable")
+    old.run("flotilla backup create b", 5)
+    old.run(f"{ada} flotilla backup create b", 5)
+    old.run(f"{root} flotilla backup create b")
+    assert "--no-users" in new.refusal("restore b", 5)
+    assert new.records() == {}
+    new.run(f"{root} flotilla backup restore b")
+    new.run("flotilla get k1", 5)
+    assert new.run(f"{root} flotilla get k1").stdout.strip() == "v1"
