@@ -52,6 +52,9 @@ class ReshardLoad:
         if not self._begun.wait(BEGIN_SECONDS_MAX) or self._process.poll() is not None:
             raise RuntimeError(f"the load did not begin:\n{processes.tail(self._log)}")
 
+    def send_signal(self, number: int) -> None:
+        self._process.send_signal(number)
+
     def finish(self):
         """Ends the load and has all of it read back; returns the verdict."""
         self._process.stdin.close()
