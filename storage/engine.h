@@ -51,6 +51,8 @@ class StateReader {
   // Other errors are the disk's and may pass.
   virtual absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const = 0;
   virtual std::unique_ptr<RowIterator> NewIterator() const = 0;
+  // For a walk in the background, which should leave the cache to the rows that clients read.
+  virtual std::unique_ptr<RowIterator> NewUncachedIterator() const { return NewIterator(); }
 };
 
 // Rows to put and delete, atomically; later operations on a key win. The empty key is the engine's.

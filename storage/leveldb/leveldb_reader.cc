@@ -10,8 +10,8 @@ namespace {
 
 class LevelDBRowIterator : public RowIterator {
  public:
-  LevelDBRowIterator(std::shared_ptr<LevelDBDatabase> database, const leveldb::Snapshot* snapshot)
-      : database_(std::move(database)), it_(database_->db->NewIterator(LevelDBReading(snapshot))) {}
+  LevelDBRowIterator(std::shared_ptr<LevelDBDatabase> database, const leveldb::ReadOptions& reading)
+      : database_(std::move(database)), it_(database_->db->NewIterator(reading)) {}
 
   void Seek(std::string_view key) override {
     // The first key after the engine's own row.
@@ -91,7 +91,7 @@ absl::StatusOr<std::optional<std::string>> GetRow(LevelDBDatabase& database,
 
 std::unique_ptr<RowIterator> NewRowIterator(std::shared_ptr<LevelDBDatabase> database,
                                             const leveldb::Snapshot* snapshot) {
-  return std::make_unique<LevelDBRowIterator>(std::move(database), snapshot);
+  return std::make_unique<LevelDBRowIterator>(std::move(database), LevelDBReading(snapshot));
 }
 
 LevelDBView::LevelDBView(std::shared_ptr<LevelDBDatabase> database)
@@ -105,6 +105,12 @@ absl::StatusOr<std::optional<std::string>> LevelDBView::Get(std::string_view key
 
 std::unique_ptr<RowIterator> LevelDBView::NewIterator() const {
   return NewRowIterator(database_, snapshot_);
+}
+
+std::unique_ptr<RowIterator> LevelDBView::NewUncachedIterator() const {
+  leveldb::ReadOptions reading = LevelDBReading(snapshot_);
+  reading.fill_cache = false;
+  return std::make_unique<LevelDBRowIterator>(database_, reading);
 }
 
 }  // namespace flotilla::storage

@@ -36,6 +36,20 @@ TEST_F(LevelDBMemoryTest, ARowOnDiskIsRefusedUntilItIsCachedAndNeverTakenForMiss
   EXPECT_EQ(engine->GetFromMemory("k3").value(), std::nullopt);
 }
 
+TEST_F(LevelDBMemoryTest, AnUncachedWalkLeavesItsRowsOnDisk) {
+  const auto engine = world_->Open().value();
+  Store(*engine, 1, "k", "v");
+  const auto view = engine->OpenView().value();
+  const auto first_value = [](const std::unique_ptr<RowIterator>& rows) {
+    rows->Seek("");
+    return rows->Valid() ? std::string(rows->value()) : "";
+  };
+  EXPECT_EQ(first_value(view->NewUncachedIterator()), "v");
+  EXPECT_FALSE(engine->GetFromMemory("k").ok());
+  EXPECT_EQ(first_value(view->NewIterator()), "v");
+  EXPECT_TRUE(engine->GetFromMemory("k").ok());
+}
+
 TEST_F(LevelDBMemoryTest, WritesToMemoryLeaveNewMemtablesToWriteAndBecomeDurable) {
   auto engine = world_->Open().value();
   int in_memory = 0;
