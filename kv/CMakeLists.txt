@@ -4,6 +4,7 @@ flotilla_library(kv
     command.cc
     command_codec.cc
     data_operations.cc
+    digest.cc
     directory.cc
     directory_operations.cc
     key_rows.cc
@@ -32,6 +33,7 @@ flotilla_library(kv
     command.h
     command_scope.h
     data_operations.h
+    digest.h
     directory.h
     entry_budget.h
     expiry.h
@@ -64,4 +66,7 @@ flotilla_library(kv
     flotilla::raft
     flotilla::sharding
     flotilla::storage
+  PRIVATE_DEPS
+    OpenSSL::Crypto
+    absl::strings
 )

@@ -38,6 +38,7 @@ struct FirstKey {
   const std::string* operator()(const CallOffSplit&) const { return nullptr; }
   const std::string* operator()(const SweepShard&) const { return nullptr; }
   const std::string* operator()(const Reap&) const { return nullptr; }
+  const std::string* operator()(const DigestPage&) const { return nullptr; }
   const std::string* operator()(const redis::Call& call) const { return call.FirstKey(); }
 };
 

@@ -109,7 +109,7 @@ struct CloseSession {};
 // Keeps it alive and carries acknowledged_below.
 struct KeepAlive {};
 
-// The last four are the shard's own: its leader proposes them, no client can.
+// The rest are the shard's own: its leader proposes them, no client can.
 
 // Cuts the shard's arc in two. Both halves contain everything in the log up to the end of this
 // entry; from then on the slots from `at` on are the child's. Both take the next version. Has no
@@ -134,10 +134,16 @@ struct SweepShard {
 struct Reap {
   uint32_t rows = 0;
 };
+// Has every replica digest about so many bytes of its rows, as of the end of this entry
+// (kv/digest.h). Changes no row. The result's version is the entry's index.
+struct DigestPage {
+  std::string from;  // a row key; empty: the first row
+  uint32_t bytes = 0;
+};
 
 using Operation = std::variant<Put, Delete, CompareAndSwap, Increment, Append, DeleteRange, Batch,
                                Txn, OpenSession, CloseSession, KeepAlive, SplitShard, CallOffSplit,
-                               SweepShard, Reap, redis::Call>;
+                               SweepShard, Reap, redis::Call, DigestPage>;
 
 struct Command {
   uint32_t keyspace = 0;  // 0 is the users', and kSystemKeyspace the only other

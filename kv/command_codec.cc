@@ -34,6 +34,7 @@ enum class OperationKind : uint8_t {
   kExpiringSwap = 17,
   kReap = 18,
   kRedisCall = 19,
+  kDigestPage = 20,
 };
 
 enum class IdentityKind : uint8_t { kNone = 0, kSession = 1 };
@@ -107,6 +108,11 @@ struct OperationEncoder {
   void operator()(const Reap& reap) const {
     Kind(OperationKind::kReap);
     PutVarint(out, reap.rows);
+  }
+  void operator()(const DigestPage& page) const {
+    Kind(OperationKind::kDigestPage);
+    PutString(out, page.from);
+    PutVarint(out, page.bytes);
   }
   void operator()(const redis::Call& call) const {
     Kind(OperationKind::kRedisCall);
@@ -236,6 +242,8 @@ Operation TakeOperation(Decoder& in) {
           .condition = TakeCondition(in), .value = TakeString(in), .ttl_ms = in.Varint()};
     case OperationKind::kReap:
       return Reap{.rows = TakeUint32(in)};
+    case OperationKind::kDigestPage:
+      return DigestPage{.from = TakeString(in), .bytes = TakeUint32(in)};
     case OperationKind::kRedisCall:
       return redis::TakeCall(in);
     case OperationKind::kSweepRows:

@@ -84,7 +84,8 @@ class KvStateMachine final : public StateMachine {
   AppliedState applied_;
   Sessions sessions_;
   EntryBudget budget_;
-  WallTime stamp_;  // of the entry that is being applied
+  WallTime stamp_;                            // of the entry that is being applied
+  std::optional<DigestPage> page_to_digest_;  // by that entry
 };
 
 absl::Status KvStateMachine::Apply(const storage::StateReader& state,
@@ -108,6 +109,10 @@ absl::Status KvStateMachine::Apply(const storage::StateReader& state,
     absl::Status status = ApplyEntry(entry, scope, &results->back().results);
     if (!status.ok()) return Annotate(status, "entry " + ToString(entry.index));
     bytes += View(entry.payload).size() + budget_.spent();
+    if (page_to_digest_.has_value()) {
+      results->back().page_to_digest = std::exchange(page_to_digest_, std::nullopt);
+      break;
+    }
     if (applied_.StandsAtSplit()) break;
   }
   rows.Put(AppliedRowKey(), EncodeAppliedRow(applied_));
@@ -191,6 +196,10 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyCommand(const Command& comman
   if (const auto* split = std::get_if<SplitShard>(&command.operation)) return Split(*split, scope);
   if (const auto* split = std::get_if<CallOffSplit>(&command.operation)) {
     return CallOff(*split, scope);
+  }
+  if (const auto* page = std::get_if<DigestPage>(&command.operation)) {
+    page_to_digest_ = *page;
+    return CommandResult{.version = applied_.index.value()};
   }
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   if (const auto* sweep = std::get_if<SweepShard>(&command.operation)) return Sweep(*sweep, scope);

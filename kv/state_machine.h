@@ -6,6 +6,7 @@
 #define FLOTILLA_KV_STATE_MACHINE_H_
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "base/ids.h"
 #include "kv/applied_state.h"
+#include "kv/command.h"
 #include "kv/result.h"
 #include "raft/types.h"
 #include "storage/engine.h"
@@ -24,6 +26,8 @@ struct EntryResult {
   LogIndex index;
   Term term;
   std::vector<CommandResult> results;  // one per command of the entry, in order
+  // The entry asks for a digest of this page. It is then the last one of its batch.
+  std::optional<DigestPage> page_to_digest{};
 };
 
 class StateMachine {
@@ -41,8 +45,8 @@ class StateMachine {
   // Applies consecutive entries, the first at applied().index + 1, and appends to `batch` and
   // `results` (one per entry). `state` is what the last call's batch made of it, so the caller
   // writes the batch before the next call. Stops early, after one entry at least, where the batch
-  // would become too large, and behind an entry that splits the shard, whose state the child is
-  // made of; what was applied, the results tell.
+  // would become too large, and behind an entry whose very state is needed: one that splits the
+  // shard, or asks for a digest. What was applied, the results tell.
   //
   // Any error is fatal to the replica, and nothing of `batch` may be written: kDataLoss (damaged
   // state or entry), kUnimplemented (an entry of a newer version).

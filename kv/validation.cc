@@ -105,6 +105,10 @@ class CommandChecker {
   absl::Status operator()(const CallOffSplit&) { return absl::OkStatus(); }
   absl::Status operator()(const SweepShard&) { return absl::OkStatus(); }
   absl::Status operator()(const Reap&) { return absl::OkStatus(); }
+  absl::Status operator()(const DigestPage& page) {
+    constexpr size_t kLargestPage = 16 << 20;
+    return CheckLimit("a page to digest, in bytes,", page.bytes, kLargestPage);
+  }
   absl::Status operator()(const redis::Call& call) {
     if (call.FirstKey() == nullptr) return Refuse("a call without keys");
     for (const redis::WatchedKey& watched : call.watched) {
@@ -169,6 +173,7 @@ absl::Status CheckIdentity(const Command& command) {
   const bool of_shard = std::holds_alternative<SplitShard>(command.operation) ||
                         std::holds_alternative<CallOffSplit>(command.operation) ||
                         std::holds_alternative<SweepShard>(command.operation) ||
+                        std::holds_alternative<DigestPage>(command.operation) ||
                         std::holds_alternative<Reap>(command.operation);
   if (of_shard && identity.session.has_value()) return Refuse("a shard's own command in a session");
   const bool opens = std::holds_alternative<OpenSession>(command.operation);

@@ -21,3 +21,11 @@ flotilla_test(kv
   DEPS
     flotilla::kv
 )
+
+flotilla_test(kv_digest
+  SOURCES
+    digest_test.cc
+  DEPS
+    absl::strings
+    flotilla::kv
+)
