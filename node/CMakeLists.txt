@@ -22,6 +22,7 @@ flotilla_library(node
     peer/load_sample.cc
     peer/outbox.cc
     peer/request_codec.cc
+    peer/scrub_messages.cc
     peer/shard_order.cc
     placement/balancer.cc
     placement/cluster_watch.cc
@@ -61,6 +62,8 @@ flotilla_library(node
     requests/request_keeper.cc
     requests/request_keys.cc
     requests/request_needs.cc
+    scrub/scrub_pass.cc
+    scrub/scrubber.cc
     state/applier.cc
     state/applier_child.cc
     state/applier_reads.cc
@@ -96,6 +99,7 @@ flotilla_library(node
     peer/load_sample.h
     peer/outbox.h
     peer/request_codec.h
+    peer/scrub_messages.h
     peer/shard_order.h
     placement/balancer.h
     placement/cluster_watch.h
@@ -139,11 +143,15 @@ flotilla_library(node
     requests/request_keys.h
     requests/request_needs.h
     requests/request_rate.h
+    scrub/scrub_pass.h
+    scrub/scrub_schedule.h
+    scrub/scrubber.h
     state/applier.h
     state/child_draft.h
     state/counted_sequence.h
     state/data_folder.h
     state/leaving_folders.h
+    state/pinned_page.h
     state/replica_state.h
     state/retired_states.h
     state/shard_clock.h

@@ -110,6 +110,13 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     if (replica != nullptr && flushed->from.node == from) {
       replica->splitter().OnPreparationAnswer(*flushed);
     }
+  } else if (auto* digest = std::get_if<DigestReport>(&item)) {
+    Replica* replica = replicas_->Find(digest->group);
+    if (replica != nullptr && digest->from.node == from) replica->scrubber().OnReport(*digest);
+  } else if (auto* verdict = std::get_if<ScrubVerdict>(&item)) {
+    if (Replica* replica = replicas_->Find(verdict->group)) {
+      replica->scrubber().OnVerdict(from, *verdict);
+    }
   } else if (auto* report = std::get_if<DirectoryReport>(&item)) {
     directory_->OnReport(from, std::move(*report));
   } else if (auto* update = std::get_if<DirectoryUpdate>(&item)) {

@@ -201,7 +201,7 @@ class Suite:
                    "tests/integration/test_import.py", "tests/integration/shell.py",
                    "tests/integration/resp.py", "tests/integration/test_redis.py",
                    "tests/integration/test_redis_clients.py",
-                   "tests/integration/test_redis_replies.py",
+                   "tests/integration/test_redis_replies.py", "tests/integration/test_scrub.py",
                    "scripts/drills",
                    "scripts/supply", "tests/supply", "tests/integration/test_hardening.py",
                    "tests/mutants/expiry.py", "tests/mutants/in_place.py",

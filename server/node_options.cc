@@ -48,6 +48,8 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.snapshot_max_sends = options.snapshot_max_sends;
   node.snapshot_max_receives = options.snapshot_max_receives;
   node.snapshot_keep = options.snapshot_keep;
+  node.scrub_interval = options.scrub_interval;
+  node.scrub_bytes_per_second = options.scrub_bytes_per_second.bytes;
   node.disk_reserve_bytes = options.min_free_space.bytes;
   return node;
 }

@@ -231,10 +231,18 @@ class Examination {
     }
     if (status.disk_full) Add("disk_full", node.node_id, "the disk of " + name + " is full");
     ExamineCertificate(status);
+    for (const ReplicaStatus& replica : status.replicas) ExamineRows(replica, node.node_id);
+    if (status.directory.replica.has_value()) ExamineRows(*status.directory.replica, node.node_id);
     for (const NameFailure& failure : status.unresolved_names) {
       Add("name_unresolved", node.node_id,
           name + " cannot resolve the name " + failure.name + ": " + failure.why);
     }
+  }
+
+  void ExamineRows(const ReplicaStatus& replica, uint64_t node_id) {
+    if (!replica.divergent) return;
+    AddOfShard(replica.shard_id, "shard_divergent", node_id,
+               "the replicas differ; see replica_diverged in the log of " + NameOf(node_id));
   }
 
   void ExamineCertificate(const NodeStatus& status) {

@@ -62,6 +62,7 @@ ReplicaStatus Decode(const v1::ReplicaStatus& message) {
                                member.active(), member.snapshot_pending()});
   }
   replica.failure = message.failure();
+  replica.divergent = message.divergent();
   return replica;
 }
 

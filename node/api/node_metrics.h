@@ -20,6 +20,9 @@ struct NodeMetrics {
   Counter& snapshots_installed;
   Counter& snapshots_resumed;
   Counter& snapshot_bytes_sent;
+  Counter& scrub_pages;
+  Counter& scrub_passes;
+  Counter& divergences;
   // From handing a record to the log until it is synced, queueing included.
   Histogram& log_append;
   // From handing entries to the applier until its answer is here.

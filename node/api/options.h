@@ -100,6 +100,11 @@ struct NodeOptions {
   size_t snapshot_max_receives = 2;
   // Both sides keep an interrupted snapshot this long, so that it can be resumed.
   Duration snapshot_keep = std::chrono::minutes(1);
+  // The replicas of each shard that this node leads are compared once in this time. 0: never.
+  Duration scrub_interval{0};
+  // These shards share this rate, in pages of this size. 0: no limit.
+  uint64_t scrub_bytes_per_second = 4 << 20;
+  uint32_t scrub_page_bytes = 512 << 10;
 };
 
 }  // namespace flotilla::node

@@ -39,6 +39,8 @@ struct ReplicaStatus {
   double requests_per_second = 0;  // served by this replica, over the last seconds
   bool failed = false;
   std::string failure;
+  // The replica leads, and the rows of the shard's replicas are known to differ.
+  bool divergent = false;
 };
 // The directory of nodes and shards, as this node knows it.
 struct DirectoryStatus {

@@ -37,6 +37,8 @@ enum class ItemKind : uint8_t {
   kDirectoryReportWithLoad = 20,
   kSplitPreparationRequestOfChild = 21,
   kDirectoryReportOfLowDisk = 22,  // with load
+  kDigestReport = 23,
+  kScrubVerdict = 24,
 };
 
 ItemKind KindOf(const DirectoryReport& report) {
@@ -167,6 +169,14 @@ class ItemEncoder {
     PutVarint(out_, item.group.value());
     PutMember(out_, item.from);
     PutVarint(out_, item.durable.value());
+  }
+  void operator()(const DigestReport& item) {
+    PutKind(out_, ItemKind::kDigestReport);
+    PutDigestReport(out_, item);
+  }
+  void operator()(const ScrubVerdict& item) {
+    PutKind(out_, ItemKind::kScrubVerdict);
+    PutScrubVerdict(out_, item);
   }
   void operator()(const DirectoryReport& item) {
     const ItemKind kind = KindOf(item);
@@ -321,6 +331,12 @@ absl::Status TakeItem(ItemKind kind, Decoder& in, MonoTime now, const Visit& vis
       return absl::OkStatus();
     case ItemKind::kSnapshotAnswer:
       give(TakeSnapshotAnswer(in));
+      return absl::OkStatus();
+    case ItemKind::kDigestReport:
+      give(TakeDigestReport(in));
+      return absl::OkStatus();
+    case ItemKind::kScrubVerdict:
+      give(TakeScrubVerdict(in));
       return absl::OkStatus();
     case ItemKind::kRepairRequest:
       give(RepairRequest{.group = ShardId(in.Varint()), .failed = TakeMember(in)});

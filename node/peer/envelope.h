@@ -19,6 +19,7 @@
 #include "kv/result.h"
 #include "node/api/request.h"
 #include "node/peer/directory_messages.h"
+#include "node/peer/scrub_messages.h"
 #include "node/peer/shard_order.h"
 #include "raft/messages.h"
 #include "raft/types.h"
@@ -112,10 +113,11 @@ struct SplitPreparationAnswer {
   LogIndex durable;
 };
 
-using PeerItem = std::variant<raft::Message, ForwardedWrite, ForwardedRead, WriteAnswer, ReadAnswer,
-                              SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest,
-                              MembershipQuestion, MembershipAnswer, SplitPreparationRequest,
-                              SplitPreparationAnswer, DirectoryReport, DirectoryUpdate, ShardOrder>;
+using PeerItem =
+    std::variant<raft::Message, ForwardedWrite, ForwardedRead, WriteAnswer, ReadAnswer,
+                 SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest, MembershipQuestion,
+                 MembershipAnswer, SplitPreparationRequest, SplitPreparationAnswer, DirectoryReport,
+                 DirectoryUpdate, ShardOrder, DigestReport, ScrubVerdict>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.

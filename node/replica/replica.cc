@@ -14,6 +14,41 @@ namespace {
 
 constexpr int kFetchAttempts = 3;
 
+// Every kv::DigestPage passes here before it is proposed, and all other traffic of the scrubber
+// follows from those entries.
+bool MayScrub(const ReplicaShared& shared) {
+  // A stalled engine admits few writes, and those are for clients. Only a batch renews the figure.
+  const bool is_stalled =
+      shared.engine_stats.stalled && shared.Now() < shared.apply_started + std::chrono::seconds(1);
+  return !is_stalled && !shared.context.LacksSpace();
+}
+
+void DiscardAsDivergent(ReplicaShared& shared) {
+  // A snapshot is about to replace the rows that were judged.
+  if (shared.failure.has_value() || shared.install.has_value()) return;
+  // The replica must stay stopped after a restart, too.
+  shared.context.log.Enqueue(shared.shard, storage::SuspectRecord(), [] {});
+  shared.RequestTurn();
+  shared.fail(absl::DataLossError("its rows differ from the majority's; it must be replaced"));
+}
+
+Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaRequests& requests) {
+  ReplicaContext& context = shared.context;
+  return {.options = context.options,
+          .env = context.env,
+          .metrics = context.metrics,
+          .core = shared.core,
+          .applier = shared.applier,
+          .may_propose = [&shared] { return MayScrub(shared); },
+          .reserve = [&context](uint64_t bytes) { return context.scrub_rate.Reserve(bytes); },
+          .propose =
+              [&shared, &requests](kv::DigestPage page, WriteDone done) {
+                requests.RunCommand(std::move(page), shared.Alive(std::move(done)));
+              },
+          .send = [&context](NodeId to, const PeerItem& item) { context.Send(to, item); },
+          .discard = [&shared] { DiscardAsDivergent(shared); }};
+}
+
 }  // namespace
 
 std::shared_ptr<Replica> Replica::Create(ReplicaStart start, ReplicaContext& context) {
@@ -50,6 +85,7 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
                 }),
       trimmer_(shared_, sender_, start.raft.snapshot.index),
       splitter_(shared_, requests_, membership_, trimmer_),
+      scrubber_(shared_.shard, shared_.self, ScrubberPort(shared_, requests_)),
       generation_(start.generation) {
   if (HasState()) shared_.applied = shared_.applier.state();
 }
@@ -82,6 +118,7 @@ void Replica::Tick() {
   trimmer_.Tick();
   membership_.ContinueRepairs();
   splitter_.Tick();
+  if (!shared_.failure.has_value()) scrubber_.Tick();
   shared_.RequestTurn();
 }
 
@@ -213,6 +250,7 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   requests_.OnApplied(std::move(applied->results));
   membership_.SettleWaiters();
   splitter_.OnApplied(std::move(applied->draft));
+  if (applied->page != nullptr) scrubber_.OnPage(std::move(applied->page));
   trimmer_.OnApplied(*applied);
   splitter_.MaybeReclaimSpace();
   if (membership_.IsRemoved()) context_.removed(shared_.shard, shared_.self.replica);

@@ -5,7 +5,7 @@
 //                          |--messages--> outbox
 //                          '--committed--> applier --ApplyDone--> answers
 //
-// Four parts do the rest: ReplicaRequests, ReplicaMembership, LogTrimmer and ShardSplitter.
+// Five parts do the rest: ReplicaRequests, ReplicaMembership, LogTrimmer, ShardSplitter, Scrubber.
 #ifndef FLOTILLA_NODE_REPLICA_REPLICA_H_
 #define FLOTILLA_NODE_REPLICA_REPLICA_H_
 
@@ -25,6 +25,7 @@
 #include "node/replica/shard_splitter.h"
 #include "node/replica/snapshot_receiver.h"
 #include "node/replica/snapshot_sender.h"
+#include "node/scrub/scrubber.h"
 
 namespace flotilla::node {
 
@@ -40,6 +41,7 @@ class Replica {
   ShardSplitter& splitter() { return splitter_; }
   const ShardSplitter& splitter() const { return splitter_; }
   LogTrimmer& trimmer() { return trimmer_; }
+  Scrubber& scrubber() { return scrubber_; }
 
   void Receive(raft::Message message);
   void OnSnapshotOffer(const SnapshotOffer& offer);
@@ -106,6 +108,7 @@ class Replica {
   SnapshotReceiver receiver_;
   LogTrimmer trimmer_;
   ShardSplitter splitter_;
+  Scrubber scrubber_;
 
   // The log names this folder as the replica's state. It is none before the first snapshot.
   Generation generation_;

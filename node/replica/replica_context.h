@@ -15,6 +15,7 @@
 #include "node/api/options.h"
 #include "node/api/status.h"
 #include "node/peer/outbox.h"
+#include "node/replica/byte_rate.h"
 #include "node/replica/round_pacer.h"
 #include "node/replica/snapshot_limits.h"
 #include "node/requests/forwarder.h"
@@ -76,6 +77,8 @@ struct ReplicaContext {
   MonoTime next_rest_flush{};
   // Counted up over all groups: a folder's name is never used twice in one life of the process.
   Generation next_generation{1};
+  // The shards that this node leads compare their replicas at this rate, together.
+  ByteRate scrub_rate{options.scrub_bytes_per_second, env.clock};
 
   Generation NewGeneration() { return std::exchange(next_generation, next_generation.next()); }
   // Whether writes are refused for want of space.

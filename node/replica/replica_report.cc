@@ -44,6 +44,7 @@ ReplicaStatus Replica::Status() const {
   status.pending_reads = requests_.pending_reads();
   status.requests_per_second = requests_.per_second();
   status.failed = shared_.failure.has_value();
+  status.divergent = !status.failed && scrubber_.ReportsDivergence();
   status.failure = std::string(StdView(shared_.failure.value_or(absl::OkStatus()).message()));
   return status;
 }

@@ -111,6 +111,15 @@ Applier::Applied Applier::TakeApplied(Holder& holder) {
   holder.applied.deleted_rows = CountDeletedData(holder.batch);
   holder.batch = {};
   if (state.StandsAtSplit()) holder.applied.draft = TakeDraftAtSplit(holder);
+  const std::vector<kv::EntryResult>& results = holder.applied.results;
+  if (!results.empty() && results.back().page_to_digest.has_value()) {
+    holder.applied.page =
+        std::make_unique<PinnedPage>(PinnedPage{.index = state.index,
+                                                .term = state.term,
+                                                .page = *results.back().page_to_digest,
+                                                .engine = holder.engine,
+                                                .view = holder.engine->OpenView()});
+  }
   return std::move(holder.applied);
 }
 

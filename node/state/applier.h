@@ -22,10 +22,12 @@
 #include "base/disk.h"
 #include "base/executor.h"
 #include "base/ids.h"
+#include "kv/digest.h"
 #include "kv/read.h"
 #include "kv/state_machine.h"
 #include "node/state/child_draft.h"
 #include "node/state/counted_sequence.h"
+#include "node/state/pinned_page.h"
 #include "node/state/replica_state.h"
 #include "node/state/retired_states.h"
 #include "raft/types.h"
@@ -45,6 +47,8 @@ class Applier {
     // Set when the state and the child's draft have both reached a split. The draft is being
     // flushed.
     std::unique_ptr<ChildDraft> draft;
+    // Set when the last entry asks for a digest.
+    std::unique_ptr<PinnedPage> page;
   };
   using DurableListener = absl::AnyInvocable<void(storage::DurablePoint)>;
   using Opener = absl::AnyInvocable<absl::StatusOr<ReplicaState>()>;
@@ -84,6 +88,10 @@ class Applier {
   std::shared_ptr<const std::vector<kv::ReadRequest>> Read(
       std::vector<kv::ReadRequest> reads, absl::AnyInvocable<void(ReadResults)> done,
       size_t* in_place_bytes = nullptr);
+
+  // Digests the page as bulk work, so that applying and reading go on meanwhile.
+  void Digest(std::unique_ptr<PinnedPage> pinned,
+              absl::AnyInvocable<void(absl::StatusOr<kv::PageDigest>)> done);
 
   // Success is reported only to the durable listener; an error goes to `on_error`.
   void Flush(absl::AnyInvocable<void(absl::Status)> on_error);

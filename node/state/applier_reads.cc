@@ -1,4 +1,4 @@
-// How an applier executes reads: in place, or on its read sequence.
+// How an applier executes reads: in place, or on its read sequence. Digests are bulk work.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -112,6 +112,19 @@ Task Applier::Delivery(std::shared_ptr<Reading> reading) {
     if (reading->executed < reading->reads.size()) RunRead(reading);
     reading->done(std::move(results));
   };
+}
+
+void Applier::Digest(std::unique_ptr<PinnedPage> pinned,
+                     absl::AnyInvocable<void(absl::StatusOr<kv::PageDigest>)> done) {
+  auto digest = std::make_shared<absl::StatusOr<kv::PageDigest>>();
+  bulk_->Run(
+      [pinned = std::move(pinned), digest] {
+        const auto& view = pinned->view;
+        *digest = view.ok() ? kv::DigestOf(**view, pinned->page) : view.status();
+      },
+      [alive = std::weak_ptr<bool>(alive_), digest, done = std::move(done)]() mutable {
+        if (!alive.expired()) done(std::move(*digest));
+      });
 }
 
 }  // namespace flotilla::node

@@ -104,6 +104,7 @@ void EncodeReplica(const node::ReplicaStatus& replica, v1::ReplicaStatus* out) {
     EncodeProgress(raft, member, one);
   }
   if (replica.failed) out->set_failure(replica.failure);
+  out->set_divergent(replica.divergent);
   if (replica.shard_version != 0) {
     out->set_first_slot(replica.arc.first.value);
     out->set_last_slot(replica.arc.last.value);

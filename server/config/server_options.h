@@ -80,6 +80,9 @@ struct ServerOptions {
   uint64_t snapshot_max_receives = 2;
   Duration snapshot_keep = std::chrono::minutes(1);
 
+  Duration scrub_interval = std::chrono::hours(24);
+  ByteSize scrub_bytes_per_second{4 << 20};
+
   ByteSize log_segment_bytes{64 << 20};
   ByteSize log_budget_bytes{1 << 30};
   ByteSize engine_cache_bytes{64 << 20};

@@ -137,6 +137,12 @@ constexpr Setting kSettings[] = {
     Of<&O::snapshot_max_receives>("snapshot.max-receives", "Received at once, likewise."),
     Of<&O::snapshot_keep>("snapshot.keep", "How long an interrupted one waits to go on."),
 
+    Of<&O::scrub_interval>("scrub.interval",
+                           "How often the replicas of each shard are compared. 0s: never."),
+    Of<&O::scrub_bytes_per_second>(
+        "scrub.rate",
+        "Bytes compared per second, of all shards that this node leads. 0: no limit."),
+
     Of<&O::log_segment_bytes>("log.segment-size", "Of one file of the write-ahead log."),
     Of<&O::log_budget_bytes>("log.budget", "Beyond this the write-ahead log is compacted harder."),
     Of<&O::flush_log_bytes>("log.flush-after", "Log of a shard after which its engine is flushed."),

@@ -1,5 +1,6 @@
 #include "server/http/metrics_page.h"
 
+#include <algorithm>
 #include <functional>
 #include <string_view>
 
@@ -52,6 +53,12 @@ void WriteGauge(PrometheusWriter& writer, std::string_view name, std::string_vie
   writer.Sample(name, {}, value);
 }
 
+uint64_t CountDivergentShards(const node::NodeStatus& status) {
+  const auto count = std::ranges::count_if(status.replicas, &Replica::divergent);
+  const bool directory = status.directory.replica && status.directory.replica->divergent;
+  return static_cast<uint64_t>(count) + (directory ? 1 : 0);
+}
+
 void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
   const node::NodeStatus& status = report.status;
   WriteGauge(writer, "flotilla_node_ready", "Whether requests should be sent to this node.",
@@ -73,6 +80,9 @@ void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
   WriteGauge(writer, "flotilla_directory_steps",
              "Moves and splits under way; known to the node that leads the directory.",
              Count(status.directory.under_way.size()));
+  WriteGauge(writer, "flotilla_shards_divergent",
+             "Shards that this node leads whose replicas are known to differ.",
+             Count(CountDivergentShards(status)));
   for (const ReplicaFamily& family : kReplicaFamilies) {
     if (status.replicas.empty()) break;
     writer.Family(family.name, "gauge", family.help);

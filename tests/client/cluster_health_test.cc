@@ -229,6 +229,13 @@ TEST_F(ClusterHealthTest, FullDisksAndNodesThatAreNotReadyAreNamed) {
                                       "node 3 is not ready: serving, waits for node 2"));
 }
 
+TEST_F(ClusterHealthTest, ShardsWhoseReplicasDifferAreNamed) {
+  cluster_.nodes[0].replicas[1].divergent = true;
+  cluster_.nodes[0].directory.replica->divergent = true;
+  EXPECT_THAT(Problems(), ElementsAre("shards 2, the directory: the replicas differ; see "
+                                      "replica_diverged in the log of node 1"));
+}
+
 TEST_F(ClusterHealthTest, NamesThatDoNotResolveAreNamedWithWhoSaysSo) {
   cluster_.nodes[1].unresolved_names = {{"node9", "Name or service not known"}};
   EXPECT_THAT(Problems(),

@@ -57,3 +57,16 @@ flotilla_test(node
     flotilla::simulation
     flotilla::simulation_transport
 )
+
+flotilla_test(node_scrub
+  SOURCES
+    held_sequences.cc
+    node_rig.cc
+    scrub/scrub_pass_test.cc
+    scrub/scrubber_test.cc
+  DEPS
+    flotilla::map_engine
+    flotilla::node
+    flotilla::simulation
+    flotilla::simulation_transport
+)

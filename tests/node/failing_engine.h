@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_TESTS_NODE_FAILING_ENGINE_H_
 #define FLOTILLA_TESTS_NODE_FAILING_ENGINE_H_
 
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -66,15 +67,19 @@ class FailingEngineSource : public storage::EngineSource {
     if (!error_.ok()) return error_;
     absl::StatusOr<std::unique_ptr<storage::Engine>> engine = engines_->Open(folder, note, create);
     if (!engine.ok()) return engine.status();
+    newest_[folder.substr(0, folder.rfind('/'))] = engine->get();
     return std::make_unique<FailingEngine>(*std::move(engine), error_);
   }
   absl::StatusOr<std::unique_ptr<storage::StateReader>> OpenReadOnly(
       const std::string& folder, std::string_view note) override {
     return engines_->OpenReadOnly(folder, note);
   }
+  // The engine that was opened last in a shard's folder. It must still be open.
+  storage::Engine& NewestIn(const std::string& shard_folder) { return *newest_.at(shard_folder); }
 
  private:
   const std::unique_ptr<storage::EngineSource> engines_;
+  std::map<std::string, storage::Engine*> newest_;
   const absl::Status& error_;
 };
 

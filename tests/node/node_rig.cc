@@ -105,6 +105,16 @@ void NodeRig::StartAll() {
   for (const auto& [id, machine] : machines_) Start(id);
 }
 
+void NodeRig::WriteBehindNode(uint64_t id, ShardId shard, const storage::WriteBatch& batch) {
+  bool written = false;
+  machines_[id]->executor().Post([&] {
+    storage::Engine& engine = processes_[id]->engines->NewestIn("/data/shards/" + ToString(shard));
+    EXPECT_TRUE(engine.Write(batch, kv::LoadApplied(engine, shard).value().index).ok());
+    written = true;
+  });
+  ASSERT_TRUE(RunUntil([&] { return written; }));
+}
+
 void NodeRig::Kill(uint64_t id) { machines_[id]->Kill(); }
 
 void NodeRig::PowerOff(uint64_t id) {

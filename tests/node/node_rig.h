@@ -39,6 +39,8 @@ class NodeRig {
   void SetAuthorizer(uint64_t id, Authorizer& own) { own_authorizers_[id] = &own; }
   // What the machine's engines say (failing_engine.h), until it is set to OK.
   void FailEngines(uint64_t id, absl::Status status) { engine_errors_[id] = std::move(status); }
+  // Changes rows in a replica's engine without its knowledge, as a bug or bad memory would.
+  void WriteBehindNode(uint64_t id, ShardId shard, const storage::WriteBatch& batch);
   // SIGKILL: the page cache stays, peers see their connections break.
   void Kill(uint64_t id);
   // The power fails, unsynced data is lost.
@@ -76,7 +78,7 @@ class NodeRig {
   struct Process {
     std::unique_ptr<simulation::SimTransport> transport;
     std::unique_ptr<HeldSequences> sequences;
-    std::unique_ptr<storage::EngineSource> engines;
+    std::unique_ptr<FailingEngineSource> engines;
     std::unique_ptr<Node> node;
   };
 

@@ -303,6 +303,8 @@ flotilla_test(flotilla_simulation
     cluster/cluster_sweep_test.cc
     expiry/expiry_sweep_test.cc
     raft/raft_sweep_test.cc
+    scrub/scrub_sweep_test.cc
+    scrub/scrub_world.h
   DEPS
     flotilla::simulation_expiry
     flotilla::simulation_worlds

@@ -48,6 +48,8 @@ struct RunRequest {
   std::FILE* history = nullptr;  // where what clients did and saw goes
   // Numbers of faults not to carry out (fault_schedule.h).
   std::set<uint64_t> skipped_faults{};
+  // Whole nodes compare their replicas (scrub/scrub_world.h).
+  bool scrubs = false;
 };
 
 // What came of it.

@@ -17,6 +17,7 @@
 #include "tests/simulation/cluster/cluster_world.h"
 #include "tests/simulation/expiry/expiry_world.h"
 #include "tests/simulation/raft/raft_world.h"
+#include "tests/simulation/scrub/scrub_world.h"
 #include "tests/simulation/shrink.h"
 #include "tests/simulation/sweep.h"
 
@@ -73,7 +74,8 @@ int Main(int argc, char** argv) {
   const std::map<std::string, World> worlds = {
       {"cluster", {RunClusterWorld, RequiredClusterMarks()}},
       {"expiry", {RunExpiryWorld, RequiredExpiryMarks()}},
-      {"raft", {RunRaftWorld, RequiredRaftMarks()}}};
+      {"raft", {RunRaftWorld, RequiredRaftMarks()}},
+      {"scrub", {RunScrubWorld, RequiredScrubMarks()}}};
   CLI::App app("Runs Flotilla in a simulated world, from a seed.");
   SweepOptions options{.first = FreshSeed(), .progress = stderr};
   RunRequest one_run;

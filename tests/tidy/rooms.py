@@ -21,7 +21,8 @@ ROOMS = {
         "requests": "api peer",
         "state": "api peer",
         "placement": "api peer requests",
-        "replica": "api peer requests state",
+        "scrub": "api peer state",
+        "replica": "api peer requests state scrub",
         ".": "api peer requests state placement replica",
     },
     "server": {

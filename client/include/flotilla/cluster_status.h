@@ -43,6 +43,7 @@ struct ReplicaStatus {
   std::vector<uint64_t> learners;       // node ids
   std::vector<MemberProgress> members;  // all members; only the leader knows their progress
   std::string failure;                  // why the replica stopped; empty while it is healthy
+  bool divergent = false;               // it leads, and the shard's replicas are known to differ
 };
 
 // A node as the directory lists it.
@@ -180,7 +181,7 @@ struct HealthProblem {
   // "no_answer", "shard_without_leader", "shard_without_quorum", "shard_short_of_voters",
   // "replica_lagging", "replica_failed", "node_down", "node_unreachable", "node_not_listed",
   // "node_not_ready", "node_draining", "disk_full", "name_unresolved", "directory_unknown",
-  // "slots_unknown" or "certificate_expiring".
+  // "slots_unknown", "shard_divergent" or "certificate_expiring".
   std::string kind;
   std::string text;              // a sentence
   std::vector<uint64_t> shards;  // the affected shards; 0: the directory

@@ -49,6 +49,9 @@ class ClusterHost::MarkingLogger : public Logger {
       std::visit([&mark](const auto& value) { mark << value; }, field.value);
       record_.Mark(mark.str());
     }
+    if (event == "replica_diverged") {
+      record_.Fail("scrub: node " + std::to_string(node_) + " says that replicas differ");
+    }
     logged_(event);
     if (!record_.tracing()) return;
     std::ostringstream os;

@@ -290,6 +290,7 @@ RunResult RunClusterWorld(const RunRequest& request) {
   Random random = SimWorld(request.seed).Stream("options");
   ClusterWorldOptions options = ClusterWorldOptions::Draw(random);
   options.skipped_faults = request.skipped_faults;
+  if (request.scrubs) options.DrawScrubbing(random);
   ClusterWorld world(request.seed, options, request.trace);
   RunResult result = world.Run();
   if (request.history != nullptr) {

@@ -31,6 +31,7 @@ ClusterWorldOptions DrawOptions(const RunRequest& request) {
   Random random = SimWorld(request.seed).Stream("options");
   ClusterWorldOptions options = ClusterWorldOptions::Draw(random);
   options.skipped_faults = request.skipped_faults;
+  if (request.scrubs) options.DrawScrubbing(random);
   options.nodes = 3;
   options.spares = options.clients = 0;
   options.safety_time /= 2;

@@ -174,6 +174,11 @@ bool ClusterWorldOptions::HasDiskFaults() const {
   return chained || nemesis.disk_errors + nemesis.disk_full > Duration::zero();
 }
 
+void ClusterWorldOptions::DrawScrubbing(Random& random) {
+  node.scrub_interval = milliseconds(random.Between(500, 5'000));
+  node.scrub_page_bytes = static_cast<uint32_t>(random.Between(500, 20'000));
+}
+
 ClusterWorldOptions ClusterWorldOptions::Draw(Random& random) {
   ClusterWorldOptions options;
   options.nodes = static_cast<uint32_t>(random.Chance(1, 8) ? random.Between(1, 5) : 3);

@@ -78,6 +78,8 @@ struct ClusterWorldOptions {
   // Returns whether engines fail in this run, so that replicas stop and restart.
   bool HasEngineFaults() const { return engine.fail_one_in_flushes > 0; }
   static ClusterWorldOptions Draw(Random& random);
+  // Has the replicas compared often, in small pages.
+  void DrawScrubbing(Random& random);
 };
 
 }  // namespace flotilla::simulation

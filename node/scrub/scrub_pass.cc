@@ -1,0 +1,87 @@
+#include "node/scrub/scrub_pass.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "raft/quorum.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// Damaged replicas agree with nobody, each other included.
+std::set<ReplicaId> Sharing(const kv::PageDigest& digest, const PageDigests& digests) {
+  std::set<ReplicaId> replicas;
+  for (const auto& [member, other] : digests) {
+    if (digest.is_readable() && other == digest) replicas.insert(member.replica);
+  }
+  return replicas;
+}
+
+bool AreMajority(const std::set<ReplicaId>& replicas, const raft::Configuration& configuration) {
+  return raft::IsQuorum(configuration, [&](ReplicaId id) { return replicas.contains(id); });
+}
+
+// Returns the replicas that share the digest of a majority; none if there is no such digest.
+std::set<ReplicaId> FindMajority(const raft::Configuration& configuration,
+                                 const PageDigests& digests) {
+  for (const auto& [member, digest] : digests) {
+    std::set<ReplicaId> replicas = Sharing(digest, digests);
+    if (AreMajority(replicas, configuration)) return replicas;
+  }
+  return {};
+}
+
+// Replicas with different rows may end their pages at different keys. Returns these in ascending
+// order, in which the empty key of a last page comes last.
+std::vector<std::string> EndsOf(const PageDigests& digests) {
+  std::vector<std::string> ends;
+  for (const auto& [member, digest] : digests) {
+    if (digest.is_readable()) ends.push_back(digest.next);
+  }
+  if (ends.empty()) ends.emplace_back();
+  std::sort(ends.begin(), ends.end(), [](const std::string& a, const std::string& b) {
+    return !a.empty() && (b.empty() || a < b);
+  });
+  return ends;
+}
+
+}  // namespace
+
+ScrubPass::ScrubPass(const raft::Configuration& configuration) {
+  for (const raft::Member& member : configuration.AllMembers()) witnesses_.insert(member.replica);
+}
+
+std::optional<Divergence> ScrubPass::Judge(const raft::Configuration& configuration,
+                                           const PageDigests& digests) {
+  const std::set<ReplicaId> majority = FindMajority(configuration, digests);
+  std::erase_if(witnesses_, [&](ReplicaId id) { return !majority.contains(id); });
+  const std::vector<std::string> ends = EndsOf(digests);
+  Divergence found{.has_majority = !majority.empty(), .from = from_, .to = ends.back()};
+  for (const auto& [member, digest] : digests) {
+    if (majority.contains(member.replica)) continue;
+    found.nodes.push_back(member.node);
+    if (found.has_majority) dissenters_.insert(member);
+  }
+  // Only the rows before the earliest end have been read by all.
+  from_ = ends.front();
+  has_ended_ = from_.empty();
+  ++pages_;
+  if (found.nodes.empty()) return std::nullopt;
+  ++divergent_pages_;
+  return found;
+}
+
+bool ScrubPass::AllAgree(const raft::Configuration& configuration) const {
+  const std::vector<raft::Member> members = configuration.AllMembers();
+  return std::all_of(members.begin(), members.end(), [this](const raft::Member& member) {
+    return witnesses_.contains(member.replica);
+  });
+}
+
+std::set<raft::Member> ScrubPass::Outvoted(const raft::Configuration& configuration) const {
+  if (!AreMajority(witnesses_, configuration)) return {};
+  return dissenters_;
+}
+
+}  // namespace flotilla::node

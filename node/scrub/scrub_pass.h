@@ -1,0 +1,72 @@
+// One walk of a shard's leader over all rows: it judges the members' digests page by page, and says
+// in the end who is to be replaced. A plain value.
+//
+// The judgement waits for the end because a replacement is a copy of the leader. A leader that is
+// damaged on a later page would pass its damage on, and the two copies would outvote the sound one.
+#ifndef FLOTILLA_NODE_SCRUB_SCRUB_PASS_H_
+#define FLOTILLA_NODE_SCRUB_SCRUB_PASS_H_
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "kv/digest.h"
+#include "raft/types.h"
+
+namespace flotilla::node {
+
+// The digests of one page, from the members that have answered.
+using PageDigests = std::map<raft::Member, kv::PageDigest>;
+
+struct Divergence {
+  // If a majority agrees, `nodes` are those that differ from it. Otherwise they are all that
+  // answered.
+  bool has_majority = false;
+  std::vector<NodeId> nodes;
+  // The rows differ somewhere in [from, to). An empty `to` is the end.
+  std::string from;
+  std::string to;
+};
+
+class ScrubPass {
+ public:
+  // Begins at the first row.
+  explicit ScrubPass(const raft::Configuration& configuration);
+  // Takes over from another leader. Such a pass finds differences, but vouches for nobody.
+  explicit ScrubPass(std::string from) : from_(std::move(from)) {}
+
+  // The row key at which the current page begins.
+  const std::string& from() const { return from_; }
+  bool has_ended() const { return has_ended_; }
+  uint64_t pages() const { return pages_; }
+  uint64_t divergent_pages() const { return divergent_pages_; }
+
+  // Judges the current page and turns to the next. Precondition: a majority has answered.
+  std::optional<Divergence> Judge(const raft::Configuration& configuration,
+                                  const PageDigests& digests);
+
+  // These two judge a pass that has ended.
+  //
+  // Whether every member has agreed on every page.
+  bool AllAgree(const raft::Configuration& configuration) const;
+  // The members that have differed, provided that a majority has agreed on every page.
+  std::set<raft::Member> Outvoted(const raft::Configuration& configuration) const;
+
+ private:
+  std::string from_;
+  bool has_ended_ = false;
+  uint64_t pages_ = 0;
+  uint64_t divergent_pages_ = 0;
+  // These have sided with a majority on every page from the first on.
+  std::set<ReplicaId> witnesses_;
+  // These have differed from a majority on some page.
+  std::set<raft::Member> dissenters_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_SCRUB_SCRUB_PASS_H_

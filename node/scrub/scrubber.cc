@@ -1,0 +1,225 @@
+#include "node/scrub/scrubber.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/status_macros.h"
+#include "raft/quorum.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// The members have this long to digest a page.
+constexpr Duration kPatience = std::chrono::seconds(5);
+// The leader repeats an alarm this often, because a member forgets it when it restarts.
+constexpr Duration kBetweenReminders = std::chrono::seconds(1);
+// A replica may differ everywhere. The log names only so many ranges of a pass.
+constexpr uint64_t kLoggedPagesMax = 16;
+
+std::string ListOf(const std::vector<NodeId>& nodes) {
+  std::string list;
+  for (const NodeId node : nodes) list += (list.empty() ? "" : ",") + ToString(node);
+  return list;
+}
+
+}  // namespace
+
+Scrubber::Scrubber(ShardId shard, raft::Member self, Port port)
+    : shard_(shard),
+      self_(self),
+      port_(std::move(port)),
+      schedule_(shard, port_.options.scrub_interval, port_.env.clock) {}
+
+// --- Every member.
+
+void Scrubber::OnPage(std::unique_ptr<PinnedPage> page) {
+  // The leader that asked is gone. A replica that replays its log meets many such entries.
+  if (page->term != port_.core.term()) return;
+  if (page->page.from.empty()) schedule_.OnBegun();
+  waiting_ = std::move(page);
+  DigestNext();
+}
+
+void Scrubber::DigestNext() {
+  if (is_digesting_ || waiting_ == nullptr) return;
+  is_digesting_ = true;
+  const LogIndex index = waiting_->index;
+  port_.applier.Digest(std::move(waiting_), [this, index](absl::StatusOr<kv::PageDigest> digest) {
+    is_digesting_ = false;
+    OnDigested(index, std::move(digest));
+    DigestNext();
+  });
+}
+
+// A replica with damaged rows says so and serves on, because only the leader can tell whether the
+// shard can spare it.
+void Scrubber::OnDigested(LogIndex index, absl::StatusOr<kv::PageDigest> digest) {
+  if (digest.ok()) {
+    resume_from_ = digest->next;
+  } else {
+    port_.env.logger.Warning(
+        "scrub_read_failed",
+        {{"shard", shard_}, {"error", std::string(StdView(digest.status().message()))}});
+    if (!absl::IsDataLoss(digest.status())) return;
+  }
+  const DigestReport report{
+      .group = shard_, .from = self_, .index = index, .digest = digest.value_or(kv::PageDigest())};
+  if (IsLeader()) {
+    OnReport(report);
+  } else if (const NodeId leader = port_.core.leader().node; !leader.is_none()) {
+    port_.send(leader, report);
+  }
+}
+
+void Scrubber::OnVerdict(NodeId from, const ScrubVerdict& verdict) {
+  // The majority behind the verdict of an earlier leader may be gone by now.
+  const bool is_current = verdict.term == port_.core.term() && from == port_.core.leader().node;
+  if (!is_current || verdict.to != self_) return;
+  is_divergent_ = verdict.kind != ScrubVerdict::Kind::kAgreed;
+  if (!is_divergent_) {
+    resume_from_.clear();
+    schedule_.OnResolved();
+  }
+  if (verdict.kind == ScrubVerdict::Kind::kOutvoted) port_.discard();
+}
+
+// --- The leader.
+
+void Scrubber::Tick() {
+  if (!IsLeader() || !schedule_.is_on()) return office_.reset();
+  if (!office_.has_value() || office_->term != port_.core.term()) TakeOffice();
+  if (is_divergent_ && Now() >= office_->remind_at) Announce();
+  if (office_->question.has_value()) JudgeWhenAnswered();
+  if (!office_->pass.has_value()) {
+    if (schedule_.IsDue()) BeginPass();
+  } else if (office_->pass->has_ended()) {
+    EndPass();
+  } else if (!office_->question.has_value()) {
+    AskWhenDue();
+  }
+}
+
+void Scrubber::TakeOffice() {
+  office_ = Office{.term = port_.core.term()};
+  if (is_divergent_) {
+    BeginPass();
+  } else if (!resume_from_.empty()) {
+    office_->pass.emplace(resume_from_);
+  }
+}
+
+void Scrubber::BeginPass() {
+  schedule_.OnBegun();
+  const raft::Configuration& configuration = port_.core.configuration();
+  // A single replica has nobody to differ from.
+  if (configuration.AllMembers().size() == 1) {
+    is_divergent_ = false;
+    return;
+  }
+  office_->pass.emplace(configuration);
+  office_->reports.clear();
+  office_->silent.clear();
+}
+
+void Scrubber::AskWhenDue() {
+  if (is_proposing_ || !port_.may_propose()) return;
+  const uint32_t bytes = port_.options.scrub_page_bytes;
+  if (!office_->propose_at.has_value()) office_->propose_at = port_.reserve(bytes);
+  if (Now() < *office_->propose_at) return;
+  office_->propose_at.reset();
+  is_proposing_ = true;
+  port_.propose({.from = office_->pass->from(), .bytes = bytes},
+                [this, term = office_->term](const WriteReply& reply) {
+                  is_proposing_ = false;
+                  if (!reply.error.ok() || !office_.has_value() || office_->term != term) return;
+                  office_->question = Question{.index = LogIndex(reply.result.version),
+                                               .patient_until = Now() + kPatience};
+                });
+}
+
+void Scrubber::OnReport(const DigestReport& report) {
+  if (!office_.has_value() || !port_.core.configuration().IsMember(report.from.replica)) return;
+  DigestReport& newest = office_->reports[report.from];
+  if (report.index <= newest.index) return;
+  newest = report;
+  office_->silent.erase(report.from);
+}
+
+void Scrubber::JudgeWhenAnswered() {
+  const raft::Configuration& configuration = port_.core.configuration();
+  PageDigests digests;
+  std::set<ReplicaId> answered;
+  std::set<raft::Member> missing;
+  for (const raft::Member& member : configuration.AllMembers()) {
+    const auto report = office_->reports.find(member);
+    if (report != office_->reports.end() && report->second.index == office_->question->index) {
+      digests[member] = report->second.digest;
+      answered.insert(member.replica);
+    } else {
+      missing.insert(member);
+    }
+  }
+  // Replacements are copies of the leader, so its own rows must be among those compared.
+  const bool are_enough =
+      digests.contains(self_) &&
+      raft::IsQuorum(configuration, [&](ReplicaId id) { return answered.contains(id); });
+  const bool are_all = std::ranges::includes(office_->silent, missing);
+  if (!(are_enough && are_all) && Now() < office_->question->patient_until) return;
+  office_->silent = std::move(missing);
+  office_->question.reset();
+  // The leader then asks for the same page again.
+  if (!are_enough) return;
+  port_.metrics.scrub_pages.Add();
+  if (const auto divergence = office_->pass->Judge(configuration, digests)) RaiseAlarm(*divergence);
+}
+
+void Scrubber::RaiseAlarm(const Divergence& divergence) {
+  port_.metrics.divergences.Add();
+  if (!std::exchange(is_divergent_, true)) Announce();
+  if (office_->pass->divergent_pages() > kLoggedPagesMax) return;
+  port_.env.logger.Error(
+      "replica_diverged",
+      {{"shard", shard_},
+       {"nodes", ListOf(divergence.nodes)},
+       {"majority", divergence.has_majority},
+       {"from", kv::DescribeRowKey(divergence.from)},
+       {"to", divergence.to.empty() ? std::string("end") : kv::DescribeRowKey(divergence.to)}});
+}
+
+void Scrubber::EndPass() {
+  const ScrubPass pass = *std::exchange(office_->pass, std::nullopt);
+  const raft::Configuration& configuration = port_.core.configuration();
+  resume_from_.clear();
+  port_.metrics.scrub_passes.Add();
+  port_.env.logger.Info(
+      "scrub_finished",
+      {{"shard", shard_}, {"pages", pass.pages()}, {"divergent_pages", pass.divergent_pages()}});
+  if (is_divergent_ && pass.AllAgree(configuration)) {
+    is_divergent_ = false;
+    schedule_.OnResolved();
+    port_.env.logger.Info("divergence_resolved", {{"shard", shard_}});
+  }
+  if (is_divergent_) schedule_.Repeat();
+  const std::set<raft::Member> outvoted = pass.Outvoted(configuration);
+  Announce(outvoted);
+  if (outvoted.contains(self_)) port_.discard();
+}
+
+// A lost verdict costs time only: the alarm stands, so another pass follows.
+void Scrubber::Announce(const std::set<raft::Member>& outvoted) {
+  using Kind = ScrubVerdict::Kind;
+  office_->remind_at = Now() + kBetweenReminders;
+  const Kind of_shard = is_divergent_ ? Kind::kDivergent : Kind::kAgreed;
+  for (const raft::Member& member : port_.core.configuration().AllMembers()) {
+    if (member == self_) continue;
+    port_.send(member.node,
+               ScrubVerdict{.group = shard_,
+                            .to = member,
+                            .term = office_->term,
+                            .kind = outvoted.contains(member) ? Kind::kOutvoted : of_shard});
+  }
+}
+
+}  // namespace flotilla::node

@@ -1,0 +1,117 @@
+// One replica's part in comparing the rows of its shard's replicas (decision 30). The replica owns
+// it and calls it on the node's executor.
+//
+//   leader --kv::DigestPage--> log --> each member digests the page as of that entry
+//   leader <--DigestReport---- members; it judges, and proposes the next page
+//   leader --ScrubVerdict----> members, after the last page; an outvoted one stops for good
+//
+// All of this lives in memory. Followers keep the place and the alarm, in case they come to lead.
+#ifndef FLOTILLA_NODE_SCRUB_SCRUBBER_H_
+#define FLOTILLA_NODE_SCRUB_SCRUBBER_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "node/api/environment.h"
+#include "node/api/node_metrics.h"
+#include "node/api/options.h"
+#include "node/api/request.h"
+#include "node/peer/envelope.h"
+#include "node/scrub/scrub_pass.h"
+#include "node/scrub/scrub_schedule.h"
+#include "node/state/applier.h"
+#include "raft/raft_core.h"
+
+namespace flotilla::node {
+
+class Scrubber {
+ public:
+  // What it refers to outlives the scrubber.
+  struct Port {
+    const NodeOptions& options;
+    NodeEnvironment& env;
+    NodeMetrics& metrics;
+    const raft::RaftCore& core;
+    Applier& applier;
+    // Whether a page may be proposed now.
+    std::function<bool()> may_propose;
+    // Draws on the node's rate, and returns when so many bytes may be read.
+    std::function<MonoTime(uint64_t bytes)> reserve;
+    // `done` must not run once the replica is gone.
+    std::function<void(kv::DigestPage page, WriteDone done)> propose;
+    std::function<void(NodeId to, const PeerItem& item)> send;
+    // Stops the replica for good, so that the shard's leader replaces it.
+    std::function<void()> discard;
+  };
+
+  Scrubber(ShardId shard, raft::Member self, Port port);
+
+  // May discard the replica.
+  void Tick();
+  // Takes the rows as of an applied kv::DigestPage.
+  void OnPage(std::unique_ptr<PinnedPage> page);
+  void OnReport(const DigestReport& report);
+  // May discard the replica.
+  void OnVerdict(NodeId from, const ScrubVerdict& verdict);
+
+  // Whether this replica leads and knows of a difference that is unresolved.
+  bool ReportsDivergence() const { return is_divergent_ && IsLeader() && schedule_.is_on(); }
+
+ private:
+  // The page whose digests the leader collects.
+  struct Question {
+    LogIndex index;
+    MonoTime patient_until;
+  };
+  // What a leader keeps, and loses with its term.
+  struct Office {
+    Term term;
+    std::optional<ScrubPass> pass;
+    // The next page has drawn on the node's rate, and may be proposed at this time.
+    std::optional<MonoTime> propose_at;
+    std::optional<Question> question;
+    // Each member's newest report. It may come before the leader has applied its entry.
+    std::map<raft::Member, DigestReport> reports;
+    // These have let a page time out. The leader waits for them again once they answer.
+    std::set<raft::Member> silent;
+    MonoTime remind_at;
+  };
+
+  bool IsLeader() const { return port_.core.role() == raft::Role::kLeader; }
+  MonoTime Now() const { return port_.env.clock.Now(); }
+
+  void DigestNext();
+  void OnDigested(LogIndex index, absl::StatusOr<kv::PageDigest> digest);
+
+  void TakeOffice();
+  void BeginPass();
+  void AskWhenDue();
+  void JudgeWhenAnswered();
+  void RaiseAlarm(const Divergence& divergence);
+  void EndPass();
+  void Announce(const std::set<raft::Member>& outvoted = {});
+
+  const ShardId shard_;
+  const raft::Member self_;
+  const Port port_;
+  ScrubSchedule schedule_;
+
+  // One page is digested at a time, and only the newest waits.
+  bool is_digesting_ = false;
+  std::unique_ptr<PinnedPage> waiting_;
+  // The pass under way goes on at this row key. Empty: none is known.
+  std::string resume_from_;
+  bool is_divergent_ = false;
+
+  std::optional<Office> office_;
+  // A proposal awaits its outcome, maybe from an earlier term.
+  bool is_proposing_ = false;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_SCRUB_SCRUBBER_H_

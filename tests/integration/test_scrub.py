@@ -1,0 +1,122 @@
+"""Replicas whose tables change on disk are found by comparison, and repaired."""
+
+import pathlib
+import re
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from api import api
+from cluster import Cluster, Node, retry, wait_until
+from shell import Shell
+
+KEYS = 100
+MARKED = 42
+# The generator of CRC32C. Added to a block at any place, it leaves the block's checksum as it is.
+UNNOTICED = bytes.fromhex("f176ec0501")
+
+
+def key(i: int) -> bytes:
+    return b"key%03d" % i
+
+
+def value(i: int) -> bytes:
+    return b"<value %03d>" % i + b"v" * 20_000
+
+
+def get(node: Node, i: int) -> bytes:
+    return retry(lambda: node.kv.Get(api.kv.GetRequest(key=key(i)), timeout=10)).row.value
+
+
+def put(node: Node, i: int) -> None:
+    retry(lambda: node.kv.Put(api.kv.PutRequest(key=key(i), value=value(i)), timeout=10))
+
+
+def total(cluster: Cluster, metric: str) -> float:
+    pages = [node.get_page("/metrics")[1] for node in cluster.running]
+    return sum(float(re.findall(rf"^{metric} (\S+)$", page, re.MULTILINE)[0]) for page in pages)
+
+
+def events(cluster: Cluster, name: str) -> list[dict[str, Any]]:
+    return [line for node in cluster.nodes for line in node.log_events() if line["event"] == name]
+
+
+def replica_ids(cluster: Cluster) -> list[int]:
+    return [replica.replica_id for node in cluster.nodes for replica in node.status().replicas]
+
+
+def restart_damaged(cluster: Cluster, damage: dict[int, bytes], interval: str = "1s") -> None:
+    """XORs the marked value in the tables of the nodes with these numbers."""
+    cluster.stop()
+    for number, pattern in damage.items():
+        changed = 0
+        for table in (cluster.nodes[number - 1].folder / "shards/1").glob("*/*.ldb"):
+            content = bytearray(table.read_bytes())
+            at = content.find(value(MARKED))
+            if at < 0:
+                continue
+            for offset, byte in enumerate(pattern, start=at + 100):
+                content[offset] ^= byte
+            table.write_bytes(content)
+            changed += 1
+        assert changed > 0
+    for node in cluster.nodes:
+        node.command[-1] = f"--scrub.interval={interval}"
+        node.start()
+
+
+@pytest.fixture
+def flushed(make_cluster: Callable[..., Cluster]) -> Cluster:
+    """Three nodes that have the marked key in a table, and do not compare yet."""
+    cluster = make_cluster(3, ["--log.flush-after=1MiB", "--scrub.interval=0s"]).start()
+    leader = cluster.leader()
+    for i in range(MARKED + 1):
+        put(leader, i)
+    index = leader.status().replicas[0].applied_index
+    for i in range(MARKED + 1, KEYS):
+        put(leader, i)
+    for node in cluster.nodes:
+        wait_until(lambda: node.status().replicas[0].engine_durable_index >= index, "it flushed")
+    return cluster
+
+
+def expect_repair_of_node_2(cluster: Cluster) -> None:
+    wait_until(lambda: events(cluster, "divergence_resolved"), "the difference is resolved")
+    alarm = events(cluster, "replica_diverged")[0]
+    assert (alarm["shard"], alarm["nodes"], alarm["majority"]) == (1, "2", True)
+    assert 'key "key000"' < alarm["from"] <= f'key "key{MARKED:03}"' < alarm["to"]
+    assert replica_ids(cluster) == [1, 4, 3]
+    assert all(get(cluster.nodes[1], i) == value(i) for i in range(KEYS))
+    assert total(cluster, "flotilla_replica_divergences_total") >= 1
+    wait_until(lambda: total(cluster, "flotilla_shards_divergent") == 0, "the gauge is back at 0")
+
+
+def test_a_change_that_checksums_miss_is_repaired(flushed: Cluster) -> None:
+    restart_damaged(flushed, {2: UNNOTICED}, interval="0s")
+    flushed.wait_until_ready()
+    assert get(flushed.nodes[1], MARKED) != value(MARKED)
+    assert total(flushed, "flotilla_replica_divergences_total") == 0
+    restart_damaged(flushed, {})
+    expect_repair_of_node_2(flushed)
+
+
+def test_a_damaged_block_that_nobody_reads_is_repaired(flushed: Cluster) -> None:
+    restart_damaged(flushed, {2: b"\x01"})
+    expect_repair_of_node_2(flushed)
+    assert flushed.nodes[1].has_logged("scrub_read_failed")
+
+
+def test_without_a_majority_the_alarm_stays(
+        flushed: Cluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    restart_damaged(flushed, {1: UNNOTICED, 2: b"\0" + UNNOTICED})
+    wait_until(lambda: len(events(flushed, "replica_diverged")) >= 3, "three passes have found it")
+    assert {(e["nodes"], e["majority"]) for e in events(flushed, "replica_diverged")} <= {
+        ("1,2,3", False), ("1,2", False), ("1,3", False), ("2,3", False)}
+    wait_until(lambda: total(flushed, "flotilla_shards_divergent") == 1, "the gauge shows it")
+    health = Shell(program, flushed.nodes[0], tmp_path).run("flotilla cluster health", code=4)
+    assert "shard 1: the replicas differ" in health.stdout
+
+    put(flushed.leader(), MARKED)
+    wait_until(lambda: events(flushed, "divergence_resolved"), "the new value has settled it")
+    assert replica_ids(flushed) == [1, 2, 3]

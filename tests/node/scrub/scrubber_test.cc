@@ -1,0 +1,242 @@
+// Whole nodes in whose engines a row changes behind their backs.
+#include <optional>
+#include <string>
+
+#include "kv/rows.h"
+#include "node/peer/envelope.h"
+#include "tests/node/node_rig.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::node {
+namespace {
+
+using std::chrono::hours;
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+constexpr ShardId kShard{1};
+constexpr int kKeys = 40;
+
+std::string Key(int number) { return "k" + std::to_string(100 + number); }
+
+class Scrub : public ::testing::Test {
+ protected:
+  void Start(Duration interval = seconds(20), uint64_t bytes_per_second = 0) {
+    rig_.emplace(30, 3, 3, [=](NodeOptions& options) {
+      options.scrub_interval = interval;
+      options.scrub_page_bytes = 300;  // four keys
+      options.scrub_bytes_per_second = bytes_per_second;
+    });
+    rig_->StartAll();
+    ASSERT_TRUE(rig_->AwaitLeader());
+    for (int i = 0; i < kKeys; ++i) ASSERT_TRUE(rig_->Put(Leader(), Key(i), "sound").error.ok());
+    ASSERT_TRUE(rig_->RunUntil([&] { return rig_->Converged(); }));
+  }
+
+  uint64_t Leader() { return rig_->LeaderOf(); }
+  uint64_t Follower(uint64_t nth = 1) { return (Leader() + nth - 1) % 3 + 1; }
+  int Logged(const std::string& what) { return rig_->logged().Count(what); }
+  ReplicaStatus ReplicaOn(uint64_t id) {
+    const NodeStatus status = rig_->node(id)->Status();
+    return status.replicas.empty() ? ReplicaStatus() : status.replicas[0];
+  }
+  bool IsReplaced(uint64_t id) { return ReplicaOn(id).raft.self.replica != ReplicaId(id); }
+  bool IsAlarmOn() { return Leader() != 0 && ReplicaOn(Leader()).divergent; }
+  bool AwaitLogged(const std::string& what) {
+    return rig_->RunUntil([&] { return Logged(what) > 0; }, minutes(2));
+  }
+
+  // Sets the key's row on one node, or deletes it.
+  void Tamper(uint64_t id, const std::string& key, const std::optional<std::string>& value) {
+    storage::WriteBatch batch;
+    if (value.has_value()) {
+      batch.Put(kv::DataRowKey(0, key),
+                kv::EncodeDataRow({.version = 1, .created_version = 1, .value = *value}));
+    } else {
+      batch.Delete(kv::DataRowKey(0, key));
+    }
+    rig_->WriteBehindNode(id, kShard, batch);
+  }
+
+  void ExpectOnlyReplaced(uint64_t damaged) {
+    ASSERT_TRUE(AwaitLogged("divergence_resolved"));
+    ASSERT_TRUE(rig_->RunUntil([&] {
+      return rig_->Converged() && ReplicaOn(Leader()).raft.configuration.voters.size() == 3;
+    }));
+    EXPECT_FALSE(IsAlarmOn());
+    EXPECT_GT(Logged("replica_diverged nodes=" + std::to_string(damaged)), 0);
+    for (const uint64_t id : {1, 2, 3}) {
+      EXPECT_EQ(IsReplaced(id), id == damaged) << "node " << id;
+      for (int i = 0; i < kKeys; ++i) EXPECT_EQ(rig_->Get(id, Key(i)), "sound");
+    }
+  }
+
+  void ExpectAlarmAndNoRepair() {
+    ASSERT_TRUE(AwaitLogged("replica_diverged"));
+    rig_->world().RunFor(minutes(1));
+    EXPECT_TRUE(IsAlarmOn());
+    EXPECT_EQ(Logged("replica_failed") + Logged("replica_repair_step"), 0);
+  }
+
+  void HandOver(uint64_t to) {
+    ASSERT_TRUE(rig_->RunUntil([&] { return rig_->Converged(); }));
+    rig_->node(Leader())->TransferLeadership(kShard, NodeId(to), [](const absl::Status&) {});
+    ASSERT_TRUE(rig_->RunUntil([&] { return Leader() == to; }));
+  }
+
+  std::optional<NodeRig> rig_;
+};
+
+TEST_F(Scrub, EqualReplicasRaiseNoAlarmWhileTheyAreWrittenTo) {
+  Start(seconds(1));
+  // A follower that digests late must still do so as of the entry.
+  HeldSequences& slow = rig_->sequences(Follower());
+  for (int i = 0; Logged("scrub_finished") < 20; ++i) {
+    ASSERT_LT(i, 100'000);
+    if (i % 50 == 0) slow.Hold(SequenceSource::Use::kBulk);
+    if (i % 50 == 40) slow.Release(SequenceSource::Use::kBulk);
+    const Error error = rig_->Put(Leader(), Key(i % kKeys), std::to_string(i)).error;
+    // The simulated engine stalls now and then.
+    ASSERT_TRUE(error.ok() || error.reason == Reason::kOverloaded) << error.message;
+    if (!error.ok()) rig_->world().RunFor(std::chrono::milliseconds(10));
+  }
+  EXPECT_EQ(Logged("replica_diverged"), 0);
+}
+
+TEST_F(Scrub, AChangedRowOfAFollowerIsNamedAndRepaired) {
+  Start();
+  const uint64_t damaged = Follower();
+  Tamper(damaged, Key(9), "wrong");
+  ASSERT_EQ(rig_->Get(damaged, Key(9)), "wrong");
+  ExpectOnlyReplaced(damaged);
+  EXPECT_EQ(Logged("replica_diverged"), 1);
+  EXPECT_EQ(Logged("replica_diverged from=key \"k108\""), 1);
+  EXPECT_EQ(Logged("replica_diverged to=key \"k112\""), 1);
+}
+
+TEST_F(Scrub, ALeaderThatLacksARowIsRepaired) {
+  Start();
+  const uint64_t damaged = Leader();
+  Tamper(damaged, Key(20), std::nullopt);
+  ExpectOnlyReplaced(damaged);
+}
+
+TEST_F(Scrub, ARowBehindAllOthersIsFound) {
+  Start();
+  const uint64_t damaged = Follower();
+  Tamper(damaged, "zzz", "stray");
+  ExpectOnlyReplaced(damaged);
+  EXPECT_EQ(rig_->Get(damaged, "zzz"), std::nullopt);
+}
+
+TEST_F(Scrub, LostAndRepeatedMessagesOnlyDelayTheRepair) {
+  Start();
+  rig_->network().SetAllLinks({.loss = 30, .duplicate = 200, .replay = 200, .ordered = false});
+  const uint64_t damaged = Follower();
+  Tamper(damaged, Key(9), "wrong");
+  ASSERT_TRUE(rig_->RunUntil([&] { return IsReplaced(damaged); }, minutes(10)));
+  rig_->network().SetAllLinks({});
+  ExpectOnlyReplaced(damaged);
+}
+
+TEST_F(Scrub, AnOutvotedReplicaStaysStoppedAfterARestart) {
+  Start();
+  const uint64_t damaged = Follower();
+  Tamper(damaged, Key(9), "wrong");
+  ASSERT_TRUE(AwaitLogged("replica_failed"));
+  for (const uint64_t id : {1, 2, 3}) rig_->network().Block(damaged, id, true);
+  rig_->world().RunFor(seconds(1));
+  rig_->PowerOff(damaged);
+  rig_->Start(damaged);
+  EXPECT_TRUE(ReplicaOn(damaged).failed);
+  rig_->network().UnblockAll();
+  ExpectOnlyReplaced(damaged);
+}
+
+TEST_F(Scrub, ThreeDifferentReplicasAreKeptUntilTheKeyIsWrittenAgain) {
+  Start();
+  Tamper(1, Key(9), "one");
+  Tamper(2, Key(9), "two");
+  ExpectAlarmAndNoRepair();
+  EXPECT_GT(Logged("replica_diverged nodes=1,2,3"), 0);
+  ASSERT_TRUE(rig_->Put(Leader(), Key(9), "sound").error.ok());
+  ASSERT_TRUE(AwaitLogged("divergence_resolved"));
+  EXPECT_FALSE(IsAlarmOn());
+}
+
+// A new follower would be a copy of the leader, and the two would outvote the sound replica.
+TEST_F(Scrub, NobodyIsReplacedByACopyOfALeaderThatDiffersLater) {
+  Start();
+  Tamper(Follower(), Key(1), "wrong");
+  Tamper(Leader(), Key(kKeys - 1), "wrong");
+  ExpectAlarmAndNoRepair();
+}
+
+TEST_F(Scrub, TwoThatDifferWaitForTheThird) {
+  Start();
+  const uint64_t damaged = Follower(1);
+  const uint64_t away = Follower(2);
+  rig_->Kill(away);
+  Tamper(damaged, Key(9), "wrong");
+  ExpectAlarmAndNoRepair();
+  rig_->Start(away);
+  ExpectOnlyReplaced(damaged);
+}
+
+TEST_F(Scrub, TheAlarmOutlastsRestartsAndLeaders) {
+  Start(minutes(1));
+  Tamper(Leader(), Key(9), "one");
+  Tamper(Follower(1), Key(9), "two");
+  ExpectAlarmAndNoRepair();
+  const uint64_t next = Follower(2);
+  rig_->Kill(next);
+  rig_->Start(next);
+  rig_->world().RunFor(seconds(3));
+  HandOver(next);
+  EXPECT_TRUE(IsAlarmOn());
+}
+
+TEST_F(Scrub, ANewLeaderGoesOnWithThePass) {
+  Start(minutes(5), 300);
+  const uint64_t damaged = Follower(1);
+  Tamper(damaged, Key(kKeys - 1), "wrong");
+  const LogIndex idle = ReplicaOn(Leader()).raft.applied;
+  ASSERT_TRUE(rig_->RunUntil([&] { return ReplicaOn(damaged).raft.applied > idle + 3; }, hours(1)));
+  HandOver(Follower(2));
+  ExpectOnlyReplaced(damaged);
+}
+
+TEST_F(Scrub, OnlyTheVerdictOfTheCurrentLeaderCounts) {
+  Start();
+  const uint64_t id = Follower(1);
+  const raft::RaftStatus raft = ReplicaOn(id).raft;
+  const auto is_stopped_by = [&](uint64_t from, raft::Member to, Term term) {
+    EnvelopeWriter writer;
+    writer.Add(ScrubVerdict{kShard, to, term, ScrubVerdict::Kind::kOutvoted}, MonoTime());
+    rig_->node(id)->OnPeerMessage(NodeId(from), PeerChannel::kAppend, writer.Take());
+    return ReplicaOn(id).failed;
+  };
+  EXPECT_FALSE(is_stopped_by(Follower(2), raft.self, raft.term));
+  EXPECT_FALSE(is_stopped_by(Leader(), raft.self, Term(raft.term.value() - 1)));
+  EXPECT_FALSE(is_stopped_by(Leader(), {NodeId(id), ReplicaId(9)}, raft.term));
+  EXPECT_TRUE(is_stopped_by(Leader(), raft.self, raft.term));
+}
+
+TEST_F(Scrub, PagesKeepToTheRate) {
+  Start(seconds(1), 300);
+  const LogIndex before = ReplicaOn(Leader()).raft.applied;
+  rig_->world().RunFor(seconds(20));
+  const uint64_t pages = ReplicaOn(Leader()).raft.applied - before;
+  EXPECT_GE(pages, 5u);
+  EXPECT_LE(pages, 21u);
+}
+
+TEST_F(Scrub, AnIntervalOfZeroTurnsItOff) {
+  Start(Duration::zero());
+  const LogIndex before = ReplicaOn(Leader()).raft.applied;
+  rig_->world().RunFor(minutes(1));
+  EXPECT_EQ(ReplicaOn(Leader()).raft.applied, before);
+}
+
+}  // namespace
+}  // namespace flotilla::node

@@ -1,0 +1,24 @@
+// Replicas that are compared under faults, for many seeds.
+#include <cstdio>
+
+#include "tests/simulation/scrub/scrub_world.h"
+#include "tests/simulation/sweep.h"
+#include "tests/simulation/sweep_settings.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::simulation {
+namespace {
+
+TEST(ScrubSweep, NoSeedRaisesAnAlarm) {
+  SweepOptions options = SweepSettings();
+  options.seeds = (options.seeds + 9) / 10;
+  options.replay_command = "make sim WORLD=scrub";
+  const SweepSummary summary = Sweep(RunScrubWorld, options, stdout);
+  std::printf("%s\n", summary.ToJson(RequiredScrubMarks()).c_str());
+  EXPECT_EQ(summary.seeds, options.seeds);
+  EXPECT_TRUE(summary.failures.empty());
+  EXPECT_GT(summary.Count("log.scrub_finished"), 0u);
+}
+
+}  // namespace
+}  // namespace flotilla::simulation
