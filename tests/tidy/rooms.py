@@ -22,7 +22,8 @@ ROOMS = {
         "state": "api peer",
         "placement": "api peer requests",
         "transfer": "api",
-        "replica": "api peer requests state transfer",
+        "scrub": "api peer state",
+        "replica": "api peer requests state scrub transfer",
         ".": "api peer requests state placement replica",
     },
     "server": {
