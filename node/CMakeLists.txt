@@ -66,6 +66,7 @@ flotilla_library(node
     state/applier_reads.cc
     state/child_draft.cc
     state/data_folder.cc
+    state/recovery_marks.cc
     state/replica_state.cc
     state/retired_states.cc
     state/space_reclaimer.cc
@@ -144,6 +145,7 @@ flotilla_library(node
     state/counted_sequence.h
     state/data_folder.h
     state/leaving_folders.h
+    state/recovery_marks.h
     state/replica_state.h
     state/retired_states.h
     state/shard_clock.h
@@ -154,4 +156,28 @@ flotilla_library(node
     flotilla::raft
     flotilla::sharding
     flotilla::storage
+)
+
+# Works on the folders of stopped nodes; only the command-line tool links it.
+flotilla_library(node_recovery
+  SOURCES
+    recovery/folder_survey.cc
+    recovery/offline_log.cc
+    recovery/offline_recovery.cc
+    recovery/recovery_plan.cc
+    recovery/revived_state.cc
+    recovery/stopped_folder.cc
+    recovery/survey.cc
+    recovery/survivors.cc
+  HEADERS
+    recovery/folder_survey.h
+    recovery/offline_log.h
+    recovery/offline_recovery.h
+    recovery/recovery_plan.h
+    recovery/revived_state.h
+    recovery/stopped_folder.h
+    recovery/survey.h
+    recovery/survivors.h
+  DEPS
+    flotilla::node
 )

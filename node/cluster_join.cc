@@ -5,6 +5,7 @@
 
 #include "base/status_macros.h"
 #include "node/peer/address_codec.h"
+#include "node/state/recovery_marks.h"
 
 namespace flotilla::node {
 
@@ -26,6 +27,15 @@ const NodeAddress* Find(const std::vector<NodeAddress>& addresses, NodeId node) 
   const auto it = std::find_if(addresses.begin(), addresses.end(),
                                [&](const NodeAddress& a) { return a.node == node; });
   return it == addresses.end() ? nullptr : &*it;
+}
+
+// Its replicas are of a history that has been given up. With other lost nodes they could form a
+// majority, and serve that history next to the real one.
+absl::Status LeftBehind(const Hello& survivor) {
+  return absl::FailedPreconditionError(
+      "node " + ToString(survivor.self.node) +
+      " says that the cluster was recovered without this node; its data folder is out of date for "
+      "good (docs/disaster-recovery.md)");
 }
 
 }  // namespace
@@ -166,7 +176,11 @@ bool ClusterJoin::AllOthersListedRefuse() const {
 }
 
 absl::StatusOr<Hello> ClusterJoin::OnExchange(const Hello& peer) {
-  FLOTILLA_RETURN_IF_ERROR(CheckPeer(peer));
+  // Across a recovery the hellos still travel, so that the node that was left behind learns of it.
+  const ClusterId ours = folder_.identity().cluster;
+  if (!IsRecoveredFrom(ours, peer.cluster) && !IsRecoveredFrom(peer.cluster, ours)) {
+    FLOTILLA_RETURN_IF_ERROR(CheckPeer(peer));
+  }
   Learn(peer);
   return LocalHello();
 }
@@ -177,6 +191,10 @@ absl::Status ClusterJoin::CheckPeer(const Hello& peer) const {
     return absl::FailedPreconditionError("no common version of the peer protocol");
   }
   const ClusterId ours = folder_.identity().cluster;
+  if (IsRecoveredFrom(ours, peer.cluster)) {
+    return absl::FailedPreconditionError("node " + ToString(peer.self.node) +
+                                         " is back, but the cluster was recovered without it");
+  }
   if (!ours.is_none() && !peer.cluster.is_none() && ours != peer.cluster) {
     return absl::FailedPreconditionError("node " + ToString(peer.self.node) +
                                          " belongs to another cluster");
@@ -202,6 +220,10 @@ absl::Status ClusterJoin::CheckPeer(const Hello& peer) const {
 
 // What any hello teaches: where the peer is and, for an empty node, which cluster there is.
 void ClusterJoin::Learn(const Hello& peer) {
+  if (IsRecoveredFrom(peer.cluster, folder_.identity().cluster)) {
+    if (!failed_) Fail(LeftBehind(peer));
+    return;
+  }
   if (peer.self.node == hello_.self.node) {
     if (peer.self.incarnation != hello_.self.incarnation) {
       NoteRefusal("another node at " + peer.self.peer_address + " uses our node id");

@@ -6,6 +6,7 @@
 
 #include "base/status_macros.h"
 #include "node/api/errors.h"
+#include "node/state/recovery_marks.h"
 
 namespace flotilla::node {
 
@@ -69,6 +70,7 @@ NodeImpl::~NodeImpl() {
 absl::Status NodeImpl::Open() {
   FLOTILLA_ASSIGN_OR_RETURN(
       folder_, DataFolder::Open(env_.disk, options_.data_folder, options_.node, random_));
+  FLOTILLA_RETURN_IF_ERROR(CheckNoRecoveryIsPending(env_.disk, options_.data_folder));
   FLOTILLA_RETURN_IF_ERROR(folder_->CheckLogIsThere());
   options_.log.folder = folder_->LogPath();
   options_.log.node = options_.node;

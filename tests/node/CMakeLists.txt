@@ -57,3 +57,16 @@ flotilla_test(node
     flotilla::simulation
     flotilla::simulation_transport
 )
+
+flotilla_test(node_recovery
+  SOURCES
+    held_sequences.cc
+    node_rig.cc
+    recovery/offline_recovery_test.cc
+    recovery/recovery_plan_test.cc
+  DEPS
+    flotilla::map_engine
+    flotilla::node_recovery
+    flotilla::simulation
+    flotilla::simulation_transport
+)

@@ -22,6 +22,7 @@ ROOMS = {
         "state": "api peer",
         "placement": "api peer requests",
         "replica": "api peer requests state",
+        "recovery": "api state replica",
         ".": "api peer requests state placement replica",
     },
     "server": {
@@ -51,7 +52,8 @@ ROOMS = {
         "cli/records": "cli/io",
         "cli/certs": "",
         "cli/commands": "cli/certs cli/io cli/records",
-        "cli": ". shell cli/io cli/commands",
+        "cli/bundle": "shell cli/io cli/commands",
+        "cli": ". shell cli/io cli/commands cli/bundle",
         "examples": "",
     },
 }

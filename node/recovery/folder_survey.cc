@@ -1,0 +1,224 @@
+#include "node/recovery/folder_survey.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/status_macros.h"
+#include "kv/directory.h"
+#include "kv/rows.h"
+#include "kv/state_machine.h"
+#include "sharding/shard_map_codec.h"
+
+namespace flotilla::node {
+
+namespace {
+
+using Mentions = std::map<ShardId, sharding::ShardClaim>;
+
+// Takes the shard out of a row of the directory, if it is such a row.
+absl::Status NoteDirectoryRow(std::string_view key, std::string_view value, Mentions& mentions) {
+  if (!key.starts_with(std::string(kv::kDirectoryPrefix) + 's')) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const sharding::ShardMapDelta delta,
+                            sharding::DecodeShardMapDelta(value));
+  for (const sharding::ShardMapDelta::Item& item : delta.items) {
+    mentions[item.shard.claim.descriptor.shard] = item.shard.claim;
+  }
+  return absl::OkStatus();
+}
+
+// Follows one replica's log on top of its read-only state. The state machine gets only the entries
+// and commands that change members and slots. Those read no rows, so its batches can be dropped.
+class Rehearsal {
+ public:
+  Rehearsal(StoppedFolder& folder, const storage::RecoveredGroup& group, Mentions& mentions)
+      : folder_(folder), group_(group), mentions_(mentions) {}
+
+  absl::Status Run(ReplicaSurvey& survey) {
+    FLOTILLA_RETURN_IF_ERROR(OpenState());
+    FLOTILLA_RETURN_IF_ERROR(ReadAllRows());
+    // A suspect log has lost its entries, and the applied state is all that is left.
+    const LogIndex last = group_.suspect ? applied().index : survey.last;
+    if (applied().index < group_.snapshot.index || applied().index > last) {
+      return absl::DataLossError("the applied state stands outside of the log");
+    }
+    commit_ = std::max(group_.hard_state.commit, applied().index);
+    NoteCommitted();
+    NoteSplit();
+    const auto follow = [this](std::span<const raft::Entry> entries) {
+      for (const raft::Entry& entry : entries) FLOTILLA_RETURN_IF_ERROR(Follow(entry));
+      return absl::OkStatus();
+    };
+    FLOTILLA_RETURN_IF_ERROR(
+        folder_.ReadEntries(group_.group, applied().index.next(), last, follow));
+    NoteState(applied().descriptor);
+    survey.last = applied().index;
+    survey.last_term = applied().term;
+    survey.configuration = applied().configuration;
+    survey.configuration_is_committed = applied().configuration_index <= commit_;
+    survey.may_campaign = is_committed_voter_ || survey.configuration.IsVoter(group_.replica);
+    survey.states = std::move(states_);
+    survey.owed_children = std::move(owed_children_);
+    return absl::OkStatus();
+  }
+
+ private:
+  const kv::AppliedState& applied() const { return machine_->applied(); }
+  bool IsDirectory() const { return group_.group == kv::kDirectoryShard; }
+
+  absl::Status OpenState() {
+    auto state = folder_.place().engines.OpenReadOnly(
+        folder_.data().GenerationPath(group_.group, group_.generation), group_.engine_note);
+    if (absl::IsNotFound(state.status())) return absl::DataLossError("the applied state is gone");
+    FLOTILLA_ASSIGN_OR_RETURN(state_, std::move(state));
+    FLOTILLA_ASSIGN_OR_RETURN(machine_, kv::StateMachine::Load(*state_, group_.group));
+    return absl::OkStatus();
+  }
+
+  // This checks every checksum. The chosen replica becomes the only one, so a bad block must show
+  // while another can still be chosen.
+  absl::Status ReadAllRows() {
+    const std::unique_ptr<storage::RowIterator> rows = state_->NewIterator();
+    for (rows->Seek(""); rows->Valid(); rows->Next()) {
+      if (!IsDirectory() || !rows->key().starts_with(kv::DataRowKey(0, ""))) continue;
+      FLOTILLA_ASSIGN_OR_RETURN(const kv::DataRow row, kv::DecodeDataRow(rows->value()));
+      FLOTILLA_RETURN_IF_ERROR(NoteDirectoryRow(kv::UserKey(rows->key()), row.value, mentions_));
+    }
+    return rows->status();
+  }
+
+  absl::Status Follow(raft::Entry entry) {
+    if (entry.kind == raft::EntryKind::kCommand) {
+      FLOTILLA_ASSIGN_OR_RETURN(std::string payload, Strip(entry));
+      entry.payload = MakeBytes(std::move(payload));
+    }
+    storage::WriteBatch dropped;
+    std::vector<kv::EntryResult> results;
+    FLOTILLA_RETURN_IF_ERROR(machine_->Apply(*state_, {&entry, 1}, &dropped, &results));
+    if (entry.index <= commit_) NoteCommitted();
+    if (applied().StandsAtSplit()) NoteSplit();
+    return absl::OkStatus();
+  }
+
+  // Returns the payload with the commands that change slots.
+  absl::StatusOr<std::string> Strip(const raft::Entry& entry) {
+    FLOTILLA_ASSIGN_OR_RETURN(const kv::EntryPayload payload,
+                              kv::DecodeEntryPayload(View(entry.payload)));
+    if (entry.index > commit_) commands_beyond_ += payload.commands.size();
+    std::vector<std::string_view> kept;
+    for (const std::string_view bytes : payload.commands) {
+      FLOTILLA_ASSIGN_OR_RETURN(const kv::Command command, kv::DecodeCommand(bytes));
+      if (std::holds_alternative<kv::SplitShard>(command.operation) ||
+          std::holds_alternative<kv::CallOffSplit>(command.operation)) {
+        kept.push_back(bytes);
+      }
+      if (IsDirectory()) FLOTILLA_RETURN_IF_ERROR(NoteDirectoryChange(command));
+    }
+    return kv::EncodeEntryPayload(payload.log_time, kept);
+  }
+
+  // A shard's claim was true even if the transaction that records it has no effect.
+  absl::Status NoteDirectoryChange(const kv::Command& command) {
+    const auto* const txn = std::get_if<kv::Txn>(&command.operation);
+    if (txn == nullptr) return absl::OkStatus();
+    for (const kv::SimpleOperation& operation : txn->then) {
+      if (const auto* const put = std::get_if<kv::Put>(&operation)) {
+        FLOTILLA_RETURN_IF_ERROR(NoteDirectoryRow(put->key, put->value, mentions_));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  void NoteCommitted() {
+    committed_time_ = applied().log_time;
+    is_committed_voter_ = applied().configuration.IsVoter(group_.replica);
+  }
+
+  void NoteSplit() {
+    if (!applied().last_split.has_value()) return;
+    const kv::ShardSplit& split = *applied().last_split;
+    if (split.index <= commit_) {
+      mentions_.try_emplace(split.child.shard, sharding::ShardClaim{.descriptor = split.child});
+    }
+    if (!applied().StandsAtSplit()) return;
+    sharding::ShardDescriptor uncut = applied().descriptor;
+    uncut.arc.last = split.child.arc.last;
+    uncut.version = split.child.version - 1;
+    NoteState(uncut);
+    if (applied().configuration.IsMember(group_.replica) && !WasEverHere(split.child.shard)) {
+      owed_children_.push_back(split.child.shard);
+    }
+  }
+
+  bool WasEverHere(ShardId shard) const {
+    return folder_.Find(shard) != nullptr ||
+           std::ranges::any_of(folder_.log().tombstones,
+                               [shard](const auto& tombstone) { return tombstone.group == shard; });
+  }
+
+  void NoteState(const sharding::ShardDescriptor& descriptor) {
+    states_.push_back({.descriptor = descriptor,
+                       .last = applied().index,
+                       .committed = std::min(commit_, applied().index),
+                       .committed_time = committed_time_,
+                       .commands_beyond = commands_beyond_});
+  }
+
+  StoppedFolder& folder_;
+  const storage::RecoveredGroup& group_;
+  Mentions& mentions_;
+  std::unique_ptr<storage::StateReader> state_;
+  std::unique_ptr<kv::StateMachine> machine_;
+  LogIndex commit_;
+  WallTime committed_time_{};
+  bool is_committed_voter_ = false;
+  uint64_t commands_beyond_ = 0;
+  std::vector<ReachableState> states_;
+  std::vector<ShardId> owed_children_;
+};
+
+absl::StatusOr<ReplicaSurvey> SurveyReplica(StoppedFolder& folder,
+                                            const storage::RecoveredGroup& group,
+                                            Mentions& mentions) {
+  ReplicaSurvey survey;
+  survey.replica = group.replica;
+  survey.term = std::max(group.hard_state.term, group.snapshot.term);
+  survey.last = group.entries.empty() ? group.snapshot.index : group.entries.back().index;
+  survey.last_term = group.entries.empty() ? group.snapshot.term : group.entries.back().term;
+  if (group.suspect) survey.damage = "its log has lost acknowledged records";
+  if (group.generation.is_none()) return survey;
+  const absl::Status read = Rehearsal(folder, group, mentions).Run(survey);
+  if (absl::IsDataLoss(read)) {
+    survey.damage = std::string(StdView(read.message()));
+  } else if (!read.ok()) {
+    return Annotate(read, "shard " + ToString(group.group));
+  }
+  return survey;
+}
+
+}  // namespace
+
+absl::StatusOr<NodeSurvey> SurveyFolder(StoppedFolder& folder,
+                                        absl::FunctionRef<void(ShardId)> begins) {
+  const Identity& identity = folder.data().identity();
+  NodeSurvey survey{.node = identity.node,
+                    .incarnation = identity.incarnation,
+                    .cluster = identity.cluster,
+                    .founding_shards = identity.plan.shards};
+  for (const storage::RecoveredTombstone& tombstone : folder.log().tombstones) {
+    survey.lowest_allowed[tombstone.group] = tombstone.lowest_allowed;
+  }
+  for (const storage::RecoveredGroup& group : folder.log().groups) {
+    begins(group.group);
+    Mentions mentions;
+    FLOTILLA_ASSIGN_OR_RETURN(survey.replicas[group.group], SurveyReplica(folder, group, mentions));
+    for (auto& [shard, claim] : mentions) survey.mentioned.push_back(std::move(claim));
+  }
+  return survey;
+}
+
+}  // namespace flotilla::node

@@ -1,0 +1,19 @@
+// Reads a stopped node's replicas from end to end, and changes nothing.
+#ifndef FLOTILLA_NODE_RECOVERY_FOLDER_SURVEY_H_
+#define FLOTILLA_NODE_RECOVERY_FOLDER_SURVEY_H_
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "node/recovery/stopped_folder.h"
+#include "node/recovery/survey.h"
+
+namespace flotilla::node {
+
+// A damaged replica is noted in the survey. Any other error fails it: a missing permission must not
+// pass for lost data. `begins` hears of each shard before it is read.
+absl::StatusOr<NodeSurvey> SurveyFolder(StoppedFolder& folder,
+                                        absl::FunctionRef<void(ShardId)> begins);
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_RECOVERY_FOLDER_SURVEY_H_

@@ -1,0 +1,157 @@
+#include "node/recovery/offline_recovery.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/status_macros.h"
+#include "kv/directory.h"
+#include "node/recovery/folder_survey.h"
+#include "node/recovery/offline_log.h"
+#include "node/recovery/revived_state.h"
+#include "node/state/recovery_marks.h"
+
+namespace flotilla::node {
+
+namespace {
+
+std::string NameOf(ShardId shard) {
+  return shard == kv::kDirectoryShard ? "the directory" : "shard " + ToString(shard);
+}
+
+std::string PendingPath(const StoppedFolder& folder) {
+  return JoinPath(folder.place().path, kPendingRecoveryFile);
+}
+
+// The text of a damage names paths, which depend on how the folder was given.
+NodeSurvey WithoutWording(NodeSurvey survey) {
+  for (auto& [shard, replica] : survey.replicas) {
+    if (!replica.damage.empty()) replica.damage = "damaged";
+  }
+  return survey;
+}
+
+}  // namespace
+
+absl::StatusOr<OfflineRecovery> OfflineRecovery::Prepare(const std::vector<FolderPlace>& folders,
+                                                         std::vector<NodeSurvey> surveys,
+                                                         OnProgress on_progress) {
+  OfflineRecovery recovery;
+  recovery.on_progress_ = std::move(on_progress);
+  recovery.surveys_ = std::move(surveys);
+  for (const FolderPlace& place : folders) {
+    recovery.on_progress_("reading the log of " + place.path);
+    auto folder = StoppedFolder::Open(place);
+    if (!folder.ok()) return Annotate(folder.status(), place.path);
+    recovery.folders_.push_back(*std::move(folder));
+  }
+  FLOTILLA_RETURN_IF_ERROR(recovery.AdoptPendingSurveys());
+  FLOTILLA_RETURN_IF_ERROR(recovery.Survey());
+  return recovery;
+}
+
+// A half recovered folder would lead to another plan, so the first run's surveys count.
+absl::Status OfflineRecovery::AdoptPendingSurveys() {
+  for (const auto& folder : folders_) {
+    const std::string path = PendingPath(*folder);
+    const absl::StatusOr<std::string> bytes = ReadWholeFile(folder->place().disk, path);
+    if (absl::IsNotFound(bytes.status())) continue;
+    auto surveys = bytes.ok() ? DecodeSurveys(*bytes) : bytes.status();
+    if (!surveys.ok()) return Annotate(surveys.status(), path);
+    if (!pending_.empty() && *surveys != surveys_) {
+      return absl::FailedPreconditionError(path + " is of another recovery than the other folders");
+    }
+    surveys_ = *std::move(surveys);
+    pending_.insert(folder->data().identity().node);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status OfflineRecovery::Survey() {
+  const bool is_first_look = surveys_.empty();
+  if (is_first_look) {
+    for (const auto& folder : folders_) {
+      FLOTILLA_ASSIGN_OR_RETURN(surveys_.emplace_back(), SurveyOf(*folder));
+    }
+  }
+  std::ranges::sort(surveys_, {}, &NodeSurvey::node);
+  FLOTILLA_ASSIGN_OR_RETURN(plan_, PlanRecovery(surveys_));
+  if (is_first_look) return absl::OkStatus();
+  for (const auto& folder : folders_) FLOTILLA_RETURN_IF_ERROR(CheckMatchesSurvey(*folder));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<NodeSurvey> OfflineRecovery::SurveyOf(StoppedFolder& folder) const {
+  const std::string& path = folder.place().path;
+  auto survey = SurveyFolder(
+      folder, [&](ShardId shard) { on_progress_("checking " + NameOf(shard) + " in " + path); });
+  if (!survey.ok()) return Annotate(survey.status(), path);
+  return survey;
+}
+
+// The other machines plan by the survey, so it must still be true.
+absl::Status OfflineRecovery::CheckMatchesSurvey(StoppedFolder& folder) const {
+  const Identity& identity = folder.data().identity();
+  const std::string name = "node " + ToString(identity.node) + " (" + folder.place().path + ")";
+  const auto survey = std::ranges::find(surveys_, identity.node, &NodeSurvey::node);
+  if (survey == surveys_.end()) return absl::InvalidArgumentError("the surveys lack " + name);
+  if (pending_.contains(identity.node) || identity.cluster == plan_.cluster) {
+    return absl::OkStatus();
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(NodeSurvey now, SurveyOf(folder));
+  if (WithoutWording(std::move(now)) == WithoutWording(*survey)) return absl::OkStatus();
+  return absl::FailedPreconditionError(name + " has changed since its survey was taken");
+}
+
+std::set<NodeId> OfflineRecovery::Elsewhere() const {
+  std::set<NodeId> nodes = plan_.survivors;
+  for (const auto& folder : folders_) nodes.erase(folder->data().identity().node);
+  return nodes;
+}
+
+absl::Status OfflineRecovery::Apply() {
+  if (!plan_.ChangesAnything()) return absl::OkStatus();
+  std::vector<StoppedFolder*> unfinished;
+  for (const auto& folder : folders_) {
+    const Identity& identity = folder->data().identity();
+    if (identity.cluster == plan_.cluster && !pending_.contains(identity.node)) continue;
+    unfinished.push_back(folder.get());
+    // All folders are marked before the first one changes.
+    FLOTILLA_RETURN_IF_ERROR(
+        ReplaceFileDurably(folder->place().disk, PendingPath(*folder), EncodeSurveys(surveys_)));
+  }
+  for (StoppedFolder* folder : unfinished) {
+    FLOTILLA_RETURN_IF_ERROR(Annotate(Rewrite(*folder), folder->place().path));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status OfflineRecovery::Rewrite(StoppedFolder& folder) const {
+  const FolderPlace& place = folder.place();
+  Identity identity = folder.data().identity();
+  Generation generation;
+  for (const storage::RecoveredGroup& group : folder.log().groups) {
+    generation = std::max(generation, group.generation);
+  }
+  std::map<ShardId, storage::SnapshotRecord> records;
+  for (const ShardPlan& shard : plan_.shards) {
+    const ShardId id = shard.descriptor.shard;
+    const storage::RecoveredGroup* const group = folder.Find(id);
+    const bool is_done = group != nullptr && group->replica == plan_.replica;
+    if (shard.node != identity.node || is_done) continue;
+    on_progress_("rewriting " + NameOf(id) + " in " + place.path);
+    FLOTILLA_ASSIGN_OR_RETURN(records[id], WriteRevivedState(folder, plan_, shard, ++generation));
+  }
+  // One batch commits them all, because one shard may be made of another's former state.
+  if (!records.empty()) {
+    FLOTILLA_RETURN_IF_ERROR(AppendOffline(folder.LogOptions(), place.disk, place.clock,
+                                           place.random.Split(), std::move(records)));
+  }
+  identity.cluster = plan_.cluster;
+  FLOTILLA_RETURN_IF_ERROR(folder.data().SaveIdentity(std::move(identity)));
+  FLOTILLA_RETURN_IF_ERROR(
+      place.disk.Rename(PendingPath(folder), JoinPath(place.path, kFinishedRecoveryFile)));
+  return place.disk.SyncDir(place.path);
+}
+
+}  // namespace flotilla::node

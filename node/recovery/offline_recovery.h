@@ -1,0 +1,60 @@
+// Brings back the shards that have lost their majority, from the folders of stopped nodes
+// (docs/disaster-recovery.md, decision 32). Everything blocks; one thread.
+#ifndef FLOTILLA_NODE_RECOVERY_OFFLINE_RECOVERY_H_
+#define FLOTILLA_NODE_RECOVERY_OFFLINE_RECOVERY_H_
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "node/recovery/recovery_plan.h"
+#include "node/recovery/stopped_folder.h"
+#include "node/recovery/survey.h"
+
+namespace flotilla::node {
+
+class OfflineRecovery {
+ public:
+  // Hears in words what is being done.
+  using OnProgress = std::function<void(const std::string&)>;
+
+  // Locks and reads the folders, and makes the plan. It changes no replica.
+  //
+  // `surveys` is empty if the folders are all that survives. Otherwise it covers every survivor,
+  // these folders included. A folder in the middle of a recovery brings its own surveys.
+  // kFailedPrecondition: a folder is in use, or differs from its survey.
+  static absl::StatusOr<OfflineRecovery> Prepare(const std::vector<FolderPlace>& folders,
+                                                 std::vector<NodeSurvey> surveys,
+                                                 OnProgress on_progress);
+
+  const RecoveryPlan& plan() const { return plan_; }
+  const std::vector<NodeSurvey>& surveys() const { return surveys_; }
+  // The survivors whose folders are on other machines.
+  std::set<NodeId> Elsewhere() const;
+
+  // Carries out the folders' part of the plan, once. After a crash or an error, a folder is
+  // unchanged, finished, or refuses to start until Prepare and Apply have run again.
+  absl::Status Apply();
+
+ private:
+  OfflineRecovery() = default;
+
+  absl::Status AdoptPendingSurveys();
+  absl::Status Survey();
+  absl::Status CheckMatchesSurvey(StoppedFolder& folder) const;
+  absl::StatusOr<NodeSurvey> SurveyOf(StoppedFolder& folder) const;
+  absl::Status Rewrite(StoppedFolder& folder) const;
+
+  OnProgress on_progress_;
+  std::vector<std::unique_ptr<StoppedFolder>> folders_;
+  std::set<NodeId> pending_;  // whose recovery was interrupted
+  std::vector<NodeSurvey> surveys_;
+  RecoveryPlan plan_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_RECOVERY_OFFLINE_RECOVERY_H_

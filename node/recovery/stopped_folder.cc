@@ -1,0 +1,84 @@
+#include "node/recovery/stopped_folder.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/status_macros.h"
+#include "storage/wal/log_entry_reader.h"
+
+namespace flotilla::node {
+
+namespace {
+
+constexpr uint64_t kPageBytes = 8 << 20;
+// A recovery writes one small batch, and the disk may be short of space.
+constexpr uint64_t kSegmentBytes = 1 << 20;
+
+// DataFolder::Open must be told the owner, and would format a folder that has none.
+absl::StatusOr<NodeId> OwnerOf(Disk& disk, const std::string& path) {
+  absl::StatusOr<Identity> identity;
+  for (const char* name : {"IDENTITY", "IDENTITY.copy"}) {
+    const absl::StatusOr<std::string> bytes = ReadWholeFile(disk, JoinPath(path, name));
+    identity = bytes.ok() ? DecodeIdentity(*bytes) : bytes.status();
+    if (!absl::IsDataLoss(identity.status())) break;
+  }
+  if (absl::IsNotFound(identity.status())) {
+    return absl::InvalidArgumentError("it is no data folder: IDENTITY is missing");
+  }
+  FLOTILLA_RETURN_IF_ERROR(identity.status());
+  if (identity->cluster.is_none()) {
+    return absl::InvalidArgumentError("its node has never joined a cluster");
+  }
+  return identity->node;
+}
+
+}  // namespace
+
+StoppedFolder::StoppedFolder(FolderPlace place, std::unique_ptr<DataFolder> data)
+    : place_(std::move(place)), data_(std::move(data)) {}
+
+absl::StatusOr<std::unique_ptr<StoppedFolder>> StoppedFolder::Open(const FolderPlace& place) {
+  FLOTILLA_ASSIGN_OR_RETURN(const NodeId node, OwnerOf(place.disk, place.path));
+  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<DataFolder> data,
+                            DataFolder::Open(place.disk, place.path, node, place.random));
+  FLOTILLA_RETURN_IF_ERROR(data->CheckLogIsThere());
+  std::unique_ptr<StoppedFolder> folder(new StoppedFolder(place, std::move(data)));
+  FLOTILLA_ASSIGN_OR_RETURN(folder->log_, storage::ReadLog(folder->LogOptions(), place.disk));
+  if (folder->log().groups.empty() && folder->log().tombstones.empty()) {
+    FLOTILLA_RETURN_IF_ERROR(folder->data().CheckEmptyLogIsNew());
+  }
+  return folder;
+}
+
+storage::LogOptions StoppedFolder::LogOptions() const {
+  return {.folder = data_->LogPath(),
+          .node = data_->identity().node,
+          .incarnation = data_->identity().incarnation,
+          .segment_bytes = kSegmentBytes};
+}
+
+const storage::RecoveredGroup* StoppedFolder::Find(ShardId shard) const {
+  for (const storage::RecoveredGroup& group : log().groups) {
+    if (group.group == shard) return &group;
+  }
+  return nullptr;
+}
+
+absl::Status StoppedFolder::ReadEntries(
+    ShardId shard, LogIndex first, LogIndex last,
+    absl::FunctionRef<absl::Status(std::span<const raft::Entry>)> take) {
+  while (first <= last) {
+    FLOTILLA_ASSIGN_OR_RETURN(
+        std::vector<storage::EntryRun> runs,
+        storage::PlanReads(log_.groups.at(shard), log_.segments, data_->LogPath(), first, last,
+                           kPageBytes, log_.last_lsn));
+    FLOTILLA_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,
+                              storage::ReadRuns(place_.disk, shard, runs));
+    if (entries.empty()) return absl::DataLossError("entry " + ToString(first) + " is unreadable");
+    FLOTILLA_RETURN_IF_ERROR(take(entries));
+    first = entries.back().index.next();
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace flotilla::node

@@ -1,0 +1,70 @@
+// What a recovery knows of a stopped node: positions and members, and neither keys nor values. A
+// survey can travel as a file, so that every surviving machine makes the same plan.
+#ifndef FLOTILLA_NODE_RECOVERY_SURVEY_H_
+#define FLOTILLA_NODE_RECOVERY_SURVEY_H_
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/clock.h"
+#include "base/ids.h"
+#include "raft/types.h"
+#include "sharding/shard_claim.h"
+
+namespace flotilla::node {
+
+// A state that a replica can reach by replaying its log: at a split, or at the log's end.
+struct ReachableState {
+  // All rows of this arc are in the state. At a split it is the arc before the cut.
+  sharding::ShardDescriptor descriptor;
+  LogIndex last;
+  LogIndex committed;  // as far as the replica knew; at most `last`
+  // The newest stamp up to `committed`, by the leader's clock. Zero before the first command.
+  WallTime committed_time{};
+  uint64_t commands_beyond = 0;  // in the entries after `committed`
+
+  friend bool operator==(const ReachableState&, const ReachableState&) = default;
+};
+
+struct ReplicaSurvey {
+  ReplicaId replica;
+  std::string damage;  // why it cannot vote; empty if it can
+  Term term;
+  Term last_term;
+  LogIndex last;
+  raft::Configuration configuration;  // the newest in its log
+  bool configuration_is_committed = false;
+  bool may_campaign = false;  // it is a voter there, or in the newest committed one
+  // Oldest first. Empty if it awaits a snapshot, or its state is damaged.
+  std::vector<ReachableState> states;
+  // The children that it will make when it runs again.
+  std::vector<ShardId> owed_children;
+
+  friend bool operator==(const ReplicaSurvey&, const ReplicaSurvey&) = default;
+};
+
+struct NodeSurvey {
+  NodeId node;
+  Incarnation incarnation;
+  ClusterId cluster;
+  uint32_t founding_shards = 0;
+  std::map<ShardId, ReplicaSurvey> replicas;
+  std::map<ShardId, ReplicaId> lowest_allowed;  // the tombstones
+  // Shards that exist according to a committed split or the directory. Each claim was true once.
+  std::vector<sharding::ShardClaim> mentioned;
+
+  friend bool operator==(const NodeSurvey&, const NodeSurvey&) = default;
+};
+
+std::string EncodeSurveys(std::span<const NodeSurvey> surveys);
+// kDataLoss for damaged or foreign bytes, kUnimplemented for a newer format.
+absl::StatusOr<std::vector<NodeSurvey>> DecodeSurveys(std::string_view bytes);
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_RECOVERY_SURVEY_H_

@@ -1,0 +1,294 @@
+// Whole nodes that lose their majority, are recovered from their disks, and run again.
+#include "node/recovery/offline_recovery.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/status_macros.h"
+#include "kv/directory.h"
+#include "tests/node/node_rig.h"
+#include "tests/support/ring_halves.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::node {
+namespace {
+
+using Fate = ShardPlan::Fate;
+using Ids = std::vector<uint64_t>;
+using std::chrono::seconds;
+using tests::Lower;
+using tests::Upper;
+
+constexpr ShardId kShard(1);
+
+// One run of the tool on the disks of stopped machines.
+class Tool {
+ public:
+  Tool(NodeRig& rig, const Ids& machines, std::vector<NodeSurvey> surveys = {})
+      : random_(rig.machine(machines.front()).disk().calls()) {
+    std::vector<FolderPlace> places;
+    for (const uint64_t id : machines) {
+      simulation::SimMachine& machine = rig.machine(id);
+      engines_.emplace_back(
+          storage::MapEngineOptions{},
+          storage::MapEngineWorld{.disk = machine.disk(), .on_fatal = [](const absl::Status&) {}},
+          Random(id));
+      places.push_back({"/data", machine.disk(), machine.clock(), engines_.back(), pool_, random_});
+    }
+    recovery_ = OfflineRecovery::Prepare(places, std::move(surveys), [](const std::string&) {});
+  }
+
+  const OfflineRecovery* operator->() const { return &recovery_.value(); }
+  absl::Status Apply() { return recovery_.ok() ? recovery_->Apply() : recovery_.status(); }
+
+ private:
+  Random random_;
+  DeferredBackgroundPool pool_;
+  std::deque<storage::MapEngineSource> engines_;
+  absl::StatusOr<OfflineRecovery> recovery_;
+};
+
+void Wait(NodeRig& rig, Duration time) {
+  rig.RunUntil([] { return false; }, time);
+}
+
+void StartAndAwait(NodeRig& rig, const Ids& machines) {
+  for (const uint64_t id : machines) rig.Start(id);
+  for (const uint64_t id : machines) {
+    ASSERT_TRUE(rig.RunUntil([&] { return rig.node(id)->Ready(); })) << id;
+  }
+}
+
+void PowerOffAll(NodeRig& rig, uint64_t machines = 3) {
+  for (uint64_t id = 1; id <= machines; ++id) {
+    if (rig.running(id)) rig.PowerOff(id);
+  }
+}
+
+raft::RaftStatus RaftOf(NodeRig& rig, uint64_t id) {
+  return rig.node(id)->Status().replicas.at(0).raft;
+}
+
+std::map<std::string, std::string> FilesOf(simulation::SimDisk& disk) {
+  std::map<std::string, std::string> files;
+  for (const std::string& path : disk.FilesBelow("/data")) files[path] = disk.Peek(path);
+  return files;
+}
+
+// Leaves a leader whose log ends with a split that no other node has. Returns its machine.
+uint64_t LoseMajorityAtASplit(NodeRig& rig) {
+  StartAndAwait(rig, {1, 2, 3});
+  const uint64_t leader = rig.LeaderOf();
+  EXPECT_TRUE(rig.Put(leader, Lower(), "low").error.ok());
+  EXPECT_TRUE(rig.Put(leader, Upper(), "high").error.ok());
+  const LogIndex before = RaftOf(rig, leader).last_index;
+  rig.node(leader)->SplitShard(kShard,
+                               {.child = ShardId(100), .at = tests::kMiddle, .shard_version = 1},
+                               [](const absl::Status&) {});
+  EXPECT_TRUE(rig.RunUntil([&] { return RaftOf(rig, leader).last_index > before; }));
+  for (const uint64_t id : {1, 2, 3}) {
+    if (id != leader) rig.PowerOff(id);
+  }
+  EXPECT_TRUE(rig.RunUntil([&] { return RaftOf(rig, leader).durable > before; }));
+  rig.PowerOff(leader);
+  return leader;
+}
+
+TEST(OfflineRecovery, TheReportChangesNoFile) {
+  NodeRig rig(1);
+  const uint64_t survivor = LoseMajorityAtASplit(rig);
+  const auto before = FilesOf(rig.machine(survivor).disk());
+  EXPECT_EQ(Tool(rig, {survivor})->plan().Count(Fate::kRevived), 3);
+  EXPECT_TRUE(FilesOf(rig.machine(survivor).disk()) == before);
+}
+
+TEST(OfflineRecovery, WhatTheLostNodesHandedOutIsNeverHandedOutAgain) {
+  NodeRig rig(2);
+  StartAndAwait(rig, {1, 2, 3});
+  const uint64_t kept_version = rig.Put(1, "kept", "v").result.version;
+  const std::string token = rig.Write(1, {.operation = kv::OpenSession{}}).result.session_token;
+  kv::Command once = IncrementCommand("count", 1);
+  once.identity = {.session = kv::DecodeSessionToken(token).value(), .sequence = 1};
+  ASSERT_TRUE(rig.Write(1, once).error.ok());
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
+  rig.PowerOff(1);
+  Wait(rig, seconds(3));
+  const uint64_t lost_version = rig.Put(2, "lost", "v").result.version;
+  ASSERT_GT(lost_version, kept_version);
+  const LogIndex lost_index = RaftOf(rig, 2).last_index;
+  PowerOffAll(rig);
+
+  ASSERT_TRUE(Tool(rig, {1}).Apply().ok());
+  StartAndAwait(rig, {1});
+  EXPECT_GT(RaftOf(rig, 1).first_index, lost_index);
+  EXPECT_EQ(rig.Get(1, "lost"), std::nullopt);
+  EXPECT_EQ(rig.Read(1, {.operation = kv::Get{"kept"}}).result.rows.at(0)->version, kept_version);
+  EXPECT_GT(rig.Put(1, "new", "v").result.version, lost_version);
+  EXPECT_TRUE(rig.Write(1, once).result.replayed);
+  EXPECT_EQ(rig.Get(1, "count"), "1");
+}
+
+TEST(OfflineRecovery, APowerCutAtAnyDiskCallIsMendedByRunningAgain) {
+  bool finished = false;
+  int refused_starts = 0;
+  for (uint64_t call = 1; !finished; ++call) {
+    SCOPED_TRACE(call);
+    NodeRig rig(3);
+    const uint64_t survivor = LoseMajorityAtASplit(rig);
+    simulation::SimDisk& disk = rig.machine(survivor).disk();
+    const ClusterId planned = Tool(rig, {survivor})->plan().cluster;
+    {
+      Tool tool(rig, {survivor});
+      disk.DieAtCall(call);
+      finished = tool.Apply().ok();
+    }
+    disk.Crash(call % 2 == 0 ? simulation::CrashModel::LoseAllUnsynced()
+                             : simulation::CrashModel());
+    if (!disk.Peek("/data/RECOVERY").empty()) {
+      ASSERT_TRUE(absl::IsFailedPrecondition(rig.TryStart(survivor)));
+      ++refused_starts;
+    }
+    if (!finished) {
+      ASSERT_EQ(Tool(rig, {survivor}).Apply(), absl::OkStatus());
+    }
+    StartAndAwait(rig, {survivor});
+    ASSERT_EQ(rig.node(survivor)->Status().cluster, planned);
+    ASSERT_EQ(rig.Get(survivor, Lower()), "low");
+    ASSERT_EQ(rig.Get(survivor, Upper()), "high");
+  }
+  EXPECT_GT(refused_starts, 20);
+}
+
+TEST(OfflineRecovery, LostNodesThatComeBackStopAndKeepTheirData) {
+  NodeRig rig(4);
+  StartAndAwait(rig, {1, 2, 3});
+  PowerOffAll(rig);
+  ASSERT_TRUE(Tool(rig, {1}).Apply().ok());
+  // Together they are a majority of the former cluster.
+  StartAndAwait(rig, {2, 3});
+  ASSERT_TRUE(rig.AwaitLeader());
+  Wait(rig, seconds(3));
+  ASSERT_TRUE(rig.Put(2, "k", "stray").error.ok());
+  rig.Start(1);
+  ASSERT_TRUE(rig.RunUntil([&] { return !rig.fatal(2).ok() && !rig.fatal(3).ok(); }, seconds(2)));
+  EXPECT_NE(rig.fatal(2).message().find("recovered without this node"), absl::string_view::npos);
+  EXPECT_EQ(rig.node(2)->Status().replicas.size(), 1);
+  EXPECT_EQ(rig.Get(1, "k"), std::nullopt);
+  EXPECT_TRUE(rig.fatal(1).ok());
+}
+
+TEST(OfflineRecovery, SurvivorsOnSeveralMachinesFollowOnePlan) {
+  NodeRig rig(5, 5, 5, [](NodeOptions& options) { options.replicas = 5; });
+  StartAndAwait(rig, {1, 2, 3, 4, 5});
+  rig.PowerOff(1);
+  Wait(rig, seconds(3));
+  ASSERT_TRUE(rig.Put(2, "k", "only on 2").error.ok());
+  Wait(rig, seconds(1));
+  PowerOffAll(rig, 5);
+  const std::vector<NodeSurvey> surveys = {Tool(rig, {1})->surveys()[0],
+                                           Tool(rig, {2})->surveys()[0]};
+  EXPECT_TRUE(absl::IsInvalidArgument(Tool(rig, {3}, surveys).Apply()));
+  std::vector<NodeSurvey> stale = surveys;
+  stale[1].replicas[kShard].last = LogIndex(1);
+  EXPECT_TRUE(absl::IsFailedPrecondition(Tool(rig, {2}, stale).Apply()));
+  for (const uint64_t id : {2, 1, 2}) ASSERT_EQ(Tool(rig, {id}, surveys).Apply(), absl::OkStatus());
+  rig.Start(1);
+  rig.Start(2);
+  // The replica that was passed over learns of its removal from the new leader.
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(1)->Status().replicas.empty(); }));
+  EXPECT_EQ(rig.Get(1, "k"), "only on 2");
+}
+
+TEST(OfflineRecovery, ARunThatDiesBetweenTwoFoldersIsFinishedByTheNext) {
+  for (const uint64_t call : {1, 15}) {
+    NodeRig rig(8, 5, 5, [](NodeOptions& options) { options.replicas = 5; });
+    StartAndAwait(rig, {1, 2, 3, 4, 5});
+    ASSERT_TRUE(rig.Put(1, "k", "v").error.ok());
+    Wait(rig, seconds(1));
+    PowerOffAll(rig, 5);
+    {
+      Tool tool(rig, {1, 2});
+      rig.machine(2).disk().DieAtCall(call);
+      ASSERT_FALSE(tool.Apply().ok());
+    }
+    rig.machine(2).disk().Crash(simulation::CrashModel::LoseAllUnsynced());
+    // The second folder is either still unmarked, or the only one that is unfinished.
+    EXPECT_EQ(rig.machine(1).disk().Peek("/data/RECOVERED").empty(), call == 1);
+    ASSERT_EQ(Tool(rig, {2, 1}).Apply(), absl::OkStatus());
+    StartAndAwait(rig, {1, 2});
+    EXPECT_EQ(rig.Get(2, "k"), "v");
+  }
+}
+
+TEST(OfflineRecovery, TheDirectoryAcceptsAChildThatIsMadeOfAParentFromBeforeTheSplit) {
+  // Shard 3 is on nodes 3, 4 and 5, and the directory on nodes 1, 2 and 3.
+  NodeRig rig(9, 5, 5, [](NodeOptions& options) {
+    options.initial_shards = 3;
+    options.replicas = 3;
+    options.balance = false;
+  });
+  const ShardId parent(3);
+  const ShardId child(100);
+  const std::string key = "a";
+  StartAndAwait(rig, {1, 2, 3, 4, 5});
+  ASSERT_TRUE(rig.Put(5, key, "old").error.ok());
+  Wait(rig, seconds(1));
+  rig.PowerOff(5);
+  Wait(rig, seconds(3));
+  rig.node(rig.LeaderOf(parent))
+      ->SplitShard(parent, {.child = child, .at = sharding::SlotOf(key), .shard_version = 1},
+                   [](const absl::Status&) {});
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(1)->RouteOf(key).shard == child; }));
+  ASSERT_TRUE(rig.Put(1, key, "lost").error.ok());
+  Wait(rig, seconds(1));
+  PowerOffAll(rig, 5);
+  ASSERT_TRUE(Tool(rig, {1, 5}).Apply().ok());
+  StartAndAwait(rig, {1, 5});
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(1)->RouteOf(key).leader == NodeId(5); }));
+  EXPECT_EQ(rig.node(1)->RouteOf(key).shard, child);
+  EXPECT_EQ(rig.Get(1, key), "old");
+  EXPECT_EQ(rig.logged().Count("directory_report_refused"), 0);
+}
+
+TEST(OfflineRecovery, ANodeWithoutReplicasBeginsEverythingEmpty) {
+  NodeRig rig(6, 4, 3, [](NodeOptions& options) { options.balance = false; });
+  rig.StartAll();
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().phase == NodePhase::kServing; }));
+  PowerOffAll(rig, 4);
+  EXPECT_EQ(Tool(rig, {4})->plan().Count(Fate::kEmptied), 2);
+  ASSERT_TRUE(Tool(rig, {4}).Apply().ok());
+  StartAndAwait(rig, {4});
+  EXPECT_GT(rig.Put(4, "k", "v").result.version, kRecoveryLeap);
+  EXPECT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().directory.map_version > 0; }));
+}
+
+TEST(OfflineRecovery, ASecondRecoveryFollowsTheFirst) {
+  NodeRig rig(7, 5, 3, [](NodeOptions& options) { options.balance = true; });
+  const uint64_t first = LoseMajorityAtASplit(rig);
+  ASSERT_TRUE(Tool(rig, {first}).Apply().ok());
+  StartAndAwait(rig, {first});
+  rig.Start(4);
+  rig.Start(5);
+  const auto has_grown_back = [&] {
+    const std::vector<ReplicaStatus> replicas = rig.node(4)->Status().replicas;
+    return replicas.size() == 2 && std::ranges::all_of(replicas, [](const ReplicaStatus& replica) {
+             return replica.raft.configuration.voters.size() == 3;
+           });
+  };
+  ASSERT_TRUE(rig.RunUntil(has_grown_back, seconds(120)));
+  const uint64_t version = rig.Put(4, Upper(1), "v").result.version;
+  PowerOffAll(rig, 5);
+  ASSERT_TRUE(Tool(rig, {4}).Apply().ok());
+  StartAndAwait(rig, {4});
+  EXPECT_EQ(rig.Get(4, Lower()), "low");
+  EXPECT_EQ(rig.Get(4, Upper()), "high");
+  EXPECT_GT(rig.Put(4, Upper(2), "v").result.version, version + kRecoveryLeap / 2);
+}
+
+}  // namespace
+}  // namespace flotilla::node
