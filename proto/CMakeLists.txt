@@ -12,6 +12,9 @@ if(FLOTILLA_CLIENT_ONLY)
   return()
 endif()
 
+# Public as well, but only the command-line tool calls it.
+flotilla_proto(debug GRPC PROTOS flotilla/v1/debug.proto)
+
 # Between nodes.
 flotilla_proto(peer GRPC PROTOS flotilla/internal/v1/peer.proto)
 flotilla_proto(access_policy PROTOS flotilla/internal/v1/access_policy.proto

@@ -45,6 +45,8 @@ class Modules:
         "kv_service": "flotilla.v1.kv_service_pb2_grpc",
         "cluster": "flotilla.v1.cluster_pb2",
         "cluster_service": "flotilla.v1.cluster_service_pb2_grpc",
+        "debug": "flotilla.v1.debug_pb2",
+        "debug_service": "flotilla.v1.debug_pb2_grpc",
         "error": "flotilla.v1.error_pb2",
         "health": "grpc_protocols.health.v1.health_pb2",
         "health_service": "grpc_protocols.health.v1.health_pb2_grpc",

@@ -163,6 +163,7 @@ flotilla_library(server
     api/auth_service.cc
     api/call_info.cc
     api/cluster_service.cc
+    api/debug_service.cc
     api/health_service.cc
     api/kv_service.cc
     api/pipeline_stream.cc
@@ -179,6 +180,7 @@ flotilla_library(server
     logging/audit_log.cc
     logging/json_logger.cc
     logging/log_writer.cc
+    logging/recent_events.cc
     logging/stage_log.cc
     net/bound_sockets.cc
     net/certificate.cc
@@ -215,6 +217,7 @@ flotilla_library(server
     api/auth_service.h
     api/call_info.h
     api/cluster_service.h
+    api/debug_service.h
     api/health_service.h
     api/kv_service.h
     api/pipeline_stream.h
@@ -232,6 +235,7 @@ flotilla_library(server
     logging/json_logger.h
     logging/log_queue.h
     logging/log_writer.h
+    logging/recent_events.h
     logging/stage_log.h
     net/bound_sockets.h
     net/certificate.h
@@ -278,6 +282,7 @@ flotilla_library(server
   PRIVATE_DEPS
     absl::strings
     flotilla::proto_auth
+    flotilla::proto_debug
     flotilla::proto_google_rpc
     flotilla::proto_health
     flotilla::proto_peer

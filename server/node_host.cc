@@ -17,10 +17,12 @@
 #include "server/access/storage_meter.h"
 #include "server/api/auth_service.h"
 #include "server/api/cluster_service.h"
+#include "server/api/debug_service.h"
 #include "server/api/gateway.h"
 #include "server/api/health_service.h"
 #include "server/api/kv_service.h"
 #include "server/api/request_metrics.h"
+#include "server/config/settings.h"
 #include "server/http/guarded_pages.h"
 #include "server/http/health_pages.h"
 #include "server/http/metrics_page.h"
@@ -229,12 +231,13 @@ class Host : public NodeHost {
     cluster_service_ =
         NewClusterService(*node_, &guard_, credentials_, SystemNames(), std::string(Version()));
     auth_service_ = NewAuthService(guard_, *policy_editor_, executor_);
-    clients_ = GrpcEndpoint::Start(
-        loop_, std::move(listener), credentials_,
-        {kv_service_.get(), cluster_service_.get(), auth_service_.get(), health_.get()},
-        {.audience = Audience::kClients,
-         .max_message_bytes = options_.max_message_bytes.bytes,
-         .reflection = options_.reflection});
+    debug_service_ = NewDebugService(guard_, [this] { return Diagnose(); });
+    clients_ = GrpcEndpoint::Start(loop_, std::move(listener), credentials_,
+                                   {kv_service_.get(), cluster_service_.get(), auth_service_.get(),
+                                    debug_service_.get(), health_.get()},
+                                   {.audience = Audience::kClients,
+                                    .max_message_bytes = options_.max_message_bytes.bytes,
+                                    .reflection = options_.reflection});
   }
 
   void ServeRedis(std::unique_ptr<Listener> listener) {
@@ -253,6 +256,14 @@ class Host : public NodeHost {
   HttpReply ServeMetrics() {
     return {.body = MetricsPage(metrics_, *board_, logger_.writer()),
             .content_type = "text/plain; version=0.0.4; charset=utf-8"};
+  }
+
+  Diagnostics Diagnose() {
+    Diagnostics diagnostics{.metrics = ServeMetrics().body, .log = logger_.recent().Text()};
+    for (const Setting& setting : AllSettings()) {
+      diagnostics.settings.emplace(setting.name, setting.format(options_));
+    }
+    return diagnostics;
   }
 
   void OnReady(bool ready) {
@@ -305,6 +316,7 @@ class Host : public NodeHost {
   std::unique_ptr<RpcService> kv_service_;
   std::unique_ptr<RpcService> cluster_service_;
   std::unique_ptr<RpcService> auth_service_;
+  std::unique_ptr<RpcService> debug_service_;
   const std::unique_ptr<HealthService> health_ = HealthService::Create(
       {"", "flotilla.v1.KvService", "flotilla.v1.ClusterService", "flotilla.v1.AuthService"});
   std::unique_ptr<HttpEndpoint> http_;

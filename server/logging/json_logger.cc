@@ -61,6 +61,28 @@ void AppendValue(std::string* out, const decltype(LogField::value)& value) {
   std::visit(Visitor{out}, value);
 }
 
+std::string LineOf(WallTime time, NodeId node, LogLevel level, std::string_view event,
+                   std::initializer_list<LogField> fields, bool (*is_shown)(const LogField&)) {
+  std::string line;
+  line.reserve(256);
+  line += R"({"ts":")";
+  AppendTimestamp(&line, time);
+  line.append(R"(","level":")").append(ToString(level));
+  line.append(R"(","node":)").append(flotilla::ToString(node));
+  AppendQuoted(&line.append(R"(,"event":)"), event);
+  for (const LogField& field : fields) {
+    AppendQuoted(&(line += ','), field.name);
+    line += ':';
+    if (is_shown(field)) {
+      AppendValue(&line, field.value);
+    } else {
+      line += R"json("(withheld)")json";
+    }
+  }
+  line += "}\n";
+  return line;
+}
+
 }  // namespace
 
 JsonLogger::JsonLogger(Clock& clock, NodeId node, LogLevel least, int descriptor)
@@ -74,24 +96,17 @@ JsonLogger::JsonLogger(Clock& clock, NodeId node, LogLevel least, int descriptor
 
 void JsonLogger::Write(LogLevel level, std::string_view event,
                        std::initializer_list<LogField> fields) {
-  writer_.Write(JsonLine(clock_.WallNow(), node_, level, event, fields));
+  const WallTime now = clock_.WallNow();
+  std::string line = JsonLine(now, node_, level, event, fields);
+  recent_.Add(level, std::ranges::all_of(fields, MayBeShared)
+                         ? line
+                         : LineOf(now, node_, level, event, fields, MayBeShared));
+  writer_.Write(std::move(line));
 }
 
 std::string JsonLine(WallTime time, NodeId node, LogLevel level, std::string_view event,
                      std::initializer_list<LogField> fields) {
-  std::string line;
-  line.reserve(256);
-  line += R"({"ts":")";
-  AppendTimestamp(&line, time);
-  line.append(R"(","level":")").append(ToString(level));
-  line.append(R"(","node":)").append(flotilla::ToString(node));
-  AppendQuoted(&line.append(R"(,"event":)"), event);
-  for (const LogField& field : fields) {
-    AppendQuoted(&(line += ','), field.name);
-    AppendValue(&(line += ':'), field.value);
-  }
-  line += "}\n";
-  return line;
+  return LineOf(time, node, level, event, fields, [](const LogField&) { return true; });
 }
 
 }  // namespace flotilla::server

@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "base/logger.h"
 #include "server/logging/log_writer.h"
+#include "server/logging/recent_events.h"
 
 namespace flotilla::server {
 
@@ -29,11 +30,13 @@ class JsonLogger : public Logger {
   // Call this before the process exits.
   void Flush() { writer_.Flush(); }
   const LogWriter& writer() const { return writer_; }
+  const RecentEvents& recent() const { return recent_; }
 
  private:
   Clock& clock_;
   const NodeId node_;
   const LogLevel least_;
+  RecentEvents recent_;
   LogWriter writer_;
 };
 

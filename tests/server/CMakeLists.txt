@@ -11,6 +11,7 @@ flotilla_test(server
     log_limit_test.cc
     log_writer_test.cc
     pages_test.cc
+    recent_events_test.cc
     reply_codec_test.cc
     request_codec_test.cc
     stage_log_test.cc
