@@ -4,12 +4,16 @@ flotilla_library(cli
     command_line.cc
     security_options.cc
     transfer_options.cc
+    bundle/bundle_command.cc
+    bundle/node_files.cc
     certs/authority.cc
     commands/access_commands.cc
     commands/admin_operation.cc
     commands/cert_command.cc
     commands/cluster_command.cc
     commands/data_commands.cc
+    commands/debug_recover_command.cc
+    commands/debug_recover_report.cc
     commands/debug_wal_command.cc
     commands/export_command.cc
     commands/health_command.cc
@@ -28,6 +32,7 @@ flotilla_library(cli
     io/output_file.cc
     io/printer.cc
     io/progress.cc
+    io/tar_writer.cc
     io/text_decoder.cc
     io/text_encoding.cc
     records/byte_source.cc
@@ -44,12 +49,16 @@ flotilla_library(cli
     command_tree.h
     option_kinds.h
     transfer_options.h
+    bundle/bundle_command.h
+    bundle/node_files.h
     certs/authority.h
     commands/access_commands.h
     commands/admin_operation.h
     commands/cert_command.h
     commands/cluster_command.h
     commands/data_commands.h
+    commands/debug_recover_command.h
+    commands/debug_recover_report.h
     commands/debug_wal_command.h
     commands/health_command.h
     commands/import_window.h
@@ -72,6 +81,7 @@ flotilla_library(cli
     io/printer.h
     io/progress.h
     io/secret_line.h
+    io/tar_writer.h
     io/text_decoder.h
     io/text_encoding.h
     records/byte_source.h
@@ -94,6 +104,9 @@ flotilla_library(cli
   PRIVATE_DEPS
     absl::time
     csv
+    flotilla::node_recovery
+    flotilla::proto_cluster_service
+    flotilla::proto_debug
     flotilla::storage
     OpenSSL::Crypto)
 # These run once, and CLI11's templates take three times as long to compile with optimisation.

@@ -4,9 +4,11 @@
 #include <memory>
 #include <utility>
 
+#include "client/cli/bundle/bundle_command.h"
 #include "client/cli/command_tree.h"
 #include "client/cli/commands/cluster_command.h"
 #include "client/cli/commands/data_commands.h"
+#include "client/cli/commands/debug_recover_command.h"
 #include "client/cli/commands/debug_wal_command.h"
 #include "client/cli/commands/health_command.h"
 #include "client/cli/commands/node_command.h"
@@ -57,6 +59,7 @@ class CommandLine : CommandTree {
   void AddSteps();
   void AddShards();
   void AddDebug();
+  void AddRecover(CLI::App& debug);
 };
 
 CommandLine::CommandLine(Context& context) : CommandTree(context) {
@@ -390,6 +393,41 @@ void CommandLine::AddDebug() {
       ->required()
       ->type_name("FOLDER");
   OnRun(command, RunDebugWalDump, dump);
+
+  auto bundle = std::make_shared<BundleArguments>();
+  bundle->tool_version = FLOTILLA_VERSION;
+  command = AddAdminCommand(*debug, "bundle", "Collect what a bug report needs, without any data");
+  command->add_option("file", bundle->file, "The tar archive; else one named by the time")
+      ->type_name("FILE");
+  OnRun(command, RunDebugBundle, bundle);
+  AddRecover(*debug);
+}
+
+void CommandLine::AddRecover(CLI::App& debug) {
+  auto recover = std::make_shared<DebugRecoverArguments>();
+  CLI::App* command =
+      AddAdminCommand(debug, "recover", "Bring back shards whose majority is lost for good");
+  command->add_option("folders", recover->folders, "The data folders of the survivors, all stopped")
+      ->required()
+      ->type_name("FOLDER");
+  CLI::Option* apply =
+      command->add_flag("--apply", recover->apply, "Change the folders; else only report");
+  command->add_option("--lost", recover->lost, "The nodes to give up, as the report names them")
+      ->needs(apply)
+      ->type_name("N,...");
+  command->add_flag("--allow-empty", recover->allow_empty, "Begin empty where nothing is left")
+      ->needs(apply);
+  CLI::Option* surveys =
+      command->add_option("--surveys", recover->surveys, "The saved surveys of all survivors")
+          ->type_name("FILE");
+  command
+      ->add_option("--save-survey", recover->save_survey,
+                   "Only describe the folders, for survivors on other machines")
+      ->excludes(apply)
+      ->excludes(surveys)
+      ->type_name("FILE");
+  command->footer("Acknowledged writes may be lost. Read docs/disaster-recovery.md first.");
+  OnRun(command, RunDebugRecover, recover);
 }
 
 // Returns the parsed commands, outermost first: "shard", "list". Skips option groups, which CLI11

@@ -20,8 +20,8 @@ FOLDERS = set(ARROWS) | {"proto", "tests"}
 
 # Files inside a folder that may include more than their folder: a prefix of the path, and what.
 SUB_AREAS = {
-    # Prints a node's write-ahead log; part of the CLI because that is where operators look.
-    "client/cli/commands/debug_": {"storage", "raft", "kv"},
+    # They work on a stopped node's files; part of the CLI because that is where operators look.
+    "client/cli/commands/debug_": {"storage", "raft", "kv", "node"},
 }
 
 # What users of the installed package compile: the standard library and each other, nothing else.

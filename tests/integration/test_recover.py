@@ -1,0 +1,269 @@
+"""`flotilla debug recover` on real nodes that have lost their majority for good."""
+
+import binascii
+import datetime
+import itertools
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import grpc
+import pytest
+
+from api import api
+from cluster import Cluster, Node, free_ports, retry, wait_until
+from shell import Shell
+
+BALANCED = ("--balance=true", "--shards=4")
+MakeCluster = Callable[..., Cluster]
+Json = dict[str, Any]
+
+
+class Tool:
+    def __init__(self, program: pathlib.Path) -> None:
+        self._program = program.parent / "flotilla"
+
+    def run(self, *args: object, code: int | None = 0) -> subprocess.CompletedProcess[str]:
+        done = subprocess.run([self._program, *map(str, args)], capture_output=True, text=True,
+                              timeout=120, check=False)
+        assert code in (None, done.returncode), done
+        return done
+
+    def recover(self, *args: object) -> Json:
+        return json.loads(self.run("debug", "recover", "--json", *args).stdout)
+
+    def refusal(self, *args: object, code: int) -> str:
+        return self.run("debug", "recover", *args, code=code).stderr
+
+    def scan(self, node: Node) -> dict[str, str]:
+        lines = self.run("--endpoints", node.client, "--timeout=30s", "-o", "json", "scan").stdout
+        return {row["key"]: row["value"] for row in map(json.loads, lines.splitlines())}
+
+    def tolerates_a_failure(self, node: Node) -> bool:
+        asked = self.run("--endpoints", node.client, "cluster", "health", "--json", code=None)
+        health = json.loads(asked.stdout)
+        return health["state"] == "healthy" and health["failures_tolerated"] == 1
+
+
+class Writer(threading.Thread):
+    """Puts new keys until it is stopped, and notes when each was acknowledged."""
+
+    def __init__(self, node: Node) -> None:
+        super().__init__(daemon=True)
+        self._kv = node.kv
+        self.ending = threading.Event()
+        self.acknowledged: list[tuple[str, float, int]] = []  # key, time, version
+
+    def run(self) -> None:
+        for number in itertools.takewhile(lambda _: not self.ending.is_set(), itertools.count()):
+            key = f"key{number}"
+            try:
+                reply = self._kv.Put(api.kv.PutRequest(key=key.encode(), value=key.encode()),
+                                     timeout=2)
+            except grpc.RpcError:
+                continue
+            self.acknowledged.append((key, time.time(), reply.version))
+
+    def await_more(self, count: int) -> None:
+        wanted = len(self.acknowledged) + count
+        wait_until(lambda: len(self.acknowledged) >= wanted, "writes are acknowledged")
+
+
+@pytest.fixture
+def tool(program: pathlib.Path) -> Tool:
+    return Tool(program)
+
+
+@pytest.fixture
+def add_node(program: pathlib.Path, tmp_path: pathlib.Path) -> Iterator[Callable[..., Node]]:
+    nodes = []
+
+    def add(number: int, member: Node) -> Node:
+        ports = free_ports(3)
+        nodes.append(Node(program, number, tmp_path / f"node{number}", ports,
+                          f"{member.peer},127.0.0.1:{ports[1]}", BALANCED).start())
+        return nodes[-1]
+
+    yield add
+    for node in nodes:
+        node.kill()
+
+
+def slot_of(key: str) -> int:
+    return binascii.crc_hqx(key.encode(), 0) % 16384
+
+
+def is_in_doubt(report: Json, key: str, acknowledged: float) -> bool:
+    slot = slot_of(key)
+    shard, = (each for each in report["shards"]
+              if each["shard_id"] != 0 and each["first_slot"] <= slot <= each["last_slot"])
+    return acknowledged > datetime.datetime.fromisoformat(shard["committed_time"]).timestamp()
+
+
+def contents(folder: pathlib.Path) -> dict[pathlib.Path, bytes]:
+    """RESERVE is large, and holds nothing."""
+    return {path: path.read_bytes() for path in folder.rglob("*")
+            if path.is_file() and path.name != "RESERVE"}
+
+
+def put(node: Node, key: str) -> int:
+    request = api.kv.PutRequest(key=key.encode(), value=key.encode())
+    return retry(lambda: node.kv.Put(request, timeout=5)).version
+
+
+def await_catching_up(node: Node, other: Node) -> None:
+    goal = {replica.shard_id: replica.commit_index for replica in other.status().replicas}
+    wait_until(lambda: all(replica.applied_index >= goal.get(replica.shard_id, 0)
+                           for replica in node.status().replicas), "the node has caught up")
+
+
+def test_one_of_three_nodes_brings_back_all_that_the_report_promises(
+        make_cluster: MakeCluster, tool: Tool, add_node: Callable[..., Node]) -> None:
+    cluster = make_cluster(flags=(*BALANCED, "--test.lose-unsynced")).start()
+    survivor, *lost = cluster.nodes
+    writer = Writer(lost[0])
+    writer.start()
+    writer.await_more(100)
+    tool.run("--endpoints", survivor.client, "shard", "split", 1)
+    for count in (300, 50):
+        writer.await_more(count)
+        await_catching_up(survivor, lost[0])
+    # The survivor fails first, so that acknowledged writes are really gone.
+    survivor.kill()
+    writer.await_more(100)
+    writer.ending.set()
+    writer.join()
+    for node in lost:
+        node.kill()
+        shutil.rmtree(node.folder)
+
+    before = contents(survivor.folder)
+    report = tool.recover(survivor.folder)
+    assert "--apply --lost 2,3" in tool.run("debug", "recover", survivor.folder).stdout
+    for wrong in ([], ["--lost", "2"], ["--lost", "1,2,3"], ["--lost", "two,3"]):
+        assert "--lost 2,3" in tool.refusal(survivor.folder, "--apply", *wrong, code=2)
+    assert contents(survivor.folder) == before
+    assert [shard["fate"] for shard in report["shards"]] == ["revived"] * 6
+    assert tool.recover(survivor.folder, "--apply", "--lost", "2,3") == {**report, "applied": True}
+    assert not tool.recover(survivor.folder, "--apply", "--lost", "2,3")["needed"]
+
+    wait_until(survivor.start().is_ready, "the survivor serves")
+    newcomers = [add_node(number, survivor) for number in (4, 5)]
+    for node in lost:
+        tool.run("--endpoints", survivor.client, "node", "remove", node.number)
+    wait_until(lambda: tool.tolerates_a_failure(survivor), "the shards have grown back", 120)
+    survivor.kill()
+    found = tool.scan(newcomers[0])
+    promised = {key: key for key, at, _ in writer.acknowledged if not is_in_doubt(report, key, at)}
+    assert len(promised) >= 300
+    assert promised.items() <= found.items()
+    assert len(found) < len(writer.acknowledged)
+    assert put(newcomers[0], "new") > max(version for _, _, version in writer.acknowledged)
+
+
+def test_lost_nodes_that_come_back_stop(cluster: Cluster, tool: Tool) -> None:
+    survivor, *lost = cluster.nodes
+    cluster.stop()
+    assert not tool.recover(survivor.folder, lost[0].folder, "--apply")["needed"]
+    tool.recover(survivor.folder, "--apply", "--lost", "2,3")
+    assert "has missed" in tool.refusal(survivor.folder, lost[0].folder, code=2)
+    wait_until(survivor.start().is_ready, "the survivor serves")
+    for node in lost:
+        node.start()
+    for node in lost:
+        assert node.process.wait(timeout=60) == 3
+        assert "recovered without this node" in node.log_path.read_text()
+    put(survivor, "k")
+
+
+def test_a_damaged_replica_is_passed_over_and_surveys_carry_the_plan(
+        make_cluster: MakeCluster, tool: Tool, tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster().start()
+    put(cluster.leader(), "k")
+    for node in cluster.nodes:
+        retry(lambda: node.kv.Get(api.kv.GetRequest(key=b"k"), timeout=5))
+    cluster.stop()
+    damaged, whole, _ = cluster.nodes
+    for table in (damaged.folder / "shards/1").rglob("*.ldb"):
+        with table.open("r+b") as file:
+            file.write(b"\xff" * 16)
+    surveys = [tmp_path / f"{number}.survey" for number in (1, 2)]
+    for node, survey in zip((damaged, whole), surveys):
+        tool.run("debug", "recover", node.folder, "--save-survey", survey)
+    assert "lack node 1" in tool.refusal(damaged.folder, "--surveys", surveys[1], code=2)
+    for node in (damaged, whole):
+        report = tool.recover(node.folder, "--surveys", *surveys, "--apply", "--lost", "3")
+        assert [(each["shard_id"], each["node_id"]) for each in report["damaged"]] == [(1, 1)]
+        assert [(each["fate"], each.get("node_id")) for each in report["shards"]] == [
+            ("revived", 2), ("kept", None)]
+    damaged.start()
+    wait_until(whole.start().is_ready, "the survivors serve")
+    wait_until(lambda: damaged.has_logged("replica_removed"), "the damaged replica has gone")
+    assert tool.scan(damaged) == {"k": "k"}
+
+
+def test_a_shard_of_which_nothing_is_left_needs_its_own_consent(
+        make_cluster: MakeCluster, tool: Tool) -> None:
+    cluster = make_cluster(flags=("--shards=3", "--replicas=1")).start()
+    keys = [f"key{number}" for number in range(30)]
+    for key in keys:
+        put(cluster.nodes[0], key)
+    cluster.stop()
+    survivors = cluster.nodes[:2]
+    folders = [node.folder for node in survivors]
+    assert "--allow-empty" in tool.refusal(*folders, "--apply", "--lost", "3", code=2)
+    report = tool.recover(*folders, "--apply", "--lost", "3", "--allow-empty")
+    assert [each["fate"] for each in report["shards"]] == ["kept", "kept", "emptied", "kept"]
+    for node in survivors:
+        node.start()
+    cluster.wait_until_ready()
+    first_lost = report["shards"][2]["first_slot"]
+    assert set(tool.scan(survivors[0])) == {
+        key for key in keys if slot_of(key) < first_lost}
+    for key in keys:
+        put(survivors[0], key)
+
+
+def test_a_cluster_whose_users_are_lost_stays_closed_until_their_copies_are_removed(
+        make_cluster: MakeCluster, tool: Tool, program: pathlib.Path,
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(size=2, flags=("--shards=2", "--replicas=1", "--tls.mode=accept",
+                                          f"--tls.dir={tmp_path}/certs"))
+    # Node N has the N-th half of the ring.
+    lost = cluster.nodes[slot_of("system") // 8192]
+    survivor, = (node for node in cluster.nodes if node is not lost)
+    shell = Shell(program, survivor, tmp_path)
+    shell.run("flotilla cert ca && flotilla cert client root && "
+              "for n in 1 2; do flotilla cert node $n 127.0.0.1; done")
+    cluster.start()
+    root = "flotilla --certs certs --user root"
+    shell.run(f"{root} user add root --role admin --no-password && {root} auth enable")
+    saved = survivor.folder / "ACCESS"
+    wait_until(lambda: b"root" in saved.read_bytes(), "the survivor has saved the users")
+    cluster.stop()
+    report = tool.recover(survivor.folder, "--apply", "--lost", lost.number, "--allow-empty")
+    assert [each["fate"] for each in report["shards"] if each.get("holds_users")] == ["emptied"]
+    survivor.start()
+    wait_until(lambda: 'flotilla_raft_is_leader{shard="2"} 1' in shell.run(
+        f"{root} debug bundle b.tar >&2 && tar xOf b.tar; true").stdout, "the survivor leads")
+    shell.run(f"{root} --timeout 2s get k", code=4)
+    survivor.kill()
+    saved.unlink()
+    wait_until(survivor.start().is_ready, "the survivor serves")
+    put(survivor, "k")
+
+
+def test_bad_input_is_refused_and_changes_nothing(
+        shared_node: Node, tool: Tool, tmp_path: pathlib.Path) -> None:
+    assert "lock" in tool.refusal(shared_node.folder, code=1)
+    for path in (tmp_path, tmp_path / "absent"):
+        assert "no data folder" in tool.refusal(path, "--apply", code=2)
+    assert os.listdir(tmp_path) == []
+    (tmp_path / "text").write_text("this is no survey")
+    assert "no survey" in tool.refusal(tmp_path, "--surveys", tmp_path / "text", code=1)
