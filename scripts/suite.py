@@ -202,6 +202,8 @@ class Suite:
                    "tests/integration/resp.py", "tests/integration/test_redis.py",
                    "tests/integration/test_redis_clients.py",
                    "tests/integration/test_redis_replies.py",
+                   "tests/integration/test_recover.py", "tests/integration/test_bundle.py",
+                   "tests/integration/test_monitoring.py", "tests/integration/prometheus.py",
                    "scripts/drills",
                    "scripts/supply", "tests/supply", "tests/integration/test_hardening.py",
                    "tests/mutants/expiry.py", "tests/mutants/in_place.py",

@@ -12,6 +12,8 @@ set(server COMPONENT server EXCLUDE_FROM_ALL)
 install(TARGETS flotillad RUNTIME ${server})
 install(FILES flotilla.service DESTINATION /lib/systemd/system ${server})
 install(FILES flotilla.yaml DESTINATION /etc/flotilla ${server})
+install(FILES ../monitoring/alerts.yml ../monitoring/dashboard.json
+  DESTINATION share/flotilla/monitoring ${server})
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/flotillad.1.gz DESTINATION share/man/man1 ${server})
 
 set(tool COMPONENT tool EXCLUDE_FROM_ALL)

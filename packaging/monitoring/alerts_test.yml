@@ -1,0 +1,389 @@
+# For `promtool test rules`: each alert has a case in which it fires, and one in which it is quiet.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: FlotillaNodeDown fires
+    interval: 1m
+    input_series:
+      - series: up{job="flotilla",instance="a"}
+        values: '1x20 0x9'
+    alert_rule_test:
+      - alertname: FlotillaNodeDown
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a does not answer
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/node-down.md
+  - name: FlotillaNodeDown is quiet
+    interval: 1m
+    input_series:
+      - series: up{job="flotilla",instance="a"}
+        values: '1x28 0 0'
+    alert_rule_test:
+      - alertname: FlotillaNodeDown
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaNodeNotReady fires
+    interval: 1m
+    input_series:
+      - series: flotilla_node_ready{job="flotilla",instance="a"}
+        values: '0x30'
+    alert_rule_test:
+      - alertname: FlotillaNodeNotReady
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a runs but is not ready
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/node-not-ready.md
+  - name: FlotillaNodeNotReady is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_node_ready{job="flotilla",instance="a"}
+        values: '1x27 0x2'
+    alert_rule_test:
+      - alertname: FlotillaNodeNotReady
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaNodeRestarting fires
+    interval: 1m
+    input_series:
+      - series: process_start_time_seconds{job="flotilla",instance="a"}
+        values: '1x9 600x4 900x4 1200x10'
+    alert_rule_test:
+      - alertname: FlotillaNodeRestarting
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a keeps restarting
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/node-restarting.md
+  - name: FlotillaNodeRestarting is quiet
+    interval: 1m
+    input_series:
+      - series: process_start_time_seconds{job="flotilla",instance="a"}
+        values: '1x14 900x15'
+    alert_rule_test:
+      - alertname: FlotillaNodeRestarting
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaPeerUnreachable fires
+    interval: 1m
+    input_series:
+      - series: flotilla_node_connected_peers{job="flotilla",instance="a"}
+        values: '1x30'
+      - series: flotilla_directory_nodes{job="flotilla",instance="a"}
+        values: '3x30'
+    alert_rule_test:
+      - alertname: FlotillaPeerUnreachable
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a cannot reach all other nodes
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/peer-unreachable.md
+  - name: FlotillaPeerUnreachable is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_node_connected_peers{job="flotilla",instance="a"}
+        values: '2x30'
+      - series: flotilla_directory_nodes{job="flotilla",instance="a"}
+        values: '3x30'
+    alert_rule_test:
+      - alertname: FlotillaPeerUnreachable
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaShardWithoutLeader fires
+    interval: 1m
+    input_series:
+      - series: flotilla_raft_has_leader{job="flotilla",instance="a",shard="1"}
+        values: '0x30'
+      - series: flotilla_raft_has_leader{job="flotilla",instance="b",shard="1"}
+        values: '0x30'
+    alert_rule_test:
+      - alertname: FlotillaShardWithoutLeader
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: flotilla, shard: '1'}
+            exp_annotations:
+              summary: Shard 1 has no leader
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/shard-without-leader.md
+  - name: FlotillaShardWithoutLeader is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_raft_has_leader{job="flotilla",instance="a",shard="1"}
+        values: '0x30'
+      - series: flotilla_raft_has_leader{job="flotilla",instance="b",shard="1"}
+        values: '1x30'
+    alert_rule_test:
+      - alertname: FlotillaShardWithoutLeader
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaFrequentElections fires
+    interval: 1m
+    input_series:
+      - series: flotilla_raft_term{job="flotilla",instance="a",shard="1"}
+        values: '1+1x30'
+    alert_rule_test:
+      - alertname: FlotillaFrequentElections
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, shard: '1'}
+            exp_annotations:
+              summary: Shard 1 keeps changing its leader
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/frequent-elections.md
+  - name: FlotillaFrequentElections is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_raft_term{job="flotilla",instance="a",shard="1"}
+        values: '1x20 2 3 4x7'
+    alert_rule_test:
+      - alertname: FlotillaFrequentElections
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaReplicaFailed fires
+    interval: 1m
+    input_series:
+      - series: flotilla_replica_failed{job="flotilla",instance="a",shard="1"}
+        values: '1x30'
+    alert_rule_test:
+      - alertname: FlotillaReplicaFailed
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a, shard: '1'}
+            exp_annotations:
+              summary: The replica of shard 1 on a has stopped
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/replica-failed.md
+  - name: FlotillaReplicaFailed is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_replica_failed{job="flotilla",instance="a",shard="1"}
+        values: '0x20 1 1 0x7'
+    alert_rule_test:
+      - alertname: FlotillaReplicaFailed
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaReplicaLagging fires
+    interval: 1m
+    input_series:
+      - series: flotilla_raft_commit_index{job="flotilla",instance="b",shard="1"}
+        values: '50000x30'
+      - series: flotilla_raft_applied_index{job="flotilla",instance="a",shard="1"}
+        values: '100x30'
+    alert_rule_test:
+      - alertname: FlotillaReplicaLagging
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a, shard: '1'}
+            exp_annotations:
+              summary: The replica of shard 1 on a is far behind
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/replica-lagging.md
+  - name: FlotillaReplicaLagging is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_raft_commit_index{job="flotilla",instance="b",shard="1"}
+        values: '50000x30'
+      - series: flotilla_raft_applied_index{job="flotilla",instance="a",shard="1"}
+        values: '49000x30'
+    alert_rule_test:
+      - alertname: FlotillaReplicaLagging
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaDiskFull fires
+    interval: 1m
+    input_series:
+      - series: flotilla_log_disk_full{job="flotilla",instance="a"}
+        values: '1x30'
+    alert_rule_test:
+      - alertname: FlotillaDiskFull
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a refuses writes because its disk is full
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/disk-full.md
+  - name: FlotillaDiskFull is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_log_disk_full{job="flotilla",instance="a"}
+        values: '0x30'
+    alert_rule_test:
+      - alertname: FlotillaDiskFull
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaSlowDisk fires
+    interval: 1m
+    input_series:
+      - series: flotilla_log_append_seconds_bucket{job="flotilla",instance="a",le="0.04096"}
+        values: '0+500x30'
+      - series: flotilla_log_append_seconds_bucket{job="flotilla",instance="a",le="2.62144"}
+        values: '0+600x30'
+      - series: flotilla_log_append_seconds_bucket{job="flotilla",instance="a",le="+Inf"}
+        values: '0+600x30'
+    alert_rule_test:
+      - alertname: FlotillaSlowDisk
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a syncs its log slowly
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/slow-disk.md
+  - name: FlotillaSlowDisk is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_log_append_seconds_bucket{job="flotilla",instance="a",le="0.04096"}
+        values: '0+599x30'
+      - series: flotilla_log_append_seconds_bucket{job="flotilla",instance="a",le="2.62144"}
+        values: '0+600x30'
+      - series: flotilla_log_append_seconds_bucket{job="flotilla",instance="a",le="+Inf"}
+        values: '0+600x30'
+    alert_rule_test:
+      - alertname: FlotillaSlowDisk
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaSlowRequests fires
+    interval: 1m
+    input_series:
+      - series: flotilla_request_seconds_bucket{job="flotilla",instance="a",op="put",le="0.04096"}
+        values: '0+500x30'
+      - series: flotilla_request_seconds_bucket{job="flotilla",instance="a",op="put",le="2.62144"}
+        values: '0+600x30'
+      - series: flotilla_request_seconds_bucket{job="flotilla",instance="a",op="put",le="+Inf"}
+        values: '0+600x30'
+    alert_rule_test:
+      - alertname: FlotillaSlowRequests
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a answers slowly
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/slow-requests.md
+  - name: FlotillaSlowRequests is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_request_seconds_bucket{job="flotilla",instance="a",op="scan",le="0.04096"}
+        values: '0+500x30'
+      - series: flotilla_request_seconds_bucket{job="flotilla",instance="a",op="scan",le="2.62144"}
+        values: '0+600x30'
+      - series: flotilla_request_seconds_bucket{job="flotilla",instance="a",op="scan",le="+Inf"}
+        values: '0+600x30'
+      - series: flotilla_request_seconds_bucket{job="flotilla",instance="a",op="put",le="0.04096"}
+        values: '0+599x30'
+      - series: flotilla_request_seconds_bucket{job="flotilla",instance="a",op="put",le="2.62144"}
+        values: '0+600x30'
+      - series: flotilla_request_seconds_bucket{job="flotilla",instance="a",op="put",le="+Inf"}
+        values: '0+600x30'
+    alert_rule_test:
+      - alertname: FlotillaSlowRequests
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaRequestsFailing fires
+    interval: 1m
+    input_series:
+      - series: flotilla_request_failures_total{job="flotilla",instance="a",reason="OVERLOADED"}
+        values: '0+60x30'
+      - series: flotilla_request_seconds_count{job="flotilla",instance="a"}
+        values: '0+600x30'
+    alert_rule_test:
+      - alertname: FlotillaRequestsFailing
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: flotilla}
+            exp_annotations:
+              summary: More than 5% of the requests to flotilla fail
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/requests-failing.md
+  - name: FlotillaRequestsFailing is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_request_failures_total{job="flotilla",instance="a",reason="OVERLOADED"}
+        values: '0+6x30'
+      - series: flotilla_request_failures_total{job="flotilla",instance="a",reason="PERMISSION_DENIED"}
+        values: '0+300x30'
+      - series: flotilla_request_seconds_count{job="flotilla",instance="a"}
+        values: '0+600x30'
+    alert_rule_test:
+      - alertname: FlotillaRequestsFailing
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaConnectionsRefused fires
+    interval: 1m
+    input_series:
+      - series: flotilla_connections_refused_total{job="flotilla",instance="a",port="client"}
+        values: '0+5x30'
+    alert_rule_test:
+      - alertname: FlotillaConnectionsRefused
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a turns connections away
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/connections-refused.md
+  - name: FlotillaConnectionsRefused is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_connections_refused_total{job="flotilla",instance="a",port="client"}
+        values: '0x26 5x3'
+    alert_rule_test:
+      - alertname: FlotillaConnectionsRefused
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaCertificateExpiring fires
+    interval: 1m
+    input_series:
+      - series: flotilla_certificate_expiry_timestamp_seconds{job="flotilla",instance="a",certificate="node"}
+        values: '1000000x30'
+    alert_rule_test:
+      - alertname: FlotillaCertificateExpiring
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a, certificate: node}
+            exp_annotations:
+              summary: The node certificate of a ends within two weeks
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/certificate-expiring.md
+  - name: FlotillaCertificateExpiring is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_certificate_expiry_timestamp_seconds{job="flotilla",instance="a",certificate="node"}
+        values: '1300000x30'
+    alert_rule_test:
+      - alertname: FlotillaCertificateExpiring
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaAuditLinesLost fires
+    interval: 1m
+    input_series:
+      - series: flotilla_audit_lines_lost_total{job="flotilla",instance="a"}
+        values: '0x24 7x5'
+    alert_rule_test:
+      - alertname: FlotillaAuditLinesLost
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: The audit log of a has gaps
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/audit-lines-lost.md
+  - name: FlotillaAuditLinesLost is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_audit_lines_lost_total{job="flotilla",instance="a"}
+        values: '7x30'
+    alert_rule_test:
+      - alertname: FlotillaAuditLinesLost
+        eval_time: 30m
+        exp_alerts: []

@@ -1,0 +1,129 @@
+"""The alerts and the dashboard of packaging/monitoring, against promtool and real nodes."""
+
+import itertools
+import json
+import pathlib
+import re
+import subprocess
+from collections.abc import Iterator
+
+import jsonschema
+import pytest
+import yaml
+
+import prometheus
+from api import SOURCE
+from cluster import Cluster
+from prometheus import Prometheus
+from shell import Shell
+
+FOLDER = SOURCE / "packaging/monitoring"
+RULES = yaml.safe_load((FOLDER / "alerts.yml").read_text())["groups"][0]["rules"]
+DASHBOARD = json.loads((FOLDER / "dashboard.json").read_text())
+TARGETS = [target for panel in DASHBOARD["panels"] for target in panel.get("targets", ())]
+SELECTOR = re.compile(r"\b(?:up|(?:flotilla|process)_\w+)\b(?:\{[^}]*\})?")
+INSTALLED_PAGES = "file:///usr/share/doc/flotilla/docs/"
+
+
+def promtool(*args: str) -> None:
+    done = subprocess.run([prometheus.program("promtool"), *args], cwd=FOLDER, text=True,
+                          capture_output=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.fixture(scope="module")
+def scraper(program: pathlib.Path,
+            tmp_path_factory: pytest.TempPathFactory) -> Iterator[Prometheus]:
+    """Scrapes three nodes over TLS with a token, as docs/monitoring.md tells."""
+    folder = tmp_path_factory.mktemp("scraped")
+    cluster = Cluster(program, folder, flags=(f"--tls.dir={folder}/certs", "--tls.mode=accept"))
+    shell = Shell(program, cluster.nodes[0], folder)
+    shell.run("flotilla cert ca && flotilla cert client root && "
+              "for n in 1 2 3; do flotilla cert node $n 127.0.0.1; done")
+    server = None
+    try:
+        cluster.start()
+        shell.run("set -e; export FLOTILLA_CERTS=certs FLOTILLA_USER=root; flotilla put k v;"
+                  "flotilla user add root --role admin --no-password; flotilla auth enable;"
+                  "flotilla user add scraper --no-password;"
+                  "flotilla user token create scraper >token")
+        server = Prometheus(folder, {
+            "rule_files": [str(FOLDER / "alerts.yml")],
+            "scrape_configs": [{
+                "job_name": "flotilla", "scrape_interval": "1s", "scheme": "https",
+                "tls_config": {"ca_file": "certs/ca.crt"},
+                "authorization": {"credentials_file": "token"},
+                "static_configs": [{"targets": [node.http for node in cluster.nodes]}]}]})
+        server.await_data("count(count_over_time(flotilla_build_info[1m]) >= 2) == 3", 60)
+        yield server
+    finally:
+        cluster.stop()
+        if server is not None:
+            server.stop()
+
+
+def test_promtool_accepts_the_rules_and_their_cases() -> None:
+    promtool("check", "rules", "--lint-fatal", "alerts.yml")
+    promtool("test", "rules", "alerts_test.yml")
+
+
+def test_every_alert_has_a_firing_and_a_quiet_case() -> None:
+    tests = yaml.safe_load((FOLDER / "alerts_test.yml").read_text())["tests"]
+    cases = {(case["alertname"], bool(case["exp_alerts"]))
+             for test in tests for case in test["alert_rule_test"]}
+    assert cases == set(itertools.product((rule["alert"] for rule in RULES), (True, False)))
+
+
+def test_every_alert_links_its_page_and_every_page_has_its_alert() -> None:
+    overview = (SOURCE / "docs/monitoring.md").read_text()
+    pages = set()
+    for rule in RULES:
+        page = rule["annotations"]["runbook_url"].removeprefix(INSTALLED_PAGES)
+        headings = re.findall(r"^#+ (.*)", (SOURCE / "docs" / page).read_text(), re.MULTILINE)
+        assert headings == [rule["alert"], "Meaning", "What to look at", "What to do"]
+        assert f"| [{rule['alert']}]({page}) | {rule['labels']['severity']} |" in overview
+        pages.add(SOURCE / "docs" / page)
+    assert pages == set((SOURCE / "docs/alerts").iterdir())
+
+
+def test_the_dashboard_fits_its_schema_and_its_grid() -> None:
+    schema = json.loads(pathlib.Path(__file__).with_name("dashboard.schema.json").read_text())
+    jsonschema.validate(DASHBOARD, schema)
+    panels = DASHBOARD["panels"]
+    assert len({panel["id"] for panel in panels}) == len(panels)
+    cells = [(x, y) for box in (panel["gridPos"] for panel in panels)
+             for x in range(box["x"], box["x"] + box["w"])
+             for y in range(box["y"], box["y"] + box["h"])]
+    assert len(set(cells)) == len(cells) and max(cells)[0] < 24
+    declared = {variable["name"] for variable in DASHBOARD["templating"]["list"]}
+    assert set(re.findall(r"\$\{?([a-z]\w*)", json.dumps(DASHBOARD))) == declared
+
+
+def test_real_nodes_export_all_that_the_rules_select(scraper: Prometheus) -> None:
+    for rule in RULES:
+        selectors = SELECTOR.findall(rule["expr"])
+        assert selectors, rule["alert"]
+        for selector in selectors:
+            series = scraper.await_data(selector)
+            for label, choices in re.findall(r'(\w+)[=!]~"([\w|]+)"', selector):
+                exported = scraper.await_data(selector.partition("{")[0])
+                assert set(choices.split("|")) <= {each["metric"][label] for each in exported}
+        named = re.findall(r"\$labels\.(\w+)", rule["annotations"]["summary"])
+        assert set(named) <= set(series[0]["metric"]), rule["alert"]
+
+
+def test_no_rule_holds_on_a_healthy_cluster(scraper: Prometheus) -> None:
+    # These two judge the speed of the machine that runs the test.
+    for rule in (each for each in RULES if not each["alert"].startswith("FlotillaSlow")):
+        scraper.await_data(f"absent({rule['expr']})")
+
+
+def test_every_query_of_the_dashboard_returns_data(scraper: Prometheus) -> None:
+    for variable in DASHBOARD["templating"]["list"][1:]:
+        selector, = SELECTOR.findall(variable["query"].replace("$job", "flotilla"))
+        assert variable["name"] in scraper.await_data(selector)[0]["metric"]
+    for target in TARGETS:
+        query = target["expr"].replace("$job", "flotilla").replace("$instance", ".*")
+        series = scraper.await_data(query.replace("$__rate_interval", "1m"))
+        legend = re.findall(r"\{\{(\w+)\}\}", target.get("legendFormat", ""))
+        assert set(legend) <= set(series[0]["metric"]), query
