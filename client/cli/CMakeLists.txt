@@ -9,12 +9,16 @@ flotilla_library(cli
     backup/grpc_backup_cluster.cc
     backup/opened_backup.cc
     backup/tar_stream.cc
+    bundle/bundle_command.cc
+    bundle/node_files.cc
     certs/authority.cc
     commands/access_commands.cc
     commands/admin_operation.cc
     commands/cert_command.cc
     commands/cluster_command.cc
     commands/data_commands.cc
+    commands/debug_recover_command.cc
+    commands/debug_recover_report.cc
     commands/debug_wal_command.cc
     commands/export_command.cc
     commands/health_command.cc
@@ -54,12 +58,16 @@ flotilla_library(cli
     backup/grpc_backup_cluster.h
     backup/opened_backup.h
     backup/tar_stream.h
+    bundle/bundle_command.h
+    bundle/node_files.h
     certs/authority.h
     commands/access_commands.h
     commands/admin_operation.h
     commands/cert_command.h
     commands/cluster_command.h
     commands/data_commands.h
+    commands/debug_recover_command.h
+    commands/debug_recover_report.h
     commands/debug_wal_command.h
     commands/health_command.h
     commands/import_window.h
@@ -107,6 +115,9 @@ flotilla_library(cli
     csv
     flotilla::backup
     flotilla::proto_backup
+    flotilla::node_recovery
+    flotilla::proto_cluster_service
+    flotilla::proto_debug
     flotilla::storage
     OpenSSL::Crypto)
 # These run once, and CLI11's templates take three times as long to compile with optimisation.

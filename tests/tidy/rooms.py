@@ -24,6 +24,7 @@ ROOMS = {
         "transfer": "api",
         "scrub": "api peer state",
         "replica": "api peer requests state scrub transfer",
+        "recovery": "api state replica",
         ".": "api peer requests state placement replica",
     },
     "server": {
@@ -54,7 +55,8 @@ ROOMS = {
         "cli/certs": "",
         "cli/commands": "cli/certs cli/io cli/records",
         "cli/backup": "shell cli/io",
-        "cli": ". shell cli/io cli/backup cli/commands",
+        "cli/bundle": "shell cli/io cli/commands",
+        "cli": ". shell cli/io cli/backup cli/bundle cli/commands",
         "examples": "",
     },
 }
