@@ -29,6 +29,7 @@ flotilla_library(kv
   HEADERS
     applied_state.h
     arc_codec.h
+    cluster_version.h
     command.h
     command_scope.h
     data_operations.h

@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "kv/command.h"
 #include "kv/formats.h"
 
@@ -35,6 +36,9 @@ enum class OperationKind : uint8_t {
   kReap = 18,
   kRedisCall = 19,
 };
+
+// Cluster version 1 has the kinds up to this one.
+constexpr OperationKind kLastKindOfVersion1 = OperationKind::kCallOffSplit;
 
 enum class IdentityKind : uint8_t { kNone = 0, kSession = 1 };
 
@@ -271,6 +275,19 @@ WriteIdentity TakeIdentity(Decoder& in) {
   return identity;
 }
 
+bool AnyExpires(const std::vector<SimpleOperation>& operations) {
+  return std::ranges::any_of(operations, [](const SimpleOperation& operation) {
+    const auto* put = std::get_if<Put>(&operation);
+    return put != nullptr && put->ttl_ms != 0;
+  });
+}
+
+bool NestsExpiringPut(const Operation& operation) {
+  if (const auto* batch = std::get_if<Batch>(&operation)) return AnyExpires(batch->operations);
+  const auto* txn = std::get_if<Txn>(&operation);
+  return txn != nullptr && (AnyExpires(txn->then) || AnyExpires(txn->otherwise));
+}
+
 }  // namespace
 
 std::string EncodeCommand(const Command& command) {
@@ -310,6 +327,18 @@ std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
   const WriteIdentity identity = TakeIdentity(in);
   const bool is_put = static_cast<OperationKind>(in.Fixed8()) == OperationKind::kPut;
   return is_put && in.ok() ? std::optional(identity) : std::nullopt;
+}
+
+uint32_t VersionNeededBy(std::string_view command) {
+  Decoder in(command);
+  if (!ReadFormat(in, Format::kCommand, kName).ok()) return kNewestClusterVersion;
+  const uint64_t keyspace = in.Varint();
+  in.Varint();  // reserved
+  TakeIdentity(in);
+  const auto kind = static_cast<OperationKind>(Decoder(in.rest()).Fixed8());
+  if (keyspace != 0 || kind > kLastKindOfVersion1) return 2;
+  const bool nests = kind == OperationKind::kBatch || kind == OperationKind::kTxn;
+  return nests && NestsExpiringPut(TakeOperation(in)) ? 2 : 1;
 }
 
 bool HoldsOnlyPuts(std::string_view payload) {

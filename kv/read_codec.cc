@@ -5,6 +5,7 @@
 #include "base/coding.h"
 #include "base/status_macros.h"
 #include "kv/arc_codec.h"
+#include "kv/cluster_version.h"
 #include "kv/formats.h"
 #include "kv/read.h"
 
@@ -152,6 +153,15 @@ absl::StatusOr<ReadRequest> DecodeReadRequest(std::string_view bytes) {
   }
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kRequestName));
   return request;
+}
+
+// The keyspace does not count. Every release decodes a read of system rows and answers it, and a
+// node must see the users of its cluster at any version.
+uint32_t VersionNeededBy(const ReadRequest& read) {
+  if (const auto* page = std::get_if<ScanPage>(&read.operation)) return page->counts_bytes ? 2 : 1;
+  const bool is_get = std::holds_alternative<Get>(read.operation) ||
+                      std::holds_alternative<BatchGet>(read.operation);
+  return is_get ? 1 : 2;
 }
 
 std::string EncodeReadResult(const ReadResult& result) {

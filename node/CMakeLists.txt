@@ -3,6 +3,7 @@ flotilla_library(node
     cluster_directory.cc
     cluster_directory_operations.cc
     cluster_join.cc
+    cluster_upgrade.cc
     node_impl.cc
     node_peers.cc
     peer_table.cc
@@ -72,6 +73,7 @@ flotilla_library(node
   HEADERS
     cluster_directory.h
     cluster_join.h
+    cluster_upgrade.h
     node.h
     node_impl.h
     peer_table.h
@@ -82,6 +84,7 @@ flotilla_library(node
     api/environment.h
     api/errors.h
     api/founding_plan.h
+    api/members.h
     api/node_metrics.h
     api/options.h
     api/peer_transport.h
@@ -90,6 +93,7 @@ flotilla_library(node
     api/stage_observer.h
     api/status.h
     api/transfer_meter.h
+    api/upgrade_report.h
     peer/address_codec.h
     peer/directory_messages.h
     peer/envelope.h

@@ -65,8 +65,8 @@ DirectoryReport ClusterDirectory::MakeReport() const {
                  .peer_address = context_.options.advertise_peer,
                  .client_address = context_.options.advertise_client,
                  .zone = context_.options.zone,
-                 .weight = context_.options.weight,
-                 .redis_address = context_.options.advertise_redis};
+                 .weight = context_.options.weight};
+  if (context_.cluster_version >= 2) report.self.redis_address = context_.options.advertise_redis;
   report.disk_low = context_.LacksSpace();
   for (const auto& [shard, replica] : replicas_.running()) {
     if (shard == kv::kDirectoryShard) continue;

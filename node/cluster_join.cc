@@ -14,6 +14,8 @@ constexpr Duration kAskAroundWhileJoining = std::chrono::milliseconds(100);
 constexpr Duration kAskAroundAfterwards = std::chrono::seconds(1);
 // How old an answer may be that a cluster is formed by.
 constexpr Duration kAnswerCounts = std::chrono::seconds(2);
+// Every message from a peer asks for the version again, and each try blocks the node.
+constexpr Duration kPauseAfterFailedRaise = std::chrono::seconds(1);
 constexpr size_t kHearsayMax = 1000;
 // Time in rounds, of which none passes while the process is stopped. Members ask for one that is
 // gone every 1.25 s at the latest (kAskAroundAfterwards and jitter), and dial it more often: two
@@ -26,6 +28,13 @@ const NodeAddress* Find(const std::vector<NodeAddress>& addresses, NodeId node) 
   const auto it = std::find_if(addresses.begin(), addresses.end(),
                                [&](const NodeAddress& a) { return a.node == node; });
   return it == addresses.end() ? nullptr : &*it;
+}
+
+absl::Status TooOld(NodeId node, uint32_t supported, uint32_t version) {
+  return absl::FailedPreconditionError(
+      "no common version of the peer protocol: the cluster is at version " +
+      std::to_string(version) + ", and node " + ToString(node) + " supports up to " +
+      std::to_string(supported) + "; start it with a newer release");
 }
 
 }  // namespace
@@ -69,6 +78,7 @@ std::string ClusterJoin::Describe() const {
 
 Hello ClusterJoin::LocalHello() const {
   Hello hello = hello_;
+  hello.protocol_oldest = folder_.identity().cluster_version;
   hello.cluster = folder_.identity().cluster;
   hello.founders = folder_.identity().founders;
   if (joined()) hello.plan = folder_.identity().plan;
@@ -172,10 +182,11 @@ absl::StatusOr<Hello> ClusterJoin::OnExchange(const Hello& peer) {
 }
 
 absl::Status ClusterJoin::CheckPeer(const Hello& peer) const {
-  if (peer.protocol_oldest > hello_.protocol_newest ||
-      peer.protocol_newest < hello_.protocol_oldest) {
-    return absl::FailedPreconditionError("no common version of the peer protocol");
+  const uint32_t version = folder_.identity().cluster_version;
+  if (peer.protocol_oldest > hello_.protocol_newest) {
+    return TooOld(hello_.self.node, hello_.protocol_newest, peer.protocol_oldest);
   }
+  if (peer.protocol_newest < version) return TooOld(peer.self.node, peer.protocol_newest, version);
   const ClusterId ours = folder_.identity().cluster;
   if (!ours.is_none() && !peer.cluster.is_none() && ours != peer.cluster) {
     return absl::FailedPreconditionError("node " + ToString(peer.self.node) +
@@ -221,7 +232,31 @@ void ClusterJoin::Learn(const Hello& peer) {
   for (const std::string& address : peer.others) {
     if (hearsay_.size() < kHearsayMax) hearsay_.insert(address);
   }
-  if (!joined() && !peer.cluster.is_none()) Adopt(peer);
+  if (peer.cluster.is_none()) return;
+  if (!joined()) return Adopt(peer);
+  // The node refuses this peer's messages until a later try succeeds.
+  RaiseVersion(peer.protocol_oldest).IgnoreError();
+}
+
+absl::Status ClusterJoin::RaiseVersion(uint32_t version) {
+  if (version <= folder_.identity().cluster_version) return absl::OkStatus();
+  if (version > hello_.protocol_newest) {
+    return TooOld(hello_.self.node, hello_.protocol_newest, version);
+  }
+  if (!joined() || clock_.Now() < next_raise_) {
+    return absl::UnavailableError("this node cannot store the cluster version now");
+  }
+  Identity identity = folder_.identity();
+  identity.cluster_version = version;
+  if (const absl::Status saved = folder_.SaveIdentity(std::move(identity)); !saved.ok()) {
+    next_raise_ = clock_.Now() + kPauseAfterFailedRaise;
+    logger_.Error("cluster_version_not_stored",
+                  {{"version", uint64_t{version}}, {"error", StdView(saved.message())}});
+    return Annotate(saved, "cannot write IDENTITY");
+  }
+  logger_.Info("cluster_version_raised", {{"version", uint64_t{version}}});
+  listener_.OnClusterVersion(version);
+  return absl::OkStatus();
 }
 
 void ClusterJoin::Adopt(const Hello& peer) {
@@ -234,7 +269,7 @@ void ClusterJoin::Adopt(const Hello& peer) {
         "Start it under a new node id"));
     return;
   }
-  Save(peer.cluster, peer.founders, peer.plan);
+  Save(peer.cluster, peer.founders, peer.plan, peer.protocol_oldest);
 }
 
 bool ClusterJoin::AllListedAreEmpty(std::map<NodeId, NodeAddress>& founders) {
@@ -278,20 +313,32 @@ void ClusterJoin::MaybeForm() {
   std::vector<NodeAddress> members;
   for (const auto& [node, address] : founders) members.push_back(address);
   logger_.Info("cluster_formed", {{"founders", members.size()}});
-  Save(ClusterId(random_.Next() | 1), std::move(members), hello_.plan);
+  Save(ClusterId(random_.Next() | 1), std::move(members), hello_.plan, VersionOfAllListed());
+}
+
+// A new cluster begins at the newest version that all its founders support.
+uint32_t ClusterJoin::VersionOfAllListed() const {
+  uint32_t version = hello_.protocol_newest;
+  for (const auto& [address, answer] : answers_) {
+    if (std::ranges::count(hello_.join, address) == 0) continue;
+    version = std::min(version, answer.hello.protocol_newest);
+  }
+  return version;
 }
 
 void ClusterJoin::Save(ClusterId cluster, std::vector<NodeAddress> founders,
-                       const FoundingPlan& plan) {
+                       const FoundingPlan& plan, uint32_t version) {
   Identity identity = folder_.identity();
   identity.cluster = cluster;
   identity.founders = std::move(founders);
   identity.plan = plan;
+  identity.cluster_version = std::max(identity.cluster_version, version);
   if (const absl::Status status = folder_.SaveIdentity(std::move(identity)); !status.ok()) {
     Fail(Annotate(status, "cannot write IDENTITY"));
     return;
   }
   logger_.Info("cluster_joined", {{"cluster", cluster}});
+  listener_.OnClusterVersion(folder_.identity().cluster_version);
   last_refusal_.clear();
   for (const NodeAddress& founder : folder_.identity().founders) {
     if (founder.node == hello_.self.node || peers_.contains(founder.node)) continue;

@@ -46,9 +46,11 @@ class ClusterJoin {
     // This node can never join: its disk was wiped, it is another cluster's, or the folder cannot
     // be written.
     virtual void OnJoinFailed(absl::Status status) = 0;
+    // The folder holds this cluster version durably. Called at once when it may have changed.
+    virtual void OnClusterVersion(uint32_t version) = 0;
   };
 
-  // `hello` says what to tell peers; its cluster and founders are filled in here.
+  // `hello` says what to tell peers; its cluster, version and founders are filled in here.
   ClusterJoin(Hello hello, DataFolder& folder, Clock& clock, Executor& executor,
               PeerTransport& transport, Logger& logger, Random random, Listener& listener);
   ~ClusterJoin();
@@ -65,6 +67,9 @@ class ClusterJoin {
   absl::StatusOr<Hello> OnExchange(const Hello& peer);
   // Whether a peer may open a stream to us.
   absl::Status CheckPeer(const Hello& peer) const;
+  // Stores a cluster version that is above this member's, which blocks. It fails if the node lacks
+  // support for the version, or cannot write it.
+  absl::Status RaiseVersion(uint32_t version);
 
  private:
   struct Question {
@@ -81,7 +86,9 @@ class ClusterJoin {
   void Adopt(const Hello& peer);
   void MaybeForm();
   bool AllListedAreEmpty(std::map<NodeId, NodeAddress>& founders);
-  void Save(ClusterId cluster, std::vector<NodeAddress> founders, const FoundingPlan& plan);
+  uint32_t VersionOfAllListed() const;
+  void Save(ClusterId cluster, std::vector<NodeAddress> founders, const FoundingPlan& plan,
+            uint32_t version);
   // What keeps this node from joining: to be described, and logged once.
   void NoteRefusal(std::string why);
   void Fail(absl::Status status);
@@ -112,6 +119,8 @@ class ClusterJoin {
   std::set<std::string> hearsay_;
   std::string last_refusal_;
   std::set<std::string> logged_refusals_;
+  // A failed write of the version is repeated from this time on.
+  MonoTime next_raise_ = MonoTime::min();
   TimerId timer_ = 0;
   bool failed_ = false;
   // Guards callbacks that outlive this object.

@@ -21,6 +21,7 @@
 #include "node/api/plan_preview.h"
 #include "node/api/request.h"
 #include "node/api/status.h"
+#include "node/api/upgrade_report.h"
 
 namespace flotilla::node {
 
@@ -83,6 +84,12 @@ class Node : public PeerEvents {
   // kResourceExhausted: it is making another plan.
   virtual void PlanChanges(const std::vector<DutyChange>& changes,
                            absl::AnyInvocable<void(absl::StatusOr<PlanPreview>)> done) = 0;
+
+  // Asks all members for their versions. With kRaise it then raises the cluster version to the
+  // newest that this node supports, and reports the state afterwards. Any node accepts the call,
+  // and `done` runs within seconds. kFailedPrecondition: a member is in the way of kRaise.
+  // kUnavailable: the members are unknown. kResourceExhausted: too many such calls are running.
+  virtual void UpgradeCluster(UpgradeMode mode, UpgradeDone done) = 0;
 
   // Stops in order: refuses new requests, hands leadership over, answers pending requests, closes
   // the log, then runs `done`. It waits at most `limit` for the hand-overs and requests.

@@ -22,6 +22,7 @@ constexpr Duration kStopPoll = std::chrono::milliseconds(5);
 
 Hello HelloOf(const NodeOptions& options, const DataFolder& folder) {
   Hello hello;
+  hello.protocol_newest = options.supported_version;
   hello.self = {.node = options.node,
                 .incarnation = folder.identity().incarnation,
                 .peer_address = options.advertise_peer,
@@ -73,6 +74,7 @@ absl::Status NodeImpl::Open() {
   options_.log.folder = folder_->LogPath();
   options_.log.node = options_.node;
   options_.log.incarnation = folder_->identity().incarnation;
+  options_.log.census = folder_->identity().cluster_version >= 2;
   storage::Recovery recovery;
   FLOTILLA_ASSIGN_OR_RETURN(
       log_, storage::Log::Open(
@@ -92,6 +94,8 @@ absl::Status NodeImpl::Open() {
   retired_ = std::make_unique<RetiredStates>(env_.disk, env_.sequences, env_.executor);
   reclaimer_ = std::make_unique<SpaceReclaimer>(env_.clock, env_.sequences, env_.executor);
   context_ = std::make_unique<ReplicaContext>(MakeContext(newest.next()));
+  metrics_.supported_version.Set(options_.supported_version);
+  OnClusterVersion(folder_->identity().cluster_version);
   MakeParts();
   OnDiskChecked(env_.disk.FreeBytes(options_.data_folder));
   replicas_->Open(recovery);
@@ -99,6 +103,7 @@ absl::Status NodeImpl::Open() {
   join_ = std::make_unique<ClusterJoin>(HelloOf(options_, *folder_), *folder_, env_.clock,
                                         env_.executor, env_.transport, env_.logger, random_.Split(),
                                         *this);
+  upgrade_ = std::make_unique<ClusterUpgrade>(*join_, env_.transport, [this] { return Status(); });
   router_ = std::make_unique<RequestRouter>(*context_, *locator_, *join_, budget_);
   // After a restart its replicas take part at once; peers are found meanwhile.
   phase_ = join_->joined() ? NodePhase::kServing : NodePhase::kJoining;
@@ -333,6 +338,7 @@ NodeStatus NodeImpl::Status() const {
   NodeStatus status;
   status.self = join_->LocalHello().self;
   status.cluster = folder_->identity().cluster;
+  status.cluster_version = context_->cluster_version;
   status.phase = phase_;
   status.detail = detail_.empty() ? join_->Describe() : detail_;
   for (const auto& [node, address] : peers_->addresses()) status.peers.push_back(address);

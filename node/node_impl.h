@@ -11,6 +11,7 @@
 
 #include "node/cluster_directory.h"
 #include "node/cluster_join.h"
+#include "node/cluster_upgrade.h"
 #include "node/node.h"
 #include "node/peer_table.h"
 #include "node/replica/replica_context.h"
@@ -59,6 +60,9 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
                    absl::AnyInvocable<void(absl::StatusOr<PlanPreview>)> done) override {
     directory_->PlanChanges(changes, std::move(done));
   }
+  void UpgradeCluster(UpgradeMode mode, UpgradeDone done) override {
+    upgrade_->Run(mode, std::move(done));
+  }
   void Stop(Duration limit, Task done) override;
   NodeStatus Status() const override;
   Route RouteOf(std::string_view key) const override { return locator_->RouteOf(key); }
@@ -83,6 +87,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
     return peers_->ListedIncarnation(node);
   }
   void OnJoinFailed(absl::Status status) override;
+  void OnClusterVersion(uint32_t version) override;
 
  private:
   ReplicaContext MakeContext(Generation next_generation);
@@ -130,6 +135,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   std::unique_ptr<SpaceReclaimer> reclaimer_;
   std::unique_ptr<ReplicaContext> context_;
   std::unique_ptr<ClusterJoin> join_;
+  std::unique_ptr<ClusterUpgrade> upgrade_;
   std::unique_ptr<DirectoryReporter> reporter_;
   std::unique_ptr<PeerTable> peers_;
   std::unique_ptr<ClusterDirectory> directory_;

@@ -18,6 +18,13 @@ void NodeImpl::OnJoined() {
 
 void NodeImpl::OnJoinFailed(absl::Status status) { Fatal(std::move(status)); }
 
+void NodeImpl::OnClusterVersion(uint32_t version) {
+  context_->cluster_version = version;
+  outbox_.SetClusterVersion(version);
+  if (version >= 2) log_->BeginCensuses();
+  metrics_.cluster_version.Set(version);
+}
+
 void NodeImpl::OnPeerAddress(const NodeAddress& peer) {
   peers_->OnAddress(peer);
   if (join_->joined()) env_.transport.SetPeer(peer.node, peer.peer_address);
@@ -58,8 +65,12 @@ void NodeImpl::OnPeerLost(NodeId node) {
 
 void NodeImpl::OnPeerMessage(NodeId from, PeerChannel, std::string_view bytes) {
   if (phase_ == NodePhase::kFailed) return;
-  const absl::Status read =
-      ReadEnvelope(bytes, env_.clock.Now(), [&](PeerItem item) { Deliver(from, std::move(item)); });
+  // The folder must shut older releases out before it takes anything that they cannot read.
+  absl::Status read = join_->RaiseVersion(ClusterVersionOf(bytes));
+  if (read.ok()) {
+    read = ReadEnvelope(bytes, env_.clock.Now(),
+                        [&](PeerItem item) { Deliver(from, std::move(item)); });
+  }
   if (!read.ok()) {
     env_.logger.Error("peer_message_refused",
                       {{"peer", from}, {"error", std::string(StdView(read.message()))}});

@@ -31,6 +31,7 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
   std::optional<Error> refusal =
       command.ok() ? Admit(request.target) : InvalidRequest(command.status());
   if (!refusal.has_value() && restricted) refusal = Authorize(request.context, *command);
+  if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(View(request.command));
   std::optional<RequestBudget::Share> share;
   if (!refusal.has_value()) {
     share = TakeShare(request.context, View(request.command).size());
@@ -55,6 +56,7 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
   if (!refusal.has_value() && IsRestricted(request.context)) {
     refusal = Authorize(request.context, request.read);
   }
+  if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(request.read);
   std::optional<RequestBudget::Share> share;
   if (!refusal.has_value()) {
     share = TakeShare(request.context, BytesOf(request.read));

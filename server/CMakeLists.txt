@@ -74,7 +74,6 @@ flotilla_library(server_access
     access/share.h
     access/storage_meter.h
     access/visitor.h
-    system/members.h
     system/system_rows.h
   DEPS
     absl::flat_hash_set

@@ -126,6 +126,8 @@ struct LogOptions {
   // waits, so that batches grow with the load; a lone caller never waits. 0 writes as soon as the
   // disk is free.
   Duration round_spacing = Duration(0);
+  // Whether the log writes censuses from the start, which needs cluster version 2.
+  bool census = true;
 };
 
 struct LogStatus {
@@ -187,6 +189,9 @@ class Log {
   // when nothing was left to rewrite, or when it failed (too much, or unreadable): then the group
   // still pins what it pinned.
   virtual void Rewrite(ShardId group, Task durable) = 0;
+
+  // Sets LogOptions::census.
+  virtual void BeginCensuses() = 0;
 
   // Writes what is queued and a final marker, then runs `done`. What is appended afterwards is
   // ignored. What cannot be written because the disk is full stays unacknowledged.

@@ -140,6 +140,13 @@ Error NotReady(const std::string& why) {
   return error;
 }
 
+Error NeedsUpgrade(uint32_t needed, uint32_t cluster_version) {
+  return Make(absl::StatusCode::kUnimplemented, Reason::kInvalidRequest,
+              "this request needs cluster version " + std::to_string(needed) +
+                  ", and the cluster is at version " + std::to_string(cluster_version) +
+                  "; once all nodes run the new release, run flotilla cluster upgrade");
+}
+
 absl::Status NotForThisNode(std::string_view why) {
   absl::Status status = absl::FailedPreconditionError(AbslView(why));
   status.SetPayload(kNotForThisNode, absl::Cord());

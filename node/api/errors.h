@@ -32,6 +32,8 @@ Error ShuttingDown();
 // cases.
 Error ReplicaFailed(const absl::Status& why);
 Error NotReady(const std::string& why);
+// The cluster's version is below the one that the request needs.
+Error NeedsUpgrade(uint32_t needed, uint32_t cluster_version);
 
 // kFailedPrecondition: the request needs the leader of the shard or directory, which this node is
 // not. Unlike a leader's final refusal, it is worth a retry, elsewhere or later.

@@ -29,6 +29,10 @@ NodeMetrics::NodeMetrics(MetricsRegistry& registry)
       log_append(registry.AddHistogram("flotilla_log_append_seconds",
                                        "From queueing a record until the log has synced it.")),
       apply(registry.AddHistogram("flotilla_apply_seconds",
-                                  "From queueing committed entries until they are applied.")) {}
+                                  "From queueing committed entries until they are applied.")),
+      cluster_version(registry.AddGauge("flotilla_cluster_version",
+                                        "The cluster version, as this node has stored it.")),
+      supported_version(registry.AddGauge("flotilla_cluster_version_supported",
+                                          "The newest cluster version that this node supports.")) {}
 
 }  // namespace flotilla::node

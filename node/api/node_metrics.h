@@ -24,6 +24,8 @@ struct NodeMetrics {
   Histogram& log_append;
   // From handing entries to the applier until its answer is here.
   Histogram& apply;
+  Gauge& cluster_version;
+  Gauge& supported_version;
 };
 
 }  // namespace flotilla::node

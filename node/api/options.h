@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "kv/cluster_version.h"
 #include "kv/command.h"
 #include "kv/state_machine.h"
 #include "raft/raft_core.h"
@@ -27,6 +28,9 @@ struct NodeOptions {
   std::string zone;
   // Capacity, relative to other nodes; with 0 it is given no replicas.
   uint32_t weight = 1;
+
+  // Tests lower this to stand in for an older release.
+  uint32_t supported_version = kv::kNewestClusterVersion;
 
   // Groups of a new cluster; each owns an equal arc.
   uint32_t initial_shards = 1;

@@ -32,6 +32,7 @@ struct NodeAddress {
 
 // A node's handshake message. Encoded by node/peer/address_codec.h.
 struct Hello {
+  // The sender's cluster version, and the newest that it supports. Two ranges must overlap.
   uint32_t protocol_oldest = 1;
   uint32_t protocol_newest = 1;
   NodeAddress self;

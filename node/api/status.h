@@ -73,6 +73,7 @@ struct OperationStatus {
 struct NodeStatus {
   NodeAddress self;
   ClusterId cluster;
+  uint32_t cluster_version = 1;
   NodePhase phase = NodePhase::kStarting;
   std::string detail;  // what it waits for, in words
   std::vector<NodeAddress> peers;

@@ -4,6 +4,7 @@
 
 #include "base/coding.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "node/peer/request_codec.h"
 #include "raft/message_codec.h"
 
@@ -12,7 +13,6 @@ namespace flotilla::node {
 namespace {
 
 constexpr uint8_t kEnvelopeKind = 0x45;  // 'E'
-constexpr uint8_t kEnvelopeVersion = 1;
 
 enum class ItemKind : uint8_t {
   kRaft = 1,
@@ -372,10 +372,10 @@ void EnvelopeWriter::Add(const PeerItem& item, MonoTime now) {
   std::visit(ItemEncoder(body_, now), item);
 }
 
-std::string EnvelopeWriter::Take() {
+std::string EnvelopeWriter::Take(uint32_t cluster_version) {
   std::string out;
   out.reserve(bytes() + 32);
-  PutFormatHeader(out, kEnvelopeKind, kEnvelopeVersion);
+  PutFormatHeader(out, kEnvelopeKind, static_cast<uint8_t>(cluster_version));
   if (heartbeats_ > 0) {
     PutKind(out, ItemKind::kHeartbeats);
     PutVarint(out, heartbeats_);
@@ -391,9 +391,15 @@ std::string EnvelopeWriter::Take() {
   return out;
 }
 
+uint32_t ClusterVersionOf(std::string_view envelope) {
+  Decoder in(envelope);
+  return in.Fixed8() == kEnvelopeKind ? in.Fixed8() : 0;
+}
+
 absl::Status ReadEnvelope(std::string_view bytes, MonoTime now, const Visit& visit) {
   Decoder in(bytes);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kEnvelopeKind, kEnvelopeVersion, "peer envelope"));
+  FLOTILLA_RETURN_IF_ERROR(
+      ReadFormatHeader(in, kEnvelopeKind, kv::kNewestClusterVersion, "peer envelope"));
   while (in.ok() && !in.done()) {
     const auto kind = static_cast<ItemKind>(in.Fixed8());
     FLOTILLA_RETURN_IF_ERROR(TakeItem(kind, in, now, visit));

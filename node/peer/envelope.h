@@ -125,8 +125,9 @@ class EnvelopeWriter {
   void Add(const PeerItem& item, MonoTime now);
   bool empty() const { return body_.empty() && heartbeats_ == 0 && heartbeat_replies_ == 0; }
   size_t bytes() const { return body_.size() + heartbeat_bytes_.size() + reply_bytes_.size(); }
-  // The finished message; the writer is empty afterwards.
-  std::string Take();
+  // The finished message, whose format version is the sender's cluster version. The writer is empty
+  // afterwards.
+  std::string Take(uint32_t cluster_version = 1);
 
  private:
   std::string body_;
@@ -138,6 +139,9 @@ class EnvelopeWriter {
   uint64_t last_heartbeat_group_ = 0;
   uint64_t last_reply_group_ = 0;
 };
+
+// Returns the sender's cluster version, or 0 if the bytes are no envelope.
+uint32_t ClusterVersionOf(std::string_view envelope);
 
 // Takes an envelope apart, in order. kDataLoss when malformed, kUnimplemented when newer; the items
 // before the damage have been given out then.

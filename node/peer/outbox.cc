@@ -31,7 +31,7 @@ void Outbox::Add(NodeId to, const PeerItem& item) {
 }
 
 void Outbox::Send(NodeId to, PeerChannel channel, Leaving& leaving) {
-  if (!transport_.Send(to, channel, leaving.envelope.Take())) {
+  if (!transport_.Send(to, channel, leaving.envelope.Take(cluster_version_))) {
     unsent_.insert(unsent_.end(), leaving.requests.begin(), leaving.requests.end());
   }
   leaving.requests.clear();

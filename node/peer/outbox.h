@@ -21,6 +21,7 @@ class Outbox {
   void Add(NodeId to, const PeerItem& item);
   void Add(const raft::Message& message) { Add(message.to.node, message); }
   void Flush();
+  void SetClusterVersion(uint32_t version) { cluster_version_ = version; }
   // Forwarded requests that the transport has dropped since this was last asked.
   std::vector<ForwardId> TakeUnsent() { return std::exchange(unsent_, {}); }
 
@@ -33,6 +34,7 @@ class Outbox {
 
   PeerTransport& transport_;
   const Clock& clock_;
+  uint32_t cluster_version_ = 1;
   // Ordered, so that peers are served in the same order in every run of a seed.
   std::map<std::pair<NodeId, PeerChannel>, Leaving> leaving_;
   std::vector<ForwardId> unsent_;

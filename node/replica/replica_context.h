@@ -3,6 +3,7 @@
 #define FLOTILLA_NODE_REPLICA_REPLICA_CONTEXT_H_
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -10,7 +11,9 @@
 #include "base/disk.h"
 #include "base/executor.h"
 #include "base/logger.h"
+#include "kv/cluster_version.h"
 #include "node/api/environment.h"
+#include "node/api/errors.h"
 #include "node/api/node_metrics.h"
 #include "node/api/options.h"
 #include "node/api/status.h"
@@ -70,6 +73,8 @@ struct ReplicaContext {
   uint64_t next_transfer = 1;
   // What this turn has left of NodeOptions::in_place_bytes.
   size_t in_place_bytes = 0;
+  // The node may write and send the formats up to this version (docs/upgrades.md). It only rises.
+  uint32_t cluster_version = 1;
   // Less than NodeOptions::disk_reserve_bytes is free.
   bool disk_low = false;
   // The next idle replica may flush at this time.
@@ -80,6 +85,14 @@ struct ReplicaContext {
   Generation NewGeneration() { return std::exchange(next_generation, next_generation.next()); }
   // Whether writes are refused for want of space.
   bool LacksSpace() const { return disk_low || log.Status().disk_full; }
+  // Refuses an encoded command or a read that the cluster's version lacks.
+  template <typename Request>
+  std::optional<Error> RefuseIfTooNew(const Request& request) const {
+    if (cluster_version == kv::kNewestClusterVersion) return std::nullopt;
+    const uint32_t needed = kv::VersionNeededBy(request);
+    if (needed <= cluster_version) return std::nullopt;
+    return NeedsUpgrade(needed, cluster_version);
+  }
   // Queues an item for a peer. It leaves with the next turn.
   template <typename Item>
   void Send(NodeId to, const Item& item) {

@@ -117,6 +117,9 @@ void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
   write.request.context.deadline = shared_.Now() + kCommandLimit;
   write.request.target = {.shard = shared_.shard, .version = 0, .forwarded = true};
   write.request.command = MakeBytes(kv::EncodeCommand({.operation = std::move(operation)}));
+  if (std::optional<Error> refusal = context_.RefuseIfTooNew(View(write.request.command))) {
+    return done({.error = *std::move(refusal), .result = {}});
+  }
   write.done = std::move(done);
   writes_.Add(std::move(write));
   shared_.RequestTurn();
@@ -172,8 +175,10 @@ void ReplicaRequests::ProposeWaiting() {
     commands.reserve(batch.size());
     for (const PendingWrite& write : batch) commands.push_back(View(write.request.command));
     const kv::Elapsed elapsed = clock_.ElapsedAt(now);
+    // Version 1 has no deadlines, and its entries have no place for the time.
+    const kv::Elapsed logged = context_.cluster_version >= 2 ? elapsed : kv::Elapsed();
     const absl::StatusOr<raft::Position> position =
-        shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands, elapsed)));
+        shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands, logged)));
     if (!position.ok()) {
       // Too much is uncommitted, or leadership is on its way elsewhere: both pass.
       writes_.ReturnBatch(std::move(batch));

@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "node/peer/address_codec.h"
 
 namespace flotilla::node {
@@ -14,7 +15,6 @@ namespace flotilla::node {
 namespace {
 
 constexpr uint8_t kIdentityKind = 0x49;  // 'I'
-constexpr uint8_t kIdentityVersion = 1;
 
 constexpr std::string_view kLockFile = "LOCK";
 constexpr std::string_view kIdentityFile = "IDENTITY";
@@ -110,7 +110,8 @@ bool IsLive(const std::vector<std::pair<ShardId, Generation>>& live, const std::
 
 std::string EncodeIdentity(const Identity& identity) {
   std::string out;
-  PutFormatHeader(out, kIdentityKind, kIdentityVersion);
+  // The format version is the cluster version, which every release checks before all else.
+  PutFormatHeader(out, kIdentityKind, static_cast<uint8_t>(identity.cluster_version));
   PutFixed64(out, identity.node.value());
   PutFixed64(out, identity.incarnation.value());
   PutFixed64(out, identity.cluster.value());
@@ -128,8 +129,11 @@ absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
     return absl::DataLossError("IDENTITY is damaged: checksum mismatch");
   }
   Decoder in(bytes.substr(0, bytes.size() - 4));
-  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kIdentityKind, kIdentityVersion, "IDENTITY"));
+  FormatHeader header;
+  FLOTILLA_RETURN_IF_ERROR(
+      ReadFormatHeader(in, kIdentityKind, kv::kNewestClusterVersion, "IDENTITY", &header));
   Identity identity;
+  identity.cluster_version = header.version;
   identity.node = NodeId(in.Fixed64());
   identity.incarnation = Incarnation(in.Fixed64());
   identity.cluster = ClusterId(in.Fixed64());

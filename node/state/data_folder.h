@@ -1,7 +1,7 @@
 // The data folder and who it belongs to: its lock, the durable IDENTITY file, and where things lie.
 //
 //   LOCK          held while a process uses the folder
-//   IDENTITY      format, node id, incarnation; once formed also cluster id and founders
+//   IDENTITY      format, node id, incarnation; once formed also cluster id, version and founders
 //   log/          the write-ahead log
 //   shards/<shard>/<generation>/   one engine per replica
 #ifndef FLOTILLA_NODE_STATE_DATA_FOLDER_H_
@@ -28,6 +28,8 @@ struct Identity {
   // until formed.
   std::vector<NodeAddress> founders;
   FoundingPlan plan;
+  // The folder may hold the formats up to this version, and builds that lack it refuse the folder.
+  uint32_t cluster_version = 1;
 };
 std::string EncodeIdentity(const Identity& identity);
 absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes);
@@ -43,7 +45,7 @@ class DataFolder {
                                                           NodeId node, Random& random);
 
   const Identity& identity() const { return identity_; }
-  // Durable on return. Blocking: called once in a cluster's life, before the node serves.
+  // Durable on return. Blocking: called when the node joins, and when the version rises.
   absl::Status SaveIdentity(Identity identity);
 
   std::string LogPath() const;

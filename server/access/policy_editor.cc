@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "flotilla/internal/v1/access_policy.pb.h"
-#include "server/system/members.h"
+#include "node/api/members.h"
 
 namespace flotilla::server {
 
@@ -72,7 +72,7 @@ void PolicyEditor::Apply(const std::shared_ptr<Edit>& edit) {
 void PolicyEditor::AwaitAllGuarded(const std::shared_ptr<Edit>& edit) {
   rows_.List(kGuardedRows, kGuardedRowsEnd, [this, edit](const node::ReadReply& reply) {
     if (!reply.error.ok()) return edit->done(absl::UnavailableError(reply.error.message));
-    const std::set<NodeId> members = MembersOf(node_.Status());
+    const std::set<NodeId> members = node::MembersOf(node_.Status());
     if (members.empty())
       return edit->done(absl::UnavailableError("this node does not know the cluster's nodes yet"));
     for (const NodeId member : members) {
@@ -108,6 +108,9 @@ void PolicyEditor::Store(const std::shared_ptr<Edit>& edit) {
     const node::Error& error = reply.error;
     if (error.outcome != node::Outcome::kNotApplied)
       return edit->done(absl::UnknownError(error.message));
+    // The cluster's version is too old for users, and a retry cannot help.
+    if (error.code == absl::StatusCode::kUnimplemented)
+      return edit->done(absl::FailedPreconditionError(error.message));
     if (!error.ok()) return edit->done(absl::UnavailableError(error.message));
     if (!reply.result.conditions_held) return Apply(edit);
     edit->done(absl::OkStatus());

@@ -94,6 +94,7 @@ void GroupCommitLog::WantCensus() {
 
 void GroupCommitLog::TakeCensus() {
   constexpr uint64_t kBatchesBetween = 256;
+  if (!writes_censuses_) return;
   WriteCensus(groups_, writer_.queue());
   next_census_ = writer_.queue().back().lsn + kBatchesBetween + groups_.size() / 16;
 }

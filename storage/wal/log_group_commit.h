@@ -33,6 +33,7 @@ class GroupCommitLog : public Log {
   std::optional<RecalledGroup> Recall(ShardId group) const override;
   std::vector<ShardId> GroupsPinningOldest() const override;
   void Rewrite(ShardId group, Task durable) override;
+  void BeginCensuses() override { writes_censuses_ = true; }
   void Close(Task done) override { writer_.Close(std::move(done)); }
   LogStatus Status() const override;
 
@@ -70,6 +71,7 @@ class GroupCommitLog : public Log {
   // The newest damaged segment that recovery found. Its groups are rewritten to newer segments.
   const SegmentNumber last_damaged_;
   Rewrites rewrites_;
+  bool writes_censuses_ = options_.census;
   // A batch from here on is to hold a census.
   Lsn next_census_{1};
   // Something was superseded since the oldest needed segment was last computed.

@@ -1,6 +1,7 @@
 flotilla_test(node
   SOURCES
     cluster_join_test.cc
+    cluster_upgrade_test.cc
     failing_engine.h
     fake_transport.h
     held_sequences.cc

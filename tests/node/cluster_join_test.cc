@@ -52,6 +52,7 @@ class Joiner : public ClusterJoin::Listener {
     return disks.contains(node) ? disks.at(node) : Incarnation();
   }
   void OnJoinFailed(absl::Status status) override { failure = status; }
+  void OnClusterVersion(uint32_t) override {}
 
   ClusterJoin& join() { return *join_; }
   const Identity& identity() const { return folder_->identity(); }

@@ -83,6 +83,9 @@ class FakeNode : public node::Node {
                    absl::AnyInvocable<void(absl::StatusOr<node::PlanPreview>)> done) override {
     done(on_plan(changes));
   }
+  void UpgradeCluster(node::UpgradeMode, node::UpgradeDone done) override {
+    done(node::UpgradeReport());
+  }
   void Stop(Duration, Task done) override { done(); }
   node::NodeStatus Status() const override { return status; }
   node::Route RouteOf(std::string_view) const override { return {}; }

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "kv/cluster_version.h"
 #include "node/peer/address_codec.h"
 #include "node/state/data_folder.h"
 #include <gtest/gtest.h>
@@ -169,7 +170,7 @@ TEST(Envelope, NoCutAndNoFlippedByteIsMoreThanAnError) {
 
 TEST(Envelope, ANewerVersionIsRefusedBeforeAnythingIsGivenOut) {
   std::string bytes = EveryKind();
-  bytes[1] = 2;
+  bytes[1] = kv::kNewestClusterVersion + 1;
   absl::Status status;
   EXPECT_TRUE(Read(bytes, &status).empty());
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);

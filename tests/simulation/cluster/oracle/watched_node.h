@@ -63,6 +63,9 @@ class WatchedNode final : public node::Node {
                    absl::AnyInvocable<void(absl::StatusOr<node::PlanPreview>)> done) override {
     node_->PlanChanges(changes, std::move(done));
   }
+  void UpgradeCluster(node::UpgradeMode mode, node::UpgradeDone done) override {
+    node_->UpgradeCluster(mode, std::move(done));
+  }
   node::NodeStatus Status() const override { return node_->Status(); }
   node::Route RouteOf(std::string_view key) const override { return node_->RouteOf(key); }
   std::vector<std::pair<sharding::ShardDescriptor, node::Route>> ShardMap() const override {

@@ -1,0 +1,60 @@
+#include "kv/cluster_version.h"
+
+#include <string>
+#include <utility>
+
+#include "kv/command.h"
+#include "kv/read.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::kv {
+namespace {
+
+uint32_t NeededBy(Operation operation) {
+  const WriteIdentity identity{.session = SessionToken{ShardId(300), LogIndex(70'000), 2},
+                               .sequence = 1'000};
+  return VersionNeededBy(EncodeCommand({.identity = identity, .operation = std::move(operation)}));
+}
+
+TEST(ClusterVersion, TheOperationsOfTheFirstReleaseNeedVersion1) {
+  const Put put{"k", "v"};
+  for (const Operation& operation : std::initializer_list<Operation>{
+           put, Delete{"k"}, CompareAndSwap{}, Increment{"k", 1}, Append{"k", "v"}, DeleteRange{},
+           Batch{{put}}, Txn{.then = {put}, .otherwise = {put}}, OpenSession{}, CloseSession{},
+           KeepAlive{}, SplitShard{}, CallOffSplit{}, SweepShard{}}) {
+    EXPECT_EQ(NeededBy(operation), 1) << operation.index();
+  }
+}
+
+TEST(ClusterVersion, ATimeToLiveNeedsVersion2WhereverItStands) {
+  const Put put{"k", "v"};
+  const Put expiring{"k", "v", 5};
+  EXPECT_EQ(NeededBy(expiring), 2);
+  EXPECT_EQ(NeededBy(CompareAndSwap{.ttl_ms = 5}), 2);
+  EXPECT_EQ(NeededBy(Batch{{put, expiring}}), 2);
+  EXPECT_EQ(NeededBy(Txn{.then = {put, expiring}}), 2);
+  EXPECT_EQ(NeededBy(Txn{.then = {put}, .otherwise = {expiring}}), 2);
+}
+
+TEST(ClusterVersion, EveryLaterKindOfOperationNeedsVersion2) {
+  std::string command = EncodeCommand({.operation = KeepAlive{}});
+  for (int kind = 16; kind < 256; ++kind) {
+    command.back() = static_cast<char>(kind);
+    EXPECT_EQ(VersionNeededBy(command), 2) << kind;
+  }
+}
+
+TEST(ClusterVersion, SystemRowsAreWrittenFromVersion2OnAndReadAtAny) {
+  EXPECT_EQ(VersionNeededBy(EncodeCommand({.keyspace = kSystemKeyspace, .operation = Put{}})), 2);
+  EXPECT_EQ(VersionNeededBy(ReadRequest{kSystemKeyspace, Get{"k"}}), 1);
+}
+
+TEST(ClusterVersion, RedisReadsAndCountsOfBytesNeedVersion2) {
+  EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = BatchGet{}}), 1);
+  EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = ScanPage{}}), 1);
+  EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = ScanPage{.counts_bytes = true}}), 2);
+  EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = redis::Call{}}), 2);
+}
+
+}  // namespace
+}  // namespace flotilla::kv
