@@ -13,7 +13,8 @@ set(public_headers
   include/flotilla/kv_client.h
   include/flotilla/scan.h
   include/flotilla/status.h
-  include/flotilla/types.h)
+  include/flotilla/types.h
+  include/flotilla/upgrade.h)
 
 flotilla_library(client_core
   SOURCES
@@ -113,6 +114,7 @@ flotilla_library(client
     shell/grpc_event_loop.cc
     shell/grpc_kv_channel.cc
     shell/login.cc
+    shell/upgrade.cc
   HEADERS
     shell/any_node.h
     shell/grpc_admin_channel.h
@@ -130,6 +132,7 @@ flotilla_library(client
     flotilla::proto_cluster_service
     flotilla::proto_google_rpc
     flotilla::proto_kv_service
+    flotilla::proto_upgrade
     Threads::Threads)
 set_target_properties(flotilla_client flotilla_client_codec flotilla_client_core PROPERTIES
   CXX_VISIBILITY_PRESET hidden
@@ -161,6 +164,7 @@ target_link_libraries(flotilla_client_shared PRIVATE
   flotilla::proto_cluster_service
   flotilla::proto_google_rpc
   flotilla::proto_kv_service
+  flotilla::proto_upgrade
   flotilla::sharding
   Threads::Threads)
 

@@ -7,6 +7,7 @@ flotilla_proto(kv_service GRPC PROTOS flotilla/v1/kv_service.proto DEPS flotilla
 flotilla_proto(cluster_service GRPC PROTOS flotilla/v1/cluster_service.proto
   DEPS flotilla::proto_cluster)
 flotilla_proto(auth GRPC PROTOS flotilla/v1/auth.proto)
+flotilla_proto(upgrade GRPC PROTOS flotilla/v1/upgrade.proto)
 
 if(FLOTILLA_CLIENT_ONLY)
   return()

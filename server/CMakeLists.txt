@@ -167,6 +167,7 @@ flotilla_library(server
     api/pipeline_stream.cc
     api/scan_stream.cc
     api/unary_call.cc
+    api/upgrade_service.cc
     codec/grpc_status.cc
     http/guarded_pages.cc
     http/health_pages.cc
@@ -219,6 +220,7 @@ flotilla_library(server
     api/pipeline_stream.h
     api/scan_stream.h
     api/unary_call.h
+    api/upgrade_service.h
     codec/grpc_status.h
     http/guarded_pages.h
     http/health_pages.h
@@ -280,6 +282,7 @@ flotilla_library(server
     flotilla::proto_google_rpc
     flotilla::proto_health
     flotilla::proto_peer
+    flotilla::proto_upgrade
     # Whole, because nothing but reflection asks for the descriptors of files without messages.
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_cluster_service>
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_kv_service>

@@ -21,6 +21,7 @@
 #include "server/api/health_service.h"
 #include "server/api/kv_service.h"
 #include "server/api/request_metrics.h"
+#include "server/api/upgrade_service.h"
 #include "server/http/guarded_pages.h"
 #include "server/http/health_pages.h"
 #include "server/http/metrics_page.h"
@@ -229,12 +230,13 @@ class Host : public NodeHost {
     cluster_service_ =
         NewClusterService(*node_, &guard_, credentials_, SystemNames(), std::string(Version()));
     auth_service_ = NewAuthService(guard_, *policy_editor_, executor_);
-    clients_ = GrpcEndpoint::Start(
-        loop_, std::move(listener), credentials_,
-        {kv_service_.get(), cluster_service_.get(), auth_service_.get(), health_.get()},
-        {.audience = Audience::kClients,
-         .max_message_bytes = options_.max_message_bytes.bytes,
-         .reflection = options_.reflection});
+    upgrade_service_ = NewUpgradeService(*node_, guard_);
+    clients_ = GrpcEndpoint::Start(loop_, std::move(listener), credentials_,
+                                   {kv_service_.get(), cluster_service_.get(), auth_service_.get(),
+                                    upgrade_service_.get(), health_.get()},
+                                   {.audience = Audience::kClients,
+                                    .max_message_bytes = options_.max_message_bytes.bytes,
+                                    .reflection = options_.reflection});
   }
 
   void ServeRedis(std::unique_ptr<Listener> listener) {
@@ -305,6 +307,7 @@ class Host : public NodeHost {
   std::unique_ptr<RpcService> kv_service_;
   std::unique_ptr<RpcService> cluster_service_;
   std::unique_ptr<RpcService> auth_service_;
+  std::unique_ptr<RpcService> upgrade_service_;
   const std::unique_ptr<HealthService> health_ = HealthService::Create(
       {"", "flotilla.v1.KvService", "flotilla.v1.ClusterService", "flotilla.v1.AuthService"});
   std::unique_ptr<HttpEndpoint> http_;

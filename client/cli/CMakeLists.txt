@@ -20,6 +20,7 @@ flotilla_library(cli
     commands/scan_command.cc
     commands/shard_command.cc
     commands/txn_command.cc
+    commands/upgrade_command.cc
     io/context.cc
     io/duration_text.cc
     io/exit_code.cc
@@ -60,6 +61,7 @@ flotilla_library(cli
     commands/shard_command.h
     commands/transfer_commands.h
     commands/txn_command.h
+    commands/upgrade_command.h
     io/context.h
     io/decimal.h
     io/duration_text.h

@@ -16,6 +16,7 @@
 #include "client/cli/commands/shard_command.h"
 #include "client/cli/commands/transfer_commands.h"
 #include "client/cli/commands/txn_command.h"
+#include "client/cli/commands/upgrade_command.h"
 #include "client/cli/io/context.h"
 #include "client/cli/io/environment.h"
 #include "client/cli/io/exit_code.h"
@@ -283,6 +284,12 @@ void CommandLine::AddCluster() {
 
   OnRun(AddAdminCommand(*cluster, "plan", "What the balancer would do now, and what it cannot"),
         RunClusterPlan, std::make_shared<ClusterPlanArguments>());
+
+  auto upgrade = std::make_shared<ClusterUpgradeArguments>();
+  command = AddAdminCommand(*cluster, "upgrade",
+                            "Raise the cluster version for good, once all nodes run this release");
+  command->add_flag("--check", upgrade->check, "Only show what is in the way");
+  OnRun(command, RunClusterUpgrade, upgrade);
 }
 
 void CommandLine::AddNodes() {

@@ -62,6 +62,19 @@ void Encode(const Mutation& mutation, v1::WriteOperation& message) {
   }
 }
 
+bool AnyHasTtl(const std::vector<Mutation>& mutations) {
+  return std::ranges::any_of(mutations, [](const Mutation& one) { return one.ttl.count() != 0; });
+}
+
+bool HasTtl(const Operation& operation) {
+  if (const auto* put = std::get_if<Put>(&operation)) return put->ttl.count() != 0;
+  if (const auto* cas = std::get_if<CompareAndSwap>(&operation)) return cas->ttl.count() != 0;
+  if (const auto* batch = std::get_if<Batch>(&operation)) return AnyHasTtl(batch->mutations);
+  const auto* txn = std::get_if<Txn>(&operation);
+  return txn != nullptr &&
+         (AnyHasTtl(txn->transaction.then) || AnyHasTtl(txn->transaction.otherwise));
+}
+
 // Writes one operation; returns its request, whose header the caller may need.
 class OperationWriter {
  public:
@@ -225,9 +238,13 @@ void EncodeBatch(std::span<const OutgoingOperation> batch, v1::PipelineRequest& 
     operation.set_id(out.id);
     operation.set_sequence(out.sequence);
     OperationWriter writer(operation, out.level);
-    writer.needs_header = !Fits(typical, out);
+    const bool fits = Fits(typical, out);
+    const bool expires = HasTtl(*out.operation);
+    writer.needs_header = !fits || expires;
     v1::RequestHeader* header = std::visit(writer, *out.operation);
-    if (header != nullptr) WriteHeader(out, *header);
+    if (!fits) WriteHeader(out, *header);
+    // A release without times to live would keep the key for ever, but it refuses this name.
+    if (expires) header->set_keyspace("default");
   }
 }
 

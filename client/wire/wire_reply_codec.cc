@@ -97,6 +97,14 @@ ServerError Decode(v1::Error& message) {
   error.reason = static_cast<Reason>(message.reason());
   error.outcome = DecodeOutcome(message.outcome());
   error.message = std::move(*message.mutable_message());
+  // Only a write with a time to live names that keyspace (EncodeBatch).
+  if (error.message.starts_with("there is no keyspace \"default\"")) {
+    error.code = StatusCode::kUnimplemented;
+    error.reason = Reason::kUnsupported;
+    error.message =
+        "the node runs a release without times to live; once all nodes run the new release, run "
+        "flotilla cluster upgrade";
+  }
   if (message.has_failed_operation()) {
     error.message += " (operation " + std::to_string(message.failed_operation()) + ")";
   }

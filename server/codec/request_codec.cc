@@ -209,7 +209,7 @@ absl::StatusOr<NodeRequest> ToRead(DecodedRead decoded, const EffectiveHeader& h
 absl::StatusOr<NodeRequest> ToNode(DecodedOperation decoded, const EffectiveHeader& header,
                                    uint64_t sequence, node::RequestContext context,
                                    const RequestOptions& options) {
-  if (!header.keyspace().empty()) {
+  if (!header.keyspace().empty() && header.keyspace() != "default") {
     constexpr size_t kShown = 64;
     return absl::InvalidArgumentError(absl::StrCat("there is no keyspace \"",
                                                    header.keyspace().substr(0, kShown),

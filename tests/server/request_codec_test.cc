@@ -314,6 +314,13 @@ TEST(RequestCodec, RefusesWhatTheLimitsForbid) {
   EXPECT_NE(RefusalOf(Decode(GetOf(""))), "accepted");
 }
 
+TEST(RequestCodec, TakesTheDefaultKeyspaceByName) {
+  v1::PipelineOperation operation;
+  operation.mutable_get()->set_key("k");
+  operation.mutable_get()->mutable_header()->set_keyspace("default");
+  EXPECT_EQ(RefusalOf(Decode(operation)), "accepted");
+}
+
 TEST(RequestCodec, RefusesAnotherKeyspace) {
   v1::PipelineOperation operation = GetOf("k");
   operation.mutable_get()->mutable_header()->set_keyspace("other");

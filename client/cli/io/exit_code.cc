@@ -32,6 +32,7 @@ std::string_view NextStepFor(const Status& status) {
   // These errors explain themselves, and a retry cannot help.
   if (why == "VALUE_TOO_LARGE") return "docs/client.md lists the limits";
   if (why == "NUMBER_OVERFLOW") return "flotilla get shows the value";
+  if (why == "UNSUPPORTED") return "flotilla cluster upgrade --check shows the nodes' versions";
   if (status.outcome() == Outcome::kUnknown) {
     return "read the key to see whether it was written; a longer --timeout rides out failovers";
   }

@@ -1,0 +1,63 @@
+#include "flotilla/upgrade.h"
+
+#include <utility>
+
+#include "client/shell/any_node.h"
+#include "flotilla/v1/upgrade.grpc.pb.h"
+
+namespace flotilla {
+inline namespace client_v1 {
+
+namespace {
+
+// A node of the release before lacks the service, and the next endpoint may have it.
+client::AnyNode::Try PassingOlderNodes(size_t endpoints, client::AnyNode::Try call) {
+  return [endpoints, call = std::move(call), in_a_row = size_t{0}](
+             const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) mutable {
+    grpc::Status answer = call(channel, context);
+    in_a_row = answer.error_code() == grpc::StatusCode::UNIMPLEMENTED ? in_a_row + 1 : 0;
+    if (in_a_row == 0) return answer;
+    return grpc::Status(
+        in_a_row < endpoints ? grpc::StatusCode::UNAVAILABLE
+                             : grpc::StatusCode::FAILED_PRECONDITION,
+        "the nodes that answer run an older release; restart them with the new one");
+  };
+}
+
+VersionReport Decode(const v1::VersionReport& report) {
+  VersionReport decoded{report.cluster_version(), report.supported_version()};
+  for (const v1::NodeVersions& node : report.nodes()) {
+    decoded.nodes.push_back(
+        {node.node_id(), node.cluster_version(), node.supported_version(), node.obstacle()});
+  }
+  return decoded;
+}
+
+}  // namespace
+
+StatusOr<VersionReport> CheckUpgrade(std::string_view endpoints, const AdminOptions& options) {
+  const auto nodes = client::AnyNode::Of(endpoints, options);
+  if (!nodes.ok()) return nodes.status();
+  v1::CheckUpgradeResponse response;
+  const auto call = [&](const auto& channel, grpc::ClientContext* context) {
+    return v1::UpgradeService::Stub(channel).CheckUpgrade(context, {}, &response);
+  };
+  Status status = nodes->Call(PassingOlderNodes(nodes->endpoints.size(), call));
+  if (!status.ok()) return status;
+  return Decode(response.report());
+}
+
+StatusOr<VersionReport> UpgradeCluster(std::string_view endpoints, const AdminOptions& options) {
+  const auto nodes = client::AnyNode::Of(endpoints, options);
+  if (!nodes.ok()) return nodes.status();
+  v1::UpgradeClusterResponse response;
+  const auto call = [&](const auto& channel, grpc::ClientContext* context) {
+    return v1::UpgradeService::Stub(channel).UpgradeCluster(context, {}, &response);
+  };
+  Status status = nodes->Change(PassingOlderNodes(nodes->endpoints.size(), call));
+  if (!status.ok()) return status;
+  return Decode(response.report());
+}
+
+}  // namespace client_v1
+}  // namespace flotilla
