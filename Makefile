@@ -4,7 +4,7 @@
 targets := setup build demo reshard-demo test test-asan test-tsan lint format sim mutants up down \
            compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
            bench bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
-           security-test clean
+           security-test upgrade-test clean
 .PHONY: help $(targets)
 
 help:
@@ -31,6 +31,7 @@ help:
 	@echo 'make check-history judge any history (FILE=history.jsonl)'
 	@echo 'make compose-test  the docker-compose cluster under faults'
 	@echo 'make security-test TLS, users and limits: try every door, and measure what they cost'
+	@echo 'make upgrade-test  from the last release to this build and back, under load'
 	@echo 'make recovery      leaders killed, cut off and connected again: how long clients wait'
 	@echo 'make bench-smoke   a short benchmark beside etcd'
 	@echo 'make bench         the headline figures beside etcd (ROUNDS=3)'

@@ -46,6 +46,8 @@ class Modules:
         "cluster": "flotilla.v1.cluster_pb2",
         "cluster_service": "flotilla.v1.cluster_service_pb2_grpc",
         "error": "flotilla.v1.error_pb2",
+        "upgrade": "flotilla.v1.upgrade_pb2",
+        "upgrade_service": "flotilla.v1.upgrade_pb2_grpc",
         "health": "grpc_protocols.health.v1.health_pb2",
         "health_service": "grpc_protocols.health.v1.health_pb2_grpc",
         "reflection": "grpc_protocols.reflection.v1alpha.reflection_pb2",

@@ -202,7 +202,7 @@ class Suite:
                    "tests/integration/resp.py", "tests/integration/test_redis.py",
                    "tests/integration/test_redis_clients.py",
                    "tests/integration/test_redis_replies.py",
-                   "scripts/drills",
+                   "scripts/drills", "tests/upgrade",
                    "scripts/supply", "tests/supply", "tests/integration/test_hardening.py",
                    "tests/mutants/expiry.py", "tests/mutants/in_place.py",
                    "tests/tidy/crowds.py", "tests/tidy/prose.py", "tests/tidy/rooms.py"],
@@ -222,7 +222,7 @@ class Suite:
         """The figures are left out, because they need a quiet machine."""
         environment = dict(os.environ, MEASURE="0", FLOTILLA_BUILD_DIR=str(self.build_folder))
         total = Counts()
-        for name in ("security-test",):
+        for name in ("security-test", "upgrade-test"):
             exit_code = run([f"scripts/{name}"], env=environment)
             total += Counts(skipped=1) if exit_code == NOT_HERE else counts_of(exit_code, name)
         return total

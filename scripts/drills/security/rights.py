@@ -75,7 +75,7 @@ def try_all_methods(house: House, ada: Guest) -> None:
     """Takes the methods from the schema, so that a new one is tried too."""
     open_to_users = {"GetClusterStatus", "GetShardMap", "ListOperations", "PlanChanges", "WhoAmI",
                      "GetAccess"}
-    for service in ("kv", "cluster", "auth"):
+    for service in ("kv", "cluster", "auth", "upgrade"):
         servicer = getattr(getattr(api, f"{service}_service"), f"{service.title()}ServiceServicer")
         for method in (name for name in vars(servicer) if name[0] != "_" and name != "Pipeline"):
             house.refuses(f"anonymous {method}",
