@@ -23,7 +23,8 @@ flotilla_library(map_engine
   DEPS flotilla::storage)
 
 set(flotilla_test_folders
-  support base raft storage sharding kv proto node server client bench fuzz simulation integration)
+  support base raft storage sharding kv proto node server client bench fuzz simulation integration
+  upgrade)
 foreach(folder IN LISTS flotilla_test_folders)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})

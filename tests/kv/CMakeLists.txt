@@ -1,6 +1,5 @@
 flotilla_test(kv
   SOURCES
-    cluster_version_test.cc
     codec_test.cc
     directory_test.cc
     entry_budget_test.cc

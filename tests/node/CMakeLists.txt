@@ -1,7 +1,6 @@
 flotilla_test(node
   SOURCES
     cluster_join_test.cc
-    cluster_upgrade_test.cc
     failing_engine.h
     fake_transport.h
     held_sequences.cc

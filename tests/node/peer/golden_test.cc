@@ -32,14 +32,6 @@ TEST(GoldenFormats, Identity) {
   EXPECT_EQ(read->cluster, identity.cluster);
 }
 
-TEST(GoldenFormats, IdentityAtClusterVersion2) {
-  const std::string golden = tests::ReadGoldenFile("node_identity_at_version_2.hex");
-  const auto read = DecodeIdentity(golden);
-  ASSERT_TRUE(read.ok()) << read.status();
-  EXPECT_EQ(read->cluster_version, 2);
-  EXPECT_EQ(tests::ToHex(EncodeIdentity(*read)), tests::ToHex(golden));
-}
-
 TEST(GoldenFormats, Hello) {
   Hello hello;
   hello.self = AddressOf(2);

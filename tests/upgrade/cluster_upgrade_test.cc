@@ -4,8 +4,10 @@
 #include <string>
 #include <utility>
 
+#include "node/state/data_folder.h"
 #include "storage/wal/log_dump.h"
 #include "tests/node/node_rig.h"
+#include "tests/support/golden_file.h"
 #include <gmock/gmock.h>
 
 namespace flotilla::node {
@@ -69,6 +71,14 @@ class ClusterUpgradeTest : public testing::Test {
                  options.advertise_redis = "redis:6173";
                }};
 };
+
+TEST(GoldenFormats, IdentityAtClusterVersion2) {
+  const std::string golden = tests::ReadGoldenFile("node_identity_at_version_2.hex");
+  const auto read = DecodeIdentity(golden);
+  ASSERT_TRUE(read.ok()) << read.status();
+  EXPECT_EQ(read->cluster_version, 2);
+  EXPECT_EQ(tests::ToHex(EncodeIdentity(*read)), tests::ToHex(golden));
+}
 
 TEST_F(ClusterUpgradeTest, NewFoundersAndThoseWhoJoinThemBeginAtTheNewestVersion) {
   for (uint64_t id = 1; id <= 4; ++id) Start(id, 2);

@@ -1,0 +1,12 @@
+flotilla_test(upgrade
+  SOURCES
+    cluster_upgrade_test.cc
+    cluster_version_test.cc
+    ../node/held_sequences.cc
+    ../node/node_rig.cc
+  DEPS
+    flotilla::map_engine
+    flotilla::node
+    flotilla::simulation
+    flotilla::simulation_transport
+)
