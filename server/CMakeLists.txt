@@ -74,7 +74,6 @@ flotilla_library(server_access
     access/share.h
     access/storage_meter.h
     access/visitor.h
-    system/members.h
     system/system_rows.h
   DEPS
     absl::flat_hash_set
@@ -170,6 +169,7 @@ flotilla_library(server
     api/pipeline_stream.cc
     api/scan_stream.cc
     api/unary_call.cc
+    api/upgrade_service.cc
     codec/grpc_status.cc
     http/guarded_pages.cc
     http/health_pages.cc
@@ -225,6 +225,7 @@ flotilla_library(server
     api/pipeline_stream.h
     api/scan_stream.h
     api/unary_call.h
+    api/upgrade_service.h
     codec/grpc_status.h
     http/guarded_pages.h
     http/health_pages.h
@@ -289,6 +290,7 @@ flotilla_library(server
     flotilla::proto_google_rpc
     flotilla::proto_health
     flotilla::proto_peer
+    flotilla::proto_upgrade
     # Whole, because nothing but reflection asks for the descriptors of files without messages.
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_cluster_service>
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_kv_service>

@@ -23,6 +23,7 @@
 #include "server/api/health_service.h"
 #include "server/api/kv_service.h"
 #include "server/api/request_metrics.h"
+#include "server/api/upgrade_service.h"
 #include "server/config/settings.h"
 #include "server/http/guarded_pages.h"
 #include "server/http/health_pages.h"
@@ -232,14 +233,16 @@ class Host : public NodeHost {
     cluster_service_ =
         NewClusterService(*node_, &guard_, credentials_, SystemNames(), std::string(Version()));
     auth_service_ = NewAuthService(guard_, *policy_editor_, executor_);
+    upgrade_service_ = NewUpgradeService(*node_, guard_);
     backup_service_ = NewBackupService(*node_, guard_, *policy_editor_);
     debug_service_ = NewDebugService(guard_, [this] { return Diagnose(); });
-    clients_ = GrpcEndpoint::Start(loop_, std::move(listener), credentials_,
-                                   {kv_service_.get(), cluster_service_.get(), auth_service_.get(),
-                                    backup_service_.get(), debug_service_.get(), health_.get()},
-                                   {.audience = Audience::kClients,
-                                    .max_message_bytes = options_.max_message_bytes.bytes,
-                                    .reflection = options_.reflection});
+    clients_ = GrpcEndpoint::Start(
+        loop_, std::move(listener), credentials_,
+        {kv_service_.get(), cluster_service_.get(), auth_service_.get(), backup_service_.get(),
+         debug_service_.get(), upgrade_service_.get(), health_.get()},
+        {.audience = Audience::kClients,
+         .max_message_bytes = options_.max_message_bytes.bytes,
+         .reflection = options_.reflection});
   }
 
   void ServeRedis(std::unique_ptr<Listener> listener) {
@@ -318,6 +321,7 @@ class Host : public NodeHost {
   std::unique_ptr<RpcService> kv_service_;
   std::unique_ptr<RpcService> cluster_service_;
   std::unique_ptr<RpcService> auth_service_;
+  std::unique_ptr<RpcService> upgrade_service_;
   std::unique_ptr<RpcService> backup_service_;
   std::unique_ptr<RpcService> debug_service_;
   const std::unique_ptr<HealthService> health_ = HealthService::Create(

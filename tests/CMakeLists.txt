@@ -24,7 +24,7 @@ flotilla_library(map_engine
 
 set(flotilla_test_folders
   support base raft storage sharding kv backup proto node server client bench fuzz simulation
-  integration)
+  integration upgrade)
 foreach(folder IN LISTS flotilla_test_folders)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})

@@ -67,6 +67,8 @@ flotilla_test(node_scrub
   DEPS
     flotilla::map_engine
     flotilla::node
+    flotilla::simulation
+    flotilla::simulation_transport
 )
 
 flotilla_test(node_recovery
