@@ -20,6 +20,10 @@ constexpr Duration kNodeTimeout = std::chrono::seconds(5);
 
 absl::Status StatusOf(const node::Error& error) {
   if (error.reason == node::Reason::kWrongShard) return absl::OutOfRangeError(error.message);
+  // The cluster's version is too old, which no other node would see differently.
+  if (error.code == absl::StatusCode::kUnimplemented) {
+    return absl::FailedPreconditionError(error.message);
+  }
   return absl::Status(error.code, error.message);
 }
 
