@@ -49,7 +49,8 @@ class CallersThread : public Executor, public SequenceSource {
 }  // namespace
 
 absl::Status AppendOffline(const storage::LogOptions& options, Disk& disk, Clock& clock,
-                           Random random, std::map<ShardId, storage::SnapshotRecord> records) {
+                           Random random,
+                           const std::map<ShardId, storage::SnapshotRecord>& records) {
   CallersThread thread;
   NullLogger logger;
   absl::Status failure;
@@ -60,8 +61,8 @@ absl::Status AppendOffline(const storage::LogOptions& options, Disk& disk, Clock
           options, disk, clock, thread, thread, random, logger,
           [&failure](absl::Status why) { failure = std::move(why); }, &unused));
   size_t waiting = records.size();
-  for (auto& [shard, record] : records) {
-    log->Enqueue(shard, std::move(record), [&waiting] { --waiting; });
+  for (const auto& [shard, record] : records) {
+    log->Enqueue(shard, record, [&waiting] { --waiting; });
   }
   log->Submit();
   thread.RunUntilIdle();

@@ -144,8 +144,8 @@ absl::Status OfflineRecovery::Rewrite(StoppedFolder& folder) const {
   }
   // One batch commits them all, because one shard may be made of another's former state.
   if (!records.empty()) {
-    FLOTILLA_RETURN_IF_ERROR(AppendOffline(folder.LogOptions(), place.disk, place.clock,
-                                           place.random.Split(), std::move(records)));
+    FLOTILLA_RETURN_IF_ERROR(
+        AppendOffline(folder.LogOptions(), place.disk, place.clock, place.random.Split(), records));
   }
   identity.cluster = plan_.cluster;
   FLOTILLA_RETURN_IF_ERROR(folder.data().SaveIdentity(std::move(identity)));
