@@ -26,7 +26,9 @@ def value(i: int) -> bytes:
 
 
 def get(node: Node, i: int) -> bytes:
-    return retry(lambda: node.kv.Get(api.kv.GetRequest(key=key(i)), timeout=10)).row.value
+    """Reads the node's own row."""
+    request = api.kv.GetRequest(key=key(i), consistency=api.kv.READ_CONSISTENCY_STALE)
+    return retry(lambda: node.kv.Get(request, timeout=10)).row.value
 
 
 def put(node: Node, i: int) -> None:
@@ -83,8 +85,9 @@ def flushed(make_cluster: Callable[..., Cluster]) -> Cluster:
 
 def expect_repair_of_node_2(cluster: Cluster) -> None:
     wait_until(lambda: events(cluster, "divergence_resolved"), "the difference is resolved")
-    alarm = events(cluster, "replica_diverged")[0]
-    assert (alarm["shard"], alarm["nodes"], alarm["majority"]) == (1, "2", True)
+    # A pass may have lacked a node that was still starting.
+    alarm = next(event for event in events(cluster, "replica_diverged") if event["majority"])
+    assert (alarm["shard"], alarm["nodes"]) == (1, "2")
     assert 'key "key000"' < alarm["from"] <= f'key "key{MARKED:03}"' < alarm["to"]
     assert replica_ids(cluster) == [1, 4, 3]
     assert all(get(cluster.nodes[1], i) == value(i) for i in range(KEYS))
@@ -95,7 +98,8 @@ def expect_repair_of_node_2(cluster: Cluster) -> None:
 def test_a_change_that_checksums_miss_is_repaired(flushed: Cluster) -> None:
     restart_damaged(flushed, {2: UNNOTICED}, interval="0s")
     flushed.wait_until_ready()
-    assert get(flushed.nodes[1], MARKED) != value(MARKED)
+    wrong = get(flushed.nodes[1], MARKED)
+    assert wrong != value(MARKED) and len(wrong) == len(value(MARKED))
     assert total(flushed, "flotilla_replica_divergences_total") == 0
     restart_damaged(flushed, {})
     expect_repair_of_node_2(flushed)

@@ -26,6 +26,8 @@ class Scrub : public ::testing::Test {
       options.scrub_interval = interval;
       options.scrub_page_bytes = 300;  // four keys
       options.scrub_bytes_per_second = bytes_per_second;
+      // Followers apply at once, so that their rows move on while a digest waits.
+      options.gather_for = Duration::zero();
     });
     rig_->StartAll();
     ASSERT_TRUE(rig_->AwaitLeader());
@@ -44,6 +46,14 @@ class Scrub : public ::testing::Test {
   bool IsAlarmOn() { return Leader() != 0 && ReplicaOn(Leader()).divergent; }
   bool AwaitLogged(const std::string& what) {
     return rig_->RunUntil([&] { return Logged(what) > 0; }, minutes(2));
+  }
+
+  // A linearizable read might be served by another node.
+  std::optional<std::string> OwnValue(uint64_t id, const std::string& key) {
+    const ReadReply reply = rig_->Read(id, {.operation = kv::Get{key}}, ReadLevel::kStale);
+    EXPECT_TRUE(reply.error.ok()) << reply.error.message;
+    if (reply.result.rows.empty() || !reply.result.rows[0].has_value()) return std::nullopt;
+    return reply.result.rows[0]->value;
   }
 
   // Sets the key's row on one node, or deletes it.
@@ -67,7 +77,7 @@ class Scrub : public ::testing::Test {
     EXPECT_GT(Logged("replica_diverged nodes=" + std::to_string(damaged)), 0);
     for (const uint64_t id : {1, 2, 3}) {
       EXPECT_EQ(IsReplaced(id), id == damaged) << "node " << id;
-      for (int i = 0; i < kKeys; ++i) EXPECT_EQ(rig_->Get(id, Key(i)), "sound");
+      for (int i = 0; i < kKeys; ++i) EXPECT_EQ(OwnValue(id, Key(i)), "sound");
     }
   }
 
@@ -107,7 +117,7 @@ TEST_F(Scrub, AChangedRowOfAFollowerIsNamedAndRepaired) {
   Start();
   const uint64_t damaged = Follower();
   Tamper(damaged, Key(9), "wrong");
-  ASSERT_EQ(rig_->Get(damaged, Key(9)), "wrong");
+  ASSERT_EQ(OwnValue(damaged, Key(9)), "wrong");
   ExpectOnlyReplaced(damaged);
   EXPECT_EQ(Logged("replica_diverged"), 1);
   EXPECT_EQ(Logged("replica_diverged from=key \"k108\""), 1);
@@ -126,7 +136,7 @@ TEST_F(Scrub, ARowBehindAllOthersIsFound) {
   const uint64_t damaged = Follower();
   Tamper(damaged, "zzz", "stray");
   ExpectOnlyReplaced(damaged);
-  EXPECT_EQ(rig_->Get(damaged, "zzz"), std::nullopt);
+  EXPECT_EQ(OwnValue(damaged, "zzz"), std::nullopt);
 }
 
 TEST_F(Scrub, LostAndRepeatedMessagesOnlyDelayTheRepair) {
