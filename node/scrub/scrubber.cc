@@ -46,16 +46,16 @@ void Scrubber::DigestNext() {
   if (is_digesting_ || waiting_ == nullptr) return;
   is_digesting_ = true;
   const LogIndex index = waiting_->index;
-  port_.applier.Digest(std::move(waiting_), [this, index](absl::StatusOr<kv::PageDigest> digest) {
+  port_.applier.Digest(std::move(waiting_), [this, index](const auto& digest) {
     is_digesting_ = false;
-    OnDigested(index, std::move(digest));
+    OnDigested(index, digest);
     DigestNext();
   });
 }
 
 // A replica with damaged rows says so and serves on, because only the leader can tell whether the
 // shard can spare it.
-void Scrubber::OnDigested(LogIndex index, absl::StatusOr<kv::PageDigest> digest) {
+void Scrubber::OnDigested(LogIndex index, const absl::StatusOr<kv::PageDigest>& digest) {
   if (digest.ok()) {
     resume_from_ = digest->next;
   } else {

@@ -85,7 +85,7 @@ class Scrubber {
   MonoTime Now() const { return port_.env.clock.Now(); }
 
   void DigestNext();
-  void OnDigested(LogIndex index, absl::StatusOr<kv::PageDigest> digest);
+  void OnDigested(LogIndex index, const absl::StatusOr<kv::PageDigest>& digest);
 
   void TakeOffice();
   void BeginPass();
