@@ -128,3 +128,26 @@ groups:
         annotations:
           summary: The audit log of {{ $labels.instance }} has gaps
           runbook_url: file:///usr/share/doc/flotilla/docs/alerts/audit-lines-lost.md
+
+      - alert: FlotillaShardDivergent
+        expr: flotilla_shards_divergent > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: Replicas of a shard that {{ $labels.instance }} leads still differ
+          runbook_url: file:///usr/share/doc/flotilla/docs/alerts/shard-divergent.md
+
+      - alert: FlotillaReplicasDiverged
+        expr: increase(flotilla_replica_divergences_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} has found replicas that differed
+          runbook_url: file:///usr/share/doc/flotilla/docs/alerts/replicas-diverged.md
+
+      - alert: FlotillaUpgradeUnfinished
+        expr: flotilla_cluster_version < flotilla_cluster_version_supported
+        for: 1d
+        labels: {severity: info}
+        annotations:
+          summary: Node {{ $labels.instance }} supports a newer cluster version than is in force
+          runbook_url: file:///usr/share/doc/flotilla/docs/alerts/upgrade-unfinished.md

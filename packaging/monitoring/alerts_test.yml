@@ -387,3 +387,76 @@ tests:
       - alertname: FlotillaAuditLinesLost
         eval_time: 30m
         exp_alerts: []
+
+  - name: FlotillaShardDivergent fires
+    interval: 1m
+    input_series:
+      - series: flotilla_shards_divergent{job="flotilla",instance="a"}
+        values: '1x30'
+    alert_rule_test:
+      - alertname: FlotillaShardDivergent
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Replicas of a shard that a leads still differ
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/shard-divergent.md
+  - name: FlotillaShardDivergent is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_shards_divergent{job="flotilla",instance="a"}
+        values: '0x20 1 1 0x7'
+    alert_rule_test:
+      - alertname: FlotillaShardDivergent
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaReplicasDiverged fires
+    interval: 1m
+    input_series:
+      - series: flotilla_replica_divergences_total{job="flotilla",instance="a"}
+        values: '0x24 1x5'
+    alert_rule_test:
+      - alertname: FlotillaReplicasDiverged
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a has found replicas that differed
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/replicas-diverged.md
+  - name: FlotillaReplicasDiverged is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_replica_divergences_total{job="flotilla",instance="a"}
+        values: '1x30'
+    alert_rule_test:
+      - alertname: FlotillaReplicasDiverged
+        eval_time: 30m
+        exp_alerts: []
+
+  - name: FlotillaUpgradeUnfinished fires
+    interval: 1m
+    input_series:
+      - series: flotilla_cluster_version{job="flotilla",instance="a"}
+        values: '1x1500'
+      - series: flotilla_cluster_version_supported{job="flotilla",instance="a"}
+        values: '2x1500'
+    alert_rule_test:
+      - alertname: FlotillaUpgradeUnfinished
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: {severity: info, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a supports a newer cluster version than is in force
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/upgrade-unfinished.md
+  - name: FlotillaUpgradeUnfinished is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_cluster_version{job="flotilla",instance="a"}
+        values: '1x1400 2x99'
+      - series: flotilla_cluster_version_supported{job="flotilla",instance="a"}
+        values: '2x1500'
+    alert_rule_test:
+      - alertname: FlotillaUpgradeUnfinished
+        eval_time: 25h
+        exp_alerts: []
