@@ -82,6 +82,7 @@ flotilla_library(node
     api/environment.h
     api/errors.h
     api/founding_plan.h
+    api/milestones.h
     api/node_metrics.h
     api/options.h
     api/peer_transport.h

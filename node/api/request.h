@@ -15,6 +15,7 @@
 #include "base/ids.h"
 #include "kv/read.h"
 #include "kv/result.h"
+#include "node/api/milestones.h"
 
 namespace flotilla::node {
 
@@ -108,6 +109,7 @@ struct WriteRequest {
 struct WriteReply {
   Error error;
   kv::CommandResult result;  // when error.ok()
+  Milestones milestones = {};
 };
 using WriteDone = absl::AnyInvocable<void(WriteReply)>;
 
@@ -122,6 +124,7 @@ struct ReadReply {
   kv::ReadResult result;  // when error.ok()
   // kStale: how long ago this replica last knew itself to be up to date (node/replica/freshness.h).
   Duration lag{0};
+  Milestones milestones = {};
 };
 using ReadDone = absl::AnyInvocable<void(ReadReply)>;
 

@@ -183,6 +183,7 @@ void ReplicaRequests::ProposeWaiting() {
     context_.metrics.entries_proposed.Add();
     context_.metrics.commands_proposed.Add(batch.size());
     writes_.Proposed(*position, std::move(batch));
+    writes_.Stamp(&Milestones::begun, position->index, now);
     if (context_.env.stages != nullptr) {
       writes_.Mark(*context_.env.stages, Stage::kProposed, position->index, now);
     }
@@ -203,6 +204,9 @@ void ReplicaRequests::OnSnapshotInstalled(LogIndex index) {
 }
 
 void ReplicaRequests::MarkStage(Stage stage, LogIndex upto) {
+  if (writes_.in_flight() == 0) return;
+  if (stage == Stage::kDurable) writes_.Stamp(&Milestones::synced, upto, shared_.Now());
+  if (stage == Stage::kCommitted) writes_.Stamp(&Milestones::agreed, upto, shared_.Now());
   if (context_.env.stages != nullptr) {
     writes_.Mark(*context_.env.stages, stage, upto, shared_.Now());
   }
@@ -234,6 +238,7 @@ void ReplicaRequests::Read(PendingRead read) {
     context_.read_rounds.OnRequest();
     reads_.Add(std::move(read));
   } else if (shared_.applier.has_state()) {
+    read.milestones.begun = read.milestones.agreed = shared_.Now();
     reads_.AddReady(std::move(read));
   } else {
     read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
@@ -260,7 +265,7 @@ void ReplicaRequests::RegisterReads() {
 
 void ReplicaRequests::OnReadReady(const raft::ReadReady& ready) {
   if (ready.index.is_none()) reads_wait_for_tick_ = true;
-  if (const auto registered = reads_.Confirmed(ready); registered.has_value()) {
+  if (const auto registered = reads_.Confirmed(ready, shared_.Now()); registered.has_value()) {
     freshness_.Confirmed(*registered, ready.index, shared_.applied.index);
   }
   if (!reads_.has_registered()) context_.read_rounds.OnAnswered(shared_.shard);

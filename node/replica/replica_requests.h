@@ -48,7 +48,7 @@ class ReplicaRequests {
   // Answers the writes of these entries.
   void OnApplied(std::vector<kv::EntryResult> results);
   void OnSnapshotInstalled(LogIndex index);
-  // Tells the stage observer, if there is one, that the writes up to this entry have come so far.
+  // Notes that the writes up to this entry have come so far, and tells the stage observer.
   void MarkStage(Stage stage, LogIndex upto);
   // Answers every request. The outcome of a proposed write is unknown.
   void FailAll(const Error& error);

@@ -28,6 +28,8 @@ Error TooLarge(uint64_t limit) {
 
 void TakePart(Gathered& all, const KeyPlaces& places, ReadReply part) {
   if (all.batch.answered()) return;
+  // The last part decides how long the batch takes.
+  all.batch.milestones = part.milestones;
   if (!part.error.ok()) return all.batch.Answer(std::move(part));
   for (size_t i = 0; i < places.size(); ++i) {
     std::optional<kv::Row>& row = part.result.rows.at(i);

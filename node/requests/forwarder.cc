@@ -56,7 +56,9 @@ void Send(Outbox& outbox, NodeId to, ForwardId id, MonoTime now, Request& reques
 void Forwarder::Write(NodeId to, PendingWrite write) {
   const ForwardId id = next_id_++;
   const MonoTime deadline = write.request.context.deadline;
-  Send<ForwardedWrite>(outbox_, to, id, clock_.Now(), write.request);
+  const MonoTime now = clock_.Now();
+  write.milestones = {.begun = now, .forwarded_to = to};
+  Send<ForwardedWrite>(outbox_, to, id, now, write.request);
   writes_.emplace(id, Sent<PendingWrite>{to, deadline, std::move(write)});
   Arm(deadline);
 }
@@ -69,6 +71,7 @@ void Forwarder::Read(NodeId to, PendingRead read) {
     const uint32_t doublings = std::min(read.pursuit.tries, kPatienceDoublings);
     patience = std::min(patience, now + kReadPatience * (1U << doublings));
   }
+  read.milestones = {.begun = now, .forwarded_to = to};
   Send<ForwardedRead>(outbox_, to, id, now, read.request);
   reads_.emplace(id, Sent<PendingRead>{to, patience, std::move(read)});
   Arm(patience);

@@ -47,14 +47,18 @@ void PendingReads::NoteDeadline(const PendingRead& read) {
 void PendingReads::Registered(raft::ReadId id, MonoTime now) {
   Round& round = registered_[id];
   round.registered = now;
+  for (PendingRead& read : waiting_) read.milestones = {.begun = now};
   MoveAll(waiting_, round.reads);
 }
 
-std::optional<MonoTime> PendingReads::Confirmed(const raft::ReadReady& ready) {
+std::optional<MonoTime> PendingReads::Confirmed(const raft::ReadReady& ready, MonoTime now) {
   const auto round = registered_.find(ready.id);
   // All of its reads may have expired meanwhile.
   if (round == registered_.end()) return std::nullopt;
   const MonoTime registered = round->second.registered;
+  if (!ready.index.is_none()) {
+    for (PendingRead& read : round->second.reads) read.milestones.agreed = now;
+  }
   MoveAll(round->second.reads, ready.index.is_none() ? waiting_ : confirmed_[ready.index]);
   registered_.erase(round);
   return ready.index.is_none() ? std::nullopt : std::optional<MonoTime>(registered);
@@ -145,6 +149,7 @@ void PendingReads::Expire(MonoTime now, std::string_view why) {
       if (read.answered()) continue;
       if (read.request.context.deadline <= now) {
         expired.push_back({{}, std::exchange(read.done, nullptr), std::move(read.share)});
+        expired.back().milestones = read.milestones;
       } else {
         NoteDeadline(read);
       }

@@ -41,7 +41,7 @@ class PendingReads {
   void Registered(raft::ReadId id, MonoTime now);
   // The read index is known; returns when the round was registered. An index of none puts the reads
   // back to waiting: they will be registered again (with another leader, perhaps).
-  std::optional<MonoTime> Confirmed(const raft::ReadReady& ready);
+  std::optional<MonoTime> Confirmed(const raft::ReadReady& ready, MonoTime now = {});
   // All reads whose index is applied are executing from now on; nullopt when there are none.
   std::optional<ReadBatch> TakeReady(LogIndex applied);
   // The requests that a batch executes. They were moved out of the pending reads, and are copied

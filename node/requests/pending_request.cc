@@ -11,6 +11,8 @@ namespace {
 template <typename Pending, typename Reply>
 void AnswerOrKeep(Pending& pending, Reply reply) {
   RequestKeeper* const keeper = pending.pursuit.keeper;
+  // A request that is kept for another try waits anew.
+  reply.milestones = std::exchange(pending.milestones, {});
   if (keeper != nullptr && !reply.error.ok() && keeper->Take(pending, reply.error)) return;
   pending.share.GiveBack();
   std::exchange(pending.done, nullptr)(std::move(reply));

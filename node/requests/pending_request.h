@@ -29,6 +29,7 @@ struct PendingWrite {
   WriteDone done;
   RequestBudget::Share share = {};
   Pursuit pursuit = {};
+  Milestones milestones = {};
 
   bool answered() const { return done == nullptr; }
   // Call once. Frees the budget share before the callback, which may send another request.
@@ -40,6 +41,7 @@ struct PendingRead {
   ReadDone done;
   RequestBudget::Share share = {};
   Pursuit pursuit = {};
+  Milestones milestones = {};
 
   bool answered() const { return done == nullptr; }
   // As above.

@@ -73,7 +73,10 @@ void PendingWrites::Proposed(raft::Position position, std::vector<PendingWrite> 
 
 void PendingWrites::FailBatch(Batch& batch, const Error& error) {
   in_flight_ -= batch.writes.size();
-  for (PendingWrite& write : batch.writes) Fail(write, error);
+  for (PendingWrite& write : batch.writes) {
+    write.milestones = batch.milestones;
+    Fail(write, error);
+  }
 }
 
 void PendingWrites::Applied(kv::EntryResult result) {
@@ -89,6 +92,7 @@ void PendingWrites::Applied(kv::EntryResult result) {
     in_flight_ -= batch.writes.size();
     for (size_t i = 0; i < batch.writes.size(); ++i) {
       PendingWrite& write = batch.writes[i];
+      write.milestones = batch.milestones;
       if (!write.answered()) write.Answer(ToReply(std::move(result.results[i])));
     }
   }
@@ -98,6 +102,13 @@ void PendingWrites::AppliedWithoutResults(LogIndex index) {
   while (!proposed_.empty() && proposed_.front().position.index <= index) {
     FailBatch(proposed_.front(), LeadershipLost(Outcome::kUnknown));
     proposed_.pop_front();
+  }
+}
+
+void PendingWrites::Stamp(MonoTime Milestones::*milestone, LogIndex index, MonoTime now) {
+  for (Batch& batch : proposed_) {
+    if (batch.position.index > index) return;
+    if (batch.milestones.*milestone == MonoTime()) batch.milestones.*milestone = now;
   }
 }
 
@@ -147,6 +158,7 @@ void PendingWrites::Expire(MonoTime now, std::string_view why) {
       if (write.answered()) continue;
       if (write.request.context.deadline <= now) {
         unknown.push_back({{}, std::exchange(write.done, nullptr), std::move(write.share)});
+        unknown.back().milestones = batch.milestones;
       } else {
         note(write);
       }

@@ -47,6 +47,8 @@ class PendingWrites {
   // A snapshot advanced the state to `index`. Writes proposed up to there have an unknown outcome.
   void AppliedWithoutResults(LogIndex index);
 
+  // Sets one milestone of the writes proposed up to `index`, unless they have it.
+  void Stamp(MonoTime Milestones::*milestone, LogIndex index, MonoTime now);
   // Tells the observer that the sampled writes proposed up to `index` have reached a stage.
   void Mark(StageObserver& observer, Stage stage, LogIndex index, MonoTime now) const;
 
@@ -64,6 +66,7 @@ class PendingWrites {
     raft::Position position;
     // Some may have been answered early (deadline).
     std::vector<PendingWrite> writes;
+    Milestones milestones = {};
   };
   void FailBatch(Batch& batch, const Error& error);
 
