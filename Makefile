@@ -3,6 +3,7 @@
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-asan test-tsan lint format sim mutants up down \
            compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
+           console-pictures \
            bench bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
            security-test clean
 .PHONY: help $(targets)
@@ -21,6 +22,7 @@ help:
 	@echo 'make test-asan     the tests under AddressSanitizer and UndefinedBehaviorSanitizer'
 	@echo 'make test-tsan     the tests under ThreadSanitizer'
 	@echo 'make lint          clang-tidy and clang-format on all files'
+	@echo 'make console-pictures  take the pictures of docs/console.md anew'
 	@echo 'make format        format all C++ files'
 	@echo 'make sim           simulate fresh seeds (SEEDS=500), or one (SEED=n) with its trace'
 	@echo 'make fuzz          feed the parsers with mutated inputs (ROUNDS=200000, SEED=n, ONLY=name)'

@@ -14,6 +14,7 @@ endif()
 
 # Between nodes.
 flotilla_proto(peer GRPC PROTOS flotilla/internal/v1/peer.proto)
+flotilla_proto(report GRPC PROTOS flotilla/console/v1/report.proto DEPS flotilla::proto_cluster)
 flotilla_proto(access_policy PROTOS flotilla/internal/v1/access_policy.proto
   DEPS flotilla::proto_auth)
 

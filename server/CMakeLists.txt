@@ -94,6 +94,7 @@ flotilla_library(server_gateway
     api/gateway.cc
     api/merged_scan.cc
     api/request_metrics.cc
+    api/slow_requests.cc
     codec/cluster_codec.cc
     codec/plan_codec.cc
   HEADERS
@@ -102,6 +103,7 @@ flotilla_library(server_gateway
     api/log_limit.h
     api/merged_scan.h
     api/request_metrics.h
+    api/slow_requests.h
     codec/cluster_codec.h
     codec/plan_codec.h
   DEPS
@@ -151,9 +153,55 @@ flotilla_library(server_redis
     absl::strings
 )
 
+# The files of the console, compiled in.
+set(page_files
+  api.js
+  bytes.js
+  charts.js
+  cluster.js
+  dom.js
+  format.js
+  health.js
+  icon.svg
+  index.html
+  key_editor.js
+  keys.js
+  layout.css
+  main.js
+  parts.css
+  ring.js
+  slow.js
+  theme.css
+  traffic.js
+)
+list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/console/page/)
+set(embedded_files ${CMAKE_CURRENT_BINARY_DIR}/embedded_files.cc)
+add_custom_command(
+  OUTPUT ${embedded_files}
+  COMMAND ${CMAKE_COMMAND} "-DFILES=${page_files}" -DOUTPUT=${embedded_files}
+          -P ${CMAKE_CURRENT_SOURCE_DIR}/console/embed.cmake
+  DEPENDS ${page_files} console/embed.cmake
+  COMMENT "Embedding the console"
+  VERBATIM)
+
+# What the console shows. The client's code judges the cluster, as it does for the tool.
+flotilla_library(server_console
+  SOURCES
+    console/status_json.cc
+    ${embedded_files}
+  HEADERS
+    console/embedded_files.h
+    console/status_json.h
+  PRIVATE_DEPS
+    flotilla::client_codec
+    flotilla::proto_report
+    nlohmann_json::nlohmann_json
+)
+
 # The process: services and transport over gRPC, threads, HTTP.
 flotilla_library(server
   SOURCES
+    http_routes.cc
     node_disks.cc
     node_host.cc
     node_options.cc
@@ -169,6 +217,10 @@ flotilla_library(server
     api/scan_stream.cc
     api/unary_call.cc
     codec/grpc_status.cc
+    console/console_page.cc
+    console/reporter.cc
+    console/survey.cc
+    http/browser_guard.cc
     http/guarded_pages.cc
     http/health_pages.cc
     http/http_connection.cc
@@ -204,8 +256,13 @@ flotilla_library(server
     process/process_stats.cc
     process/signals.cc
     process/version.cc
+    rest/json_reply.cc
+    rest/key_call.cc
+    rest/key_reply.cc
+    rest/key_request.cc
     rpc/grpc_loop.cc
   HEADERS
+    http_routes.h
     node_disks.h
     node_host.h
     node_options.h
@@ -221,6 +278,10 @@ flotilla_library(server
     api/scan_stream.h
     api/unary_call.h
     codec/grpc_status.h
+    console/console_page.h
+    console/reporter.h
+    console/survey.h
+    http/browser_guard.h
     http/guarded_pages.h
     http/health_pages.h
     http/http_connection.h
@@ -259,6 +320,10 @@ flotilla_library(server
     process/process_stats.h
     process/signals.h
     process/version.h
+    rest/json_reply.h
+    rest/key_call.h
+    rest/key_reply.h
+    rest/key_request.h
     rpc/call_acceptor.h
     rpc/grpc_loop.h
     rpc/outstanding.h
@@ -281,6 +346,8 @@ flotilla_library(server
     flotilla::proto_google_rpc
     flotilla::proto_health
     flotilla::proto_peer
+    flotilla::proto_report
+    flotilla::server_console
     # Whole, because nothing but reflection asks for the descriptors of files without messages.
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_cluster_service>
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_kv_service>

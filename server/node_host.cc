@@ -21,10 +21,12 @@
 #include "server/api/health_service.h"
 #include "server/api/kv_service.h"
 #include "server/api/request_metrics.h"
-#include "server/http/guarded_pages.h"
+#include "server/console/reporter.h"
+#include "server/console/survey.h"
 #include "server/http/health_pages.h"
 #include "server/http/metrics_page.h"
 #include "server/http/status_board.h"
+#include "server/http_routes.h"
 #include "server/logging/audit_log.h"
 #include "server/logging/stage_log.h"
 #include "server/net/credentials.h"
@@ -124,10 +126,12 @@ class Host : public NodeHost {
     transport_.emplace(PeerOptionsOf(options_), loop_, clock_, credentials_, names_, logger_,
                        metrics_, DrawSeed());
     if (auto failure = StartNode()) return failure;
-    peers_ = GrpcEndpoint::Start(
-        loop_, std::move(ports.peers), credentials_, {&transport_->service()},
-        {.audience = Audience::kPeers, .max_message_bytes = PeerOptions().max_message_bytes});
     ServeClients(std::move(ports.clients));
+    reporter_ = Reporter::Create(*node_, *cluster_service_, *gateway_, credentials_,
+                                 FormatValue(options_.advertise_http));
+    peers_ = GrpcEndpoint::Start(
+        loop_, std::move(ports.peers), credentials_, {&transport_->service(), reporter_.get()},
+        {.audience = Audience::kPeers, .max_message_bytes = PeerOptions().max_message_bytes});
     ServeHttp(std::move(ports.http));
     if (ports.redis != nullptr) RunOnExecutor([&] { ServeRedis(std::move(ports.redis)); });
     RunOnExecutor([this] { board_->Start(); });
@@ -212,12 +216,13 @@ class Host : public NodeHost {
   }
 
   void ServeHttp(std::unique_ptr<Listener> listener) {
+    survey_ = Survey::Create(*reporter_, transport_->environment());
     http_ = HttpEndpoint::Create(std::move(listener), credentials_);
     http_->Serve(
         {{"/livez", [this](const HttpQuery& query) { return LivePage(*board_, query); }},
          {"/readyz", [this](const HttpQuery& query) { return ReadyPage(*board_, query); }}},
-        GuardPages(guard_, executor_,
-                   {{"/metrics", [this](const HttpQuery&) { return ServeMetrics(); }}}));
+        RouteHttp(options_, {*gateway_, *codec_, *reporter_, *survey_},
+                  {{"/metrics", [this](const HttpQuery&) { return ServeMetrics(); }}}));
   }
 
   void ServeClients(std::unique_ptr<Listener> listener) {
@@ -303,10 +308,12 @@ class Host : public NodeHost {
   std::optional<Gateway> gateway_;
   std::optional<RequestCodec> codec_;
   std::unique_ptr<RpcService> kv_service_;
-  std::unique_ptr<RpcService> cluster_service_;
+  std::unique_ptr<StatusService> cluster_service_;
   std::unique_ptr<RpcService> auth_service_;
   const std::unique_ptr<HealthService> health_ = HealthService::Create(
       {"", "flotilla.v1.KvService", "flotilla.v1.ClusterService", "flotilla.v1.AuthService"});
+  std::unique_ptr<Reporter> reporter_;
+  std::unique_ptr<Survey> survey_;
   std::unique_ptr<HttpEndpoint> http_;
   std::unique_ptr<GrpcEndpoint> peers_;
   std::unique_ptr<GrpcEndpoint> clients_;

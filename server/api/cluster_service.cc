@@ -20,7 +20,7 @@
 namespace flotilla::server {
 namespace {
 
-class ClusterService final : public RpcService {
+class ClusterService final : public StatusService {
  public:
   ClusterService(node::Node& node, Guard* guard, const CredentialsFactory& credentials,
                  NameResolver& names, std::string server_version)
@@ -31,6 +31,10 @@ class ClusterService final : public RpcService {
         server_version_(std::move(server_version)) {}
 
   grpc::Service& methods() override { return methods_; }
+
+  void Describe(v1::GetClusterStatusResponse& status) override {
+    Handle(v1::GetClusterStatusRequest(), status, [](const grpc::Status&) {});
+  }
 
   void Serve(CallAcceptor& calls) override {
     const auto anyone = [this](const auto& call) {
@@ -221,9 +225,9 @@ class ClusterService final : public RpcService {
 
 }  // namespace
 
-std::unique_ptr<RpcService> NewClusterService(node::Node& node, Guard* guard,
-                                              const CredentialsFactory& credentials,
-                                              NameResolver& names, std::string server_version) {
+std::unique_ptr<StatusService> NewClusterService(node::Node& node, Guard* guard,
+                                                 const CredentialsFactory& credentials,
+                                                 NameResolver& names, std::string server_version) {
   return std::make_unique<ClusterService>(node, guard, credentials, names,
                                           std::move(server_version));
 }

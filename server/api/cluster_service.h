@@ -11,12 +11,22 @@
 #include "server/net/credentials.h"
 #include "server/rpc/rpc_service.h"
 
+namespace flotilla::v1 {
+class GetClusterStatusResponse;
+}  // namespace flotilla::v1
+
 namespace flotilla::server {
 
+class StatusService : public RpcService {
+ public:
+  // Gives what GetClusterStatus would answer. Call it on the executor.
+  virtual void Describe(v1::GetClusterStatusResponse& status) = 0;
+};
+
 // All outlive the service. Without a guard, everyone may do everything.
-std::unique_ptr<RpcService> NewClusterService(node::Node& node, Guard* guard,
-                                              const CredentialsFactory& credentials,
-                                              NameResolver& names, std::string server_version);
+std::unique_ptr<StatusService> NewClusterService(node::Node& node, Guard* guard,
+                                                 const CredentialsFactory& credentials,
+                                                 NameResolver& names, std::string server_version);
 
 }  // namespace flotilla::server
 

@@ -18,6 +18,12 @@ const node::Error& ErrorOf(const Answer& answer) {
   return std::get<node::ReadReply>(answer.reply).error;
 }
 
+node::Milestones MilestonesOf(const Answer& answer) {
+  if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) return write->milestones;
+  const auto* read = std::get_if<node::ReadReply>(&answer.reply);
+  return read == nullptr ? node::Milestones() : read->milestones;
+}
+
 node::Error TooLarge(size_t bytes, size_t limit) {
   return node::InvalidRequest(absl::InvalidArgumentError(absl::StrCat(
       "the answer has ", bytes, " bytes, the limit is ", limit, "; ask for fewer keys at once")));
@@ -31,12 +37,13 @@ bool HadNoEffect(const Answer& answer) {
 
 void Replace(Answer& answer, node::Error error) {
   error.outcome = HadNoEffect(answer) ? node::Outcome::kNotApplied : node::Outcome::kApplied;
+  const node::Milestones milestones = MilestonesOf(answer);
   if (IsRead(answer.context.kind)) {
-    answer.reply = node::ReadReply{.error = std::move(error), .result = {}, .lag = {}};
+    answer.reply = node::ReadReply{.error = std::move(error), .milestones = milestones};
   } else {
-    answer.reply = node::WriteReply{.error = std::move(error), .result = {}};
+    answer.reply = node::WriteReply{.error = std::move(error), .milestones = milestones};
   }
-  answer.bytes = ByteSize(answer);
+  answer.bytes = EstimateBytes(answer);
 }
 
 }  // namespace
@@ -108,7 +115,7 @@ void Gateway::RefuseSlowly(const AnswerContext& context, MonoTime deadline, node
 void Gateway::Fit(Answer& answer, const AnswerAccount& account) const {
   // Replacing an answer this small with an error would save nothing.
   constexpr size_t kSmall = 256;
-  answer.bytes = ByteSize(answer);
+  answer.bytes = EstimateBytes(answer);
   if (answer.bytes > options_.max_answer_bytes) {
     Replace(answer, TooLarge(answer.bytes, options_.max_answer_bytes));
   } else if (answer.bytes > std::max(kSmall, account.room()) && HadNoEffect(answer)) {
@@ -121,12 +128,22 @@ void Gateway::LogSlow(const Answer& answer, Duration duration, const Trace& trac
   const std::optional<uint64_t> left_out = slow_lines_.Admit(clock_.Now());
   if (!left_out.has_value()) return;
   const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+  const node::Milestones milestones = MilestonesOf(answer);
+  SlowRequest slow{.answered = clock_.WallNow(),
+                   .kind = answer.context.kind,
+                   .reason = ErrorOf(answer).reason,
+                   .stages = StagesOf(answer.context, milestones, duration),
+                   .forwarded_to = milestones.forwarded_to,
+                   .request_id = std::string(View(trace.request_id)),
+                   .traceparent = std::string(View(trace.traceparent))};
   logger_.Warning("slow_request", {{"op", ToString(answer.context.kind)},
                                    {"duration_ms", millis},
+                                   {"stage", LongestOf(slow.stages).name},
                                    {"code", absl::StatusCodeToString(ErrorOf(answer).code)},
                                    {"request_id", View(trace.request_id)},
                                    {"traceparent", View(trace.traceparent)},
                                    {"left_out", *left_out}});
+  slow_requests_.Add(std::move(slow));
 }
 
 void Gateway::Finish(Answer answer, const Trace& trace, AnswerSink& sink) {

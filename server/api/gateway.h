@@ -14,6 +14,7 @@
 #include "server/api/answer_budget.h"
 #include "server/api/log_limit.h"
 #include "server/api/request_metrics.h"
+#include "server/api/slow_requests.h"
 #include "server/codec/client_operation.h"
 
 namespace flotilla::server {
@@ -66,6 +67,7 @@ class Gateway {
   Clock& clock() { return clock_; }
   RequestMetrics& metrics() { return metrics_; }
   AnswerBudget& budget() { return budget_; }
+  const SlowRequests& slow_requests() const { return slow_requests_; }
 
  private:
   static constexpr uint64_t kSlowLinesPerSecond = 10;
@@ -93,6 +95,7 @@ class Gateway {
   RequestMetrics& metrics_;
   const Options options_;
   LogLimit slow_lines_{kSlowLinesPerSecond};
+  SlowRequests slow_requests_;
   AnswerBudget budget_{options_.max_unsent_bytes};
 };
 

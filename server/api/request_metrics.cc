@@ -24,4 +24,15 @@ void RequestMetrics::CountAnswer(OperationKind kind, Duration duration, const no
   if (!error.ok()) failures_[static_cast<size_t>(error.reason)]->Add();
 }
 
+RequestMetrics::Totals RequestMetrics::Sum() const {
+  Totals totals;
+  for (int kind = 0; kind < kOperationKinds; ++kind) {
+    if (seconds_[kind] == nullptr) continue;
+    Totals::Buckets& sum = IsRead(static_cast<OperationKind>(kind)) ? totals.reads : totals.writes;
+    for (int i = 0; i <= Histogram::kBounds; ++i) sum[i] += seconds_[kind]->bucket_count(i);
+  }
+  for (const Counter* const failures : failures_) totals.failures += failures->value();
+  return totals;
+}
+
 }  // namespace flotilla::server

@@ -13,10 +13,19 @@ namespace flotilla::server {
 // Thread-safe.
 class RequestMetrics {
  public:
+  // Sums over the kinds of operations, since the start.
+  struct Totals {
+    using Buckets = std::array<uint64_t, Histogram::kBounds + 1>;
+    Buckets reads{};
+    Buckets writes{};
+    uint64_t failures = 0;
+  };
+
   // `registry` outlives this.
   explicit RequestMetrics(MetricsRegistry& registry);
 
   void CountAnswer(OperationKind kind, Duration duration, const node::Error& error);
+  Totals Sum() const;
   Gauge& streams() { return streams_; }
 
  private:

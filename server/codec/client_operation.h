@@ -67,7 +67,7 @@ struct Answer {
   // An Error means that the operation was refused before it reached the node, so it was not
   // applied.
   std::variant<node::Error, node::WriteReply, node::ReadReply> reply;
-  // ByteSize of the reply, once the gateway has measured it.
+  // EstimateBytes of the reply, once the gateway has measured it.
   size_t bytes = 0;
 };
 

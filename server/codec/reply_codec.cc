@@ -219,7 +219,7 @@ void EncodeAnswer(Answer answer, v1::PipelineResult* out) {
   }
 }
 
-size_t ByteSize(const Answer& answer) {
+size_t EstimateBytes(const Answer& answer) {
   constexpr size_t kFrame = 32;
   if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) {
     return kFrame + write->error.message.size() + ByteSizeOf(write->result);

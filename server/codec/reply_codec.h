@@ -21,7 +21,7 @@ void EncodeAnswer(Answer answer, v1::PipelineResult* out);
 void EncodeArc(const sharding::Arc& arc, v1::SlotRange* out);
 
 // Estimates the answer's size in a message from its keys and values.
-size_t ByteSize(const Answer& answer);
+size_t EstimateBytes(const Answer& answer);
 
 }  // namespace flotilla::server
 

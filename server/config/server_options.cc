@@ -63,6 +63,10 @@ absl::Status ValidateSecurity(const ServerOptions& options) {
         "tls.require-client-cert keeps nobody out while tls.mode allows plain text; pass "
         "--insecure to accept that");
   }
+  if (options.http_hosts.find_first_of(":/*") != std::string::npos) {
+    return absl::InvalidArgumentError(
+        "http.hosts takes plain names, like db.example.org, without scheme, port or wildcard");
+  }
   if (options.access_max_age < std::chrono::seconds(1)) {
     return absl::InvalidArgumentError("access.max-age must be at least 1s");
   }

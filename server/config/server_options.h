@@ -41,6 +41,9 @@ struct ServerOptions {
   Address advertise_redis;
   bool redis_enabled = true;
   bool redis_redirect = false;
+  bool http_console = true;
+  bool http_keys = false;
+  std::string http_hosts;  // comma-separated
   bool insecure = false;
   bool reflection = true;
   uint64_t max_connections = 4096;

@@ -61,7 +61,8 @@ constexpr Setting kSettings[] = {
 
     Of<&O::listen_client>("listen-client", "Where clients are served (gRPC)."),
     Of<&O::listen_peer>("listen-peer", "Where other nodes are served (gRPC)."),
-    Of<&O::listen_http>("listen-http", "Where /metrics, /livez and /readyz are served (HTTP)."),
+    Of<&O::listen_http>("listen-http",
+                        "Where the console, /metrics, /livez and /readyz are served (HTTP)."),
     Of<&O::listen_redis>("listen-redis",
                          "Where Redis clients are served. Empty: port 6173 if listen-client is "
                          "port 6170 on loopback, else nowhere."),
@@ -76,6 +77,13 @@ constexpr Setting kSettings[] = {
     Of<&O::redis_enabled>("redis.enabled", "Whether there may be a Redis port at all."),
     Of<&O::redis_redirect>("redis.redirect",
                            "Whether Redis clients get MOVED for keys that another node leads."),
+    Of<&O::http_console>("http.console",
+                         "Whether the HTTP port serves the console and the cluster's status."),
+    Of<&O::http_keys>("http.keys",
+                      "Whether the HTTP port reads and writes keys, for curl and the console."),
+    Of<&O::http_hosts>(
+        "http.hosts",
+        "Further host names by which the console and keys are reached, comma-separated."),
     Of<&O::insecure>("insecure",
                      "Allows listening beyond loopback without encryption and access control."),
     Of<&O::reflection>("reflection", "Whether gRPC reflection describes the API to tools."),

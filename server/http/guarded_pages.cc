@@ -27,13 +27,16 @@ HttpHandler GuardPages(Guard& guard, Executor& executor, std::map<std::string, H
                        std::map<std::string, GuardedHandler> handlers) {
   return [&guard, &executor, pages = std::move(pages), handlers = std::move(handlers)](
              HttpRequest request, Claim claim, const HttpResponder& respond) {
+    if (request.status != 200)
+      return respond([status = request.status] { return HttpReply{.status = status}; });
     GuardedHandler handle;
     for (const auto& [prefix, handler] : handlers) {
       if (request.path.starts_with(prefix)) handle = handler;
     }
     if (const auto page = pages.find(request.path); page != pages.end()) {
       if (!guard.is_enabled()) return Show(page->second, request, respond);
-      handle = [page](const HttpRequest& asked, const auto&, const HttpResponder& to) {
+      handle = [page](const HttpRequest& asked, const auto& visitor, const HttpResponder& to) {
+        if (!visitor->refusal().ok()) return Refuse(visitor->refusal(), to);
         Show(page->second, asked, to);
       };
     }
@@ -44,7 +47,6 @@ HttpHandler GuardPages(Guard& guard, Executor& executor, std::map<std::string, H
                    respond]() mutable {
       const auto visitor = std::make_shared<Visitor>(&guard, std::move(claim));
       visitor->Identify([visitor, handle, request = std::move(request), respond]() mutable {
-        if (!visitor->refusal().ok()) return Refuse(visitor->refusal(), respond);
         handle(std::move(request), visitor, respond);
       });
     });

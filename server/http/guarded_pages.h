@@ -11,7 +11,8 @@
 
 namespace flotilla::server {
 
-// Runs on the node's executor, for a visitor that was let in.
+// Runs on the node's executor, for a visitor that was identified. The handler answers the
+// visitor's refusal, if there is one.
 using GuardedHandler =
     std::function<void(HttpRequest, const std::shared_ptr<Visitor>&, HttpResponder)>;
 

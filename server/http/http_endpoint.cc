@@ -86,8 +86,10 @@ class Endpoint : public HttpEndpoint {
   }
 
   void Answer(uint64_t id, HttpConnection& connection, HttpRequest request) {
-    if (request.status != 200) return connection.Reply({.status = request.status});
-    if (const auto page = pages_.find(request.path); page != pages_.end()) {
+    const auto page = pages_.find(request.path);
+    if (request.status != 200 && (page != pages_.end() || others_ == nullptr))
+      return connection.Reply({.status = request.status});
+    if (page != pages_.end()) {
       return connection.Reply(request.only_reads() ? page->second(request.query)
                                                    : HttpReply{.status = 405});
     }

@@ -21,7 +21,8 @@ using HttpPage = std::function<HttpReply(const HttpQuery&)>;
 
 // Answers a request, once, from any thread. The function that it gets runs on the endpoint's.
 using HttpResponder = std::function<void(std::function<HttpReply()> make_reply)>;
-// Runs on the endpoint's thread, for every path that is not a page's.
+// Runs on the endpoint's thread, for every path that is not a page's. It also gets the malformed
+// requests, to refuse them in its own form.
 using HttpHandler = std::function<void(HttpRequest, Claim, HttpResponder)>;
 
 class HttpEndpoint {

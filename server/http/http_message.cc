@@ -15,12 +15,14 @@ namespace flotilla::server {
 
 namespace {
 
-// Limits the request line and all headers together.
-constexpr size_t kMaxHeadBytes = 8 << 10;
+// Limits the request line and all headers together. The longest prefix takes 12 KiB when it is
+// escaped, and a page token 6 KiB.
+constexpr size_t kMaxHeadBytes = 32 << 10;
 constexpr size_t kMaxBodyBytes = 8 << 20;
 
 const char* ReasonOf(int status) {
   constexpr std::pair<int, const char*> kReasons[] = {{200, "OK"},
+                                                      {304, "Not Modified"},
                                                       {400, "Bad Request"},
                                                       {401, "Unauthorized"},
                                                       {403, "Forbidden"},
@@ -30,11 +32,13 @@ const char* ReasonOf(int status) {
                                                       {411, "Length Required"},
                                                       {412, "Precondition Failed"},
                                                       {413, "Content Too Large"},
+                                                      {421, "Misdirected Request"},
                                                       {429, "Too Many Requests"},
                                                       {431, "Request Header Fields Too Large"},
                                                       {500, "Internal Server Error"},
                                                       {503, "Service Unavailable"},
-                                                      {504, "Gateway Timeout"}};
+                                                      {504, "Gateway Timeout"},
+                                                      {507, "Insufficient Storage"}};
   for (const auto& [code, reason] : kReasons) {
     if (code == status) return reason;
   }
@@ -112,8 +116,9 @@ std::optional<HttpRequest> ParseHttpRequest(std::string_view received) {
 
 std::string FormatHttpReply(const HttpReply& reply, bool head_only) {
   std::string text = absl::StrCat("HTTP/1.1 ", reply.status, " ", ReasonOf(reply.status),
-                                  "\r\nContent-Type: ", reply.content_type,
-                                  "\r\nContent-Length: ", reply.body.size());
+                                  "\r\nContent-Type: ", reply.content_type);
+  // The length in a 304 would be taken for that of the body which it stands for.
+  if (reply.status != 304) absl::StrAppend(&text, "\r\nContent-Length: ", reply.body.size());
   for (const auto& [name, value] : reply.headers) absl::StrAppend(&text, "\r\n", name, ": ", value);
   absl::StrAppend(&text, "\r\nConnection: close\r\n\r\n", head_only ? "" : reply.body);
   return text;

@@ -26,6 +26,8 @@ class GrpcPeerTransport : public node::PeerTransport {
 
   // What GrpcEndpoint serves to peers. From any thread.
   RpcService& service() { return *service_; }
+  // For other calls to peers. WaitForStreams covers those that hold a ticket.
+  PeerEnvironment& environment() { return environment_; }
 
   // Sets the receiver of events. Set it before any SetPeer, and reset it to null before the node is
   // destroyed.

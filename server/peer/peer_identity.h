@@ -12,6 +12,9 @@ class AuthContext;
 
 namespace flotilla::server {
 
+// kPermissionDenied if the connection uses TLS, and its certificate is not that of any node.
+absl::Status CheckIsNode(const grpc::AuthContext* connection);
+
 // kPermissionDenied if the connection uses TLS, and its certificate is not that of the hello's
 // node.
 absl::Status CheckPeerIdentity(const grpc::AuthContext* connection, std::string_view hello);

@@ -36,6 +36,10 @@ flotilla_integration_test(client)
 flotilla_integration_test(export)
 flotilla_integration_test(import)
 
+flotilla_integration_test(console)
+flotilla_integration_test(http_keys)
+flotilla_integration_test(http_status)
+
 add_executable(hiredis_counter hiredis_counter.cc)
 target_link_libraries(hiredis_counter PRIVATE hiredis)
 flotilla_integration_test(redis)

@@ -25,6 +25,8 @@ flotilla_test(server
     nlohmann_json::nlohmann_json
 )
 
+flotilla_test(server_http SOURCES http_api_test.cc DEPS flotilla::server)
+
 # What goes through gRPC.
 flotilla_test(server_grpc
   SOURCES

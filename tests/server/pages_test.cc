@@ -222,7 +222,7 @@ TEST(HttpMessage, RefusesWhatIsNoRequest) {
   }
   EXPECT_EQ(ParseHttpRequest("PUT / HTTP/1.1\r\nContent-Length: x\r\n\r\n")->status, 400);
   EXPECT_EQ(ParseHttpRequest("PUT / HTTP/1.1\r\nContent-Length: 99999999\r\n\r\n")->status, 413);
-  EXPECT_EQ(ParseHttpRequest(std::string(9000, 'x'))->status, 431);
+  EXPECT_EQ(ParseHttpRequest(std::string(33'000, 'x'))->status, 431);
 }
 
 TEST(HttpMessage, FindsPathAndQuery) {

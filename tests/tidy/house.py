@@ -72,7 +72,7 @@ def resolves(tree, folders, file, link):
         elif part != ".":
             parts.append(part)
     path = "/".join(parts)
-    return path in tree.by_path or path in folders
+    return path in tree.by_path or path in tree.binaries or path in folders
 
 
 def find_uncompiled_examples(tree):

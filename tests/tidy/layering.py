@@ -22,6 +22,8 @@ FOLDERS = set(ARROWS) | {"proto", "tests"}
 SUB_AREAS = {
     # Prints a node's write-ahead log; part of the CLI because that is where operators look.
     "client/cli/commands/debug_": {"storage", "raft", "kv"},
+    # The console and the tool must come to one verdict on a cluster's health.
+    "server/console/status_json.cc": {"client"},
 }
 
 # What users of the installed package compile: the standard library and each other, nothing else.

@@ -36,8 +36,11 @@ ROOMS = {
         "process": "logging",
         "peer": "codec rpc net",
         "http": "access logging net process",
+        "rest": "access api codec config http",
+        "console": "api codec http net peer rpc",
         "redis": "access api",
-        ".": "config codec rpc system access api redis net logging process peer http",
+        ".": "config codec rpc system access api redis net logging process peer http "
+             "rest console",
     },
     "client": {
         "calls": "",

@@ -8,7 +8,8 @@ import sys
 
 sys.dont_write_bytecode = True
 
-import crowds  # noqa: E402  (bytecode is switched off first)
+import binaries  # noqa: E402  (bytecode is switched off first)
+import crowds  # noqa: E402
 import determinism  # noqa: E402
 import house  # noqa: E402
 import layering  # noqa: E402
@@ -19,7 +20,7 @@ import source_tree  # noqa: E402
 import wording  # noqa: E402
 
 CHECKS = [check for module in (layering, rooms, determinism, sizes, crowds, wording, prose, house)
-          for check in module.CHECKS]
+          for check in module.CHECKS] + binaries.CHECKS
 
 
 def report(name, complaints):

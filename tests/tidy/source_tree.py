@@ -108,7 +108,9 @@ class SourceTree:
     """A set of source files; the real tree, or a small one that a self-test makes up."""
 
     def __init__(self, texts):
-        self.files = [SourceFile(path, text) for path, text in sorted(texts.items())]
+        self.binaries = {path: text for path, text in texts.items() if isinstance(text, bytes)}
+        self.files = [SourceFile(path, text) for path, text in sorted(texts.items())
+                      if path not in self.binaries]
         self.by_path = {file.path: file for file in self.files}
 
     @property
@@ -120,7 +122,7 @@ class SourceTree:
 
 
 def real_tree():
-    """Everything that git tracks or would track, as far as it is text."""
+    """Everything that git tracks or would track. What is not UTF-8 stays bytes."""
     listing = subprocess.run(
         ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
         cwd=ROOT, capture_output=True, text=True, check=True).stdout
@@ -128,6 +130,8 @@ def real_tree():
     for path in filter(None, listing.split("\0")):
         try:
             texts[path] = (ROOT / path).read_text(encoding="utf-8")
-        except (UnicodeDecodeError, FileNotFoundError, IsADirectoryError):
+        except UnicodeDecodeError:
+            texts[path] = (ROOT / path).read_bytes()
+        except (FileNotFoundError, IsADirectoryError):
             continue
     return SourceTree(texts)

@@ -1,0 +1,96 @@
+// The lists of nodes, operations and shards.
+
+import {byId, html, show} from "./dom.js";
+import {capital, count, duration, hueOf, plural, size} from "./format.js";
+
+// A follower of a busy shard is always some entries behind. The health verdict has the same limit.
+const LAG_MAX = 1000;
+const SHARDS_SHOWN = 500;
+
+function stateOf(node) {
+  if (node.state === "down") {
+    const since = node.down_seconds >= 2 && ` for ${duration(Math.round(node.down_seconds) * 1e3)}`;
+    return html("span.chip.bad", "down", since);
+  }
+  if (!node.answers) return html("span.chip.bad", "does not answer");
+  return html(`span.chip.${node.state === "up" && !node.trouble ? "good" : "warn"}`,
+    node.trouble || node.state);
+}
+
+function nodeRow(node, rate) {
+  const facts = [node.client_address, node.zone && `zone ${node.zone}`,
+    node.version && `v${node.version}`, node.directory_role === "leader" && "leads the directory"];
+  const work = `leads ${node.leaders} of ${plural(node.replicas, "replica")}`;
+  return html("li", {"data-node": node.node_id},
+    html(`span.badge.${hueOf(node.node_id)}`, {"aria-hidden": true}, node.node_id),
+    html("div.grow",
+      html("span", html("strong", `Node ${node.node_id} `), stateOf(node)),
+      html("span.muted", facts.filter(Boolean).join(" · ")),
+      html("span.muted", node.answers ? work : capital(node.why_silent),
+        rate !== undefined && ` · ${count(rate)} requests/s`)));
+}
+
+export function showNodes(cluster, rates) {
+  show(byId("nodes"), cluster.nodes.map((node) => nodeRow(node, rates.get(node.node_id))));
+}
+
+const OPERATION_TONES = {running: "hue-0", cancelling: "warn", succeeded: "good", failed: "bad"};
+const isRunning = ({state}) => state === "running" || state === "cancelling";
+
+function operationRow(operation) {
+  const {bytes_done: done, bytes_total: total, seconds_left: left} = operation;
+  const copies = isRunning(operation) && total > 0;
+  const facts = [operation.cause, duration(operation.seconds * 1000), operation.reason,
+    copies && `${size(done)} of ${size(total)}`, left !== null && `${duration(left * 1000)} left`];
+  return html("li",
+    html("div.grow", html("span", capital(operation.what)),
+      html("span.muted", facts.filter(Boolean).join(" · "))),
+    html(`span.chip.${OPERATION_TONES[operation.state] ?? "plain"}`, operation.state),
+    copies && html("progress.wide", {value: done, max: total, "aria-label": operation.what}));
+}
+
+export function showOperations({operations}) {
+  const all = [...(operations ?? [])]
+    .sort((a, b) => isRunning(b) - isRunning(a) || b.operation_id - a.operation_id);
+  const note = operations ? "No move or split is running."
+    : "Unknown: the directory's leader does not report them.";
+  show(byId("operations"), !all.some(isRunning) && html("li.muted", note), all.map(operationRow));
+}
+
+// Returns "bad", "warn" or nothing.
+export function troubleOf(replica) {
+  if (["silent", "failed", "unknown"].includes(replica.state)) return "bad";
+  return replica.state !== "ok" || replica.lag > LAG_MAX ? "warn" : undefined;
+}
+
+function replicaChip(replica) {
+  const words = [`node ${replica.node_id}`, replica.role !== "voter" && replica.role,
+    replica.state !== "ok" && replica.state, replica.lag > 0 && `lag ${count(replica.lag)}`];
+  const tone = troubleOf(replica) ?? hueOf(replica.node_id);
+  return html(`span.chip.${tone}${replica.role === "leader" ? ".solid" : ""}`,
+    words.filter(Boolean).join(" · "));
+}
+
+function shardRow(shard) {
+  const isData = shard.shard_id !== 0;
+  const slots = shard.shard_version === 0 ? "unknown" : `${shard.first_slot}–${shard.last_slot}`;
+  return html("tr",
+    html("th", {scope: "row"}, isData ? `Shard ${shard.shard_id}` : "Directory"),
+    isData ? html("td", {"data-label": "slots"}, slots) : html("td"),
+    html("td.replicas", shard.leader_node_id === 0 && html("span.chip.bad.solid", "no leader"),
+      shard.replicas.map(replicaChip)),
+    html("td.figure", size(shard.bytes)),
+    html("td.figure", `${count(shard.requests_per_second)}/s`));
+}
+
+export function showShards({shards, directory}) {
+  const rank = (shard) => (shard.leader_node_id === 0 ? 2 : Number(shard.replicas.some(troubleOf)));
+  const all = [...shards, ...(directory ? [directory] : [])].sort((a, b) => rank(b) - rank(a));
+  const heads = [html("th", "Shard"), html("th", "Slots"), html("th", "Replicas"),
+    html("th.figure", "Size"), html("th.figure", "Requests")];
+  show(byId("shards"),
+    html("p.muted", "Shards in trouble come first. Lag counts log entries behind the leader.",
+      all.length > SHARDS_SHOWN && ` These are ${SHARDS_SHOWN} of ${all.length}.`),
+    html("table", html("thead", html("tr", heads)),
+      html("tbody", all.slice(0, SHARDS_SHOWN).map(shardRow))));
+}

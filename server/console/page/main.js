@@ -1,0 +1,125 @@
+// Asks the node for the cluster every two seconds, and shows the chosen view of the answer.
+
+import {call, hasCredentials, signIn} from "./api.js";
+import {showCharts} from "./charts.js";
+import {showNodes, showOperations, showShards} from "./cluster.js";
+import {byId} from "./dom.js";
+import {capital, clock} from "./format.js";
+import {showHealth, showSilence} from "./health.js";
+import {forgetKeys, showKeys} from "./keys.js";
+import {showRing} from "./ring.js";
+import {showSlowRequests} from "./slow.js";
+import {Traffic} from "./traffic.js";
+
+const PAUSE_MS = 2000;
+// The node itself waits two seconds for the others.
+const PATIENCE_MS = 5000;
+const THEMES = ["auto", "light", "dark"];
+
+const traffic = new Traffic();
+const signInForm = byId("sign-in");
+// The newest answer, and its time.
+let last = null;
+
+const VIEWS = {
+  overview(cluster) {
+    showCharts(traffic.samples);
+    showNodes(cluster, traffic.rates);
+    showOperations(cluster);
+    showRing(cluster);
+  },
+  shards: showShards,
+  keys: showKeys,
+  slow: showSlowRequests,
+};
+
+function showView() {
+  const chosen = Object.keys(VIEWS).find((name) => location.hash === `#${name}`) ?? "overview";
+  for (const name of Object.keys(VIEWS)) {
+    byId(`view-${name}`).hidden = name !== chosen || last === null;
+    document.querySelector(`nav [href="#${name}"]`).ariaCurrent = name === chosen ? "page" : null;
+  }
+  if (last !== null) VIEWS[chosen](last.cluster);
+}
+
+function showCluster(cluster) {
+  last = {cluster, time: Date.now()};
+  traffic.add(cluster, last.time);
+  byId("source").textContent =
+    [cluster.user, `node ${cluster.node_id}`, clock(last.time)].filter(Boolean).join(" · ");
+  byId("sign-out").hidden = !hasCredentials();
+  showHealth(cluster);
+  showView();
+}
+
+// Nothing is asked meanwhile, because every refusal is a line in the audit log.
+function askForUser(error) {
+  last = null;
+  forgetKeys();
+  showView();
+  document.title = "Sign in · Flotilla";
+  byId("console").hidden = true;
+  signInForm.hidden = false;
+  signInForm.querySelector(".complaint").textContent =
+    hasCredentials() ? `${capital(error.message)}.` : "";
+  signInForm.elements.user.focus();
+  return nextEvent(signInForm, "submit");
+}
+
+const nextEvent = (target, name) =>
+  new Promise((resolve) => target.addEventListener(name, resolve, {once: true}));
+
+async function watch() {
+  for (;;) {
+    const reply = await call("cluster", {patience: PATIENCE_MS});
+    if (reply.status === 401) {
+      await askForUser(reply.error);
+      continue;
+    }
+    signInForm.hidden = true;
+    byId("console").hidden = false;
+    document.body.classList.toggle("is-stale", Boolean(reply.error));
+    // A fault in drawing is reported, and the watch goes on.
+    queueMicrotask(() => (reply.error ? showSilence(reply, last) : showCluster(reply)));
+    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    if (document.hidden) {
+      document.title = "Flotilla";
+      await nextEvent(document, "visibilitychange");
+    }
+  }
+}
+
+function setTheme(theme) {
+  document.documentElement.dataset.theme = theme;
+  byId("theme").textContent = `Theme: ${theme}`;
+}
+
+// A browser may forbid storage. The theme then lasts as long as the page.
+function withStorage(use) {
+  try {
+    return use(localStorage);
+  } catch {
+    return null;
+  }
+}
+
+byId("theme").addEventListener("click", () => {
+  const next = THEMES[(THEMES.indexOf(document.documentElement.dataset.theme) + 1) % THEMES.length];
+  setTheme(next);
+  withStorage((storage) => storage.setItem("theme", next));
+});
+signInForm.addEventListener("submit", (event) => {
+  event.preventDefault();
+  signIn(signInForm.elements.user.value.trim(), signInForm.elements.secret.value);
+  signInForm.elements.secret.value = "";
+});
+byId("sign-out").addEventListener("click", () => location.reload());
+addEventListener("hashchange", showView);
+// A phone that wakes up must not show last night's figures as today's.
+document.addEventListener("visibilitychange", () => {
+  if (Date.now() - last?.time > PAUSE_MS + PATIENCE_MS) document.body.classList.add("is-stale");
+});
+
+setTheme(withStorage((storage) => storage.getItem("theme")) ?? "auto");
+showView();
+watch();

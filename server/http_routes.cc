@@ -1,0 +1,190 @@
+#include "server/http_routes.h"
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
+#include "flotilla/console/v1/report.pb.h"
+#include "node/api/errors.h"
+#include "server/console/console_page.h"
+#include "server/http/browser_guard.h"
+#include "server/http/guarded_pages.h"
+#include "server/rest/json_reply.h"
+#include "server/rest/key_call.h"
+#include "server/rest/key_request.h"
+
+namespace flotilla::server {
+
+namespace {
+
+constexpr const char* kClusterPath = "/v1/cluster";
+constexpr const char* kSlowRequestsPath = "/v1/slow-requests";
+
+bool IsAboutKeys(std::string_view path) {
+  return path.starts_with(kKeysPath) &&
+         (path.size() == kKeysPath.size() || path[kKeysPath.size()] == '/');
+}
+
+// Limits the requests of one kind that wait for the node, also after their callers have left.
+class Seats {
+ public:
+  explicit Seats(long count) : count_(count) {}
+
+  // Returns null if all are taken. The seat is free again when its last copy goes, on any thread.
+  std::shared_ptr<void> Take() const { return seat_.use_count() > count_ ? nullptr : seat_; }
+
+ private:
+  const long count_;
+  const std::shared_ptr<void> seat_ = std::make_shared<char>();
+};
+
+// Wraps a handler that any user may call.
+GuardedHandler ForUsers(std::function<void(const Visitor&, const HttpResponder&)> handle) {
+  return [handle = std::move(handle)](const HttpRequest&, const std::shared_ptr<Visitor>& visitor,
+                                      const HttpResponder& respond) {
+    if (visitor->refusal().ok()) return handle(*visitor, respond);
+    respond([error = ToHttpError(false, visitor->refusal())] { return ErrorReply(error); });
+  };
+}
+
+GuardedHandler ClusterHandler(Survey& survey, bool serves_keys) {
+  return ForUsers([&survey, serves_keys](const Visitor& visitor, const HttpResponder& respond) {
+    const Viewer viewer{visitor.user(), serves_keys};
+    survey.Take([viewer, respond](const Survey::Answers& answers) {
+      respond([viewer, answers] { return JsonReply(ClusterJson(*answers, viewer)); });
+    });
+  });
+}
+
+GuardedHandler SlowRequestsHandler(const Reporter& reporter, const ServerOptions& options) {
+  const double threshold = std::chrono::duration<double, std::milli>(options.slow_request).count();
+  return ForUsers([&reporter, threshold, node_id = options.node_id](const Visitor&,
+                                                                    const HttpResponder& respond) {
+    const auto report = std::make_shared<console::v1::NodeReport>();
+    reporter.ListSlowRequests(SlowRequests::kKept, *report);
+    respond([=] { return JsonReply(SlowRequestsJson(node_id, threshold, *report)); });
+  });
+}
+
+const char* ComplaintOf(int status) {
+  if (status == 411) return "a put needs a body with a Content-Length; use curl --data-binary";
+  if (status == 413) return "the body is larger than any value may be";
+  return "the request is malformed; a literal % is written %25";
+}
+
+// Runs on the endpoint's thread.
+class Routes {
+ public:
+  Routes(const ServerOptions& options, HttpHandler guarded)
+      : serves_console_(options.http_console),
+        serves_keys_(options.http_keys),
+        hosts_(absl::StrCat(options.http_hosts, ",", options.listen_http.host, ",",
+                            options.advertise_http.host, ",", options.advertise_client.host)),
+        guarded_(std::move(guarded)) {}
+
+  void Serve(HttpRequest request, Claim claim, const HttpResponder& respond) const {
+    std::optional<HttpReply> file = serves_console_ ? ConsoleFile(request.path) : std::nullopt;
+    if (!file.has_value() && !request.path.starts_with("/v1/"))
+      return guarded_(std::move(request), std::move(claim), respond);
+    const bool is_about_keys = IsAboutKeys(request.path);
+    std::optional<HttpError> refusal = RefuseForm(request);
+    if (!refusal.has_value() && !file.has_value()) refusal = RefuseCall(request);
+    std::shared_ptr<void> seat = (is_about_keys ? key_seats_ : status_seats_).Take();
+    if (!refusal.has_value() && !file.has_value() && seat == nullptr) {
+      refusal = ToHttpError(!request.only_reads(),
+                            node::Overloaded("too many HTTP requests wait on this node"));
+    }
+    const HttpResponder finish = Finishing(request, std::move(seat), respond);
+    if (refusal.has_value()) return finish([error = *refusal] { return ErrorReply(error); });
+    if (file.has_value()) return finish([reply = *std::move(file)] { return reply; });
+    guarded_(std::move(request), std::move(claim), finish);
+  }
+
+ private:
+  std::optional<HttpError> RefuseForm(const HttpRequest& request) const {
+    const bool is_write = !request.only_reads();
+    if (!hosts_.Accepts(request.Header("host"))) {
+      return Refusal(
+          is_write, 421, "UNKNOWN_HOST",
+          absl::StrCat("this node does not go by the name ", AbslView(request.Header("host")),
+                       "; use its address, or add the name to --http.hosts"));
+    }
+    if (request.status != 200)
+      return Refusal(is_write, request.status, "INVALID_REQUEST", ComplaintOf(request.status));
+    const bool changes_keys =
+        IsAboutKeys(request.path) && (request.method == "PUT" || request.method == "DELETE");
+    if (is_write && !changes_keys) {
+      return Refusal(is_write, 405, "INVALID_REQUEST",
+                     absl::StrCat("the methods here are ", MethodsOf(request)));
+    }
+    // A forgotten --data would otherwise empty the key.
+    if (request.method == "PUT" && request.Header("content-length").empty())
+      return Refusal(is_write, 411, "INVALID_REQUEST", ComplaintOf(411));
+    return std::nullopt;
+  }
+
+  // Any page may link to the console, but only the console may call the node.
+  std::optional<HttpError> RefuseCall(const HttpRequest& request) const {
+    const bool is_write = !request.only_reads();
+    if (IsCrossOrigin(request))
+      return Refusal(is_write, 403, "CROSS_ORIGIN", "pages of other origins may not call a node");
+    if (IsAboutKeys(request.path)) {
+      if (serves_keys_) return std::nullopt;
+      return Refusal(is_write, 403, "DISABLED",
+                     "this node serves no keys over HTTP; start it with --http.keys");
+    }
+    if (request.path != kClusterPath && request.path != kSlowRequestsPath)
+      return Refusal(is_write, 404, "UNKNOWN_PATH", "there is no such route");
+    if (serves_console_) return std::nullopt;
+    return Refusal(is_write, 403, "DISABLED", "this node runs with --http.console=false");
+  }
+
+  static const char* MethodsOf(const HttpRequest& request) {
+    return IsAboutKeys(request.path) ? "GET, HEAD, PUT, DELETE" : "GET, HEAD";
+  }
+
+  // Returns a responder that holds the seat, and adds the headers that all replies share.
+  static HttpResponder Finishing(const HttpRequest& request, std::shared_ptr<void> seat,
+                                 const HttpResponder& respond) {
+    // The console has a form of its own, which the browser's dialog for Basic would cover.
+    const char* const challenge = request.headers.contains("x-requested-with")
+                                      ? R"(Bearer realm="Flotilla")"
+                                      : R"(Basic realm="Flotilla", charset="UTF-8")";
+    return [challenge, methods = MethodsOf(request), seat = std::move(seat),
+            respond](std::function<HttpReply()> make_reply) {
+      respond([challenge, methods, make = std::move(make_reply)] {
+        HttpReply reply = make();
+        if (reply.status == 401) reply.headers["WWW-Authenticate"] = challenge;
+        if (reply.status == 405) reply.headers["Allow"] = methods;
+        Confine(reply);
+        return reply;
+      });
+    };
+  }
+
+  const bool serves_console_;
+  const bool serves_keys_;
+  const KnownHosts hosts_;
+  const HttpHandler guarded_;
+  // Together they leave some of the endpoint's 64 connections to the probes.
+  const Seats key_seats_{48};
+  const Seats status_seats_{12};
+};
+
+}  // namespace
+
+HttpHandler RouteHttp(const ServerOptions& options, const HttpBackends& backends,
+                      std::map<std::string, HttpPage> pages) {
+  const auto routes = std::make_shared<Routes>(
+      options, GuardPages(*backends.gateway.guard(), backends.gateway.executor(), std::move(pages),
+                          {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
+                           {kClusterPath, ClusterHandler(backends.survey, options.http_keys)},
+                           {kSlowRequestsPath, SlowRequestsHandler(backends.reporter, options)}}));
+  return [routes](HttpRequest request, Claim claim, const HttpResponder& respond) {
+    routes->Serve(std::move(request), std::move(claim), respond);
+  };
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,17 @@
+// Serves /v1/keys. A request becomes an operation of the gRPC API and goes through the gateway, so
+// rights, limits and metrics are those of the other ports.
+#ifndef FLOTILLA_SERVER_REST_KEY_CALL_H_
+#define FLOTILLA_SERVER_REST_KEY_CALL_H_
+
+#include "server/api/gateway.h"
+#include "server/codec/request_codec.h"
+#include "server/http/guarded_pages.h"
+
+namespace flotilla::server {
+
+// Both outlive the handler and its calls.
+GuardedHandler KeysHandler(Gateway& gateway, const RequestCodec& codec);
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_REST_KEY_CALL_H_

@@ -1,0 +1,19 @@
+// From the result of an operation on keys to its HTTP reply (docs/console.md).
+#ifndef FLOTILLA_SERVER_REST_KEY_REPLY_H_
+#define FLOTILLA_SERVER_REST_KEY_REPLY_H_
+
+#include "server/http/http_message.h"
+#include "server/rest/key_request.h"
+
+namespace flotilla::v1 {
+class PipelineResult;
+}  // namespace flotilla::v1
+
+namespace flotilla::server {
+
+// Thread-safe. It may take milliseconds, so keep it off the node's executor.
+HttpReply KeyReply(const KeyRequest& asked, const v1::PipelineResult& result);
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_REST_KEY_REPLY_H_
