@@ -14,6 +14,7 @@
 #     --cert certs/client-root.crt --key certs/client-root.key get greeting
 #
 # TLS=peers INSECURE=true docker-compose up -d lets clients use plain text as well.
+# The console is then at http://localhost:6172/; docs/console.md shows how to open it with TLS.
 
 x-node: &node
   image: flotilla:${FLOTILLA_TAG:-latest}
@@ -27,6 +28,8 @@ x-node: &node
     FLOTILLA_LISTEN_PEER: 0.0.0.0:6171
     FLOTILLA_LISTEN_HTTP: 0.0.0.0:6172
     FLOTILLA_LISTEN_REDIS: 0.0.0.0:6173
+    # The HTTP port is published and guarded exactly as the client port is.
+    FLOTILLA_HTTP_KEYS: "true"
     FLOTILLA_TLS_DIR: /etc/flotilla/certs
     FLOTILLA_TLS_MODE: ${TLS:-require}
     FLOTILLA_TLS_REQUIRE_CLIENT_CERT: "true"

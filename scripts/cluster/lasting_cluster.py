@@ -110,7 +110,7 @@ def up(folder):
         stop(record)
     nodes = offering_redis(record.nodes or plan_with_known_ports(folder))
     renew_certificates(folder / CERTS, nodes)
-    cluster = LocalCluster(nodes, [f"--tls.dir={folder / CERTS}",
+    cluster = LocalCluster(nodes, [f"--tls.dir={folder / CERTS}", "--http.keys",
                                    f"--tls.mode={os.environ.get('TLS', 'peers')}"])
     try:
         cluster.start_all(outlive=True)
@@ -137,6 +137,8 @@ def print_what_to_try(nodes):
     redis = (f"\n  redis-cli{host} -p {nodes[0].redis_port} set lease mine ex 10"
              if nodes[0].redis_port else "")
     print(f"""
+The console: {curl.split()[-1]}://{nodes[0].http}/
+
 Try:
   {program} put greeting hello
   {program} get greeting
@@ -144,6 +146,7 @@ Try:
   {program} scan
   {program} cluster status{redis}
   {secured} auth status
+  {curl}://{nodes[0].http}/v1/keys/greeting
   {curl}://{nodes[0].http}/metrics
   make down""")
 
