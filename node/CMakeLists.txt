@@ -91,6 +91,7 @@ flotilla_library(node
     api/errors.h
     api/founding_plan.h
     api/members.h
+    api/milestones.h
     api/node_metrics.h
     api/options.h
     api/peer_transport.h

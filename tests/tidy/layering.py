@@ -25,6 +25,8 @@ SUB_AREAS = {
     "client/cli/commands/debug_": {"storage", "raft", "kv", "node"},
     # A restore rebuilds shards with the state machine of the nodes.
     "client/cli/backup/": {"backup", "storage", "raft", "kv"},
+    # The console and the tool must come to one verdict on a cluster's health.
+    "server/console/status_json.cc": {"client"},
 }
 
 # What users of the installed package compile: the standard library and each other, nothing else.
