@@ -13,7 +13,8 @@ namespace flotilla {
 // A node's certificate holds both of these DNS names: for none, and for its own id. The domain
 // "internal" is reserved, so no public authority signs them.
 inline std::string CertifiedNameOf(NodeId node) {
-  return (node.is_none() ? "node" : "node-" + ToString(node)) + ".flotilla.internal";
+  if (node.is_none()) return "node.flotilla.internal";
+  return "node-" + ToString(node) + ".flotilla.internal";
 }
 
 // A client's certificate has its user as the common name. That of a node has spaces.
