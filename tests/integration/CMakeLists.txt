@@ -1,37 +1,38 @@
 # Real processes on loopback, driven from Python: one ctest case per file.
 find_program(FLOTILLA_SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
 
+# flotilla_integration_test(<name> [<sub-folder>])
 function(flotilla_integration_test name)
   add_test(
     NAME integration/${name}
     COMMAND ${FLOTILLA_SYSTEM_PYTHON} -B -m pytest -p no:cacheprovider -q
-            ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py --flotillad=$<TARGET_FILE:flotillad>)
+            ${CMAKE_CURRENT_SOURCE_DIR}/${ARGN}/test_${name}.py
+            --flotillad=$<TARGET_FILE:flotillad>)
   set_tests_properties(integration/${name} PROPERTIES LABELS integration TIMEOUT 300)
 endfunction()
 
 flotilla_integration_test(any_node)
-flotilla_integration_test(backup)
 flotilla_integration_test(bad_input)
-flotilla_integration_test(bundle)
 flotilla_integration_test(clock)
 flotilla_integration_test(cluster)
 flotilla_integration_test(disks)
 flotilla_integration_test(failover)
 flotilla_integration_test(hardening)
 flotilla_integration_test(losses)
-flotilla_integration_test(monitoring)
 flotilla_integration_test(names)
 flotilla_integration_test(nodes)
 flotilla_integration_test(outcomes)
 flotilla_integration_test(operator)
 flotilla_integration_test(process)
-flotilla_integration_test(recover)
 flotilla_integration_test(released)
-flotilla_integration_test(scrub)
 flotilla_integration_test(shards)
 flotilla_integration_test(slow_link)
 flotilla_integration_test(start)
 flotilla_integration_test(surface)
+
+foreach(name IN ITEMS backup bundle monitoring recover scrub)
+  flotilla_integration_test(${name} operations)
+endforeach()
 
 # The C++ client against the same nodes.
 add_executable(client_integration_test client_test.cc ../client/kv_client_contract.cc)
