@@ -7,6 +7,7 @@ from typing import Any
 
 import grpc
 
+from cluster import processes
 from cluster.local_cluster import PROGRAMS, with_redis_ports
 from drills.stage import Stage
 from python_api import api
@@ -64,9 +65,20 @@ class Fleet(Stage):
     def call(self, number: int, method: str, **fields: object) -> Any:
         """Calls one node without the library, so that the node itself must find the shard."""
         request = getattr(api.kv, f"{method}Request")(**fields)
-        with grpc.insecure_channel(self.nodes[number].client) as channel:
-            answer = getattr(api.kv_service.KvServiceStub(channel), method)(request, timeout=20)
-            return list(answer) if method == "Scan" else answer
+
+        def attempt() -> Any:
+            with grpc.insecure_channel(self.nodes[number].client) as channel:
+                stub = api.kv_service.KvServiceStub(channel)
+                try:
+                    answer = getattr(stub, method)(request, timeout=20)
+                    return [list(answer) if method == "Scan" else answer]
+                except grpc.RpcError as error:
+                    # The release leaves it to the caller to wait until a node knows the leaders.
+                    if number in self.upgraded or error.code() != grpc.StatusCode.UNAVAILABLE:
+                        raise
+                    return None
+
+        return processes.wait_until(attempt, 20, f"node {number} serves {method}", 0.1)[0]
 
     def count(self, number: int, event: str) -> int:
         return sum(line["event"] == event for line in self.events(number))
