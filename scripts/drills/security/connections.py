@@ -6,6 +6,7 @@ import ssl
 import subprocess
 import time
 import warnings
+from collections.abc import Callable
 
 from cluster import processes
 from cluster.local_cluster import PROGRAMS
@@ -68,8 +69,9 @@ def try_certificates(house: House) -> None:
                  "wrong authority": Guest(house.trust, foreign / "node-2"),
                  "expired certificate": Guest(house.trust, old / "node-2")}
     node = house.nodes[1]
-    doors = {**CLIENT_DOORS, "peer": visit_peer,
-             "peer stream": functools.partial(visit_peer, stream=True)}
+    doors: dict[str, Callable[..., str]] = {
+        **CLIENT_DOORS, "peer": visit_peer,
+        "peer stream": functools.partial(visit_peer, stream=True)}
     for door, visit in doors.items():
         house.admits(door, visit(node, Guest(house.trust, house.certs / "node-2")))
         for name, guest in strangers.items():
