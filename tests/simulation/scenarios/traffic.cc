@@ -51,6 +51,8 @@ struct ItemKind {
   MessageKind operator()(const node::DirectoryReport&) { return MessageKind::kDirectoryReport; }
   MessageKind operator()(const node::DirectoryUpdate&) { return MessageKind::kDirectoryUpdate; }
   MessageKind operator()(const node::ShardOrder&) { return MessageKind::kShardOrder; }
+  MessageKind operator()(const node::DigestReport&) { return MessageKind::kDigestReport; }
+  MessageKind operator()(const node::ScrubVerdict&) { return MessageKind::kScrubVerdict; }
 };
 
 // The directory's group has traffic of its own, which is not what scenarios are about.

@@ -41,6 +41,8 @@ enum class MessageKind : uint8_t {
   kDirectoryReport,
   kDirectoryUpdate,
   kShardOrder,
+  kDigestReport,
+  kScrubVerdict,
 };
 MessageKind KindOf(const node::PeerItem& item);
 
