@@ -191,6 +191,8 @@ absl::StatusOr<Hello> ClusterJoin::OnExchange(const Hello& peer) {
   if (!IsRecoveredFrom(ours, peer.cluster) && !IsRecoveredFrom(peer.cluster, ours)) {
     FLOTILLA_RETURN_IF_ERROR(CheckPeer(peer));
   }
+  // Lost nodes of an older release stay up and refuse this one, which is right all the same.
+  if (IsRecoveredFrom(ours, peer.cluster)) was_accepted_ = true;
   Learn(peer);
   return LocalHello();
 }

@@ -189,7 +189,8 @@ absl::StatusOr<ReplicaSurvey> SurveyReplica(StoppedFolder& folder,
   survey.term = std::max(group.hard_state.term, group.snapshot.term);
   survey.last = group.entries.empty() ? group.snapshot.index : group.entries.back().index;
   survey.last_term = group.entries.empty() ? group.snapshot.term : group.entries.back().term;
-  if (group.suspect) survey.damage = "its log has lost acknowledged records";
+  if (group.suspect)
+    survey.damage = "its log has lost acknowledged records, or its rows were outvoted";
   if (group.generation.is_none()) return survey;
   const absl::Status read = Rehearsal(folder, group, mentions).Run(survey);
   if (absl::IsDataLoss(read)) {

@@ -54,7 +54,8 @@ storage::LogOptions StoppedFolder::LogOptions() const {
   return {.folder = data_->LogPath(),
           .node = data_->identity().node,
           .incarnation = data_->identity().incarnation,
-          .segment_bytes = kSegmentBytes};
+          .segment_bytes = kSegmentBytes,
+          .census = data_->identity().cluster_version >= 2};
 }
 
 const storage::RecoveredGroup* StoppedFolder::Find(ShardId shard) const {

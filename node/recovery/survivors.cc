@@ -1,6 +1,7 @@
 #include "node/recovery/survivors.h"
 
 #include <algorithm>
+#include <tuple>
 #include <vector>
 
 #include "raft/quorum.h"
@@ -13,12 +14,12 @@ Survivors::Survivors(std::span<const NodeSurvey> surveys) {
     for (const auto& [shard, replica] : survey->replicas) {
       if (replica.states.empty()) continue;
       SurvivingReplica& best = most_advanced_[shard];
-      // Among equal logs, the one that knows most to be committed leaves the least in doubt.
-      const bool is_better =
-          best.survey == nullptr || EndOf(replica) > EndOf(*best.survey) ||
-          (EndOf(replica) == EndOf(*best.survey) &&
-           replica.states.back().committed > best.survey->states.back().committed);
-      if (is_better) best = {node, &replica};
+      // Among equal logs a sound replica goes first, since a damaged one may have wrong rows. Then
+      // the one that knows most to be committed leaves the least in doubt.
+      const auto rank = [](const ReplicaSurvey& one) {
+        return std::tuple(EndOf(one), one.damage.empty(), one.states.back().committed);
+      };
+      if (best.survey == nullptr || rank(replica) > rank(*best.survey)) best = {node, &replica};
     }
   }
 }

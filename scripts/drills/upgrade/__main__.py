@@ -6,7 +6,7 @@ import time
 import python_api
 from cluster import processes
 from drills.stage import last_line, require, scratch
-from drills.upgrade import mixed, raising, release
+from drills.upgrade import mixed, raising, recovered, release
 from drills.upgrade.fleet import Fleet
 from drills.upgrade.old_data import OldData
 
@@ -41,6 +41,7 @@ def main() -> int:
         return NOT_HERE
     with scratch() as folder, Fleet(folder / "fleet", released) as fleet:
         python_api.generate(folder)
+        recovered.require_release_opens_recovered_folder(folder / "recovered", released)
         data = open_each_others_folders(fleet)
         with fleet.checked_load(callers=4) as load:
             load.wait_until_begun()
