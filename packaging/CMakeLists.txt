@@ -8,7 +8,7 @@ configure_package_config_file(FlotillaConfig.cmake.in ${PROJECT_BINARY_DIR}/Flot
   INSTALL_DESTINATION ${package_folder})
 # Before 1.0 a minor version may break.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/FlotillaConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion)
 
 # Relative, so that the installed tree can be moved.
 cmake_path(SET pkgconfig_folder /${CMAKE_INSTALL_LIBDIR}/pkgconfig)
