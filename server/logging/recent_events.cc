@@ -12,9 +12,10 @@ namespace {
 // Absent on purpose: "request_id" and "traceparent", which callers choose, and gRPC's "message",
 // which may quote the traffic when it is tracing.
 constexpr std::string_view kOwnWords[] = {
-    "address", "at",    "broken", "cause",  "channel", "client", "code",    "data_dir", "error",
-    "file",    "how",   "http",   "listen", "made_of", "name",   "op",      "peer",     "port",
-    "reason",  "redis", "role",   "state",  "step",    "try",    "version", "what",     "why"};
+    "address", "at",   "broken",  "cause",  "channel", "client",  "code",  "data_dir",
+    "error",   "file", "how",     "http",   "listen",  "made_of", "name",  "nodes",
+    "op",      "peer", "port",    "reason", "redis",   "role",    "stage", "state",
+    "step",    "try",  "version", "what",   "why"};
 
 }  // namespace
 
