@@ -22,6 +22,8 @@ constexpr size_t kLogFileBytes = 16 << 20;
 // A log below this size is replayed quickly, however small its checkpoint.
 constexpr uint64_t kShortLogBytes = 64 << 20;
 
+uint32_t ChecksumOf(const raft::Entry& entry) { return Crc32c(EncodeEntries({&entry, 1})); }
+
 }  // namespace
 
 Archiver::Archiver(Cluster& cluster, Store& store, Catalog& catalog, Options options)
@@ -31,6 +33,7 @@ Archiver::Archiver(Cluster& cluster, Store& store, Catalog& catalog, Options opt
   next_.cluster = catalog_.points().back().cluster;
   for (const Mark& mark : catalog_.points().back().marks) {
     positions_[mark.shard] = catalog_.Position(mark.shard);
+    behind_.insert(mark.shard);
   }
 }
 
@@ -56,6 +59,7 @@ absl::StatusOr<bool> Archiver::TryPoint() {
   // A parent has a lower id than its children, and so comes first.
   std::set<ShardId> shards;
   for (const sharding::ShardDescriptor& shard : layout.shards) shards.insert(shard.shard);
+  for (const ShardId shard : shards) FLOTILLA_RETURN_IF_ERROR(CheckHistory(shard));
   for (const ShardId shard : shards) {
     FLOTILLA_RETURN_IF_ERROR(Follow(shard));
     ++progress_.shards_done;
@@ -65,16 +69,49 @@ absl::StatusOr<bool> Archiver::TryPoint() {
   FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::vector<Mark>> marks, TakeMarks(layout));
   if (!marks.has_value()) return false;
   for (const Mark& mark : *marks) {
-    FLOTILLA_RETURN_IF_ERROR(CopyLog(mark.shard, mark.end, Pace::kAtOnce));
+    FLOTILLA_RETURN_IF_ERROR(CopyLog(mark.shard, mark.end));
     if (!catalog_.Reaches(mark.shard, mark.floor, mark.end)) return false;
   }
   FLOTILLA_RETURN_IF_ERROR(Commit(*std::move(marks)));
   return true;
 }
 
+// Data folders that were put back from a copy have the same cluster id and indexes, but other
+// entries. The log goes on only behind an entry that the cluster and the backup have in common.
+absl::Status Archiver::CheckHistory(ShardId shard) {
+  const absl::Status forked = absl::FailedPreconditionError(
+      "shard " + ToString(shard) + " has another history than the backup; was its data put back?");
+  if (!positions_.contains(shard)) return absl::OkStatus();
+  const LogIndex position = positions_[shard];
+  FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(shard));
+  if (probe.index < position) return forked;
+  // Without that entry, a checkpoint is safer than a log that has grown since an earlier run.
+  const auto go_without_proof = [&] {
+    if (behind_.contains(shard) && probe.index > position) positions_.erase(shard);
+    return absl::OkStatus();
+  };
+  const LogPiece* const piece = catalog_.NewestPiece(shard);
+  if (piece == nullptr || piece->last != position) {
+    // The parent's log vouches for a child that stands at its split.
+    return catalog_.NewestBase(shard)->parent.is_none() ? go_without_proof() : absl::OkStatus();
+  }
+  if (!last_entries_.contains(shard)) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::vector<raft::Entry> stored,
+                              LogReader(store_).Read(*piece));
+    last_entries_[shard] = ChecksumOf(stored.back());
+  }
+  const absl::StatusOr<Cluster::Entries> read = cluster_.ReadLog(shard, position.prev(), position);
+  if (absl::IsOutOfRange(read.status())) return go_without_proof();
+  FLOTILLA_RETURN_IF_ERROR(read.status());
+  const bool is_same =
+      !read->entries.empty() && ChecksumOf(read->entries.front()) == last_entries_[shard];
+  return is_same ? absl::OkStatus() : forked;
+}
+
 absl::Status Archiver::Follow(ShardId shard) {
   if (catalog_.NewestBase(shard) == nullptr) FLOTILLA_RETURN_IF_ERROR(FollowFromParent(shard));
-  FLOTILLA_RETURN_IF_ERROR(CopyLog(shard, LogIndex(), Pace::kThrottled));
+  FLOTILLA_RETURN_IF_ERROR(CopyLog(shard));
+  behind_.erase(shard);
   if (positions_.contains(shard)) {
     const Base& base = *catalog_.NewestBase(shard);
     const uint64_t limit = std::max(kShortLogBytes, base.manifest.TotalBytes());
@@ -90,10 +127,11 @@ absl::Status Archiver::FollowFromParent(ShardId shard) {
                             cluster_.ReadLog(shard, behind_all, LogIndex()));
   if (!read.origin.has_value() || read.origin->parent >= shard) return absl::OkStatus();
   const auto [parent, split] = *read.origin;
-  FLOTILLA_RETURN_IF_ERROR(CopyLog(parent, split, Pace::kThrottled));
+  FLOTILLA_RETURN_IF_ERROR(CopyLog(parent, split));
   if (!catalog_.Reaches(parent, split, split)) return absl::OkStatus();
   catalog_.Add(next_.bases.emplace_back(Base{shard, split, parent}));
   positions_[shard] = split;
+  if (is_first_point_) behind_.insert(shard);
   return absl::OkStatus();
 }
 
@@ -131,6 +169,7 @@ absl::Status Archiver::Commit(std::vector<Mark> marks) {
   FLOTILLA_RETURN_IF_ERROR(store_.Put(NameOfPoint(next_.number), EncodePoint(next_)));
   catalog_.Close(std::exchange(next_, {.cluster = next_.cluster, .number = next_.number + 1}));
   log_file_number_ = 1;
+  is_first_point_ = false;
   return absl::OkStatus();
 }
 
@@ -142,8 +181,14 @@ absl::Status Archiver::CopyState(ShardId shard) {
   }
   if (!base.ok()) return Annotate(base.status(), "shard " + ToString(shard));
   catalog_.Add(next_.bases.emplace_back(*std::move(base)));
+  if (positions_.contains(shard)) return CopyLog(shard);
+  // CheckHistory needs the checkpoint's own last entry, if the log still has it.
+  const LogPiece* const piece = catalog_.NewestPiece(shard);
+  positions_[shard] =
+      std::max(next_.bases.back().index.prev(), piece == nullptr ? LogIndex() : piece->last);
+  FLOTILLA_RETURN_IF_ERROR(CopyLog(shard, next_.bases.back().index));
   positions_.try_emplace(shard, catalog_.Position(shard));
-  return CopyLog(shard, LogIndex(), Pace::kAtOnce);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<Base> Archiver::CopyCheckpoint(ShardId shard) {
@@ -177,7 +222,8 @@ absl::Status Archiver::CopyTable(ShardId shard, const storage::SnapshotFile& tab
                               cluster_.ReadCopy(shard, offset + bytes.size()));
     if (more.empty()) break;
     bytes += more;
-    Count(more.size(), Pace::kThrottled);
+    Count(more.size());
+    Throttle(more.size());
     FLOTILLA_RETURN_IF_ERROR(KeepUpWithLogs());
   }
   if (bytes.size() != table.size || Crc32c(bytes) != table.crc32c) {
@@ -186,7 +232,7 @@ absl::Status Archiver::CopyTable(ShardId shard, const storage::SnapshotFile& tab
   return store_.Put(NameOf(table), bytes);
 }
 
-absl::Status Archiver::CopyLog(ShardId shard, LogIndex needed, Pace pace) {
+absl::Status Archiver::CopyLog(ShardId shard, LogIndex needed) {
   const auto followed = positions_.find(shard);
   if (followed == positions_.end()) return absl::OkStatus();
   LogIndex& position = followed->second;
@@ -201,16 +247,28 @@ absl::Status Archiver::CopyLog(ShardId shard, LogIndex needed, Pace pace) {
     if (!read.ok()) return Annotate(read.status(), "shard " + ToString(shard));
     goal = goal.value_or(read->applied);
     if (read->entries.empty()) break;
-    const std::string bytes = EncodeEntries(read->entries);
-    catalog_.Add(next_.pieces.emplace_back(
-        LogPiece{shard, position.next(), read->entries.back().index, next_.number, log_file_number_,
-                 log_file_.size(), bytes.size(), Crc32c(bytes)}));
-    log_file_ += bytes;
     position = read->entries.back().index;
-    if (log_file_.size() >= kLogFileBytes) FLOTILLA_RETURN_IF_ERROR(WriteLogFile());
-    Count(bytes.size(), pace);
+    FLOTILLA_RETURN_IF_ERROR(AddPiece(shard, read->entries));
+    if (behind_.contains(shard)) {
+      Throttle(next_.pieces.back().size);
+      FLOTILLA_RETURN_IF_ERROR(KeepUpWithLogs());
+    }
   }
   return absl::OkStatus();
+}
+
+absl::Status Archiver::AddPiece(ShardId shard, const std::vector<raft::Entry>& entries) {
+  const std::string bytes = EncodeEntries(entries);
+  LogPiece piece{shard,        entries.front().index, entries.back().index,
+                 next_.number, log_file_number_,      log_file_.size(),
+                 bytes.size(), Crc32c(bytes)};
+  // An interrupted run may have left files of this point, and a mirror may have them already.
+  while (log_file_.empty() && store_.Get(NameOf(piece)).ok()) piece.file = ++log_file_number_;
+  catalog_.Add(next_.pieces.emplace_back(piece));
+  last_entries_[shard] = ChecksumOf(entries.back());
+  log_file_ += bytes;
+  Count(bytes.size());
+  return log_file_.size() >= kLogFileBytes ? WriteLogFile() : absl::OkStatus();
 }
 
 // A throttle below the cluster's rate of writes would keep a backup from ever ending, so these
@@ -218,7 +276,7 @@ absl::Status Archiver::CopyLog(ShardId shard, LogIndex needed, Pace pace) {
 absl::Status Archiver::KeepUpWithLogs() {
   if (cluster_.Now() < kept_up_ + kKeepUpEvery) return absl::OkStatus();
   for (const auto& [shard, position] : std::map(positions_)) {
-    FLOTILLA_RETURN_IF_ERROR(CopyLog(shard, LogIndex(), Pace::kAtOnce));
+    if (!behind_.contains(shard)) FLOTILLA_RETURN_IF_ERROR(CopyLog(shard));
   }
   kept_up_ = cluster_.Now();
   return absl::OkStatus();
@@ -232,10 +290,13 @@ absl::Status Archiver::WriteLogFile() {
   return absl::OkStatus();
 }
 
-void Archiver::Count(uint64_t bytes, Pace pace) {
+void Archiver::Count(uint64_t bytes) {
   progress_.copied_bytes += bytes;
   options_.on_progress(progress_);
-  if (pace == Pace::kAtOnce || options_.bytes_per_second == 0) return;
+}
+
+void Archiver::Throttle(uint64_t bytes) {
+  if (options_.bytes_per_second == 0) return;
   const Duration share = Duration(std::chrono::seconds(bytes)) / options_.bytes_per_second;
   // The time that these bytes took to arrive counts towards their share.
   const MonoTime now = cluster_.Now();

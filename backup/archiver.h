@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,9 +40,8 @@ class Archiver {
   absl::StatusOr<Progress> AddPoint();
 
  private:
-  enum class Pace { kThrottled, kAtOnce };
-
   absl::StatusOr<bool> TryPoint();
+  absl::Status CheckHistory(ShardId shard);
   absl::Status Follow(ShardId shard);
   absl::Status FollowFromParent(ShardId shard);
   absl::StatusOr<std::optional<std::vector<Mark>>> TakeMarks(const Cluster::Layout& layout);
@@ -53,10 +53,12 @@ class Archiver {
 
   // Copies the log up to `needed`, and as far as the replica has it at first. A gap ends the
   // following, and is no error.
-  absl::Status CopyLog(ShardId shard, LogIndex needed, Pace pace);
+  absl::Status CopyLog(ShardId shard, LogIndex needed = {});
+  absl::Status AddPiece(ShardId shard, const std::vector<raft::Entry>& entries);
   absl::Status KeepUpWithLogs();
   absl::Status WriteLogFile();
-  void Count(uint64_t bytes, Pace pace);
+  void Count(uint64_t bytes);
+  void Throttle(uint64_t bytes);
 
   Cluster& cluster_;
   Store& store_;
@@ -68,6 +70,11 @@ class Archiver {
   uint64_t log_file_number_ = 1;
   // Holds the shards whose log is being followed, each with the last entry that was copied.
   std::map<ShardId, LogIndex> positions_;
+  // These have a backlog from before this process, which the throttle covers.
+  std::set<ShardId> behind_;
+  bool is_first_point_ = true;
+  // The checksum of each shard's last archived entry, as far as it has been in memory.
+  std::map<ShardId, uint32_t> last_entries_;
   MonoTime kept_up_;
   MonoTime throttled_until_;
   Progress progress_;

@@ -113,7 +113,8 @@ std::vector<TimeSpan> Catalog::Spans() const {
   for (const Point& point : points_) {
     WallTime from;
     for (const Mark& mark : point.marks) from = std::max(from, Earliest(mark.shard, mark.end));
-    from = std::min(from, point.time);
+    // A cluster that was never written to has no stamp.
+    if (from == WallTime() || from > point.time) from = point.time;
     if (spans.empty() || from > spans.back().to) spans.push_back({from, from});
     spans.back().to = point.time;
   }
@@ -131,11 +132,17 @@ const Base* Catalog::NewestBase(ShardId shard) const {
   return &found->second.bases.back();
 }
 
+const LogPiece* Catalog::NewestPiece(ShardId shard) const {
+  const auto found = shards_.find(shard);
+  if (found == shards_.end() || found->second.pieces.empty()) return nullptr;
+  return &found->second.pieces.back();
+}
+
 LogIndex Catalog::Position(ShardId shard) const {
   const Base* const base = NewestBase(shard);
-  if (base == nullptr) return LogIndex();
-  const std::vector<LogPiece>& pieces = shards_.at(shard).pieces;
-  return pieces.empty() ? base->index : std::max(base->index, pieces.back().last);
+  const LogPiece* const piece = NewestPiece(shard);
+  return std::max(base == nullptr ? LogIndex() : base->index,
+                  piece == nullptr ? LogIndex() : piece->last);
 }
 
 uint64_t Catalog::LogBytesBehind(const Base& base) const {

@@ -57,8 +57,9 @@ class Catalog {
 
   // Whether the shard can be rebuilt up to `end`, from a base at or before `floor`.
   bool Reaches(ShardId shard, LogIndex floor, LogIndex end) const;
-  // Null for an unknown shard.
+  // These two return null if the shard has none.
   const Base* NewestBase(ShardId shard) const;
+  const LogPiece* NewestPiece(ShardId shard) const;
   // The last index that a base or a piece has.
   LogIndex Position(ShardId shard) const;
   uint64_t LogBytesBehind(const Base& base) const;

@@ -27,7 +27,26 @@ PageSender::PageSender(Cluster& cluster, Cluster::Layout layout, uint64_t restor
 }
 
 absl::Status PageSender::TellAll(const RestorePage& step) {
-  return ForEachShard(sharding::Arc(), [&](const auto& shard) { return Send(shard, step); });
+  absl::Status told =
+      ForEachShard(sharding::Arc(), [&](const auto& shard) { return Send(shard, step); });
+  // A shard that has yet to begin proves that no row has left. So the others may serve again.
+  if (absl::IsFailedPrecondition(told) && step.step <= RestorePage::Step::kBegin) {
+    told.Update(TellAll({.step = RestorePage::Step::kCancel}));
+  }
+  return told;
+}
+
+// All shards have the same limits, so one of them is shown the largest row.
+absl::Status PageSender::CheckLimits(const kv::Limits& needed) {
+  const RestorePage::Key largest{std::string(needed.max_key_bytes, 'k'),
+                                 std::string(needed.max_value_bytes, 'v'), 1, 1};
+  absl::Status checked = ForEachShard({{0}, {0}}, [&](const auto& shard) {
+    return Send(shard, {.step = RestorePage::Step::kCheck, .keys = {largest}});
+  });
+  if (!absl::IsFailedPrecondition(checked)) return checked;
+  return Annotate(checked, "the backup needs --max-key-size " +
+                               std::to_string(needed.max_key_bytes) + " and --max-value-size " +
+                               std::to_string(needed.max_value_bytes));
 }
 
 absl::Status PageSender::Add(RestorePage::Key key) {

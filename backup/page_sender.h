@@ -19,6 +19,8 @@ class PageSender {
 
   // Has every shard take a step without rows. kFailedPrecondition says why one is unfit.
   absl::Status TellAll(const kv::RestorePage& step);
+  // kFailedPrecondition when the cluster takes only smaller keys or values.
+  absl::Status CheckLimits(const kv::Limits& needed);
   // Whether a shard has answered that this restore is yet to end there.
   bool met_unfinished() const { return met_unfinished_; }
 

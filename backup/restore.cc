@@ -99,6 +99,7 @@ class Restorer {
     const auto recipe = std::ranges::find_if(recipes, has_policy);
     if (recipe == recipes.end()) return absl::DataLossError("the backup lacks a shard");
     FLOTILLA_ASSIGN_OR_RETURN(const auto shard, RebuiltShard::Make(workshop_, *recipe));
+    FLOTILLA_RETURN_IF_ERROR(sender_.CheckLimits(shard->applied().limits));
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> policy,
                               shard->rows().Get(kv::DataRowKey(kv::kSystemKeyspace, kPolicyKey)));
     if (policy.has_value() && options_.on_users != nullptr) {
@@ -106,10 +107,8 @@ class Restorer {
       FLOTILLA_RETURN_IF_ERROR(options_.on_users(std::string(row.value)));
     }
     const auto epoch = static_cast<uint8_t>(shard->applied().restore.epoch + 1);
-    absl::Status begun = sender_.TellAll({.step = Step::kBegin, .source = source, .epoch = epoch});
-    // A client has written since the check. Its cluster must go on serving.
-    if (absl::IsFailedPrecondition(begun)) begun.Update(sender_.TellAll({.step = Step::kCancel}));
-    return begun;
+    options_.on_begin();
+    return sender_.TellAll({.step = Step::kBegin, .source = source, .epoch = epoch});
   }
 
   absl::Status Send(const RebuiltShard& shard) {

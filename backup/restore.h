@@ -24,6 +24,8 @@ struct RestoreOptions {
   std::string prefix;
   // Gets the backup's users, if it has any, before the first key leaves. An error ends the restore.
   std::function<absl::Status(const std::string& policy)> on_users;
+  // Runs when all checks have passed, and the shards are about to stop serving.
+  std::function<void()> on_begin = [] {};
   std::function<void(const RestoreProgress&)> on_progress = [](const RestoreProgress&) {};
 };
 

@@ -64,7 +64,7 @@ absl::Status PutRows(const RestorePage& page, uint32_t position, const CommandSc
 
 absl::StatusOr<CommandResult> Begin(const RestorePage& page, const CommandScope& scope,
                                     RestoreState& state, const Sessions& sessions) {
-  if (state.running) return Unfit("another restore into it is unfinished");
+  if (state.running) return Unfit("a restore of another --at or --prefix is unfinished there");
   FLOTILLA_ASSIGN_OR_RETURN(const bool has_keys, HasKeys(scope));
   if (has_keys) return Unfit("it has keys");
   // A token of this cluster could equal a restored one, and get that session's answers.

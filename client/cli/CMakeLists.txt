@@ -8,6 +8,7 @@ flotilla_library(cli
     backup/backup_commands.cc
     backup/grpc_backup_cluster.cc
     backup/opened_backup.cc
+    backup/scratch_folder.cc
     backup/tar_stream.cc
     bundle/bundle_command.cc
     bundle/node_files.cc
@@ -58,6 +59,7 @@ flotilla_library(cli
     backup/backup_commands.h
     backup/grpc_backup_cluster.h
     backup/opened_backup.h
+    backup/scratch_folder.h
     backup/tar_stream.h
     bundle/bundle_command.h
     bundle/node_files.h

@@ -32,7 +32,11 @@ void AddBackup(CommandTree& tree, const char* group) {
         ->type_name("FOLDER");
     tree.OnRun(added, run, given);
     if (run == RunBackupList) return added;
-    added->add_option("--at", given->at, "As 2027-01-31T14:05:00Z; else the newest point")
+    // CLI11 would take an empty text, as from an unset variable, for no time at all.
+    added
+        ->add_option_function<std::string>(
+            "--at", [given](const std::string& text) { given->at = text; },
+            "As 2027-01-31T14:05:00Z; else the newest point")
         ->type_name("TIME");
     added->add_option("--prefix", given->prefix, "Only keys that begin with this")
         ->type_name("PREFIX");

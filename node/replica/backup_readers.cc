@@ -50,7 +50,7 @@ absl::StatusOr<std::optional<BackupSource::Copy>> BackupReaders::MakeCopy(uint64
     if (number == 0) return std::nullopt;
     reader->checkpoint = std::make_shared<Checkpoint>(
         Checkpoint{number, shared_.applied.index, shared_.Now() + kFlushWaitMax});
-    reader->has_log_upto = std::min(reader->has_log_upto, trimmer_.durable().index);
+    reader->has_log_upto = std::min(reader->has_log_upto, trimmer_.durable().index.prev());
     KeepLog();
   }
   const Checkpoint& checkpoint = *reader->checkpoint;
@@ -101,7 +101,8 @@ void BackupReaders::ReadLog(uint64_t id, LogIndex after,
   if (!reader.ok()) return done(reader.status());
   Entries reply{.applied = shared_.applied.index};
   if (!shared_.applied.origins.empty()) reply.origin = shared_.applied.origins.front();
-  (*reader)->has_log_upto = std::min(after, reply.applied);
+  // The reader comes back for its last entry, to see that the history is still the same.
+  (*reader)->has_log_upto = std::min(after, reply.applied).prev();
   KeepLog();
   if (after >= reply.applied) return done(std::move(reply));
   shared_.context.log.ReadEntries(

@@ -176,10 +176,13 @@ class BackupService final : public RpcService {
     return absl::OkStatus();
   }
 
-  absl::Status Begin(Caller, const wire::ReadLogRequest& request, wire::ReadLogResponse& response,
-                     const Done& done) {
+  absl::Status Begin(Caller caller, const wire::ReadLogRequest& request,
+                     wire::ReadLogResponse& response, const Done& done) {
     FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source,
                               node_.BackupSourceOf(ShardId(request.target().shard_id())));
+    if (std::exchange(last_reader_, request.target().reader()) != request.target().reader()) {
+      caller->Audit("backup", "ReadLog", "ok");
+    }
     source->ReadLog(request.target().reader(), LogIndex(request.after_index()),
                     [&response, done](const absl::StatusOr<node::BackupSource::Entries>& read) {
                       if (read.ok()) Encode(*read, response);
@@ -208,6 +211,8 @@ class BackupService final : public RpcService {
   // Both stay as they are once the node has joined.
   ClusterId cluster_;
   NodeId self_;
+  // A backup reads the log in many calls, and gets one line of the audit log for them.
+  std::optional<uint64_t> last_reader_;
 };
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "client/cli/backup/backup_commands.h"
 
-#include <filesystem>
+#include <sys/stat.h>
+
 #include <utility>
 
 #include "absl/time/time.h"
@@ -33,8 +34,9 @@ std::string Megabytes(uint64_t bytes) {
 ExitCode Report(Context& context, std::string_view what, const absl::Status& why,
                 std::string_view what_next) {
   const Status status(static_cast<StatusCode>(why.raw_code()), std::string(StdView(why.message())));
-  const ExitCode code = ExitCodeOf(status);
-  if (code == kExitDenied) return context.Report(what, status);
+  if (ExitCodeOf(status) == kExitDenied) {
+    what_next = "log in as an administrator, and check your rights on the folders";
+  }
   return ReportError(context.environment().err, what, status, what_next);
 }
 
@@ -105,29 +107,26 @@ absl::Status Create(Context& context, const BackupArguments& arguments) {
     FLOTILLA_RETURN_IF_ERROR(AddPoints(context, arguments, store));
     return store.Finish();
   }
-  // A new folder is its owner's alone, since it will hold all data and the users' secrets.
-  std::error_code reported_below;
-  if (std::filesystem::create_directories(arguments.place, reported_below)) {
-    std::filesystem::permissions(arguments.place, std::filesystem::perms::owner_all,
-                                 reported_below);
-  }
+  // All that is written holds users' data or secrets, and is its owner's alone.
+  ::umask(S_IRWXG | S_IRWXO);
   PosixDisk disk;
   backup::FolderStore store(disk, arguments.place);
   FLOTILLA_RETURN_IF_ERROR(store.Create());
   return AddPoints(context, arguments, store);
 }
 
-absl::StatusOr<WallTime> ChooseTime(const backup::Catalog& catalog, const std::string& at) {
-  if (at.empty()) {
+absl::StatusOr<WallTime> ChooseTime(const backup::Catalog& catalog,
+                                    const std::optional<std::string>& at) {
+  if (!at.has_value()) {
     FLOTILLA_RETURN_IF_ERROR(Annotate(catalog.damage(), "only --at reaches the points before"));
     return catalog.points().back().time;
   }
-  std::string text = at;
+  std::string text = *at;
   if (text.size() > 10 && text[10] == ' ') text[10] = 'T';
   absl::Time time;
   if (!absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) {
     return absl::InvalidArgumentError(
-        Quoted(at) + " is no time with a zone, such as 2027-01-31T14:05:00Z or ...:00+01:00");
+        Quoted(*at) + " is no time with a zone, such as 2027-01-31T14:05:00Z or ...:00+01:00");
   }
   return WallTime(Duration(absl::ToUnixNanos(time)));
 }
@@ -202,7 +201,9 @@ ExitCode RunBackupCreate(Context& context, const BackupArguments& arguments) {
   const bool is_folder_unfit = absl::IsFailedPrecondition(created) || absl::IsDataLoss(created);
   return Report(
       context, "backup create", created,
-      is_folder_unfit ? "name a new folder" : "run it again; the earlier points are unharmed");
+      is_folder_unfit
+          ? "name a new folder"
+          : "check the folder and the cluster, and run it again; earlier points are unharmed");
 }
 
 ExitCode RunBackupList(Context& context, const BackupArguments& arguments) {
@@ -229,23 +230,27 @@ ExitCode RunBackupVerify(Context& context, const BackupArguments& arguments) {
 }
 
 ExitCode RunBackupRestore(Context& context, const BackupArguments& arguments) {
-  const absl::Status why =
-      WorkOnBackup(context, arguments,
-                   [&](auto& opened, auto& options) -> absl::StatusOr<backup::RestoreProgress> {
-                     FLOTILLA_ASSIGN_OR_RETURN(const auto cluster, Connect(context));
-                     if (!arguments.without_users) {
-                       options.on_users = [&](const std::string& policy) {
-                         return RestoreUsers(context, *cluster, policy);
-                       };
-                     }
-                     return backup::Restore(opened.catalog(), opened.workshop(), *cluster, options);
-                   });
+  const absl::Status why = WorkOnBackup(
+      context, arguments,
+      [&](auto& opened, auto& options) -> absl::StatusOr<backup::RestoreProgress> {
+        FLOTILLA_ASSIGN_OR_RETURN(const auto cluster, Connect(context));
+        options.on_begin = [&] {
+          context.environment().err << "note:  if this is interrupted, repeat it with --at "
+                                    << TextOf(options.time) << std::endl;
+        };
+        if (!arguments.without_users) {
+          options.on_users = [&](const std::string& policy) {
+            return RestoreUsers(context, *cluster, policy);
+          };
+        }
+        return backup::Restore(opened.catalog(), opened.workshop(), *cluster, options);
+      });
   if (why.ok()) return kExitOk;
   return Report(
       context, "backup restore", why,
       AdviceOnReading(why, absl::IsFailedPrecondition(why)
                                ? "start a new cluster, and keep clients away until the restore runs"
-                               : "run the same command again; shards serve once it has ended"));
+                               : "repeat it with the same --at; shards serve once it has ended"));
 }
 
 }  // namespace flotilla::client::cli

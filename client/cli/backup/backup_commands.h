@@ -18,7 +18,7 @@ struct BackupArguments {
   bool follow = false;
   std::chrono::milliseconds interval = std::chrono::seconds(5);
 
-  std::string at;  // empty: the newest point
+  std::optional<std::string> at;  // none: the newest point
   std::string prefix;
   std::string scratch;
   bool without_users = false;

@@ -243,7 +243,8 @@ class OverGrpc final : public GrpcBackupCluster {
   template <typename Request, typename Response>
   absl::StatusOr<Response> Call(const std::string& address, Method<Request, Response> method,
                                 const Request& request) {
-    const auto patience = std::min<std::chrono::milliseconds>(seeds_.timeout, kTryTimeout);
+    // A node that hangs must leave time for the others.
+    const auto patience = std::min<std::chrono::milliseconds>(seeds_.timeout / 3, kTryTimeout);
     Link& link = links_[address];
     if (link.channel == nullptr) {
       link.target = AwaitTargets({address}, patience, patience).front();
@@ -260,6 +261,9 @@ class OverGrpc final : public GrpcBackupCluster {
         failure.code() == StatusCode::kDeadlineExceeded) {
       link.channel.reset();
       link.doubted_until = Now() + kDoubt;
+    }
+    if (failure.code() == StatusCode::kUnimplemented) {
+      return absl::UnimplementedError(address + " runs a release without backups; upgrade it");
     }
     return ToAbsl(failure);
   }

@@ -1,7 +1,6 @@
 #include "client/cli/backup/opened_backup.h"
 
 #include <cerrno>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 
@@ -14,15 +13,11 @@ OpenedBackup::OpenedBackup()
     : engines_({.open_tables_max = 256, .block_cache_bytes = 16 << 20, .reserved_disk_bytes = 0},
                disk_, clock_, compactions_, [](const absl::Status&) {}) {}
 
-OpenedBackup::~OpenedBackup() {
-  if (!scratch_.empty()) (void)disk_.RemoveTree(scratch_);
-}
-
 absl::StatusOr<std::unique_ptr<OpenedBackup>> OpenedBackup::Open(const std::string& source,
                                                                  std::istream& in,
                                                                  const std::string& scratch) {
   std::unique_ptr<OpenedBackup> opened(new OpenedBackup());
-  FLOTILLA_RETURN_IF_ERROR(opened->MakeScratch(scratch));
+  FLOTILLA_ASSIGN_OR_RETURN(opened->scratch_, ScratchFolder::Make(scratch));
   FLOTILLA_RETURN_IF_ERROR(opened->OpenStore(source, in));
   absl::StatusOr<backup::Catalog> catalog = backup::Catalog::Load(*opened->store_);
   if (absl::IsNotFound(catalog.status())) return absl::NotFoundError(source + " holds no backup");
@@ -32,23 +27,13 @@ absl::StatusOr<std::unique_ptr<OpenedBackup>> OpenedBackup::Open(const std::stri
   return absl::NotFoundError(source + " holds no complete backup");
 }
 
-absl::Status OpenedBackup::MakeScratch(const std::string& parent) {
-  // Unlike /tmp, /var/tmp is on a disk everywhere.
-  const char* const usual = ::secure_getenv("TMPDIR");
-  const std::string where = !parent.empty() ? parent : usual != nullptr ? usual : "/var/tmp";
-  std::string folder = JoinPath(where, "flotilla-backup.XXXXXX");
-  if (::mkdtemp(folder.data()) == nullptr) return DiskError(errno, "make a folder in " + where);
-  scratch_ = folder;
-  return absl::OkStatus();
-}
-
 absl::Status OpenedBackup::OpenStore(const std::string& source, std::istream& in) {
   std::error_code unknown;
   if (source != "-" && std::filesystem::is_directory(source, unknown)) {
     store_.emplace(disk_, source);
     return absl::OkStatus();
   }
-  FLOTILLA_RETURN_IF_ERROR(store_.emplace(disk_, JoinPath(scratch_, "unpacked")).Create());
+  FLOTILLA_RETURN_IF_ERROR(store_.emplace(disk_, JoinPath(scratch_->path(), "unpacked")).Create());
   if (source == "-") return Unpack(in, *store_);
   std::ifstream file(source, std::ios::binary);
   return file.is_open() ? Unpack(file, *store_) : DiskError(errno, "open " + source);

@@ -11,6 +11,7 @@
 #include "base/posix_background_pool.h"
 #include "base/posix_clock.h"
 #include "base/posix_disk.h"
+#include "client/cli/backup/scratch_folder.h"
 #include "storage/disks/never_syncing_disk.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 
@@ -23,23 +24,23 @@ class OpenedBackup {
   static absl::StatusOr<std::unique_ptr<OpenedBackup>> Open(const std::string& source,
                                                             std::istream& in,
                                                             const std::string& scratch);
-  ~OpenedBackup();
 
   const backup::Catalog& catalog() const { return catalog_; }
-  backup::Workshop workshop() { return {*store_, disk_, engines_, JoinPath(scratch_, "shard")}; }
+  backup::Workshop workshop() {
+    return {*store_, disk_, engines_, JoinPath(scratch_->path(), "shard")};
+  }
 
  private:
   OpenedBackup();
-  absl::Status MakeScratch(const std::string& parent);
   absl::Status OpenStore(const std::string& source, std::istream& in);
 
+  std::unique_ptr<ScratchFolder> scratch_;
   PosixDisk real_disk_;
   // Nothing in the scratch folder needs to survive a crash.
   storage::NeverSyncingDisk disk_{real_disk_};
   PosixClock clock_;
   PosixBackgroundPool compactions_{1};
   storage::LevelDBEngineSource engines_;
-  std::string scratch_;
   std::optional<backup::FolderStore> store_;
   backup::Catalog catalog_;
 };

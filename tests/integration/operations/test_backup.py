@@ -5,6 +5,7 @@ import itertools
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import threading
 from collections.abc import Callable, Iterator
@@ -239,6 +240,7 @@ def test_wrong_places_are_refused(site: MakeSite) -> None:
     assert "another cluster" in other.refusal("create b")
     assert "no backup" in other.refusal("restore papers", 3)
     assert "zone" in other.refusal("restore b --at 12:00", 2)
+    assert "zone" in other.refusal("restore b --at ''", 2)
     other.run("flotilla put mine 1")
     assert "it has keys" in other.refusal("restore b")
     other.run(FILL)
@@ -254,6 +256,48 @@ def test_an_interrupted_restore_serves_nobody_and_is_run_again(site: MakeSite) -
     new.run("flotilla shard split 1")
     new.backup("restore b")
     assert new.rows() == old.rows()
+
+
+def test_a_cluster_that_was_put_back_is_refused(site: MakeSite) -> None:
+    old = site(1)
+    node = old.cluster.nodes[0]
+
+    def while_stopped(command: str) -> None:
+        node.terminate()
+        old.run(command)
+        wait_until(node.start().is_ready, "the node is back")
+
+    while_stopped(f"cp -a {node.folder} copy")
+    old.run("for n in 1 2 3; do flotilla put lost$n v; done; flotilla backup create b")
+    while_stopped(f"rm -r {node.folder} && mv copy {node.folder}")
+    assert "another history" in old.refusal("create b")
+    old.run("for n in 1 2 3 4 5 6; do flotilla put new$n v; done")
+    assert "another history" in old.refusal("create b")
+
+
+def test_the_throttle_covers_the_logs_of_all_shards(site: MakeSite) -> None:
+    old = site(8)
+    old.run(f"flotilla backup create b && {BALLAST}")
+    began = datetime.datetime.now()
+    assert old.backup("create b --rate 1500kB")["copied_bytes"] > 6_000_000
+    assert datetime.datetime.now() - began > datetime.timedelta(seconds=3.3)
+
+
+def test_lower_limits_are_refused_while_the_cluster_still_serves(site: MakeSite) -> None:
+    old, new = site(1), site(2, "--max-value-size=64KiB")
+    old.run("flotilla put k v && flotilla backup create b")
+    assert "--max-value-size 1048576" in new.refusal("restore b")
+    new.run(FILL)
+
+
+def test_a_signal_takes_the_scratch_folder_along(site: MakeSite) -> None:
+    old = site(1)
+    with subprocess.Popen(["flotilla", "backup", "verify", "-"], env=old.environment,
+                          stdin=subprocess.PIPE) as verify:
+        wait_until(lambda: list(old.folder.glob("flotilla-backup.*/unpacked/LOCK")), "it reads")
+        verify.terminate()
+        assert verify.wait(30) == -signal.SIGTERM
+    assert not list(old.folder.glob("flotilla-backup.*"))
 
 
 def test_guarded_keys_stay_guarded(site: MakeSite) -> None:
