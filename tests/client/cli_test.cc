@@ -30,6 +30,16 @@ Options:
                                 Of a call, all tries together; else 5s, import 60s
   -o,--output FORMAT            table, plain, json or raw; else table on a terminal
 
+
+Credentials:
+  --certs FOLDER                Use TLS, with the files of flotilla cert (FLOTILLA_CERTS)
+  --ca-file FILE                Use TLS, and trust these authorities (FLOTILLA_CA_FILE)
+  --cert-file FILE              Your certificate (FLOTILLA_CERT_FILE)
+  --key-file FILE               Its key (FLOTILLA_KEY_FILE)
+  --user NAME                   Who you are (FLOTILLA_USER)
+  --password-file FILE          Holds your password; else FLOTILLA_PASSWORD does
+  --token-file FILE             Holds your token; else FLOTILLA_TOKEN does
+
 Reading:
   get                           Print the value of a key
   mget                          Print the values of several keys
@@ -52,7 +62,14 @@ Looking after a cluster:
   node                          See, empty and remove nodes
   shard                         See and change how data is spread
   op                            See and cancel what is being moved and split
+  backup                        Back up and restore
   debug                         Look inside
+
+Security:
+  cert                          Make certificates, in --certs or else ./certs
+  auth                          Switch access control on and off
+  user                          Users, their passwords, tokens and limits
+  role                          Rights on key prefixes
 
 Exit codes: 0 ok, 1 other, 2 usage, 3 not found or condition failed, 4 unavailable,
 5 denied, 6 outcome unknown.

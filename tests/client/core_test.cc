@@ -135,7 +135,8 @@ TEST_F(CoreTest, AClusterThatWasRestoredFromTheClientsOwnIsFollowed) {
   cluster_.shards = {{{ShardId(9), sharding::Arc{}, 3}, ""}};
   cluster_.Kill("a");
   cluster_.leader = "b";
-  ASSERT_TRUE(Run(Put{"k", "v"})->ok());
+  // The first write leaves before the new map has come.
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(Run(Put{"k", "v"})->ok());
   EXPECT_EQ(cluster_.received().back().shard, ShardId(9));
 }
 
