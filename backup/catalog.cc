@@ -113,8 +113,8 @@ std::vector<TimeSpan> Catalog::Spans() const {
   for (const Point& point : points_) {
     WallTime from;
     for (const Mark& mark : point.marks) from = std::max(from, Earliest(mark.shard, mark.end));
-    // A cluster that was never written to has no stamp.
-    if (from == WallTime() || from > point.time) from = point.time;
+    // The checkpoints of a cluster that was never written to have no stamp.
+    from = std::min(from == WallTime() ? points_.front().time : from, point.time);
     if (spans.empty() || from > spans.back().to) spans.push_back({from, from});
     spans.back().to = point.time;
   }

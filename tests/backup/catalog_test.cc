@@ -41,6 +41,15 @@ TEST(Catalog, AWholeLogReachesEveryTimeBehindTheFirstCheckpoint) {
   EXPECT_TRUE(absl::IsOutOfRange(catalog.RecipesFor(At(121)).status()));
 }
 
+TEST(Catalog, TheBackupOfAnUnusedClusterBeginsAtItsFirstPoint) {
+  Catalog catalog;
+  catalog.Add(Checkpoint(2, 0));
+  catalog.Close({.time = At(110), .marks = {Standing(kParent, 2)}});
+  catalog.Add(Piece(kParent, 3, 9));
+  catalog.Close({.time = At(120), .marks = {Standing(kParent, 9)}});
+  EXPECT_THAT(catalog.Spans(), ElementsAre(TimeSpan{At(110), At(120)}));
+}
+
 TEST(Catalog, AGapInTheLogIsAGapInTime) {
   Catalog catalog;
   catalog.Add(Checkpoint(10, 100));
