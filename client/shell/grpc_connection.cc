@@ -58,19 +58,23 @@ std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, 
                                      Duration first_patience) {
   const PosixClock clock;
   const MonoTime begun_at = clock.Now();
+  // Names that wait for the second name server come one shortly after the other.
+  std::optional<MonoTime> first_known_at;
   // Most names resolve in less than a millisecond.
   for (Duration pause = kNameIntervalLeast;; pause = std::min(2 * pause, kNameIntervalMost)) {
     std::vector<DialTarget> targets;
     for (const std::string& endpoint : endpoints) {
       targets.push_back(FindTarget(SystemNames(), endpoint));
     }
-    const bool is_first =
-        std::none_of(targets.begin(), targets.end(), std::mem_fn(&DialTarget::is_known));
+    const MonoTime now = clock.Now();
+    if (std::any_of(targets.begin(), targets.end(), std::mem_fn(&DialTarget::is_known))) {
+      first_known_at = first_known_at.value_or(now);
+    }
     const bool is_settled = std::none_of(targets.begin(), targets.end(), [](const auto& target) {
       return !target.is_known() && target.pending;
     });
-    const Duration limit = is_first ? first_patience : patience;
-    if (is_settled || clock.Now() - begun_at >= limit) return targets;
+    const MonoTime limit = first_known_at ? *first_known_at + patience : begun_at + first_patience;
+    if (is_settled || now >= limit) return targets;
     std::this_thread::sleep_for(pause);
   }
 }

@@ -25,8 +25,8 @@ namespace flotilla::client {
 // it. All calls fail at once when the target is not known.
 std::shared_ptr<grpc::Channel> Dial(const DialTarget& target, const Login& login);
 
-// Resolves all endpoints. Blocks for at most `patience`, or `first_patience` while no address at
-// all is known.
+// Resolves all endpoints. Blocks for at most `first_patience` until one address is known, and then
+// for at most `patience`.
 std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, Duration patience,
                                      Duration first_patience);
 
