@@ -79,7 +79,7 @@ absl::StatusOr<bool> Archiver::TryPoint() {
 // Data folders that were put back from a copy have the same cluster id and indexes, but other
 // entries. The log goes on only behind an entry that the cluster and the backup have in common.
 absl::Status Archiver::CheckHistory(ShardId shard) {
-  const absl::Status forked = absl::FailedPreconditionError(
+  absl::Status forked = absl::FailedPreconditionError(
       "shard " + ToString(shard) + " has another history than the backup; was its data put back?");
   if (!positions_.contains(shard)) return absl::OkStatus();
   const LogIndex position = positions_[shard];

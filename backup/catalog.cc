@@ -82,7 +82,7 @@ bool Catalog::Complete(Recipe& recipe, ShardId shard, LogIndex end,
 }
 
 absl::StatusOr<std::vector<Recipe>> Catalog::RecipesFor(WallTime time) const {
-  const absl::Status lacking = absl::OutOfRangeError("the backup does not reach this time");
+  absl::Status lacking = absl::OutOfRangeError("the backup does not reach this time");
   const auto after = std::ranges::lower_bound(points_, time, {}, &Point::time);
   if (after == points_.end()) return lacking;
   // What an earlier point has seen is in, whatever a wrong clock has stamped on it.

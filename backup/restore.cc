@@ -51,7 +51,7 @@ using ShardVisitor = absl::FunctionRef<absl::Status(const RebuiltShard&)>;
 // Rebuilds the shards that existed at the recipes' time, and checks that they had every slot once.
 absl::Status ForEachShard(const std::vector<Recipe>& recipes, const Workshop& workshop,
                           RestoreProgress& progress, ShardVisitor visit) {
-  const absl::Status torn = absl::DataLossError("the shards of that time do not fit together");
+  absl::Status torn = absl::DataLossError("the shards of that time do not fit together");
   sharding::ArcCover cover;
   progress.shards = recipes.size();
   for (const Recipe& recipe : recipes) {
