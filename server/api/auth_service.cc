@@ -21,7 +21,7 @@ class AuthService final : public RpcService {
       const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
       Admit(call->context, &guard_, Clearance::kUser, finish,
             [this, call, finish](const auto& visitor) {
-              Handle(visitor, call->request, call->response, finish);
+              this->Handle(visitor, call->request, call->response, finish);
             });
     };
     calls.Serve(methods_, &Methods::RequestWhoAmI, user);

@@ -46,8 +46,8 @@ class ClusterService final : public StatusService {
       const Finish finish = [call](const grpc::Status& status) { call->Finish(status); };
       Admit(call->context, guard_, Clearance::kAdministrator, finish,
             [this, call, finish](const auto& visitor) {
-              Handle(call->request, call->response,
-                     Audited(visitor, "cluster_change", call->request, finish));
+              this->Handle(call->request, call->response,
+                           Audited(visitor, "cluster_change", call->request, finish));
             });
     };
     calls.Serve(methods_, &Methods::RequestGetClusterStatus, anyone);

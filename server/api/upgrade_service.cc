@@ -32,7 +32,7 @@ class UpgradeService final : public RpcService {
       const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
       Admit(call->context, &guard_, Clearance::kAdministrator, finish,
             [this, call, finish](const auto& visitor) {
-              Handle(visitor, call->request, *call->response.mutable_report(), finish);
+              this->Handle(visitor, call->request, *call->response.mutable_report(), finish);
             });
     };
     calls.Serve(methods_, &Methods::RequestCheckUpgrade, administrator);
