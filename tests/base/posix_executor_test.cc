@@ -181,10 +181,11 @@ TEST_F(PosixSequenceTest, JobsOfOneSequenceStayInOrderWhileOthersRunBeside) {
 }
 
 TEST_F(PosixSequenceTest, TwoLogsDoNotWaitForEachOther) {
-  const auto stuck = source_.NewSequence(SequenceSource::Use::kLog, executor_);
-  const auto free = source_.NewSequence(SequenceSource::Use::kLog, executor_);
+  // The promises outlive the sequences: the stuck job may begin only as the test ends.
   std::promise<void> release;
   std::promise<void> done;
+  const auto stuck = source_.NewSequence(SequenceSource::Use::kLog, executor_);
+  const auto free = source_.NewSequence(SequenceSource::Use::kLog, executor_);
   executor_.Post([&] {
     stuck->Run([&] { release.get_future().wait(); }, [] {});
     free->Run([] {}, [&] { done.set_value(); });

@@ -201,8 +201,7 @@ TEST_F(KvServiceTest, AClientThatSendsNoMoreStillGetsEveryAnswer) {
   const auto stream = stub_->Pipeline(&context);
   ASSERT_TRUE(stream->Write(PutsFrom(1, 1)));
   stream->WritesDone();
-  node::WriteDone done = taken.get_future().get();
-  executor_.Post([&] { done({}); });
+  executor_.Post([done = taken.get_future().get()]() mutable { done({}); });
   EXPECT_THAT(ReadIds(*stream, 2), ElementsAre(1));
   EXPECT_TRUE(stream->Finish().ok());
 }
