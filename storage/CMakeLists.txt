@@ -49,6 +49,7 @@ flotilla_library(storage
     disks/never_syncing_disk.h
     disks/reserved_disk.h
     disks/unsynced_contents.h
+    leveldb/compaction_room.h
     leveldb/leveldb_checkpoint.h
     leveldb/leveldb_database.h
     leveldb/leveldb_durability.h

@@ -48,7 +48,9 @@ LevelDBEngineSource::LevelDBEngineSource(const LevelDBOptions& options, Disk& di
       filter_policy_(leveldb::NewBloomFilterPolicy(kBloomBitsPerKey)),
       info_log_(std::make_unique<SilentLog>()),
       open_files_(disk, options.open_tables_max),
-      opener_{.world = {disk, clock, pool, open_files_, on_fatal_, options.compaction_room_bytes},
+      compaction_room_(options.compaction_room_bytes),
+      opener_{.world = {disk, clock, pool, open_files_, on_fatal_,
+                        options.compaction_room_bytes > 0 ? &compaction_room_ : nullptr},
               .options = MakeOptions(options_, block_cache_.get(), filter_policy_.get(),
                                      info_log_.get())} {}
 

@@ -41,6 +41,7 @@ class LevelDBEngineSource : public EngineSource {
   const std::unique_ptr<const leveldb::FilterPolicy> filter_policy_;
   const std::unique_ptr<leveldb::Logger> info_log_;
   OpenFiles open_files_;
+  CompactionRoom compaction_room_;
   const LevelDBOpener opener_;
 };
 

@@ -73,6 +73,9 @@ leveldb::Status LevelDBEnv::Remember(const absl::Status& status) {
   if (!status.ok() && !absl::IsNotFound(status)) {
     MutexLock lock(mu_);
     if (failure_.ok()) failure_ = status;
+    if (absl::IsResourceExhausted(status) && world_.compaction_room != nullptr) {
+      world_.compaction_room->RanOut(free_before_job_);
+    }
   }
   return ToLevelDB(status);
 }
@@ -322,10 +325,12 @@ void LevelDBEnv::Schedule(void (*function)(void*), void* argument) {
 }
 
 void LevelDBEnv::RunOrPutOff(Task job) {
-  const uint64_t room = world_.compaction_room_bytes;
-  if (room > 0 && world_.disk.FreeBytes(folder_).value_or(room) < room) {
+  if (CompactionRoom* const room = world_.compaction_room; room != nullptr) {
+    const absl::StatusOr<uint64_t> free = world_.disk.FreeBytes(folder_);
     MutexLock lock(mu_);
-    if (compaction_needs_ == 0 && !durability_.flushing()) {
+    free_before_job_ = free.value_or(0);
+    const bool has_room = !free.ok() || room->IsGivenBy(*free);
+    if (!has_room && compaction_needs_ == 0 && !durability_.flushing()) {
       put_off_job_ = std::move(job);
       return;
     }

@@ -26,6 +26,7 @@
 #include "base/disk.h"
 #include "base/mutex.h"
 #include "leveldb/env.h"
+#include "storage/leveldb/compaction_room.h"
 #include "storage/leveldb/leveldb_durability.h"
 #include "storage/leveldb/leveldb_manifest.h"
 #include "storage/leveldb/leveldb_recovery.h"
@@ -42,8 +43,8 @@ struct LevelDBWorld {
   OpenFiles& files;
   // A sync failed: the process (or simulated node) must stop. From any thread.
   const std::function<void(const absl::Status&)>& on_fatal;
-  // See LevelDBOptions.
-  uint64_t compaction_room_bytes = 0;
+  // Null: LevelDB compacts however little is free.
+  CompactionRoom* compaction_room = nullptr;
 
   // Passes the result of a sync on; a failed one is fatal.
   absl::Status Synced(absl::Status result) const {
@@ -176,6 +177,7 @@ class LevelDBEnv final : public leveldb::Env {
   CondVar memtable_released_;
   int compaction_needs_ ABSL_GUARDED_BY(mu_) = 0;
   Task put_off_job_ ABSL_GUARDED_BY(mu_);
+  uint64_t free_before_job_ ABSL_GUARDED_BY(mu_) = 0;
   int removal_pauses_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<std::string> deferred_removals_ ABSL_GUARDED_BY(mu_);
 };

@@ -155,8 +155,9 @@ TEST_F(LevelDBEnvTest, AFullDiskIsRememberedAsTheReason) {
 }
 
 TEST_F(LevelDBEnvTest, WithoutRoomAJobWaitsForAFlushOrForSomebodyWhoNeedsIt) {
+  CompactionRoom room(1 << 20);
   LevelDBWorld world = world_;
-  world.compaction_room_bytes = 1 << 20;
+  world.compaction_room = &room;
   LevelDBEnv env(world, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{}, nullptr);
   Create(env, "db/000003.log");
   env.Opened(LogIndex(1));
@@ -180,6 +181,32 @@ TEST_F(LevelDBEnvTest, WithoutRoomAJobWaitsForAFlushOrForSomebodyWhoNeedsIt) {
   pool_.Settle();
   EXPECT_EQ(runs, 4);
   EXPECT_EQ(schedule(), 5);
+}
+
+TEST_F(LevelDBEnvTest, AJobThatFilledTheDiskWaitsForMoreRoomAfterTheNextOpening) {
+  CompactionRoom room(1 << 20);
+  LevelDBWorld world = world_;
+  world.compaction_room = &room;
+  // Opens the database with so much space, and tells whether its job runs. The job needs 3 MiB.
+  const auto runs_with = [&](uint64_t bytes) {
+    disk_.SetOptions({.capacity_bytes = bytes});
+    LevelDBEnv env(world, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{}, nullptr);
+    bool runs = false;
+    env.Schedule([](void* flag) { *static_cast<bool*>(flag) = true; }, &runs);
+    pool_.Settle();
+    if (!runs) return false;
+    const auto table = Create(env, kTable);
+    const bool fits = table->Append(std::string(3 << 20, 'x')).ok() && table->Close().ok();
+    EXPECT_EQ(fits, bytes > 3 << 20);
+    EXPECT_TRUE(disk_.Remove(kTable).ok());
+    return true;
+  };
+  EXPECT_TRUE(runs_with(2 << 20));
+  EXPECT_FALSE(runs_with(2 << 20));
+  EXPECT_TRUE(runs_with(4 << 20));
+  EXPECT_FALSE(runs_with(2 << 20));
+  EXPECT_TRUE(runs_with(16 << 20));
+  EXPECT_TRUE(runs_with(2 << 20));
 }
 
 // A checkpoint shares tables by hard links.
