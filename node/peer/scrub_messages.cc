@@ -32,7 +32,7 @@ ScrubVerdict TakeScrubVerdict(Decoder& in) {
                              .to = {.node = NodeId(in.Varint()), .replica = ReplicaId(in.Varint())},
                              .term = Term(in.Varint()),
                              .kind = static_cast<Kind>(in.Fixed8())};
-  if (verdict.kind < Kind::kAgreed || verdict.kind > Kind::kOutvoted) in.Fail();
+  if (verdict.kind < Kind::kAgreed || verdict.kind > Kind::kUndecidable) in.Fail();
   return verdict;
 }
 

@@ -26,9 +26,10 @@ struct DigestReport {
 // The leader of `term` tells a member where the comparison stands.
 struct ScrubVerdict {
   enum class Kind : uint8_t {
-    kAgreed = 1,     // no difference is known
-    kDivergent = 2,  // a difference is unresolved
-    kOutvoted = 3,   // this member differs from a majority, and must be replaced
+    kAgreed = 1,       // no difference is known
+    kDivergent = 2,    // a difference is unresolved
+    kOutvoted = 3,     // this member differs from a majority, and must be replaced
+    kUndecidable = 4,  // a difference is unresolved, and a majority proves nothing
   };
   ShardId group;
   raft::Member to;

@@ -191,7 +191,10 @@ void Replica::CarryOut(raft::Outputs outputs) {
   }
   for (const raft::ReadReady& ready : outputs.reads) requests_.OnReadReady(ready);
   for (const raft::FetchRequest& fetch : outputs.fetches) Fetch(fetch);
-  for (const raft::SnapshotRequest& request : outputs.snapshots) sender_.Start(request);
+  for (const raft::SnapshotRequest& request : outputs.snapshots) {
+    scrubber_.OnSnapshotBegun();
+    sender_.Start(request);
+  }
 }
 
 void Replica::Persist(raft::PersistRequest request) {

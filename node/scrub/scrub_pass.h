@@ -49,8 +49,10 @@ class ScrubPass {
   std::optional<Divergence> Judge(const raft::Configuration& configuration,
                                   const PageDigests& digests);
 
-  // These two judge a pass that has ended.
+  // These three judge a pass that has ended.
   //
+  // Whether the replica has sided with a majority on every page.
+  bool VouchesFor(ReplicaId replica) const { return witnesses_.contains(replica); }
   // Whether every member has agreed on every page.
   bool AllAgree(const raft::Configuration& configuration) const;
   // The members that have differed, provided that a majority has agreed on every page.

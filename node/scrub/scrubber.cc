@@ -77,12 +77,19 @@ void Scrubber::OnVerdict(NodeId from, const ScrubVerdict& verdict) {
   // The majority behind the verdict of an earlier leader may be gone by now.
   const bool is_current = verdict.term == port_.core.term() && from == port_.core.leader().node;
   if (!is_current || verdict.to != self_) return;
-  is_divergent_ = verdict.kind != ScrubVerdict::Kind::kAgreed;
-  if (!is_divergent_) {
+  if (verdict.kind == ScrubVerdict::Kind::kAgreed) {
     resume_from_.clear();
-    schedule_.OnResolved();
+    return EndAlarm();
   }
-  if (verdict.kind == ScrubVerdict::Kind::kOutvoted) port_.discard();
+  is_divergent_ = true;
+  is_undecidable_ |= verdict.kind == ScrubVerdict::Kind::kUndecidable;
+  // A new leader may have missed what this member has heard from the last one.
+  if (verdict.kind == ScrubVerdict::Kind::kOutvoted && !is_undecidable_) port_.discard();
+}
+
+void Scrubber::EndAlarm() {
+  is_divergent_ = is_undecidable_ = false;
+  schedule_.OnResolved();
 }
 
 // --- The leader.
@@ -102,7 +109,7 @@ void Scrubber::Tick() {
 }
 
 void Scrubber::TakeOffice() {
-  office_ = Office{.term = port_.core.term()};
+  office_ = Office{.term = port_.core.term(), .doubts_own_rows = is_divergent_};
   if (is_divergent_) {
     BeginPass();
   } else if (!resume_from_.empty()) {
@@ -110,12 +117,20 @@ void Scrubber::TakeOffice() {
   }
 }
 
+void Scrubber::OnSnapshotBegun() {
+  if (!is_divergent_ || is_undecidable_ || !IsLeader()) return;
+  if (!office_.has_value() || office_->term != port_.core.term()) TakeOffice();
+  if (!office_->doubts_own_rows) return;
+  is_undecidable_ = true;
+  Announce();
+}
+
 void Scrubber::BeginPass() {
   schedule_.OnBegun();
   const raft::Configuration& configuration = port_.core.configuration();
   // A single replica has nobody to differ from.
   if (configuration.AllMembers().size() == 1) {
-    is_divergent_ = false;
+    is_divergent_ = is_undecidable_ = false;
     return;
   }
   office_->pass.emplace(configuration);
@@ -177,6 +192,7 @@ void Scrubber::JudgeWhenAnswered() {
 
 void Scrubber::RaiseAlarm(const Divergence& divergence) {
   port_.metrics.divergences.Add();
+  office_->doubts_own_rows |= std::ranges::count(divergence.nodes, self_.node) > 0;
   if (!std::exchange(is_divergent_, true)) Announce();
   if (office_->pass->divergent_pages() > kLoggedPagesMax) return;
   port_.env.logger.Error(
@@ -197,12 +213,16 @@ void Scrubber::EndPass() {
       "scrub_finished",
       {{"shard", shard_}, {"pages", pass.pages()}, {"divergent_pages", pass.divergent_pages()}});
   if (is_divergent_ && pass.AllAgree(configuration)) {
-    is_divergent_ = false;
-    schedule_.OnResolved();
+    EndAlarm();
     port_.env.logger.Info("divergence_resolved", {{"shard", shard_}});
   }
   if (is_divergent_) schedule_.Repeat();
-  const std::set<raft::Member> outvoted = pass.Outvoted(configuration);
+  office_->doubts_own_rows = is_divergent_ && !pass.VouchesFor(self_.replica);
+  std::set<raft::Member> outvoted = pass.Outvoted(configuration);
+  if (is_undecidable_ && !outvoted.empty()) {
+    port_.env.logger.Error("divergence_undecidable", {{"shard", shard_}});
+    outvoted.clear();
+  }
   Announce(outvoted);
   if (outvoted.contains(self_)) port_.discard();
 }
@@ -211,7 +231,8 @@ void Scrubber::EndPass() {
 void Scrubber::Announce(const std::set<raft::Member>& outvoted) {
   using Kind = ScrubVerdict::Kind;
   office_->remind_at = Now() + kBetweenReminders;
-  const Kind of_shard = is_divergent_ ? Kind::kDivergent : Kind::kAgreed;
+  Kind of_shard = is_divergent_ ? Kind::kDivergent : Kind::kAgreed;
+  if (is_undecidable_) of_shard = Kind::kUndecidable;
   for (const raft::Member& member : port_.core.configuration().AllMembers()) {
     if (member == self_) continue;
     port_.send(member.node,

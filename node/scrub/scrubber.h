@@ -57,6 +57,8 @@ class Scrubber {
   void OnReport(const DigestReport& report);
   // May discard the replica.
   void OnVerdict(NodeId from, const ScrubVerdict& verdict);
+  // This replica leads, and begins to send its state to another.
+  void OnSnapshotBegun();
 
   // Whether this replica leads and knows of a difference that is unresolved.
   bool ReportsDivergence() const { return is_divergent_ && IsLeader() && schedule_.is_on(); }
@@ -70,6 +72,8 @@ class Scrubber {
   // What a leader keeps, and loses with its term.
   struct Office {
     Term term;
+    // A difference is known, and no majority has shown that the leader's rows are the sound ones.
+    bool doubts_own_rows = false;
     std::optional<ScrubPass> pass;
     // The next page has drawn on the node's rate, and may be proposed at this time.
     std::optional<MonoTime> propose_at;
@@ -86,6 +90,8 @@ class Scrubber {
 
   void DigestNext();
   void OnDigested(LogIndex index, const absl::StatusOr<kv::PageDigest>& digest);
+
+  void EndAlarm();
 
   void TakeOffice();
   void BeginPass();
@@ -106,6 +112,9 @@ class Scrubber {
   // The pass under way goes on at this row key. Empty: none is known.
   std::string resume_from_;
   bool is_divergent_ = false;
+  // A leader in doubt has been copied. Its copy would side with it, right or wrong, so nobody is
+  // outvoted until all replicas agree again.
+  bool is_undecidable_ = false;
 
   std::optional<Office> office_;
   // A proposal awaits its outcome, maybe from an earlier term.

@@ -22,10 +22,11 @@ std::string Key(int number) { return "k" + std::to_string(100 + number); }
 class Scrub : public ::testing::Test {
  protected:
   void Start(Duration interval = seconds(20), uint64_t bytes_per_second = 0) {
-    rig_.emplace(30, 3, 3, [=](NodeOptions& options) {
+    rig_.emplace(30, 3, 3, [=, this](NodeOptions& options) {
       options.scrub_interval = interval;
       options.scrub_page_bytes = 300;  // four keys
       options.scrub_bytes_per_second = bytes_per_second;
+      if (trims_logs_) options.flush_log_entries = options.compact_log_entries = 4;
       // Followers apply at once, so that their rows move on while a digest waits.
       options.gather_for = Duration::zero();
     });
@@ -94,6 +95,7 @@ class Scrub : public ::testing::Test {
     ASSERT_TRUE(rig_->RunUntil([&] { return Leader() == to; }));
   }
 
+  bool trims_logs_ = false;
   std::optional<NodeRig> rig_;
 };
 
@@ -191,6 +193,27 @@ TEST_F(Scrub, TwoThatDifferWaitForTheThird) {
   ExpectAlarmAndNoRepair();
   rig_->Start(away);
   ExpectOnlyReplaced(damaged);
+}
+
+TEST_F(Scrub, ACopyOfALeaderInDoubtOutvotesNobody) {
+  trims_logs_ = true;
+  Start();
+  const uint64_t sound = Follower(1);
+  const uint64_t away = Follower(2);
+  rig_->Kill(away);
+  Tamper(Leader(), Key(9), "wrong");
+  ExpectAlarmAndNoRepair();
+  // The pages have filled the log, which is trimmed now. So the third comes back as a copy.
+  rig_->Start(away);
+  ASSERT_TRUE(AwaitLogged("divergence_undecidable"));
+  ASSERT_EQ(OwnValue(away, Key(9)), "wrong");
+  for (const uint64_t leader : {away, sound}) {
+    HandOver(leader);
+    ExpectAlarmAndNoRepair();
+    EXPECT_EQ(OwnValue(sound, Key(9)), "sound");
+  }
+  ASSERT_TRUE(rig_->Put(Leader(), Key(9), "sound").error.ok());
+  ASSERT_TRUE(AwaitLogged("divergence_resolved"));
 }
 
 TEST_F(Scrub, TheAlarmOutlastsRestartsAndLeaders) {
