@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "base/coding.h"
@@ -139,8 +140,8 @@ class Planner {
   Arc OrphansFrom(Slot first) const {
     Arc arc;
     arc.first = first;
-    for (const auto& [shard, best] : survivors_.most_advanced()) {
-      for (const ReachableState& state : best.survey->states) {
+    for (const auto& [shard, replica] : survivors_.readable()) {
+      for (const ReachableState& state : replica.survey->states) {
         const Arc& held = state.descriptor.arc;
         if (held.Contains(first)) arc.last = std::min(arc.last, held.last);
       }
@@ -168,16 +169,18 @@ class Planner {
     }
     shard.fate = Fate::kEmptied;
     shard.node = *plan_.survivors.begin();
-    ChooseState(shard);
+    ChooseState(shard, survivors_.most_advanced());
+    // A replica that has missed a split still has the slots that the others have given away.
+    if (shard.fate == Fate::kEmptied) ChooseState(shard, survivors_.readable());
   }
 
   // Takes the newest state that has all of the shard's slots. Versions grow along a slot's history.
-  void ChooseState(ShardPlan& shard) const {
+  void ChooseState(ShardPlan& shard, const auto& candidates) const {
     const ShardDescriptor& own = shard.descriptor;
     const auto rank = [&own](const ReachableState& state) {
-      return std::pair(state.descriptor.shard == own.shard, state.descriptor.version);
+      return std::tuple(state.descriptor.shard == own.shard, state.descriptor.version, state.last);
     };
-    for (const auto& [source, best] : survivors_.most_advanced()) {
+    for (const auto& [source, best] : candidates) {
       if ((source == kv::kDirectoryShard) != (own.shard == kv::kDirectoryShard)) continue;
       for (const ReachableState& state : best.survey->states) {
         const Arc& held = state.descriptor.arc;
@@ -187,6 +190,7 @@ class Planner {
         shard.node = best.node;
         shard.from = state;
         shard.lacks_nothing = source == own.shard && state.last == best.survey->last &&
+                              best.node == survivors_.most_advanced().at(source).node &&
                               survivors_.HoldEveryCommit(source);
       }
     }

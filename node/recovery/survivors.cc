@@ -13,6 +13,7 @@ Survivors::Survivors(std::span<const NodeSurvey> surveys) {
   for (const auto& [node, survey] : nodes_) {
     for (const auto& [shard, replica] : survey->replicas) {
       if (replica.states.empty()) continue;
+      readable_.emplace(shard, SurvivingReplica{node, &replica});
       SurvivingReplica& best = most_advanced_[shard];
       // Among equal logs a sound replica goes first, since a damaged one may have wrong rows. Then
       // the one that knows most to be committed leaves the least in doubt.

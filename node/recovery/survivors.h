@@ -24,6 +24,9 @@ class Survivors {
   // Of every shard with a readable state: the replica whose log would win an election among them.
   const std::map<ShardId, SurvivingReplica>& most_advanced() const { return most_advanced_; }
 
+  // All replicas with a readable state, however far they lag.
+  const std::multimap<ShardId, SurvivingReplica>& readable() const { return readable_; }
+
   // Whether some survivor can win an election. Such a shard needs no help, and must get none: the
   // winner and a forced leader would both lead.
   bool CanElect(ShardId shard) const;
@@ -45,6 +48,7 @@ class Survivors {
 
   std::map<NodeId, const NodeSurvey*> nodes_;
   std::map<ShardId, SurvivingReplica> most_advanced_;
+  std::multimap<ShardId, SurvivingReplica> readable_;
 };
 
 }  // namespace flotilla::node

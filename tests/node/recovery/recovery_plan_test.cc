@@ -164,6 +164,14 @@ TEST_F(RecoveryPlanTest, AChildThatWasNeverMadeComesFromTheStateAtTheSplit) {
   EXPECT_EQ(Ring(), "1:0-99 from 1@9, 1001000:100-16383 from 1@6");
 }
 
+TEST_F(RecoveryPlanTest, ALostChildComesFromTheBestReplicaThatMissedTheSplit) {
+  Holds(1, {1, 2, 3, 4, 5, 6, 7}, 9, Shard(1, 0, 99, 2));
+  Holds(2, {1, 2, 3, 4, 5, 6, 7}, 5);
+  Holds(3, {1, 2, 3, 4, 5, 6, 7}, 4);
+  EXPECT_EQ(Ring(), "1:0-99 from 1@9, 1001000:100-16383 from 1@5");
+  EXPECT_EQ(Plan().shards[1].node, NodeId(2));
+}
+
 TEST_F(RecoveryPlanTest, AKeptParentMakesTheChildThatItOwes) {
   Holds(1, {1}, 9).owed_children = {ShardId(7)};
   Survivor(1).mentioned = {{.descriptor = Shard(7, 100, kLast, 2)}};
