@@ -1,7 +1,6 @@
 #include "backup/archiver.h"
 
 #include <algorithm>
-#include <limits>
 #include <set>
 #include <utility>
 
@@ -70,7 +69,9 @@ absl::StatusOr<bool> Archiver::TryPoint() {
   if (!marks.has_value()) return false;
   for (const Mark& mark : *marks) {
     FLOTILLA_RETURN_IF_ERROR(CopyLog(mark.shard, mark.end));
-    if (!catalog_.Reaches(mark.shard, mark.floor, mark.end)) return false;
+    if (catalog_.Reaches(mark.shard, mark.floor, mark.end)) continue;
+    missed_[mark.shard] = mark.end;
+    return false;
   }
   FLOTILLA_RETURN_IF_ERROR(Commit(*std::move(marks)));
   return true;
@@ -81,10 +82,12 @@ absl::StatusOr<bool> Archiver::TryPoint() {
 absl::Status Archiver::CheckHistory(ShardId shard) {
   absl::Status forked = absl::FailedPreconditionError(
       "shard " + ToString(shard) + " has another history than the backup; was its data put back?");
+  if (catalog_.NewestBase(shard) == nullptr) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(shard));
+  // This holds for a shard that is not followed, too: a second split may have reused its id.
+  if (probe.index < catalog_.Position(shard)) return forked;
   if (!positions_.contains(shard)) return absl::OkStatus();
   const LogIndex position = positions_[shard];
-  FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(shard));
-  if (probe.index < position) return forked;
   // Without that entry, a checkpoint is safer than a log that has grown since an earlier run.
   const auto go_without_proof = [&] {
     if (behind_.contains(shard) && probe.index > position) positions_.erase(shard);
@@ -122,9 +125,8 @@ absl::Status Archiver::Follow(ShardId shard) {
 
 // The child of a split needs no copy of its own while the backup has its parent at that entry.
 absl::Status Archiver::FollowFromParent(ShardId shard) {
-  const LogIndex behind_all(std::numeric_limits<uint64_t>::max());
   FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Entries read,
-                            cluster_.ReadLog(shard, behind_all, LogIndex()));
+                            cluster_.ReadLog(shard, kBehindAllEntries, LogIndex()));
   if (!read.origin.has_value() || read.origin->parent >= shard) return absl::OkStatus();
   const auto [parent, split] = *read.origin;
   FLOTILLA_RETURN_IF_ERROR(CopyLog(parent, split));
@@ -169,6 +171,7 @@ absl::Status Archiver::Commit(std::vector<Mark> marks) {
   FLOTILLA_RETURN_IF_ERROR(store_.Put(NameOfPoint(next_.number), EncodePoint(next_)));
   catalog_.Close(std::exchange(next_, {.cluster = next_.cluster, .number = next_.number + 1}));
   log_file_number_ = 1;
+  missed_.clear();
   is_first_point_ = false;
   return absl::OkStatus();
 }
@@ -198,7 +201,7 @@ absl::StatusOr<Base> Archiver::CopyCheckpoint(ShardId shard) {
   std::optional<Base> base;
   while (!base.has_value()) {
     FLOTILLA_RETURN_IF_ERROR(KeepUpWithLogs());
-    FLOTILLA_ASSIGN_OR_RETURN(base, cluster_.MakeCopy(shard, preferred));
+    FLOTILLA_ASSIGN_OR_RETURN(base, cluster_.MakeCopy(shard, preferred, missed_[shard]));
     if (!base.has_value()) cluster_.Pause(kPoll);
   }
   uint64_t offset = 0;

@@ -72,6 +72,9 @@ class Archiver {
   std::map<ShardId, LogIndex> positions_;
   // These have a backlog from before this process, which the throttle covers.
   std::set<ShardId> behind_;
+  // The last end that a try has failed to reach. The next checkpoint comes from a replica that has
+  // got there, because one that is cut off would give the same old state again and again.
+  std::map<ShardId, LogIndex> missed_;
   bool is_first_point_ = true;
   // The checksum of each shard's last archived entry, as far as it has been in memory.
   std::map<ShardId, uint32_t> last_entries_;

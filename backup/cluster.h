@@ -16,6 +16,9 @@
 
 namespace flotilla::backup {
 
+// A ReadLog from here tells where a replica stands, and reads nothing.
+inline constexpr LogIndex kBehindAllEntries(UINT64_MAX);
+
 class Cluster {
  public:
   struct Layout {
@@ -41,9 +44,10 @@ class Cluster {
   virtual absl::StatusOr<Layout> GetLayout() = 0;
   virtual absl::StatusOr<Probe> ProbeShard(ShardId shard) = 0;
 
-  // Has a replica make a checkpoint, that of `preferred` if it answers. The caller repeats this
-  // until it gets one. There is one checkpoint at a time, until DropCopy.
-  virtual absl::StatusOr<std::optional<Base>> MakeCopy(ShardId shard, NodeId preferred) = 0;
+  // Has a replica that has applied `needed` make a checkpoint, that of `preferred` if it can. The
+  // caller repeats this until it gets one. There is one checkpoint at a time, until DropCopy.
+  virtual absl::StatusOr<std::optional<Base>> MakeCopy(ShardId shard, NodeId preferred,
+                                                       LogIndex needed) = 0;
   // Reads from the concatenation of its files, up to the end of one. kAborted: it is gone.
   virtual absl::StatusOr<std::string> ReadCopy(ShardId shard, uint64_t offset) = 0;
   virtual void DropCopy(ShardId shard) = 0;

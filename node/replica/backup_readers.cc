@@ -30,6 +30,8 @@ absl::StatusOr<BackupReaders::Reader*> BackupReaders::Greet(uint64_t id) {
   if (shared_.failure.has_value() || shared_.install.has_value() || !shared_.applier.has_state()) {
     return absl::UnavailableError("this node's replica has no usable state now");
   }
+  // Such a state would give a point that cannot be restored.
+  if (shared_.applied.restore.running) return absl::UnavailableError("a restore is unfinished");
   if (!readers_.contains(id) && readers_.size() >= kReadersMax) {
     // The longest silence most likely belongs to a backup that has ended.
     const auto oldest =

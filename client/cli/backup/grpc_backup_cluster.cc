@@ -66,9 +66,14 @@ class OverGrpc final : public GrpcBackupCluster {
                  WallTime(Duration(response.unix_nanos()))};
   }
 
-  absl::StatusOr<std::optional<backup::Base>> MakeCopy(ShardId shard, NodeId preferred) override {
-    if (copy_address_.empty() && addresses_.contains(preferred)) {
-      favourites_[shard] = addresses_[preferred];
+  absl::StatusOr<std::optional<backup::Base>> MakeCopy(ShardId shard, NodeId preferred,
+                                                       LogIndex needed) override {
+    if (copy_address_.empty()) {
+      if (addresses_.contains(preferred)) favourites_[shard] = addresses_[preferred];
+      // The replica that answers this becomes the favourite.
+      if (!needed.is_none()) {
+        FLOTILLA_RETURN_IF_ERROR(ReadLog(shard, backup::kBehindAllEntries, needed).status());
+      }
     }
     auto request = For<wire::MakeCopyRequest>(shard);
     request.set_number(copy_number_);

@@ -196,6 +196,29 @@ def test_a_gap_in_the_log_costs_only_the_new_tables(site: MakeSite) -> None:
     assert "backup list" in old.refusal(f"verify b --at {within}")
 
 
+def test_a_replica_that_is_cut_off_gives_no_second_checkpoint(site: MakeSite) -> None:
+    old = site(1, "--log.segment-size=1MiB", "--log.budget=4MiB", "--balance=false", size=3)
+    old.run("flotilla put one value && flotilla backup create b")
+    # The leader has given the checkpoint. With TLS it reaches no peer, but still answers the tool.
+    source = old.cluster.leader()
+    others = [node for node in old.cluster.nodes if node is not source]
+    last = source.status().replicas[0].applied_index
+    old.run(f"flotilla cert ca && flotilla cert node {source.number} 127.0.0.1")
+    source.terminate()
+    source.command += [f"--tls.dir={old.folder}/certs", "--tls.mode=prefer"]
+    source.start()
+    old.environment["FLOTILLA_ENDPOINTS"] = ",".join(node.client for node in others)
+
+    def fill_the_logs() -> bool:
+        old.run("head -c 900000 /dev/zero | flotilla put filler")
+        return all(node.status().replicas[0].first_log_index > last + 5 for node in others)
+
+    wait_until(fill_the_logs, "the others have trimmed their logs", 90)
+    assert source.status().replicas[0].applied_index < last + 5
+    old.backup("create b")
+    assert old.backup("verify b")["keys"] == 2
+
+
 def test_a_throttled_backup_outlives_its_node(
         site: MakeSite, ended: list["subprocess.Popen[str]"]) -> None:
     old = site(1, size=3)
@@ -253,6 +276,7 @@ def test_an_interrupted_restore_serves_nobody_and_is_run_again(site: MakeSite) -
     new.run("ulimit -c 0 -f 500; flotilla backup restore b; exit $?", 153)
     assert "being restored" in new.run("flotilla get k1 --timeout 1s", 4).stderr
     assert "unfinished" in new.refusal("restore b --prefix k")
+    assert "unfinished" in new.refusal("create half --timeout 2s", 4)
     new.run("flotilla shard split 1")
     new.backup("restore b")
     assert new.rows() == old.rows()
