@@ -25,7 +25,8 @@ def _compile(root: pathlib.Path, files: list[pathlib.Path], out: pathlib.Path) -
 def generate(out: pathlib.Path) -> None:
     """Compiles what a node speaks and makes it importable."""
     proto = SOURCE / "proto"
-    _compile(proto, sorted((proto / "flotilla/v1").glob("*.proto")), out)
+    _compile(proto, [*sorted((proto / "flotilla/v1").glob("*.proto")),
+                     proto / "flotilla/tool/v1/backup.proto"], out)
     _compile(SYSTEM_PROTOS, [SYSTEM_PROTOS / "grpc/health/v1/health.proto",
                              SYSTEM_PROTOS / "grpc/reflection/v1alpha/reflection.proto"], out)
     # The installed package "grpc" has the same name as the folder of the health protocol.
@@ -41,6 +42,8 @@ class Modules:
     _PATHS = {
         "auth": "flotilla.v1.auth_pb2",
         "auth_service": "flotilla.v1.auth_pb2_grpc",
+        "backup": "flotilla.tool.v1.backup_pb2",
+        "backup_service": "flotilla.tool.v1.backup_pb2_grpc",
         "kv": "flotilla.v1.kv_pb2",
         "kv_service": "flotilla.v1.kv_service_pb2_grpc",
         "cluster": "flotilla.v1.cluster_pb2",

@@ -129,6 +129,14 @@ bool NeedsSpace(const SharedBytes& command) {
   const kv::Operation& operation = decoded->operation;
   if (const auto* call = std::get_if<kv::redis::Call>(&operation))
     return kv::redis::AnyHas(*call, kv::redis::kGrows);
+  const auto grows = [](const std::vector<kv::SimpleOperation>& operations) {
+    return std::ranges::any_of(operations, [](const kv::SimpleOperation& one) {
+      return !std::holds_alternative<kv::Delete>(one);
+    });
+  };
+  if (const auto* batch = std::get_if<kv::Batch>(&operation)) return grows(batch->operations);
+  if (const auto* txn = std::get_if<kv::Txn>(&operation))
+    return grows(txn->then) || grows(txn->otherwise);
   return !std::holds_alternative<kv::Delete>(operation) &&
          !std::holds_alternative<kv::DeleteRange>(operation) &&
          !std::holds_alternative<kv::OpenSession>(operation) &&

@@ -18,22 +18,25 @@ const char* NameOf(node::Action action) {
 
 void Guard::Adopt(Policy policy) {
   policy_ = std::move(policy);
-  knows_policy_ = true;
+  ++adoptions_;
   is_enabled_ = policy_.enabled;
   for (const auto& [user, account] : policy_.accounts) shares_[user].SetLimits(account.limits);
 }
 
 bool Guard::IsCertain() const {
-  return knows_policy_ && (!policy_.has_users() || clock_.Now() < confirmed_ + max_age_);
+  return knows_policy() && (!policy_.has_users() || clock_.Now() < confirmed_ + max_age_);
+}
+
+absl::Status Guard::CheckCertain() const {
+  if (IsCertain()) return absl::OkStatus();
+  return absl::UnavailableError("this node cannot confirm the cluster's users and rights now");
 }
 
 absl::Status Guard::Authorize(std::string_view principal, node::Action action,
                               const node::KeyRange& range) {
   // Administrators go by the last known policy, so that they can repair its shard.
   const bool administers = action == node::Action::kAdministrate;
-  if (administers ? !knows_policy_ : !IsCertain()) {
-    return absl::UnavailableError("this node cannot confirm the cluster's users and rights now");
-  }
+  if (!administers || !knows_policy()) FLOTILLA_RETURN_IF_ERROR(CheckCertain());
   if (!policy_.enabled) return absl::OkStatus();
   // The request was let in a moment ago, and its retry will be asked for credentials.
   if (principal.empty()) return absl::UnavailableError("access control has just been switched on");

@@ -28,9 +28,12 @@ class Guard final : public node::Authorizer {
   void Confirm(MonoTime when) { confirmed_ = when; }
 
   const Policy& policy() const { return policy_; }
-  bool knows_policy() const { return knows_policy_; }
+  bool knows_policy() const { return adoptions_ > 0; }
   // Whether the policy is recent enough to serve keys by.
   bool IsCertain() const;
+  absl::Status CheckCertain() const;
+  // Grows with each policy. A revision may come twice, after a recovery of the policy's shard.
+  uint64_t adoptions() const { return adoptions_; }
   // Thread-safe.
   bool is_enabled() const { return is_enabled_; }
 
@@ -53,7 +56,7 @@ class Guard final : public node::Authorizer {
   const Duration max_age_;
   PasswordChecker passwords_;
   Policy policy_;
-  bool knows_policy_ = false;
+  uint64_t adoptions_ = 0;
   MonoTime confirmed_ = MonoTime::min();
   std::atomic<bool> is_enabled_ = false;
   std::map<std::string, Share> shares_;

@@ -30,10 +30,14 @@ void PolicyWatch::OnRevision(MonoTime asked_at, absl::StatusOr<std::string> revi
   if (absl::IsInvalidArgument(revision.status()) && guard_.policy().revision == 0) revision = "";
   if (!revision.ok() || asked_at < confirmed_) return;
   if (revision->empty() && !guard_.knows_policy()) Adopt("");
-  if (*revision == RevisionText(guard_.policy().revision)) return Confirm(asked_at);
+  const bool is_same = *revision == RevisionText(guard_.policy().revision);
+  if (is_same && (is_the_clusters_ || revision->empty())) return Confirm(asked_at);
+  is_the_clusters_ = false;
   env_.rows.Get(kPolicyRow,
                 [this, now = guard_.clock().Now()](const absl::StatusOr<std::string>& bytes) {
-                  if (bytes.ok() && now >= confirmed_ && Adopt(*bytes)) Confirm(now);
+                  if (!bytes.ok() || now < confirmed_ || !Adopt(*bytes)) return;
+                  is_the_clusters_ = true;
+                  Confirm(now);
                 });
 }
 

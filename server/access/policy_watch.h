@@ -54,6 +54,9 @@ class PolicyWatch {
   Guard& guard_;
   const Environment env_;
   MonoTime confirmed_ = MonoTime::min();
+  // The guard's policy was read from the cluster, whose revision has stayed the same since. A
+  // recovered shard goes back, and may then give the same revision to another policy.
+  bool is_the_clusters_ = false;
   int polls_ = 0;  // under way
   std::string unsaved_;
   bool is_busy_ = false;    // saving or announcing

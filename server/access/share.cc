@@ -38,12 +38,12 @@ std::optional<node::Error> Share::Take(uint64_t requests, uint64_t bytes, MonoTi
                      by_bytes ? " bytes" : " requests", " a second on each node"),
         std::max(wait, hinted_until_ - now));
   }
-  Draw(requests_full_at_, requests, limits_.requests_per_second, now);
-  AddBytes(bytes, now);
+  Add(requests, bytes, now);
   return std::nullopt;
 }
 
-void Share::AddBytes(uint64_t bytes, MonoTime now) {
+void Share::Add(uint64_t requests, uint64_t bytes, MonoTime now) {
+  Draw(requests_full_at_, requests, limits_.requests_per_second, now);
   Draw(bytes_full_at_, bytes, limits_.bytes_per_second, now);
 }
 

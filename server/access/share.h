@@ -21,8 +21,8 @@ class Share {
 
   // A request of any size passes while something is left, and the next ones pay its debt.
   std::optional<node::Error> Take(uint64_t requests, uint64_t bytes, MonoTime now);
-  // The size of an answer is known only afterwards.
-  void AddBytes(uint64_t bytes, MonoTime now);
+  // Charges for what has passed already: an answer, or a further part of a request.
+  void Add(uint64_t requests, uint64_t bytes, MonoTime now);
 
   // A connection counts once, however many calls it has. Each success needs a Disconnect.
   std::optional<node::Error> Connect(const std::string& address);

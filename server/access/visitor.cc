@@ -55,8 +55,8 @@ void Visitor::Identify(Task then) {
 bool Visitor::Check() {
   if (guard_ == nullptr) return true;
   const bool has_ended = until_ != WallTime::max() && guard_->clock().WallNow() >= until_;
-  if (judged_by_ == guard_->policy().revision && !has_ended) return true;
-  judged_by_ = guard_->policy().revision;
+  if (judged_by_ == guard_->adoptions() && !has_ended) return true;
+  judged_by_ = guard_->adoptions();
   until_ = WallTime::max();
   refusal_ = {};
   good_seals_.clear();

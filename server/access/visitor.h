@@ -64,7 +64,7 @@ class Visitor final : public SessionSeal, public std::enable_shared_from_this<Vi
   const Claim claim_;
   std::string user_;
   node::Error refusal_;
-  // The verdict holds for this revision of the policy, until this time.
+  // The verdict holds for this one of Guard::adoptions, until this time.
   std::optional<uint64_t> judged_by_;
   WallTime until_ = WallTime::max();
   std::optional<std::string> tried_hash_;

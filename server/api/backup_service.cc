@@ -75,6 +75,12 @@ class BackupService final : public RpcService {
     return absl::OkStatus();
   }
 
+  // A source gives away keys. So an old policy, which does for other administration, is too little.
+  absl::StatusOr<node::BackupSource*> SourceOf(ShardId shard) {
+    FLOTILLA_RETURN_IF_ERROR(guard_.CheckCertain());
+    return node_.BackupSourceOf(shard);
+  }
+
   node::RequestContext NewContext() const {
     return {.principal = std::string(node::kNodePrincipal),
             .deadline = guard_.clock().Now() + kNodeTimeout};
@@ -151,7 +157,7 @@ class BackupService final : public RpcService {
   absl::Status Begin(Caller caller, const wire::MakeCopyRequest& request,
                      wire::MakeCopyResponse& response, const Done& done) {
     const ShardId shard(request.target().shard_id());
-    FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source, node_.BackupSourceOf(shard));
+    FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source, SourceOf(shard));
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<node::BackupSource::Copy> copy,
                               source->MakeCopy(request.target().reader(), request.number()));
     if (copy.has_value()) {
@@ -167,7 +173,7 @@ class BackupService final : public RpcService {
   absl::Status Begin(Caller, const wire::ReadCopyRequest& request, wire::ReadCopyResponse& response,
                      const Done& done) {
     FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source,
-                              node_.BackupSourceOf(ShardId(request.target().shard_id())));
+                              SourceOf(ShardId(request.target().shard_id())));
     source->ReadCopy(request.target().reader(), request.number(), request.offset(),
                      [&response, done](absl::StatusOr<storage::SnapshotChunk> chunk) {
                        if (chunk.ok()) response.set_data(std::move(chunk->data));
@@ -179,7 +185,7 @@ class BackupService final : public RpcService {
   absl::Status Begin(Caller caller, const wire::ReadLogRequest& request,
                      wire::ReadLogResponse& response, const Done& done) {
     FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source,
-                              node_.BackupSourceOf(ShardId(request.target().shard_id())));
+                              SourceOf(ShardId(request.target().shard_id())));
     if (std::exchange(last_reader_, request.target().reader()) != request.target().reader()) {
       caller->Audit("backup", "ReadLog", "ok");
     }

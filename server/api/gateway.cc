@@ -89,12 +89,22 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
 }
 
 std::optional<node::Error> Gateway::Charge(Share& share, const ClientOperation& operation) {
-  if (const auto* read = std::get_if<node::ReadRequest>(&operation.request)) {
-    return share.Take(operation.weight, node::BytesOf(read->read), clock_.Now());
+  size_t bytes = 0;
+  if (const auto* write = std::get_if<node::WriteRequest>(&operation.request)) {
+    std::optional<node::Error> full = share.RefuseGrowth();
+    if (full.has_value() && node::NeedsSpace(write->command)) return full;
+    bytes = View(write->command).size();
+  } else {
+    bytes = node::BytesOf(std::get<node::ReadRequest>(operation.request).read);
   }
-  const SharedBytes& command = std::get<node::WriteRequest>(operation.request).command;
-  if (auto full = share.RefuseGrowth(); full.has_value() && node::NeedsSpace(command)) return full;
-  return share.Take(operation.weight, View(command).size(), clock_.Now());
+  if (operation.joint == nullptr) return share.Take(operation.weight, bytes, clock_.Now());
+  JointAdmission& joint = *operation.joint;
+  if (!std::exchange(joint.is_decided, true)) {
+    joint.refusal = share.Take(operation.weight, bytes, clock_.Now());
+  } else if (!joint.refusal.has_value()) {
+    share.Add(operation.weight, bytes, clock_.Now());
+  }
+  return joint.refusal;
 }
 
 // A refusal costs the node nearly as much as a read. The pause slows a caller that ignores hints.
@@ -153,7 +163,7 @@ void Gateway::Finish(Answer answer, const Trace& trace, AnswerSink& sink) {
     token = sink.visitor()->Seal(token);
   }
   Fit(answer, sink.account());
-  if (trace.share != nullptr) trace.share->AddBytes(answer.bytes, clock_.Now());
+  if (trace.share != nullptr) trace.share->Add(0, answer.bytes, clock_.Now());
   sink.account().Take(answer.bytes);
   const Duration duration = clock_.Now() - answer.context.received;
   metrics_.CountAnswer(answer.context.kind, duration, ErrorOf(answer));

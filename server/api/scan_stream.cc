@@ -34,6 +34,7 @@ ScanStream::ScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_
 }
 
 void ScanStream::AskForPage() {
+  admission_ = std::make_shared<JointAdmission>();
   if (merged_ == nullptr) {
     std::vector<v1::PipelineOperation> questions(1);
     *questions.front().mutable_scan() = *request_;
@@ -61,7 +62,7 @@ void ScanStream::Submit(std::vector<v1::PipelineOperation> questions) {
   std::vector<ClientOperation> operations;
   operations.reserve(questions.size());
   for (v1::PipelineOperation& question : questions) {
-    operations.push_back(codec_.Decode(question, call_));
+    operations.emplace_back(codec_.Decode(question, call_)).joint = admission_;
   }
   unanswered_ = operations.size();
   gateway_.Submit(std::move(operations), shared_from_this());

@@ -52,6 +52,7 @@ class ScanStream : public AnswerSink, public std::enable_shared_from_this<ScanSt
 
   // Merges the pages of all shards; null if the caller named a shard.
   std::unique_ptr<MergedScan> merged_;
+  std::shared_ptr<JointAdmission> admission_;  // of the page
   size_t unanswered_ = 0;
 
   // Used in turn: by the page being asked for, then by the page being written.

@@ -6,6 +6,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string_view>
 #include <variant>
 
@@ -55,11 +57,19 @@ struct AnswerContext {
 // An Error stands for a request that was refused before it reached the node.
 using NodeRequest = std::variant<node::Error, node::WriteRequest, node::ReadRequest>;
 
+// The parts of one request, as of an MSET or a scan's page, pass a rate limit together or not at
+// all. The first part that reaches the gateway decides.
+struct JointAdmission {
+  bool is_decided = false;
+  std::optional<node::Error> refusal;
+};
+
 struct ClientOperation {
   AnswerContext answer;
   NodeRequest request;
   // It counts as so many requests towards its user's limit.
   size_t weight = 1;
+  std::shared_ptr<JointAdmission> joint;  // null unless it is one of several parts
 };
 
 struct Answer {

@@ -30,7 +30,7 @@ void KeyWalk::Continue() {
   page.slots = position_.back().slots;
   page.from = std::max(page.from, position_.back().from);
   if (!page.to.empty()) page.from = std::min(page.from, page.to);
-  client_.service.shards->Read(*client_.visitor, {.operation = std::move(page)},
+  client_.service.shards->Read(caller(), {.operation = std::move(page)},
                                node::ReadLevel::kLinearizable,
                                [self = shared_from_this()](node::ReadReply reply) {
                                  if (!reply.error.ok())

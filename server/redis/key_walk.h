@@ -26,6 +26,7 @@ class KeyWalk : public std::enable_shared_from_this<KeyWalk> {
   virtual Reply Result() = 0;
   virtual Reply Failure(const node::Error& error) { return ToReply(error); }
 
+  Caller caller() const { return {*client_.visitor, admission_}; }
   void Continue();
   void Finish(Reply reply) { done_(std::move(reply)); }
 
@@ -36,6 +37,7 @@ class KeyWalk : public std::enable_shared_from_this<KeyWalk> {
  private:
   void Advance(const kv::ReadResult& page);
 
+  const std::shared_ptr<JointAdmission> admission_ = std::make_shared<JointAdmission>();
   ReplyTo done_;
 };
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/api/errors.h"
 #include "server/redis/key_walk.h"
 #include "server/redis/node_commands.h"
 
@@ -82,11 +83,9 @@ class Flushing final : public KeyWalk {
     deletes_left_ = page.rows.size();
     if (deletes_left_ == 0) return Continue();
     for (const std::optional<kv::Row>& row : page.rows) {
-      client_.service.shards->Write(
-          *client_.visitor, sharding::SlotOf(row->key), kv::Delete{row->key},
-          [this, self = shared_from_this()](const node::WriteReply& reply) {
-            OnDeleted(reply.error);
-          });
+      client_.service.shards->Write(caller(), sharding::SlotOf(row->key), kv::Delete{row->key},
+                                    [this, self = shared_from_this()](
+                                        const node::WriteReply& reply) { OnDeleted(reply.error); });
     }
   }
   void OnDeleted(const node::Error& error) {
@@ -142,6 +141,11 @@ void RandomKey(Client& client, const Words& /*words*/, ReplyTo done) {
 void Flush(Client& client, const Words& words, ReplyTo done) {
   if (words.size() > 2 || (words.size() == 2 && !Is(words[1], "sync") && !Is(words[1], "async")))
     return done(kSyntaxError);
+  // Each delete is checked as well, but a refusal among them would come too late for the others.
+  if (Guard* const guard = client.service.gateway.guard(); guard != nullptr) {
+    const absl::Status allowed = guard->Authorize(client.visitor->user(), node::Action::kWrite, {});
+    if (absl::IsPermissionDenied(allowed)) return done(ToReply(node::NotAuthorized(allowed)));
+  }
   std::make_shared<Flushing>(client, std::move(done))->Begin(KeyWalk::Everything(client));
 }
 

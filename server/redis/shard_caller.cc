@@ -38,23 +38,26 @@ size_t CommandsIn(const auto& operation) {
 
 }  // namespace
 
-void ShardCaller::Write(Visitor& caller, sharding::Slot slot, kv::Operation operation,
+void ShardCaller::Write(Caller caller, sharding::Slot slot, kv::Operation operation,
                         node::WriteDone done) {
   auto write = std::make_unique<Writing>();
   write->slot = slot;
   write->command.operation = std::move(operation);
   write->done = std::move(done);
-  write->tries = {gateway_.clock().Now() + timeout_, caller.shared_from_this()};
+  write->tries = FirstTry(std::move(caller));
   Enter(std::move(write));
 }
 
-void ShardCaller::Read(Visitor& caller, kv::ReadRequest read, node::ReadLevel level,
+void ShardCaller::Read(Caller caller, kv::ReadRequest read, node::ReadLevel level,
                        node::ReadDone done) {
   Send(std::make_unique<Reading>(
-      Reading{std::move(read),
-              level,
-              std::move(done),
-              {gateway_.clock().Now() + timeout_, caller.shared_from_this()}}));
+      Reading{std::move(read), level, std::move(done), FirstTry(std::move(caller))}));
+}
+
+ShardCaller::Tries ShardCaller::FirstTry(Caller caller) const {
+  return {.deadline = gateway_.clock().Now() + timeout_,
+          .caller = caller.visitor.shared_from_this(),
+          .joint = std::move(caller.joint)};
 }
 
 void ShardCaller::Enter(std::unique_ptr<Writing> write) {
@@ -65,12 +68,11 @@ void ShardCaller::Enter(std::unique_ptr<Writing> write) {
   if (session == nullptr || now - session->used_at > kLongIdle) {
     session = std::make_shared<Session>();
     session->shard = shard;
-    Submit(OperationKind::kOpenSession,
-           node::WriteRequest{
-               .context = {.deadline = now + std::min(timeout_, kFirstTryLimit)},
-               .target = {.shard = shard},
-               .command = MakeBytes(kv::EncodeCommand({.operation = kv::OpenSession()}))},
-           session);
+    node::WriteRequest request{
+        .context = {.deadline = now + std::min(timeout_, kFirstTryLimit)},
+        .target = {.shard = shard},
+        .command = MakeBytes(kv::EncodeCommand({.operation = kv::OpenSession()}))};
+    Submit(OperationKind::kOpenSession, {.request = std::move(request)}, session);
   }
   session->used_at = now;
   session->waiting.push_back(std::move(write));
@@ -112,8 +114,10 @@ void ShardCaller::Send(std::unique_ptr<Writing> write) {
   node::WriteRequest request{.context = {.principal = CurrentUserOf(*write->tries.caller),
                                          .deadline = std::min(write->tries.deadline, limit)},
                              .command = MakeBytes(kv::EncodeCommand(write->command))};
-  const size_t weight = CommandsIn(write->command.operation);
-  Submit(OperationKind::kRedisWrite, std::move(request), std::move(write), weight);
+  ClientOperation operation{.request = std::move(request),
+                            .weight = CommandsIn(write->command.operation),
+                            .joint = write->tries.joint};
+  Submit(OperationKind::kRedisWrite, std::move(operation), std::move(write));
 }
 
 void ShardCaller::Send(std::unique_ptr<Reading> read) {
@@ -122,20 +126,21 @@ void ShardCaller::Send(std::unique_ptr<Reading> read) {
                                         .deadline = read->tries.deadline},
                             .level = read->level,
                             .read = read->read};
-  const size_t weight = CommandsIn(read->read.operation);
-  Submit(OperationKind::kRedisRead, std::move(request), std::move(read), weight);
+  ClientOperation operation{.request = std::move(request),
+                            .weight = CommandsIn(read->read.operation),
+                            .joint = read->tries.joint};
+  Submit(OperationKind::kRedisRead, std::move(operation), std::move(read));
 }
 
-void ShardCaller::Submit(OperationKind kind, NodeRequest request, Sent sent, size_t weight) {
+void ShardCaller::Submit(OperationKind kind, ClientOperation operation, Sent sent) {
   if (unsubmitted_.empty()) {
     gateway_.executor().Post([self = shared_from_this()] {
       self->gateway_.Submit(std::exchange(self->unsubmitted_, {}), self);
     });
   }
   sent_.emplace(++last_id_, std::move(sent));
-  unsubmitted_.push_back({{.id = last_id_, .kind = kind, .received = gateway_.clock().Now()},
-                          std::move(request),
-                          weight});
+  operation.answer = {.id = last_id_, .kind = kind, .received = gateway_.clock().Now()};
+  unsubmitted_.push_back(std::move(operation));
 }
 
 void ShardCaller::OnAnswer(Answer answer) {

@@ -26,6 +26,12 @@ struct BrokenPromises {
   bool no_sessions = false;
 };
 
+// On whose behalf a shard is called.
+struct Caller {
+  Visitor& visitor;
+  std::shared_ptr<JointAdmission> joint;  // null unless the call is one of several parts
+};
+
 // Lives on the node's executor, in a shared_ptr.
 class ShardCaller final : public AnswerSink, public std::enable_shared_from_this<ShardCaller> {
  public:
@@ -37,9 +43,9 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
         broken_(broken) {}
 
   // `done` runs once, and later. An error's outcome covers all tries.
-  void Write(Visitor& caller, sharding::Slot slot, kv::Operation operation, node::WriteDone done);
+  void Write(Caller caller, sharding::Slot slot, kv::Operation operation, node::WriteDone done);
   // A stale read becomes a linearizable one where the replica is more than a second behind.
-  void Read(Visitor& caller, kv::ReadRequest read, node::ReadLevel level, node::ReadDone done);
+  void Read(Caller caller, kv::ReadRequest read, node::ReadLevel level, node::ReadDone done);
 
  private:
   struct Writing;
@@ -54,6 +60,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   struct Tries {
     MonoTime deadline;
     std::shared_ptr<Visitor> caller;
+    std::shared_ptr<JointAdmission> joint;
     int failed = 0;
   };
   struct Writing {
@@ -79,7 +86,8 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   void Forget(const std::shared_ptr<Session>& session);
   void Send(std::unique_ptr<Writing> write);
   void Send(std::unique_ptr<Reading> read);
-  void Submit(OperationKind kind, NodeRequest request, Sent sent, size_t weight = 1);
+  Tries FirstTry(Caller caller) const;
+  void Submit(OperationKind kind, ClientOperation operation, Sent sent);
 
   void OnAnswer(Answer answer) override;
   void OnReply(const std::shared_ptr<Session>& session, Answer& answer);

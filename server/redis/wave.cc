@@ -32,6 +32,9 @@ void Wave::Add(const kv::redis::Command& command, Words words) {
     return pending.replies.push_back(*std::move(refusal));
   }
   pending.replies.resize(pending.parts.size());
+  if (pending.parts.size() > 1 && admission_ == nullptr) {
+    admission_ = std::make_shared<JointAdmission>();
+  }
   for (size_t i = 0; i < pending.parts.size(); ++i) {
     const sharding::Slot slot = pending.parts[i].slot;
     const auto [found, is_new] = group_of_slot_.emplace(slot.value, groups_.size());
@@ -62,7 +65,7 @@ bool Wave::SendNatively(Group& group) {
   Words& words = WordsOf(group, 0);
   ShardCaller& shards = *client_.service.shards;
   if (words.size() == 3 && (words[0] == "set" || words[0] == "mset")) {
-    shards.Write(*client_.visitor, group.slot, kv::Put{std::move(words[1]), std::move(words[2])},
+    shards.Write(caller(), group.slot, kv::Put{std::move(words[1]), std::move(words[2])},
                  [this, &group](const node::WriteReply& reply) {
                    const node::Error error = ErrorOf(reply);
                    if (error.ok()) Answer(group, kOk);
@@ -71,7 +74,7 @@ bool Wave::SendNatively(Group& group) {
     return true;
   }
   if (words[0] != "get") return false;
-  shards.Read(*client_.visitor, {.operation = kv::Get{std::move(words[1])}}, client_.read_level,
+  shards.Read(caller(), {.operation = kv::Get{std::move(words[1])}}, client_.read_level,
               [this, &group](const node::ReadReply& reply) {
                 for (const std::optional<kv::Row>& row : reply.result.rows)
                   Answer(group, row->is_hash ? kv::redis::kWrongType : Bulk(row->value));
@@ -91,7 +94,7 @@ void Wave::Send(Group& group) {
     call.commands.push_back(WordsOf(group, i));
   Service& service = client_.service;
   if (group.writes) {
-    return service.shards->Write(*client_.visitor, group.slot, std::move(call),
+    return service.shards->Write(caller(), group.slot, std::move(call),
                                  [this, &group](node::WriteReply reply) {
                                    for (kv::CommandResult& one : reply.result.nested)
                                      Answer(group, *std::move(one.value));
@@ -99,7 +102,7 @@ void Wave::Send(Group& group) {
                                  });
   }
   call.unix_ms = kv::UnixMillis(service.gateway.clock().WallNow());
-  service.shards->Read(*client_.visitor, {.operation = std::move(call)}, client_.read_level,
+  service.shards->Read(caller(), {.operation = std::move(call)}, client_.read_level,
                        [this, &group](node::ReadReply reply) {
                          for (std::optional<kv::Row>& row : reply.result.rows)
                            Answer(group, std::move(row->value));
@@ -129,6 +132,7 @@ void Wave::Finish() {
   commands_.clear();
   groups_.clear();
   group_of_slot_.clear();
+  admission_.reset();
   bytes_ = 0;
   std::exchange(done_, nullptr)(std::move(all));
 }

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_SERVER_REDIS_WAVE_H_
 #define FLOTILLA_SERVER_REDIS_WAVE_H_
 
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -35,6 +36,7 @@ class Wave {
     bool writes = false;
   };
 
+  Caller caller() const { return {*client_.visitor, admission_}; }
   Words& WordsOf(const Group& group, size_t member);
   void Send(Group& group);
   bool SendNatively(Group& group);
@@ -47,6 +49,8 @@ class Wave {
   std::vector<Pending> commands_;
   std::vector<Group> groups_;
   absl::flat_hash_map<uint16_t, size_t> group_of_slot_;
+  // The wave passes a rate limit as a whole if one of its commands has several parts.
+  std::shared_ptr<JointAdmission> admission_;
   size_t bytes_ = 0;
   // This grows while replies are small, because their size is unknown beforehand.
   size_t commands_max_ = 16;

@@ -135,7 +135,7 @@ class KeyCall : public AnswerSink, public std::enable_shared_from_this<KeyCall> 
     call_.now = gateway_.clock().Now();
     std::vector<ClientOperation> operations;
     for (v1::PipelineOperation& message : messages)
-      operations.push_back(codec_.Decode(message, call_));
+      operations.emplace_back(codec_.Decode(message, call_)).joint = admission_;
     unanswered_ = operations.size();
     gateway_.Submit(std::move(operations), shared_from_this());
   }
@@ -151,6 +151,7 @@ class KeyCall : public AnswerSink, public std::enable_shared_from_this<KeyCall> 
   HttpResponder respond_;  // null once it has been used
   CallInfo call_;
   std::optional<MergedScan> listing_;
+  const std::shared_ptr<JointAdmission> admission_ = std::make_shared<JointAdmission>();
   size_t unanswered_ = 0;
 };
 

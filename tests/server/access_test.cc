@@ -123,6 +123,28 @@ TEST_F(AccessTest, TokensAndCertificatesEndOnOpenConnections) {
   }
 }
 
+TEST_F(AccessTest, AnotherPolicyOfTheSameRevisionReachesOpenConnections) {
+  const StoredPolicy before = stored_;
+  ASSERT_TRUE(Change(Request(v1::ACCESS_CHANGE_ADD_USER, "bob")).ok());
+  Visitor ada(&guard_, {.certified_user = "ada", .certified_until = WallTime::max()});
+  ada.Check();
+  ASSERT_EQ(ada.user(), "ada");
+  stored_ = before;  // as a recovery leaves it
+  ASSERT_TRUE(Change(Request(v1::ACCESS_CHANGE_REMOVE_USER, "ada")).ok());
+  ada.Check();
+  EXPECT_FALSE(ada.refusal().ok());
+}
+
+TEST(NeedsSpace, SparesBatchesAndTransactionsThatOnlyDelete) {
+  const auto needs_space = [](kv::Operation operation) {
+    return node::NeedsSpace(MakeBytes(kv::EncodeCommand({.operation = std::move(operation)})));
+  };
+  EXPECT_FALSE(needs_space(kv::Batch{{kv::Delete{"k"}}}));
+  EXPECT_FALSE(needs_space(kv::Txn{.then = {kv::Delete{"k"}}}));
+  EXPECT_TRUE(needs_space(kv::Batch{{kv::Delete{"k"}, kv::Put{"k"}}}));
+  EXPECT_TRUE(needs_space(kv::Txn{.then = {kv::Delete{"k"}}, .otherwise = {kv::Put{"k"}}}));
+}
+
 TEST_F(AccessTest, ALateRetryDoesNotUndoALaterChange) {
   v1::ChangeAccessRequest add = Request(v1::ACCESS_CHANGE_ADD_USER, "bob");
   add.set_change_id(7);

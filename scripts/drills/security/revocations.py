@@ -8,7 +8,7 @@ from typing import Any
 from cluster import processes
 from cluster.local_cluster import Node
 from drills.security.connections import FLAGS
-from drills.security.doors import CLOSED, OK, Guest, Redis, ask, reason_of, visit_grpc
+from drills.security.doors import CLOSED, OK, Guest, Redis, ask, call, reason_of, visit_grpc
 from drills.security.house import House
 from drills.stage import require
 from python_api import api
@@ -69,6 +69,9 @@ def try_a_lone_node(house: House, ada: Guest) -> None:
     node = house.nodes[1]
     stale: dict[str, Any] = {"key": b"shop/1", "consistency": "READ_CONSISTENCY_STALE"}
     house.admits("a stale read", ask(node, ada, "Get", **stale))
+    cluster = call(node, house.root, "GetLayout", "backup").cluster_id
+    log: dict[str, Any] = {"target": {"cluster_id": cluster, "shard_id": 1}, "after_index": 1 << 62}
+    house.admits("a backup", ask(node, house.root, "ReadLog", "backup", **log))
     house.kill(1)
     house.run("user", "remove", "ada")
     house.kill(2)
@@ -79,6 +82,8 @@ def try_a_lone_node(house: House, ada: Guest) -> None:
         for name, guest in (("a removed user", ada), ("a stranger", Guest(house.trust))):
             house.refuses(f"{name} at a lone node with {copy}", ask(node, guest, "Get", **stale),
                           "NOT_READY", "UNAUTHENTICATED")
+        house.refuses(f"a backup of a lone node with {copy}",
+                      ask(node, house.root, "ReadLog", "backup", **log), "NOT_READY", CLOSED)
         house.kill(1)
         (node.folder / "data/ACCESS").unlink(missing_ok=True)
     house.start_all(*FLAGS, house.tls)

@@ -75,7 +75,7 @@ def try_all_methods(house: House, ada: Guest) -> None:
     """Takes the methods from the schema, so that a new one is tried too."""
     open_to_users = {"GetClusterStatus", "GetShardMap", "ListOperations", "PlanChanges", "WhoAmI",
                      "GetAccess"}
-    for service in ("kv", "cluster", "auth", "upgrade"):
+    for service in ("kv", "cluster", "auth", "upgrade", "backup"):
         servicer = getattr(getattr(api, f"{service}_service"), f"{service.title()}ServiceServicer")
         for method in (name for name in vars(servicer) if name[0] != "_" and name != "Pipeline"):
             house.refuses(f"anonymous {method}",
@@ -104,6 +104,9 @@ def try_escapes(house: House, ada: Guest) -> None:
     redis.ask("RESET")
     house.refuses("after RESET", redis.ask("GET shop/1"), "NOAUTH")
     house.admits("HELLO", redis.ask(f"HELLO 2 AUTH ada {ada.secret}"))
+    house.run("role", "add", "onlooker", "--read", "", "--write", "shop/")
+    onlooker = Redis(node, house.add_user("olga", "onlooker"))
+    house.refuses("FLUSHALL by one who may only read all", onlooker.ask("FLUSHALL"), "NOPERM")
     require(answer_to(house, ada, FOREIGN) == answer_to(house, ada, b"bank/absent"),
             "a refusal tells whether the key exists")
     require(house.run("get", FOREIGN.decode()) == house.run("get", OWN.decode()) == "1",

@@ -32,6 +32,12 @@ def try_limits(house: House) -> None:
     require(20 <= replies.count("$-1") <= 21 + 10 * (time.monotonic() - began), replies)
     house.refuses("too many requests", replies[-1].split()[0], "-RATELIMIT")
 
+    # A new limit begins without debt. The command has far more parts than the burst allows.
+    house.run("user", "limit", "dan", "--requests=11")
+    keys = [f"attic/part{i}" for i in range(200)]
+    house.admits("one wide MSET", redis.ask("MSET " + " ".join(f"{key} v" for key in keys)))
+    house.refuses("the next MSET", redis.ask("MSET attic/a v attic/b v"), "RATELIMIT")
+
     house.run("user", "limit", "dan", "--requests=0", "--bytes=1kB")
     house.admits("a large put", ask(node, guest, "Put", key=b"attic/1", value=b"x" * 60_000))
     house.refuses("too many bytes", ask(node, guest, "Get", key=b"attic/1"), "RATE_LIMITED")
