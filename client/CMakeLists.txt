@@ -150,7 +150,8 @@ set_target_properties(flotilla_client_shared PROPERTIES
   LINKER_LANGUAGE CXX
   INSTALL_RPATH ""
   VERSION ${PROJECT_VERSION}
-  SOVERSION 0
+  # Options and reports grow with a minor version, so a linked program must keep its library.
+  SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exported_symbols.map)
 target_sources(flotilla_client_shared PUBLIC
   FILE_SET public_headers TYPE HEADERS BASE_DIRS include FILES ${public_headers})

@@ -1,6 +1,6 @@
 // Marks what the shared library exports; everything else in it is hidden.
 //
-// The inline namespace is the ABI's version: it changes with the shared library's SOVERSION. It is
+// The inline namespace is the API's version, and the library's SOVERSION is that of its ABI. It is
 // not called v1 because the generated code of the package flotilla.v1 already lives in that one.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_EXPORT_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_EXPORT_H_
