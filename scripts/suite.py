@@ -9,6 +9,7 @@ same, so that the result is about the tree and not about luck. Fresh ones are `m
 """
 
 import argparse
+import concurrent.futures
 import dataclasses
 import json
 import os
@@ -23,6 +24,8 @@ import xml.etree.ElementTree as ElementTree
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 JOBS = str(len(os.sched_getaffinity(0)))
+# Each test binary runs in more parts than there are cores, because the parts are uneven.
+SHARDS = 2 * int(JOBS)
 FAILURE_CHARACTERS_MAX = 4000
 # What a program exits with when this machine lacks what it needs.
 NOT_HERE = 3
@@ -139,21 +142,28 @@ class Suite:
             stdout=subprocess.PIPE, check=False)
         commands = [test["command"] for test in json.loads(listed.stdout or "{}").get("tests", [])
                     if "command" in test]
-        total = Counts(failed=0 if commands else 1)
-        for binary in sorted({command[0] for command in commands}):
-            total += self.in_shards(pathlib.Path(binary))
-        return total
+        # The largest binaries take longest, so they begin first and the small ones fill the gaps.
+        binaries = sorted({pathlib.Path(command[0]) for command in commands},
+                          key=lambda binary: -binary.stat().st_size)
+        shards = [(binary, shard) for binary in binaries for shard in range(SHARDS)]
+        with concurrent.futures.ThreadPoolExecutor(int(JOBS)) as pool:
+            return sum(pool.map(lambda job: self.shard_of(*job), shards),
+                       Counts(failed=0 if commands else 1))
 
-    def in_shards(self, binary):
-        """One process for each core."""
-        print("+", binary.relative_to(ROOT), flush=True)
-        reports = [self.scratch / f"{binary.name}.{shard}.xml" for shard in range(int(JOBS))]
-        shards = [subprocess.Popen(
+    def shard_of(self, binary: pathlib.Path, shard: int) -> Counts:
+        report = self.scratch / f"{binary.name}.{shard}.xml"
+        done = subprocess.run(
             [str(binary), "--gtest_brief=1", f"--gtest_output=xml:{report}"], cwd=binary.parent,
-            env=dict(os.environ, GTEST_TOTAL_SHARDS=JOBS, GTEST_SHARD_INDEX=str(shard)))
-            for shard, report in enumerate(reports)]
-        return sum((counts_from_junit(report, process.wait())
-                    for report, process in zip(reports, shards)), Counts())
+            env=dict(os.environ, GTEST_TOTAL_SHARDS=str(SHARDS), GTEST_SHARD_INDEX=str(shard)),
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
+            check=False)
+        counts = counts_from_junit(report, done.returncode)
+        print(f"+ {binary.relative_to(ROOT)}, part {shard + 1} of {SHARDS}: {counts}", flush=True)
+        if counts.failed > 0:
+            print(done.stdout, flush=True)
+            # A sanitizer ends the process before it names a test. Its verdict goes into the table.
+            counts.failures += tuple(re.findall(r"^SUMMARY: .*", done.stdout, re.MULTILINE))
+        return counts
 
     def ctest(self, label):
         report = self.scratch / f"{label}.xml"
