@@ -170,6 +170,9 @@ TEST_F(RecoveryPlanTest, ALostChildComesFromTheBestReplicaThatMissedTheSplit) {
   Holds(3, {1, 2, 3, 4, 5, 6, 7}, 4);
   EXPECT_EQ(Ring(), "1:0-99 from 1@9, 1001000:100-16383 from 1@5");
   EXPECT_EQ(Plan().shards[1].node, NodeId(2));
+  // The longer log is that of a deposed leader.
+  Survivor(1).replicas[kFirst].last_term = Survivor(3).replicas[kFirst].last_term = Term(3);
+  EXPECT_EQ(Ring(), "1:0-99 from 1@9, 1001000:100-16383 from 1@4");
 }
 
 TEST_F(RecoveryPlanTest, AKeptParentMakesTheChildThatItOwes) {
