@@ -29,6 +29,7 @@ class CompactionRoom {
 
   // A job that began with so much free has filled the disk.
   void RanOut(uint64_t free_bytes) {
+    if (free_bytes >= plenty_) return;
     MutexLock lock(mu_);
     needed_ = std::clamp(free_bytes + free_bytes / 2, needed_, plenty_);
   }

@@ -206,6 +206,7 @@ TEST_F(LevelDBEnvTest, AJobThatFilledTheDiskWaitsForMoreRoomAfterTheNextOpening)
   EXPECT_TRUE(runs_with(4 << 20));
   EXPECT_FALSE(runs_with(2 << 20));
   EXPECT_TRUE(runs_with(16 << 20));
+  room.RanOut(16 << 20);  // as when another program fills the disk
   EXPECT_TRUE(runs_with(2 << 20));
 }
 
