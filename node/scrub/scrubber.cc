@@ -24,6 +24,13 @@ std::string ListOf(const std::vector<NodeId>& nodes) {
   return list;
 }
 
+// A replica that cannot read its page says nothing about the others' rows.
+bool IsContested(const kv::PageDigest& own, const PageDigests& all) {
+  return !own.is_readable() || std::ranges::any_of(all, [&own](const auto& other) {
+    return other.second.is_readable() && other.second != own;
+  });
+}
+
 }  // namespace
 
 Scrubber::Scrubber(ShardId shard, raft::Member self, Port port)
@@ -187,12 +194,15 @@ void Scrubber::JudgeWhenAnswered() {
   // The leader then asks for the same page again.
   if (!are_enough) return;
   port_.metrics.scrub_pages.Add();
-  if (const auto divergence = office_->pass->Judge(configuration, digests)) RaiseAlarm(*divergence);
+  const std::optional<Divergence> divergence = office_->pass->Judge(configuration, digests);
+  if (!divergence.has_value()) return;
+  const bool is_outside_a_majority = std::ranges::count(divergence->nodes, self_.node) > 0;
+  office_->doubts_own_rows |= is_outside_a_majority && IsContested(digests[self_], digests);
+  RaiseAlarm(*divergence);
 }
 
 void Scrubber::RaiseAlarm(const Divergence& divergence) {
   port_.metrics.divergences.Add();
-  office_->doubts_own_rows |= std::ranges::count(divergence.nodes, self_.node) > 0;
   if (!std::exchange(is_divergent_, true)) Announce();
   if (office_->pass->divergent_pages() > kLoggedPagesMax) return;
   port_.env.logger.Error(
@@ -217,7 +227,7 @@ void Scrubber::EndPass() {
     port_.env.logger.Info("divergence_resolved", {{"shard", shard_}});
   }
   if (is_divergent_) schedule_.Repeat();
-  office_->doubts_own_rows = is_divergent_ && !pass.VouchesFor(self_.replica);
+  if (pass.VouchesFor(self_.replica)) office_->doubts_own_rows = false;
   std::set<raft::Member> outvoted = pass.Outvoted(configuration);
   if (is_undecidable_ && !outvoted.empty()) {
     port_.env.logger.Error("divergence_undecidable", {{"shard", shard_}});

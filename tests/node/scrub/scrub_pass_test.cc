@@ -168,7 +168,7 @@ TEST(GoldenFormats, MessagesOfAComparison) {
   ASSERT_EQ(items.size(), 2u);
   EXPECT_EQ(std::get<DigestReport>(items[0]), report);
   EXPECT_EQ(std::get<ScrubVerdict>(items[1]), verdict);
-  ++golden.back();
+  golden.back() = static_cast<char>(ScrubVerdict::Kind::kUndecidable) + 1;
   EXPECT_TRUE(absl::IsDataLoss(ReadEnvelope(golden, MonoTime(), keep)));
 }
 
