@@ -190,6 +190,8 @@ def test_a_gap_in_the_log_costs_only_the_new_tables(site: MakeSite) -> None:
     for _ in range(10):
         assert redis("SETNX", "one", "fills only the log" * 50_000) == b":0\r\n"
     wait_until(lambda: node.status().replicas[0].first_log_index > last, "the log is trimmed")
+    # A checkpoint's last entry is copied with it if the log still has that, so it must be small.
+    assert redis("SETNX", "one", "small") == b":0\r\n"
     second = old.backup("create b")
     assert second["copied_bytes"] < 100_000 < 6_000_000 < second["reused_bytes"]
     assert old.backup("verify b")["keys"] == 2002
