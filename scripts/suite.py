@@ -16,6 +16,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -282,6 +283,9 @@ def main():
     chosen = SUITES[parser.parse_args().suite]
     for name, value in {**FOR_ALL_SUITES, **chosen["environment"]}.items():
         os.environ.setdefault(name, value)
+
+    # A shell starts a background job with SIGQUIT ignored, and tests of crashes would inherit that.
+    signal.signal(signal.SIGQUIT, signal.SIG_DFL)
 
     scratch = pathlib.Path(tempfile.mkdtemp(prefix="flotilla-suite."))
     suite = Suite(chosen["preset"], chosen["parts"], scratch)
