@@ -101,9 +101,9 @@ void ClusterJoin::AskAround() {
   JudgeRefusals();
   if (failed_) return;
   ++round_;
-  const Question question{.round = round_, .asked_at = clock_.Now()};
+  const HelloRequest request{.round = round_, .asked_at = clock_.Now()};
   std::erase_if(answers_, [&](const auto& answer) {
-    return question.asked_at - answer.second.asked_at > kAnswerCounts;
+    return request.asked_at - answer.second.asked_at > kAnswerCounts;
   });
   const std::string hello = EncodeHello(LocalHello());
   std::vector<std::string> addresses = hello_.join;
@@ -121,9 +121,9 @@ void ClusterJoin::AskAround() {
     });
     if (address == hello_.self.peer_address || (joined() && known)) continue;
     transport_.Exchange(address, hello,
-                        [this, alive = std::weak_ptr<bool>(alive_), question,
+                        [this, alive = std::weak_ptr<bool>(alive_), request,
                          address](absl::StatusOr<std::string> reply) {
-                          if (!alive.expired()) OnReply(question, address, std::move(reply));
+                          if (!alive.expired()) OnReply(request, address, std::move(reply));
                         });
   }
   MaybeForm();
@@ -136,11 +136,11 @@ void ClusterJoin::AskAround() {
       });
 }
 
-void ClusterJoin::OnReply(const Question& question, const std::string& address,
+void ClusterJoin::OnReply(const HelloRequest& request, const std::string& address,
                           absl::StatusOr<std::string> reply) {
   if (failed_) return;
   if (!reply.ok()) {
-    if (question.round == round_ && absl::IsFailedPrecondition(reply.status())) {
+    if (request.round == round_ && absl::IsFailedPrecondition(reply.status())) {
       refusals_.insert(address);
       NoteRefusal(address +
                   " refuses this node: " + std::string(StdView(reply.status().message())));
@@ -153,9 +153,9 @@ void ClusterJoin::OnReply(const Question& question, const std::string& address,
     return;
   }
   Learn(*hello);
-  if (failed_ || clock_.Now() - question.asked_at > kAnswerCounts) return;
-  Answer& answer = answers_[address];
-  if (answer.asked_at <= question.asked_at) answer = {*hello, question.asked_at};
+  if (failed_ || clock_.Now() - request.asked_at > kAnswerCounts) return;
+  HelloReply& answer = answers_[address];
+  if (answer.asked_at <= request.asked_at) answer = {*hello, request.asked_at};
   MaybeForm();
 }
 

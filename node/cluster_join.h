@@ -72,13 +72,13 @@ class ClusterJoin {
   absl::Status RaiseVersion(uint32_t version);
 
  private:
-  struct Question {
+  struct HelloRequest {
     uint64_t round = 0;
     MonoTime asked_at;
   };
 
   void AskAround();
-  void OnReply(const Question& question, const std::string& address,
+  void OnReply(const HelloRequest& request, const std::string& address,
                absl::StatusOr<std::string> reply);
   void JudgeRefusals();
   bool AllOthersListedRefuse() const;
@@ -105,11 +105,11 @@ class ClusterJoin {
   // One round asks every address once. Answers count for forming for some seconds, whatever the
   // round: from far away they come when the next ones have begun.
   uint64_t round_ = 0;
-  struct Answer {
+  struct HelloReply {
     Hello hello;
     MonoTime asked_at;
   };
-  std::map<std::string, Answer> answers_;
+  std::map<std::string, HelloReply> answers_;
   std::set<std::string> refusals_;  // who refused in this round
   // Rounds in a row in which all others that are listed refused, and nobody had taken this node.
   uint64_t refused_rounds_ = 0;

@@ -32,10 +32,10 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
       command.ok() ? Admit(request.target) : InvalidRequest(command.status());
   if (!refusal.has_value() && restricted) refusal = Authorize(request.context, *command);
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(View(request.command));
-  std::optional<RequestBudget::Share> share;
+  std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
-    share = TakeShare(request.context, View(request.command).size());
-    if (!share.has_value()) refusal = TooManyPending();
+    permit = AcquirePermit(request.context, View(request.command).size());
+    if (!permit.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {
     done({.error = *std::move(refusal), .result = {}});
@@ -46,7 +46,7 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
                                  context_.env.clock.Now());
   }
   const Pursuit pursuit = PursuitOf(request.target);
-  PendingWrite write{std::move(request), std::move(done), *std::move(share), pursuit};
+  PendingWrite write{std::move(request), std::move(done), *std::move(permit), pursuit};
   if (!unnamed) return Try(std::move(write));
   TryUnnamed(std::move(write), *std::move(command));
 }
@@ -57,17 +57,17 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
     refusal = Authorize(request.context, request.read);
   }
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(request.read);
-  std::optional<RequestBudget::Share> share;
+  std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
-    share = TakeShare(request.context, BytesOf(request.read));
-    if (!share.has_value()) refusal = TooManyPending();
+    permit = AcquirePermit(request.context, BytesOf(request.read));
+    if (!permit.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {
     done({.error = *std::move(refusal), .result = {}, .lag = {}});
     return;
   }
   const Pursuit pursuit = PursuitOf(request.target);
-  Try(PendingRead{std::move(request), std::move(done), *std::move(share), pursuit});
+  Try(PendingRead{std::move(request), std::move(done), *std::move(permit), pursuit});
 }
 
 std::optional<Error> RequestRouter::Admit(const Target& target) const {
@@ -93,9 +93,9 @@ std::optional<Error> RequestRouter::Authorize(const RequestContext& context,
 }
 
 // A node's own requests are few, and must get through while clients overload it.
-std::optional<RequestBudget::Share> RequestRouter::TakeShare(const RequestContext& context,
-                                                             size_t bytes) {
-  return context.principal == kNodePrincipal ? RequestBudget::Share() : budget_.Take(bytes);
+std::optional<RequestBudget::Permit> RequestRouter::AcquirePermit(const RequestContext& context,
+                                                                  size_t bytes) {
+  return context.principal == kNodePrincipal ? RequestBudget::Permit() : budget_.Take(bytes);
 }
 
 // A caller that names a shard does its own routing and gets every refusal. So does a node that

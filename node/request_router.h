@@ -33,7 +33,7 @@ class RequestRouter {
   bool IsRestricted(const RequestContext& context) const;
   template <typename Request>
   std::optional<Error> Authorize(const RequestContext& context, const Request& request) const;
-  std::optional<RequestBudget::Share> TakeShare(const RequestContext& context, size_t bytes);
+  std::optional<RequestBudget::Permit> AcquirePermit(const RequestContext& context, size_t bytes);
   Pursuit PursuitOf(const Target& target);
   void TryUnnamed(PendingWrite write, kv::Command command);
   // `key` may point into the request.

@@ -46,7 +46,7 @@ struct Target {
   bool IsNamed() const { return !shard.is_none() && !found; }
   // Whether the forwarding node retries for the caller. That node may know a better route, so the
   // request does not wait here for a leader.
-  bool IsPursuedElsewhere() const { return forwarded && !IsNamed(); }
+  bool IsRetriedByForwarder() const { return forwarded && !IsNamed(); }
 };
 
 enum class ReadLevel : uint8_t {

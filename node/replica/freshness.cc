@@ -8,7 +8,7 @@ void Freshness::Confirmed(MonoTime when, LogIndex index, LogIndex applied) {
   if (index <= applied) {
     fresh_as_of_ = std::max(fresh_as_of_, when);
   } else if (!waiting_.has_value()) {
-    waiting_ = Answer{when, index};
+    waiting_ = Confirmation{when, index};
   }
 }
 

@@ -27,13 +27,13 @@ class Freshness {
   MonoTime fresh_as_of() const { return fresh_as_of_; }
 
  private:
-  struct Answer {
+  struct Confirmation {
     MonoTime when;
     LogIndex index;
   };
 
   MonoTime fresh_as_of_{-std::chrono::hours(24 * 365 * 100)};
-  std::optional<Answer> waiting_;
+  std::optional<Confirmation> waiting_;
 };
 
 }  // namespace flotilla::node

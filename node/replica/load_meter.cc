@@ -31,10 +31,10 @@ void LoadMeter::Count(SlotOf slot_of) {
   }
 }
 
-void LoadMeter::Tick(MonoTime now, const Office& office) {
-  const bool begins = office != office_;
+void LoadMeter::Tick(MonoTime now, const LeaderTerm& leader_term) {
+  const bool begins = leader_term != leader_term_;
   if (begins) {
-    office_ = office;
+    leader_term_ = leader_term;
     rate_ = RequestRate(now);
     reading_ = {};
   } else if (rate_.Tick(now)) {
@@ -48,8 +48,8 @@ void LoadMeter::Tick(MonoTime now, const Office& office) {
   picked_.clear();
 }
 
-LoadReading LoadMeter::Read(const Office& office) const {
-  return office == office_ ? reading_ : LoadReading();
+LoadReading LoadMeter::Read(const LeaderTerm& leader_term) const {
+  return leader_term == leader_term_ ? reading_ : LoadReading();
 }
 
 }  // namespace flotilla::node

@@ -18,14 +18,14 @@
 namespace flotilla::node {
 
 // One leadership of one version of the shard.
-struct Office {
+struct LeaderTerm {
   Term term;  // none: it does not lead
   uint64_t shard_version = 0;
-  friend bool operator==(const Office&, const Office&) = default;
+  friend bool operator==(const LeaderTerm&, const LeaderTerm&) = default;
 };
 
 struct LoadReading {
-  uint64_t window = 0;  // counts those of the office, from 1; 0: nothing was measured yet
+  uint64_t window = 0;  // counts those of the term, from 1; 0: nothing was measured yet
   uint64_t per_second = 0;
   LoadSample sample;
 };
@@ -41,15 +41,15 @@ class LoadMeter {
 
   // A request is served. `slot_of` is called for the few that are picked.
   void Count(SlotOf slot_of);
-  // Call more often than once per window, and soon after the office has changed.
-  void Tick(MonoTime now, const Office& office);
-  // The last whole window of this office.
-  LoadReading Read(const Office& office) const;
+  // Call more often than once per window, and soon after the term has changed.
+  void Tick(MonoTime now, const LeaderTerm& leader_term);
+  // The last whole window of this term.
+  LoadReading Read(const LeaderTerm& leader_term) const;
 
  private:
   Random random_;
   const bool samples_;
-  Office office_;
+  LeaderTerm leader_term_;
   RequestRate rate_;
   uint64_t counted_ = 0;
   // Every request of the window so far is among these with the same probability (Vitter's algorithm

@@ -152,7 +152,7 @@ void Replica::CampaignAsChild(int attempts) {
 
 void Replica::Turn() {
   if (shared_.failure.has_value()) return;
-  if (shared_.core.leader().node.is_none()) requests_.RefusePursuedElsewhere();
+  if (shared_.core.leader().node.is_none()) requests_.RefuseRetriedByForwarder();
   if (!shared_.install.has_value()) {
     requests_.ReapWhenDue();
     requests_.ProposeOrForwardWrites();
@@ -221,7 +221,7 @@ void Replica::ApplyNext() {
   if (shared_.applying || shared_.installing || apply_queue_.empty()) return;
   FLOTILLA_CHECK(shared_.applier.has_state());
   const bool awaited = IsLeader() || requests_.pending_reads() > 0;
-  if (!awaited && MayGather()) return;
+  if (!awaited && ShouldDelayApply()) return;
   shared_.applying = true;
   shared_.apply_started = shared_.Now();
   shared_.applier.Apply(apply_queue_.TakeAll(),
@@ -232,7 +232,7 @@ void Replica::ApplyNext() {
 }
 
 // A row costs much less in a large batch. Each tick brings a turn, which looks at the time again.
-bool Replica::MayGather() {
+bool Replica::ShouldDelayApply() {
   return HasLeader() && !shared_.install.has_value() &&
          apply_queue_.bytes() < context_.options.gather_bytes &&
          shared_.Now() < shared_.apply_started + context_.options.gather_for &&

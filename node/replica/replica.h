@@ -89,7 +89,7 @@ class Replica {
   void Persist(raft::PersistRequest request);
   void Fetch(const raft::FetchRequest& request, int attempt = 1);
   void ApplyNext();
-  bool MayGather();
+  bool ShouldDelayApply();
   void OnApplied(absl::StatusOr<Applier::Applied> applied);
   void OnDurable(storage::DurablePoint point);
   void Fail(const absl::Status& why);

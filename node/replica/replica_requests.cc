@@ -317,7 +317,7 @@ bool ReplicaRequests::IsBehind() const {
 
 void ReplicaRequests::Tick() {
   load_.Tick(shared_.Now());
-  meter_.Tick(shared_.Now(), CurrentOffice());
+  meter_.Tick(shared_.Now(), CurrentLeaderTerm());
   reads_wait_for_tick_ = false;
 }
 
@@ -339,11 +339,11 @@ void ReplicaRequests::FailAll(const Error& error) {
   reads_.FailAll(error);
 }
 
-void ReplicaRequests::RefusePursuedElsewhere() {
-  for (PendingWrite& write : writes_.TakePursuedElsewhere()) {
+void ReplicaRequests::RefuseRetriedByForwarder() {
+  for (PendingWrite& write : writes_.TakeRetriedByForwarder()) {
     write.Answer({.error = NoLeader(), .result = {}});
   }
-  for (PendingRead& read : reads_.TakePursuedElsewhere()) {
+  for (PendingRead& read : reads_.TakeRetriedByForwarder()) {
     read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
   }
 }
@@ -385,7 +385,7 @@ void ReplicaRequests::CountServed(LoadMeter::SlotOf slot_of) {
   });
 }
 
-Office ReplicaRequests::CurrentOffice() const {
+LeaderTerm ReplicaRequests::CurrentLeaderTerm() const {
   return {.term = shared_.IsLeader() ? shared_.core.term() : Term(),
           .shard_version = shared_.applied.descriptor.version};
 }

@@ -33,7 +33,7 @@ class ReplicaRequests {
   void RunCommand(kv::Operation operation, WriteDone done);
 
   // A turn calls these, in this order.
-  void RefusePursuedElsewhere();
+  void RefuseRetriedByForwarder();
   void ReapWhenDue();
   void ProposeOrForwardWrites();
   void RegisterReads();
@@ -58,12 +58,12 @@ class ReplicaRequests {
   size_t pending_writes() const { return writes_.size(); }
   size_t pending_reads() const { return reads_.size(); }
   double per_second() const { return load_.per_second(); }
-  LoadReading LoadAsLeader() const { return meter_.Read(CurrentOffice()); }
+  LoadReading LoadAsLeader() const { return meter_.Read(CurrentLeaderTerm()); }
 
  private:
   std::optional<Error> Refuse(const RequestContext& context, const Target& target) const;
   void CountServed(LoadMeter::SlotOf slot_of);
-  Office CurrentOffice() const;
+  LeaderTerm CurrentLeaderTerm() const;
   void ProposeInRound();
   void ProposeWaiting();
   void ForwardWaitingWrites();

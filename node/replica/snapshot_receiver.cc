@@ -172,7 +172,7 @@ void SnapshotReceiver::Answer(SnapshotAnswer::Kind kind) {
 void SnapshotReceiver::Tick() {
   if (!transfer_.has_value()) return;
   const Duration silence = context_.env.clock.Now() - transfer_->heard;
-  if (silence > kSlotKept) transfer_->ticket.GiveBack();
+  if (silence > kSlotKept) transfer_->ticket.Release();
   // Keep the data as long as the sender keeps its checkpoint, and always if it may become live.
   if (silence <= kSlotKept + context_.options.snapshot_keep || transfer_->finishing) return;
   RemoveFolder();

@@ -252,7 +252,7 @@ void SnapshotSender::Pause(uint64_t id) {
   if (!transfer.manifest.has_value() || context_.options.snapshot_keep == Duration::zero()) {
     return Finish(id, /*ok=*/false);
   }
-  transfer.ticket.GiveBack();
+  transfer.ticket.Release();
   transfer.paused_since = context_.env.clock.Now();
   transfer.next = transfer.acknowledged;
   const LogIndex index = transfer.manifest->meta.index;

@@ -79,16 +79,16 @@ std::optional<ReadBatch> PendingReads::TakeReady(LogIndex applied) {
   return batch;
 }
 
-void PendingReads::Executing(uint64_t batch, Asked asked) {
+void PendingReads::Executing(uint64_t batch, SharedRequests requests) {
   const auto found = executing_.find(batch);
-  if (found != executing_.end()) found->second.asked = std::move(asked);
+  if (found != executing_.end()) found->second.requests = std::move(requests);
 }
 
 void PendingReads::Restore(uint64_t batch, size_t place) {
   const auto found = executing_.find(batch);
   if (found == executing_.end()) return;
-  auto& [reads, executed, asked] = found->second;
-  reads.at(executed + place).request.read = asked->at(executed + place);
+  auto& [reads, executed, requests] = found->second;
+  reads.at(executed + place).request.read = requests->at(executed + place);
 }
 
 std::vector<PendingRead> PendingReads::Executed(uint64_t batch, size_t count) {
@@ -113,13 +113,13 @@ std::vector<PendingRead> PendingReads::Executed(uint64_t batch, size_t count) {
   return reads;
 }
 
-std::vector<PendingRead> PendingReads::TakePursuedElsewhere() {
-  const auto pursued = std::stable_partition(
+std::vector<PendingRead> PendingReads::TakeRetriedByForwarder() {
+  const auto retried = std::stable_partition(
       waiting_.begin(), waiting_.end(),
-      [](const PendingRead& read) { return !read.request.target.IsPursuedElsewhere(); });
-  std::vector<PendingRead> taken(std::make_move_iterator(pursued),
+      [](const PendingRead& read) { return !read.request.target.IsRetriedByForwarder(); });
+  std::vector<PendingRead> taken(std::make_move_iterator(retried),
                                  std::make_move_iterator(waiting_.end()));
-  waiting_.erase(pursued, waiting_.end());
+  waiting_.erase(retried, waiting_.end());
   size_ -= taken.size();
   return taken;
 }
@@ -148,7 +148,7 @@ void PendingReads::Expire(MonoTime now, std::string_view why) {
       PendingRead& read = batch.reads[i];
       if (read.answered()) continue;
       if (read.request.context.deadline <= now) {
-        expired.push_back({{}, std::exchange(read.done, nullptr), std::move(read.share)});
+        expired.push_back({{}, std::exchange(read.done, nullptr), std::move(read.permit)});
         expired.back().milestones = read.milestones;
       } else {
         NoteDeadline(read);
@@ -167,7 +167,7 @@ void PendingReads::FailAll(const Error& error) {
   for (auto& [id, batch] : executing_) {
     for (size_t i = batch.executed; i < batch.reads.size(); ++i) {
       PendingRead& read = batch.reads[i];
-      if (read.pursuit.keeper != nullptr) read.request.read = batch.asked->at(i);
+      if (read.pursuit.keeper != nullptr) read.request.read = batch.requests->at(i);
     }
     batch.reads.erase(batch.reads.begin(), At(batch.reads, batch.executed));
     MoveAll(batch.reads, all);

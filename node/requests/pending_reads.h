@@ -46,8 +46,8 @@ class PendingReads {
   std::optional<ReadBatch> TakeReady(LogIndex applied);
   // The requests that a batch executes. They were moved out of the pending reads, and are copied
   // back for reads that may be retried.
-  using Asked = std::shared_ptr<const std::vector<kv::ReadRequest>>;
-  void Executing(uint64_t batch, Asked asked);
+  using SharedRequests = std::shared_ptr<const std::vector<kv::ReadRequest>>;
+  void Executing(uint64_t batch, SharedRequests requests);
   // Copies the request back to the read at `place` among those that Executed will return next.
   void Restore(uint64_t batch, size_t place);
   // Batches that are executing.
@@ -57,7 +57,7 @@ class PendingReads {
   std::vector<PendingRead> Executed(uint64_t batch, size_t count);
 
   // Takes the unregistered reads that a forwarding node will retry.
-  std::vector<PendingRead> TakePursuedElsewhere();
+  std::vector<PendingRead> TakeRetriedByForwarder();
   // Fails the reads that are past their deadline. `why` gives the cause of the delay, if known.
   void Expire(MonoTime now, std::string_view why = {});
   std::optional<MonoTime> EarliestDeadline() const { return earliest_deadline_; }
@@ -71,7 +71,7 @@ class PendingReads {
   struct Batch {
     std::vector<PendingRead> reads;
     size_t executed = 0;  // of them, and moved out
-    Asked asked;
+    SharedRequests requests;
   };
   void Place(PendingRead read, std::vector<PendingRead>& place);
   void NoteDeadline(const PendingRead& read);

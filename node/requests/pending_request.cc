@@ -14,7 +14,7 @@ void AnswerOrKeep(Pending& pending, Reply reply) {
   // A request that is kept for another try waits anew.
   reply.milestones = std::exchange(pending.milestones, {});
   if (keeper != nullptr && !reply.error.ok() && keeper->Take(pending, reply.error)) return;
-  pending.share.GiveBack();
+  pending.permit.Release();
   std::exchange(pending.done, nullptr)(std::move(reply));
 }
 

@@ -27,19 +27,19 @@ struct Pursuit {
 struct PendingWrite {
   WriteRequest request;
   WriteDone done;
-  RequestBudget::Share share = {};
+  RequestBudget::Permit permit = {};
   Pursuit pursuit = {};
   Milestones milestones = {};
 
   bool answered() const { return done == nullptr; }
-  // Call once. Frees the budget share before the callback, which may send another request.
+  // Call once. Frees the permit before the callback, which may send another request.
   void Answer(WriteReply reply);
 };
 
 struct PendingRead {
   ReadRequest request;
   ReadDone done;
-  RequestBudget::Share share = {};
+  RequestBudget::Permit permit = {};
   Pursuit pursuit = {};
   Milestones milestones = {};
 

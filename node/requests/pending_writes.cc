@@ -47,13 +47,13 @@ std::vector<PendingWrite> PendingWrites::TakeWaiting() {
   return all;
 }
 
-std::vector<PendingWrite> PendingWrites::TakePursuedElsewhere() {
-  const auto pursued = std::stable_partition(
+std::vector<PendingWrite> PendingWrites::TakeRetriedByForwarder() {
+  const auto retried = std::stable_partition(
       waiting_.begin(), waiting_.end(),
-      [](const PendingWrite& write) { return !write.request.target.IsPursuedElsewhere(); });
-  std::vector<PendingWrite> taken(std::make_move_iterator(pursued),
+      [](const PendingWrite& write) { return !write.request.target.IsRetriedByForwarder(); });
+  std::vector<PendingWrite> taken(std::make_move_iterator(retried),
                                   std::make_move_iterator(waiting_.end()));
-  waiting_.erase(pursued, waiting_.end());
+  waiting_.erase(retried, waiting_.end());
   for (const PendingWrite& write : taken) waiting_bytes_ -= View(write.request.command).size();
   return taken;
 }
@@ -157,7 +157,7 @@ void PendingWrites::Expire(MonoTime now, std::string_view why) {
     for (PendingWrite& write : batch.writes) {
       if (write.answered()) continue;
       if (write.request.context.deadline <= now) {
-        unknown.push_back({{}, std::exchange(write.done, nullptr), std::move(write.share)});
+        unknown.push_back({{}, std::exchange(write.done, nullptr), std::move(write.permit)});
         unknown.back().milestones = batch.milestones;
       } else {
         note(write);

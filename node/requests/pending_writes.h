@@ -35,7 +35,7 @@ class PendingWrites {
   // Takes all that wait, to send them elsewhere.
   std::vector<PendingWrite> TakeWaiting();
   // Takes only the waiting writes that a forwarding node will retry.
-  std::vector<PendingWrite> TakePursuedElsewhere();
+  std::vector<PendingWrite> TakeRetriedByForwarder();
   // Gives a batch back, to its old place.
   void ReturnBatch(std::vector<PendingWrite> batch);
   // The batch became the entry at `position`. Positions never decrease within a leadership.

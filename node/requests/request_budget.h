@@ -17,21 +17,21 @@ class RequestBudget {
   RequestBudget& operator=(const RequestBudget&) = delete;
 
   // What one request takes of the budget, given back when it goes. The budget outlives it.
-  class Share {
+  class Permit {
    public:
-    Share() = default;
-    Share(Share&& other) noexcept
+    Permit() = default;
+    Permit(Permit&& other) noexcept
         : budget_(std::exchange(other.budget_, nullptr)), bytes_(other.bytes_) {}
-    Share& operator=(Share&& other) noexcept {
+    Permit& operator=(Permit&& other) noexcept {
       if (this == &other) return *this;
-      GiveBack();
+      Release();
       budget_ = std::exchange(other.budget_, nullptr);
       bytes_ = other.bytes_;
       return *this;
     }
-    ~Share() { GiveBack(); }
+    ~Permit() { Release(); }
 
-    void GiveBack() {
+    void Release() {
       if (budget_ == nullptr) return;
       --budget_->requests_;
       budget_->bytes_ -= bytes_;
@@ -40,18 +40,18 @@ class RequestBudget {
 
    private:
     friend class RequestBudget;
-    Share(RequestBudget& budget, size_t bytes) : budget_(&budget), bytes_(bytes) {}
+    Permit(RequestBudget& budget, size_t bytes) : budget_(&budget), bytes_(bytes) {}
 
     RequestBudget* budget_ = nullptr;
     size_t bytes_ = 0;
   };
 
-  // Returns nullopt when the budget is used up. Until then a request of any size gets its share.
-  std::optional<Share> Take(size_t bytes) {
+  // Returns nullopt when the budget is used up. Until then a request of any size gets a permit.
+  std::optional<Permit> Take(size_t bytes) {
     if (requests_ >= max_requests_ || bytes_ >= max_bytes_) return std::nullopt;
     ++requests_;
     bytes_ += bytes;
-    return Share(*this, bytes);
+    return Permit(*this, bytes);
   }
 
   size_t requests() const { return requests_; }

@@ -12,7 +12,7 @@ namespace flotilla::node {
 namespace {
 
 // The members have this long to digest a page.
-constexpr Duration kPatience = std::chrono::seconds(5);
+constexpr Duration kDigestTimeout = std::chrono::seconds(5);
 // The leader repeats an alarm this often, because a member forgets it when it restarts.
 constexpr Duration kBetweenReminders = std::chrono::seconds(1);
 // A replica may differ everywhere. The log names only so many ranges of a pass.
@@ -102,32 +102,32 @@ void Scrubber::EndAlarm() {
 // --- The leader.
 
 void Scrubber::Tick() {
-  if (!IsLeader() || !schedule_.is_on()) return office_.reset();
-  if (!office_.has_value() || office_->term != port_.core.term()) TakeOffice();
-  if (is_divergent_ && Now() >= office_->remind_at) Announce();
-  if (office_->question.has_value()) JudgeWhenAnswered();
-  if (!office_->pass.has_value()) {
+  if (!IsLeader() || !schedule_.is_on()) return leader_.reset();
+  if (!leader_.has_value() || leader_->term != port_.core.term()) BeginTerm();
+  if (is_divergent_ && Now() >= leader_->remind_at) Announce();
+  if (leader_->pending_page.has_value()) JudgeWhenAnswered();
+  if (!leader_->pass.has_value()) {
     if (schedule_.IsDue()) BeginPass();
-  } else if (office_->pass->has_ended()) {
+  } else if (leader_->pass->has_ended()) {
     EndPass();
-  } else if (!office_->question.has_value()) {
-    AskWhenDue();
+  } else if (!leader_->pending_page.has_value()) {
+    ProposePageWhenDue();
   }
 }
 
-void Scrubber::TakeOffice() {
-  office_ = Office{.term = port_.core.term(), .doubts_own_rows = is_divergent_};
+void Scrubber::BeginTerm() {
+  leader_ = LeaderState{.term = port_.core.term(), .doubts_own_rows = is_divergent_};
   if (is_divergent_) {
     BeginPass();
   } else if (!resume_from_.empty()) {
-    office_->pass.emplace(resume_from_);
+    leader_->pass.emplace(resume_from_);
   }
 }
 
 void Scrubber::OnSnapshotBegun() {
   if (!is_divergent_ || is_undecidable_ || !IsLeader()) return;
-  if (!office_.has_value() || office_->term != port_.core.term()) TakeOffice();
-  if (!office_->doubts_own_rows) return;
+  if (!leader_.has_value() || leader_->term != port_.core.term()) BeginTerm();
+  if (!leader_->doubts_own_rows) return;
   is_undecidable_ = true;
   Announce();
 }
@@ -140,33 +140,33 @@ void Scrubber::BeginPass() {
     is_divergent_ = is_undecidable_ = false;
     return;
   }
-  office_->pass.emplace(configuration);
-  office_->reports.clear();
-  office_->silent.clear();
+  leader_->pass.emplace(configuration);
+  leader_->reports.clear();
+  leader_->silent.clear();
 }
 
-void Scrubber::AskWhenDue() {
+void Scrubber::ProposePageWhenDue() {
   if (is_proposing_ || !port_.may_propose()) return;
   const uint32_t bytes = port_.options.scrub_page_bytes;
-  if (!office_->propose_at.has_value()) office_->propose_at = port_.reserve(bytes);
-  if (Now() < *office_->propose_at) return;
-  office_->propose_at.reset();
+  if (!leader_->propose_at.has_value()) leader_->propose_at = port_.reserve(bytes);
+  if (Now() < *leader_->propose_at) return;
+  leader_->propose_at.reset();
   is_proposing_ = true;
-  port_.propose({.from = office_->pass->from(), .bytes = bytes},
-                [this, term = office_->term](const WriteReply& reply) {
+  port_.propose({.from = leader_->pass->from(), .bytes = bytes},
+                [this, term = leader_->term](const WriteReply& reply) {
                   is_proposing_ = false;
-                  if (!reply.error.ok() || !office_.has_value() || office_->term != term) return;
-                  office_->question = Question{.index = LogIndex(reply.result.version),
-                                               .patient_until = Now() + kPatience};
+                  if (!reply.error.ok() || !leader_.has_value() || leader_->term != term) return;
+                  leader_->pending_page = PendingPage{.index = LogIndex(reply.result.version),
+                                                      .deadline = Now() + kDigestTimeout};
                 });
 }
 
 void Scrubber::OnReport(const DigestReport& report) {
-  if (!office_.has_value() || !port_.core.configuration().IsMember(report.from.replica)) return;
-  DigestReport& newest = office_->reports[report.from];
+  if (!leader_.has_value() || !port_.core.configuration().IsMember(report.from.replica)) return;
+  DigestReport& newest = leader_->reports[report.from];
   if (report.index <= newest.index) return;
   newest = report;
-  office_->silent.erase(report.from);
+  leader_->silent.erase(report.from);
 }
 
 void Scrubber::JudgeWhenAnswered() {
@@ -175,8 +175,8 @@ void Scrubber::JudgeWhenAnswered() {
   std::set<ReplicaId> answered;
   std::set<raft::Member> missing;
   for (const raft::Member& member : configuration.AllMembers()) {
-    const auto report = office_->reports.find(member);
-    if (report != office_->reports.end() && report->second.index == office_->question->index) {
+    const auto report = leader_->reports.find(member);
+    if (report != leader_->reports.end() && report->second.index == leader_->pending_page->index) {
       digests[member] = report->second.digest;
       answered.insert(member.replica);
     } else {
@@ -187,24 +187,24 @@ void Scrubber::JudgeWhenAnswered() {
   const bool are_enough =
       digests.contains(self_) &&
       raft::IsQuorum(configuration, [&](ReplicaId id) { return answered.contains(id); });
-  const bool are_all = std::ranges::includes(office_->silent, missing);
-  if (!(are_enough && are_all) && Now() < office_->question->patient_until) return;
-  office_->silent = std::move(missing);
-  office_->question.reset();
+  const bool are_all = std::ranges::includes(leader_->silent, missing);
+  if (!(are_enough && are_all) && Now() < leader_->pending_page->deadline) return;
+  leader_->silent = std::move(missing);
+  leader_->pending_page.reset();
   // The leader then asks for the same page again.
   if (!are_enough) return;
   port_.metrics.scrub_pages.Add();
-  const std::optional<Divergence> divergence = office_->pass->Judge(configuration, digests);
+  const std::optional<Divergence> divergence = leader_->pass->Judge(configuration, digests);
   if (!divergence.has_value()) return;
   const bool is_outside_a_majority = std::ranges::count(divergence->nodes, self_.node) > 0;
-  office_->doubts_own_rows |= is_outside_a_majority && IsContested(digests[self_], digests);
+  leader_->doubts_own_rows |= is_outside_a_majority && IsContested(digests[self_], digests);
   RaiseAlarm(*divergence);
 }
 
 void Scrubber::RaiseAlarm(const Divergence& divergence) {
   port_.metrics.divergences.Add();
   if (!std::exchange(is_divergent_, true)) Announce();
-  if (office_->pass->divergent_pages() > kLoggedPagesMax) return;
+  if (leader_->pass->divergent_pages() > kLoggedPagesMax) return;
   port_.env.logger.Error(
       "replica_diverged",
       {{"shard", shard_},
@@ -215,7 +215,7 @@ void Scrubber::RaiseAlarm(const Divergence& divergence) {
 }
 
 void Scrubber::EndPass() {
-  const ScrubPass pass = *std::exchange(office_->pass, std::nullopt);
+  const ScrubPass pass = *std::exchange(leader_->pass, std::nullopt);
   const raft::Configuration& configuration = port_.core.configuration();
   resume_from_.clear();
   port_.metrics.scrub_passes.Add();
@@ -227,7 +227,7 @@ void Scrubber::EndPass() {
     port_.env.logger.Info("divergence_resolved", {{"shard", shard_}});
   }
   if (is_divergent_) schedule_.Repeat();
-  if (pass.VouchesFor(self_.replica)) office_->doubts_own_rows = false;
+  if (pass.VouchesFor(self_.replica)) leader_->doubts_own_rows = false;
   std::set<raft::Member> outvoted = pass.Outvoted(configuration);
   if (is_undecidable_ && !outvoted.empty()) {
     port_.env.logger.Error("divergence_undecidable", {{"shard", shard_}});
@@ -240,7 +240,7 @@ void Scrubber::EndPass() {
 // A lost verdict costs time only: the alarm stands, so another pass follows.
 void Scrubber::Announce(const std::set<raft::Member>& outvoted) {
   using Kind = ScrubVerdict::Kind;
-  office_->remind_at = Now() + kBetweenReminders;
+  leader_->remind_at = Now() + kBetweenReminders;
   Kind of_shard = is_divergent_ ? Kind::kDivergent : Kind::kAgreed;
   if (is_undecidable_) of_shard = Kind::kUndecidable;
   for (const raft::Member& member : port_.core.configuration().AllMembers()) {
@@ -248,7 +248,7 @@ void Scrubber::Announce(const std::set<raft::Member>& outvoted) {
     port_.send(member.node,
                ScrubVerdict{.group = shard_,
                             .to = member,
-                            .term = office_->term,
+                            .term = leader_->term,
                             .kind = outvoted.contains(member) ? Kind::kOutvoted : of_shard});
   }
 }

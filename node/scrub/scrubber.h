@@ -65,19 +65,19 @@ class Scrubber {
 
  private:
   // The page whose digests the leader collects.
-  struct Question {
+  struct PendingPage {
     LogIndex index;
-    MonoTime patient_until;
+    MonoTime deadline;
   };
   // What a leader keeps, and loses with its term.
-  struct Office {
+  struct LeaderState {
     Term term;
     // A difference is known, and no majority has shown that the leader's rows are the sound ones.
     bool doubts_own_rows = false;
     std::optional<ScrubPass> pass;
     // The next page has drawn on the node's rate, and may be proposed at this time.
     std::optional<MonoTime> propose_at;
-    std::optional<Question> question;
+    std::optional<PendingPage> pending_page;
     // Each member's newest report. It may come before the leader has applied its entry.
     std::map<raft::Member, DigestReport> reports;
     // These have let a page time out. The leader waits for them again once they answer.
@@ -93,9 +93,9 @@ class Scrubber {
 
   void EndAlarm();
 
-  void TakeOffice();
+  void BeginTerm();
   void BeginPass();
-  void AskWhenDue();
+  void ProposePageWhenDue();
   void JudgeWhenAnswered();
   void RaiseAlarm(const Divergence& divergence);
   void EndPass();
@@ -116,7 +116,7 @@ class Scrubber {
   // outvoted until all replicas agree again.
   bool is_undecidable_ = false;
 
-  std::optional<Office> office_;
+  std::optional<LeaderState> leader_;
   // A proposal awaits its outcome, maybe from an earlier term.
   bool is_proposing_ = false;
 };

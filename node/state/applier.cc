@@ -144,7 +144,7 @@ void Applier::Apply(std::vector<raft::Entry> entries, ApplyDone done, size_t* in
   FLOTILLA_CHECK(has_state());
   size_t bytes = 0;
   for (const raft::Entry& entry : entries) bytes += entry.ByteSize();
-  if (in_place_bytes != nullptr && bytes <= *in_place_bytes && IsAtRest() &&
+  if (in_place_bytes != nullptr && bytes <= *in_place_bytes && IsIdle() &&
       holder_->drafting == nullptr && holder_->machine->AreBlind(entries)) {
     *in_place_bytes -= bytes;
     return ApplyInPlace(std::move(entries), std::move(done));

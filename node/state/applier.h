@@ -180,7 +180,7 @@ class Applier {
   static absl::StatusOr<Applied> WriteNow(Holder& holder);
   void RunWrite(absl::AnyInvocable<absl::Status(Holder&)> prepare, ApplyDone done);
   // Whether the executor may use the engine and the state machine, which then stand at one index.
-  bool IsAtRest() const { return apply_->idle() && !waits_for_space(); }
+  bool IsIdle() const { return apply_->idle() && !waits_for_space(); }
   void ApplyInPlace(std::vector<raft::Entry> entries, ApplyDone done);
   static Applied TakeApplied(Holder& holder);
   struct Reading;

@@ -62,7 +62,7 @@ std::shared_ptr<const std::vector<kv::ReadRequest>> Applier::Read(
   reading->engine = holder_->engine;
   reading->reads = std::move(reads);
   reading->done = std::move(done);
-  if (in_place_bytes != nullptr && IsAtRest()) ReadInPlace(*reading, *in_place_bytes);
+  if (in_place_bytes != nullptr && IsIdle()) ReadInPlace(*reading, *in_place_bytes);
   if (reading->executed < reading->reads.size()) {
     RunRead(reading);
   } else {

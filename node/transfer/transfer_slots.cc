@@ -54,7 +54,7 @@ TransferSlots::Ticket::Ticket(std::shared_ptr<State> state, std::shared_ptr<Clai
 
 TransferSlots::Ticket& TransferSlots::Ticket::operator=(Ticket&& other) noexcept {
   if (this == &other) return *this;
-  GiveBack();
+  Release();
   state_ = std::move(other.state_);
   claim_ = std::move(other.claim_);
   return *this;
@@ -62,7 +62,7 @@ TransferSlots::Ticket& TransferSlots::Ticket::operator=(Ticket&& other) noexcept
 
 bool TransferSlots::Ticket::granted() const { return claim_ != nullptr && claim_->granted; }
 
-void TransferSlots::Ticket::GiveBack() {
+void TransferSlots::Ticket::Release() {
   const std::shared_ptr<Claim> claim = std::exchange(claim_, nullptr);
   if (claim == nullptr) return;
   if (claim->granted) {

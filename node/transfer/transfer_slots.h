@@ -23,12 +23,12 @@ class TransferSlots {
     Ticket() = default;
     Ticket(Ticket&&) = default;
     Ticket& operator=(Ticket&& other) noexcept;
-    ~Ticket() { GiveBack(); }
+    ~Ticket() { Release(); }
 
     bool empty() const { return claim_ == nullptr; }
     bool granted() const;
     // Passes a held slot to the first waiter. The ticket is empty afterwards.
-    void GiveBack();
+    void Release();
 
    private:
     friend class TransferSlots;

@@ -100,11 +100,11 @@ class Leader {
   void UpdatePeers();
   void DropRemovedPeers();
   [[nodiscard]] Verdict FollowUpConfiguration();
-  const Peer* Heir() const;
-  void HandOverOffice();
+  const Peer* BestSuccessor() const;
+  void TransferToSuccessor();
   [[nodiscard]] Verdict TickDisk();
   absl::Status CheckKeepsUp(const Progress& peer, uint64_t max_lag) const;
-  absl::Status CheckMaySucceed(const Progress& heir) const;
+  absl::Status CheckMaySucceed(const Progress& successor) const;
   void TickTransfer();
   void ContinueTransfer();
 
@@ -122,7 +122,7 @@ class Leader {
   int heartbeat_elapsed_ticks_ = 0;
   int quorum_elapsed_ticks_ = 0;
   // The own disk hangs, and leadership was offered to another.
-  bool offered_office_ = false;
+  bool offered_transfer_ = false;
   bool dirty_ = true;
 };
 

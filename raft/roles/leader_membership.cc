@@ -119,28 +119,29 @@ Leader::Verdict Leader::FollowUpConfiguration() {
     return Verdict::kStays;
   }
   if (configuration.IsVoter(state_.self.replica)) return Verdict::kStays;
-  HandOverOffice();
+  TransferToSuccessor();
   return Verdict::kStepsDown;
 }
 
 // The other voter that holds most of the log, null when none has been heard of lately.
-const Leader::Peer* Leader::Heir() const {
-  const Peer* heir = nullptr;
+const Leader::Peer* Leader::BestSuccessor() const {
+  const Peer* successor = nullptr;
   for (const Peer& peer : peers_) {
     const Progress& progress = peer.progress;
     if (!Contains(state_.configuration().voters, progress.member())) continue;
     if (!progress.recently_active()) continue;
-    if (heir == nullptr || progress.match() > heir->progress.match()) heir = &peer;
+    if (successor == nullptr || progress.match() > successor->progress.match()) successor = &peer;
   }
-  return heir;
+  return successor;
 }
 
 // This leader is no voter any more, by a committed configuration. Before it goes it tells everybody
 // so, and saves them the wait for a timeout.
-void Leader::HandOverOffice() {
+void Leader::TransferToSuccessor() {
   AnnounceCommit();
   Flush();
-  if (const Peer* heir = Heir()) state_.Send(heir->progress.member(), TimeoutNow{});
+  if (const Peer* successor = BestSuccessor())
+    state_.Send(successor->progress.member(), TimeoutNow{});
 }
 
 // A disk that hangs reports no error. Its leader could answer nothing more, since it applies only
@@ -148,15 +149,16 @@ void Leader::HandOverOffice() {
 // better (cockroach#41691). So it hands over to a voter that holds more, and goes if that fails.
 Leader::Verdict Leader::TickDisk() {
   if (!state_.DiskHangs()) {
-    offered_office_ = false;
+    offered_transfer_ = false;
     return Verdict::kStays;
   }
-  const Peer* heir = Heir();
-  const bool better = heir != nullptr && heir->progress.match() > state_.persistence().durable();
+  const Peer* successor = BestSuccessor();
+  const bool better =
+      successor != nullptr && successor->progress.match() > state_.persistence().durable();
   if (!better || transfer_.has_value()) return Verdict::kStays;
-  if (offered_office_) return Verdict::kStepsDown;
-  offered_office_ = true;
-  transfer_ = PendingTransfer{heir->progress.member(), 0, false};
+  if (offered_transfer_) return Verdict::kStepsDown;
+  offered_transfer_ = true;
+  transfer_ = PendingTransfer{successor->progress.member(), 0, false};
   ContinueTransfer();
   return Verdict::kStays;
 }
@@ -171,20 +173,20 @@ absl::Status Leader::CheckKeepsUp(const Progress& peer, uint64_t max_lag) const 
 
 // No proposal is taken while a transfer is pending: none waits for the dead, nor for who has to
 // catch up first (TiKV: leader-transfer-max-log-lag).
-absl::Status Leader::CheckMaySucceed(const Progress& heir) const {
-  FLOTILLA_RETURN_IF_ERROR(CheckKeepsUp(heir, state_.options.max_transfer_lag));
+absl::Status Leader::CheckMaySucceed(const Progress& successor) const {
+  FLOTILLA_RETURN_IF_ERROR(CheckKeepsUp(successor, state_.options.max_transfer_lag));
   // However few entries it lacks, that takes longer than anybody can wait.
-  const bool needs_snapshot = heir.state() == Progress::State::kSnapshot ||
-                              heir.match().next() < state_.log().first_index();
+  const bool needs_snapshot = successor.state() == Progress::State::kSnapshot ||
+                              successor.match().next() < state_.log().first_index();
   if (needs_snapshot) {
-    return absl::UnavailableError("node " + ToString(heir.member().node) +
+    return absl::UnavailableError("node " + ToString(successor.member().node) +
                                   " is to be sent a snapshot first");
   }
   const LogIndex commit = state_.log().commit();
-  const uint64_t unapplied = commit - std::min(commit, heir.applied());
+  const uint64_t unapplied = commit - std::min(commit, successor.applied());
   if (unapplied > state_.options.max_transfer_unapplied) {
-    return absl::UnavailableError("node " + ToString(heir.member().node) + " has yet to apply " +
-                                  std::to_string(unapplied) + " entries");
+    return absl::UnavailableError("node " + ToString(successor.member().node) +
+                                  " has yet to apply " + std::to_string(unapplied) + " entries");
   }
   return absl::OkStatus();
 }

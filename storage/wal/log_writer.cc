@@ -63,7 +63,7 @@ void LogWriter::MaybeWrite() {
   if (queue_.empty()) return ContinueClosing();
   const PendingBatch& batch = queue_.front();
   if (batch.lsn > submitted_ || !batch.must_write) return;
-  if (MustWaitForCompany(batch)) return;
+  if (ShouldDelayForBatching(batch)) return;
   if (MakeRoom(RoundUpToBlock(batch.bytes.size()))) return StartWrite();
   // The disk is full and the log is closing, so the queued records stay unacknowledged.
   if (closing_ && pool_.disk_full()) {
@@ -75,7 +75,7 @@ void LogWriter::MaybeWrite() {
 
 // A lone caller never waits. With several callers, a short delay makes the batch larger, and a sync
 // costs the same CPU time (about 40 microseconds) whatever its size.
-bool LogWriter::MustWaitForCompany(const PendingBatch& batch) {
+bool LogWriter::ShouldDelayForBatching(const PendingBatch& batch) {
   if (options_.round_spacing == Duration::zero() || batch.waiting <= 1 || closing_) return false;
   const MonoTime due = last_start_ + options_.round_spacing;
   if (clock_.Now() >= due) return false;

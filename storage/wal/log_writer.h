@@ -83,7 +83,7 @@ class LogWriter {
   };
 
   void MaybeWrite();
-  bool MustWaitForCompany(const PendingBatch& batch);
+  bool ShouldDelayForBatching(const PendingBatch& batch);
   bool MakeRoom(uint64_t batch_bytes);
   void StartRotation(PreparedSegment next, Lsn first_lsn);
   void StartWrite();

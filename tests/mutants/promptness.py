@@ -17,9 +17,9 @@ MUTANTS = [
         wrong="A read that came before its leader could confirm it waits until another one leads.",
         changes=(
             Change("node/replica/replica_requests.cc",
-                   "  meter_.Tick(shared_.Now(), CurrentOffice());\n"
+                   "  meter_.Tick(shared_.Now(), CurrentLeaderTerm());\n"
                    "  reads_wait_for_tick_ = false;\n",
-                   "  meter_.Tick(shared_.Now(), CurrentOffice());\n"),
+                   "  meter_.Tick(shared_.Now(), CurrentLeaderTerm());\n"),
         ),
         expected=("promptness", "liveness")),
     Mutant(

@@ -8,18 +8,18 @@ namespace {
 using sharding::Slot;
 using std::chrono::seconds;
 
-constexpr Office kOffice{.term = Term(3), .shard_version = 2};
+constexpr LeaderTerm kLeaderTerm{.term = Term(3), .shard_version = 2};
 
 class LoadMeterTest : public ::testing::Test {
  protected:
-  void Begin(const Office& office) { meter_.Tick(now_, office); }
+  void Begin(const LeaderTerm& leader_term) { meter_.Tick(now_, leader_term); }
   void Serve(uint16_t slot, int times) {
     for (int i = 0; i < times; ++i) meter_.Count([slot] { return Slot{slot}; });
   }
-  LoadReading EndWindow(const Office& office) {
+  LoadReading EndWindow(const LeaderTerm& leader_term) {
     now_ += RequestRate::kWindow;
-    meter_.Tick(now_, office);
-    return meter_.Read(office);
+    meter_.Tick(now_, leader_term);
+    return meter_.Read(leader_term);
   }
 
   MonoTime now_;
@@ -27,27 +27,28 @@ class LoadMeterTest : public ::testing::Test {
 };
 
 TEST_F(LoadMeterTest, TellsTheLastWindowAndCountsWindows) {
-  Begin(kOffice);
+  Begin(kLeaderTerm);
   Serve(7, 20);
-  EXPECT_EQ(meter_.Read(kOffice).window, 0u) << "the window is not over";
-  LoadReading reading = EndWindow(kOffice);
+  EXPECT_EQ(meter_.Read(kLeaderTerm).window, 0u) << "the window is not over";
+  LoadReading reading = EndWindow(kLeaderTerm);
   EXPECT_EQ(reading.window, 1u);
   EXPECT_EQ(reading.per_second, 10u);
   EXPECT_EQ(reading.sample.picked, 20u);
   ASSERT_EQ(reading.sample.slots.size(), 1u);
   EXPECT_EQ(reading.sample.slots[0], (LoadSample::At{Slot{7}, 20}));
-  reading = EndWindow(kOffice);
+  reading = EndWindow(kLeaderTerm);
   EXPECT_EQ(reading.window, 2u);
   EXPECT_EQ(reading.per_second, 0u);
   EXPECT_EQ(reading.sample, LoadSample());
 }
 
 TEST_F(LoadMeterTest, BeginsAnewWithATermOrAnArc) {
-  Begin(kOffice);
+  Begin(kLeaderTerm);
   Serve(7, 20);
-  EndWindow(kOffice);
+  EndWindow(kLeaderTerm);
   Serve(7, 20);
-  for (const Office& next : {Office{Term(4), 2}, Office{Term(4), 3}, Office{Term(), 3}}) {
+  for (const LeaderTerm& next :
+       {LeaderTerm{Term(4), 2}, LeaderTerm{Term(4), 3}, LeaderTerm{Term(), 3}}) {
     EXPECT_EQ(meter_.Read(next).window, 0u) << "before it is told";
     Begin(next);
     EXPECT_EQ(meter_.Read(next).window, 0u);
@@ -60,7 +61,7 @@ TEST_F(LoadMeterTest, BeginsAnewWithATermOrAnArc) {
 }
 
 TEST_F(LoadMeterTest, PicksEveryRequestWithTheSameProbability) {
-  Begin(kOffice);
+  Begin(kLeaderTerm);
   uint64_t early = 0;
   uint64_t late = 0;
   uint64_t asked = 0;
@@ -71,7 +72,7 @@ TEST_F(LoadMeterTest, PicksEveryRequestWithTheSameProbability) {
         return i < 1000 ? Slot{1} : Slot{2};
       });
     }
-    const LoadReading reading = EndWindow(kOffice);
+    const LoadReading reading = EndWindow(kLeaderTerm);
     EXPECT_EQ(reading.sample.picked, LoadSample::kMaxPicked);
     for (const LoadSample::At& at : reading.sample.slots) {
       (at.slot == Slot{1} ? early : late) += at.requests;
@@ -85,10 +86,10 @@ TEST_F(LoadMeterTest, PicksEveryRequestWithTheSameProbability) {
 }
 
 TEST_F(LoadMeterTest, WhatIsForNoSlotCountsAmongWhatWasPicked) {
-  Begin(kOffice);
+  Begin(kLeaderTerm);
   Serve(7, 3);
   meter_.Count([] { return std::nullopt; });
-  const LoadReading reading = EndWindow(kOffice);
+  const LoadReading reading = EndWindow(kLeaderTerm);
   EXPECT_EQ(reading.sample.picked, 4u);
   EXPECT_EQ(reading.sample.slots, (std::vector<LoadSample::At>{{Slot{7}, 3}}));
 }
@@ -96,16 +97,16 @@ TEST_F(LoadMeterTest, WhatIsForNoSlotCountsAmongWhatWasPicked) {
 TEST(LoadMeter, LooksAtNoRequestWhereNobodyAsks) {
   MonoTime now;
   LoadMeter meter(Random(1), false, now);
-  meter.Tick(now, kOffice);
+  meter.Tick(now, kLeaderTerm);
   for (int i = 0; i < 10; ++i) {
     meter.Count([]() -> std::optional<Slot> {
       ADD_FAILURE();
       return std::nullopt;
     });
   }
-  meter.Tick(now + RequestRate::kWindow, kOffice);
-  EXPECT_EQ(meter.Read(kOffice).per_second, 5u);
-  EXPECT_EQ(meter.Read(kOffice).sample, LoadSample());
+  meter.Tick(now + RequestRate::kWindow, kLeaderTerm);
+  EXPECT_EQ(meter.Read(kLeaderTerm).per_second, 5u);
+  EXPECT_EQ(meter.Read(kLeaderTerm).sample, LoadSample());
 }
 
 TEST(LoadSample, ComesBackOrIsRefused) {

@@ -89,7 +89,7 @@ TEST(TransferSlots, WhoComesTooLateGetsASlotInOrder) {
   TransferSlots::Ticket third = slots.Join([&] { granted += '3'; });
   EXPECT_TRUE(first.granted());
   EXPECT_FALSE(second.granted());
-  first.GiveBack();
+  first.Release();
   executor.RunAll();
   EXPECT_EQ(granted, "2");
   EXPECT_TRUE(second.granted());
@@ -105,8 +105,8 @@ TEST(TransferSlots, WhoLeavesTheQueueIsNotServed) {
   TransferSlots::Ticket first = slots.Join([] {});
   TransferSlots::Ticket second = slots.Join([&] { granted += '2'; });
   TransferSlots::Ticket third = slots.Join([&] { granted += '3'; });
-  second.GiveBack();
-  first.GiveBack();
+  second.Release();
+  first.Release();
   executor.RunAll();
   EXPECT_EQ(granted, "3");
 }
@@ -118,8 +118,8 @@ TEST(TransferSlots, ASlotThatIsGivenBackBeforeItsHolderHeardOfItGoesOn) {
   TransferSlots::Ticket first = slots.Join([] {});
   TransferSlots::Ticket second = slots.Join([&] { granted += '2'; });
   TransferSlots::Ticket third = slots.Join([&] { granted += '3'; });
-  first.GiveBack();
-  second.GiveBack();
+  first.Release();
+  second.Release();
   executor.RunAll();
   EXPECT_EQ(granted, "3");
 }
