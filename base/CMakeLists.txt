@@ -31,6 +31,7 @@ flotilla_library(base
     disk.h
     executor.h
     ids.h
+    lifetime.h
     logger.h
     metrics.h
     mutex.h

@@ -1,4 +1,5 @@
-// The small values of base/: ids, shared bytes, status macros, CHECK.
+// The small values of base/: ids, shared bytes, status macros, CHECK, lifetimes.
+#include <optional>
 #include <sstream>
 #include <string>
 
@@ -6,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/ids.h"
+#include "base/lifetime.h"
 #include "base/status_macros.h"
 #include <gtest/gtest.h>
 
@@ -76,6 +78,19 @@ TEST(CheckDeathTest, ABrokenInvariantStopsTheProcessAndSaysWhy) {
   EXPECT_DEATH(FLOTILLA_CHECK_MSG(one == 2, "never"), "never");
   EXPECT_DEATH(FLOTILLA_CHECK_EQ(one, 2), "1 vs 2");
   EXPECT_DEATH(FLOTILLA_CHECK_GT(one, 1), "1 vs 1");
+}
+
+TEST(Lifetime, AGuardedCallbackDoesNothingOnceItsOwnerIsDestroyed) {
+  std::optional<Lifetime> lifetime(std::in_place);
+  int sum = 0;
+  auto add = lifetime->Guard([&sum](int amount) { sum += amount; });
+  const Lifetime::Token token = lifetime->token();
+  add(1);
+  EXPECT_FALSE(token.expired());
+  lifetime.reset();
+  add(2);
+  EXPECT_EQ(sum, 1);
+  EXPECT_TRUE(token.expired());
 }
 
 }  // namespace
