@@ -3,25 +3,23 @@ flotilla_library(base
     check.cc
     coding.cc
     crc32c.cc
-    name_book.cc
-    name_resolver.cc
-    posix_clock.cc
-    posix_name_resolver.cc
     random.cc
+    net/name_book.cc
+    net/name_resolver.cc
+    posix/posix_clock.cc
+    posix/posix_name_resolver.cc
   PROGRAM_SOURCES
     disk.cc
     metrics.cc
-    posix_background_pool.cc
-    posix_descriptor_reserve.cc
-    posix_disk.cc
-    posix_executor.cc
-    posix_sequence.cc
     utf8.cc
+    posix/posix_background_pool.cc
+    posix/posix_descriptor_reserve.cc
+    posix/posix_disk.cc
+    posix/posix_executor.cc
+    posix/posix_sequence.cc
   HEADERS
-    address_text.h
     background_pool.h
     bytes.h
-    certificate_names.h
     check.h
     check_reporter.h
     clock.h
@@ -35,18 +33,20 @@ flotilla_library(base
     logger.h
     metrics.h
     mutex.h
-    name_book.h
-    name_resolver.h
-    posix_background_pool.h
-    posix_clock.h
-    posix_descriptor_reserve.h
-    posix_disk.h
-    posix_executor.h
-    posix_name_resolver.h
-    posix_sequence.h
     random.h
     status_macros.h
     utf8.h
+    net/address_text.h
+    net/certificate_names.h
+    net/name_book.h
+    net/name_resolver.h
+    posix/posix_background_pool.h
+    posix/posix_clock.h
+    posix/posix_descriptor_reserve.h
+    posix/posix_disk.h
+    posix/posix_executor.h
+    posix/posix_name_resolver.h
+    posix/posix_sequence.h
   DEPS
     Threads::Threads
     absl::any_invocable

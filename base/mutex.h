@@ -1,6 +1,6 @@
 // std::mutex with Clang's thread-safety annotations. Never absl::Mutex: the packaged library is not
 // instrumented and ThreadSanitizer reports false races through it (docs/decisions).
-// Only the shells at the edge (server/, the client's channel, base/posix_*) use locks.
+// Only the shells at the edge (server/, the client's channel, base/posix/) use locks.
 #ifndef FLOTILLA_BASE_MUTEX_H_
 #define FLOTILLA_BASE_MUTEX_H_
 

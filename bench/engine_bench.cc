@@ -7,9 +7,9 @@
 #include <string>
 
 #include "base/check.h"
-#include "base/posix_background_pool.h"
-#include "base/posix_clock.h"
-#include "base/posix_disk.h"
+#include "base/posix/posix_background_pool.h"
+#include "base/posix/posix_clock.h"
+#include "base/posix/posix_disk.h"
 #include "base/random.h"
 #include "benchmark/benchmark.h"
 #include "storage/leveldb/leveldb_engine_source.h"

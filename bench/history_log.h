@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include <nlohmann/json_fwd.hpp>
 
 namespace flotilla::bench {

@@ -9,10 +9,10 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
-#include "base/posix_clock.h"
-#include "base/posix_disk.h"
-#include "base/posix_executor.h"
-#include "base/posix_sequence.h"
+#include "base/posix/posix_clock.h"
+#include "base/posix/posix_disk.h"
+#include "base/posix/posix_executor.h"
+#include "base/posix/posix_sequence.h"
 #include "benchmark/benchmark.h"
 #include "storage/log.h"
 

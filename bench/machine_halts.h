@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 
 namespace flotilla::bench {
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "bench/machine_halts.h"
 
 namespace flotilla::bench {

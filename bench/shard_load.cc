@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "base/random.h"
 #include "bench/ack_gaps.h"
 #include "bench/call_window.h"

@@ -4,7 +4,7 @@
 #include <cctype>
 #include <cstddef>
 
-#include "base/address_text.h"
+#include "base/net/address_text.h"
 
 namespace flotilla::client {
 

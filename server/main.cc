@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
 #include "server/config/configuration.h"
 #include "server/logging/json_logger.h"

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "base/disk.h"
-#include "base/posix_disk.h"
+#include "base/posix/posix_disk.h"
 #include "server/config/server_options.h"
 #include "storage/disks/forgetful_disk.h"
 #include "storage/disks/never_syncing_disk.h"

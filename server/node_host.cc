@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
-#include "base/posix_background_pool.h"
-#include "base/posix_executor.h"
-#include "base/posix_name_resolver.h"
-#include "base/posix_sequence.h"
+#include "base/posix/posix_background_pool.h"
+#include "base/posix/posix_executor.h"
+#include "base/posix/posix_name_resolver.h"
+#include "base/posix/posix_sequence.h"
 #include "base/status_macros.h"
 #include "node/node.h"
 #include "server/access/policy_editor.h"

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
 #include "bench/ack_gaps.h"
 #include "bench/call_window.h"

@@ -1,5 +1,5 @@
 // A disk that is slow, full or failing, for the files of the node's data folder. These are all the
-// calls by which a node writes and reads them (base/posix_disk.cc).
+// calls by which a node writes and reads them (base/posix/posix_disk.cc).
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

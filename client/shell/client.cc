@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "base/random.h"
 #include "client/client_core.h"
 #include "client/endpoints.h"

@@ -4,7 +4,7 @@
 #include <thread>
 #include <utility>
 
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "client/admin/cluster_admin.h"
 #include "client/calls/server_error.h"
 #include "client/endpoints.h"

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <thread>
 
-#include "base/posix_clock.h"
-#include "base/posix_name_resolver.h"
+#include "base/posix/posix_clock.h"
+#include "base/posix/posix_name_resolver.h"
 #include "client/calls/server_error.h"
 #include "flotilla/v1/error.pb.h"
 #include "google/rpc/status.pb.h"

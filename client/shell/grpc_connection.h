@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 #include "client/shell/login.h"
 #include "flotilla/status.h"
 #include <grpcpp/channel.h>

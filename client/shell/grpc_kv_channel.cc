@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/posix_name_resolver.h"
+#include "base/posix/posix_name_resolver.h"
 #include "client/shell/grpc_connection.h"
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"

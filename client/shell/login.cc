@@ -9,7 +9,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "base/certificate_names.h"
+#include "base/net/certificate_names.h"
 #include <grpcpp/client_context.h>
 #include <grpcpp/security/credentials.h>
 

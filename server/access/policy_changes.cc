@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/certificate_names.h"
+#include "base/net/certificate_names.h"
 #include "base/status_macros.h"
 #include "flotilla/internal/v1/access_policy.pb.h"
 #include "kv/expiry.h"

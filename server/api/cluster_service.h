@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 #include "node/node.h"
 #include "server/access/guard.h"
 #include "server/net/credentials.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "base/address_text.h"
+#include "base/net/address_text.h"
 #include "base/status_macros.h"
 
 namespace flotilla::server {

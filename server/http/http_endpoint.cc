@@ -12,7 +12,7 @@
 #include "absl/base/thread_annotations.h"
 #include "base/check.h"
 #include "base/mutex.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "server/http/http_connection.h"
 
 namespace flotilla::server {

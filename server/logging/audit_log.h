@@ -13,7 +13,7 @@
 #include "base/logger.h"
 #include "base/metrics.h"
 #include "base/mutex.h"
-#include "base/posix_background_pool.h"
+#include "base/posix/posix_background_pool.h"
 
 namespace flotilla::server {
 

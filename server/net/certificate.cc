@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/certificate_names.h"
+#include "base/net/certificate_names.h"
 #include "base/status_macros.h"
 #include "openssl/err.h"
 #include "openssl/pem.h"

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <utility>
 
-#include "base/certificate_names.h"
+#include "base/net/certificate_names.h"
 #include "base/status_macros.h"
 
 namespace flotilla::server {

@@ -13,7 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/metrics.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "server/config/value_text.h"
 #include "server/net/bound_sockets.h"
 #include "server/net/descriptor.h"

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 #include "node/api/peer_transport.h"
 #include "server/peer/peer_environment.h"
 #include "server/peer/peer_link.h"

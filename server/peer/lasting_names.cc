@@ -9,7 +9,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_join.h"
 #include "base/mutex.h"
-#include "base/name_book.h"
+#include "base/net/name_book.h"
 
 namespace flotilla::server {
 

@@ -9,7 +9,7 @@
 
 #include "base/background_pool.h"
 #include "base/disk.h"
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 
 namespace flotilla::server {
 

@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "base/certificate_names.h"
+#include "base/net/certificate_names.h"
 #include "grpcpp/channel.h"
 #include "grpcpp/create_channel.h"
 #include "grpcpp/support/channel_arguments.h"

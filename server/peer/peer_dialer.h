@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 #include "server/peer/peer_environment.h"
 
 namespace grpc {

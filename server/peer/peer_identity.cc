@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/certificate_names.h"
+#include "base/net/certificate_names.h"
 #include "base/status_macros.h"
 #include "grpc/grpc_security_constants.h"
 #include "grpcpp/security/auth_context.h"

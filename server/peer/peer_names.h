@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/logger.h"
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 
 namespace flotilla::server {
 

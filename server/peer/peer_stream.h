@@ -10,7 +10,7 @@
 
 #include "absl/status/status.h"
 #include "base/ids.h"
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 #include "node/api/peer_transport.h"
 #include "server/peer/peer_environment.h"
 

@@ -13,7 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
-#include "base/posix_executor.h"
+#include "base/posix/posix_executor.h"
 #include "grpcpp/alarm.h"
 #include "grpcpp/completion_queue.h"
 

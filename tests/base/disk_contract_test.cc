@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/disk.h"
-#include "base/posix_disk.h"
+#include "base/posix/posix_disk.h"
 #include "storage/disks/forgetful_disk.h"
 #include "storage/disks/never_syncing_disk.h"
 #include "tests/simulation/machine/sim_disk.h"

@@ -1,4 +1,4 @@
-#include "base/name_book.h"
+#include "base/net/name_book.h"
 
 #include <string>
 #include <vector>

@@ -1,8 +1,8 @@
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 
 #include <string>
 
-#include "base/posix_name_resolver.h"
+#include "base/posix/posix_name_resolver.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/fixed_names.h"

@@ -1,4 +1,4 @@
-#include "base/posix_executor.h"
+#include "base/posix/posix_executor.h"
 
 #include <future>
 #include <memory>
@@ -6,8 +6,8 @@
 #include <thread>
 #include <vector>
 
-#include "base/posix_clock.h"
-#include "base/posix_sequence.h"
+#include "base/posix/posix_clock.h"
+#include "base/posix/posix_sequence.h"
 #include <gtest/gtest.h>
 
 namespace flotilla {

@@ -1,6 +1,6 @@
 #include <chrono>
 
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "client/shell/grpc_event_loop.h"
 #include <gtest/gtest.h>
 

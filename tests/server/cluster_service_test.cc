@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "gmock/gmock.h"
 #include "google/rpc/status.pb.h"

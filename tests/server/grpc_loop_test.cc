@@ -5,7 +5,7 @@
 #include <thread>
 #include <vector>
 
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "flotilla/v1/kv_service.grpc.pb.h"
 #include "gmock/gmock.h"
 #include "grpcpp/grpcpp.h"

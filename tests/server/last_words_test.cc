@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "base/check.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "gtest/gtest.h"
 #include <grpc/support/log.h>
 

@@ -7,7 +7,7 @@
 #include <future>
 #include <string>
 
-#include "base/posix_executor.h"
+#include "base/posix/posix_executor.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "nlohmann/json.hpp"

@@ -8,8 +8,8 @@
 
 #include "absl/base/thread_annotations.h"
 #include "base/mutex.h"
-#include "base/posix_clock.h"
-#include "base/posix_executor.h"
+#include "base/posix/posix_clock.h"
+#include "base/posix/posix_executor.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/net/grpc_endpoint.h"

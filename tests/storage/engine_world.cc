@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/posix_background_pool.h"
-#include "base/posix_clock.h"
-#include "base/posix_disk.h"
+#include "base/posix/posix_background_pool.h"
+#include "base/posix/posix_clock.h"
+#include "base/posix/posix_disk.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 #include "tests/simulation/machine/sim_clock.h"
 #include "tests/simulation/machine/sim_executor.h"

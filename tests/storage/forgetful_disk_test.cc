@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/posix_disk.h"
+#include "base/posix/posix_disk.h"
 #include "base/random.h"
 #include "storage/disks/never_syncing_disk.h"
 #include "tests/simulation/machine/sim_disk.h"

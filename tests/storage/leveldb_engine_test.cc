@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/background_pool.h"
-#include "base/posix_background_pool.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_background_pool.h"
+#include "base/posix/posix_clock.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 #include "storage/leveldb/leveldb_manifest.h"
 #include "storage/leveldb/leveldb_recovery.h"

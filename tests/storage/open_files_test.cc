@@ -11,9 +11,9 @@
 #include <thread>
 #include <vector>
 
-#include "base/posix_background_pool.h"
-#include "base/posix_clock.h"
-#include "base/posix_disk.h"
+#include "base/posix/posix_background_pool.h"
+#include "base/posix/posix_clock.h"
+#include "base/posix/posix_disk.h"
 #include "base/random.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 #include "storage/leveldb/leveldb_recovery.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 
 namespace flotilla {
 

@@ -12,7 +12,7 @@ from check import Check
 SHELLS = (
     "base/check.",  # aborts the process
     "base/mutex.h",
-    "base/posix_",
+    "base/posix/",
     "bench/",
     "client/cli/",
     "client/shell/",
@@ -44,7 +44,7 @@ WORLD = {
 WORLD_HEADERS = re.compile(
     r"^(thread|mutex|shared_mutex|condition_variable|future|semaphore|stop_token|latch|barrier"
     r"|fstream|filesystem|random|ctime|time\.h|unistd\.h|fcntl\.h|pthread\.h|sys/.*|netinet/.*"
-    r"|absl/(synchronization|random|time/clock)\b.*|base/(mutex|posix_\w+)\.h)$")
+    r"|absl/(synchronization|random|time/clock)\b.*|base/(mutex|posix/\w+)\.h)$")
 
 ABSL_LOCKS = re.compile(r"\babsl::(Mutex\w*|CondVar|Notification|BlockingCounter)\b")
 SLEEP_IN_TESTS = ("tests/integration/", "tests/tidy/")
@@ -141,7 +141,7 @@ CHECKS = [
         ],
         good=[
             {"server/a.cc": "#include <thread>\nstd::thread t;\n"},
-            {"base/posix_clock.cc": "auto t = std::chrono::steady_clock::now();\n"},
+            {"base/posix/posix_clock.cc": "auto t = std::chrono::steady_clock::now();\n"},
             {"raft/a.cc": "// Never std::mutex here.\nint operand(int);\nint time_;\n"},
             {"raft/a.cc": 'Log("std::thread");\nauto status = file->Open(path);\n'},
             {"node/a.cc": "file.open(p); clock.time(); a::open(p);\n"},

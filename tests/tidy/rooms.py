@@ -10,6 +10,7 @@ from source_tree import Finding, SourceTree
 
 # A sub-folder may include itself and those listed. "." stands for the folder's own files.
 ROOMS = {
+    "base": {".": "", "net": ".", "posix": ". net"},
     "raft": {".": "", "member": ".", "roles": ". member", "core": ". member roles"},
     "storage": {".": "", "disks": "", "wal": ".", "leveldb": ".", "snapshot": ". leveldb"},
     "sharding": {".": "", "planner": "."},

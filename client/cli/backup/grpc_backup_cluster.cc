@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
 #include "flotilla/tool/v1/backup.grpc.pb.h"
 #include "sharding/arc_cover.h"

@@ -8,9 +8,9 @@
 
 #include "backup/catalog.h"
 #include "backup/rebuilt_shard.h"
-#include "base/posix_background_pool.h"
-#include "base/posix_clock.h"
-#include "base/posix_disk.h"
+#include "base/posix/posix_background_pool.h"
+#include "base/posix/posix_clock.h"
+#include "base/posix/posix_disk.h"
 #include "client/cli/backup/scratch_folder.h"
 #include "storage/disks/never_syncing_disk.h"
 #include "storage/leveldb/leveldb_engine_source.h"

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "base/certificate_names.h"
+#include "base/net/certificate_names.h"
 #include "client/cli/certs/authority.h"
 #include "client/cli/io/output_file.h"
 

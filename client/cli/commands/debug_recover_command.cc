@@ -9,9 +9,9 @@
 #include <sstream>
 #include <utility>
 
-#include "base/posix_background_pool.h"
-#include "base/posix_clock.h"
-#include "base/posix_disk.h"
+#include "base/posix/posix_background_pool.h"
+#include "base/posix/posix_clock.h"
+#include "base/posix/posix_disk.h"
 #include "base/status_macros.h"
 #include "client/cli/commands/debug_recover_report.h"
 #include "client/cli/io/decimal.h"

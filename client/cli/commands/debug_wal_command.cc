@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "base/posix_disk.h"
+#include "base/posix/posix_disk.h"
 #include "base/status_macros.h"
 #include "storage/wal/log_dump.h"
 

@@ -1,6 +1,6 @@
 // The operating system's clocks.
-#ifndef FLOTILLA_BASE_POSIX_CLOCK_H_
-#define FLOTILLA_BASE_POSIX_CLOCK_H_
+#ifndef FLOTILLA_BASE_POSIX_POSIX_CLOCK_H_
+#define FLOTILLA_BASE_POSIX_POSIX_CLOCK_H_
 
 #include "base/clock.h"
 
@@ -14,4 +14,4 @@ class PosixClock : public Clock {
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_POSIX_CLOCK_H_
+#endif  // FLOTILLA_BASE_POSIX_POSIX_CLOCK_H_

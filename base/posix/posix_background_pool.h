@@ -1,6 +1,6 @@
 // BackgroundPool on threads of the process.
-#ifndef FLOTILLA_BASE_POSIX_BACKGROUND_POOL_H_
-#define FLOTILLA_BASE_POSIX_BACKGROUND_POOL_H_
+#ifndef FLOTILLA_BASE_POSIX_POSIX_BACKGROUND_POOL_H_
+#define FLOTILLA_BASE_POSIX_POSIX_BACKGROUND_POOL_H_
 
 #include <deque>
 #include <thread>
@@ -34,4 +34,4 @@ class PosixBackgroundPool : public BackgroundPool {
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_POSIX_BACKGROUND_POOL_H_
+#endif  // FLOTILLA_BASE_POSIX_POSIX_BACKGROUND_POOL_H_

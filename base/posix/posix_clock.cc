@@ -1,4 +1,4 @@
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 
 #include <chrono>
 

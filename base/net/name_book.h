@@ -1,8 +1,8 @@
 // The rules of name resolution: what is remembered of each name, and when the system is asked for
 // it. A look-up takes as long as it takes, and its answer is never thrown away; nobody waits for
 // one who has an older answer.
-#ifndef FLOTILLA_BASE_NAME_BOOK_H_
-#define FLOTILLA_BASE_NAME_BOOK_H_
+#ifndef FLOTILLA_BASE_NET_NAME_BOOK_H_
+#define FLOTILLA_BASE_NET_NAME_BOOK_H_
 
 #include <cstddef>
 #include <map>
@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/clock.h"
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 
 namespace flotilla {
 
@@ -83,4 +83,4 @@ class NameBook {
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_NAME_BOOK_H_
+#endif  // FLOTILLA_BASE_NET_NAME_BOOK_H_

@@ -1,4 +1,4 @@
-#include "base/posix_executor.h"
+#include "base/posix/posix_executor.h"
 
 #include <pthread.h>
 

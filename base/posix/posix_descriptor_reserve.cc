@@ -1,4 +1,4 @@
-#include "base/posix_descriptor_reserve.h"
+#include "base/posix/posix_descriptor_reserve.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 // Where hosts are, by name, as a port for those who connect to them. Who has to know looks again:
 // nothing here blocks or calls back, so a name server that hangs holds up nobody and no shutdown.
-#ifndef FLOTILLA_BASE_NAME_RESOLVER_H_
-#define FLOTILLA_BASE_NAME_RESOLVER_H_
+#ifndef FLOTILLA_BASE_NET_NAME_RESOLVER_H_
+#define FLOTILLA_BASE_NET_NAME_RESOLVER_H_
 
 #include <string>
 #include <string_view>
@@ -55,4 +55,4 @@ DialTarget FindTarget(NameResolver& names, std::string_view endpoint);
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_NAME_RESOLVER_H_
+#endif  // FLOTILLA_BASE_NET_NAME_RESOLVER_H_

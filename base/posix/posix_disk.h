@@ -4,8 +4,8 @@
 // kept aside, so that connections never take the last from the disk. Running out of them all the
 // same is kResourceExhausted with a message that says which limit to raise; only SyncDir, whose
 // failure is fatal, waits until there is one.
-#ifndef FLOTILLA_BASE_POSIX_DISK_H_
-#define FLOTILLA_BASE_POSIX_DISK_H_
+#ifndef FLOTILLA_BASE_POSIX_POSIX_DISK_H_
+#define FLOTILLA_BASE_POSIX_POSIX_DISK_H_
 
 #include <atomic>
 #include <memory>
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/disk.h"
-#include "base/posix_descriptor_reserve.h"
+#include "base/posix/posix_descriptor_reserve.h"
 
 namespace flotilla {
 
@@ -48,4 +48,4 @@ absl::Status DiskError(int error_number, const std::string& what);
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_POSIX_DISK_H_
+#endif  // FLOTILLA_BASE_POSIX_POSIX_DISK_H_

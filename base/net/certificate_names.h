@@ -1,6 +1,6 @@
 // The names in certificates and of their files, which the tool, the client and the nodes agree on.
-#ifndef FLOTILLA_BASE_CERTIFICATE_NAMES_H_
-#define FLOTILLA_BASE_CERTIFICATE_NAMES_H_
+#ifndef FLOTILLA_BASE_NET_CERTIFICATE_NAMES_H_
+#define FLOTILLA_BASE_NET_CERTIFICATE_NAMES_H_
 
 #include <algorithm>
 #include <string>
@@ -38,4 +38,4 @@ inline std::string ClientStem(const std::string& folder, const std::string& user
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_CERTIFICATE_NAMES_H_
+#endif  // FLOTILLA_BASE_NET_CERTIFICATE_NAMES_H_

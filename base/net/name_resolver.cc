@@ -1,4 +1,4 @@
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 
 #include <algorithm>
 #include <utility>

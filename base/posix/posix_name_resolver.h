@@ -1,10 +1,10 @@
 // NameResolver over the system's: the hosts file, name servers, and whatever else nsswitch.conf
 // says. Each look-up has a thread of its own, because it may hang for a minute and cannot be
 // stopped.
-#ifndef FLOTILLA_BASE_POSIX_NAME_RESOLVER_H_
-#define FLOTILLA_BASE_POSIX_NAME_RESOLVER_H_
+#ifndef FLOTILLA_BASE_POSIX_POSIX_NAME_RESOLVER_H_
+#define FLOTILLA_BASE_POSIX_POSIX_NAME_RESOLVER_H_
 
-#include "base/name_resolver.h"
+#include "base/net/name_resolver.h"
 
 namespace flotilla {
 
@@ -14,4 +14,4 @@ NameResolver& SystemNames();
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_POSIX_NAME_RESOLVER_H_
+#endif  // FLOTILLA_BASE_POSIX_POSIX_NAME_RESOLVER_H_

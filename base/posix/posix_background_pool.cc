@@ -1,4 +1,4 @@
-#include "base/posix_background_pool.h"
+#include "base/posix/posix_background_pool.h"
 
 #include <utility>
 

@@ -1,6 +1,6 @@
 // Addresses as people paste them.
-#ifndef FLOTILLA_BASE_ADDRESS_TEXT_H_
-#define FLOTILLA_BASE_ADDRESS_TEXT_H_
+#ifndef FLOTILLA_BASE_NET_ADDRESS_TEXT_H_
+#define FLOTILLA_BASE_NET_ADDRESS_TEXT_H_
 
 #include <algorithm>
 #include <cctype>
@@ -23,4 +23,4 @@ inline std::string_view WithoutPlainScheme(std::string_view address) {
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_ADDRESS_TEXT_H_
+#endif  // FLOTILLA_BASE_NET_ADDRESS_TEXT_H_

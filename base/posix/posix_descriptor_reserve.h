@@ -1,7 +1,7 @@
 // File descriptors kept aside for when the process, or the machine, has none left: whoever must
 // open something then gives one up and tries again.
-#ifndef FLOTILLA_BASE_POSIX_DESCRIPTOR_RESERVE_H_
-#define FLOTILLA_BASE_POSIX_DESCRIPTOR_RESERVE_H_
+#ifndef FLOTILLA_BASE_POSIX_POSIX_DESCRIPTOR_RESERVE_H_
+#define FLOTILLA_BASE_POSIX_POSIX_DESCRIPTOR_RESERVE_H_
 
 #include <atomic>
 #include <cerrno>
@@ -47,4 +47,4 @@ class PosixDescriptorReserve {
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_POSIX_DESCRIPTOR_RESERVE_H_
+#endif  // FLOTILLA_BASE_POSIX_POSIX_DESCRIPTOR_RESERVE_H_

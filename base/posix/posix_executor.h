@@ -3,8 +3,8 @@
 // Built for many posters and one consumer: the thread takes everything that is queued in one
 // exchange under the lock, and posters wake it only when it sleeps. So an executor under load costs
 // its posters a short uncontended lock and no system call.
-#ifndef FLOTILLA_BASE_POSIX_EXECUTOR_H_
-#define FLOTILLA_BASE_POSIX_EXECUTOR_H_
+#ifndef FLOTILLA_BASE_POSIX_POSIX_EXECUTOR_H_
+#define FLOTILLA_BASE_POSIX_POSIX_EXECUTOR_H_
 
 #include <atomic>
 #include <string>
@@ -75,4 +75,4 @@ class PosixExecutor : public Executor {
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_POSIX_EXECUTOR_H_
+#endif  // FLOTILLA_BASE_POSIX_POSIX_EXECUTOR_H_

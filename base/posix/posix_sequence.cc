@@ -1,4 +1,4 @@
-#include "base/posix_sequence.h"
+#include "base/posix/posix_sequence.h"
 
 #include <pthread.h>
 

@@ -1,4 +1,4 @@
-#include "base/posix_name_resolver.h"
+#include "base/posix/posix_name_resolver.h"
 
 #include <arpa/inet.h>
 #include <netdb.h>
@@ -14,8 +14,8 @@
 
 #include "absl/base/thread_annotations.h"
 #include "base/mutex.h"
-#include "base/name_book.h"
-#include "base/posix_clock.h"
+#include "base/net/name_book.h"
+#include "base/posix/posix_clock.h"
 
 namespace flotilla {
 

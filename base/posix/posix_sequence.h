@@ -4,8 +4,8 @@
 //
 // A pool's thread takes all queued jobs of a sequence under one lock and posts each job's `done` to
 // the home executor as soon as its work is over.
-#ifndef FLOTILLA_BASE_POSIX_SEQUENCE_H_
-#define FLOTILLA_BASE_POSIX_SEQUENCE_H_
+#ifndef FLOTILLA_BASE_POSIX_POSIX_SEQUENCE_H_
+#define FLOTILLA_BASE_POSIX_POSIX_SEQUENCE_H_
 
 #include <memory>
 
@@ -38,4 +38,4 @@ class PosixSequenceSource : public SequenceSource {
 
 }  // namespace flotilla
 
-#endif  // FLOTILLA_BASE_POSIX_SEQUENCE_H_
+#endif  // FLOTILLA_BASE_POSIX_POSIX_SEQUENCE_H_
