@@ -190,7 +190,5 @@ target_link_libraries(flotilla_testing
   PUBLIC $<BUILD_INTERFACE:flotilla::client_core> $<INSTALL_INTERFACE:flotilla_client_shared>
   PRIVATE $<BUILD_INTERFACE:flotilla::base>)
 
-add_subdirectory(cli)
-
 # The example of docs/client.md, compiled with the tree; scripts/consumer-test compiles it outside.
 flotilla_executable(quickstart SOURCES examples/quickstart.cc DEPS flotilla::client)

@@ -1,10 +1,5 @@
 flotilla_test(client
   SOURCES
-    cli_fixture.h
-    cli_node_test.cc
-    cli_shard_test.cc
-    cli_test.cc
-    cli_transfer_test.cc
     cluster_admin_test.cc
     cluster_health_test.cc
     core_fixture.h
@@ -23,12 +18,10 @@ flotilla_test(client
     kv_client_contract.cc
     kv_client_contract.h
     status_test.cc
-    text_encoding_test.cc
     virtual_time.cc
     virtual_time.h
     wire_codec_test.cc
   DEPS
-    flotilla::cli
     flotilla::client
     flotilla::proto_cluster_service
     flotilla::proto_kv_service

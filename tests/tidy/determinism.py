@@ -14,7 +14,7 @@ SHELLS = (
     "base/mutex.h",
     "base/posix/",
     "bench/",
-    "client/cli/",
+    "cli/",
     "client/shell/",
     "server/",
     "storage/disks/forgetful_",  # a whole process writes through it

@@ -5,7 +5,7 @@ import re
 from check import Check
 
 PROJECT_FOLDERS = {"base", "raft", "storage", "sharding", "kv", "node", "server", "client", "bench",
-                   "backup", "tests"}
+                   "backup", "cli", "tests"}
 SHELL_BLOCK = re.compile(r"^```(?:sh|bash|console)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 CPP_BLOCK = re.compile(r"^```(?:cpp|c\+\+)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 COMMAND = re.compile(r"\bmake +([\w-]+)|(?<![\w/.])(scripts/[\w-]+)")

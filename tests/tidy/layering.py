@@ -15,16 +15,13 @@ ARROWS = {
     "node": {"base", "raft", "sharding", "storage", "kv"},
     "server": {"base", "raft", "sharding", "storage", "kv", "node", "proto"},
     "client": {"base", "sharding", "proto"},
+    "cli": {"base", "raft", "sharding", "storage", "kv", "backup", "node", "client", "proto"},
     "bench": {"base", "raft", "sharding", "storage", "kv", "node", "server", "client", "proto"},
 }
 FOLDERS = set(ARROWS) | {"proto", "tests"}
 
 # Files inside a folder that may include more than their folder: a prefix of the path, and what.
 SUB_AREAS = {
-    # They work on a stopped node's files; part of the CLI because that is where operators look.
-    "client/cli/commands/debug_": {"storage", "raft", "kv", "node"},
-    # A restore rebuilds shards with the state machine of the nodes.
-    "client/cli/backup/": {"backup", "storage", "raft", "kv"},
     # The console and the tool must come to one verdict on a cluster's health.
     "server/console/status_json.cc": {"client"},
 }
@@ -36,7 +33,7 @@ STANDARD_HEADER = re.compile(r"^[a-z_]+$")
 GENERATED = re.compile(r"\.pb\.h$")
 # Of gRPC and protobuf only the shells know.
 WIRE_LIBRARIES = re.compile(r"^(grpc|grpcpp|google/protobuf)/")
-WIRE_FOLDERS = {"server", "client", "bench", "tests"}
+WIRE_FOLDERS = {"server", "client", "cli", "bench", "tests"}
 
 
 def target_folder(include):
@@ -62,7 +59,7 @@ def find_wire_libraries(tree):
     for file in tree.cpp:
         for line, include in file.includes:
             if WIRE_LIBRARIES.match(include) and file.folder not in WIRE_FOLDERS:
-                yield file.finding(line, f"only server/ and client/ speak gRPC: {include}")
+                yield file.finding(line, f"only server/, client/ and the programs speak gRPC: {include}")
 
 
 def find_generated_in_headers(tree):

@@ -54,14 +54,16 @@ ROOMS = {
         "admin": "",
         "wire": "routing",
         "shell": ". admin calls routing wire",
-        "cli/io": "",
-        "cli/records": "cli/io",
-        "cli/certs": "",
-        "cli/commands": "cli/certs cli/io cli/records",
-        "cli/backup": "shell cli/io",
-        "cli/bundle": "shell cli/io cli/commands",
-        "cli": ". shell cli/io cli/backup cli/bundle cli/commands",
         "examples": "",
+    },
+    "cli": {
+        "io": "",
+        "records": "io",
+        "certs": "",
+        "commands": "certs io records",
+        "backup": "io",
+        "bundle": "io commands",
+        ".": "io backup bundle commands",
     },
 }
 

@@ -1,0 +1,34 @@
+// flotilla backup create, list, verify and restore (docs/backup.md).
+#ifndef FLOTILLA_CLI_BACKUP_BACKUP_COMMANDS_H_
+#define FLOTILLA_CLI_BACKUP_BACKUP_COMMANDS_H_
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "cli/io/context.h"
+
+namespace flotilla::client::cli {
+
+struct BackupArguments {
+  std::string place;  // a folder, a tar archive to read, or "-"
+
+  std::optional<uint64_t> bytes_per_second = 50'000'000;
+  bool follow = false;
+  std::chrono::milliseconds interval = std::chrono::seconds(5);
+
+  std::optional<std::string> at;  // none: the newest point
+  std::string prefix;
+  std::string scratch;
+  bool without_users = false;
+};
+
+ExitCode RunBackupCreate(Context& context, const BackupArguments& arguments);
+ExitCode RunBackupList(Context& context, const BackupArguments& arguments);
+ExitCode RunBackupVerify(Context& context, const BackupArguments& arguments);
+ExitCode RunBackupRestore(Context& context, const BackupArguments& arguments);
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_BACKUP_BACKUP_COMMANDS_H_

@@ -1,0 +1,31 @@
+// backup::Cluster over gRPC. Each call looks for a node that can answer it, until the timeout.
+#ifndef FLOTILLA_CLI_BACKUP_GRPC_BACKUP_CLUSTER_H_
+#define FLOTILLA_CLI_BACKUP_GRPC_BACKUP_CLUSTER_H_
+
+#include <memory>
+#include <string>
+
+#include "backup/cluster.h"
+#include "client/shell/any_node.h"
+
+namespace flotilla::client::cli {
+
+class GrpcBackupCluster : public backup::Cluster {
+ public:
+  struct Users {
+    bool taken = false;
+    bool needs_enabling = false;
+  };
+
+  // The first call must be GetLayout. Calls fail from then on if the cluster is replaced.
+  static std::unique_ptr<GrpcBackupCluster> Of(AnyNode seeds);
+
+  // See server::PolicyEditor::Restore.
+  virtual absl::StatusOr<Users> RestoreUsers(const std::string& policy) = 0;
+};
+
+absl::Status ToAbsl(const Status& status);
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_BACKUP_GRPC_BACKUP_CLUSTER_H_

@@ -1,0 +1,40 @@
+// A backup as one stream: the tar archive of its folder.
+#ifndef FLOTILLA_CLI_BACKUP_TAR_STREAM_H_
+#define FLOTILLA_CLI_BACKUP_TAR_STREAM_H_
+
+#include <istream>
+#include <ostream>
+#include <string>
+#include <vector>
+
+#include "backup/store.h"
+
+namespace flotilla::client::cli {
+
+// Writes each file to the stream, and has none to give back.
+class TarStore final : public backup::Store {
+ public:
+  explicit TarStore(std::ostream& out) : out_(out) {}
+
+  absl::Status Put(const std::string& name, std::string_view bytes) override;
+  absl::StatusOr<std::string> Get(const std::string& name) override {
+    return absl::NotFoundError(name);
+  }
+  absl::StatusOr<std::vector<std::string>> List(const std::string&) override {
+    return std::vector<std::string>();
+  }
+  absl::Status Finish();
+
+ private:
+  absl::Status Write(std::string_view bytes);
+
+  std::ostream& out_;
+};
+
+// Puts the files of a backup into the store, from whichever folder of the archive they lie in.
+// kDataLoss when the stream is cut off or is no tar archive.
+absl::Status Unpack(std::istream& in, backup::Store& store);
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_BACKUP_TAR_STREAM_H_

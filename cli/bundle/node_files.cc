@@ -1,0 +1,128 @@
+#include "cli/bundle/node_files.h"
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "client/shell/grpc_connection.h"
+#include "flotilla/v1/cluster_service.grpc.pb.h"
+#include "flotilla/v1/debug.grpc.pb.h"
+#include <google/protobuf/util/json_util.h>
+#include <grpcpp/client_context.h>
+#include <grpcpp/completion_queue.h>
+#include <grpcpp/support/async_unary_call.h>
+
+namespace flotilla::client::cli {
+
+namespace {
+
+template <typename Response>
+struct Call {
+  grpc::ClientContext context;
+  Response response;
+  grpc::Status status;
+};
+
+struct Interview {
+  uint64_t node = 0;
+  DialTarget target;
+  std::unique_ptr<v1::ClusterService::Stub> cluster;
+  std::unique_ptr<v1::DebugService::Stub> debug;
+  Call<v1::GetClusterStatusResponse> status;
+  Call<v1::GetDiagnosticsResponse> diagnostics;
+  bool leads_directory = false;
+  Call<v1::ListOperationsResponse> operations;
+};
+
+void Begin(Interview& interview, const Login& login, std::chrono::milliseconds timeout,
+           grpc::CompletionQueue& queue) {
+  const std::shared_ptr<grpc::Channel> channel = Dial(interview.target, login);
+  interview.cluster = v1::ClusterService::NewStub(channel);
+  interview.debug = v1::DebugService::NewStub(channel);
+  const auto begin = [&](auto& stub, auto method, auto& call) {
+    login.Sign(call.context);
+    call.context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                                           gpr_time_from_millis(timeout.count(), GPR_TIMESPAN)));
+    (stub.*method)(&call.context, {}, &queue)->Finish(&call.response, &call.status, &call);
+  };
+  begin(*interview.cluster, &v1::ClusterService::Stub::AsyncGetClusterStatus, interview.status);
+  begin(*interview.debug, &v1::DebugService::Stub::AsyncGetDiagnostics, interview.diagnostics);
+  if (!interview.leads_directory) return;
+  begin(*interview.cluster, &v1::ClusterService::Stub::AsyncListOperations, interview.operations);
+}
+
+template <typename Response>
+StatusOr<std::string> JsonOf(const Call<Response>& call, const DialTarget& target) {
+  if (!call.status.ok()) return StatusOfCall(call.status, target);
+  google::protobuf::util::JsonPrintOptions options;
+  options.add_whitespace = true;
+  options.always_print_primitive_fields = true;
+  options.preserve_proto_field_names = true;
+  std::string json;
+  const auto printed = google::protobuf::util::MessageToJsonString(call.response, &json, options);
+  if (!printed.ok()) return Status(StatusCode::kInternal, printed.ToString());
+  return json;
+}
+
+std::string TextOf(const google::protobuf::Map<std::string, std::string>& settings) {
+  std::string text;
+  const std::map<std::string, std::string> sorted(settings.begin(), settings.end());
+  for (const auto& [name, value] : sorted) text += name + "=" + value + "\n";
+  return text;
+}
+
+void AddFiles(const Interview& interview, std::vector<BundleFile>& files) {
+  const std::string folder = "nodes/" + std::to_string(interview.node) + "/";
+  files.push_back({folder + "status.json", JsonOf(interview.status, interview.target)});
+  const Call<v1::GetDiagnosticsResponse>& call = interview.diagnostics;
+  const auto add = [&](const char* name, std::string text) {
+    if (call.status.ok()) {
+      files.push_back({folder + name, std::move(text)});
+    } else {
+      files.push_back({folder + name, StatusOfCall(call.status, interview.target)});
+    }
+  };
+  add("settings.txt", TextOf(call.response.settings()));
+  add("metrics.txt", call.response.metrics());
+  add("log.jsonl", call.response.log());
+}
+
+}  // namespace
+
+std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const Login& login,
+                                         std::chrono::milliseconds timeout) {
+  const uint64_t leader = cluster.directory().leader_node_id;
+  std::deque<Interview> interviews;
+  std::vector<std::string> endpoints;
+  for (const NodeStatus& node : cluster.nodes) {
+    if (!node.status.ok()) continue;
+    interviews.emplace_back().node = node.node_id;
+    interviews.back().leads_directory = node.node_id == leader;
+    endpoints.push_back(node.endpoint);
+  }
+  // These nodes have just answered, so their names are resolved already.
+  std::vector<DialTarget> targets = AwaitTargets(endpoints, Duration::zero(), Duration::zero());
+  grpc::CompletionQueue queue;
+  for (size_t i = 0; i < interviews.size(); ++i) {
+    interviews[i].target = std::move(targets[i]);
+    Begin(interviews[i], login, timeout, queue);
+  }
+  queue.Shutdown();
+  void* tag = nullptr;
+  bool ok = false;
+  while (queue.Next(&tag, &ok)) {
+  }
+  std::vector<BundleFile> files = {
+      {"operations.json",
+       Status(StatusCode::kUnavailable, "the directory has no leader that answers")}};
+  for (const Interview& interview : interviews) {
+    if (interview.leads_directory) {
+      files.front().contents = JsonOf(interview.operations, interview.target);
+    }
+    AddFiles(interview, files);
+  }
+  return files;
+}
+
+}  // namespace flotilla::client::cli

@@ -1,0 +1,26 @@
+// Asks the nodes for their part of a debug bundle.
+#ifndef FLOTILLA_CLI_BUNDLE_NODE_FILES_H_
+#define FLOTILLA_CLI_BUNDLE_NODE_FILES_H_
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "client/shell/login.h"
+#include "flotilla/cluster_status.h"
+
+namespace flotilla::client::cli {
+
+struct BundleFile {
+  std::string name;                // its path in the archive
+  StatusOr<std::string> contents;  // or why it is missing
+};
+
+// Asks every node that has answered for its status, settings, metrics and log, and the directory's
+// leader for the operations. All calls run at once, are made once, and end within `timeout`.
+std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const Login& login,
+                                         std::chrono::milliseconds timeout);
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_BUNDLE_NODE_FILES_H_

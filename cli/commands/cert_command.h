@@ -1,0 +1,30 @@
+// flotilla cert: an authority, and certificates for nodes and users, in the folder of --certs.
+#ifndef FLOTILLA_CLI_COMMANDS_CERT_COMMAND_H_
+#define FLOTILLA_CLI_COMMANDS_CERT_COMMAND_H_
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/io/context.h"
+
+namespace flotilla::client::cli {
+
+struct CertArguments {
+  std::string authority_key;  // empty: ca.key in the folder
+  std::optional<std::chrono::milliseconds> lifetime;
+  bool rotate = false;
+  bool retire = false;
+  uint64_t node = 0;
+  std::vector<std::string> hosts;
+  std::string user;
+};
+
+ExitCode RunCertAuthority(Context& context, const CertArguments& arguments);
+ExitCode RunCertNode(Context& context, const CertArguments& arguments);
+ExitCode RunCertClient(Context& context, const CertArguments& arguments);
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_COMMANDS_CERT_COMMAND_H_

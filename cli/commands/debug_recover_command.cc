@@ -1,0 +1,133 @@
+#include "cli/commands/debug_recover_command.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <random>
+#include <set>
+#include <sstream>
+#include <utility>
+
+#include "base/posix/posix_background_pool.h"
+#include "base/posix/posix_clock.h"
+#include "base/posix/posix_disk.h"
+#include "base/status_macros.h"
+#include "cli/commands/debug_recover_report.h"
+#include "cli/io/decimal.h"
+#include "cli/io/progress.h"
+#include "node/recovery/offline_recovery.h"
+#include "storage/leveldb/leveldb_engine_source.h"
+
+namespace flotilla::client::cli {
+
+namespace {
+
+constexpr const char* kRunAgain =
+    "mend that, and run the same command again; the nodes refuse to start until it has finished";
+
+ExitCode Report(std::ostream& err, const absl::Status& why, std::string_view what_next) {
+  const Status status(static_cast<StatusCode>(why.raw_code()), std::string(StdView(why.message())));
+  return ReportError(err, "debug recover", status, what_next);
+}
+
+absl::StatusOr<std::vector<node::NodeSurvey>> ReadSurveys(Disk& disk,
+                                                          const std::vector<std::string>& files) {
+  std::vector<node::NodeSurvey> all;
+  for (const std::string& file : files) {
+    const absl::StatusOr<std::string> bytes = ReadWholeFile(disk, file);
+    auto surveys = bytes.ok() ? node::DecodeSurveys(*bytes) : bytes.status();
+    if (!surveys.ok()) return Annotate(surveys.status(), file);
+    for (node::NodeSurvey& survey : *surveys) all.push_back(std::move(survey));
+  }
+  return all;
+}
+
+// The node could not open files that root has made.
+absl::Status CheckOwner(const std::vector<std::string>& folders) {
+  for (const std::string& folder : folders) {
+    struct stat log {};
+    if (stat(JoinPath(folder, "log").c_str(), &log) == 0 && log.st_uid != geteuid()) {
+      return absl::PermissionDeniedError(folder + " belongs to user " + std::to_string(log.st_uid));
+    }
+  }
+  return absl::OkStatus();
+}
+
+bool IsConfirmed(const node::RecoveryPlan& plan, const DebugRecoverArguments& arguments) {
+  std::set<NodeId> named;
+  std::istringstream list(arguments.lost);
+  for (std::string item; std::getline(list, item, ',');) {
+    named.emplace(ParseDecimal<uint64_t>(item).value_or(0));
+  }
+  return named == plan.lost &&
+         (arguments.allow_empty || plan.Count(node::ShardPlan::Fate::kEmptied) == 0);
+}
+
+ExitCode SaveSurvey(Context& context, Disk& disk, const node::OfflineRecovery& recovery,
+                    const std::string& file) {
+  const absl::Status saved =
+      ReplaceFileDurably(disk, file, node::EncodeSurveys(recovery.surveys()));
+  if (!saved.ok()) return Report(context.environment().err, saved, "name another file");
+  context.MakePrinter().PrintSingle({{"survey", file, Field::Use::kValue}});
+  return kExitOk;
+}
+
+ExitCode Apply(Context& context, node::OfflineRecovery& recovery,
+               const DebugRecoverArguments& arguments, StatusLine& line) {
+  std::ostream& err = context.environment().err;
+  if (!IsConfirmed(recovery.plan(), arguments)) {
+    return ReportUsageError(err, "this recovery needs " + ConfirmationOf(recovery.plan()),
+                            "read the report, which the command prints without --apply");
+  }
+  if (const absl::Status owned = CheckOwner(arguments.folders); !owned.ok()) {
+    return Report(err, owned, "run it as that user, as with sudo -u flotilla");
+  }
+  const absl::Status applied = recovery.Apply();
+  line.Clear();
+  if (!applied.ok()) return Report(err, applied, kRunAgain);
+  PrintRecoveryReport(context, recovery, /*applied=*/true);
+  return kExitOk;
+}
+
+}  // namespace
+
+ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& arguments) {
+  std::ostream& err = context.environment().err;
+  PosixDisk disk;
+  PosixClock clock;
+  PosixBackgroundPool pool(1);
+  std::random_device device;
+  Random random((uint64_t{device()} << 32) | device());
+  // Nothing can be promised after a failed sync, and ending here is as safe as a crash.
+  storage::LevelDBEngineSource engines({.open_tables_max = 256}, disk, clock, pool,
+                                       [&err](const absl::Status& why) {
+                                         (void)Report(err, why, kRunAgain);
+                                         std::_Exit(kExitOther);
+                                       });
+  std::vector<node::FolderPlace> places;
+  for (const std::string& folder : arguments.folders) {
+    places.push_back({folder, disk, clock, engines, pool, random});
+  }
+  auto surveys = ReadSurveys(disk, arguments.surveys);
+  if (!surveys.ok()) return Report(err, surveys.status(), "--save-survey makes such a file");
+  StatusLine line(context.environment());
+  auto recovery = node::OfflineRecovery::Prepare(
+      places, *std::move(surveys), [&line](const std::string& what) { line.Show(what); });
+  line.Clear();
+  if (!recovery.ok()) {
+    return Report(err, recovery.status(),
+                  "stop all nodes, and give each survivor's data folder once; a node whose folder "
+                  "is unreadable counts as lost (docs/disaster-recovery.md)");
+  }
+  if (!arguments.save_survey.empty()) {
+    return SaveSurvey(context, disk, *recovery, arguments.save_survey);
+  }
+  if (arguments.apply && recovery->plan().ChangesAnything()) {
+    return Apply(context, *recovery, arguments, line);
+  }
+  PrintRecoveryReport(context, *recovery, /*applied=*/false);
+  return kExitOk;
+}
+
+}  // namespace flotilla::client::cli

@@ -1,0 +1,185 @@
+#include "cli/commands/debug_recover_report.h"
+
+#include <set>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "cli/io/json_values.h"
+#include "kv/directory.h"
+#include <nlohmann/json.hpp>
+
+namespace flotilla::client::cli {
+
+namespace {
+
+using nlohmann::ordered_json;
+using node::RecoveryPlan;
+using node::ShardPlan;
+using Fate = ShardPlan::Fate;
+
+bool IsDirectory(const ShardPlan& shard) { return shard.descriptor.shard == kv::kDirectoryShard; }
+bool HoldsSystemRows(const ShardPlan& shard) {
+  return !IsDirectory(shard) && shard.descriptor.arc.Contains(sharding::SlotOf("{system}"));
+}
+// A shard that has committed no command has no time to go by.
+bool HasTime(const ShardPlan& shard) { return shard.from.committed_time != WallTime(); }
+
+std::string TimeOf(const ShardPlan& shard) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ",
+                          absl::FromUnixNanos(shard.from.committed_time.time_since_epoch().count()),
+                          absl::UTCTimeZone());
+}
+
+std::string NameOf(ShardId shard) {
+  return shard == kv::kDirectoryShard ? "the directory" : "shard " + ToString(shard);
+}
+
+std::string Joined(const std::set<NodeId>& nodes) {
+  std::string text;
+  for (const NodeId node : nodes) text += (text.empty() ? "" : ",") + ToString(node);
+  return text.empty() ? "none" : text;
+}
+
+std::set<NodeId> LostOf(const ShardPlan& shard, const RecoveryPlan& plan) {
+  std::set<NodeId> lost = plan.lost;
+  std::erase_if(lost, [&](NodeId node) {
+    return !shard.voters.contains(node) && !shard.learners.contains(node);
+  });
+  return lost;
+}
+
+std::string WhatMayBeMissing(const ShardPlan& shard) {
+  if (shard.fate == Fate::kKept || shard.lacks_nothing) return "nothing";
+  const std::string what = IsDirectory(shard) ? "drains, removals and operations" : "writes";
+  if (shard.fate == Fate::kEmptied || !HasTime(shard)) return "all " + what;
+  return what + " acknowledged after " + TimeOf(shard);
+}
+
+void PrintShard(std::ostream& out, const ShardPlan& shard, const RecoveryPlan& plan) {
+  const sharding::ShardDescriptor& own = shard.descriptor;
+  out << NameOf(own.shard);
+  if (!IsDirectory(shard)) out << ", slots " << own.arc.first.value << "-" << own.arc.last.value;
+  if (!shard.voters.empty()) {
+    out << ": voters " << Joined(shard.voters);
+    if (!shard.learners.empty()) out << ", learners " << Joined(shard.learners);
+    out << ", lost " << Joined(LostOf(shard, plan));
+  }
+  if (shard.fate == Fate::kKept) {
+    out << "; it has a majority\n";
+    return;
+  }
+  out << "\n";
+  const node::ReachableState& from = shard.from;
+  if (shard.fate == Fate::kEmptied) {
+    out << "  NOTHING IS LEFT of it; it begins empty on node " << shard.node << "\n";
+  } else {
+    out << "  node " << shard.node << " leads it alone";
+    if (from.descriptor.shard != own.shard) {
+      out << ", with the rows that " << NameOf(from.descriptor.shard) << " had before the split";
+    }
+    out << "\n  known committed: up to entry " << from.committed
+        << (HasTime(shard) ? ", " + TimeOf(shard) : "") << "\n  kept beyond that: entries "
+        << from.last - from.committed << ", commands " << from.commands_beyond << "\n";
+  }
+  out << "  may be missing: " << WhatMayBeMissing(shard) << "\n";
+  if (HoldsSystemRows(shard) && !shard.lacks_nothing) out << "  it holds the users and roles\n";
+}
+
+void PrintNextStep(std::ostream& out, const node::OfflineRecovery& recovery, bool applied) {
+  const RecoveryPlan& plan = recovery.plan();
+  if (!plan.ChangesAnything()) {
+    out << "Every shard has a majority, so there is nothing to recover. Start the nodes.\n";
+    return;
+  }
+  if (!applied) {
+    out << "Nothing was changed. To give up the lost nodes for good, repeat the command with\n  "
+        << ConfirmationOf(plan) << "\n";
+    return;
+  }
+  out << "Recovered. The cluster's id is now " << plan.cluster << ".\n";
+  if (const std::set<NodeId> elsewhere = recovery.Elsewhere(); !elsewhere.empty()) {
+    out << "Before any node starts, the same command must have run on nodes " << Joined(elsewhere)
+        << ".\n";
+  }
+  out << "Start the survivors, remove the lost nodes, add new ones, and restart the clients.\n";
+}
+
+void PrintText(std::ostream& out, const node::OfflineRecovery& recovery, bool applied) {
+  const RecoveryPlan& plan = recovery.plan();
+  out << "surviving nodes: " << Joined(plan.survivors) << "\nlost nodes: " << Joined(plan.lost)
+      << "\n";
+  for (const node::NodeSurvey& survey : recovery.surveys()) {
+    for (const auto& [shard, replica] : survey.replicas) {
+      if (replica.damage.empty()) continue;
+      out << "damaged: " << NameOf(shard) << " on node " << survey.node << ": " << replica.damage
+          << "\n";
+    }
+  }
+  out << "\n";
+  for (const ShardPlan& shard : plan.shards) PrintShard(out, shard, plan);
+  out << "\n";
+  PrintNextStep(out, recovery, applied);
+}
+
+// As in the other commands, 0 is the directory.
+uint64_t JsonId(ShardId shard) { return shard == kv::kDirectoryShard ? 0 : shard.value(); }
+
+ordered_json ToJson(const std::set<NodeId>& nodes) {
+  ordered_json ids = ordered_json::array();
+  for (const NodeId node : nodes) ids.push_back(node.value());
+  return ids;
+}
+
+ordered_json ToJson(const ShardPlan& shard, const RecoveryPlan& plan) {
+  constexpr const char* kFates[] = {"kept", "revived", "emptied"};
+  ordered_json object = {{"shard_id", JsonId(shard.descriptor.shard)},
+                         {"fate", kFates[static_cast<size_t>(shard.fate)]},
+                         {"voters", ToJson(shard.voters)},
+                         {"learners", ToJson(shard.learners)},
+                         {"lost", ToJson(LostOf(shard, plan))},
+                         {"may_be_missing", WhatMayBeMissing(shard)}};
+  if (!IsDirectory(shard)) {
+    object["first_slot"] = shard.descriptor.arc.first.value;
+    object["last_slot"] = shard.descriptor.arc.last.value;
+    object["holds_users"] = HoldsSystemRows(shard);
+  }
+  if (shard.fate != Fate::kKept) object["node_id"] = shard.node.value();
+  if (shard.fate != Fate::kRevived) return object;
+  object["from_shard_id"] = JsonId(shard.from.descriptor.shard);
+  object["committed_index"] = shard.from.committed.value();
+  object["committed_time"] = HasTime(shard) ? ordered_json(TimeOf(shard)) : ordered_json();
+  object["entries_beyond"] = shard.from.last - shard.from.committed;
+  object["commands_beyond"] = shard.from.commands_beyond;
+  return object;
+}
+
+ordered_json ToJson(const node::OfflineRecovery& recovery, bool applied) {
+  const RecoveryPlan& plan = recovery.plan();
+  ordered_json object = {{"needed", plan.ChangesAnything()},    {"applied", applied},
+                         {"survivors", ToJson(plan.survivors)}, {"lost", ToJson(plan.lost)},
+                         {"damaged", ordered_json::array()},    {"shards", ordered_json::array()}};
+  for (const node::NodeSurvey& survey : recovery.surveys()) {
+    for (const auto& [shard, replica] : survey.replicas) {
+      if (replica.damage.empty()) continue;
+      object["damaged"].push_back(
+          {{"shard_id", JsonId(shard)}, {"node_id", survey.node.value()}, {"why", replica.damage}});
+    }
+  }
+  for (const ShardPlan& shard : plan.shards) object["shards"].push_back(ToJson(shard, plan));
+  return object;
+}
+
+}  // namespace
+
+void PrintRecoveryReport(Context& context, const node::OfflineRecovery& recovery, bool applied) {
+  std::ostream& out = context.environment().out;
+  if (context.WantsJson()) return PrintJson(out, ToJson(recovery, applied));
+  PrintText(out, recovery, applied);
+}
+
+std::string ConfirmationOf(const RecoveryPlan& plan) {
+  return "--apply" + (plan.lost.empty() ? "" : " --lost " + Joined(plan.lost)) +
+         (plan.Count(Fate::kEmptied) > 0 ? " --allow-empty" : "");
+}
+
+}  // namespace flotilla::client::cli

@@ -1,0 +1,19 @@
+// Says what a recovery does to each shard and what may be missing, in words or as JSON.
+#ifndef FLOTILLA_CLI_COMMANDS_DEBUG_RECOVER_REPORT_H_
+#define FLOTILLA_CLI_COMMANDS_DEBUG_RECOVER_REPORT_H_
+
+#include <string>
+
+#include "cli/io/context.h"
+#include "node/recovery/offline_recovery.h"
+
+namespace flotilla::client::cli {
+
+void PrintRecoveryReport(Context& context, const node::OfflineRecovery& recovery, bool applied);
+
+// The options with which an operator accepts the plan: "--apply --lost 2,3".
+std::string ConfirmationOf(const node::RecoveryPlan& plan);
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_COMMANDS_DEBUG_RECOVER_REPORT_H_

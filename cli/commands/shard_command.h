@@ -1,0 +1,37 @@
+// shard list, split, transfer, add-replica, remove-replica, move: the shards of a cluster, and what
+// an operator does to them.
+#ifndef FLOTILLA_CLI_COMMANDS_SHARD_COMMAND_H_
+#define FLOTILLA_CLI_COMMANDS_SHARD_COMMAND_H_
+
+#include <cstdint>
+
+#include "cli/io/context.h"
+#include "flotilla/admin.h"
+
+namespace flotilla::client::cli {
+
+struct ShardListArguments {};
+// Exit code 4 when no node answers.
+ExitCode RunShardList(Context& context, const ShardListArguments& arguments);
+
+struct ShardSplitArguments {
+  uint64_t shard = 0;
+  SplitOptions options;
+};
+ExitCode RunShardSplit(Context& context, const ShardSplitArguments& arguments);
+
+// Arguments of the commands that change a shard's leader or replicas. These commands show progress
+// on a terminal, and do nothing if the goal is already reached.
+struct ShardReplicaArguments {
+  uint64_t shard = 0;
+  uint64_t node = 0;
+  uint64_t to = 0;  // the destination of a move; `node` is its source
+};
+ExitCode RunShardTransfer(Context& context, const ShardReplicaArguments& arguments);
+ExitCode RunShardAddReplica(Context& context, const ShardReplicaArguments& arguments);
+ExitCode RunShardRemoveReplica(Context& context, const ShardReplicaArguments& arguments);
+ExitCode RunShardMove(Context& context, const ShardReplicaArguments& arguments);
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_COMMANDS_SHARD_COMMAND_H_

@@ -1,0 +1,64 @@
+#include "cli/commands/upgrade_command.h"
+
+#include <algorithm>
+
+#include "flotilla/upgrade.h"
+
+namespace flotilla::client::cli {
+
+namespace {
+
+constexpr const char* kCommand = "cluster upgrade";
+
+Field::Value VersionOrNone(uint32_t version) {
+  return version == 0 ? Field::Value(nullptr) : uint64_t{version};
+}
+
+void PrintNodes(const Context& context, const VersionReport& report) {
+  Printer printer = context.MakePrinter();
+  for (const NodeVersions& node : report.nodes) {
+    printer.Print({{"node", node.node_id, Field::Use::kValue},
+                   {"cluster_version", VersionOrNone(node.cluster_version)},
+                   {"supported_version", VersionOrNone(node.supported_version)},
+                   {"obstacle", node.obstacle.empty() ? Field::Value(nullptr) : node.obstacle}});
+  }
+}
+
+ExitCode Conclude(std::ostream& err, const VersionReport& report) {
+  const bool is_blocked = std::ranges::any_of(
+      report.nodes, [](const NodeVersions& node) { return !node.obstacle.empty(); });
+  err << "The cluster is at version " << report.cluster_version;
+  if (report.cluster_version == report.supported_version) {
+    err << ", the newest."
+        << (is_blocked ? " A node with an obstacle follows once that is gone.\n" : "\n");
+    return kExitOk;
+  }
+  if (is_blocked) {
+    err << ". The obstacles above keep it from version " << report.supported_version << ".\n";
+    return kExitNotFound;
+  }
+  err << ", and ready for version " << report.supported_version
+      << ". After flotilla cluster upgrade there is no way back.\n";
+  return kExitOk;
+}
+
+}  // namespace
+
+ExitCode RunClusterUpgrade(Context& context, const ClusterUpgradeArguments& arguments) {
+  const auto call = arguments.check ? CheckUpgrade : UpgradeCluster;
+  const StatusOr<VersionReport> report = call(context.options.endpoints, context.ForAnyNode());
+  std::ostream& err = context.environment().err;
+  if (report.ok()) {
+    PrintNodes(context, *report);
+    return Conclude(err, *report);
+  }
+  const Status& status = report.status();
+  if (status.outcome() == Outcome::kUnknown) {
+    return ReportError(err, kCommand, status, "flotilla cluster upgrade --check shows the version");
+  }
+  if (status.code() != StatusCode::kFailedPrecondition) return context.Report(kCommand, status);
+  ReportError(err, kCommand, status, "docs/upgrades.md has the procedure");
+  return kExitNotFound;
+}
+
+}  // namespace flotilla::client::cli

@@ -1,0 +1,64 @@
+// What the commands share: the options that all of them take, the connection, and the way results
+// and errors are shown.
+#ifndef FLOTILLA_CLI_IO_CONTEXT_H_
+#define FLOTILLA_CLI_IO_CONTEXT_H_
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cli/io/environment.h"
+#include "cli/io/exit_code.h"
+#include "cli/io/printer.h"
+#include "flotilla/client.h"
+
+namespace flotilla::client::cli {
+
+struct GlobalOptions {
+  std::string endpoints = "localhost:6170";
+  std::optional<OutputFormat> output;
+  // None: the command's own default.
+  std::optional<std::chrono::milliseconds> timeout;
+};
+
+class Context {
+ public:
+  // The environment outlives the context.
+  explicit Context(Environment& environment) : environment_(environment) {}
+
+  GlobalOptions options;
+
+  // Connects on the first call. Reports the error and returns null if that fails.
+  KvClient* Connect();
+  std::chrono::milliseconds TimeoutOr(std::chrono::milliseconds otherwise) const {
+    return options.timeout.value_or(otherwise);
+  }
+
+  bool WantsJson() const { return options.output == OutputFormat::kJson; }
+  // Requests every node's status. Fails if no node answers.
+  StatusOr<ClusterStatus> DescribeCluster();
+
+  AdminOptions ForAnyNode() const;
+  Printer MakePrinter() const;
+  // `what` as in "put \"k\"".
+  ExitCode Report(std::string_view what, const Status& status) const {
+    return ReportError(environment_.err, what, status);
+  }
+  ExitCode ReportWrite(std::string_view what, const Status& status) const {
+    return ReportWriteError(environment_.err, what, status);
+  }
+  Environment& environment() { return environment_; }
+
+ private:
+  Environment& environment_;
+  std::unique_ptr<KvClient> client_;
+};
+
+// Quotes a key for use in a message.
+std::string Quoted(std::string_view key);
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_IO_CONTEXT_H_

@@ -1,0 +1,19 @@
+// Times as users write them: "250ms", "5s", "2m", "1h".
+#ifndef FLOTILLA_CLI_IO_DURATION_TEXT_H_
+#define FLOTILLA_CLI_IO_DURATION_TEXT_H_
+
+#include <chrono>
+#include <optional>
+#include <string_view>
+
+namespace flotilla::client::cli {
+
+// nullopt when malformed, zero, or longer than a year.
+std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text);
+// The same for a time to live, which may be in days ("7d") and as long as a century.
+std::optional<std::chrono::milliseconds> ParseTtl(std::string_view text);
+inline constexpr const char* kMalformedTtl = "is no time such as 30s or 7d, from 1ms to a century";
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_IO_DURATION_TEXT_H_

@@ -1,0 +1,25 @@
+// The fields of an entry that get, mget and scan print alike.
+#ifndef FLOTILLA_CLI_IO_ENTRY_FIELDS_H_
+#define FLOTILLA_CLI_IO_ENTRY_FIELDS_H_
+
+#include "cli/io/printer.h"
+#include "flotilla/types.h"
+
+namespace flotilla::client::cli {
+
+// A hash has a null value, so that readers can tell it from an empty string.
+inline Field ValueField(const Entry& entry) {
+  if (entry.is_hash) return {"value", nullptr, Field::Use::kValue};
+  return {"value", entry.value, Field::Use::kValue};
+}
+
+// Adds the details that only some keys have.
+inline void AddExpiryAndKind(const Entry& entry, Row& row) {
+  if (entry.expire_time_ms != 0)
+    row.push_back({"expire_time_ms", entry.expire_time_ms, Field::Use::kDetail});
+  if (entry.is_hash) row.push_back({"is_hash", true, Field::Use::kDetail});
+}
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_IO_ENTRY_FIELDS_H_

@@ -1,0 +1,124 @@
+// The kinds of options that several commands take.
+#ifndef FLOTILLA_CLI_OPTION_KINDS_H_
+#define FLOTILLA_CLI_OPTION_KINDS_H_
+
+#include <chrono>
+#include <functional>
+#include <limits>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cli/io/decimal.h"
+#include "cli/io/duration_text.h"
+#include "flotilla/types.h"
+#include <CLI/CLI.hpp>
+
+namespace flotilla::client::cli {
+
+inline CLI::Option* AddDuration(CLI::App& app, const std::string& name,
+                                std::function<void(std::chrono::milliseconds)> set,
+                                const std::string& description) {
+  const auto malformed = [](const std::string& text) {
+    return ParseDuration(text).has_value() ? "" : "\"" + text + "\" is no time such as 250ms or 5s";
+  };
+  return app
+      .add_option_function<std::string>(
+          name, [set = std::move(set)](const std::string& text) { set(*ParseDuration(text)); },
+          description)
+      ->check(CLI::Validator(malformed, ""))
+      ->type_name("TIME");
+}
+
+inline void AddTtl(CLI::App& command, std::chrono::milliseconds& ttl) {
+  const auto malformed = [](const std::string& text) {
+    return ParseTtl(text).has_value() ? "" : "\"" + text + "\" " + kMalformedTtl;
+  };
+  command
+      .add_option_function<std::string>(
+          "--ttl", [&ttl](const std::string& text) { ttl = *ParseTtl(text); },
+          "The key expires after this, as 30s or 7d; else it stays")
+      ->check(CLI::Validator(malformed, ""))
+      ->type_name("TIME");
+}
+
+template <typename Number>
+struct NumberRange {
+  Number min = std::numeric_limits<Number>::min();
+  Number max = std::numeric_limits<Number>::max();
+};
+
+// CLI11's own numbers saturate and wrap, and take "010" for 8.
+template <typename Number>
+CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::function<void(Number)> set,
+                       const std::string& description, NumberRange<Number> range = {}) {
+  const auto malformed = [range](const std::string& text) {
+    const std::optional<Number> number = ParseDecimal<Number>(text);
+    return number.has_value() && *number >= range.min && *number <= range.max
+               ? ""
+               : "\"" + text + "\" is no decimal number from " + std::to_string(range.min) +
+                     " to " + std::to_string(range.max);
+  };
+  const auto take = [set = std::move(set)](const CLI::results_t& texts) {
+    const std::optional<Number> number = ParseDecimal<Number>(texts.front());
+    if (number.has_value()) set(*number);
+    return number.has_value();
+  };
+  return app.add_option(name, take, description)
+      ->check(CLI::Validator(malformed, ""))
+      ->type_name("N");
+}
+
+template <typename Number>
+CLI::Option* AddNumber(CLI::App& app, const std::string& name, Number& number,
+                       const std::string& description, NumberRange<Number> range = {}) {
+  return AddNumber<Number>(
+      app, name, [&number](Number value) { number = value; }, description, range);
+}
+
+inline CLI::Option* AddSize(CLI::App& command, const std::string& name,
+                            std::optional<uint64_t>& bytes, const std::string& description) {
+  return command.add_option(name, bytes, description)
+      ->transform(CLI::AsSizeValue(/*kb_is_1000=*/true).description(""))
+      ->transform(CLI::Validator(
+          [](const std::string& text) {
+            return text.find('-') == std::string::npos ? "" : text + " is negative";
+          },
+          ""))
+      ->type_name("SIZE");
+}
+
+inline void AddNode(CLI::App& command, const char* name, uint64_t& node, const char* description) {
+  AddNumber(command, name, node, description, {.min = 1})->required();
+}
+
+inline void AddKey(CLI::App& command, std::string& key) {
+  command.add_option("key", key, "The key")->required()->type_name("KEY");
+}
+
+inline void AddValue(CLI::App& command, std::optional<std::string>& value) {
+  command.add_option("value", value, "The value; without it, standard input")->type_name("VALUE");
+}
+
+inline void AddRange(CLI::App& command, KeyRange& range) {
+  command.add_option("--from", range.from, "The first key")->type_name("KEY");
+  command.add_option("--to", range.to, "The key behind the last one")->type_name("KEY");
+}
+
+inline CLI::Option* AddPrefix(CLI::App& command, const char* name, KeyRange& range) {
+  return command
+      .add_option_function<std::string>(
+          name, [&range](const std::string& prefix) { range = KeyRange::Prefix(prefix); },
+          "Keys that begin with this")
+      ->type_name("PREFIX")
+      ->excludes("--from")
+      ->excludes("--to");
+}
+
+inline void AddStale(CLI::App& command, bool& stale) {
+  command.add_flag("--stale", stale, "What the asked node has, without asking a majority");
+}
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_OPTION_KINDS_H_

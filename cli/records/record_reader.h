@@ -1,0 +1,31 @@
+// What the readers of all formats have in common.
+#ifndef FLOTILLA_CLI_RECORDS_RECORD_READER_H_
+#define FLOTILLA_CLI_RECORDS_RECORD_READER_H_
+
+#include <set>
+#include <string>
+
+#include "cli/records/export_marks.h"
+#include "cli/records/record.h"
+
+namespace flotilla::client::cli {
+
+class RecordReader {
+ public:
+  virtual ~RecordReader() = default;
+
+  // Returns false at the end of the pass. The text's reader then has the flaw, if one ended it.
+  virtual bool Read(Record& record) = 0;
+
+  const ExportMarks& marks() const { return marks_; }
+  // The choices that the user should hear about, each with the option that overrules it.
+  const std::set<std::string>& notes() const { return notes_; }
+
+ protected:
+  ExportMarks marks_;
+  std::set<std::string> notes_;
+};
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_RECORDS_RECORD_READER_H_

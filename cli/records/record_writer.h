@@ -1,0 +1,32 @@
+// Formats the lines of an export.
+#ifndef FLOTILLA_CLI_RECORDS_RECORD_WRITER_H_
+#define FLOTILLA_CLI_RECORDS_RECORD_WRITER_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "cli/records/record.h"
+
+namespace flotilla::client::cli {
+
+class RecordWriter {
+ public:
+  // `format` is kJson or kTab. A `counted` export carries the marks of export_marks.h.
+  RecordWriter(RecordFormat format, bool counted) : format_(format), counted_(counted) {}
+
+  // Each returns the next piece of output. A counted JSON line stays open until the next call,
+  // because it may turn out to be the last. Only JSON carries an expiry time.
+  std::string Begin() const;
+  std::string Add(std::string_view key, std::string_view value, uint64_t expire_time_ms);
+  std::string End(bool whole) const;
+
+ private:
+  const RecordFormat format_;
+  const bool counted_;
+  uint64_t records_ = 0;
+};
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_CLI_RECORDS_RECORD_WRITER_H_

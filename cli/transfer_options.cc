@@ -1,0 +1,105 @@
+#include "cli/transfer_options.h"
+
+#include <map>
+#include <string>
+
+#include "cli/option_kinds.h"
+
+namespace flotilla::client::cli {
+
+namespace {
+
+using Formats = std::map<std::string, RecordFormat>;
+
+template <typename Format>
+void AddFormat(CLI::App& command, Format& format, const Formats& formats, const char* description) {
+  command
+      .add_option_function<std::string>(
+          "--format", [&format, formats](const std::string& name) { format = formats.at(name); },
+          description)
+      ->check(CLI::IsMember(formats).description(""))
+      ->type_name("FORMAT");
+}
+
+struct Flag {
+  const char* name;
+  const char* description;
+};
+
+void AddChoice(CLI::App& command, std::optional<bool>& choice, Flag yes, Flag no) {
+  command.add_flag_callback(
+      yes.name, [&choice] { choice = true; }, yes.description);
+  command
+      .add_flag_callback(
+          no.name, [&choice] { choice = false; }, no.description)
+      ->excludes(yes.name);
+}
+
+std::optional<char> ParseDelimiter(const std::string& text) {
+  if (text == "tab" || text == "\\t") return '\t';
+  if (text.size() != 1 || text.find_first_of("\"\r\n") == 0) return std::nullopt;
+  return text[0];
+}
+
+void AddTableOptions(CLI::App& command, InputOptions& input) {
+  const auto malformed = [](const std::string& text) {
+    return std::string(ParseDelimiter(text).has_value() ? "" : "it is one character, or tab");
+  };
+  command
+      .add_option_function<std::string>(
+          "--delimiter",
+          [&input](const std::string& text) { input.delimiter = ParseDelimiter(text); },
+          "What separates the fields")
+      ->check(CLI::Validator(malformed, ""))
+      ->type_name("CHAR");
+  AddChoice(command, input.header, {"--header", "The first row is a heading"},
+            {"--no-header", "Every row is a record"});
+  AddChoice(command, input.trim, {"--trim", "Remove spaces around fields"},
+            {"--no-trim", "Keep spaces around fields"});
+  command.add_flag_callback(
+      "--no-quotes", [&input] { input.quotes = false; }, "Store quotes as they are");
+}
+
+}  // namespace
+
+void AddImportOptions(CLI::App& command, ImportArguments& arguments) {
+  InputOptions& input = arguments.input;
+  command.add_option("file", arguments.file, "Without it or -, standard input")->type_name("FILE");
+  command.add_flag("--dry-run", arguments.dry_run,
+                   "Check all, show the first records, store nothing");
+  AddFormat(command, input.format,
+            {{"csv", RecordFormat::kCsv},
+             {"tsv", RecordFormat::kTsv},
+             {"json", RecordFormat::kJson},
+             {"jsonl", RecordFormat::kJson},
+             {"tab", RecordFormat::kTab}},
+            "csv, tsv, json, or export's tab; else by the content");
+  command.add_option("--encoding", input.encoding, "Such as windows-1252, or binary; else Unicode")
+      ->type_name("NAME");
+  command.add_option("--key-column", input.key_column, "Its name, or its number from 1")
+      ->type_name("COLUMN");
+  command.add_option("--value-column", input.value_column, "Its name, or its number from 1")
+      ->type_name("COLUMN");
+  AddTableOptions(command, input);
+  AddNumber(command, "--skip-lines", input.skip_lines, "Leave out so many lines above the table");
+  AddNumber(command, "--skip", input.skip, "Leave out so many records at the beginning");
+  AddChoice(command, arguments.whole, {"--whole", "Accept only an export with the right count"},
+            {"--partial", "Accept a part of an export"});
+  AddNumber(command, "--in-flight", arguments.in_flight, "Records under way at the same time")
+      ->check(CLI::Range(1, 100000).description(""))
+      ->default_str(std::to_string(arguments.in_flight));
+}
+
+void AddExportOptions(CLI::App& command, ExportArguments& arguments) {
+  command.add_option("file", arguments.file, "Without it or -, standard output")->type_name("FILE");
+  AddFormat(command, arguments.format, {{"json", RecordFormat::kJson}, {"tab", RecordFormat::kTab}},
+            "json (the default) or tab");
+  AddChoice(command, arguments.count,
+            {"--count", "End with a count for import; the default for json"},
+            {"--no-count", "Write only keys and values; the default for tab"});
+  AddRange(command, arguments.range);
+  AddPrefix(command, "--prefix", arguments.range);
+  AddStale(command, arguments.stale);
+}
+
+}  // namespace flotilla::client::cli

@@ -1,0 +1,11 @@
+flotilla_test(cli
+  SOURCES
+    cli_fixture.h
+    cli_node_test.cc
+    cli_shard_test.cc
+    cli_test.cc
+    cli_transfer_test.cc
+    text_encoding_test.cc
+  DEPS
+    flotilla::cli
+    flotilla::testing)

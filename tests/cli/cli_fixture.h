@@ -1,0 +1,140 @@
+// Runs the command-line tool on a store in memory.
+#ifndef FLOTILLA_TESTS_CLI_CLI_FIXTURE_H_
+#define FLOTILLA_TESTS_CLI_CLI_FIXTURE_H_
+
+#include <sstream>
+
+#include "cli/io/environment.h"
+#include "flotilla/testing/fake_kv_client.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::client::cli {
+
+// What a test wants of pages, and learns about them.
+struct Paging {
+  int scans = 0;
+  bool only_first_deletes = false;
+};
+
+// Hands every call to a client that the test keeps.
+class Forwarder final : public KvClient {
+ public:
+  Forwarder(KvClient& to, Paging& paging) : to_(to), paging_(paging) {}
+
+ private:
+  Future<StatusOr<GetResult>> DoGet(std::string key, ReadOptions o) override {
+    return to_.GetAsync(std::move(key), o);
+  }
+  Future<StatusOr<BatchGetResult>> DoBatchGet(std::vector<std::string> keys,
+                                              ReadOptions o) override {
+    return to_.BatchGetAsync(std::move(keys), o);
+  }
+  Future<StatusOr<ScanPage>> DoScanPage(KeyRange range, ScanOptions o, bool count_only) override {
+    ++paging_.scans;
+    if (!count_only) return to_.ScanPageAsync(std::move(range), o);
+    StatusOr<uint64_t> count = to_.Count(range, o);
+    if (!count.ok()) return MakeReadyFuture(StatusOr<ScanPage>(count.status()));
+    ScanPage page;
+    page.count = *count;
+    return MakeReadyFuture(StatusOr<ScanPage>(std::move(page)));
+  }
+  Future<StatusOr<PutResult>> DoPut(std::string key, std::string value, WriteOptions o) override {
+    return to_.PutAsync(std::move(key), std::move(value), o);
+  }
+  Future<StatusOr<DeleteResult>> DoDelete(std::string key, WriteOptions o) override {
+    return to_.DeleteAsync(std::move(key), o);
+  }
+  Future<StatusOr<CasResult>> DoCompareAndSwap(Condition condition, std::string value,
+                                               WriteOptions o) override {
+    return to_.CompareAndSwapAsync(std::move(condition), std::move(value), o);
+  }
+  Future<StatusOr<IncrementResult>> DoIncrement(std::string key, int64_t delta,
+                                                WriteOptions o) override {
+    return to_.IncrementAsync(std::move(key), delta, o);
+  }
+  Future<StatusOr<AppendResult>> DoAppend(std::string key, std::string value,
+                                          WriteOptions o) override {
+    return to_.AppendAsync(std::move(key), std::move(value), o);
+  }
+  Future<StatusOr<DeleteRangeResult>> DoDeleteRangePage(KeyRange range,
+                                                        DeleteRangeOptions o) override {
+    if (paging_.only_first_deletes && !o.page_token.empty()) {
+      return MakeReadyFuture(StatusOr<DeleteRangeResult>(
+          Status(StatusCode::kResourceExhausted, "no room", reason::kDiskFull)));
+    }
+    return to_.DeleteRangePageAsync(std::move(range), o);
+  }
+  Future<StatusOr<BatchResult>> DoBatch(std::vector<Mutation> mutations, WriteOptions o) override {
+    return to_.BatchAsync(std::move(mutations), o);
+  }
+  Future<StatusOr<TxnResult>> DoTxn(Transaction transaction, WriteOptions o) override {
+    return to_.TxnAsync(std::move(transaction), o);
+  }
+
+  KvClient& to_;
+  Paging& paging_;
+};
+
+struct Ran {
+  int code;
+  std::string out;
+  std::string err;
+};
+
+class CliTest : public ::testing::Test {
+ protected:
+  Ran Run(std::vector<std::string> args, const std::string& input = "") {
+    std::istringstream in(input);
+    return RunOn(in, std::move(args));
+  }
+  Ran RunOn(std::istream& in, std::vector<std::string> args) {
+    std::ostringstream out;
+    if (out_fails_) out.setstate(std::ios::badbit);
+    std::ostringstream err;
+    Environment environment{
+        in,
+        out,
+        err,
+        terminal_,
+        terminal_,
+        [this](const std::string& endpoints, const ClientOptions& options) {
+          endpoints_ = endpoints;
+          timeout_ = options.timeout;
+          return StatusOr<std::unique_ptr<KvClient>>(std::make_unique<Forwarder>(store_, paging_));
+        },
+        [this](const std::string&, std::chrono::milliseconds) {
+          return StatusOr<ClusterStatus>(cluster_);
+        },
+        {}};
+    environment.wall_time = [this] { return std::chrono::system_clock::time_point(now_); };
+    const int code = RunCommandLine(std::move(args), environment);
+    return {code, out.str(), err.str()};
+  }
+  void FailNext(StatusCode code, std::string_view why, Outcome outcome) {
+    Status::Fields fields;
+    fields.code = code;
+    fields.message = "because";
+    fields.reason = why;
+    fields.outcome = outcome;
+    store_.FailNext(Status(fields));
+  }
+
+  void AdvanceTime(std::chrono::milliseconds time) {
+    now_ += time;
+    store_.AdvanceTime(time);
+  }
+
+  static constexpr uint64_t kStartMs = 1'000'000;
+  std::chrono::milliseconds now_{kStartMs};
+  bool terminal_ = false;
+  bool out_fails_ = false;
+  testing::FakeKvClient store_{kStartMs};
+  Paging paging_;
+  ClusterStatus cluster_;
+  std::string endpoints_;
+  std::chrono::milliseconds timeout_{0};
+};
+
+}  // namespace flotilla::client::cli
+
+#endif  // FLOTILLA_TESTS_CLI_CLI_FIXTURE_H_
