@@ -20,7 +20,7 @@ if(FLOTILLA_CLIENT_ONLY)
 else()
   enable_testing()
   set(flotilla_folders base raft storage sharding kv backup proto node server client cli bench
-      packaging tests)
+      chaos/programs packaging tests)
 endif()
 foreach(folder IN LISTS flotilla_folders)
   add_subdirectory(${folder})

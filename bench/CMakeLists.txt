@@ -1,43 +1,4 @@
-# Loads on whole clusters (scripts/bench, bench-shards, demo, reshard-demo, compose-test).
-
-flotilla_library(bench_history
-  SOURCES
-    history_log.cc
-    recorded_writer.cc
-  HEADERS
-    history_log.h
-    recorded_writer.h
-  DEPS
-    absl::statusor
-    flotilla::base
-    flotilla::client
-    nlohmann_json::nlohmann_json)
-
-flotilla_executable(history_recorder
-  SOURCES
-    history_recorder.cc
-  DEPS
-    CLI11::CLI11
-    flotilla::bench_history)
-
-flotilla_library(bench_chaos
-  SOURCES
-    answer_writer.cc
-    chaos_calls.cc
-  HEADERS
-    answer_writer.h
-    chaos_calls.h
-  DEPS
-    flotilla::base
-    flotilla::client
-    nlohmann_json::nlohmann_json)
-
-flotilla_executable(chaos_client
-  SOURCES
-    chaos_client.cc
-  DEPS
-    CLI11::CLI11
-    flotilla::bench_chaos)
+# Benchmarks: loads on whole clusters (scripts/bench, bench-shards), and microbenchmarks.
 
 flotilla_proto(unary_requests
   PROTOS bench/load/unary_requests.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
@@ -90,28 +51,6 @@ flotilla_executable(shard_load
   DEPS
     CLI11::CLI11
     flotilla::bench_load
-    nlohmann_json::nlohmann_json)
-
-flotilla_library(bench_reshard
-  SOURCES
-    scan_check.cc
-    service_log.cc
-    write_record.cc
-  HEADERS
-    scan_check.h
-    service_log.h
-    write_record.h
-  DEPS
-    flotilla::base
-    flotilla::bench_load
-    flotilla::client)
-
-flotilla_executable(reshard_load
-  SOURCES
-    reshard_load.cc
-  DEPS
-    CLI11::CLI11
-    flotilla::bench_reshard
     nlohmann_json::nlohmann_json)
 
 flotilla_executable(apply_bench

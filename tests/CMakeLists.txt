@@ -23,8 +23,8 @@ flotilla_library(map_engine
   DEPS flotilla::storage)
 
 set(flotilla_test_folders
-  support base raft storage sharding kv backup proto node server client cli bench fuzz
-  simulation integration upgrade)
+  support base raft storage sharding kv backup proto node server client cli bench chaos/programs
+  fuzz simulation integration upgrade)
 foreach(folder IN LISTS flotilla_test_folders)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})

@@ -1,8 +1,8 @@
 """What a recorded history and the final state of the store say about each other.
 
-The histories are those of the program history_recorder (bench/recorded_writer.h): puts of keys that
-nobody else writes, and increments by one of counters that one process alone uses. That makes the
-verdict a matter of counting: no search, no doubt.
+The histories are those of the program history_recorder (chaos/programs/recorded_writer.h): puts of
+keys that nobody else writes, and increments by one of counters that one process alone uses. That
+makes the verdict a matter of counting: no search, no doubt.
 """
 
 import dataclasses

@@ -1,17 +1,8 @@
 flotilla_test(bench
   SOURCES
     ack_gaps_test.cc
-    answer_writer_test.cc
-    chaos_calls_test.cc
     latency_histogram_test.cc
     machine_halts_test.cc
-    recorded_writer_test.cc
-    scan_check_test.cc
     workload_test.cc
-    write_record_test.cc
   DEPS
-    flotilla::bench_chaos
-    flotilla::bench_history
-    flotilla::bench_load
-    flotilla::bench_reshard
-    flotilla::testing)
+    flotilla::bench_load)

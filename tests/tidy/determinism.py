@@ -14,6 +14,7 @@ SHELLS = (
     "base/mutex.h",
     "base/posix/",
     "bench/",
+    "chaos/",
     "cli/",
     "client/shell/",
     "server/",

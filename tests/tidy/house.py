@@ -5,7 +5,8 @@ import re
 from check import Check
 
 PROJECT_FOLDERS = {"base", "raft", "storage", "sharding", "kv", "node", "server", "client", "bench",
-                   "backup", "cli", "tests"}
+                   "backup", "cli", "chaos", "tests"}
+BUILT_BY_PYTHON = "chaos/hardware/"
 SHELL_BLOCK = re.compile(r"^```(?:sh|bash|console)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 CPP_BLOCK = re.compile(r"^```(?:cpp|c\+\+)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 COMMAND = re.compile(r"\bmake +([\w-]+)|(?<![\w/.])(scripts/[\w-]+)")
@@ -24,6 +25,8 @@ def nearest_cmake(tree, path):
 
 def find_unlisted_sources(tree):
     for file in tree.in_folders(*PROJECT_FOLDERS):
+        if file.path.startswith(BUILT_BY_PYTHON):
+            continue
         cmake, name = nearest_cmake(tree, file.path)
         if cmake is None:
             yield file.finding(1, "no CMakeLists.txt above it builds it")

@@ -17,6 +17,7 @@ ARROWS = {
     "client": {"base", "sharding", "proto"},
     "cli": {"base", "raft", "sharding", "storage", "kv", "backup", "node", "client", "proto"},
     "bench": {"base", "raft", "sharding", "storage", "kv", "node", "server", "client", "proto"},
+    "chaos": {"base", "sharding", "client", "bench"},
 }
 FOLDERS = set(ARROWS) | {"proto", "tests"}
 
@@ -59,7 +60,7 @@ def find_wire_libraries(tree):
     for file in tree.cpp:
         for line, include in file.includes:
             if WIRE_LIBRARIES.match(include) and file.folder not in WIRE_FOLDERS:
-                yield file.finding(line, f"only server/, client/ and the programs speak gRPC: {include}")
+                yield file.finding(line, f"{file.folder}/ must not speak gRPC: {include}")
 
 
 def find_generated_in_headers(tree):

@@ -16,6 +16,7 @@ ROOMS = {
     "sharding": {".": "", "planner": "."},
     "kv": {"redis": "", "restore": "", ".": "redis restore"},
     "bench": {".": "", "load": "."},
+    "chaos": {"hardware": "", "programs": ""},
     "node": {
         "api": "",
         "peer": "api",

@@ -5,8 +5,8 @@
 //
 //   {"second":1234,"acked":2011}
 //   {"arc":7,"from":1234.211,"to":1234.802,"halted":0.011}
-#ifndef FLOTILLA_BENCH_SERVICE_LOG_H_
-#define FLOTILLA_BENCH_SERVICE_LOG_H_
+#ifndef FLOTILLA_CHAOS_PROGRAMS_SERVICE_LOG_H_
+#define FLOTILLA_CHAOS_PROGRAMS_SERVICE_LOG_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -57,4 +57,4 @@ class ServiceLog {
 
 }  // namespace flotilla::bench
 
-#endif  // FLOTILLA_BENCH_SERVICE_LOG_H_
+#endif  // FLOTILLA_CHAOS_PROGRAMS_SERVICE_LOG_H_

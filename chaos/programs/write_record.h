@@ -1,8 +1,8 @@
 // Writes whose outcome is known from the record alone: puts of keys that nobody else writes, and
 // increments of a counter of its own. Reading them back in the end shows every acknowledged put
 // that is lost and every increment that was lost or happened twice.
-#ifndef FLOTILLA_BENCH_WRITE_RECORD_H_
-#define FLOTILLA_BENCH_WRITE_RECORD_H_
+#ifndef FLOTILLA_CHAOS_PROGRAMS_WRITE_RECORD_H_
+#define FLOTILLA_CHAOS_PROGRAMS_WRITE_RECORD_H_
 
 #include <cstdint>
 #include <string>
@@ -62,4 +62,4 @@ class WriteRecord {
 
 }  // namespace flotilla::bench
 
-#endif  // FLOTILLA_BENCH_WRITE_RECORD_H_
+#endif  // FLOTILLA_CHAOS_PROGRAMS_WRITE_RECORD_H_

@@ -1,4 +1,4 @@
-#include "bench/answer_writer.h"
+#include "chaos/programs/answer_writer.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "bench/scan_check.h"
+#include "chaos/programs/scan_check.h"
 
 #include "flotilla/testing/fake_kv_client.h"
 #include <gtest/gtest.h>

@@ -1,7 +1,7 @@
 // history_recorder: writes without pause from many callers, through whatever happens, and records a
-// history (bench/history_log.h). Every 100 ms it prints how many writes were acknowledged so far. A
-// line on its standard input, as {"f":"kill","value":"node 2"}, becomes an event of the history;
-// the end of its standard input ends the run.
+// history (chaos/programs/history_log.h). Every 100 ms it prints how many writes were acknowledged
+// so far. A line on its standard input, as {"f":"kill","value":"node 2"}, becomes an event of the
+// history; the end of its standard input ends the run.
 //
 //   history_recorder --endpoints 127.0.0.1:6170 --output history.jsonl
 
@@ -13,8 +13,8 @@
 #include <thread>
 #include <vector>
 
-#include "bench/history_log.h"
-#include "bench/recorded_writer.h"
+#include "chaos/programs/history_log.h"
+#include "chaos/programs/recorded_writer.h"
 #include "flotilla/client.h"
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

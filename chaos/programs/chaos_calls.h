@@ -1,7 +1,7 @@
 // Carries out the calls of the chaos suite through the client library: the same operations on the
 // same keys as chaos/clients/messages.py and plain.py ask for without it.
-#ifndef FLOTILLA_BENCH_CHAOS_CALLS_H_
-#define FLOTILLA_BENCH_CHAOS_CALLS_H_
+#ifndef FLOTILLA_CHAOS_PROGRAMS_CHAOS_CALLS_H_
+#define FLOTILLA_CHAOS_PROGRAMS_CHAOS_CALLS_H_
 
 #include <chrono>
 
@@ -31,4 +31,4 @@ class ChaosCalls {
 
 }  // namespace flotilla::bench
 
-#endif  // FLOTILLA_BENCH_CHAOS_CALLS_H_
+#endif  // FLOTILLA_CHAOS_PROGRAMS_CHAOS_CALLS_H_

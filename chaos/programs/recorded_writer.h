@@ -1,14 +1,14 @@
 // A caller that never stops writing and records what it was told: puts of keys that nobody else
 // writes, in turn with increments of a counter of its own. So the history alone tells, against what
 // the store holds in the end, which acknowledged write was lost and which was applied twice.
-#ifndef FLOTILLA_BENCH_RECORDED_WRITER_H_
-#define FLOTILLA_BENCH_RECORDED_WRITER_H_
+#ifndef FLOTILLA_CHAOS_PROGRAMS_RECORDED_WRITER_H_
+#define FLOTILLA_CHAOS_PROGRAMS_RECORDED_WRITER_H_
 
 #include <atomic>
 #include <cstdint>
 #include <string>
 
-#include "bench/history_log.h"
+#include "chaos/programs/history_log.h"
 #include "flotilla/kv_client.h"
 
 namespace flotilla::bench {
@@ -47,4 +47,4 @@ class RecordedWriter {
 
 }  // namespace flotilla::bench
 
-#endif  // FLOTILLA_BENCH_RECORDED_WRITER_H_
+#endif  // FLOTILLA_CHAOS_PROGRAMS_RECORDED_WRITER_H_

@@ -2,8 +2,8 @@
 // read: a header, then one event a line in the order in which they were seen. Each event has an
 // index without gaps and the nanoseconds since the run began; every operation is invoked and then
 // completed; `process` is a logical client that does one operation at a time.
-#ifndef FLOTILLA_BENCH_HISTORY_LOG_H_
-#define FLOTILLA_BENCH_HISTORY_LOG_H_
+#ifndef FLOTILLA_CHAOS_PROGRAMS_HISTORY_LOG_H_
+#define FLOTILLA_CHAOS_PROGRAMS_HISTORY_LOG_H_
 
 #include <cstdint>
 #include <fstream>
@@ -64,4 +64,4 @@ class HistoryLog {
 
 }  // namespace flotilla::bench
 
-#endif  // FLOTILLA_BENCH_HISTORY_LOG_H_
+#endif  // FLOTILLA_CHAOS_PROGRAMS_HISTORY_LOG_H_

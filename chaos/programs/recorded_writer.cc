@@ -1,4 +1,4 @@
-#include "bench/recorded_writer.h"
+#include "chaos/programs/recorded_writer.h"
 
 #include <chrono>
 #include <thread>

@@ -1,4 +1,4 @@
-#include "bench/scan_check.h"
+#include "chaos/programs/scan_check.h"
 
 #include <algorithm>
 #include <cstdio>

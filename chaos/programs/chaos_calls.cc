@@ -1,4 +1,4 @@
-#include "bench/chaos_calls.h"
+#include "chaos/programs/chaos_calls.h"
 
 #include <algorithm>
 #include <charconv>

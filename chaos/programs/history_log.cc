@@ -1,4 +1,4 @@
-#include "bench/history_log.h"
+#include "chaos/programs/history_log.h"
 
 #include <ctime>
 

@@ -1,4 +1,4 @@
-#include "bench/write_record.h"
+#include "chaos/programs/write_record.h"
 
 #include <string>
 

@@ -1,7 +1,7 @@
 // Scans rows of which it knows that they are there, while others come and go between them: every
 // scan must report each of these exactly once, and all it reports in key order.
-#ifndef FLOTILLA_BENCH_SCAN_CHECK_H_
-#define FLOTILLA_BENCH_SCAN_CHECK_H_
+#ifndef FLOTILLA_CHAOS_PROGRAMS_SCAN_CHECK_H_
+#define FLOTILLA_CHAOS_PROGRAMS_SCAN_CHECK_H_
 
 #include <cstdint>
 #include <string>
@@ -42,4 +42,4 @@ class ScanCheck {
 
 }  // namespace flotilla::bench
 
-#endif  // FLOTILLA_BENCH_SCAN_CHECK_H_
+#endif  // FLOTILLA_CHAOS_PROGRAMS_SCAN_CHECK_H_

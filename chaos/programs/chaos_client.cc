@@ -12,8 +12,8 @@
 #include <string>
 #include <utility>
 
-#include "bench/answer_writer.h"
-#include "bench/chaos_calls.h"
+#include "chaos/programs/answer_writer.h"
+#include "chaos/programs/chaos_calls.h"
 #include "flotilla/client.h"
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -1,8 +1,9 @@
 // reshard_load: writes and scans without pause while a cluster is being changed, and checks all of
 // it. Callers that wait for each answer write to the whole ring; beside them every arc of the ring
 // is written to at a steady pace, whatever the answers do, so that a pause shows. Prints what
-// bench/service_log.h says; the first line is empty and means that it has begun. The end of its
-// standard input ends the load; then everything is read back, and the last line is the verdict:
+// chaos/programs/service_log.h says; the first line is empty and means that it has begun. The end
+// of its standard input ends the load; then everything is read back, and the last line is the
+// verdict:
 //
 //   {"acked":1200000,"unknown":0,"lost":0,"repeated":0,"scans":900,"scan_errors":0}
 
@@ -17,9 +18,9 @@
 #include <vector>
 
 #include "bench/call_window.h"
-#include "bench/scan_check.h"
-#include "bench/service_log.h"
-#include "bench/write_record.h"
+#include "chaos/programs/scan_check.h"
+#include "chaos/programs/service_log.h"
+#include "chaos/programs/write_record.h"
 #include "flotilla/client.h"
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -1,7 +1,7 @@
 // Writes lines to a file from a thread of its own, so that whoever reads them slowly holds up
 // nobody else. Knows how many are still to come.
-#ifndef FLOTILLA_BENCH_ANSWER_WRITER_H_
-#define FLOTILLA_BENCH_ANSWER_WRITER_H_
+#ifndef FLOTILLA_CHAOS_PROGRAMS_ANSWER_WRITER_H_
+#define FLOTILLA_CHAOS_PROGRAMS_ANSWER_WRITER_H_
 
 #include <cstddef>
 #include <cstdio>
@@ -38,4 +38,4 @@ class AnswerWriter {
 
 }  // namespace flotilla::bench
 
-#endif  // FLOTILLA_BENCH_ANSWER_WRITER_H_
+#endif  // FLOTILLA_CHAOS_PROGRAMS_ANSWER_WRITER_H_

@@ -1,4 +1,4 @@
-#include "bench/service_log.h"
+#include "chaos/programs/service_log.h"
 
 #include <algorithm>
 #include <cstdio>
