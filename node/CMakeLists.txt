@@ -59,7 +59,7 @@ flotilla_library(node
     requests/pending_reads.cc
     requests/pending_request.cc
     requests/pending_writes.cc
-    requests/request_keeper.cc
+    requests/retry_queue.cc
     requests/request_keys.cc
     requests/request_needs.cc
     scrub/scrub_pass.cc
@@ -145,7 +145,7 @@ flotilla_library(node
     requests/pending_request.h
     requests/pending_writes.h
     requests/request_budget.h
-    requests/request_keeper.h
+    requests/retry_queue.h
     requests/request_keys.h
     requests/request_needs.h
     requests/request_rate.h

@@ -1,5 +1,5 @@
 // Admits reads and writes, and hands each try to a replica here or to another node. After a
-// refusal, requests/request_keeper.h decides whether another try follows.
+// refusal, requests/retry_queue.h decides whether another try follows.
 #ifndef FLOTILLA_NODE_REQUEST_ROUTER_H_
 #define FLOTILLA_NODE_REQUEST_ROUTER_H_
 

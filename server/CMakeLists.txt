@@ -50,6 +50,7 @@ flotilla_library(server_codec
 # Users, their rights and their limits, and the rows in which the cluster keeps them.
 flotilla_library(server_access
   SOURCES
+    access/auth_context.cc
     access/guard.cc
     access/key_set.cc
     access/password_checker.cc
@@ -58,11 +59,11 @@ flotilla_library(server_access
     access/policy_editor.cc
     access/policy_watch.cc
     access/secrets.cc
-    access/share.cc
     access/storage_meter.cc
-    access/visitor.cc
+    access/user_quota.cc
     system/system_rows.cc
   HEADERS
+    access/auth_context.h
     access/guard.h
     access/key_set.h
     access/password_checker.h
@@ -71,9 +72,8 @@ flotilla_library(server_access
     access/policy_editor.h
     access/policy_watch.h
     access/secrets.h
-    access/share.h
     access/storage_meter.h
-    access/visitor.h
+    access/user_quota.h
     system/system_rows.h
   DEPS
     absl::flat_hash_set
@@ -90,21 +90,21 @@ flotilla_library(server_access
 # gRPC: the simulator links it too.
 flotilla_library(server_gateway
   SOURCES
-    api/gateway.cc
-    api/merged_scan.cc
-    api/request_metrics.cc
-    api/slow_requests.cc
     codec/cluster_codec.cc
     codec/plan_codec.cc
+    gateway/gateway.cc
+    gateway/merged_scan.cc
+    gateway/request_metrics.cc
+    gateway/slow_requests.cc
   HEADERS
-    api/answer_budget.h
-    api/gateway.h
-    api/log_limit.h
-    api/merged_scan.h
-    api/request_metrics.h
-    api/slow_requests.h
     codec/cluster_codec.h
     codec/plan_codec.h
+    gateway/answer_budget.h
+    gateway/gateway.h
+    gateway/log_limit.h
+    gateway/merged_scan.h
+    gateway/request_metrics.h
+    gateway/slow_requests.h
   DEPS
     flotilla::base
     flotilla::node
@@ -119,25 +119,26 @@ flotilla_library(server_gateway
 flotilla_library(server_redis
   SOURCES
     redis/cluster_commands.cc
+    redis/connection.cc
     redis/connection_commands.cc
-    redis/conversation.cc
     redis/key_walk.cc
     redis/keyspace_commands.cc
     redis/listing_commands.cc
     redis/login.cc
     redis/node_commands.cc
+    redis/pipeline_batch.cc
     redis/request_parser.cc
     redis/server_commands.cc
     redis/shard_caller.cc
     redis/slot_routing.cc
     redis/topology.cc
     redis/transaction_commands.cc
-    redis/wave.cc
   HEADERS
-    redis/conversation.h
+    redis/connection.h
     redis/key_walk.h
     redis/login.h
     redis/node_commands.h
+    redis/pipeline_batch.h
     redis/request_parser.h
     redis/scan_cursors.h
     redis/service.h
@@ -145,7 +146,6 @@ flotilla_library(server_redis
     redis/slot_routing.h
     redis/topology.h
     redis/vocabulary.h
-    redis/wave.h
   DEPS
     flotilla::server_gateway
   PRIVATE_DEPS
@@ -206,22 +206,22 @@ flotilla_library(server
     node_options.cc
     ports.cc
     redis_endpoint.cc
-    api/admission.cc
-    api/auth_service.cc
-    api/backup_service.cc
-    api/call_info.cc
-    api/cluster_service.cc
-    api/debug_service.cc
-    api/health_service.cc
-    api/kv_service.cc
-    api/pipeline_stream.cc
-    api/scan_stream.cc
-    api/unary_call.cc
-    api/upgrade_service.cc
     codec/grpc_status.cc
     console/console_page.cc
     console/reporter.cc
     console/survey.cc
+    grpc/admission.cc
+    grpc/auth_service.cc
+    grpc/backup_service.cc
+    grpc/call_info.cc
+    grpc/cluster_service.cc
+    grpc/debug_service.cc
+    grpc/health_service.cc
+    grpc/kv_service.cc
+    grpc/pipeline_stream.cc
+    grpc/scan_stream.cc
+    grpc/unary_call.cc
+    grpc/upgrade_service.cc
     http/browser_guard.cc
     http/guarded_pages.cc
     http/health_pages.cc
@@ -252,9 +252,9 @@ flotilla_library(server
     peer/peer_stream.cc
     peer/send_queue.cc
     peer/send_window.cc
+    process/crash_handler.cc
     process/descriptor_budget.cc
     process/failure.cc
-    process/last_words.cc
     process/memory_trimmer.cc
     process/process_stats.cc
     process/signals.cc
@@ -271,22 +271,22 @@ flotilla_library(server
     node_options.h
     ports.h
     redis_endpoint.h
-    api/admission.h
-    api/auth_service.h
-    api/backup_service.h
-    api/call_info.h
-    api/cluster_service.h
-    api/debug_service.h
-    api/health_service.h
-    api/kv_service.h
-    api/pipeline_stream.h
-    api/scan_stream.h
-    api/unary_call.h
-    api/upgrade_service.h
     codec/grpc_status.h
     console/console_page.h
     console/reporter.h
     console/survey.h
+    grpc/admission.h
+    grpc/auth_service.h
+    grpc/backup_service.h
+    grpc/call_info.h
+    grpc/cluster_service.h
+    grpc/debug_service.h
+    grpc/health_service.h
+    grpc/kv_service.h
+    grpc/pipeline_stream.h
+    grpc/scan_stream.h
+    grpc/unary_call.h
+    grpc/upgrade_service.h
     http/browser_guard.h
     http/guarded_pages.h
     http/health_pages.h
@@ -320,9 +320,9 @@ flotilla_library(server
     peer/peer_stream.h
     peer/send_queue.h
     peer/send_window.h
+    process/crash_handler.h
     process/descriptor_budget.h
     process/failure.h
-    process/last_words.h
     process/memory_trimmer.h
     process/process_stats.h
     process/signals.h

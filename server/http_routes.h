@@ -5,10 +5,10 @@
 #include <map>
 #include <string>
 
-#include "server/api/gateway.h"
 #include "server/codec/request_codec.h"
 #include "server/config/server_options.h"
 #include "server/console/survey.h"
+#include "server/gateway/gateway.h"
 #include "server/http/http_endpoint.h"
 
 namespace flotilla::server {

@@ -12,8 +12,8 @@
 #include "server/config/configuration.h"
 #include "server/logging/json_logger.h"
 #include "server/node_host.h"
+#include "server/process/crash_handler.h"
 #include "server/process/failure.h"
-#include "server/process/last_words.h"
 #include "server/process/signals.h"
 #include "server/process/version.h"
 

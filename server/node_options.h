@@ -3,9 +3,9 @@
 #define FLOTILLA_SERVER_NODE_OPTIONS_H_
 
 #include "node/node.h"
-#include "server/api/gateway.h"
 #include "server/codec/request_codec.h"
 #include "server/config/server_options.h"
+#include "server/gateway/gateway.h"
 #include "server/peer/peer_environment.h"
 #include "server/process/descriptor_budget.h"
 #include "storage/leveldb/leveldb_engine.h"

@@ -11,7 +11,7 @@
 #include "absl/container/node_hash_map.h"
 #include "server/net/client_socket.h"
 #include "server/net/listener.h"
-#include "server/redis/conversation.h"
+#include "server/redis/connection.h"
 
 namespace flotilla::server {
 

@@ -20,7 +20,7 @@
 #include "node/peer/outbox.h"
 #include "node/replica/round_pacer.h"
 #include "node/requests/forwarder.h"
-#include "node/requests/request_keeper.h"
+#include "node/requests/retry_queue.h"
 #include "node/state/data_folder.h"
 #include "node/state/retired_states.h"
 #include "node/state/space_reclaimer.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/requests/request_keeper.h"
+#include "node/requests/retry_queue.h"
 
 namespace flotilla::node {
 

@@ -11,7 +11,7 @@
 
 #include "base/logger.h"
 #include "server/access/password_checker.h"
-#include "server/access/share.h"
+#include "server/access/user_quota.h"
 
 namespace flotilla::server {
 

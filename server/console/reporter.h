@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "server/api/cluster_service.h"
-#include "server/api/gateway.h"
+#include "server/gateway/gateway.h"
+#include "server/grpc/cluster_service.h"
 
 namespace flotilla::console::v1 {
 class NodeReport;

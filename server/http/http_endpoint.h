@@ -9,7 +9,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "server/access/visitor.h"
+#include "server/access/auth_context.h"
 #include "server/http/http_message.h"
 #include "server/net/credentials.h"
 #include "server/net/listener.h"

@@ -9,7 +9,7 @@
 #include <optional>
 #include <thread>
 
-#include "server/process/last_words.h"
+#include "server/process/crash_handler.h"
 
 namespace flotilla::server {
 namespace {

@@ -14,7 +14,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "kv/command.h"
-#include "server/api/gateway.h"
+#include "server/gateway/gateway.h"
 #include "server/redis/topology.h"
 #include "server/redis/vocabulary.h"
 

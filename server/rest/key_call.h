@@ -3,8 +3,8 @@
 #ifndef FLOTILLA_SERVER_REST_KEY_CALL_H_
 #define FLOTILLA_SERVER_REST_KEY_CALL_H_
 
-#include "server/api/gateway.h"
 #include "server/codec/request_codec.h"
+#include "server/gateway/gateway.h"
 #include "server/http/guarded_pages.h"
 
 namespace flotilla::server {

@@ -10,7 +10,7 @@
 #include "server/codec/cluster_codec.h"
 #include "server/codec/plan_codec.h"
 #include "server/codec/request_codec.h"
-#include "server/redis/conversation.h"
+#include "server/redis/connection.h"
 #include "server/redis/node_commands.h"
 #include "server/redis/request_parser.h"
 #include "tests/fuzz/driver.h"

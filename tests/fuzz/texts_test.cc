@@ -11,7 +11,7 @@
 #include "cli/records/input_form.h"
 #include "cli/records/record_writer.h"
 #include "client/endpoints.h"
-#include "server/access/visitor.h"
+#include "server/access/auth_context.h"
 #include "server/config/configuration.h"
 #include "server/config/settings.h"
 #include "server/config/value_text.h"

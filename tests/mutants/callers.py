@@ -2,7 +2,7 @@
 
 from mutants import Change, Mutant
 
-KEEPER = "node/requests/request_keeper.cc"
+KEEPER = "node/requests/retry_queue.cc"
 TOLD = ("a caller who names no shard is told",)
 LATE = ("a caller who names no shard has no answer by his deadline",)
 

@@ -45,7 +45,7 @@ MUTANTS = [
         name="write_repeated_after_a_stop",
         wrong="A write that a stopping leader may have proposed is sent to the next leader.",
         changes=(
-            Change("node/requests/request_keeper.cc",
+            Change("node/requests/retry_queue.cc",
                    "  if (refusal.outcome != Outcome::kNotApplied) return false;\n",
                    "  if (refusal.reason == Reason::kShuttingDown) return true;\n"
                    "  if (refusal.outcome != Outcome::kNotApplied) return false;\n"),

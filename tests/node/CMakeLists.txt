@@ -45,7 +45,7 @@ flotilla_test(node
     requests/pending_reads_test.cc
     requests/pending_writes_test.cc
     requests/request_budget_test.cc
-    requests/request_keeper_test.cc
+    requests/retry_queue_test.cc
     requests/request_rate_test.cc
     state/applier_test.cc
     state/data_folder_test.cc

@@ -5,7 +5,7 @@ flotilla_test(server
     configuration_test.cc
     descriptor_budget_test.cc
     fake_node.h
-    last_words_test.cc
+    crash_handler_test.cc
     lasting_names_test.cc
     listener_test.cc
     log_limit_test.cc

@@ -4,9 +4,9 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "node/requests/request_needs.h"
+#include "server/access/auth_context.h"
 #include "server/access/policy_changes.h"
 #include "server/access/secrets.h"
-#include "server/access/visitor.h"
 
 namespace flotilla::server {
 

@@ -1,5 +1,5 @@
 // ClusterService over a real connection, in front of a node that does as the test says.
-#include "server/api/cluster_service.h"
+#include "server/grpc/cluster_service.h"
 
 #include <memory>
 #include <optional>

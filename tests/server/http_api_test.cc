@@ -5,8 +5,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/api/slow_requests.h"
 #include "server/console/console_page.h"
+#include "server/gateway/slow_requests.h"
 #include "server/http/browser_guard.h"
 #include "server/rest/key_request.h"
 

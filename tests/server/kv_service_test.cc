@@ -1,5 +1,5 @@
 // KvService over a real connection, in front of a node that does as the test says.
-#include "server/api/kv_service.h"
+#include "server/grpc/kv_service.h"
 
 #include <algorithm>
 #include <future>
@@ -17,7 +17,7 @@
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
 #include "node/api/errors.h"
-#include "server/api/pipeline_stream.h"
+#include "server/grpc/pipeline_stream.h"
 #include "server/net/credentials.h"
 #include "server/net/grpc_endpoint.h"
 #include "server/rpc/grpc_loop.h"

@@ -1,4 +1,4 @@
-#include "server/api/log_limit.h"
+#include "server/gateway/log_limit.h"
 
 #include "gtest/gtest.h"
 

@@ -36,16 +36,17 @@ ROOMS = {
         "net": "config rpc",
         "system": "",
         "access": "codec system",
-        "api": "access codec net rpc system",
+        "gateway": "access codec",
+        "grpc": "access codec gateway net rpc system",
         "logging": "config",
         "process": "logging",
         "peer": "codec rpc net",
         "http": "access logging net process",
-        "rest": "access api codec config http",
-        "console": "api codec http net peer rpc",
-        "redis": "access api",
-        ".": "config codec rpc system access api redis net logging process peer http "
-             "rest console",
+        "rest": "access codec config gateway http",
+        "console": "codec gateway http net peer rpc",
+        "redis": "access gateway",
+        ".": "config codec rpc system access gateway grpc redis net logging process peer "
+             "http rest console",
     },
     "client": {
         "calls": "",
@@ -98,7 +99,7 @@ CHECKS = [
         bad=[
             {"node/replica/a.h": '#include "node/node.h"\n'},
             {"raft/a.h": '#include "raft/roles/leader.h"\n'},
-            {"server/codec/a.cc": '#include "server/api/gateway.h"\n'},
+            {"server/codec/a.cc": '#include "server/gateway/gateway.h"\n'},
             {"kv/attic/a.cc": ""},
         ],
         good=[

@@ -10,7 +10,7 @@
 
 #include "base/logger.h"
 #include "base/metrics.h"
-#include "server/redis/conversation.h"
+#include "server/redis/connection.h"
 #include "tests/simulation/expiry/key_judge.h"
 #include "tests/simulation/machine/sim_machine.h"
 

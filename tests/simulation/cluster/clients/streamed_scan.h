@@ -8,9 +8,9 @@
 #include <memory>
 
 #include "base/clock.h"
-#include "server/api/gateway.h"
-#include "server/api/merged_scan.h"
 #include "server/codec/request_codec.h"
+#include "server/gateway/gateway.h"
+#include "server/gateway/merged_scan.h"
 
 namespace flotilla::simulation {
 

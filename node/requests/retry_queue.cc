@@ -1,0 +1,154 @@
+#include "node/requests/retry_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/api/errors.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// The initial and the maximum backoff between retries.
+constexpr Duration kFirstPause = std::chrono::milliseconds(1);
+constexpr Duration kLongestPause = std::chrono::milliseconds(100);
+// Limits the overall retry rate to one request per this interval, however many wait.
+constexpr Duration kPauseForEach = std::chrono::microseconds(20);
+// Wake calls come in bursts; each burst causes one round of retries.
+constexpr Duration kBetweenWakes = std::chrono::milliseconds(5);
+
+bool MayGoBetter(const Target& target, const Error& refusal) {
+  if (refusal.outcome != Outcome::kNotApplied) return false;
+  switch (refusal.reason) {
+    case Reason::kNotLeader:
+    case Reason::kShuttingDown:
+      return true;
+    case Reason::kNoLeader:
+    case Reason::kWrongShard:
+    case Reason::kReplicaFailed:
+    case Reason::kNotReady:
+    // Overwritten in the log before it was committed.
+    case Reason::kLeadershipLost:
+      return !target.IsNamed();
+    default:
+      return false;
+  }
+}
+
+// Translates the error of a request that cannot be retried because it may have taken effect.
+Error InCallersTerms(Error refusal) {
+  const bool of_shards = refusal.reason == Reason::kNotLeader ||
+                         refusal.reason == Reason::kNoLeader ||
+                         refusal.reason == Reason::kWrongShard;
+  if (!of_shards) return refusal;
+  return LeadershipLost(refusal.outcome);
+}
+
+}  // namespace
+
+std::string WhyUnserved(const Error& refusal) {
+  switch (refusal.reason) {
+    case Reason::kNotLeader:
+    case Reason::kNoLeader:
+    case Reason::kLeadershipLost:
+      return "no majority of the nodes that have the data could be reached, or they were electing "
+             "a leader";
+    case Reason::kWrongShard:
+      return "the data was on its way to other nodes";
+    default:
+      return "the nodes that have the data could not serve: " + refusal.message;
+  }
+}
+
+RequestKeeper::RequestKeeper(const Clock& clock, Executor& executor, Port port)
+    : clock_(clock), executor_(executor), port_(std::move(port)) {}
+
+RequestKeeper::~RequestKeeper() { executor_.Cancel(timer_); }
+
+Duration RequestKeeper::PauseAfter(uint32_t tries) const {
+  constexpr uint32_t kDoublings = 7;
+  const Duration pause = std::min(kLongestPause, kFirstPause * (1U << std::min(tries, kDoublings)));
+  return std::max(pause, PauseForAll());
+}
+
+Duration RequestKeeper::PauseForAll() const {
+  return kPauseForEach * static_cast<int64_t>(waiting_.size());
+}
+
+template <typename Request>
+bool RequestKeeper::TakeAny(Request& pending, Error& refusal) {
+  Target& target = pending.request.target;
+  if (closed_ || !MayGoBetter(target, refusal)) {
+    if (!target.IsNamed()) refusal = InCallersTerms(std::move(refusal));
+    return false;
+  }
+  // The shard lookup may have been wrong, so repeat it.
+  if (target.found) target = {};
+  pending.pursuit.hint = refusal.route.has_value() ? refusal.route->leader : NodeId();
+  pending.pursuit.misplaced = refusal.reason == Reason::kWrongShard;
+  const Duration pause = PauseAfter(pending.pursuit.tries++);
+  const MonoTime next = std::min(clock_.Now() + pause, pending.request.context.deadline);
+  Request kept = std::move(pending);
+  pending = {};
+  waiting_.emplace(next, Kept{std::move(kept), std::move(refusal)});
+  Arm();
+  return true;
+}
+
+bool RequestKeeper::Take(PendingWrite& write, Error& refusal) { return TakeAny(write, refusal); }
+
+bool RequestKeeper::Take(PendingRead& read, Error& refusal) { return TakeAny(read, refusal); }
+
+void RequestKeeper::Wake() {
+  if (waiting_.empty() || woken_at_ != MonoTime::max()) return;
+  const Duration between = std::max(kBetweenWakes, PauseForAll());
+  woken_at_ = std::max(clock_.Now(), last_woken_ + between);
+  Arm();
+}
+
+void RequestKeeper::Arm() {
+  const MonoTime next =
+      waiting_.empty() ? MonoTime::max() : std::min(woken_at_, waiting_.begin()->first);
+  if (next >= armed_for_) return;
+  executor_.Cancel(timer_);
+  armed_for_ = next;
+  timer_ = executor_.PostAt(next, [this] { OnTimer(); });
+}
+
+void RequestKeeper::OnTimer() {
+  const MonoTime now = clock_.Now();
+  armed_for_ = MonoTime::max();
+  const bool all = woken_at_ <= now;
+  if (all) {
+    woken_at_ = MonoTime::max();
+    last_woken_ = now;
+  }
+  // Requests that are refused again immediately wait for the next round.
+  std::multimap<MonoTime, Kept> due;
+  while (!waiting_.empty() && (all || waiting_.begin()->first <= now)) {
+    due.insert(due.end(), waiting_.extract(waiting_.begin()));
+  }
+  for (auto& [when, kept] : due) TryAgain(std::move(kept));
+  Arm();
+}
+
+void RequestKeeper::TryAgain(Kept kept) {
+  const auto go_on = [&](auto& pending, const auto& port) {
+    if (pending.request.context.deadline > clock_.Now()) return port(std::move(pending));
+    pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied, WhyUnserved(kept.refusal))});
+  };
+  if (auto* write = std::get_if<PendingWrite>(&kept.request)) {
+    go_on(*write, port_.write);
+  } else {
+    go_on(std::get<PendingRead>(kept.request), port_.read);
+  }
+}
+
+void RequestKeeper::Close(const Error& error) {
+  closed_ = true;
+  for (auto& [when, kept] : std::exchange(waiting_, {})) {
+    std::visit([&](auto& pending) { pending.Answer({.error = error}); }, kept.request);
+  }
+}
+
+}  // namespace flotilla::node

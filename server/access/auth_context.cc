@@ -1,0 +1,162 @@
+#include "server/access/auth_context.h"
+
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "base/status_macros.h"
+#include "node/api/errors.h"
+#include "server/access/secrets.h"
+
+namespace flotilla::server {
+
+namespace {
+
+constexpr char kSealMark = 'Z';
+constexpr size_t kSignatureBytes = 16;
+constexpr size_t kGoodSealsMax = 4096;
+constexpr size_t kSecretBytesMax = 1024;
+constexpr size_t kNameBytesMax = 64;
+// All failures read alike, so that they do not tell which users exist.
+constexpr const char* kWrong = "the user, password or token is wrong, expired or revoked";
+
+}  // namespace
+
+void Claim::TakeHeader(std::string_view header) {
+  if (header.empty()) return;
+  const std::string_view value = header.substr(header.rfind(' ') + 1);
+  secret = absl::StartsWithIgnoreCase(AbslView(header), "bearer ") ? value : "";
+  std::string both;
+  if (!absl::StartsWithIgnoreCase(AbslView(header), "basic ") ||
+      !absl::Base64Unescape(AbslView(value), &both)) {
+    return;
+  }
+  const size_t colon = both.find(':');
+  if (colon == std::string::npos) return;
+  user = both.substr(0, colon);
+  secret = both.substr(colon + 1);
+}
+
+void Visitor::Identify(Task then) {
+  if (Check()) return then();
+  const std::string hash = PasswordHash();
+  const std::string host = claim_.address.substr(0, claim_.address.rfind(':'));
+  guard_->passwords().Check({host, claim_.user, *claim_.secret, hash},
+                            [self = shared_from_this(), hash,
+                             then = std::move(then)](PasswordChecker::Verdict verdict) mutable {
+                              if (verdict == PasswordChecker::Verdict::kBusy) return then();
+                              self->tried_hash_ = hash;
+                              self->password_is_right_ =
+                                  verdict == PasswordChecker::Verdict::kRight;
+                              self->Identify(std::move(then));
+                            });
+}
+
+bool Visitor::Check() {
+  if (guard_ == nullptr) return true;
+  const bool has_ended = until_ != WallTime::max() && guard_->clock().WallNow() >= until_;
+  if (judged_by_ == guard_->adoptions() && !has_ended) return true;
+  judged_by_ = guard_->adoptions();
+  until_ = WallTime::max();
+  refusal_ = {};
+  good_seals_.clear();
+  Leave();
+  return !guard_->policy().has_users() || Judge();
+}
+
+bool Visitor::Judge() {
+  const Policy& policy = guard_->policy();
+  if (!claim_.secret.has_value()) {
+    if (claim_.certified_user.empty()) {
+      Reject("this cluster asks for a password, a token or a user's certificate");
+    } else {
+      Accept(claim_.certified_user, claim_.certified_until);
+    }
+    return true;
+  }
+  const std::string& secret = *claim_.secret;
+  const auto token =
+      secret.starts_with(kTokenPrefix) ? policy.tokens.find(Sha256(secret)) : policy.tokens.end();
+  const bool may_be_password = !claim_.user.empty() && claim_.user.size() <= kNameBytesMax &&
+                               secret.size() <= kSecretBytesMax;
+  if (token != policy.tokens.end() && (claim_.user.empty() || claim_.user == token->second.user)) {
+    Accept(token->second.user, token->second.end);
+  } else if (may_be_password && tried_hash_ != PasswordHash()) {
+    Defer(node::Overloaded("too many passwords wait to be checked"));
+    return false;
+  } else if (password_is_right_) {
+    Accept(claim_.user, WallTime::max());
+  } else {
+    Reject(kWrong);
+  }
+  return true;
+}
+
+std::string Visitor::PasswordHash() const {
+  const Account* const account = guard_->policy().Find(claim_.user);
+  return account == nullptr ? "" : account->password_hash;
+}
+
+void Visitor::Accept(const std::string& user, WallTime until) {
+  if (guard_->policy().Find(user) == nullptr || guard_->clock().WallNow() >= until) {
+    return Reject(claim_.secret.has_value() ? kWrong
+                                            : "the certificate has expired, or names no user");
+  }
+  if (auto too_many = guard_->ShareOf(user).Connect(claim_.address))
+    return Defer(*std::move(too_many));
+  user_ = user;
+  until_ = until;
+}
+
+void Visitor::Reject(const char* why) {
+  if (!guard_->policy().enabled) return;
+  refusal_ = node::Unauthenticated(why);
+  const std::string& named = claim_.secret.has_value() ? claim_.user : claim_.certified_user;
+  guard_->audit().Warning(
+      "authentication_failed",
+      {{"user", named.substr(0, kNameBytesMax)}, {"address", claim_.address}, {"why", why}});
+}
+
+// Refuses until the next check.
+void Visitor::Defer(node::Error why) {
+  refusal_ = std::move(why);
+  judged_by_.reset();
+}
+
+void Visitor::Leave() {
+  if (!user_.empty()) guard_->ShareOf(std::exchange(user_, {})).Disconnect(claim_.address);
+}
+
+node::Error Visitor::RefuseAdministration() {
+  Check();
+  if (guard_ == nullptr || !refusal_.ok()) return refusal_;
+  const absl::Status allowed = guard_->Authorize(user_, node::Action::kAdministrate, {});
+  return allowed.ok() ? node::Error() : node::NotAuthorized(allowed);
+}
+
+void Visitor::Audit(std::string_view event, std::string_view request,
+                    std::string_view result) const {
+  if (guard_ == nullptr) return;
+  guard_->audit().Info(
+      event,
+      {{"user", user_}, {"address", claim_.address}, {"request", request}, {"result", result}});
+}
+
+std::string Visitor::Seal(std::string_view token) const {
+  if (user_.empty()) return std::string(token);
+  const std::string signature = Sign(guard_->policy().session_key, (user_ + ' ').append(token));
+  return std::string(1, kSealMark).append(signature, 0, kSignatureBytes).append(token);
+}
+
+std::optional<std::string_view> Visitor::Unseal(const std::string& sealed) {
+  const bool has_seal = sealed.size() > kSignatureBytes && sealed[0] == kSealMark;
+  const std::string_view token =
+      std::string_view(sealed).substr(has_seal ? 1 + kSignatureBytes : 0);
+  if (guard_ == nullptr || !guard_->policy().enabled || good_seals_.contains(sealed)) return token;
+  if (!has_seal || !AreSameSecret(Seal(token), sealed)) return std::nullopt;
+  if (good_seals_.size() >= kGoodSealsMax) good_seals_.clear();
+  good_seals_.insert(sealed);
+  return token;
+}
+
+}  // namespace flotilla::server

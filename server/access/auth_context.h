@@ -1,0 +1,77 @@
+// The caller on one stream or connection. Its credentials are judged anew whenever the policy
+// changes, so a revocation reaches open streams.
+#ifndef FLOTILLA_SERVER_ACCESS_AUTH_CONTEXT_H_
+#define FLOTILLA_SERVER_ACCESS_AUTH_CONTEXT_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/container/flat_hash_set.h"
+#include "server/access/guard.h"
+#include "server/codec/request_codec.h"
+
+namespace flotilla::server {
+
+// What a caller shows. A secret comes before a certificate.
+struct Claim {
+  // Takes the value of an HTTP or gRPC "authorization" header.
+  void TakeHeader(std::string_view header);
+
+  std::string address;                // "host:port"
+  std::string user;                   // may be empty beside a token
+  std::optional<std::string> secret;  // a password or a token
+  std::string certified_user;
+  WallTime certified_until;
+};
+
+// Lives on the node's executor, in a shared_ptr.
+class Visitor final : public SessionSeal, public std::enable_shared_from_this<Visitor> {
+ public:
+  // Without a guard, everyone may do everything.
+  Visitor(Guard* guard, Claim claim) : guard_(guard), claim_(std::move(claim)) {}
+  ~Visitor() override { Leave(); }
+
+  // Brings user() and refusal() up to date. `then` runs at once, unless a password must be hashed.
+  void Identify(Task then);
+  // Does the same without waiting. If a hash is due, it returns false and refuses for the time
+  // being.
+  bool Check();
+
+  // Empty if the caller is refused, or is unknown while access control is off.
+  const std::string& user() const { return user_; }
+  const node::Error& refusal() const { return refusal_; }
+  const Claim& claim() const { return claim_; }
+  // Returns the refusal, unless the caller may administer the cluster.
+  node::Error RefuseAdministration();
+  // Notes a change that the caller has asked for, and how it has ended.
+  void Audit(std::string_view event, std::string_view request, std::string_view result) const;
+
+  // A shard's session tokens are easy to guess, and a session holds its user's answers. So a caller
+  // gets them with a signature that holds for this user alone.
+  std::string Seal(std::string_view token) const;
+  std::optional<std::string_view> Unseal(const std::string& sealed) override;
+
+ private:
+  bool Judge();
+  std::string PasswordHash() const;
+  void Accept(const std::string& user, WallTime until);
+  void Reject(const char* why);
+  void Defer(node::Error why);
+  void Leave();
+
+  Guard* const guard_;
+  const Claim claim_;
+  std::string user_;
+  node::Error refusal_;
+  // The verdict holds for this one of Guard::adoptions, until this time.
+  std::optional<uint64_t> judged_by_;
+  WallTime until_ = WallTime::max();
+  std::optional<std::string> tried_hash_;
+  bool password_is_right_ = false;
+  absl::flat_hash_set<std::string> good_seals_;
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_ACCESS_AUTH_CONTEXT_H_

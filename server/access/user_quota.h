@@ -1,0 +1,46 @@
+// What one user takes of this node, beside that user's limits.
+#ifndef FLOTILLA_SERVER_ACCESS_USER_QUOTA_H_
+#define FLOTILLA_SERVER_ACCESS_USER_QUOTA_H_
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "node/api/request.h"
+#include "server/access/policy.h"
+
+namespace flotilla::server {
+
+class Share {
+ public:
+  void SetLimits(const UserLimits& limits);
+  bool LimitsRequests() const {
+    return limits_.requests_per_second > 0 || limits_.bytes_per_second > 0 ||
+           limits_.stored_bytes > 0;
+  }
+
+  // A request of any size passes while something is left, and the next ones pay its debt.
+  std::optional<node::Error> Take(uint64_t requests, uint64_t bytes, MonoTime now);
+  // Charges for what has passed already: an answer, or a further part of a request.
+  void Add(uint64_t requests, uint64_t bytes, MonoTime now);
+
+  // A connection counts once, however many calls it has. Each success needs a Disconnect.
+  std::optional<node::Error> Connect(const std::string& address);
+  void Disconnect(const std::string& address);
+
+  void SetStoredBytes(uint64_t bytes) { stored_bytes_ = bytes; }
+  std::optional<node::Error> RefuseGrowth() const;
+
+ private:
+  UserLimits limits_;
+  // Each is a token bucket, kept as the time at which it is full again.
+  MonoTime requests_full_at_;
+  MonoTime bytes_full_at_;
+  MonoTime hinted_until_;
+  std::map<std::string, int> calls_;  // by address
+  uint64_t stored_bytes_ = 0;
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_ACCESS_USER_QUOTA_H_

@@ -1,0 +1,174 @@
+#include "server/gateway/gateway.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/api/errors.h"
+#include "node/requests/request_needs.h"
+#include "server/codec/reply_codec.h"
+
+namespace flotilla::server {
+namespace {
+
+const node::Error& ErrorOf(const Answer& answer) {
+  if (const auto* error = std::get_if<node::Error>(&answer.reply)) return *error;
+  if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) return write->error;
+  return std::get<node::ReadReply>(answer.reply).error;
+}
+
+node::Milestones MilestonesOf(const Answer& answer) {
+  if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) return write->milestones;
+  const auto* read = std::get_if<node::ReadReply>(&answer.reply);
+  return read == nullptr ? node::Milestones() : read->milestones;
+}
+
+node::Error TooLarge(size_t bytes, size_t limit) {
+  return node::InvalidRequest(absl::InvalidArgumentError(absl::StrCat(
+      "the answer has ", bytes, " bytes, the limit is ", limit, "; ask for fewer keys at once")));
+}
+
+// Whether the operation changed nothing, so that the caller can safely retry.
+bool HadNoEffect(const Answer& answer) {
+  const auto* write = std::get_if<node::WriteReply>(&answer.reply);
+  return write == nullptr || write->result.code != kv::ResultCode::kOk;
+}
+
+void Replace(Answer& answer, node::Error error) {
+  error.outcome = HadNoEffect(answer) ? node::Outcome::kNotApplied : node::Outcome::kApplied;
+  const node::Milestones milestones = MilestonesOf(answer);
+  if (IsRead(answer.context.kind)) {
+    answer.reply = node::ReadReply{.error = std::move(error), .milestones = milestones};
+  } else {
+    answer.reply = node::WriteReply{.error = std::move(error), .milestones = milestones};
+  }
+  answer.bytes = EstimateBytes(answer);
+}
+
+}  // namespace
+
+Gateway::Gateway(node::Node& node, Executor& executor, Clock& clock, Logger& logger,
+                 RequestMetrics& metrics, const Options& options)
+    : node_(node),
+      executor_(executor),
+      clock_(clock),
+      logger_(logger),
+      metrics_(metrics),
+      options_(options) {}
+
+void Gateway::Submit(std::vector<ClientOperation> operations, std::shared_ptr<AnswerSink> sink) {
+  executor_.Post([this, operations = std::move(operations), sink = std::move(sink)]() mutable {
+    if (sink->visitor() != nullptr) sink->visitor()->Check();
+    for (ClientOperation& operation : operations) Run(std::move(operation), sink);
+  });
+}
+
+void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& sink) {
+  const AnswerContext context = operation.answer;
+  if (sink->visitor() != nullptr && !sink->visitor()->refusal().ok()) {
+    operation.request = sink->visitor()->refusal();
+  }
+  if (auto* refused = std::get_if<node::Error>(&operation.request)) {
+    return Finish({context, std::move(*refused)}, {}, *sink);
+  }
+  auto* const write = std::get_if<node::WriteRequest>(&operation.request);
+  auto* const read = std::get_if<node::ReadRequest>(&operation.request);
+  const node::RequestContext& of_request = write != nullptr ? write->context : read->context;
+  Trace trace{of_request.request_id, of_request.traceparent};
+  if (guard() != nullptr) trace.share = guard()->LimitedShareOf(of_request.principal);
+  if (trace.share != nullptr) {
+    if (auto over = Charge(*trace.share, operation))
+      return RefuseSlowly(context, of_request.deadline, *std::move(over), sink);
+  }
+  auto done = [this, context, trace = std::move(trace), sink](auto reply) {
+    Finish({context, std::move(reply)}, trace, *sink);
+  };
+  if (write != nullptr) return node_.Write(std::move(*write), std::move(done));
+  node_.Read(std::move(*read), std::move(done));
+}
+
+std::optional<node::Error> Gateway::Charge(Share& share, const ClientOperation& operation) {
+  size_t bytes = 0;
+  if (const auto* write = std::get_if<node::WriteRequest>(&operation.request)) {
+    std::optional<node::Error> full = share.RefuseGrowth();
+    if (full.has_value() && node::NeedsSpace(write->command)) return full;
+    bytes = View(write->command).size();
+  } else {
+    bytes = node::BytesOf(std::get<node::ReadRequest>(operation.request).read);
+  }
+  if (operation.joint == nullptr) return share.Take(operation.weight, bytes, clock_.Now());
+  JointAdmission& joint = *operation.joint;
+  if (!std::exchange(joint.is_decided, true)) {
+    joint.refusal = share.Take(operation.weight, bytes, clock_.Now());
+  } else if (!joint.refusal.has_value()) {
+    share.Add(operation.weight, bytes, clock_.Now());
+  }
+  return joint.refusal;
+}
+
+// A refusal costs the node nearly as much as a read. The pause slows a caller that ignores hints.
+void Gateway::RefuseSlowly(const AnswerContext& context, MonoTime deadline, node::Error why,
+                           const std::shared_ptr<AnswerSink>& sink) {
+  constexpr Duration kPause = std::chrono::milliseconds(40);
+  // Refusals that end on the same beat share a message.
+  const MonoTime beat((context.received.time_since_epoch() / kPause + 2) * kPause);
+  Answer answer{context, node::Error()};
+  Replace(answer, std::move(why));
+  ++sink->held_refusals_;
+  executor_.PostAt(std::min(deadline, beat), [this, answer = std::move(answer), sink]() mutable {
+    --sink->held_refusals_;
+    Finish(std::move(answer), {}, *sink);
+  });
+}
+
+void Gateway::Fit(Answer& answer, const AnswerAccount& account) const {
+  // Replacing an answer this small with an error would save nothing.
+  constexpr size_t kSmall = 256;
+  answer.bytes = EstimateBytes(answer);
+  if (answer.bytes > options_.max_answer_bytes) {
+    Replace(answer, TooLarge(answer.bytes, options_.max_answer_bytes));
+  } else if (answer.bytes > std::max(kSmall, account.room()) && HadNoEffect(answer)) {
+    Replace(answer, node::Overloaded("too many bytes of answers wait to be read"));
+  }
+}
+
+void Gateway::LogSlow(const Answer& answer, Duration duration, const Trace& trace) {
+  // On a slow node every request is slow, and logging them all would slow it further.
+  const std::optional<uint64_t> left_out = slow_lines_.Admit(clock_.Now());
+  if (!left_out.has_value()) return;
+  const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+  const node::Milestones milestones = MilestonesOf(answer);
+  SlowRequest slow{.answered = clock_.WallNow(),
+                   .kind = answer.context.kind,
+                   .reason = ErrorOf(answer).reason,
+                   .stages = StagesOf(answer.context, milestones, duration),
+                   .forwarded_to = milestones.forwarded_to,
+                   .request_id = std::string(View(trace.request_id)),
+                   .traceparent = std::string(View(trace.traceparent))};
+  logger_.Warning("slow_request", {{"op", ToString(answer.context.kind)},
+                                   {"duration_ms", millis},
+                                   {"stage", LongestOf(slow.stages).name},
+                                   {"code", absl::StatusCodeToString(ErrorOf(answer).code)},
+                                   {"request_id", View(trace.request_id)},
+                                   {"traceparent", View(trace.traceparent)},
+                                   {"left_out", *left_out}});
+  slow_requests_.Add(std::move(slow));
+}
+
+void Gateway::Finish(Answer answer, const Trace& trace, AnswerSink& sink) {
+  if (answer.context.kind == OperationKind::kOpenSession && ErrorOf(answer).ok() &&
+      sink.visitor() != nullptr) {
+    std::string& token = std::get<node::WriteReply>(answer.reply).result.session_token;
+    token = sink.visitor()->Seal(token);
+  }
+  Fit(answer, sink.account());
+  if (trace.share != nullptr) trace.share->Add(0, answer.bytes, clock_.Now());
+  sink.account().Take(answer.bytes);
+  const Duration duration = clock_.Now() - answer.context.received;
+  metrics_.CountAnswer(answer.context.kind, duration, ErrorOf(answer));
+  if (duration > options_.slow_request) LogSlow(answer, duration, trace);
+  sink.OnAnswer(std::move(answer));
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,41 @@
+// The metrics of client operations.
+#ifndef FLOTILLA_SERVER_GATEWAY_REQUEST_METRICS_H_
+#define FLOTILLA_SERVER_GATEWAY_REQUEST_METRICS_H_
+
+#include <array>
+
+#include "base/metrics.h"
+#include "node/api/request.h"
+#include "server/codec/client_operation.h"
+
+namespace flotilla::server {
+
+// Thread-safe.
+class RequestMetrics {
+ public:
+  // Sums over the kinds of operations, since the start.
+  struct Totals {
+    using Buckets = std::array<uint64_t, Histogram::kBounds + 1>;
+    Buckets reads{};
+    Buckets writes{};
+    uint64_t failures = 0;
+  };
+
+  // `registry` outlives this.
+  explicit RequestMetrics(MetricsRegistry& registry);
+
+  void CountAnswer(OperationKind kind, Duration duration, const node::Error& error);
+  Totals Sum() const;
+  Gauge& streams() { return streams_; }
+
+ private:
+  static constexpr int kReasons = static_cast<int>(node::Reason::kQuotaExceeded) + 1;
+
+  std::array<Histogram*, kOperationKinds> seconds_{};
+  std::array<Counter*, kReasons> failures_{};
+  Gauge& streams_;
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_GATEWAY_REQUEST_METRICS_H_

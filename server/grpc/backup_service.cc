@@ -1,0 +1,230 @@
+#include "server/grpc/backup_service.h"
+
+#include <string>
+#include <utility>
+
+#include "base/status_macros.h"
+#include "flotilla/tool/v1/backup.grpc.pb.h"
+#include "node/api/backup.h"
+#include "server/codec/grpc_status.h"
+#include "server/grpc/admission.h"
+#include "server/rpc/call_acceptor.h"
+
+namespace flotilla::server {
+
+namespace {
+
+namespace wire = tool::v1;
+
+constexpr Duration kNodeTimeout = std::chrono::seconds(5);
+
+absl::Status StatusOf(const node::Error& error) {
+  if (error.reason == node::Reason::kWrongShard) return absl::OutOfRangeError(error.message);
+  // The cluster's version is too old, which no other node would see differently.
+  if (error.code == absl::StatusCode::kUnimplemented) {
+    return absl::FailedPreconditionError(error.message);
+  }
+  return absl::Status(error.code, error.message);
+}
+
+class BackupService final : public RpcService {
+ public:
+  BackupService(node::Node& node, Guard& guard, PolicyEditor& editor)
+      : node_(node), guard_(guard), editor_(editor) {}
+
+  grpc::Service& methods() override { return methods_; }
+
+  void Serve(CallAcceptor& calls) override {
+    const auto administrator = [this](const auto& call) {
+      const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
+      Admit(call->context, &guard_, Clearance::kAdministrator, finish,
+            [this, call, finish](Caller caller) {
+              const Done done = [finish](const absl::Status& how) { finish(ToGrpcStatus(how)); };
+              absl::Status status = CheckCluster(call->request);
+              if (status.ok()) status = Begin(caller, call->request, call->response, done);
+              if (!status.ok()) done(status);
+            });
+    };
+    calls.Serve(methods_, &Methods::RequestGetLayout, administrator);
+    calls.Serve(methods_, &Methods::RequestProbeShard, administrator);
+    calls.Serve(methods_, &Methods::RequestRestorePage, administrator);
+    calls.Serve(methods_, &Methods::RequestRestoreUsers, administrator);
+    calls.Serve(methods_, &Methods::RequestMakeCopy, administrator);
+    calls.Serve(methods_, &Methods::RequestReadCopy, administrator);
+    calls.Serve(methods_, &Methods::RequestReadLog, administrator);
+  }
+
+ private:
+  using Methods = wire::BackupService::AsyncService;
+  using Caller = const std::shared_ptr<Visitor>&;
+  // Each Begin either returns an error, or sees to it that this runs.
+  using Done = std::function<void(const absl::Status&)>;
+
+  absl::Status CheckCluster(const auto& request) {
+    if (cluster_.is_none()) {
+      const node::NodeStatus status = node_.Status();
+      cluster_ = status.cluster;
+      self_ = status.self.node;
+    }
+    if (cluster_.is_none()) return absl::UnavailableError("this node has no cluster yet");
+    if constexpr (requires { request.target(); }) {
+      if (request.target().cluster_id() != cluster_.value()) {
+        return absl::FailedPreconditionError("this node belongs to another cluster");
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // A source gives away keys. So an old policy, which does for other administration, is too little.
+  absl::StatusOr<node::BackupSource*> SourceOf(ShardId shard) {
+    FLOTILLA_RETURN_IF_ERROR(guard_.CheckCertain());
+    return node_.BackupSourceOf(shard);
+  }
+
+  node::RequestContext NewContext() const {
+    return {.principal = std::string(node::kNodePrincipal),
+            .deadline = guard_.clock().Now() + kNodeTimeout};
+  }
+
+  absl::Status Begin(Caller, const wire::GetLayoutRequest&, wire::GetLayoutResponse& response,
+                     const Done& done) {
+    response.set_cluster_id(cluster_.value());
+    for (const auto& [descriptor, route] : node_.ShardMap()) {
+      wire::GetLayoutResponse::Shard& shard = *response.add_shards();
+      shard.set_shard_id(descriptor.shard.value());
+      shard.set_first_slot(descriptor.arc.first.value);
+      shard.set_last_slot(descriptor.arc.last.value);
+      shard.set_leader_node_id(route.leader.value());
+    }
+    const node::NodeStatus status = node_.Status();
+    for (const sharding::NodeRecord& record : status.directory.nodes) {
+      (*response.mutable_client_addresses())[record.node.value()] = record.client_address;
+    }
+    done(absl::OkStatus());
+    return absl::OkStatus();
+  }
+
+  // A linearizable scan of an empty range tells where the shard stands.
+  absl::Status Begin(Caller, const wire::ProbeShardRequest& request,
+                     wire::ProbeShardResponse& response, const Done& done) {
+    node_.Read({.context = NewContext(),
+                .target = {.shard = ShardId(request.target().shard_id())},
+                .read = {.operation = kv::ScanPage{.from = "a", .to = "a"}}},
+               [this, &response, done](const node::ReadReply& reply) {
+                 if (!reply.error.ok()) return done(absl::UnavailableError(reply.error.message));
+                 const sharding::Arc arc = reply.result.arc.value_or(sharding::Arc());
+                 response.set_index(reply.result.applied.value());
+                 response.set_first_slot(arc.first.value);
+                 response.set_last_slot(arc.last.value);
+                 response.set_unix_nanos(guard_.clock().WallNow().time_since_epoch().count());
+                 done(absl::OkStatus());
+               });
+    return absl::OkStatus();
+  }
+
+  absl::Status Begin(Caller caller, const wire::RestorePageRequest& request,
+                     wire::RestorePageResponse& response, const Done& done) {
+    Decoder in(request.page());
+    kv::RestorePage page = kv::TakeRestorePage(in);
+    if (!in.ok() || !in.done()) return absl::InvalidArgumentError("the page is malformed");
+    const ShardId shard(request.target().shard_id());
+    if (page.step == kv::RestorePage::Step::kBegin) {
+      caller->Audit("backup", "Restore shard_id: " + ToString(shard), "begun");
+    }
+    node_.Write({.context = NewContext(),
+                 .target = {.shard = shard},
+                 .command = MakeBytes(kv::EncodeCommand({.operation = std::move(page)}))},
+                [&response, done](const node::WriteReply& reply) {
+                  response.set_result(kv::EncodeResult(reply.result));
+                  done(StatusOf(reply.error));
+                });
+    return absl::OkStatus();
+  }
+
+  absl::Status Begin(Caller caller, const wire::RestoreUsersRequest& request,
+                     wire::RestoreUsersResponse& response, const Done& done) {
+    editor_.Restore(request.policy(),
+                    [caller, &response, done](const absl::StatusOr<PolicyEditor::Restored>& how) {
+                      if (!how.ok()) return done(how.status());
+                      if (how->taken) caller->Audit("access_change", "RestoreUsers", "ok");
+                      response.set_taken(how->taken);
+                      response.set_needs_enabling(how->needs_enabling);
+                      done(absl::OkStatus());
+                    });
+    return absl::OkStatus();
+  }
+
+  absl::Status Begin(Caller caller, const wire::MakeCopyRequest& request,
+                     wire::MakeCopyResponse& response, const Done& done) {
+    const ShardId shard(request.target().shard_id());
+    FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source, SourceOf(shard));
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<node::BackupSource::Copy> copy,
+                              source->MakeCopy(request.target().reader(), request.number()));
+    if (copy.has_value()) {
+      caller->Audit("backup", "Copy shard_id: " + ToString(shard), "ok");
+      response.set_manifest(storage::EncodeSnapshotManifest(copy->manifest));
+      response.set_log_time_unix_nanos(copy->log_time.time_since_epoch().count());
+      response.set_node_id(self_.value());
+    }
+    done(absl::OkStatus());
+    return absl::OkStatus();
+  }
+
+  absl::Status Begin(Caller, const wire::ReadCopyRequest& request, wire::ReadCopyResponse& response,
+                     const Done& done) {
+    FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source,
+                              SourceOf(ShardId(request.target().shard_id())));
+    source->ReadCopy(request.target().reader(), request.number(), request.offset(),
+                     [&response, done](absl::StatusOr<storage::SnapshotChunk> chunk) {
+                       if (chunk.ok()) response.set_data(std::move(chunk->data));
+                       done(chunk.status());
+                     });
+    return absl::OkStatus();
+  }
+
+  absl::Status Begin(Caller caller, const wire::ReadLogRequest& request,
+                     wire::ReadLogResponse& response, const Done& done) {
+    FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source,
+                              SourceOf(ShardId(request.target().shard_id())));
+    if (std::exchange(last_reader_, request.target().reader()) != request.target().reader()) {
+      caller->Audit("backup", "ReadLog", "ok");
+    }
+    source->ReadLog(request.target().reader(), LogIndex(request.after_index()),
+                    [&response, done](const absl::StatusOr<node::BackupSource::Entries>& read) {
+                      if (read.ok()) Encode(*read, response);
+                      done(read.status());
+                    });
+    return absl::OkStatus();
+  }
+
+  static void Encode(const node::BackupSource::Entries& read, wire::ReadLogResponse& response) {
+    for (const raft::Entry& entry : read.entries) {
+      wire::ReadLogResponse::Entry& one = *response.add_entries();
+      one.set_term(entry.term.value());
+      one.set_kind(static_cast<uint32_t>(entry.kind));
+      one.set_payload(std::string(View(entry.payload)));
+    }
+    response.set_applied_index(read.applied.value());
+    if (!read.origin.has_value()) return;
+    response.set_parent_shard_id(read.origin->parent.value());
+    response.set_split_index(read.origin->split.value());
+  }
+
+  Methods methods_;
+  node::Node& node_;
+  Guard& guard_;
+  PolicyEditor& editor_;
+  // Both stay as they are once the node has joined.
+  ClusterId cluster_;
+  NodeId self_;
+  // A backup reads the log in many calls, and gets one line of the audit log for them.
+  std::optional<uint64_t> last_reader_;
+};
+
+}  // namespace
+
+std::unique_ptr<RpcService> NewBackupService(node::Node& node, Guard& guard, PolicyEditor& editor) {
+  return std::make_unique<BackupService>(node, guard, editor);
+}
+
+}  // namespace flotilla::server

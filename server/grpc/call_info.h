@@ -1,0 +1,28 @@
+// Extracts the deadline, metadata and credentials of a gRPC call.
+#ifndef FLOTILLA_SERVER_GRPC_CALL_INFO_H_
+#define FLOTILLA_SERVER_GRPC_CALL_INFO_H_
+
+#include <memory>
+
+#include "base/clock.h"
+#include "server/access/auth_context.h"
+#include "server/codec/request_codec.h"
+
+namespace grpc {
+class ServerContext;
+}  // namespace grpc
+
+namespace flotilla::server {
+
+// Converts the deadline to the node's clock, leaving time for the answer to travel.
+CallInfo InfoOf(const grpc::ServerContext& context, const Clock& clock);
+
+// A stream may outlive the cluster's first user. A single call is spared the look at its
+// credentials until there is one.
+enum class CallLength { kSingle, kStream };
+std::shared_ptr<Visitor> VisitorOf(const grpc::ServerContext& context, Guard* guard,
+                                   CallLength length);
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_GRPC_CALL_INFO_H_

@@ -1,0 +1,235 @@
+#include "server/grpc/cluster_service.h"
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/status_macros.h"
+#include "flotilla/v1/cluster_service.grpc.pb.h"
+#include "node/api/errors.h"
+#include "server/codec/cluster_codec.h"
+#include "server/codec/error_codec.h"
+#include "server/codec/grpc_status.h"
+#include "server/codec/plan_codec.h"
+#include "server/grpc/admission.h"
+#include "server/rpc/call_acceptor.h"
+
+namespace flotilla::server {
+namespace {
+
+class ClusterService final : public StatusService {
+ public:
+  ClusterService(node::Node& node, Guard* guard, const CredentialsFactory& credentials,
+                 NameResolver& names, std::string server_version)
+      : node_(node),
+        guard_(guard),
+        credentials_(credentials),
+        names_(names),
+        server_version_(std::move(server_version)) {}
+
+  grpc::Service& methods() override { return methods_; }
+
+  void Describe(v1::GetClusterStatusResponse& status) override {
+    Handle(v1::GetClusterStatusRequest(), status, [](const grpc::Status&) {});
+  }
+
+  void Serve(CallAcceptor& calls) override {
+    const auto anyone = [this](const auto& call) {
+      const Finish finish = [call](const grpc::Status& status) { call->Finish(status); };
+      Admit(call->context, guard_, Clearance::kUser, finish,
+            [this, call, finish](const auto&) { Handle(call->request, call->response, finish); });
+    };
+    const auto administrator = [this](const auto& call) {
+      const Finish finish = [call](const grpc::Status& status) { call->Finish(status); };
+      Admit(call->context, guard_, Clearance::kAdministrator, finish,
+            [this, call, finish](const auto& visitor) {
+              this->Handle(call->request, call->response,
+                           Audited(visitor, "cluster_change", call->request, finish));
+            });
+    };
+    calls.Serve(methods_, &Methods::RequestGetClusterStatus, anyone);
+    calls.Serve(methods_, &Methods::RequestGetShardMap, anyone);
+    calls.Serve(methods_, &Methods::RequestListOperations, anyone);
+    calls.Serve(methods_, &Methods::RequestPlanChanges, anyone);
+    calls.Serve(methods_, &Methods::RequestTransferLeadership, administrator);
+    calls.Serve(methods_, &Methods::RequestChangeMembership, administrator);
+    calls.Serve(methods_, &Methods::RequestSetNodeDuty, administrator);
+    calls.Serve(methods_, &Methods::RequestBeginOperation, administrator);
+    calls.Serve(methods_, &Methods::RequestCancelOperation, administrator);
+  }
+
+ private:
+  using Methods = v1::ClusterService::AsyncService;
+  using Finish = FinishCall;
+  using Done = absl::AnyInvocable<void(absl::Status)>;
+
+  void Handle(const v1::GetClusterStatusRequest&, v1::GetClusterStatusResponse& response,
+              const Finish& finish) {
+    EncodeStatus(node_.Status(), &response);
+    response.set_ready(node_.Ready() && (guard_ == nullptr || guard_->IsCertain()));
+    if (credentials_.TakesTls()) {
+      const auto certificate = credentials_.Certificate();
+      response.set_certificate_seconds_left(
+          (std::min(certificate->end, certificate->authority_end) - guard_->clock().WallNow()) /
+          std::chrono::seconds(1));
+    }
+    response.set_server_version(server_version_);
+    response.mutable_directory()->set_unknown_slots(CountUnknownSlots(node_.ShardMap()));
+    for (UnresolvedName& unresolved : names_.Unresolved()) {
+      v1::UnresolvedName* const one = response.add_unresolved_names();
+      one->set_name(std::move(unresolved.name));
+      one->set_why(std::move(unresolved.why));
+    }
+    finish(grpc::Status::OK);
+  }
+
+  void Handle(const v1::GetShardMapRequest&, v1::GetShardMapResponse& response,
+              const Finish& finish) {
+    EncodeShardMap(node_.Status(), node_.ShardMap(), &response);
+    finish(grpc::Status::OK);
+  }
+
+  void Handle(const v1::ListOperationsRequest&, v1::ListOperationsResponse& response,
+              const Finish& finish) {
+    const absl::StatusOr<std::vector<node::OperationStatus>> operations = node_.Operations();
+    if (operations.ok()) EncodeOperations(*operations, &response);
+    finish(AnswerOfDirectory(operations.status()));
+  }
+
+  void Handle(const v1::PlanChangesRequest& request, v1::PlanChangesResponse& response,
+              const Finish& finish) {
+    const auto changes = DecodeDutyChanges(request);
+    if (!changes.ok()) return finish(ToGrpcStatus(changes.status()));
+    node_.PlanChanges(*changes,
+                      [this, &response, finish](const absl::StatusOr<node::PlanPreview>& plan) {
+                        if (plan.ok()) EncodePlan(*plan, &response);
+                        finish(AnswerOfDirectory(plan.status()));
+                      });
+  }
+
+  void Handle(const v1::TransferLeadershipRequest& request, v1::TransferLeadershipResponse&,
+              const Finish& finish) {
+    const ShardId shard(request.shard_id());
+    node_.TransferLeadership(shard, NodeId(request.target_node_id()), AsShard(shard, finish));
+  }
+
+  void Handle(const v1::ChangeMembershipRequest& request, v1::ChangeMembershipResponse&,
+              const Finish& finish) {
+    const ShardId shard(request.shard_id());
+    node_.ChangeMembership(shard, DecodeChange(request), AsShard(shard, finish));
+  }
+
+  void Handle(const v1::SetNodeDutyRequest& request, v1::SetNodeDutyResponse&,
+              const Finish& finish) {
+    Done done = AsDirectory(finish);
+    const absl::StatusOr<sharding::NodeDuty> duty = DecodeDuty(request.duty());
+    if (!duty.ok()) return done(duty.status());
+    const NodeId node(request.node_id());
+    if (*duty != sharding::NodeDuty::kServe && !request.force() && IsLastToServe(node)) {
+      return done(absl::FailedPreconditionError(
+          "node " + ToString(node) +
+          " is the last one that is to serve: no other could take what it holds"));
+    }
+    node_.SetNodeDuty(node, *duty, std::move(done));
+  }
+
+  void Handle(const v1::BeginOperationRequest& request, v1::BeginOperationResponse& response,
+              const Finish& finish) {
+    const absl::StatusOr<sharding::Step> step = DecodeStep(request);
+    if (!step.ok()) return finish(AnswerOfDirectory(step.status()));
+    node_.BeginOperation(*step,
+                         [this, &response, finish](const absl::StatusOr<kv::OperationId>& begun) {
+                           if (begun.ok()) response.set_operation_id(begun->value());
+                           finish(AnswerOfDirectory(begun.status()));
+                         });
+  }
+
+  void Handle(const v1::CancelOperationRequest& request, v1::CancelOperationResponse&,
+              const Finish& finish) {
+    node_.CancelOperation(kv::OperationId(request.operation_id()), AsDirectory(finish));
+  }
+
+  Done AsShard(ShardId shard, const Finish& finish) const {
+    return
+        [this, shard, finish](const absl::Status& status) { finish(AnswerOfShard(shard, status)); };
+  }
+  Done AsDirectory(const Finish& finish) const {
+    return [this, finish](const absl::Status& status) { finish(AnswerOfDirectory(status)); };
+  }
+  grpc::Status AnswerOfShard(ShardId shard, const absl::Status& status) const {
+    const auto known = Find(shard);
+    // A node without a replica reports NOT_FOUND even if the shard exists on another node.
+    const bool elsewhere = absl::IsNotFound(status) && known.has_value() &&
+                           known->second.leader != node_.Status().self.node;
+    if (!node::IsNotForThisNode(status) && !elsewhere) return ToGrpcStatus(status);
+    return Misdirected(known.has_value() ? known->second : node::Route(), status);
+  }
+  grpc::Status AnswerOfDirectory(const absl::Status& status) const {
+    if (!node::IsNotForThisNode(status)) return ToGrpcStatus(status);
+    return Misdirected(RouteToDirectory(), status);
+  }
+  // Builds a machine-readable redirect for a caller that asked the wrong node.
+  grpc::Status Misdirected(node::Route route, const absl::Status& status) const {
+    // The route can name this node if it was just elected or just deposed. It must not redirect to
+    // itself.
+    if (route.leader == node_.Status().self.node) route = {};
+    node::Error error;
+    error.code = absl::StatusCode::kFailedPrecondition;
+    error.reason = route.leader.is_none() ? node::Reason::kNoLeader : node::Reason::kNotLeader;
+    error.message = std::string(StdView(status.message()));
+    error.route = route;
+    v1::Error message;
+    EncodeError(error, Effect::kWrite, &message);
+    return ToGrpcStatus(message);
+  }
+
+  // Uses this node's view of the directory, since the request is meant for the directory's leader.
+  bool IsLastToServe(NodeId node) const {
+    const std::vector<sharding::NodeRecord> nodes = node_.Status().directory.nodes;
+    const auto serves = [](const sharding::NodeRecord& record) {
+      return record.duty == sharding::NodeDuty::kServe && record.weight > 0;
+    };
+    return std::ranges::count_if(nodes, serves) == 1 &&
+           std::ranges::find_if(nodes, serves)->node == node;
+  }
+
+  node::Route RouteToDirectory() const {
+    const node::NodeStatus status = node_.Status();
+    node::Route route;
+    route.leader = status.directory.leader;
+    for (const node::NodeAddress& peer : status.peers) {
+      if (peer.node == route.leader) route.leader_address = peer.client_address;
+    }
+    for (const sharding::NodeRecord& record : status.directory.nodes) {
+      if (record.node == route.leader) route.leader_address = record.client_address;
+    }
+    return route;
+  }
+  std::optional<std::pair<sharding::ShardDescriptor, node::Route>> Find(ShardId shard) const {
+    for (auto& known : node_.ShardMap()) {
+      if (known.first.shard == shard) return std::move(known);
+    }
+    return std::nullopt;
+  }
+
+  Methods methods_;
+  node::Node& node_;
+  Guard* const guard_;
+  const CredentialsFactory& credentials_;
+  NameResolver& names_;
+  const std::string server_version_;
+};
+
+}  // namespace
+
+std::unique_ptr<StatusService> NewClusterService(node::Node& node, Guard* guard,
+                                                 const CredentialsFactory& credentials,
+                                                 NameResolver& names, std::string server_version) {
+  return std::make_unique<ClusterService>(node, guard, credentials, names,
+                                          std::move(server_version));
+}
+
+}  // namespace flotilla::server

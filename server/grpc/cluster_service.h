@@ -1,0 +1,33 @@
+// flotilla.v1.ClusterService on a node.
+#ifndef FLOTILLA_SERVER_GRPC_CLUSTER_SERVICE_H_
+#define FLOTILLA_SERVER_GRPC_CLUSTER_SERVICE_H_
+
+#include <memory>
+#include <string>
+
+#include "base/net/name_resolver.h"
+#include "node/node.h"
+#include "server/access/guard.h"
+#include "server/net/credentials.h"
+#include "server/rpc/rpc_service.h"
+
+namespace flotilla::v1 {
+class GetClusterStatusResponse;
+}  // namespace flotilla::v1
+
+namespace flotilla::server {
+
+class StatusService : public RpcService {
+ public:
+  // Gives what GetClusterStatus would answer. Call it on the executor.
+  virtual void Describe(v1::GetClusterStatusResponse& status) = 0;
+};
+
+// All outlive the service. Without a guard, everyone may do everything.
+std::unique_ptr<StatusService> NewClusterService(node::Node& node, Guard* guard,
+                                                 const CredentialsFactory& credentials,
+                                                 NameResolver& names, std::string server_version);
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_GRPC_CLUSTER_SERVICE_H_

@@ -1,0 +1,52 @@
+#include "server/grpc/debug_service.h"
+
+#include <utility>
+
+#include "flotilla/v1/debug.grpc.pb.h"
+#include "server/grpc/admission.h"
+#include "server/rpc/call_acceptor.h"
+
+namespace flotilla::server {
+
+namespace {
+
+class DebugService final : public RpcService {
+ public:
+  DebugService(Guard& guard, std::function<Diagnostics()> diagnose)
+      : guard_(guard), diagnose_(std::move(diagnose)) {}
+
+  grpc::Service& methods() override { return methods_; }
+
+  void Serve(CallAcceptor& calls) override {
+    calls.Serve(methods_, &Methods::RequestGetDiagnostics, [this](const auto& call) {
+      const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
+      Admit(call->context, &guard_, Clearance::kAdministrator, finish,
+            [this, call, finish](const auto&) {
+              Describe(call->response);
+              finish(grpc::Status::OK);
+            });
+    });
+  }
+
+ private:
+  using Methods = v1::DebugService::AsyncService;
+
+  void Describe(v1::GetDiagnosticsResponse& response) const {
+    Diagnostics diagnostics = diagnose_();
+    response.mutable_settings()->insert(diagnostics.settings.begin(), diagnostics.settings.end());
+    response.set_metrics(std::move(diagnostics.metrics));
+    response.set_log(std::move(diagnostics.log));
+  }
+
+  Methods methods_;
+  Guard& guard_;
+  const std::function<Diagnostics()> diagnose_;
+};
+
+}  // namespace
+
+std::unique_ptr<RpcService> NewDebugService(Guard& guard, std::function<Diagnostics()> diagnose) {
+  return std::make_unique<DebugService>(guard, std::move(diagnose));
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,218 @@
+#include "server/grpc/pipeline_stream.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "flotilla/v1/kv.pb.h"
+#include "server/codec/reply_codec.h"
+#include "server/grpc/call_info.h"
+
+namespace flotilla::server {
+
+using google::protobuf::Arena;
+
+namespace {
+
+// An operation that is already refused has no deadline.
+MonoTime DeadlineOf(const ClientOperation& operation) {
+  if (const auto* read = std::get_if<node::ReadRequest>(&operation.request)) {
+    return read->context.deadline;
+  }
+  const auto* write = std::get_if<node::WriteRequest>(&operation.request);
+  return write == nullptr ? MonoTime::max() : write->context.deadline;
+}
+
+}  // namespace
+
+void PipelineStream::Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc) {
+  const std::shared_ptr<PipelineStream> stream(new PipelineStream(gateway, codec, std::move(rpc)));
+  stream->rpc_->on_end = [stream] { stream->OnEnd(); };
+  stream->Advance();
+}
+
+PipelineStream::PipelineStream(Gateway& gateway, const RequestCodec& codec,
+                               std::shared_ptr<Rpc> rpc)
+    : AnswerSink(gateway.budget(), VisitorOf(rpc->context, gateway.guard(), CallLength::kStream)),
+      gateway_(gateway),
+      codec_(codec),
+      rpc_(std::move(rpc)) {
+  gateway_.metrics().streams().Add(1);
+}
+
+void PipelineStream::Advance() {
+  if (rpc_ == nullptr) return;
+  if (!writing_ && !unsent_.empty()) WriteSome();
+  while (const size_t count = Submittable()) Submit(count);
+  if (broken_ || (half_closed_ && pending_ == 0)) {
+    if (!reading_ && !writing_) std::exchange(rpc_, nullptr)->Finish(end_);
+    return;
+  }
+  const bool full = is_muted() || pending_ >= kMaxPendingOperations ||
+                    submitted_ < accepted_.size() ||
+                    (account().held() > 0 && account().room() == 0);
+  if (!half_closed_ && !reading_ && !full) ReadNext();
+}
+
+void PipelineStream::ReadNext() {
+  reading_ = true;
+  request_arena_.Reset();
+  request_ = Arena::CreateMessage<v1::PipelineRequest>(&request_arena_);
+  rpc_->Read(request_, [self = shared_from_this()](bool ok) {
+    if (!ok) return self->OnRead(false);
+    self->visitor()->Identify([self] { self->OnRead(true); });
+  });
+}
+
+void PipelineStream::OnRead(bool ok) {
+  reading_ = false;
+  if (!ok) {
+    half_closed_ = true;
+  } else if (const int count = request_->operations_size(); count > kMaxMessageOperations) {
+    end_ = grpc::Status(
+        grpc::StatusCode::INVALID_ARGUMENT,
+        absl::StrCat("a message has at most ", kMaxMessageOperations, " operations, not ", count));
+    Break();
+  } else if (!broken_) {
+    CallInfo call;
+    call.now = gateway_.clock().Now();
+    call.principal = visitor()->user();
+    call.seal = visitor();
+    accepted_ = codec_.Decode(*request_, call);
+    submitted_ = 0;
+    pending_ += accepted_.size();
+    if (IsShortOfRoom() && !std::exchange(watching_, true)) {
+      gateway_.executor().Post([self = shared_from_this()] { self->WatchDeadlines(); });
+    }
+  }
+  Advance();
+}
+
+bool PipelineStream::IsShortOfRoom() const {
+  const size_t room = account().room() / 2;
+  if ((asked_reads_ + accepted_.size()) * read_bytes_ <= room) return false;
+  const auto reads =
+      std::count_if(accepted_.begin(), accepted_.end(),
+                    [](const ClientOperation& operation) { return IsRead(operation.answer.kind); });
+  return reads > 0 && (asked_reads_ + static_cast<size_t>(reads)) * read_bytes_ > room;
+}
+
+void PipelineStream::WatchDeadlines() {
+  const MonoTime now = gateway_.clock().Now();
+  MonoTime next = MonoTime::max();
+  std::vector<ClientOperation> late;
+  std::vector<ClientOperation> waiting;
+  for (size_t i = submitted_; i < accepted_.size(); ++i) {
+    const MonoTime deadline = DeadlineOf(accepted_[i]);
+    if (deadline > now) next = std::min(next, deadline);
+    (deadline > now ? waiting : late).push_back(std::move(accepted_[i]));
+  }
+  accepted_ = std::move(waiting);
+  submitted_ = 0;
+  watching_ = next != MonoTime::max();
+  for (const ClientOperation& operation : late) {
+    if (IsRead(operation.answer.kind)) ++asked_reads_;
+  }
+  if (!late.empty()) gateway_.Submit(std::move(late), shared_from_this());
+  if (next == MonoTime::max()) return;
+  gateway_.executor().PostAt(next, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->WatchDeadlines();
+  });
+}
+
+size_t PipelineStream::Submittable() const {
+  const size_t end = std::min(accepted_.size(), submitted_ + kMaxTaskOperations);
+  // The rest is for answers that are larger than expected, and for other streams.
+  const size_t room = account().room() / 2;
+  if ((asked_reads_ + end - submitted_) * read_bytes_ <= room) return end - submitted_;
+  const bool idle = asked_reads_ == 0 && account().held() == 0;
+  size_t reads = asked_reads_;
+  size_t i = submitted_;
+  for (; i < end; ++i) {
+    if (!IsRead(accepted_[i].answer.kind)) continue;
+    ++reads;
+    // An idle stream always submits one read, because it has no answer to wait for.
+    if (reads * read_bytes_ > room && !(idle && reads == 1)) break;
+  }
+  return i - submitted_;
+}
+
+void PipelineStream::Submit(size_t count) {
+  std::vector<ClientOperation> operations;
+  if (count == accepted_.size()) {
+    operations = std::exchange(accepted_, {});
+  } else {
+    const auto first = accepted_.begin() + static_cast<ptrdiff_t>(submitted_);
+    const auto last = first + static_cast<ptrdiff_t>(count);
+    operations.assign(std::make_move_iterator(first), std::make_move_iterator(last));
+    submitted_ += count;
+    if (submitted_ == accepted_.size()) {
+      accepted_ = {};
+      submitted_ = 0;
+    }
+  }
+  for (const ClientOperation& operation : operations) {
+    if (IsRead(operation.answer.kind)) ++asked_reads_;
+  }
+  gateway_.Submit(std::move(operations), shared_from_this());
+}
+
+void PipelineStream::OnAnswer(Answer answer) {
+  if (broken_) return account().Release(answer.bytes);
+  NoteAnswer(answer);
+  unsent_.push_back(std::move(answer));
+  if (std::exchange(flushing_, true)) return;
+  // The write also takes all answers that the executor produces before it runs this task.
+  gateway_.executor().Post([self = shared_from_this()] {
+    self->flushing_ = false;
+    self->Advance();
+  });
+}
+
+void PipelineStream::NoteAnswer(const Answer& answer) {
+  if (!IsRead(answer.context.kind)) return;
+  --asked_reads_;
+  const auto* read = std::get_if<node::ReadReply>(&answer.reply);
+  if (read == nullptr || !read->error.ok()) return;
+  // A large answer raises the estimate at once; the estimate then decays gradually.
+  read_bytes_ = std::max(answer.bytes, read_bytes_ - read_bytes_ / 16);
+}
+
+void PipelineStream::Break() {
+  broken_ = true;
+  accepted_.clear();
+  submitted_ = 0;
+  for (const Answer& answer : unsent_) account().Release(answer.bytes);
+  unsent_.clear();
+}
+
+void PipelineStream::WriteSome() {
+  Arena arena;
+  auto* response = Arena::CreateMessage<v1::PipelineResponse>(&arena);
+  size_t written = 0;
+  while (!unsent_.empty()) {
+    const size_t bytes = unsent_.front().bytes;
+    // A large answer gets its own message, because with others it might exceed the size limit.
+    if (written > 0 && written + bytes > kMessageBytes) break;
+    written += bytes;
+    EncodeAnswer(std::move(unsent_.front()), response->add_results());
+    unsent_.pop_front();
+    --pending_;
+  }
+  writing_ = true;
+  rpc_->Write(*response, [this, self = shared_from_this(), written](bool ok) {
+    writing_ = false;
+    account().Release(written);
+    if (!ok) Break();
+    Advance();
+  });
+}
+
+void PipelineStream::OnEnd() {
+  gateway_.metrics().streams().Add(-1);
+  Break();
+  Advance();
+}
+
+}  // namespace flotilla::server

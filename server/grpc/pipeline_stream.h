@@ -1,0 +1,95 @@
+// The server's end of one Pipeline stream: thousands of callers' operations in few messages. A
+// message is handed to the node in one task, and what the node answered
+// within one turn of its executor is written as one message.
+//
+// The size of a read's answer is unknown in advance. So a stream submits few reads at first, and
+// more if the answers turn out small, but only as many as the budget for unsent answers allows.
+// Further operations wait here, which applies backpressure to the client.
+#ifndef FLOTILLA_SERVER_GRPC_PIPELINE_STREAM_H_
+#define FLOTILLA_SERVER_GRPC_PIPELINE_STREAM_H_
+
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "google/protobuf/arena.h"
+#include "server/codec/request_codec.h"
+#include "server/gateway/gateway.h"
+#include "server/rpc/server_calls.h"
+
+namespace flotilla::v1 {
+class PipelineRequest;
+class PipelineResponse;
+}  // namespace flotilla::v1
+
+namespace flotilla::server {
+
+// Lives until the call has ended and its last operation is answered.
+class PipelineStream : public AnswerSink, public std::enable_shared_from_this<PipelineStream> {
+ public:
+  using Rpc = BidiRpc<v1::PipelineRequest, v1::PipelineResponse>;
+
+  // A message with more operations ends the stream.
+  static constexpr int kMaxMessageOperations = 4096;
+  // At this limit the stream stops reading until answers have been sent.
+  static constexpr size_t kMaxPendingOperations = 20'000;
+  // Limits the operations handed to the node in one task, because its executor has other work.
+  static constexpr size_t kMaxTaskOperations = 512;
+  // Limits the answer bytes in one message, so that one large batch does not delay all others.
+  static constexpr size_t kMessageBytes = 1 << 20;
+  // The assumed size of a read's answer until the stream has seen one.
+  static constexpr size_t kFirstReadBytes = 1 << 20;
+
+  static void Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);
+
+  void OnAnswer(Answer answer) override;
+
+ private:
+  PipelineStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);
+
+  void OnRead(bool ok);
+  void OnEnd();
+
+  // Writes, submits, reads or finishes, as far as the state allows.
+  void Advance();
+  void ReadNext();
+  void Submit(size_t count);
+  void WriteSome();
+
+  // How many of the accepted operations may be submitted now.
+  size_t Submittable() const;
+  // Whether operations of the latest message may have to wait for room in the budget.
+  bool IsShortOfRoom() const;
+  // Runs while operations wait. Submits those whose deadline has passed, since they
+  // no longer need room.
+  void WatchDeadlines();
+  void NoteAnswer(const Answer& answer);
+  void Break();
+
+  Gateway& gateway_;
+  const RequestCodec& codec_;
+  std::shared_ptr<Rpc> rpc_;  // null once finished
+
+  // Used by the one read under way.
+  google::protobuf::Arena request_arena_;
+  v1::PipelineRequest* request_ = nullptr;
+
+  std::vector<ClientOperation> accepted_;  // of the last message
+  size_t submitted_ = 0;                   // how many of accepted_
+  std::deque<Answer> unsent_;
+  size_t pending_ = 0;                   // operations without an answer in a finished write
+  size_t asked_reads_ = 0;               // submitted and not answered
+  size_t read_bytes_ = kFirstReadBytes;  // expected size of a read's answer
+  grpc::Status end_;
+  bool watching_ = false;  // WatchDeadlines is scheduled
+  bool reading_ = false;
+  bool flushing_ = false;  // an Advance is posted for new answers
+  bool writing_ = false;
+  bool half_closed_ = false;  // the client sends no more
+  bool broken_ = false;       // nobody will read answers
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_GRPC_PIPELINE_STREAM_H_

@@ -1,0 +1,130 @@
+#include "server/redis/connection.h"
+
+#include <utility>
+
+#include "server/redis/login.h"
+
+namespace flotilla::server::redis {
+
+namespace {
+
+constexpr size_t kInputBytesMax = 128 << 10;
+constexpr size_t kLittleOutput = 16 << 10;
+
+bool SteersTransaction(const std::string& name) {
+  return name == "exec" || name == "discard" || name == "multi" || name == "watch" ||
+         name == "quit" || name == "reset";
+}
+
+bool IsForAnyone(const std::string& name) {
+  return name == "auth" || name == "hello" || name == "quit" || name == "reset";
+}
+
+}  // namespace
+
+Conversation::Conversation(Service& service, std::string address, Task on_progress)
+    : client_{.service = service,
+              .visitor = std::make_shared<Visitor>(service.gateway.guard(),
+                                                   Claim{.address = std::move(address)})},
+      on_progress_(std::move(on_progress)),
+      parser_(service.options.limits.max_command_bytes),
+      account_(service.gateway.budget()) {
+  service.clients[client_.id] = &client_;
+}
+
+Conversation::~Conversation() { client_.service.clients.erase(client_.id); }
+
+void Conversation::Certify(std::string user, WallTime until) {
+  client_.visitor = std::make_shared<Visitor>(client_.service.gateway.guard(),
+                                              Claim{.address = client_.visitor->claim().address,
+                                                    .certified_user = std::move(user),
+                                                    .certified_until = until});
+}
+
+bool Conversation::WantsInput() const { return !quits() && parser_.buffered() < kInputBytesMax; }
+
+// Many clients send a whole pipeline before they read, so replies may pile up far.
+bool Conversation::HasRoomForReplies() const {
+  return output().size() < kLittleOutput || account_.room() > 0;
+}
+
+void Conversation::Receive(std::string_view bytes) {
+  parser_.Add(bytes);
+  Proceed();
+}
+
+void Conversation::OnSent(size_t bytes) {
+  account_.Release(bytes);
+  sent_ += bytes;
+  if (sent_ >= output_.size() / 2) output_.erase(0, std::exchange(sent_, 0));
+  if (output_.empty() && output_.capacity() > kLittleOutput) output_.shrink_to_fit();
+  Proceed();
+}
+
+void Conversation::Proceed() {
+  if (busy_ || proceeding_ || (!next_.has_value() && parser_.buffered() == 0)) return;
+  proceeding_ = true;
+  client_.service.topology.Refresh();
+  while (!busy_ && !quits() && (!wave_.empty() || HasRoomForReplies())) {
+    if (!next_.has_value()) next_ = parser_.Next();
+    if (next_.has_value() && Take(*next_)) {
+      ++client_.service.commands;
+      next_.reset();
+    } else if (wave_.empty()) {
+      break;
+    } else {
+      wave_.Run(Await());
+    }
+  }
+  proceeding_ = false;
+}
+
+bool Conversation::Take(Parsed& parsed) {
+  Words& words = parsed.words;
+  Lookup found = parsed.error.empty() ? LookUp(words) : Lookup{.error = parsed.error};
+  if (found.error.empty() && (found.on_keys != nullptr || !IsForAnyone(words[0]))) {
+    if (std::optional<Reply> refusal = RefuseStranger(client_))
+      found = {.error = *std::move(refusal)};
+  }
+  if (found.on_keys != nullptr && !client_.transaction.has_value()) {
+    if (!wave_.HasRoomFor(words)) return false;
+    wave_.Add(*found.on_keys, std::move(words));
+  } else if (!wave_.empty()) {
+    return false;
+  } else if (!found.error.empty()) {
+    Say(Refuse(parsed, found.error));
+  } else if (client_.transaction.has_value() && !SteersTransaction(words[0])) {
+    Say(Enqueue(client_, found, std::move(words)));
+  } else if (found.on_node->answer != nullptr) {
+    Say(found.on_node->answer(client_, words));
+  } else {
+    found.on_node->begin(client_, words, Await());
+  }
+  return true;
+}
+
+Reply Conversation::Refuse(const Parsed& parsed, const Reply& error) {
+  if (client_.transaction.has_value()) client_.transaction->has_error = true;
+  // A web page can make a browser send commands to loopback, in the body of a request.
+  const bool is_http =
+      !parsed.words.empty() && (Is(parsed.words[0], "post") || Is(parsed.words[0], "host:"));
+  client_.quits = parsed.is_fatal || is_http;
+  return is_http ? "" : error;
+}
+
+ReplyTo Conversation::Await() {
+  busy_ = true;
+  return [self = shared_from_this()](const Reply& reply) {
+    self->busy_ = false;
+    self->Say(reply);
+    self->Proceed();
+    self->on_progress_();
+  };
+}
+
+void Conversation::Say(const Reply& reply) {
+  account_.Take(reply.size());
+  output_ += reply;
+}
+
+}  // namespace flotilla::server::redis
