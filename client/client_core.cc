@@ -256,15 +256,15 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
     routes_.ForgetLeader(link.endpoint());
   }
   nodes_.Disfavour(link);
-  InVain(call);
+  RecordFailedAttempt(call);
   BackOff(call, error.retry_after);
   // Every refusal for a stale map names a leader, so that name must not end the back-off.
   call.awaits_leader = RemedyFor(error) != Remedy::kRefreshRoutes;
 }
 
-void ClientCore::InVain(PendingCall& call) {
+void ClientCore::RecordFailedAttempt(PendingCall& call) {
   if (!call.search.has_begun()) call.search.GoOnWith(ended_search_);
-  call.search.InVain();
+  call.search.RecordFailedAttempt();
 }
 
 void ClientCore::BackOff(PendingCall& call, Duration at_least) {

@@ -107,7 +107,7 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
   void Refused(NodeLink& link, PendingCall& call, const ServerError& error);
   void Retry(NodeLink& link, PendingCall& call, const ServerError& error);
   void TurnFrom(const NodeLink& link);
-  void InVain(PendingCall& call);
+  void RecordFailedAttempt(PendingCall& call);
   void BackOff(PendingCall& call, Duration at_least);
   void AwaitNode(PendingCall& call);
   void AwaitMap(PendingCall& call);

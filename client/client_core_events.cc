@@ -117,7 +117,7 @@ void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
       Status(StatusCode::kDeadlineExceeded,
              link.endpoint() + " did not answer this call, though others", "DEADLINE_EXCEEDED");
   TurnFrom(link);
-  InVain(call);
+  RecordFailedAttempt(call);
   BackOff(call, Duration(0));
 }
 
@@ -166,7 +166,7 @@ bool ClientCore::NeedsMap() const {
 void ClientCore::AskForMap() {
   if (map_poll_.linked()) return;
   NodeLink* link = nodes_.ChooseForMap(map_source_, map_search_);
-  map_search_.InVain();
+  map_search_.RecordFailedAttempt();
   if (link == nullptr) {
     OnMapFailure();
     return;

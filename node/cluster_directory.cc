@@ -97,7 +97,7 @@ void ClusterDirectory::OnUpdate(NodeId from, const DirectoryUpdate& update) {
   const bool news = update.news.has_value() && update.leader == from;
   const bool hint = !update.news.has_value() && peers_.connected().contains(update.leader);
   if (news || hint) reporter_.OnUpdate(update);
-  if (news) context_.keeper.Wake();
+  if (news) context_.retries.Wake();
 }
 
 void ClusterDirectory::ReadDirectory(kv::ScanPage page, ReadDone done) {

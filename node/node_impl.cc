@@ -59,9 +59,9 @@ NodeImpl::NodeImpl(NodeOptions options, NodeEnvironment env)
       budget_(options_.max_pending_requests, options_.max_pending_bytes),
       outbox_(env_.transport, env_.clock),
       forwarder_(outbox_, env_.clock, env_.executor, random_.Next() >> 1),
-      kept_(env_.clock, env_.executor,
-            {.write = [this](PendingWrite write) { router_->Try(std::move(write)); },
-             .read = [this](PendingRead read) { router_->Try(std::move(read)); }}),
+      retries_(env_.clock, env_.executor,
+               {.write = [this](PendingWrite write) { router_->Try(std::move(write)); },
+                .read = [this](PendingRead read) { router_->Try(std::move(read)); }}),
       write_rounds_(env_.clock, env_.executor, options_.round_spacing,
                     std::bind_front(&NodeImpl::RequestTurn, this)),
       read_rounds_(env_.clock, env_.executor, options_.round_spacing,
@@ -126,7 +126,7 @@ ReplicaContext NodeImpl::MakeContext(Generation next_generation) {
       .log = *log_,
       .outbox = outbox_,
       .forwarder = forwarder_,
-      .keeper = kept_,
+      .retries = retries_,
       .write_rounds = write_rounds_,
       .read_rounds = read_rounds_,
       .metrics = metrics_,
@@ -334,9 +334,9 @@ void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
     });
     return;
   }
-  // The keeper closes first. Otherwise it would hold the requests that the others refuse for
+  // The retry queue closes first, or it would hold the requests that the others refuse for
   // another try.
-  kept_.Close(ShuttingDown());
+  retries_.Close(ShuttingDown());
   replicas_->Close(ShuttingDown());
   forwarder_.FailAll(ShuttingDown());
   env_.executor.Cancel(tick_timer_);

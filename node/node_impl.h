@@ -129,7 +129,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   std::unique_ptr<storage::Log> log_;
   Outbox outbox_;
   Forwarder forwarder_;
-  RequestKeeper kept_;
+  RetryQueue retries_;
   RoundPacer write_rounds_;
   RoundPacer read_rounds_;
   std::unique_ptr<RetiredStates> retired_;

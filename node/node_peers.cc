@@ -43,7 +43,7 @@ absl::StatusOr<NodeId> NodeImpl::OnHandshake(std::string_view bytes) {
   if (!join_->joined() || hello.cluster != folder_->identity().cluster) {
     return absl::FailedPreconditionError("the two nodes are not of one cluster yet");
   }
-  if (peers_->OnCalledBy(hello.self.node)) kept_.Wake();
+  if (peers_->OnCalledBy(hello.self.node)) retries_.Wake();
   return hello.self.node;
 }
 
@@ -53,7 +53,7 @@ void NodeImpl::OnPeerConnected(NodeId node) {
   peers_->OnConnected(node, env_.clock.Now());
   env_.logger.Info("peer_connected", {{"peer", node}});
   for (const auto& [shard, replica] : replicas_->running()) replica->OnPeerConnected(node);
-  kept_.Wake();
+  retries_.Wake();
 }
 
 void NodeImpl::OnPeerLost(NodeId node) {

@@ -45,7 +45,7 @@ void ReplicaTable::Run(ReplicaStart start) {
       "replica_started",
       {{"shard", shard}, {"replica", start.raft.self.replica}, {"applied", start.raft.applied}});
   running_[shard] = Replica::Create(std::move(start), context_);
-  context_.keeper.Wake();
+  context_.retries.Wake();
   if (!std::exchange(log_marked_, true)) {
     // Its record is durable. A mark that fails is made at the next start.
     cleanup_.Run([folder = &context_.folder] { (void)folder->MarkLogInUse(); }, [] {});
@@ -125,7 +125,7 @@ void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
   const auto it = running_.find(shard);
   if (it == running_.end() || it->second->self().replica != replica) return;
   const absl::Status why = it->second->failure().value_or(absl::OkStatus());
-  if (!MayPass(why)) return;
+  if (!IsTransient(why)) return;
   FailedReplica failed{.replica = replica,
                        .generation = it->second->generation(),
                        .next_generation = it->second->next_generation(),
@@ -144,7 +144,7 @@ void ReplicaTable::ReopenFailed() {
   const bool stops = context_.phase == NodePhase::kStopping || context_.phase == NodePhase::kFailed;
   if (stops) return;
   for (const auto& [shard, failed] : failed_) {
-    if (!MayPass(failed.why) || context_.env.clock.Now() < failed.retry_at) continue;
+    if (!IsTransient(failed.why) || context_.env.clock.Now() < failed.retry_at) continue;
     if (context_.retired.IsOpen(context_.folder.ShardPath(shard))) continue;
     if (!starting_.emplace(shard, nullptr).second) continue;
     starting_[shard] = ReopenReplica(

@@ -22,7 +22,7 @@ class ReplicaTable {
     // Names the folder of a snapshot that it was installing, if any.
     Generation next_generation;
     absl::Status why;
-    // If MayPass(why), the replica is opened again from this time on.
+    // If IsTransient(why), the replica is opened again from this time on.
     MonoTime retry_at;
   };
   struct Port {

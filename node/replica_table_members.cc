@@ -81,11 +81,12 @@ bool ReplicaTable::IsAwaitedFromParent(const MembershipAnswer& answer) const {
   if (starting_.contains(parent)) return true;
   const ReplicaId same = answer.member.replica;
   const auto failed = failed_.find(parent);
-  if (failed != failed_.end()) return failed->second.replica == same && MayPass(failed->second.why);
+  if (failed != failed_.end())
+    return failed->second.replica == same && IsTransient(failed->second.why);
   const Replica* replica = Find(parent);
   if (replica == nullptr || replica->self().replica != same) return false;
   return !replica->splitter().HasPassedSplit(split) &&
-         MayPass(replica->failure().value_or(absl::OkStatus()));
+         IsTransient(replica->failure().value_or(absl::OkStatus()));
 }
 
 // Asks the leader to replace unfit replicas, and whether leaderless ones were removed while they

@@ -45,8 +45,8 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
     context_.env.stages->OnStage(View(request.context.traceparent), Stage::kReceived,
                                  context_.env.clock.Now());
   }
-  const Pursuit pursuit = PursuitOf(request.target);
-  PendingWrite write{std::move(request), std::move(done), *std::move(permit), pursuit};
+  const RetryState retry = RetryStateOf(request.target);
+  PendingWrite write{std::move(request), std::move(done), *std::move(permit), retry};
   if (!unnamed) return Try(std::move(write));
   TryUnnamed(std::move(write), *std::move(command));
 }
@@ -66,8 +66,8 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
     done({.error = *std::move(refusal), .result = {}, .lag = {}});
     return;
   }
-  const Pursuit pursuit = PursuitOf(request.target);
-  Try(PendingRead{std::move(request), std::move(done), *std::move(permit), pursuit});
+  const RetryState retry = RetryStateOf(request.target);
+  Try(PendingRead{std::move(request), std::move(done), *std::move(permit), retry});
 }
 
 std::optional<Error> RequestRouter::Admit(const Target& target) const {
@@ -100,9 +100,9 @@ std::optional<RequestBudget::Permit> RequestRouter::AcquirePermit(const RequestC
 
 // A caller that names a shard does its own routing and gets every refusal. So does a node that
 // forwards.
-Pursuit RequestRouter::PursuitOf(const Target& target) {
+RetryState RequestRouter::RetryStateOf(const Target& target) {
   const bool is_left_to_us = target.shard.is_none() && !target.forwarded;
-  return {.keeper = is_left_to_us ? &context_.keeper : nullptr};
+  return {.queue = is_left_to_us ? &context_.retries : nullptr};
 }
 
 void RequestRouter::Try(PendingWrite write) {
@@ -123,8 +123,8 @@ void RequestRouter::Try(PendingRead read) {
     return TryAt("", read);
   }
   if (auto* batch = std::get_if<kv::BatchGet>(&read.request.read.operation);
-      batch != nullptr && read.pursuit.keeper != nullptr && !batch->keys.empty()) {
-    const std::vector<KeyPlaces> parts = PartsOf(*batch, read.pursuit);
+      batch != nullptr && read.retry.queue != nullptr && !batch->keys.empty()) {
+    const std::vector<KeyPlaces> parts = PartsOf(*batch, read.retry);
     if (parts.size() > 1) {
       const uint64_t max_bytes = context_.options.limits.max_command_bytes;
       for (PendingRead& part : DivideGet(std::move(read), parts, max_bytes)) Try(std::move(part));
@@ -154,14 +154,14 @@ void RequestRouter::TryAt(std::string_view key, Pending& pending) {
   if (pending.request.context.deadline <= context_.env.clock.Now()) {
     return pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied), .result = {}});
   }
-  const NodeId other = locator_.NextToAsk(target, key, pending.pursuit);
+  const NodeId other = locator_.NextToAsk(target, key, pending.retry);
   if (!other.is_none()) return SendTo(other, std::move(pending));
   const bool failed = replica != nullptr && replica->failure().has_value();
   if (replica != nullptr && !failed) return HandTo(*replica, std::move(pending));
   Error refusal = failed ? ReplicaFailed(*replica->failure()) : locator_.NoReplica(target, key);
   // The refusal is final when this node has the only replica.
   const bool alone = locator_.OthersWith(target, key).empty();
-  if (refusal.reason == Reason::kReplicaFailed && alone) pending.pursuit.keeper = nullptr;
+  if (refusal.reason == Reason::kReplicaFailed && alone) pending.retry.queue = nullptr;
   pending.Answer({.error = std::move(refusal), .result = {}});
 }
 
@@ -169,18 +169,18 @@ void RequestRouter::TryAt(std::string_view key, Pending& pending) {
 // rely on this node to find them. It may have missed a split, so the node that a refusal has named
 // comes before its own leader.
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingWrite& write) const {
-  if (write.pursuit.keeper == nullptr) return false;
+  if (write.retry.queue == nullptr) return false;
   if (replica.failure().has_value()) return true;
   return !write.request.target.IsNamed() && replica.requests().IsBehind() &&
-         context_.can_ask(write.pursuit.hint);
+         context_.can_ask(write.retry.hint);
 }
 
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead& read) const {
-  if (read.pursuit.keeper == nullptr) return false;
+  if (read.retry.queue == nullptr) return false;
   if (replica.failure().has_value()) return true;
   if (read.request.level == ReadLevel::kStale || !replica.requests().IsBehind()) return false;
   const NodeId leader = replica.CurrentRoute().leader;
-  if (!context_.can_ask(read.pursuit.hint) && context_.can_ask(leader)) read.pursuit.hint = leader;
+  if (!context_.can_ask(read.retry.hint) && context_.can_ask(leader)) read.retry.hint = leader;
   return true;
 }
 
@@ -196,14 +196,14 @@ void RequestRouter::SendTo(NodeId node, PendingRead read) {
 }
 
 std::vector<KeyPlaces> RequestRouter::PartsOf(const kv::BatchGet& batch,
-                                              const Pursuit& pursuit) const {
+                                              const RetryState& retry) const {
   // One shard is the common case, and costs no memory.
   const sharding::Arc* const first = locator_.ArcWith(sharding::SlotOf(batch.keys.front()));
   const bool one = std::all_of(batch.keys.begin(), batch.keys.end(), [&](const std::string& key) {
     return first == nullptr || first->Contains(sharding::SlotOf(key));
   });
   // A misplaced batch was refused by a node that knows of a newer split.
-  if (one) return pursuit.misplaced ? HalvesBySlot(batch.keys) : std::vector<KeyPlaces>();
+  if (one) return retry.misplaced ? HalvesBySlot(batch.keys) : std::vector<KeyPlaces>();
   std::map<std::optional<sharding::Slot>, KeyPlaces> places;  // by the first slot of their shard
   for (size_t i = 0; i < batch.keys.size(); ++i) {
     const sharding::Arc* const arc = locator_.ArcWith(sharding::SlotOf(batch.keys[i]));

@@ -34,7 +34,7 @@ class RequestRouter {
   template <typename Request>
   std::optional<Error> Authorize(const RequestContext& context, const Request& request) const;
   std::optional<RequestBudget::Permit> AcquirePermit(const RequestContext& context, size_t bytes);
-  Pursuit PursuitOf(const Target& target);
+  RetryState RetryStateOf(const Target& target);
   void TryUnnamed(PendingWrite write, kv::Command command);
   // `key` may point into the request.
   template <typename Pending>
@@ -44,7 +44,7 @@ class RequestRouter {
   void SendTo(NodeId node, PendingWrite write);
   void SendTo(NodeId node, PendingRead read);
   // Groups the keys by shard. The result is empty when one shard has them all.
-  std::vector<KeyPlaces> PartsOf(const kv::BatchGet& batch, const Pursuit& pursuit) const;
+  std::vector<KeyPlaces> PartsOf(const kv::BatchGet& batch, const RetryState& retry) const;
 
   ReplicaContext& context_;
   const ShardLocator& locator_;

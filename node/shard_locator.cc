@@ -136,15 +136,15 @@ Replica* ShardLocator::ReplicaFor(const Target& target, std::string_view key) co
 }
 
 NodeId ShardLocator::NextToAsk(const Target& target, std::string_view key,
-                               const Pursuit& pursuit) const {
+                               const RetryState& retry) const {
   NodeId leader = RemoteLeader(target, key);
-  if (pursuit.keeper == nullptr) return leader;
+  if (retry.queue == nullptr) return leader;
   if (!peers_.CanAsk(leader)) leader = NodeId();
   // Every fourth try ignores the hint: two stale nodes would point at each other.
-  if (peers_.CanAsk(pursuit.hint) && pursuit.tries % 4 != 3) return pursuit.hint;
+  if (peers_.CanAsk(retry.hint) && retry.tries % 4 != 3) return retry.hint;
   // The known leader may be stale, so every second try asks another node: a known member of the
   // shard, or else any peer.
-  if (!leader.is_none() && pursuit.tries % 2 == 0) return leader;
+  if (!leader.is_none() && retry.tries % 2 == 0) return leader;
   std::vector<NodeId> others = OthersWith(target, key);
   std::erase_if(others, [this](NodeId node) { return !peers_.CanAsk(node); });
   if (others.empty()) {
@@ -152,7 +152,7 @@ NodeId ShardLocator::NextToAsk(const Target& target, std::string_view key,
       if (peers_.CanAsk(node)) others.push_back(node);
     }
   }
-  const size_t turn = leader.is_none() ? pursuit.tries : pursuit.tries / 2;
+  const size_t turn = leader.is_none() ? retry.tries : retry.tries / 2;
   return others.empty() ? NodeId() : others[turn % others.size()];
 }
 

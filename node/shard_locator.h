@@ -34,7 +34,7 @@ class ShardLocator {
   // Returns the request's replica on this node, or null.
   Replica* ReplicaFor(const Target& target, std::string_view key) const;
   // Returns another node that may serve the request, or none.
-  NodeId NextToAsk(const Target& target, std::string_view key, const Pursuit& pursuit) const;
+  NodeId NextToAsk(const Target& target, std::string_view key, const RetryState& retry) const;
   // Returns the other nodes that have a replica of the request's shard.
   std::vector<NodeId> OthersWith(const Target& target, std::string_view key) const;
   // Learns the shard's leader from the answer to a forwarded request.

@@ -41,17 +41,17 @@ class Seats {
 };
 
 // Wraps a handler that any user may call.
-GuardedHandler ForUsers(std::function<void(const Visitor&, const HttpResponder&)> handle) {
-  return [handle = std::move(handle)](const HttpRequest&, const std::shared_ptr<Visitor>& visitor,
+GuardedHandler ForUsers(std::function<void(const AuthContext&, const HttpResponder&)> handle) {
+  return [handle = std::move(handle)](const HttpRequest&, const std::shared_ptr<AuthContext>& auth,
                                       const HttpResponder& respond) {
-    if (visitor->refusal().ok()) return handle(*visitor, respond);
-    respond([error = ToHttpError(false, visitor->refusal())] { return ErrorReply(error); });
+    if (auth->refusal().ok()) return handle(*auth, respond);
+    respond([error = ToHttpError(false, auth->refusal())] { return ErrorReply(error); });
   };
 }
 
 GuardedHandler ClusterHandler(Survey& survey, bool serves_keys) {
-  return ForUsers([&survey, serves_keys](const Visitor& visitor, const HttpResponder& respond) {
-    const Viewer viewer{visitor.user(), serves_keys};
+  return ForUsers([&survey, serves_keys](const AuthContext& auth, const HttpResponder& respond) {
+    const Viewer viewer{auth.user(), serves_keys};
     survey.Take([viewer, respond](const Survey::Answers& answers) {
       respond([viewer, answers] { return JsonReply(ClusterJson(*answers, viewer)); });
     });
@@ -60,7 +60,7 @@ GuardedHandler ClusterHandler(Survey& survey, bool serves_keys) {
 
 GuardedHandler SlowRequestsHandler(const Reporter& reporter, const ServerOptions& options) {
   const double threshold = std::chrono::duration<double, std::milli>(options.slow_request).count();
-  return ForUsers([&reporter, threshold, node_id = options.node_id](const Visitor&,
+  return ForUsers([&reporter, threshold, node_id = options.node_id](const AuthContext&,
                                                                     const HttpResponder& respond) {
     const auto report = std::make_shared<console::v1::NodeReport>();
     reporter.ListSlowRequests(SlowRequests::kKept, *report);
@@ -84,10 +84,11 @@ class Routes {
                             options.advertise_http.host, ",", options.advertise_client.host)),
         guarded_(std::move(guarded)) {}
 
-  void Serve(HttpRequest request, Claim claim, const HttpResponder& respond) const {
+  void Serve(HttpRequest request, CallerCredentials credentials,
+             const HttpResponder& respond) const {
     std::optional<HttpReply> file = serves_console_ ? ConsoleFile(request.path) : std::nullopt;
     if (!file.has_value() && !request.path.starts_with("/v1/"))
-      return guarded_(std::move(request), std::move(claim), respond);
+      return guarded_(std::move(request), std::move(credentials), respond);
     const bool is_about_keys = IsAboutKeys(request.path);
     std::optional<HttpError> refusal = RefuseForm(request);
     if (!refusal.has_value() && !file.has_value()) refusal = RefuseCall(request);
@@ -99,7 +100,7 @@ class Routes {
     const HttpResponder finish = Finishing(request, std::move(seat), respond);
     if (refusal.has_value()) return finish([error = *refusal] { return ErrorReply(error); });
     if (file.has_value()) return finish([reply = *std::move(file)] { return reply; });
-    guarded_(std::move(request), std::move(claim), finish);
+    guarded_(std::move(request), std::move(credentials), finish);
   }
 
  private:
@@ -182,9 +183,10 @@ HttpHandler RouteHttp(const ServerOptions& options, const HttpBackends& backends
                           {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
                            {kClusterPath, ClusterHandler(backends.survey, options.http_keys)},
                            {kSlowRequestsPath, SlowRequestsHandler(backends.reporter, options)}}));
-  return [routes](HttpRequest request, Claim claim, const HttpResponder& respond) {
-    routes->Serve(std::move(request), std::move(claim), respond);
-  };
+  return
+      [routes](HttpRequest request, CallerCredentials credentials, const HttpResponder& respond) {
+        routes->Serve(std::move(request), std::move(credentials), respond);
+      };
 }
 
 }  // namespace flotilla::server

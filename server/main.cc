@@ -35,7 +35,7 @@ int RefuseConfiguration(const absl::Status& why) {
 
 [[noreturn]] void End(JsonLogger& logger, const Failure& failure) {
   logger.Say(Render(failure));
-  EndProcess(logger, failure.code);
+  FlushLogAndExit(logger, failure.code);
 }
 
 void WarnWhenOpen(const ServerOptions& options, Logger& logger) {
@@ -85,7 +85,7 @@ Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
   PrepareSignals();
   PosixClock clock;
   JsonLogger logger(clock, NodeId(options.node_id), options.log_level, STDERR_FILENO);
-  SpeakThrough(logger);
+  InstallCrashHandler(logger);
   StopSignals signals(options.stop_timeout + kStopGrace, logger);
   logger.Info("starting", {{"version", Version()}, {"data_dir", options.data_dir}});
   WarnWhenOpen(options, logger);
@@ -110,7 +110,7 @@ Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
   logger.Info("stopping");
   host->Stop(options.stop_timeout);
   logger.Info("stopped");
-  EndProcess(logger, ExitCode::kOk);
+  FlushLogAndExit(logger, ExitCode::kOk);
 }
 
 int Main(const std::vector<std::string>& arguments, const std::vector<std::string>& environment) {

@@ -20,13 +20,13 @@ bool Control(const Descriptor& epoll, int operation, const Descriptor& file, uin
 }
 
 // The commands of a client that has gone still run, and their replies are dropped.
-void Write(ClientSocket& socket, redis::Conversation& conversation) {
-  while (!conversation.output().empty()) {
-    const std::string_view output = conversation.output();
+void Write(ClientSocket& socket, redis::RedisConnection& protocol) {
+  while (!protocol.output().empty()) {
+    const std::string_view output = protocol.output();
     const ClientSocket::Transfer sent = socket.Write(output);
     if (sent.bytes == 0 && !sent.has_ended) return;
     if (sent.has_ended) ::shutdown(socket.fd(), SHUT_WR);
-    conversation.OnSent(sent.has_ended ? output.size() : sent.bytes);
+    protocol.OnSent(sent.has_ended ? output.size() : sent.bytes);
   }
 }
 
@@ -77,9 +77,9 @@ void RedisEndpoint::Welcome(Descriptor socket) {
   const int on = 1;
   ::setsockopt(socket.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
   ClientSocket client(std::move(socket), credentials_, "-ERR this port requires TLS\r\n");
-  auto conversation = std::make_shared<redis::Conversation>(service_, client.address(),
-                                                            [this, id] { ServeSoon(id); });
-  connections_.emplace(id, Connection{std::move(client), std::move(conversation)});
+  auto protocol = std::make_shared<redis::RedisConnection>(service_, client.address(),
+                                                           [this, id] { ServeSoon(id); });
+  connections_.emplace(id, Connection{std::move(client), std::move(protocol)});
 }
 
 void RedisEndpoint::OnReady() {
@@ -110,13 +110,13 @@ void RedisEndpoint::Serve(uint64_t id) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
   Connection& connection = found->second;
-  redis::Conversation& conversation = *connection.conversation;
-  if (connection.may_read && conversation.WantsInput()) Read(connection);
-  Write(connection.socket, conversation);
-  if (conversation.IsIdle() && (connection.has_read_all || conversation.quits())) {
+  redis::RedisConnection& protocol = *connection.protocol;
+  if (connection.may_read && protocol.WantsInput()) Read(connection);
+  Write(connection.socket, protocol);
+  if (protocol.IsIdle() && (connection.has_read_all || protocol.quits())) {
     connection.socket.Shutdown();
     connections_.erase(found);
-  } else if (connection.may_read && conversation.WantsInput()) {
+  } else if (connection.may_read && protocol.WantsInput()) {
     ServeSoon(id);
   }
 }
@@ -129,10 +129,10 @@ void RedisEndpoint::Read(Connection& connection) {
   if (size == 0) return;
   if (!std::exchange(connection.has_spoken, true)) {
     if (const auto client = connection.socket.Certified()) {
-      connection.conversation->Certify(client->name, client->end);
+      connection.protocol->Certify(client->name, client->end);
     }
   }
-  connection.conversation->Receive({buffer_.data(), size});
+  connection.protocol->Receive({buffer_.data(), size});
 }
 
 }  // namespace flotilla::server

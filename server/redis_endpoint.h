@@ -25,7 +25,7 @@ class RedisEndpoint {
  private:
   struct Connection {
     ClientSocket socket;
-    std::shared_ptr<redis::Conversation> conversation;
+    std::shared_ptr<redis::RedisConnection> protocol;
     bool has_spoken = false;
     bool may_read = false;
     bool peer_has_closed = false;

@@ -31,7 +31,7 @@ sharding::Arc ArcOf(const auto& message) {
 }
 
 // A node is busy, lacks the replica, or is of a release without backups. Another may do better.
-bool MayPass(const absl::Status& status) {
+bool AnotherNodeMayServe(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
          absl::IsAborted(status) || absl::IsResourceExhausted(status) || absl::IsNotFound(status) ||
          absl::IsCancelled(status) || absl::IsUnknown(status) || absl::IsUnimplemented(status) ||
@@ -96,7 +96,7 @@ class OverGrpc final : public GrpcBackupCluster {
     request.set_offset(offset);
     auto response = Call(copy_address_, &Stub::ReadCopy, request);
     if (response.ok()) return std::move(*response->mutable_data());
-    if (!MayPass(response.status())) return response.status();
+    if (!AnotherNodeMayServe(response.status())) return response.status();
     return absl::AbortedError(response.status().message());
   }
 
@@ -222,7 +222,7 @@ class OverGrpc final : public GrpcBackupCluster {
       for (const std::string& address : Candidates(shard)) {
         absl::Status status = attempt(address);
         if (status.ok()) favourites_[shard] = address;
-        if (status.ok() || !MayPass(status)) return status;
+        if (status.ok() || !AnotherNodeMayServe(status)) return status;
         // A refusal says more than the absence of a node or a replica.
         if (telling.ok() || !(IsDoubted(address) || absl::IsNotFound(status))) telling = status;
         if (Now() >= deadline) return absl::UnavailableError(telling.message());

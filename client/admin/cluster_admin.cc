@@ -84,7 +84,7 @@ std::optional<Halves> FindHalves(const ClusterStatus& cluster, const ShardCut& c
 
 }  // namespace
 
-bool MayPass(const Status& status) {
+bool IsTransient(const Status& status) {
   switch (status.code()) {
     case StatusCode::kUnavailable:
     case StatusCode::kAborted:

@@ -18,7 +18,7 @@
 namespace flotilla::client {
 
 // Whether the error is transient, so that a retry may succeed without an operator's help.
-bool MayPass(const Status& status);
+bool IsTransient(const Status& status);
 // nullopt: as far as the nodes that answered know, the cluster has no such node.
 std::optional<ClusterNode> FindMember(const ClusterStatus& cluster, uint64_t node);
 

@@ -67,7 +67,7 @@ AdminReply ClusterAdmin::AskDirectory(const Call& call) {
     if (now != under_way) Renew(patience);
     under_way = std::move(now);
     AdminReply reply = CallLeader(cluster, WhomToAsk(cluster), call);
-    if (reply.status.ok() || !MayPass(reply.status)) return reply;
+    if (reply.status.ok() || !IsTransient(reply.status)) return reply;
     patience.last_error = reply.status;
     reply.status = Rest(patience, 0, "asking the directory's leader: " + reply.status.message());
     if (!reply.status.ok()) return reply;

@@ -27,16 +27,16 @@ namespace flotilla::client {
 
 class NodeSearch {
  public:
-  void InVain() { ++vain_; }
+  void RecordFailedAttempt() { ++failed_attempts_; }
   // Resumes where another call's search stopped. The core calls it after the first failed try.
   void GoOnWith(const NodeSearch& ended) {
-    vain_ = ended.vain_;
+    failed_attempts_ = ended.failed_attempts_;
     next_ = ended.next_;
   }
   // Restarts the search because better advice has arrived.
-  void BeginAgain() { vain_ = 0; }
-  bool has_begun() const { return vain_ > 0; }
-  bool follows_advice() const { return vain_ < 2 || was_in_ring_; }
+  void BeginAgain() { failed_attempts_ = 0; }
+  bool has_begun() const { return failed_attempts_ > 0; }
+  bool follows_advice() const { return failed_attempts_ < 2 || was_in_ring_; }
   void Advised() { was_in_ring_ = false; }
 
   // Returns the next node in the ring that satisfies `may_be_asked`, or `count` if there is none.
@@ -53,7 +53,7 @@ class NodeSearch {
   }
 
  private:
-  uint32_t vain_ = 0;  // consecutive failed tries
+  uint32_t failed_attempts_ = 0;  // consecutive failed tries
   size_t next_ = 0;
   bool was_in_ring_ = false;  // the latest try took its node from the ring
 };

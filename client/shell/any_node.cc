@@ -31,7 +31,7 @@ Status AnyNode::Call(const Try& call) const {
     const grpc::Status answer = call(Dial(target, login), &context);
     if (answer.ok()) return Status();
     Status failure = TakeFailure(answer, target);
-    if (!MayPass(failure) && failure.code() != StatusCode::kUnknown) return failure;
+    if (!IsTransient(failure) && failure.code() != StatusCode::kUnknown) return failure;
     // The refusal of a node says more than the absence of another.
     if (telling.ok() || !answer.error_message().starts_with("failed to connect")) telling = failure;
     if (std::chrono::steady_clock::now() >= deadline) return telling;

@@ -40,7 +40,7 @@ struct ReplicaContext {
   storage::Log& log;
   Outbox& outbox;
   Forwarder& forwarder;
-  RequestKeeper& keeper;
+  RetryQueue& retries;
   RoundPacer& write_rounds;
   RoundPacer& read_rounds;
   NodeMetrics& metrics;

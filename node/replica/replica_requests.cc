@@ -218,7 +218,7 @@ void ReplicaRequests::MarkStage(Stage stage, LogIndex upto) {
   }
 }
 
-// The keeper retries a write that a former leader has refused. Any other answer goes to the caller,
+// The queue retries a write that a former leader has refused. Any other answer goes to the caller,
 // because the write may have happened.
 void ReplicaRequests::ForwardWaitingWrites() {
   const NodeId leader = shared_.core.leader().node;
@@ -228,7 +228,7 @@ void ReplicaRequests::ForwardWaitingWrites() {
       continue;
     }
     context_.metrics.writes_forwarded.Add();
-    write.pursuit.keeper = &context_.keeper;
+    write.retry.queue = &context_.retries;
     context_.forwarder.Write(leader, std::move(write));
   }
 }

@@ -179,7 +179,7 @@ class Founding : public std::enable_shared_from_this<Founding> {
 
 }  // namespace
 
-bool MayPass(const absl::Status& why) {
+bool IsTransient(const absl::Status& why) {
   return !absl::IsDataLoss(why) && !absl::IsUnimplemented(why);
 }
 

@@ -30,7 +30,7 @@ struct ReplicaStart {
 
 // Opens a group that the log recovered, with its applied state. Blocking, at start only. kDataLoss
 // means that the replica must stay stopped and be repaired from its peers. Other errors lose no
-// data (see MayPass).
+// data (see IsTransient).
 absl::StatusOr<ReplicaStart> OpenRecovered(const storage::RecoveredGroup& group,
                                            ReplicaContext& context);
 
@@ -42,7 +42,7 @@ ReplicaStart StartFrom(const storage::RecoveredGroup& group, ReplicaState state,
 
 // Whether the error that stopped a replica may be transient. Corruption is permanent, and a newer
 // format needs a newer build.
-bool MayPass(const absl::Status& why);
+bool IsTransient(const absl::Status& why);
 
 // Equal arcs for the groups that a new cluster begins with; shard ids count from 1.
 std::vector<sharding::ShardDescriptor> FoundingShards(uint32_t count);

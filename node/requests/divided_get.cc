@@ -53,7 +53,7 @@ std::vector<PendingRead> DivideGet(PendingRead batch, const std::vector<KeyPlace
   all->missing = parts.size();
   all->max_bytes = max_bytes;
   // Each part is retried separately, so an error of the whole batch is final.
-  const Pursuit pursuit{.keeper = std::exchange(all->batch.pursuit.keeper, nullptr)};
+  const RetryState retry{.queue = std::exchange(all->batch.retry.queue, nullptr)};
   const ReadRequest& request = all->batch.request;
   const std::vector<std::string>& keys = std::get<kv::BatchGet>(request.read.operation).keys;
   all->reply.result.rows.resize(keys.size());
@@ -70,7 +70,7 @@ std::vector<PendingRead> DivideGet(PendingRead batch, const std::vector<KeyPlace
     reads.push_back({std::move(part),
                      [all, places](ReadReply reply) { TakePart(*all, places, std::move(reply)); },
                      {},
-                     pursuit});
+                     retry});
   }
   return reads;
 }

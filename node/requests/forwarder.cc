@@ -67,8 +67,8 @@ void Forwarder::Read(NodeId to, PendingRead read) {
   const ForwardId id = next_id_++;
   const MonoTime now = clock_.Now();
   MonoTime patience = read.request.context.deadline;
-  if (read.pursuit.keeper != nullptr) {
-    const uint32_t doublings = std::min(read.pursuit.tries, kPatienceDoublings);
+  if (read.retry.queue != nullptr) {
+    const uint32_t doublings = std::min(read.retry.tries, kPatienceDoublings);
     patience = std::min(patience, now + kReadPatience * (1U << doublings));
   }
   read.milestones = {.begun = now, .forwarded_to = to};

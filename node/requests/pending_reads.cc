@@ -167,7 +167,7 @@ void PendingReads::FailAll(const Error& error) {
   for (auto& [id, batch] : executing_) {
     for (size_t i = batch.executed; i < batch.reads.size(); ++i) {
       PendingRead& read = batch.reads[i];
-      if (read.pursuit.keeper != nullptr) read.request.read = batch.requests->at(i);
+      if (read.retry.queue != nullptr) read.request.read = batch.requests->at(i);
     }
     batch.reads.erase(batch.reads.begin(), At(batch.reads, batch.executed));
     MoveAll(batch.reads, all);

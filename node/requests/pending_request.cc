@@ -10,10 +10,10 @@ namespace {
 
 template <typename Pending, typename Reply>
 void AnswerOrKeep(Pending& pending, Reply reply) {
-  RequestKeeper* const keeper = pending.pursuit.keeper;
+  RetryQueue* const queue = pending.retry.queue;
   // A request that is kept for another try waits anew.
   reply.milestones = std::exchange(pending.milestones, {});
-  if (keeper != nullptr && !reply.error.ok() && keeper->Take(pending, reply.error)) return;
+  if (queue != nullptr && !reply.error.ok() && queue->Take(pending, reply.error)) return;
   pending.permit.Release();
   std::exchange(pending.done, nullptr)(std::move(reply));
 }

@@ -11,13 +11,13 @@
 
 namespace flotilla::node {
 
-class RequestKeeper;
+class RetryQueue;
 
 // The retry state of a request whose caller leaves routing to the node.
-struct Pursuit {
+struct RetryState {
   // Takes a refused request back if a retry may succeed. If null, the caller gets every refusal and
   // does its own routing.
-  RequestKeeper* keeper = nullptr;
+  RetryQueue* queue = nullptr;
   uint32_t tries = 0;  // that were refused
   // From the last refusal: the node to try next, and whether the request reached the wrong shard.
   NodeId hint;
@@ -28,7 +28,7 @@ struct PendingWrite {
   WriteRequest request;
   WriteDone done;
   RequestBudget::Permit permit = {};
-  Pursuit pursuit = {};
+  RetryState retry = {};
   Milestones milestones = {};
 
   bool answered() const { return done == nullptr; }
@@ -40,7 +40,7 @@ struct PendingRead {
   ReadRequest request;
   ReadDone done;
   RequestBudget::Permit permit = {};
-  Pursuit pursuit = {};
+  RetryState retry = {};
   Milestones milestones = {};
 
   bool answered() const { return done == nullptr; }

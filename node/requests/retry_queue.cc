@@ -60,23 +60,23 @@ std::string WhyUnserved(const Error& refusal) {
   }
 }
 
-RequestKeeper::RequestKeeper(const Clock& clock, Executor& executor, Port port)
+RetryQueue::RetryQueue(const Clock& clock, Executor& executor, Port port)
     : clock_(clock), executor_(executor), port_(std::move(port)) {}
 
-RequestKeeper::~RequestKeeper() { executor_.Cancel(timer_); }
+RetryQueue::~RetryQueue() { executor_.Cancel(timer_); }
 
-Duration RequestKeeper::PauseAfter(uint32_t tries) const {
+Duration RetryQueue::PauseAfter(uint32_t tries) const {
   constexpr uint32_t kDoublings = 7;
   const Duration pause = std::min(kLongestPause, kFirstPause * (1U << std::min(tries, kDoublings)));
   return std::max(pause, PauseForAll());
 }
 
-Duration RequestKeeper::PauseForAll() const {
+Duration RetryQueue::PauseForAll() const {
   return kPauseForEach * static_cast<int64_t>(waiting_.size());
 }
 
 template <typename Request>
-bool RequestKeeper::TakeAny(Request& pending, Error& refusal) {
+bool RetryQueue::TakeAny(Request& pending, Error& refusal) {
   Target& target = pending.request.target;
   if (closed_ || !MayGoBetter(target, refusal)) {
     if (!target.IsNamed()) refusal = InCallersTerms(std::move(refusal));
@@ -84,9 +84,9 @@ bool RequestKeeper::TakeAny(Request& pending, Error& refusal) {
   }
   // The shard lookup may have been wrong, so repeat it.
   if (target.found) target = {};
-  pending.pursuit.hint = refusal.route.has_value() ? refusal.route->leader : NodeId();
-  pending.pursuit.misplaced = refusal.reason == Reason::kWrongShard;
-  const Duration pause = PauseAfter(pending.pursuit.tries++);
+  pending.retry.hint = refusal.route.has_value() ? refusal.route->leader : NodeId();
+  pending.retry.misplaced = refusal.reason == Reason::kWrongShard;
+  const Duration pause = PauseAfter(pending.retry.tries++);
   const MonoTime next = std::min(clock_.Now() + pause, pending.request.context.deadline);
   Request kept = std::move(pending);
   pending = {};
@@ -95,18 +95,18 @@ bool RequestKeeper::TakeAny(Request& pending, Error& refusal) {
   return true;
 }
 
-bool RequestKeeper::Take(PendingWrite& write, Error& refusal) { return TakeAny(write, refusal); }
+bool RetryQueue::Take(PendingWrite& write, Error& refusal) { return TakeAny(write, refusal); }
 
-bool RequestKeeper::Take(PendingRead& read, Error& refusal) { return TakeAny(read, refusal); }
+bool RetryQueue::Take(PendingRead& read, Error& refusal) { return TakeAny(read, refusal); }
 
-void RequestKeeper::Wake() {
+void RetryQueue::Wake() {
   if (waiting_.empty() || woken_at_ != MonoTime::max()) return;
   const Duration between = std::max(kBetweenWakes, PauseForAll());
   woken_at_ = std::max(clock_.Now(), last_woken_ + between);
   Arm();
 }
 
-void RequestKeeper::Arm() {
+void RetryQueue::Arm() {
   const MonoTime next =
       waiting_.empty() ? MonoTime::max() : std::min(woken_at_, waiting_.begin()->first);
   if (next >= armed_for_) return;
@@ -115,7 +115,7 @@ void RequestKeeper::Arm() {
   timer_ = executor_.PostAt(next, [this] { OnTimer(); });
 }
 
-void RequestKeeper::OnTimer() {
+void RetryQueue::OnTimer() {
   const MonoTime now = clock_.Now();
   armed_for_ = MonoTime::max();
   const bool all = woken_at_ <= now;
@@ -132,7 +132,7 @@ void RequestKeeper::OnTimer() {
   Arm();
 }
 
-void RequestKeeper::TryAgain(Kept kept) {
+void RetryQueue::TryAgain(Kept kept) {
   const auto go_on = [&](auto& pending, const auto& port) {
     if (pending.request.context.deadline > clock_.Now()) return port(std::move(pending));
     pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied, WhyUnserved(kept.refusal))});
@@ -144,7 +144,7 @@ void RequestKeeper::TryAgain(Kept kept) {
   }
 }
 
-void RequestKeeper::Close(const Error& error) {
+void RetryQueue::Close(const Error& error) {
   closed_ = true;
   for (auto& [when, kept] : std::exchange(waiting_, {})) {
     std::visit([&](auto& pending) { pending.Answer({.error = error}); }, kept.request);

@@ -24,17 +24,17 @@ namespace flotilla::node {
 std::string WhyUnserved(const Error& refusal);
 
 // Lives on the node's executor. What waits here keeps its share of the node's request budget.
-class RequestKeeper {
+class RetryQueue {
  public:
   // Starts a retry. The request may come back to Take synchronously.
   struct Port {
     std::function<void(PendingWrite)> write;
     std::function<void(PendingRead)> read;
   };
-  RequestKeeper(const Clock& clock, Executor& executor, Port port);
-  ~RequestKeeper();
-  RequestKeeper(const RequestKeeper&) = delete;
-  RequestKeeper& operator=(const RequestKeeper&) = delete;
+  RetryQueue(const Clock& clock, Executor& executor, Port port);
+  ~RetryQueue();
+  RetryQueue(const RetryQueue&) = delete;
+  RetryQueue& operator=(const RetryQueue&) = delete;
 
   // Takes a refused request if a retry may succeed. Otherwise returns false and leaves in `refusal`
   // the error to give the caller.

@@ -22,7 +22,7 @@ constexpr const char* kWrong = "the user, password or token is wrong, expired or
 
 }  // namespace
 
-void Claim::TakeHeader(std::string_view header) {
+void CallerCredentials::TakeHeader(std::string_view header) {
   if (header.empty()) return;
   const std::string_view value = header.substr(header.rfind(' ') + 1);
   secret = absl::StartsWithIgnoreCase(AbslView(header), "bearer ") ? value : "";
@@ -37,11 +37,11 @@ void Claim::TakeHeader(std::string_view header) {
   secret = both.substr(colon + 1);
 }
 
-void Visitor::Identify(Task then) {
+void AuthContext::Identify(Task then) {
   if (Check()) return then();
   const std::string hash = PasswordHash();
-  const std::string host = claim_.address.substr(0, claim_.address.rfind(':'));
-  guard_->passwords().Check({host, claim_.user, *claim_.secret, hash},
+  const std::string host = credentials_.address.substr(0, credentials_.address.rfind(':'));
+  guard_->passwords().Check({host, credentials_.user, *credentials_.secret, hash},
                             [self = shared_from_this(), hash,
                              then = std::move(then)](PasswordChecker::Verdict verdict) mutable {
                               if (verdict == PasswordChecker::Verdict::kBusy) return then();
@@ -52,7 +52,7 @@ void Visitor::Identify(Task then) {
                             });
 }
 
-bool Visitor::Check() {
+bool AuthContext::Check() {
   if (guard_ == nullptr) return true;
   const bool has_ended = until_ != WallTime::max() && guard_->clock().WallNow() >= until_;
   if (judged_by_ == guard_->adoptions() && !has_ended) return true;
@@ -64,91 +64,95 @@ bool Visitor::Check() {
   return !guard_->policy().has_users() || Judge();
 }
 
-bool Visitor::Judge() {
+bool AuthContext::Judge() {
   const Policy& policy = guard_->policy();
-  if (!claim_.secret.has_value()) {
-    if (claim_.certified_user.empty()) {
+  if (!credentials_.secret.has_value()) {
+    if (credentials_.certified_user.empty()) {
       Reject("this cluster asks for a password, a token or a user's certificate");
     } else {
-      Accept(claim_.certified_user, claim_.certified_until);
+      Accept(credentials_.certified_user, credentials_.certified_until);
     }
     return true;
   }
-  const std::string& secret = *claim_.secret;
+  const std::string& secret = *credentials_.secret;
   const auto token =
       secret.starts_with(kTokenPrefix) ? policy.tokens.find(Sha256(secret)) : policy.tokens.end();
-  const bool may_be_password = !claim_.user.empty() && claim_.user.size() <= kNameBytesMax &&
+  const bool may_be_password = !credentials_.user.empty() &&
+                               credentials_.user.size() <= kNameBytesMax &&
                                secret.size() <= kSecretBytesMax;
-  if (token != policy.tokens.end() && (claim_.user.empty() || claim_.user == token->second.user)) {
+  if (token != policy.tokens.end() &&
+      (credentials_.user.empty() || credentials_.user == token->second.user)) {
     Accept(token->second.user, token->second.end);
   } else if (may_be_password && tried_hash_ != PasswordHash()) {
     Defer(node::Overloaded("too many passwords wait to be checked"));
     return false;
   } else if (password_is_right_) {
-    Accept(claim_.user, WallTime::max());
+    Accept(credentials_.user, WallTime::max());
   } else {
     Reject(kWrong);
   }
   return true;
 }
 
-std::string Visitor::PasswordHash() const {
-  const Account* const account = guard_->policy().Find(claim_.user);
+std::string AuthContext::PasswordHash() const {
+  const Account* const account = guard_->policy().Find(credentials_.user);
   return account == nullptr ? "" : account->password_hash;
 }
 
-void Visitor::Accept(const std::string& user, WallTime until) {
+void AuthContext::Accept(const std::string& user, WallTime until) {
   if (guard_->policy().Find(user) == nullptr || guard_->clock().WallNow() >= until) {
-    return Reject(claim_.secret.has_value() ? kWrong
-                                            : "the certificate has expired, or names no user");
+    return Reject(
+        credentials_.secret.has_value() ? kWrong : "the certificate has expired, or names no user");
   }
-  if (auto too_many = guard_->ShareOf(user).Connect(claim_.address))
+  if (auto too_many = guard_->QuotaOf(user).Connect(credentials_.address))
     return Defer(*std::move(too_many));
   user_ = user;
   until_ = until;
 }
 
-void Visitor::Reject(const char* why) {
+void AuthContext::Reject(const char* why) {
   if (!guard_->policy().enabled) return;
   refusal_ = node::Unauthenticated(why);
-  const std::string& named = claim_.secret.has_value() ? claim_.user : claim_.certified_user;
+  const std::string& named =
+      credentials_.secret.has_value() ? credentials_.user : credentials_.certified_user;
   guard_->audit().Warning(
       "authentication_failed",
-      {{"user", named.substr(0, kNameBytesMax)}, {"address", claim_.address}, {"why", why}});
+      {{"user", named.substr(0, kNameBytesMax)}, {"address", credentials_.address}, {"why", why}});
 }
 
 // Refuses until the next check.
-void Visitor::Defer(node::Error why) {
+void AuthContext::Defer(node::Error why) {
   refusal_ = std::move(why);
   judged_by_.reset();
 }
 
-void Visitor::Leave() {
-  if (!user_.empty()) guard_->ShareOf(std::exchange(user_, {})).Disconnect(claim_.address);
+void AuthContext::Leave() {
+  if (!user_.empty()) guard_->QuotaOf(std::exchange(user_, {})).Disconnect(credentials_.address);
 }
 
-node::Error Visitor::RefuseAdministration() {
+node::Error AuthContext::RefuseAdministration() {
   Check();
   if (guard_ == nullptr || !refusal_.ok()) return refusal_;
   const absl::Status allowed = guard_->Authorize(user_, node::Action::kAdministrate, {});
   return allowed.ok() ? node::Error() : node::NotAuthorized(allowed);
 }
 
-void Visitor::Audit(std::string_view event, std::string_view request,
-                    std::string_view result) const {
+void AuthContext::Audit(std::string_view event, std::string_view request,
+                        std::string_view result) const {
   if (guard_ == nullptr) return;
-  guard_->audit().Info(
-      event,
-      {{"user", user_}, {"address", claim_.address}, {"request", request}, {"result", result}});
+  guard_->audit().Info(event, {{"user", user_},
+                               {"address", credentials_.address},
+                               {"request", request},
+                               {"result", result}});
 }
 
-std::string Visitor::Seal(std::string_view token) const {
+std::string AuthContext::Seal(std::string_view token) const {
   if (user_.empty()) return std::string(token);
   const std::string signature = Sign(guard_->policy().session_key, (user_ + ' ').append(token));
   return std::string(1, kSealMark).append(signature, 0, kSignatureBytes).append(token);
 }
 
-std::optional<std::string_view> Visitor::Unseal(const std::string& sealed) {
+std::optional<std::string_view> AuthContext::Unseal(const std::string& sealed) {
   const bool has_seal = sealed.size() > kSignatureBytes && sealed[0] == kSealMark;
   const std::string_view token =
       std::string_view(sealed).substr(has_seal ? 1 + kSignatureBytes : 0);

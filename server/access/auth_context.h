@@ -14,7 +14,7 @@
 namespace flotilla::server {
 
 // What a caller shows. A secret comes before a certificate.
-struct Claim {
+struct CallerCredentials {
   // Takes the value of an HTTP or gRPC "authorization" header.
   void TakeHeader(std::string_view header);
 
@@ -26,11 +26,12 @@ struct Claim {
 };
 
 // Lives on the node's executor, in a shared_ptr.
-class Visitor final : public SessionSeal, public std::enable_shared_from_this<Visitor> {
+class AuthContext final : public SessionSeal, public std::enable_shared_from_this<AuthContext> {
  public:
   // Without a guard, everyone may do everything.
-  Visitor(Guard* guard, Claim claim) : guard_(guard), claim_(std::move(claim)) {}
-  ~Visitor() override { Leave(); }
+  AuthContext(Guard* guard, CallerCredentials credentials)
+      : guard_(guard), credentials_(std::move(credentials)) {}
+  ~AuthContext() override { Leave(); }
 
   // Brings user() and refusal() up to date. `then` runs at once, unless a password must be hashed.
   void Identify(Task then);
@@ -41,7 +42,7 @@ class Visitor final : public SessionSeal, public std::enable_shared_from_this<Vi
   // Empty if the caller is refused, or is unknown while access control is off.
   const std::string& user() const { return user_; }
   const node::Error& refusal() const { return refusal_; }
-  const Claim& claim() const { return claim_; }
+  const CallerCredentials& credentials() const { return credentials_; }
   // Returns the refusal, unless the caller may administer the cluster.
   node::Error RefuseAdministration();
   // Notes a change that the caller has asked for, and how it has ended.
@@ -61,7 +62,7 @@ class Visitor final : public SessionSeal, public std::enable_shared_from_this<Vi
   void Leave();
 
   Guard* const guard_;
-  const Claim claim_;
+  const CallerCredentials credentials_;
   std::string user_;
   node::Error refusal_;
   // The verdict holds for this one of Guard::adoptions, until this time.

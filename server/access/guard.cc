@@ -20,7 +20,7 @@ void Guard::Adopt(Policy policy) {
   policy_ = std::move(policy);
   ++adoptions_;
   is_enabled_ = policy_.enabled;
-  for (const auto& [user, account] : policy_.accounts) shares_[user].SetLimits(account.limits);
+  for (const auto& [user, account] : policy_.accounts) quotas_[user].SetLimits(account.limits);
 }
 
 bool Guard::IsCertain() const {
@@ -59,9 +59,9 @@ bool Guard::AllowsAllKeys(std::string_view principal) {
          account->KeysTo(node::Action::kWrite).Covers({});
 }
 
-Share* Guard::LimitedShareOf(const std::string& user) {
-  const auto found = shares_.find(user);
-  return found != shares_.end() && found->second.LimitsRequests() ? &found->second : nullptr;
+UserQuota* Guard::LimitedQuotaOf(const std::string& user) {
+  const auto found = quotas_.find(user);
+  return found != quotas_.end() && found->second.LimitsRequests() ? &found->second : nullptr;
 }
 
 }  // namespace flotilla::server

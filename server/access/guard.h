@@ -1,7 +1,7 @@
 // The guard holds a node's copy of the policy and enforces it (decision 27).
 //
-//   connection --> Visitor --> Gateway --> RequestRouter, here and on the leader
-//                  who is it?  its Share?  Authorize: these keys?
+//   connection --> AuthContext --> Gateway --> RequestRouter, here and on the leader
+//                  who is it?  its UserQuota?  Authorize: these keys?
 #ifndef FLOTILLA_SERVER_ACCESS_GUARD_H_
 #define FLOTILLA_SERVER_ACCESS_GUARD_H_
 
@@ -42,9 +42,9 @@ class Guard final : public node::Authorizer {
   bool AllowsAllKeys(std::string_view principal) override;
 
   // The reference stays valid, even if the user is removed.
-  Share& ShareOf(const std::string& user) { return shares_[user]; }
+  UserQuota& QuotaOf(const std::string& user) { return quotas_[user]; }
   // Returns null unless the user's requests are limited.
-  Share* LimitedShareOf(const std::string& user);
+  UserQuota* LimitedQuotaOf(const std::string& user);
 
   const Clock& clock() const { return clock_; }
   Logger& audit() { return audit_; }
@@ -59,7 +59,7 @@ class Guard final : public node::Authorizer {
   uint64_t adoptions_ = 0;
   MonoTime confirmed_ = MonoTime::min();
   std::atomic<bool> is_enabled_ = false;
-  std::map<std::string, Share> shares_;
+  std::map<std::string, UserQuota> quotas_;
 };
 
 }  // namespace flotilla::server

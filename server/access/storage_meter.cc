@@ -36,7 +36,7 @@ void StorageMeter::BeginNextUser() {
 
 void StorageMeter::ReadPage() {
   if (pages_.empty()) {
-    guard_.ShareOf(user_).SetStoredBytes(bytes_);
+    guard_.QuotaOf(user_).SetStoredBytes(bytes_);
     return BeginNextUser();
   }
   const node::RequestContext context{.principal = std::string(node::kNodePrincipal),

@@ -18,14 +18,14 @@ void Draw(MonoTime& full_at, uint64_t amount, uint64_t per_second, MonoTime now)
 
 }  // namespace
 
-void Share::SetLimits(const UserLimits& limits) {
+void UserQuota::SetLimits(const UserLimits& limits) {
   if (limits.requests_per_second != limits_.requests_per_second) requests_full_at_ = {};
   if (limits.bytes_per_second != limits_.bytes_per_second) bytes_full_at_ = {};
   if (limits.stored_bytes == 0) stored_bytes_ = 0;
   limits_ = limits;
 }
 
-std::optional<node::Error> Share::Take(uint64_t requests, uint64_t bytes, MonoTime now) {
+std::optional<node::Error> UserQuota::Take(uint64_t requests, uint64_t bytes, MonoTime now) {
   const Duration wait = std::max(requests_full_at_, bytes_full_at_) - (now + limits_.burst);
   if (wait > Duration::zero()) {
     // The hints form a queue, so that many callers do not all come back for one place.
@@ -42,12 +42,12 @@ std::optional<node::Error> Share::Take(uint64_t requests, uint64_t bytes, MonoTi
   return std::nullopt;
 }
 
-void Share::Add(uint64_t requests, uint64_t bytes, MonoTime now) {
+void UserQuota::Add(uint64_t requests, uint64_t bytes, MonoTime now) {
   Draw(requests_full_at_, requests, limits_.requests_per_second, now);
   Draw(bytes_full_at_, bytes, limits_.bytes_per_second, now);
 }
 
-std::optional<node::Error> Share::Connect(const std::string& address) {
+std::optional<node::Error> UserQuota::Connect(const std::string& address) {
   if (limits_.connections > 0 && calls_.size() >= limits_.connections &&
       !calls_.contains(address)) {
     return node::QuotaExceeded(
@@ -57,11 +57,11 @@ std::optional<node::Error> Share::Connect(const std::string& address) {
   return std::nullopt;
 }
 
-void Share::Disconnect(const std::string& address) {
+void UserQuota::Disconnect(const std::string& address) {
   if (--calls_[address] == 0) calls_.erase(address);
 }
 
-std::optional<node::Error> Share::RefuseGrowth() const {
+std::optional<node::Error> UserQuota::RefuseGrowth() const {
   if (limits_.stored_bytes == 0 || stored_bytes_ < limits_.stored_bytes) return std::nullopt;
   return node::QuotaExceeded(absl::StrCat("the user stores ", stored_bytes_,
                                           " bytes and is limited to ", limits_.stored_bytes,

@@ -11,7 +11,7 @@
 
 namespace flotilla::server {
 
-class Share {
+class UserQuota {
  public:
   void SetLimits(const UserLimits& limits);
   bool LimitsRequests() const {

@@ -72,7 +72,7 @@ struct ClientOperation {
   std::shared_ptr<JointAdmission> joint;  // null unless it is one of several parts
 };
 
-struct Answer {
+struct ClientAnswer {
   AnswerContext context;
   // An Error means that the operation was refused before it reached the node, so it was not
   // applied.

@@ -204,7 +204,7 @@ void EncodeArc(const sharding::Arc& arc, v1::SlotRange* out) {
   out->set_last_slot(arc.last.value);
 }
 
-void EncodeAnswer(Answer answer, v1::PipelineResult* out) {
+void EncodeAnswer(ClientAnswer answer, v1::PipelineResult* out) {
   out->set_id(answer.context.id);
   if (auto* write = std::get_if<node::WriteReply>(&answer.reply)) {
     EncodeWrite(answer.context, *write, out);
@@ -219,7 +219,7 @@ void EncodeAnswer(Answer answer, v1::PipelineResult* out) {
   }
 }
 
-size_t EstimateBytes(const Answer& answer) {
+size_t EstimateBytes(const ClientAnswer& answer) {
   constexpr size_t kFrame = 32;
   if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) {
     return kFrame + write->error.message.size() + ByteSizeOf(write->result);

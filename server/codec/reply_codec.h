@@ -16,12 +16,12 @@ namespace flotilla::server {
 
 // `out` is empty before; afterwards it has the id and one result: the response that belongs to the
 // kind of the operation, or an Error.
-void EncodeAnswer(Answer answer, v1::PipelineResult* out);
+void EncodeAnswer(ClientAnswer answer, v1::PipelineResult* out);
 
 void EncodeArc(const sharding::Arc& arc, v1::SlotRange* out);
 
 // Estimates the answer's size in a message from its keys and values.
-size_t EstimateBytes(const Answer& answer);
+size_t EstimateBytes(const ClientAnswer& answer);
 
 }  // namespace flotilla::server
 

@@ -12,13 +12,13 @@
 namespace flotilla::server {
 namespace {
 
-const node::Error& ErrorOf(const Answer& answer) {
+const node::Error& ErrorOf(const ClientAnswer& answer) {
   if (const auto* error = std::get_if<node::Error>(&answer.reply)) return *error;
   if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) return write->error;
   return std::get<node::ReadReply>(answer.reply).error;
 }
 
-node::Milestones MilestonesOf(const Answer& answer) {
+node::Milestones MilestonesOf(const ClientAnswer& answer) {
   if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) return write->milestones;
   const auto* read = std::get_if<node::ReadReply>(&answer.reply);
   return read == nullptr ? node::Milestones() : read->milestones;
@@ -30,12 +30,12 @@ node::Error TooLarge(size_t bytes, size_t limit) {
 }
 
 // Whether the operation changed nothing, so that the caller can safely retry.
-bool HadNoEffect(const Answer& answer) {
+bool HadNoEffect(const ClientAnswer& answer) {
   const auto* write = std::get_if<node::WriteReply>(&answer.reply);
   return write == nullptr || write->result.code != kv::ResultCode::kOk;
 }
 
-void Replace(Answer& answer, node::Error error) {
+void Replace(ClientAnswer& answer, node::Error error) {
   error.outcome = HadNoEffect(answer) ? node::Outcome::kNotApplied : node::Outcome::kApplied;
   const node::Milestones milestones = MilestonesOf(answer);
   if (IsRead(answer.context.kind)) {
@@ -59,15 +59,15 @@ Gateway::Gateway(node::Node& node, Executor& executor, Clock& clock, Logger& log
 
 void Gateway::Submit(std::vector<ClientOperation> operations, std::shared_ptr<AnswerSink> sink) {
   executor_.Post([this, operations = std::move(operations), sink = std::move(sink)]() mutable {
-    if (sink->visitor() != nullptr) sink->visitor()->Check();
+    if (sink->auth() != nullptr) sink->auth()->Check();
     for (ClientOperation& operation : operations) Run(std::move(operation), sink);
   });
 }
 
 void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& sink) {
   const AnswerContext context = operation.answer;
-  if (sink->visitor() != nullptr && !sink->visitor()->refusal().ok()) {
-    operation.request = sink->visitor()->refusal();
+  if (sink->auth() != nullptr && !sink->auth()->refusal().ok()) {
+    operation.request = sink->auth()->refusal();
   }
   if (auto* refused = std::get_if<node::Error>(&operation.request)) {
     return Finish({context, std::move(*refused)}, {}, *sink);
@@ -76,9 +76,9 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
   auto* const read = std::get_if<node::ReadRequest>(&operation.request);
   const node::RequestContext& of_request = write != nullptr ? write->context : read->context;
   Trace trace{of_request.request_id, of_request.traceparent};
-  if (guard() != nullptr) trace.share = guard()->LimitedShareOf(of_request.principal);
-  if (trace.share != nullptr) {
-    if (auto over = Charge(*trace.share, operation))
+  if (guard() != nullptr) trace.quota = guard()->LimitedQuotaOf(of_request.principal);
+  if (trace.quota != nullptr) {
+    if (auto over = Charge(*trace.quota, operation))
       return RefuseSlowly(context, of_request.deadline, *std::move(over), sink);
   }
   auto done = [this, context, trace = std::move(trace), sink](auto reply) {
@@ -88,21 +88,21 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
   node_.Read(std::move(*read), std::move(done));
 }
 
-std::optional<node::Error> Gateway::Charge(Share& share, const ClientOperation& operation) {
+std::optional<node::Error> Gateway::Charge(UserQuota& quota, const ClientOperation& operation) {
   size_t bytes = 0;
   if (const auto* write = std::get_if<node::WriteRequest>(&operation.request)) {
-    std::optional<node::Error> full = share.RefuseGrowth();
+    std::optional<node::Error> full = quota.RefuseGrowth();
     if (full.has_value() && node::NeedsSpace(write->command)) return full;
     bytes = View(write->command).size();
   } else {
     bytes = node::BytesOf(std::get<node::ReadRequest>(operation.request).read);
   }
-  if (operation.joint == nullptr) return share.Take(operation.weight, bytes, clock_.Now());
+  if (operation.joint == nullptr) return quota.Take(operation.weight, bytes, clock_.Now());
   JointAdmission& joint = *operation.joint;
   if (!std::exchange(joint.is_decided, true)) {
-    joint.refusal = share.Take(operation.weight, bytes, clock_.Now());
+    joint.refusal = quota.Take(operation.weight, bytes, clock_.Now());
   } else if (!joint.refusal.has_value()) {
-    share.Add(operation.weight, bytes, clock_.Now());
+    quota.Add(operation.weight, bytes, clock_.Now());
   }
   return joint.refusal;
 }
@@ -113,7 +113,7 @@ void Gateway::RefuseSlowly(const AnswerContext& context, MonoTime deadline, node
   constexpr Duration kPause = std::chrono::milliseconds(40);
   // Refusals that end on the same beat share a message.
   const MonoTime beat((context.received.time_since_epoch() / kPause + 2) * kPause);
-  Answer answer{context, node::Error()};
+  ClientAnswer answer{context, node::Error()};
   Replace(answer, std::move(why));
   ++sink->held_refusals_;
   executor_.PostAt(std::min(deadline, beat), [this, answer = std::move(answer), sink]() mutable {
@@ -122,7 +122,7 @@ void Gateway::RefuseSlowly(const AnswerContext& context, MonoTime deadline, node
   });
 }
 
-void Gateway::Fit(Answer& answer, const AnswerAccount& account) const {
+void Gateway::Fit(ClientAnswer& answer, const AnswerAccount& account) const {
   // Replacing an answer this small with an error would save nothing.
   constexpr size_t kSmall = 256;
   answer.bytes = EstimateBytes(answer);
@@ -133,7 +133,7 @@ void Gateway::Fit(Answer& answer, const AnswerAccount& account) const {
   }
 }
 
-void Gateway::LogSlow(const Answer& answer, Duration duration, const Trace& trace) {
+void Gateway::LogSlow(const ClientAnswer& answer, Duration duration, const Trace& trace) {
   // On a slow node every request is slow, and logging them all would slow it further.
   const std::optional<uint64_t> left_out = slow_lines_.Admit(clock_.Now());
   if (!left_out.has_value()) return;
@@ -156,14 +156,14 @@ void Gateway::LogSlow(const Answer& answer, Duration duration, const Trace& trac
   slow_requests_.Add(std::move(slow));
 }
 
-void Gateway::Finish(Answer answer, const Trace& trace, AnswerSink& sink) {
+void Gateway::Finish(ClientAnswer answer, const Trace& trace, AnswerSink& sink) {
   if (answer.context.kind == OperationKind::kOpenSession && ErrorOf(answer).ok() &&
-      sink.visitor() != nullptr) {
+      sink.auth() != nullptr) {
     std::string& token = std::get<node::WriteReply>(answer.reply).result.session_token;
-    token = sink.visitor()->Seal(token);
+    token = sink.auth()->Seal(token);
   }
   Fit(answer, sink.account());
-  if (trace.share != nullptr) trace.share->Add(0, answer.bytes, clock_.Now());
+  if (trace.quota != nullptr) trace.quota->Add(0, answer.bytes, clock_.Now());
   sink.account().Take(answer.bytes);
   const Duration duration = clock_.Now() - answer.context.received;
   metrics_.CountAnswer(answer.context.kind, duration, ErrorOf(answer));

@@ -21,18 +21,18 @@ namespace flotilla::server {
 
 class AnswerSink {
  public:
-  // A sink that serves many callers has no visitor, and identifies them itself.
-  explicit AnswerSink(AnswerBudget& budget, std::shared_ptr<Visitor> visitor = nullptr)
-      : account_(budget), visitor_(std::move(visitor)) {}
+  // A sink that serves many callers has no context, and identifies them itself.
+  explicit AnswerSink(AnswerBudget& budget, std::shared_ptr<AuthContext> auth = nullptr)
+      : account_(budget), auth_(std::move(auth)) {}
   virtual ~AnswerSink() = default;
   // On the node's executor; once per submitted operation, in any order.
-  virtual void OnAnswer(Answer answer) = 0;
+  virtual void OnAnswer(ClientAnswer answer) = 0;
 
   // Holds the bytes of every answer that came, until the sink releases them.
   AnswerAccount& account() { return account_; }
   const AnswerAccount& account() const { return account_; }
 
-  Visitor* visitor() const { return visitor_.get(); }
+  AuthContext* auth() const { return auth_.get(); }
   // The caller is over a limit, and should not be read from until it has its refusals.
   bool is_muted() const { return held_refusals_ > 0; }
 
@@ -40,7 +40,7 @@ class AnswerSink {
   friend class Gateway;
 
   AnswerAccount account_;
-  const std::shared_ptr<Visitor> visitor_;
+  const std::shared_ptr<AuthContext> auth_;
   size_t held_refusals_ = 0;
 };
 
@@ -76,17 +76,17 @@ class Gateway {
   struct Trace {
     SharedBytes request_id;
     SharedBytes traceparent;
-    Share* share = nullptr;  // pays for the answer
+    UserQuota* quota = nullptr;  // pays for the answer
   };
 
   void Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& sink);
-  std::optional<node::Error> Charge(Share& share, const ClientOperation& operation);
+  std::optional<node::Error> Charge(UserQuota& quota, const ClientOperation& operation);
   void RefuseSlowly(const AnswerContext& context, MonoTime deadline, node::Error why,
                     const std::shared_ptr<AnswerSink>& sink);
-  void Finish(Answer answer, const Trace& trace, AnswerSink& sink);
-  void LogSlow(const Answer& answer, Duration duration, const Trace& trace);
+  void Finish(ClientAnswer answer, const Trace& trace, AnswerSink& sink);
+  void LogSlow(const ClientAnswer& answer, Duration duration, const Trace& trace);
   // Replaces the answer with an error if it is too large to send or to buffer.
-  void Fit(Answer& answer, const AnswerAccount& account) const;
+  void Fit(ClientAnswer& answer, const AnswerAccount& account) const;
 
   node::Node& node_;
   Executor& executor_;

@@ -21,11 +21,12 @@ using FinishCall = std::function<void(const grpc::Status&)>;
 
 // Identifies the caller, and then either runs `handle` or finishes with the refusal.
 void Admit(const grpc::ServerContext& context, Guard* guard, Clearance needed,
-           const FinishCall& finish, std::function<void(const std::shared_ptr<Visitor>&)> handle);
+           const FinishCall& finish,
+           std::function<void(const std::shared_ptr<AuthContext>&)> handle);
 
 // Returns a `finish` that writes an audit line first, unless the call was merely sent elsewhere or
 // denied. The request must be free of secrets.
-FinishCall Audited(std::shared_ptr<Visitor> visitor, std::string_view event,
+FinishCall Audited(std::shared_ptr<AuthContext> auth, std::string_view event,
                    const google::protobuf::Message& request, FinishCall finish);
 
 }  // namespace flotilla::server

@@ -20,8 +20,8 @@ class AuthService final : public RpcService {
     const auto user = [this](const auto& call) {
       const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
       Admit(call->context, &guard_, Clearance::kUser, finish,
-            [this, call, finish](const auto& visitor) {
-              this->Handle(visitor, call->request, call->response, finish);
+            [this, call, finish](const auto& auth) {
+              this->Handle(auth, call->request, call->response, finish);
             });
     };
     calls.Serve(methods_, &Methods::RequestWhoAmI, user);
@@ -31,7 +31,7 @@ class AuthService final : public RpcService {
 
  private:
   using Methods = v1::AuthService::AsyncService;
-  using Caller = const std::shared_ptr<Visitor>&;
+  using Caller = const std::shared_ptr<AuthContext>&;
 
   static void Handle(Caller caller, const v1::WhoAmIRequest&, v1::WhoAmIResponse& response,
                      const FinishCall& finish) {

@@ -56,7 +56,7 @@ class BackupService final : public RpcService {
 
  private:
   using Methods = wire::BackupService::AsyncService;
-  using Caller = const std::shared_ptr<Visitor>&;
+  using Caller = const std::shared_ptr<AuthContext>&;
   // Each Begin either returns an error, or sees to it that this runs.
   using Done = std::function<void(const absl::Status&)>;
 

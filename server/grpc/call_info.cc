@@ -29,27 +29,28 @@ CertifiedClient RememberedClientOf(absl::string_view pem) {
   return known[pem] = ClientOf(std::string(pem)).value_or(CertifiedClient());
 }
 
-Claim ClaimOf(const grpc::ServerContext& context) {
+CallerCredentials CredentialsOf(const grpc::ServerContext& context) {
   const std::string peer = context.peer();  // "ipv4:host:port"
-  Claim claim{.address = peer.substr(peer.find(':') + 1)};
-  claim.TakeHeader(HeaderOf(context, "authorization"));
-  if (context.auth_context() == nullptr) return claim;
+  CallerCredentials credentials{.address = peer.substr(peer.find(':') + 1)};
+  credentials.TakeHeader(HeaderOf(context, "authorization"));
+  if (context.auth_context() == nullptr) return credentials;
   for (const grpc::string_ref& pem :
        context.auth_context()->FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME)) {
     const CertifiedClient client = RememberedClientOf({pem.data(), pem.size()});
-    claim.certified_user = client.name;
-    claim.certified_until = client.end;
+    credentials.certified_user = client.name;
+    credentials.certified_until = client.end;
   }
-  return claim;
+  return credentials;
 }
 
 }  // namespace
 
-std::shared_ptr<Visitor> VisitorOf(const grpc::ServerContext& context, Guard* guard,
-                                   CallLength length) {
+std::shared_ptr<AuthContext> AuthContextOf(const grpc::ServerContext& context, Guard* guard,
+                                           CallLength length) {
   const bool matters =
       guard != nullptr && (length == CallLength::kStream || guard->policy().has_users());
-  return std::make_shared<Visitor>(guard, matters ? ClaimOf(context) : Claim());
+  return std::make_shared<AuthContext>(guard,
+                                       matters ? CredentialsOf(context) : CallerCredentials());
 }
 
 CallInfo InfoOf(const grpc::ServerContext& context, const Clock& clock) {

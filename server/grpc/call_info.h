@@ -20,8 +20,8 @@ CallInfo InfoOf(const grpc::ServerContext& context, const Clock& clock);
 // A stream may outlive the cluster's first user. A single call is spared the look at its
 // credentials until there is one.
 enum class CallLength { kSingle, kStream };
-std::shared_ptr<Visitor> VisitorOf(const grpc::ServerContext& context, Guard* guard,
-                                   CallLength length);
+std::shared_ptr<AuthContext> AuthContextOf(const grpc::ServerContext& context, Guard* guard,
+                                           CallLength length);
 
 }  // namespace flotilla::server
 

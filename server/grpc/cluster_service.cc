@@ -45,9 +45,9 @@ class ClusterService final : public StatusService {
     const auto administrator = [this](const auto& call) {
       const Finish finish = [call](const grpc::Status& status) { call->Finish(status); };
       Admit(call->context, guard_, Clearance::kAdministrator, finish,
-            [this, call, finish](const auto& visitor) {
+            [this, call, finish](const auto& auth) {
               this->Handle(call->request, call->response,
-                           Audited(visitor, "cluster_change", call->request, finish));
+                           Audited(auth, "cluster_change", call->request, finish));
             });
     };
     calls.Serve(methods_, &Methods::RequestGetClusterStatus, anyone);

@@ -52,12 +52,12 @@ class KvService final : public RpcService {
   // The last two say where the operation keeps this kind of request, and the result its response.
   void Unary(CallAcceptor& calls, auto method, auto request_in, auto response_in) {
     calls.Serve(methods_, method, [this, request_in, response_in](const auto& call) {
-      const auto visitor = VisitorOf(call->context, gateway_.guard(), CallLength::kSingle);
-      visitor->Identify([this, call, visitor, request_in, response_in] {
+      const auto auth = AuthContextOf(call->context, gateway_.guard(), CallLength::kSingle);
+      auth->Identify([this, call, auth, request_in, response_in] {
         Operation operation;
         (operation.*request_in)()->Swap(&call->request);
-        StartUnaryCall(gateway_, codec_, visitor, InfoOf(call->context, gateway_.clock()),
-                       operation, ReplyTo(call, response_in));
+        StartUnaryCall(gateway_, codec_, auth, InfoOf(call->context, gateway_.clock()), operation,
+                       ReplyTo(call, response_in));
       });
     });
   }

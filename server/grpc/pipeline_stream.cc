@@ -34,7 +34,8 @@ void PipelineStream::Start(Gateway& gateway, const RequestCodec& codec, std::sha
 
 PipelineStream::PipelineStream(Gateway& gateway, const RequestCodec& codec,
                                std::shared_ptr<Rpc> rpc)
-    : AnswerSink(gateway.budget(), VisitorOf(rpc->context, gateway.guard(), CallLength::kStream)),
+    : AnswerSink(gateway.budget(),
+                 AuthContextOf(rpc->context, gateway.guard(), CallLength::kStream)),
       gateway_(gateway),
       codec_(codec),
       rpc_(std::move(rpc)) {
@@ -61,7 +62,7 @@ void PipelineStream::ReadNext() {
   request_ = Arena::CreateMessage<v1::PipelineRequest>(&request_arena_);
   rpc_->Read(request_, [self = shared_from_this()](bool ok) {
     if (!ok) return self->OnRead(false);
-    self->visitor()->Identify([self] { self->OnRead(true); });
+    self->auth()->Identify([self] { self->OnRead(true); });
   });
 }
 
@@ -77,8 +78,8 @@ void PipelineStream::OnRead(bool ok) {
   } else if (!broken_) {
     CallInfo call;
     call.now = gateway_.clock().Now();
-    call.principal = visitor()->user();
-    call.seal = visitor();
+    call.principal = auth()->user();
+    call.seal = auth();
     accepted_ = codec_.Decode(*request_, call);
     submitted_ = 0;
     pending_ += accepted_.size();
@@ -158,7 +159,7 @@ void PipelineStream::Submit(size_t count) {
   gateway_.Submit(std::move(operations), shared_from_this());
 }
 
-void PipelineStream::OnAnswer(Answer answer) {
+void PipelineStream::OnAnswer(ClientAnswer answer) {
   if (broken_) return account().Release(answer.bytes);
   NoteAnswer(answer);
   unsent_.push_back(std::move(answer));
@@ -170,7 +171,7 @@ void PipelineStream::OnAnswer(Answer answer) {
   });
 }
 
-void PipelineStream::NoteAnswer(const Answer& answer) {
+void PipelineStream::NoteAnswer(const ClientAnswer& answer) {
   if (!IsRead(answer.context.kind)) return;
   --asked_reads_;
   const auto* read = std::get_if<node::ReadReply>(&answer.reply);
@@ -183,7 +184,7 @@ void PipelineStream::Break() {
   broken_ = true;
   accepted_.clear();
   submitted_ = 0;
-  for (const Answer& answer : unsent_) account().Release(answer.bytes);
+  for (const ClientAnswer& answer : unsent_) account().Release(answer.bytes);
   unsent_.clear();
 }
 

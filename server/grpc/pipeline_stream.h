@@ -43,7 +43,7 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
 
   static void Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);
 
-  void OnAnswer(Answer answer) override;
+  void OnAnswer(ClientAnswer answer) override;
 
  private:
   PipelineStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);
@@ -64,7 +64,7 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
   // Runs while operations wait. Submits those whose deadline has passed, since they
   // no longer need room.
   void WatchDeadlines();
-  void NoteAnswer(const Answer& answer);
+  void NoteAnswer(const ClientAnswer& answer);
   void Break();
 
   Gateway& gateway_;
@@ -77,7 +77,7 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
 
   std::vector<ClientOperation> accepted_;  // of the last message
   size_t submitted_ = 0;                   // how many of accepted_
-  std::deque<Answer> unsent_;
+  std::deque<ClientAnswer> unsent_;
   size_t pending_ = 0;                   // operations without an answer in a finished write
   size_t asked_reads_ = 0;               // submitted and not answered
   size_t read_bytes_ = kFirstReadBytes;  // expected size of a read's answer

@@ -15,11 +15,12 @@ namespace flotilla::server {
 
 void ScanStream::Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc) {
   const std::shared_ptr<ScanStream> stream(new ScanStream(gateway, codec, std::move(rpc)));
-  stream->visitor()->Identify([stream] { stream->AskForPage(); });
+  stream->auth()->Identify([stream] { stream->AskForPage(); });
 }
 
 ScanStream::ScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc)
-    : AnswerSink(gateway.budget(), VisitorOf(rpc->context, gateway.guard(), CallLength::kStream)),
+    : AnswerSink(gateway.budget(),
+                 AuthContextOf(rpc->context, gateway.guard(), CallLength::kStream)),
       gateway_(gateway),
       codec_(codec),
       call_(InfoOf(rpc->context, gateway.clock())),
@@ -58,7 +59,7 @@ void ScanStream::AskForMore() {
 
 void ScanStream::Submit(std::vector<v1::PipelineOperation> questions) {
   call_.now = gateway_.clock().Now();
-  call_.principal = visitor()->user();
+  call_.principal = auth()->user();
   std::vector<ClientOperation> operations;
   operations.reserve(questions.size());
   for (v1::PipelineOperation& question : questions) {
@@ -68,7 +69,7 @@ void ScanStream::Submit(std::vector<v1::PipelineOperation> questions) {
   gateway_.Submit(std::move(operations), shared_from_this());
 }
 
-void ScanStream::OnAnswer(Answer answer) {
+void ScanStream::OnAnswer(ClientAnswer answer) {
   const uint64_t id = answer.context.id;
   v1::PipelineResult result;
   EncodeAnswer(std::move(answer), &result);
@@ -106,7 +107,7 @@ bool ScanStream::PrepareNext() {
 void ScanStream::OnWritten(bool ok) {
   account().Release(account().held());
   if (ok && PrepareNext()) {
-    return visitor()->Identify([self = shared_from_this()] { self->AskForPage(); });
+    return auth()->Identify([self = shared_from_this()] { self->AskForPage(); });
   }
   Finish(ok ? grpc::Status::OK : grpc::Status::CANCELLED);
 }

@@ -29,7 +29,7 @@ class ScanStream : public AnswerSink, public std::enable_shared_from_this<ScanSt
 
   static void Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);
 
-  void OnAnswer(Answer answer) override;
+  void OnAnswer(ClientAnswer answer) override;
 
  private:
   ScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);

@@ -13,10 +13,10 @@ namespace {
 
 class UnaryCall : public AnswerSink, public std::enable_shared_from_this<UnaryCall> {
  public:
-  UnaryCall(AnswerBudget& budget, std::shared_ptr<Visitor> visitor, UnaryReply reply)
-      : AnswerSink(budget, std::move(visitor)), reply_(std::move(reply)) {}
+  UnaryCall(AnswerBudget& budget, std::shared_ptr<AuthContext> auth, UnaryReply reply)
+      : AnswerSink(budget, std::move(auth)), reply_(std::move(reply)) {}
 
-  void OnAnswer(Answer answer) override {
+  void OnAnswer(ClientAnswer answer) override {
     v1::PipelineResult result;
     EncodeAnswer(std::move(answer), &result);
     std::exchange(reply_, nullptr)(result, [self = shared_from_this()](bool) {});
@@ -28,15 +28,14 @@ class UnaryCall : public AnswerSink, public std::enable_shared_from_this<UnaryCa
 
 }  // namespace
 
-void StartUnaryCall(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Visitor> visitor,
+void StartUnaryCall(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<AuthContext> auth,
                     CallInfo call, v1::PipelineOperation& operation, UnaryReply reply) {
-  call.principal = visitor->user();
-  call.seal = visitor.get();
+  call.principal = auth->user();
+  call.seal = auth.get();
   std::vector<ClientOperation> operations;
   operations.push_back(codec.Decode(operation, call));
-  gateway.Submit(
-      std::move(operations),
-      std::make_shared<UnaryCall>(gateway.budget(), std::move(visitor), std::move(reply)));
+  gateway.Submit(std::move(operations),
+                 std::make_shared<UnaryCall>(gateway.budget(), std::move(auth), std::move(reply)));
 }
 
 }  // namespace flotilla::server

@@ -16,8 +16,8 @@ namespace flotilla::server {
 // Sends the result. `sent` holds the answer's share of the budget until it has left.
 using UnaryReply = absl::AnyInvocable<void(v1::PipelineResult& result, Completion sent)>;
 
-// Empties the operation. The visitor has been identified.
-void StartUnaryCall(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Visitor> visitor,
+// Empties the operation. The caller has been identified.
+void StartUnaryCall(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<AuthContext> auth,
                     CallInfo call, v1::PipelineOperation& operation, UnaryReply reply);
 
 }  // namespace flotilla::server

@@ -31,8 +31,8 @@ class UpgradeService final : public RpcService {
     const auto administrator = [this](const auto& call) {
       const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
       Admit(call->context, &guard_, Clearance::kAdministrator, finish,
-            [this, call, finish](const auto& visitor) {
-              this->Handle(visitor, call->request, *call->response.mutable_report(), finish);
+            [this, call, finish](const auto& auth) {
+              this->Handle(auth, call->request, *call->response.mutable_report(), finish);
             });
     };
     calls.Serve(methods_, &Methods::RequestCheckUpgrade, administrator);
@@ -41,7 +41,7 @@ class UpgradeService final : public RpcService {
 
  private:
   using Methods = v1::UpgradeService::AsyncService;
-  using Caller = const std::shared_ptr<Visitor>&;
+  using Caller = const std::shared_ptr<AuthContext>&;
 
   void Handle(Caller, const v1::CheckUpgradeRequest&, v1::VersionReport& out,
               const FinishCall& finish) {

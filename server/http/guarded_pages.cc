@@ -26,7 +26,7 @@ void Show(const HttpPage& page, const HttpRequest& request, const HttpResponder&
 HttpHandler GuardPages(Guard& guard, Executor& executor, std::map<std::string, HttpPage> pages,
                        std::map<std::string, GuardedHandler> handlers) {
   return [&guard, &executor, pages = std::move(pages), handlers = std::move(handlers)](
-             HttpRequest request, Claim claim, const HttpResponder& respond) {
+             HttpRequest request, CallerCredentials credentials, const HttpResponder& respond) {
     if (request.status != 200)
       return respond([status = request.status] { return HttpReply{.status = status}; });
     GuardedHandler handle;
@@ -35,19 +35,19 @@ HttpHandler GuardPages(Guard& guard, Executor& executor, std::map<std::string, H
     }
     if (const auto page = pages.find(request.path); page != pages.end()) {
       if (!guard.is_enabled()) return Show(page->second, request, respond);
-      handle = [page](const HttpRequest& asked, const auto& visitor, const HttpResponder& to) {
-        if (!visitor->refusal().ok()) return Refuse(visitor->refusal(), to);
+      handle = [page](const HttpRequest& asked, const auto& auth, const HttpResponder& to) {
+        if (!auth->refusal().ok()) return Refuse(auth->refusal(), to);
         Show(page->second, asked, to);
       };
     }
     if (handle == nullptr)
       return respond(
           [reads = request.only_reads()] { return HttpReply{.status = reads ? 404 : 405}; });
-    executor.Post([&guard, handle, request = std::move(request), claim = std::move(claim),
-                   respond]() mutable {
-      const auto visitor = std::make_shared<Visitor>(&guard, std::move(claim));
-      visitor->Identify([visitor, handle, request = std::move(request), respond]() mutable {
-        handle(std::move(request), visitor, respond);
+    executor.Post([&guard, handle, request = std::move(request),
+                   credentials = std::move(credentials), respond]() mutable {
+      const auto auth = std::make_shared<AuthContext>(&guard, std::move(credentials));
+      auth->Identify([auth, handle, request = std::move(request), respond]() mutable {
+        handle(std::move(request), auth, respond);
       });
     });
   };

@@ -11,10 +11,10 @@
 
 namespace flotilla::server {
 
-// Runs on the node's executor, for a visitor that was identified. The handler answers the
-// visitor's refusal, if there is one.
+// Runs on the node's executor, for a caller that was identified. The handler answers the
+// caller's refusal, if there is one.
 using GuardedHandler =
-    std::function<void(HttpRequest, const std::shared_ptr<Visitor>&, HttpResponder)>;
+    std::function<void(HttpRequest, const std::shared_ptr<AuthContext>&, HttpResponder)>;
 
 // While access control is off, `pages` are served even if the executor hangs. `handlers` are keyed
 // by the beginning of their paths.

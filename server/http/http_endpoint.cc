@@ -95,11 +95,11 @@ class Endpoint : public HttpEndpoint {
     }
     if (others_ == nullptr) return connection.Reply({.status = 404});
     const CertifiedClient client = connection.socket().Certified().value_or(CertifiedClient());
-    Claim claim{.address = connection.socket().address(),
-                .certified_user = client.name,
-                .certified_until = client.end};
-    claim.TakeHeader(request.Header("authorization"));
-    others_(std::move(request), std::move(claim),
+    CallerCredentials credentials{.address = connection.socket().address(),
+                                  .certified_user = client.name,
+                                  .certified_until = client.end};
+    credentials.TakeHeader(request.Header("authorization"));
+    others_(std::move(request), std::move(credentials),
             [this, id](std::function<HttpReply()> make_reply) {
               MutexLock lock(mu_);
               replies_[id] = std::move(make_reply);

@@ -23,7 +23,7 @@ using HttpPage = std::function<HttpReply(const HttpQuery&)>;
 using HttpResponder = std::function<void(std::function<HttpReply()> make_reply)>;
 // Runs on the endpoint's thread, for every path that is not a page's. It also gets the malformed
 // requests, to refuse them in its own form.
-using HttpHandler = std::function<void(HttpRequest, Claim, HttpResponder)>;
+using HttpHandler = std::function<void(HttpRequest, CallerCredentials, HttpResponder)>;
 
 class HttpEndpoint {
  public:

@@ -81,7 +81,7 @@ void OnCrash(int signal, siginfo_t* info, void*) {
 
 }  // namespace
 
-void SpeakThrough(JsonLogger& logger) {
+void InstallCrashHandler(JsonLogger& logger) {
   global_logger = &logger;
   SetCheckReporter(ReportAbort);
   std::set_terminate(ReportUncaught);
@@ -95,7 +95,7 @@ void SpeakThrough(JsonLogger& logger) {
   }
 }
 
-void EndProcess(JsonLogger& logger, ExitCode code) {
+void FlushLogAndExit(JsonLogger& logger, ExitCode code) {
   logger.Flush();
   std::_Exit(static_cast<int>(code));
 }

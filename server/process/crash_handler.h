@@ -11,11 +11,11 @@ namespace flotilla::server {
 // Routes gRPC's messages, failed CHECKs and uncaught exceptions to the log. A crash signal
 // (SIGSEGV, SIGABRT, ...) then waits briefly for the log to flush. Call it once; `logger` must live
 // until the process ends.
-void SpeakThrough(JsonLogger& logger);
+void InstallCrashHandler(JsonLogger& logger);
 
 // Flushes the log and exits without running destructors, which would write or wait for peers that
 // are gone.
-[[noreturn]] void EndProcess(JsonLogger& logger, ExitCode code);
+[[noreturn]] void FlushLogAndExit(JsonLogger& logger, ExitCode code);
 
 // Opens placeholders for closed standard streams. Call it before opening anything: otherwise the
 // next file would take a stream's number and receive the log.

@@ -105,7 +105,7 @@ void StopSignals::Watch() {
   logger_.Info("stop_asked", {{"signal", first.si_signo}});
   if (!started_) {
     logger_.Info("stopped");
-    EndProcess(logger_, ExitCode::kOk);
+    FlushLogAndExit(logger_, ExitCode::kOk);
   }
   {
     MutexLock lock(mu_);
@@ -116,7 +116,7 @@ void StopSignals::Watch() {
   const bool again = IsAskedAgain(first);
   // A crash is safe at any moment: what was acknowledged is durable.
   logger_.Warning("stop_forced", {{"why", again ? "asked again" : "overdue"}});
-  EndProcess(logger_, ExitCode::kStopOverdue);
+  FlushLogAndExit(logger_, ExitCode::kStopOverdue);
 }
 
 void StopSignals::Wait() {

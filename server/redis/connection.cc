@@ -22,38 +22,39 @@ bool IsForAnyone(const std::string& name) {
 
 }  // namespace
 
-Conversation::Conversation(Service& service, std::string address, Task on_progress)
+RedisConnection::RedisConnection(Service& service, std::string address, Task on_progress)
     : client_{.service = service,
-              .visitor = std::make_shared<Visitor>(service.gateway.guard(),
-                                                   Claim{.address = std::move(address)})},
+              .auth = std::make_shared<AuthContext>(
+                  service.gateway.guard(), CallerCredentials{.address = std::move(address)})},
       on_progress_(std::move(on_progress)),
       parser_(service.options.limits.max_command_bytes),
       account_(service.gateway.budget()) {
   service.clients[client_.id] = &client_;
 }
 
-Conversation::~Conversation() { client_.service.clients.erase(client_.id); }
+RedisConnection::~RedisConnection() { client_.service.clients.erase(client_.id); }
 
-void Conversation::Certify(std::string user, WallTime until) {
-  client_.visitor = std::make_shared<Visitor>(client_.service.gateway.guard(),
-                                              Claim{.address = client_.visitor->claim().address,
-                                                    .certified_user = std::move(user),
-                                                    .certified_until = until});
+void RedisConnection::Certify(std::string user, WallTime until) {
+  client_.auth = std::make_shared<AuthContext>(
+      client_.service.gateway.guard(),
+      CallerCredentials{.address = client_.auth->credentials().address,
+                        .certified_user = std::move(user),
+                        .certified_until = until});
 }
 
-bool Conversation::WantsInput() const { return !quits() && parser_.buffered() < kInputBytesMax; }
+bool RedisConnection::WantsInput() const { return !quits() && parser_.buffered() < kInputBytesMax; }
 
 // Many clients send a whole pipeline before they read, so replies may pile up far.
-bool Conversation::HasRoomForReplies() const {
+bool RedisConnection::HasRoomForReplies() const {
   return output().size() < kLittleOutput || account_.room() > 0;
 }
 
-void Conversation::Receive(std::string_view bytes) {
+void RedisConnection::Receive(std::string_view bytes) {
   parser_.Add(bytes);
   Proceed();
 }
 
-void Conversation::OnSent(size_t bytes) {
+void RedisConnection::OnSent(size_t bytes) {
   account_.Release(bytes);
   sent_ += bytes;
   if (sent_ >= output_.size() / 2) output_.erase(0, std::exchange(sent_, 0));
@@ -61,25 +62,25 @@ void Conversation::OnSent(size_t bytes) {
   Proceed();
 }
 
-void Conversation::Proceed() {
+void RedisConnection::Proceed() {
   if (busy_ || proceeding_ || (!next_.has_value() && parser_.buffered() == 0)) return;
   proceeding_ = true;
   client_.service.topology.Refresh();
-  while (!busy_ && !quits() && (!wave_.empty() || HasRoomForReplies())) {
+  while (!busy_ && !quits() && (!batch_.empty() || HasRoomForReplies())) {
     if (!next_.has_value()) next_ = parser_.Next();
     if (next_.has_value() && Take(*next_)) {
       ++client_.service.commands;
       next_.reset();
-    } else if (wave_.empty()) {
+    } else if (batch_.empty()) {
       break;
     } else {
-      wave_.Run(Await());
+      batch_.Run(Await());
     }
   }
   proceeding_ = false;
 }
 
-bool Conversation::Take(Parsed& parsed) {
+bool RedisConnection::Take(Parsed& parsed) {
   Words& words = parsed.words;
   Lookup found = parsed.error.empty() ? LookUp(words) : Lookup{.error = parsed.error};
   if (found.error.empty() && (found.on_keys != nullptr || !IsForAnyone(words[0]))) {
@@ -87,9 +88,9 @@ bool Conversation::Take(Parsed& parsed) {
       found = {.error = *std::move(refusal)};
   }
   if (found.on_keys != nullptr && !client_.transaction.has_value()) {
-    if (!wave_.HasRoomFor(words)) return false;
-    wave_.Add(*found.on_keys, std::move(words));
-  } else if (!wave_.empty()) {
+    if (!batch_.HasRoomFor(words)) return false;
+    batch_.Add(*found.on_keys, std::move(words));
+  } else if (!batch_.empty()) {
     return false;
   } else if (!found.error.empty()) {
     Say(Refuse(parsed, found.error));
@@ -103,7 +104,7 @@ bool Conversation::Take(Parsed& parsed) {
   return true;
 }
 
-Reply Conversation::Refuse(const Parsed& parsed, const Reply& error) {
+Reply RedisConnection::Refuse(const Parsed& parsed, const Reply& error) {
   if (client_.transaction.has_value()) client_.transaction->has_error = true;
   // A web page can make a browser send commands to loopback, in the body of a request.
   const bool is_http =
@@ -112,7 +113,7 @@ Reply Conversation::Refuse(const Parsed& parsed, const Reply& error) {
   return is_http ? "" : error;
 }
 
-ReplyTo Conversation::Await() {
+ReplyTo RedisConnection::Await() {
   busy_ = true;
   return [self = shared_from_this()](const Reply& reply) {
     self->busy_ = false;
@@ -122,7 +123,7 @@ ReplyTo Conversation::Await() {
   };
 }
 
-void Conversation::Say(const Reply& reply) {
+void RedisConnection::Say(const Reply& reply) {
   account_.Take(reply.size());
   output_ += reply;
 }

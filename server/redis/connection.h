@@ -1,9 +1,9 @@
 // One connection's commands and replies, apart from its socket.
 //
-//   Receive --> RequestParser --> Wave --> ShardCaller --> Gateway --> node
+//   Receive --> RequestParser --> PipelineBatch --> ShardCaller --> Gateway --> node
 //                             `-> NodeCommand
 //
-// One wave or one command of the node is under way at a time, so replies keep their order.
+// One batch or one command of the node is under way at a time, so replies keep their order.
 #ifndef FLOTILLA_SERVER_REDIS_CONNECTION_H_
 #define FLOTILLA_SERVER_REDIS_CONNECTION_H_
 
@@ -19,11 +19,11 @@
 namespace flotilla::server::redis {
 
 // Lives on the node's executor, in a shared_ptr that work under way shares.
-class Conversation : public std::enable_shared_from_this<Conversation> {
+class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
  public:
   // `on_progress` runs when work under way has ended. It must not call back at once.
-  Conversation(Service& service, std::string address, Task on_progress);
-  ~Conversation();
+  RedisConnection(Service& service, std::string address, Task on_progress);
+  ~RedisConnection();
 
   // Call it before the first bytes, if the connection has a client certificate.
   void Certify(std::string user, WallTime until);
@@ -41,7 +41,7 @@ class Conversation : public std::enable_shared_from_this<Conversation> {
  private:
   void Proceed();
   bool HasRoomForReplies() const;
-  // Returns false if the command must wait for the wave before it.
+  // Returns false if the command must wait for the batch before it.
   bool Take(Parsed& parsed);
   Reply Refuse(const Parsed& parsed, const Reply& error);
   ReplyTo Await();
@@ -51,7 +51,7 @@ class Conversation : public std::enable_shared_from_this<Conversation> {
   Task on_progress_;
   RequestParser parser_;
   std::optional<Parsed> next_;
-  Wave wave_{client_};
+  PipelineBatch batch_{client_};
   bool busy_ = false;
   bool proceeding_ = false;
   std::string output_;

@@ -111,7 +111,7 @@ Reply GetName(Client& client, const Words& /*words*/) {
 // Libraries expect the fields that are always 0 here.
 std::string Describe(const Client& client) {
   return absl::StrCat(
-      "id=", client.id, " addr=", client.visitor->claim().address, " name=", client.name,
+      "id=", client.id, " addr=", client.auth->credentials().address, " name=", client.name,
       " age=", (client.service.gateway.clock().Now() - client.connected) / std::chrono::seconds(1),
       " idle=0 flags=", client.transaction.has_value() ? "x" : "N", " db=0 sub=0 psub=0 multi=",
       client.transaction.has_value() ? std::ssize(client.transaction->commands) : -1,

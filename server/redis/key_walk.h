@@ -26,7 +26,7 @@ class KeyWalk : public std::enable_shared_from_this<KeyWalk> {
   virtual Reply Result() = 0;
   virtual Reply Failure(const node::Error& error) { return ToReply(error); }
 
-  Caller caller() const { return {*client_.visitor, admission_}; }
+  Caller caller() const { return {*client_.auth, admission_}; }
   void Continue();
   void Finish(Reply reply) { done_(std::move(reply)); }
 

@@ -143,7 +143,7 @@ void Flush(Client& client, const Words& words, ReplyTo done) {
     return done(kSyntaxError);
   // Each delete is checked as well, but a refusal among them would come too late for the others.
   if (Guard* const guard = client.service.gateway.guard(); guard != nullptr) {
-    const absl::Status allowed = guard->Authorize(client.visitor->user(), node::Action::kWrite, {});
+    const absl::Status allowed = guard->Authorize(client.auth->user(), node::Action::kWrite, {});
     if (absl::IsPermissionDenied(allowed)) return done(ToReply(node::NotAuthorized(allowed)));
   }
   std::make_shared<Flushing>(client, std::move(done))->Begin(KeyWalk::Everything(client));

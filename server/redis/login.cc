@@ -27,45 +27,46 @@ void LogIn(Client& client, const std::string& user, const std::string& secret, R
   if (guard != nullptr && !guard->knows_policy())
     return done(Error("LOADING this node is still joining its cluster"));
   if (guard == nullptr || !guard->policy().has_users()) return done(WithoutUsers(user));
-  Claim claim = client.visitor->claim();
-  claim.user = user;
-  claim.secret = secret;
+  CallerCredentials credentials = client.auth->credentials();
+  credentials.user = user;
+  credentials.secret = secret;
   // Libraries send "default" when they are given a secret alone.
   if (user.empty() || user == "default")
-    claim.user = secret.starts_with(kTokenPrefix) ? "" : "default";
-  const auto visitor = std::make_shared<Visitor>(guard, std::move(claim));
-  visitor->Identify([&client, visitor, user, done = std::move(done)]() mutable {
-    const node::Error& refusal = visitor->refusal();
+    credentials.user = secret.starts_with(kTokenPrefix) ? "" : "default";
+  const auto auth = std::make_shared<AuthContext>(guard, std::move(credentials));
+  auth->Identify([&client, auth, user, done = std::move(done)]() mutable {
+    const node::Error& refusal = auth->refusal();
     if (refusal.reason == node::Reason::kUnauthenticated) return done(kWrongPassword);
     if (!refusal.ok()) return done(ToReply(refusal));
-    if (visitor->user().empty()) return done(WithoutUsers(user));
-    client.visitor = visitor;
+    if (auth->user().empty()) return done(WithoutUsers(user));
+    client.auth = auth;
     done(kOk);
   });
 }
 
 void LogOut(Client& client) {
-  Claim claim = client.visitor->claim();
-  claim.secret.reset();
-  client.visitor = std::make_shared<Visitor>(client.service.gateway.guard(), std::move(claim));
+  CallerCredentials credentials = client.auth->credentials();
+  credentials.secret.reset();
+  client.auth =
+      std::make_shared<AuthContext>(client.service.gateway.guard(), std::move(credentials));
 }
 
 std::optional<Reply> RefuseStranger(const Client& client) {
   // The password has been changed, so the client must log in again.
-  if (!client.visitor->Check()) return ToReply(node::Unauthenticated(""));
-  const node::Error& refusal = client.visitor->refusal();
+  if (!client.auth->Check()) return ToReply(node::Unauthenticated(""));
+  const node::Error& refusal = client.auth->refusal();
   return refusal.ok() ? std::nullopt : std::optional(ToReply(refusal));
 }
 
 std::string UserOf(const Client& client) {
-  return client.visitor->user().empty() ? "default" : client.visitor->user();
+  return client.auth->user().empty() ? "default" : client.auth->user();
 }
 
 bool MaySee(const Client& client, const Client& other) {
   const Guard* const guard = client.service.gateway.guard();
-  if (guard == nullptr || !guard->is_enabled() || client.visitor->user() == other.visitor->user())
+  if (guard == nullptr || !guard->is_enabled() || client.auth->user() == other.auth->user())
     return true;
-  const Account* const account = guard->policy().Find(client.visitor->user());
+  const Account* const account = guard->policy().Find(client.auth->user());
   return account != nullptr && account->IsAdministrator();
 }
 

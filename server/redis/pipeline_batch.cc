@@ -19,13 +19,13 @@ node::Error ErrorOf(const node::WriteReply& reply) {
 
 }  // namespace
 
-bool Wave::HasRoomFor(const Words& words) const {
+bool PipelineBatch::HasRoomFor(const Words& words) const {
   const kv::Limits& limits = client_.service.options.limits;
   return empty() || (commands_.size() < commands_max_ &&
                      bytes_ + BytesOf(words) <= std::min(kBytesMax, limits.max_command_bytes));
 }
 
-void Wave::Add(const kv::redis::Command& command, Words words) {
+void PipelineBatch::Add(const kv::redis::Command& command, Words words) {
   bytes_ += BytesOf(words);
   Pending& pending = commands_.emplace_back(Pending{.command = &command});
   if (std::optional<Reply> refusal = Route(client_, command, std::move(words), pending.parts)) {
@@ -45,7 +45,7 @@ void Wave::Add(const kv::redis::Command& command, Words words) {
   }
 }
 
-void Wave::Run(ReplyTo done) {
+void PipelineBatch::Run(ReplyTo done) {
   done_ = std::move(done);
   groups_left_ = groups_.size();
   if (groups_.empty()) return Finish();
@@ -54,13 +54,13 @@ void Wave::Run(ReplyTo done) {
   }
 }
 
-Words& Wave::WordsOf(const Group& group, size_t member) {
+Words& PipelineBatch::WordsOf(const Group& group, size_t member) {
   const auto [command, part] = group.members[member];
   return commands_[command].parts[part].words;
 }
 
 // A plain put and a plain get have the node's fastest paths.
-bool Wave::SendNatively(Group& group) {
+bool PipelineBatch::SendNatively(Group& group) {
   if (group.members.size() > 1) return false;
   Words& words = WordsOf(group, 0);
   ShardCaller& shards = *client_.service.shards;
@@ -85,7 +85,7 @@ bool Wave::SendNatively(Group& group) {
   return true;
 }
 
-void Wave::Send(Group& group) {
+void PipelineBatch::Send(Group& group) {
   Call call{.resp3 = client_.resp3};
   call.commands.reserve(group.members.size());
   // The shard answers at least the first. The others may have to go again.
@@ -110,19 +110,19 @@ void Wave::Send(Group& group) {
                        });
 }
 
-void Wave::Answer(Group& group, Reply reply) {
+void PipelineBatch::Answer(Group& group, Reply reply) {
   account_.Take(reply.size());
   const auto [command, part] = group.members[group.answered++];
   commands_[command].replies[part] = std::move(reply);
 }
 
-void Wave::Continue(Group& group, const node::Error& error) {
+void PipelineBatch::Continue(Group& group, const node::Error& error) {
   if (error.ok() && group.answered < group.members.size()) return Send(group);
   while (group.answered < group.members.size()) Answer(group, ToReply(error));
   if (--groups_left_ == 0) Finish();
 }
 
-void Wave::Finish() {
+void PipelineBatch::Finish() {
   Reply all;
   for (Pending& pending : commands_)
     all += Merge(*pending.command, pending.parts, std::move(pending.replies));

@@ -12,14 +12,15 @@
 
 namespace flotilla::server::redis {
 
-class Wave {
+class PipelineBatch {
  public:
-  explicit Wave(Client& client) : client_(client), account_(client.service.gateway.budget()) {}
+  explicit PipelineBatch(Client& client)
+      : client_(client), account_(client.service.gateway.budget()) {}
 
   bool empty() const { return commands_.empty(); }
   bool HasRoomFor(const Words& words) const;
   void Add(const kv::redis::Command& command, Words words);
-  // Hands over all replies, in order. The wave is empty again by then.
+  // Hands over all replies, in order. The batch is empty again by then.
   void Run(ReplyTo done);
 
  private:
@@ -36,7 +37,7 @@ class Wave {
     bool writes = false;
   };
 
-  Caller caller() const { return {*client_.visitor, admission_}; }
+  Caller caller() const { return {*client_.auth, admission_}; }
   Words& WordsOf(const Group& group, size_t member);
   void Send(Group& group);
   bool SendNatively(Group& group);
@@ -49,7 +50,7 @@ class Wave {
   std::vector<Pending> commands_;
   std::vector<Group> groups_;
   absl::flat_hash_map<uint16_t, size_t> group_of_slot_;
-  // The wave passes a rate limit as a whole if one of its commands has several parts.
+  // The batch passes a rate limit as a whole if one of its commands has several parts.
   std::shared_ptr<JointAdmission> admission_;
   size_t bytes_ = 0;
   // This grows while replies are small, because their size is unknown beforehand.

@@ -59,7 +59,7 @@ struct Client {
   Service& service;
   const uint64_t id = ++service.connections;
   const MonoTime connected = service.gateway.clock().Now();
-  std::shared_ptr<Visitor> visitor;
+  std::shared_ptr<AuthContext> auth;
   std::string name;
   bool resp3 = false;
   bool redirect = service.options.redirect;

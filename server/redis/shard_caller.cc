@@ -26,7 +26,7 @@ bool IsFinal(Reason reason) {
 }
 
 // Each try asks anew, since a retry or a long walk may outlast the credentials.
-const std::string& CurrentUserOf(Visitor& caller) {
+const std::string& CurrentUserOf(AuthContext& caller) {
   caller.Check();
   return caller.user();
 }
@@ -56,7 +56,7 @@ void ShardCaller::Read(Caller caller, kv::ReadRequest read, node::ReadLevel leve
 
 ShardCaller::Tries ShardCaller::FirstTry(Caller caller) const {
   return {.deadline = gateway_.clock().Now() + timeout_,
-          .caller = caller.visitor.shared_from_this(),
+          .caller = caller.auth.shared_from_this(),
           .joint = std::move(caller.joint)};
 }
 
@@ -143,13 +143,13 @@ void ShardCaller::Submit(OperationKind kind, ClientOperation operation, Sent sen
   unsubmitted_.push_back(std::move(operation));
 }
 
-void ShardCaller::OnAnswer(Answer answer) {
+void ShardCaller::OnAnswer(ClientAnswer answer) {
   account().Release(answer.bytes);
   auto sent = sent_.extract(answer.context.id);
   std::visit([&](auto& what) { OnReply(std::move(what), answer); }, sent.mapped());
 }
 
-void ShardCaller::OnReply(const std::shared_ptr<Session>& session, Answer& answer) {
+void ShardCaller::OnReply(const std::shared_ptr<Session>& session, ClientAnswer& answer) {
   const auto& reply = std::get<node::WriteReply>(answer.reply);
   if (const auto token = kv::DecodeSessionToken(reply.result.session_token); token.ok()) {
     session->token = *token;
@@ -160,7 +160,7 @@ void ShardCaller::OnReply(const std::shared_ptr<Session>& session, Answer& answe
     RetryOrFail(std::move(write), reply.error.ok() ? node::NoLeader() : reply.error);
 }
 
-void ShardCaller::OnReply(std::unique_ptr<Writing> write, Answer& answer) {
+void ShardCaller::OnReply(std::unique_ptr<Writing> write, ClientAnswer& answer) {
   auto& reply = std::get<node::WriteReply>(answer.reply);
   if (reply.error.ok()) {
     Leave(*write);
@@ -191,7 +191,7 @@ void ShardCaller::RetryOrFail(std::unique_ptr<Writing> write, node::Error error)
                              });
 }
 
-void ShardCaller::OnReply(std::unique_ptr<Reading> read, Answer& answer) {
+void ShardCaller::OnReply(std::unique_ptr<Reading> read, ClientAnswer& answer) {
   auto& reply = std::get<node::ReadReply>(answer.reply);
   if (reply.lag > kLagMax && !broken_.stale_reads) {
     read->level = node::ReadLevel::kLinearizable;

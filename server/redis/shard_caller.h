@@ -28,7 +28,7 @@ struct BrokenPromises {
 
 // On whose behalf a shard is called.
 struct Caller {
-  Visitor& visitor;
+  AuthContext& auth;
   std::shared_ptr<JointAdmission> joint;  // null unless the call is one of several parts
 };
 
@@ -59,7 +59,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   };
   struct Tries {
     MonoTime deadline;
-    std::shared_ptr<Visitor> caller;
+    std::shared_ptr<AuthContext> caller;
     std::shared_ptr<JointAdmission> joint;
     int failed = 0;
   };
@@ -89,10 +89,10 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   Tries FirstTry(Caller caller) const;
   void Submit(OperationKind kind, ClientOperation operation, Sent sent);
 
-  void OnAnswer(Answer answer) override;
-  void OnReply(const std::shared_ptr<Session>& session, Answer& answer);
-  void OnReply(std::unique_ptr<Writing> write, Answer& answer);
-  void OnReply(std::unique_ptr<Reading> read, Answer& answer);
+  void OnAnswer(ClientAnswer answer) override;
+  void OnReply(const std::shared_ptr<Session>& session, ClientAnswer& answer);
+  void OnReply(std::unique_ptr<Writing> write, ClientAnswer& answer);
+  void OnReply(std::unique_ptr<Reading> read, ClientAnswer& answer);
   void RetryOrFail(std::unique_ptr<Writing> write, node::Error error);
   // Returns nullopt if the error is final.
   std::optional<MonoTime> NextTry(Tries& tries, const node::Error& error);

@@ -41,7 +41,7 @@ std::optional<Reply> RefuseForbidden(const Client& client, const Command& comman
   Guard* const guard = client.service.gateway.guard();
   if (guard == nullptr || !guard->is_enabled()) return std::nullopt;
   const absl::Status allowed =
-      node::PermissionCheck(*guard, client.visitor->user()).Of(command, words);
+      node::PermissionCheck(*guard, client.auth->user()).Of(command, words);
   if (!absl::IsPermissionDenied(allowed)) return std::nullopt;
   return ToReply(node::PermissionDenied(allowed));
 }

@@ -82,7 +82,7 @@ void Refuse(bool is_write, const node::Error& why, const HttpResponder& respond)
 // Lives on the node's executor, until its last operation is answered.
 class KeyCall : public AnswerSink, public std::enable_shared_from_this<KeyCall> {
  public:
-  KeyCall(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Visitor> caller,
+  KeyCall(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<AuthContext> caller,
           KeyRequest asked, HttpResponder respond)
       : AnswerSink(gateway.budget(), std::move(caller)),
         gateway_(gateway),
@@ -96,7 +96,7 @@ class KeyCall : public AnswerSink, public std::enable_shared_from_this<KeyCall> 
     if (asked_.timeout_ms != 0)
       patience = std::min<Duration>(patience, std::chrono::milliseconds(asked_.timeout_ms));
     call_.deadline = gateway_.clock().Now() + patience;
-    call_.principal = visitor()->user();
+    call_.principal = auth()->user();
     call_.request_id = request.Header("x-request-id");
     call_.traceparent = request.Header("traceparent");
     if (asked_.kind == Kind::kList) return BeginListing();
@@ -105,7 +105,7 @@ class KeyCall : public AnswerSink, public std::enable_shared_from_this<KeyCall> 
     Submit(std::move(operations));
   }
 
-  void OnAnswer(Answer answer) override {
+  void OnAnswer(ClientAnswer answer) override {
     --unanswered_;
     // Another shard has failed the listing.
     if (respond_ == nullptr) return;
@@ -158,13 +158,13 @@ class KeyCall : public AnswerSink, public std::enable_shared_from_this<KeyCall> 
 }  // namespace
 
 GuardedHandler KeysHandler(Gateway& gateway, const RequestCodec& codec) {
-  return [&gateway, &codec](HttpRequest request, const std::shared_ptr<Visitor>& visitor,
+  return [&gateway, &codec](HttpRequest request, const std::shared_ptr<AuthContext>& auth,
                             HttpResponder respond) {
     absl::StatusOr<KeyRequest> asked = ParseKeyRequest(request);
     if (!asked.ok())
       return Refuse(!request.only_reads(), node::InvalidRequest(asked.status()), respond);
-    // The gateway answers and counts a visitor's refusal.
-    std::make_shared<KeyCall>(gateway, codec, visitor, *std::move(asked), std::move(respond))
+    // The gateway answers and counts a caller's refusal.
+    std::make_shared<KeyCall>(gateway, codec, auth, *std::move(asked), std::move(respond))
         ->Start(request);
   };
 }

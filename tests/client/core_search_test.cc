@@ -21,7 +21,7 @@ TEST(NodeSearch, AsksEveryNodeWithinTwoRoundsWhateverItIsAdvised) {
     NodeSearch search;
     std::set<size_t> asked;
     size_t tries = 0;
-    for (; asked.size() < nodes; search.InVain(), ++tries) {
+    for (; asked.size() < nodes; search.RecordFailedAttempt(), ++tries) {
       ASSERT_LE(tries, 2 * nodes);
       if (search.follows_advice()) {
         search.Advised();

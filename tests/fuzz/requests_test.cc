@@ -92,14 +92,14 @@ std::string Converse(std::string_view input, server::RequestMetrics& metrics) {
   OneShardNode node;
   server::Gateway gateway(node, executor, clock, logger, metrics, {});
   redis::Service service(node, gateway, {.address = "node:6173"});
-  const auto conversation = std::make_shared<redis::Conversation>(service, "caller", [] {});
-  conversation->Receive(input);
+  const auto connection = std::make_shared<redis::RedisConnection>(service, "caller", [] {});
+  connection->Receive(input);
   std::string replies;
   do {
     world.RunFor(std::chrono::minutes(1));
-    replies += conversation->output();
-    conversation->OnSent(conversation->output().size());
-  } while (!conversation->IsIdle());
+    replies += connection->output();
+    connection->OnSent(connection->output().size());
+  } while (!connection->IsIdle());
   executor.Stop();
   return replies;
 }

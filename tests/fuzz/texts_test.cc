@@ -34,11 +34,11 @@ TEST(FuzzDriver, NamesTheInputThatEndedTheParser) {
 
 TEST(Fuzz, AuthorizationHeader) {
   Fuzz({"Basic YWRhOnNlY3JldA==", "Bearer flt_abc"}, [](std::string_view input) {
-    server::Claim claim;
-    claim.TakeHeader(input);
+    server::CallerCredentials credentials;
+    credentials.TakeHeader(input);
     // A malformed header must not fall back to the certificate's user.
-    EXPECT_EQ(claim.secret.has_value(), !input.empty());
-    return !claim.secret.value_or("").empty();
+    EXPECT_EQ(credentials.secret.has_value(), !input.empty());
+    return !credentials.secret.value_or("").empty();
   });
 }
 

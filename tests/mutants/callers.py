@@ -2,7 +2,7 @@
 
 from mutants import Change, Mutant
 
-KEEPER = "node/requests/retry_queue.cc"
+QUEUE = "node/requests/retry_queue.cc"
 TOLD = ("a caller who names no shard is told",)
 LATE = ("a caller who names no shard has no answer by his deadline",)
 
@@ -11,23 +11,23 @@ MUTANTS = [
         name="caller_hears_of_a_moved_shard",
         wrong="What a shard refuses because it does not have the key is not asked of the next.",
         changes=(
-            Change(KEEPER, "    case Reason::kWrongShard:\n    case Reason::kReplicaFailed:\n",
+            Change(QUEUE, "    case Reason::kWrongShard:\n    case Reason::kReplicaFailed:\n",
                    "    case Reason::kReplicaFailed:\n"),
-            Change(KEEPER, "  return LeadershipLost(refusal.outcome);\n", "  return refusal;\n"),
+            Change(QUEUE, "  return LeadershipLost(refusal.outcome);\n", "  return refusal;\n"),
         ),
         expected=TOLD),
     Mutant(
         name="caller_hears_of_a_lost_connection",
         wrong="A write whose answer was lost with a connection is reported as without a leader.",
         changes=(
-            Change(KEEPER, "  return LeadershipLost(refusal.outcome);\n", "  return refusal;\n"),
+            Change(QUEUE, "  return LeadershipLost(refusal.outcome);\n", "  return refusal;\n"),
         ),
         expected=TOLD),
     Mutant(
         name="kept_beyond_the_deadline",
         wrong="A request waits for its next try, whatever its deadline.",
         changes=(
-            Change(KEEPER,
+            Change(QUEUE,
                    "std::min(clock_.Now() + pause, pending.request.context.deadline)",
                    "clock_.Now() + pause"),
         ),
@@ -46,7 +46,7 @@ MUTANTS = [
         name="unknown_write_tried_again",
         wrong="A write without a session is sent again although it may have happened.",
         changes=(
-            Change(KEEPER, "  if (refusal.outcome != Outcome::kNotApplied) return false;\n", ""),
+            Change(QUEUE, "  if (refusal.outcome != Outcome::kNotApplied) return false;\n", ""),
         ),
         expected=("not linearizable", "versions", "growth")),
 ]

@@ -82,8 +82,8 @@ MUTANTS = [
         wrong="The client goes where it is sent, however often that was in vain.",
         changes=(
             Change("client/calls/node_search.h",
-                   "return vain_ < 2 || was_in_ring_;",
-                   "return vain_ < 2 || was_in_ring_ || vain_ > 0;"),
+                   "return failed_attempts_ < 2 || was_in_ring_;",
+                   "return failed_attempts_ < 2 || was_in_ring_ || failed_attempts_ > 0;"),
             Change("client/routing/node_set.cc",
                    "  if (links_[favourite_].get() == &link) "
                    "favourite_ = (favourite_ + 1) % links_.size();\n",

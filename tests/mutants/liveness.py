@@ -149,7 +149,7 @@ MUTANTS = [
         wrong="A replica whose engine failed once does not begin again.",
         changes=(
             Change("node/replica_table.cc",
-                   "    if (!MayPass(failed.why) || context_.env.clock.Now() < "
+                   "    if (!IsTransient(failed.why) || context_.env.clock.Now() < "
                    "failed.retry_at) continue;\n",
                    "    continue;\n"),
         ),

@@ -110,14 +110,14 @@ TEST_F(AccessTest, AnOldPolicyServesOperatorsButNoKeys) {
 
 TEST_F(AccessTest, TokensAndCertificatesEndOnOpenConnections) {
   ASSERT_TRUE(Change(Request(v1::ACCESS_CHANGE_CREATE_TOKEN, "ada")).ok());
-  Visitor by_token(&guard_, {.secret = response_.token_secret()});
-  Visitor by_certificate(&guard_,
-                         {.certified_user = "ada", .certified_until = WallNow() + seconds(5)});
+  AuthContext by_token(&guard_, {.secret = response_.token_secret()});
+  AuthContext by_certificate(&guard_,
+                             {.certified_user = "ada", .certified_until = WallNow() + seconds(5)});
   for (const char* user : {"ada", ""}) {
-    for (Visitor* visitor : {&by_token, &by_certificate}) {
-      visitor->Check();
-      EXPECT_EQ(visitor->user(), user);
-      EXPECT_EQ(visitor->refusal().ok(), !visitor->user().empty());
+    for (AuthContext* auth : {&by_token, &by_certificate}) {
+      auth->Check();
+      EXPECT_EQ(auth->user(), user);
+      EXPECT_EQ(auth->refusal().ok(), !auth->user().empty());
     }
     time_ += seconds(5);
   }
@@ -126,7 +126,7 @@ TEST_F(AccessTest, TokensAndCertificatesEndOnOpenConnections) {
 TEST_F(AccessTest, AnotherPolicyOfTheSameRevisionReachesOpenConnections) {
   const StoredPolicy before = stored_;
   ASSERT_TRUE(Change(Request(v1::ACCESS_CHANGE_ADD_USER, "bob")).ok());
-  Visitor ada(&guard_, {.certified_user = "ada", .certified_until = WallTime::max()});
+  AuthContext ada(&guard_, {.certified_user = "ada", .certified_until = WallTime::max()});
   ada.Check();
   ASSERT_EQ(ada.user(), "ada");
   stored_ = before;  // as a recovery leaves it
@@ -187,12 +187,12 @@ TEST_F(AccessTest, ACutOrChangedPolicyIsRefused) {
   }
 }
 
-TEST_F(AccessTest, AShareGrantsItsBurstAndThenItsRate) {
-  Share share;
-  share.SetLimits({.requests_per_second = 100, .burst = seconds(2)});
+TEST_F(AccessTest, AQuotaGrantsItsBurstAndThenItsRate) {
+  UserQuota quota;
+  quota.SetLimits({.requests_per_second = 100, .burst = seconds(2)});
   int passed = 0;
   for (int i = 0; i < 10'000; ++i)
-    passed += share.Take(1, 0, Now() + milliseconds(i)).has_value() ? 0 : 1;
+    passed += quota.Take(1, 0, Now() + milliseconds(i)).has_value() ? 0 : 1;
   EXPECT_NEAR(passed, 200 + 1000, 1);
 }
 

@@ -20,11 +20,11 @@ namespace {
 JsonLogger& Speaker() {
   static PosixClock clock;
   static JsonLogger* logger = new JsonLogger(clock, NodeId(1), LogLevel::kInfo, STDERR_FILENO);
-  SpeakThrough(*logger);
+  InstallCrashHandler(*logger);
   return *logger;
 }
 
-TEST(LastWordsDeathTest, ABrokenRuleIsALineOfTheLogAndWordsForPeople) {
+TEST(CrashHandlerDeathTest, ABrokenRuleIsALineOfTheLogAndWordsForPeople) {
   const auto die = [] {
     Speaker().Info("before");
     FLOTILLA_CHECK_MSG(1 > 2, "it must not be");
@@ -34,7 +34,7 @@ TEST(LastWordsDeathTest, ABrokenRuleIsALineOfTheLogAndWordsForPeople) {
               R"(not be"[^$]*flotillad: .*[^$]*  why: .*[^$]*  try: )");
 }
 
-TEST(LastWordsDeathTest, AnExceptionThatNobodyCatchesIsNamed) {
+TEST(CrashHandlerDeathTest, AnExceptionThatNobodyCatchesIsNamed) {
   const auto die = [] {
     Speaker();
     std::thread([] { (void)std::string("short").at(7); }).join();
@@ -43,7 +43,7 @@ TEST(LastWordsDeathTest, AnExceptionThatNobodyCatchesIsNamed) {
               R"("why":"uncaught exception: basic_string)");
 }
 
-TEST(LastWordsDeathTest, WhatWasSaidBeforeACrashComesOut) {
+TEST(CrashHandlerDeathTest, WhatWasSaidBeforeACrashComesOut) {
   const auto die = [](int signal) {
     JsonLogger& logger = Speaker();
     for (int i = 0; i < 1000; ++i) logger.Info("filling");
@@ -61,7 +61,7 @@ TEST(LastWordsDeathTest, WhatWasSaidBeforeACrashComesOut) {
   }
 }
 
-TEST(LastWordsDeathTest, LinesOfGrpcAreLinesOfTheLog) {
+TEST(CrashHandlerDeathTest, LinesOfGrpcAreLinesOfTheLog) {
   const auto speak = [] {
     JsonLogger& logger = Speaker();
     gpr_set_log_verbosity(GPR_LOG_SEVERITY_ERROR);  // as the library does when it starts

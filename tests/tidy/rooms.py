@@ -43,7 +43,7 @@ ROOMS = {
         "peer": "codec rpc net",
         "http": "access logging net process",
         "rest": "access codec config gateway http",
-        "console": "codec gateway http net peer rpc",
+        "console": "codec gateway grpc http net peer rpc",
         "redis": "access gateway",
         ".": "config codec rpc system access gateway grpc redis net logging process peer "
              "http rest console",

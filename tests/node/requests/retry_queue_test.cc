@@ -16,7 +16,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-class RequestKeeperTest : public testing::Test {
+class RetryQueueTest : public testing::Test {
  protected:
   // A write that was refused: whether it was kept from its caller.
   bool Refuse(const Error& refusal, Duration timeout = seconds(1), Target target = {}) {
@@ -24,7 +24,7 @@ class RequestKeeperTest : public testing::Test {
     write.request.context.deadline = clock_.Now() + timeout;
     write.request.target = target;
     write.done = [this](const WriteReply& reply) { answers_.push_back(reply.error); };
-    write.pursuit.keeper = &keeper_;
+    write.retry.queue = &queue_;
     const size_t before = answers_.size();
     write.Answer({.error = refusal, .result = {}});
     return answers_.size() == before;
@@ -44,18 +44,18 @@ class RequestKeeperTest : public testing::Test {
   // What becomes of the next tries; kNone: the caller is served.
   Reason next_ = Reason::kNoLeader;
   std::vector<Error> answers_;
-  RequestKeeper keeper_{clock_,
-                        executor_,
-                        {.write =
-                             [this](PendingWrite write) {
-                               tries_.push_back(clock_.Now());
-                               const bool served = next_ == Reason::kNone;
-                               write.Answer({.error = served ? Error() : Refused(next_)});
-                             },
-                         .read = {}}};
+  RetryQueue queue_{clock_,
+                    executor_,
+                    {.write =
+                         [this](PendingWrite write) {
+                           tries_.push_back(clock_.Now());
+                           const bool served = next_ == Reason::kNone;
+                           write.Answer({.error = served ? Error() : Refused(next_)});
+                         },
+                     .read = {}}};
 };
 
-TEST_F(RequestKeeperTest, TriesAgainUntilSomebodyServes) {
+TEST_F(RetryQueueTest, TriesAgainUntilSomebodyServes) {
   ASSERT_TRUE(Refuse(NoLeader()));
   world_.RunFor(milliseconds(100));
   EXPECT_TRUE(answers_.empty());
@@ -64,10 +64,10 @@ TEST_F(RequestKeeperTest, TriesAgainUntilSomebodyServes) {
   world_.RunFor(milliseconds(200));
   ASSERT_EQ(answers_.size(), 1u);
   EXPECT_TRUE(answers_[0].ok());
-  EXPECT_EQ(keeper_.size(), 0u);
+  EXPECT_EQ(queue_.size(), 0u);
 }
 
-TEST_F(RequestKeeperTest, PausesGrowAndEndAtTheDeadline) {
+TEST_F(RetryQueueTest, PausesGrowAndEndAtTheDeadline) {
   const MonoTime begin = clock_.Now();
   ASSERT_TRUE(Refuse(NoLeader(), seconds(2)));
   world_.RunFor(seconds(3));
@@ -82,18 +82,18 @@ TEST_F(RequestKeeperTest, PausesGrowAndEndAtTheDeadline) {
   EXPECT_NE(answers_[0].message.find("majority"), std::string::npos) << answers_[0].message;
 }
 
-TEST_F(RequestKeeperTest, NewsEndThePauseOfAllOnce) {
+TEST_F(RetryQueueTest, NewsEndThePauseOfAllOnce) {
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(Refuse(NoLeader(), seconds(10)));
   world_.RunFor(seconds(1));
   tries_.clear();
   next_ = Reason::kNone;
-  for (int i = 0; i < 5; ++i) keeper_.Wake();
+  for (int i = 0; i < 5; ++i) queue_.Wake();
   world_.RunFor(milliseconds(1));
   EXPECT_EQ(tries_.size(), 3u);
   EXPECT_EQ(answers_.size(), 3u);
 }
 
-TEST_F(RequestKeeperTest, WhatMayHaveHappenedIsNotTriedAgain) {
+TEST_F(RetryQueueTest, WhatMayHaveHappenedIsNotTriedAgain) {
   EXPECT_FALSE(Refuse(Refused(Reason::kNoLeader, Outcome::kUnknown)));
   ASSERT_EQ(answers_.size(), 1u);
   EXPECT_EQ(answers_[0].outcome, Outcome::kUnknown);
@@ -102,7 +102,7 @@ TEST_F(RequestKeeperTest, WhatMayHaveHappenedIsNotTriedAgain) {
   EXPECT_FALSE(answers_[0].route.has_value());
 }
 
-TEST_F(RequestKeeperTest, WhatAnotherTryCannotCureIsTheCallers) {
+TEST_F(RetryQueueTest, WhatAnotherTryCannotCureIsTheCallers) {
   for (const Reason reason : {Reason::kInvalidRequest, Reason::kOverloaded, Reason::kDiskFull,
                               Reason::kSessionUnknown, Reason::kDeadlineExceeded}) {
     EXPECT_FALSE(Refuse(Refused(reason))) << ToString(reason);
@@ -115,7 +115,7 @@ TEST_F(RequestKeeperTest, WhatAnotherTryCannotCureIsTheCallers) {
   }
 }
 
-TEST_F(RequestKeeperTest, WhoNamesAShardHearsOfIt) {
+TEST_F(RetryQueueTest, WhoNamesAShardHearsOfIt) {
   const Target named{.shard = ShardId(1)};
   EXPECT_FALSE(Refuse(WrongShard({.shard = ShardId(2)}), seconds(1), named));
   EXPECT_EQ(answers_.back().reason, Reason::kWrongShard);
@@ -124,9 +124,9 @@ TEST_F(RequestKeeperTest, WhoNamesAShardHearsOfIt) {
   EXPECT_TRUE(Refuse(WrongShard({}), seconds(1), {.shard = ShardId(1), .found = true}));
 }
 
-TEST_F(RequestKeeperTest, AnswersAllWhenTheNodeStopsAndKeepsNothingMore) {
+TEST_F(RetryQueueTest, AnswersAllWhenTheNodeStopsAndKeepsNothingMore) {
   ASSERT_TRUE(Refuse(NoLeader()));
-  keeper_.Close(ShuttingDown());
+  queue_.Close(ShuttingDown());
   ASSERT_EQ(answers_.size(), 1u);
   EXPECT_EQ(answers_[0].reason, Reason::kShuttingDown);
   EXPECT_FALSE(Refuse(ShuttingDown()));
@@ -134,7 +134,7 @@ TEST_F(RequestKeeperTest, AnswersAllWhenTheNodeStopsAndKeepsNothingMore) {
   EXPECT_TRUE(tries_.empty());
 }
 
-TEST_F(RequestKeeperTest, HoweverManyWaitTriesAreBounded) {
+TEST_F(RetryQueueTest, HoweverManyWaitTriesAreBounded) {
   for (int i = 0; i < 20'000; ++i) ASSERT_TRUE(Refuse(NoLeader(), seconds(60)));
   world_.RunFor(seconds(5));
   tries_.clear();

@@ -103,12 +103,12 @@ KeyPort::KeyPort(SimMachine& machine, node::Node& node, Duration timeout)
 void KeyPort::SendRedis(size_t caller, const ExpiringKey& key,
                         const std::vector<KeyCommand>& commands, Done done) {
   Connection& connection = connections_[caller];
-  if (connection.conversation == nullptr) {
-    connection.conversation =
-        std::make_unique<server::redis::Conversation>(service_, "caller", [this, &connection] {
+  if (connection.protocol == nullptr) {
+    connection.protocol =
+        std::make_unique<server::redis::RedisConnection>(service_, "caller", [this, &connection] {
           gateway_.executor().Post([&connection] { TakeReplies(connection); });
         });
-    connection.shared.reset(connection.conversation.get(), [](const void*) {});
+    connection.shared.reset(connection.protocol.get(), [](const void*) {});
   }
   connection.awaited = commands.size();
   connection.done = std::move(done);
@@ -118,11 +118,11 @@ void KeyPort::SendRedis(size_t caller, const ExpiringKey& key,
     bytes += kv::redis::ArrayHead(words.size());
     for (const std::string& word : words) bytes += kv::redis::Bulk(word);
   }
-  gateway_.executor().Post([&connection, bytes] { connection.conversation->Receive(bytes); });
+  gateway_.executor().Post([&connection, bytes] { connection.protocol->Receive(bytes); });
 }
 
 void KeyPort::TakeReplies(Connection& connection) {
-  const std::string output(connection.conversation->output());
+  const std::string output(connection.protocol->output());
   const Words lines = absl::StrSplit(output, "\r\n", absl::SkipEmpty());
   std::vector<KeyAnswer> answers;
   for (const std::string& line : lines) {
@@ -130,7 +130,7 @@ void KeyPort::TakeReplies(Connection& connection) {
     if (!is_length) answers.push_back(AnswerIn(line));
   }
   if (answers.size() != connection.awaited) return;
-  connection.conversation->OnSent(output.size());
+  connection.protocol->OnSent(output.size());
   std::exchange(connection.done, nullptr)(answers);
 }
 

@@ -39,10 +39,10 @@ class KeyPort {
 
  private:
   struct Connection {
-    std::unique_ptr<server::redis::Conversation> conversation;
-    // Work under way shares this pointer. It owns nothing, so a death ends the conversation at
+    std::unique_ptr<server::redis::RedisConnection> protocol;
+    // Work under way shares this pointer. It owns nothing, so a death ends the connection at
     // once.
-    std::shared_ptr<server::redis::Conversation> shared;
+    std::shared_ptr<server::redis::RedisConnection> shared;
     size_t awaited = 0;
     Done done;
   };

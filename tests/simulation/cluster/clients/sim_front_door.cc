@@ -39,7 +39,7 @@ class SimFrontDoor::Connection final : public server::AnswerSink,
     while (const std::optional<std::string> message = stream_->Next()) OnMessage(*message);
   }
 
-  void OnAnswer(server::Answer answer) override {
+  void OnAnswer(server::ClientAnswer answer) override {
     NoteAnswer(answer);
     // All that the node answers in this turn leaves as one message.
     if (turn_.empty())
@@ -82,7 +82,7 @@ class SimFrontDoor::Connection final : public server::AnswerSink,
   void Flush() {
     v1::PipelineResponse response;
     size_t bytes = 0;
-    for (server::Answer& answer : turn_) {
+    for (server::ClientAnswer& answer : turn_) {
       bytes += answer.bytes;
       EncodeAnswer(std::move(answer), response.add_results());
     }
@@ -98,7 +98,7 @@ class SimFrontDoor::Connection final : public server::AnswerSink,
   }
 
   // What the client's library does not tell its user.
-  void NoteAnswer(const server::Answer& answer) {
+  void NoteAnswer(const server::ClientAnswer& answer) {
     RunRecord& record = door_.environment_.record;
     if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) {
       if (write->result.replayed) record.Mark("client.answer_replayed");
@@ -114,7 +114,7 @@ class SimFrontDoor::Connection final : public server::AnswerSink,
   const bool of_first_release_;
   const uint64_t callee_;
   std::unique_ptr<SimStream> stream_;  // null: broken
-  std::vector<server::Answer> turn_;
+  std::vector<server::ClientAnswer> turn_;
   std::deque<size_t> unread_;  // for each message on its way, the bytes of its answers
 };
 
@@ -157,7 +157,7 @@ void SimFrontDoor::Answer(const v1::PipelineRequest& message,
    public:
     OneAnswer(server::AnswerBudget& budget, std::function<void(v1::PipelineResult&)> told)
         : AnswerSink(budget), told_(std::move(told)) {}
-    void OnAnswer(server::Answer answer) override {
+    void OnAnswer(server::ClientAnswer answer) override {
       v1::PipelineResult result;
       EncodeAnswer(std::move(answer), &result);
       told_(result);

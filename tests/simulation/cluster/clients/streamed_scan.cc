@@ -33,7 +33,7 @@ void StreamedScan::AskForMore() {
   gateway_.Submit(std::move(operations), shared_from_this());
 }
 
-void StreamedScan::OnAnswer(server::Answer answer) {
+void StreamedScan::OnAnswer(server::ClientAnswer answer) {
   const uint64_t id = answer.context.id;
   account().Release(account().held());
   v1::PipelineResult result;

@@ -29,7 +29,7 @@ class StreamedScan final : public server::AnswerSink,
 
  private:
   void AskForMore();
-  void OnAnswer(server::Answer answer) override;
+  void OnAnswer(server::ClientAnswer answer) override;
 
   server::Gateway& gateway_;
   const server::RequestCodec& codec_;
