@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "backup/point.h"
 #include "kv/applied_state.h"
-#include "kv/restore/page.h"
+#include "kv/commands/restore_page.h"
 #include "kv/result.h"
 #include "sharding/shard_descriptor.h"
 

@@ -9,7 +9,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "backup/catalog.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "kv/state_machine.h"
 #include "storage/engine.h"
 

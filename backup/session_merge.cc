@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "sharding/arc_cover.h"
 
 namespace flotilla::backup {

@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "kv/applied_state.h"
 #include "kv/command.h"
-#include "kv/restore/page.h"
+#include "kv/commands/restore_page.h"
 
 namespace flotilla::backup {
 

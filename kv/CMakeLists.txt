@@ -1,65 +1,65 @@
 flotilla_library(kv
   SOURCES
-    arc_codec.cc
     command.cc
     command_codec.cc
-    data_operations.cc
-    digest.cc
-    directory.cc
-    directory_operations.cc
-    key_rows.cc
-    limits_codec.cc
-    operation_record.cc
-    pending_rows.cc
-    read.cc
     read_codec.cc
-    redis_calls.cc
-    replica_rows.cc
-    restoring.cc
     result.cc
-    rows.cc
-    sessions.cc
-    state_machine.cc
-    validation.cc
+    apply/data_operations.cc
+    apply/read.cc
+    apply/redis_calls.cc
+    apply/state_machine.cc
+    apply/validation.cc
+    commands/arc_codec.cc
+    commands/limits_codec.cc
+    commands/redis_call.cc
+    commands/restore_page.cc
+    directory/directory.cc
+    directory/directory_operations.cc
+    directory/operation_record.cc
     redis/arguments.cc
-    redis/call.cc
     redis/commands.cc
     redis/hash_commands.cc
     redis/key_commands.cc
     redis/reply.cc
     redis/string_commands.cc
-    restore/page.cc
+    restore/restoring.cc
+    rows/digest.cc
+    rows/key_rows.cc
+    rows/pending_rows.cc
+    rows/replica_rows.cc
+    rows/rows.cc
+    sessions/sessions.cc
   HEADERS
     applied_state.h
-    arc_codec.h
     cluster_version.h
     command.h
-    command_scope.h
-    data_operations.h
-    digest.h
-    directory.h
-    entry_budget.h
     expiry.h
     formats.h
-    key_rows.h
-    limits.h
-    limits_codec.h
-    operation_record.h
-    pending_rows.h
     read.h
-    redis_calls.h
-    restoring.h
     result.h
-    rows.h
-    sessions.h
     state_machine.h
+    apply/data_operations.h
+    apply/redis_calls.h
+    commands/arc_codec.h
+    commands/limits.h
+    commands/limits_codec.h
+    commands/redis_call.h
+    commands/restore_page.h
+    directory/directory.h
+    directory/operation_record.h
     redis/arguments.h
-    redis/call.h
     redis/commands.h
     redis/lifetimes.h
     redis/reply.h
     redis/store.h
-    restore/page.h
+    restore/restoring.h
+    rows/command_scope.h
+    rows/digest.h
+    rows/entry_budget.h
+    rows/key_rows.h
+    rows/pending_rows.h
+    rows/rows.h
+    sessions/sessions.h
   DEPS
     absl::flat_hash_map
     absl::flat_hash_set

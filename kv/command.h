@@ -16,10 +16,10 @@
 #include "absl/status/statusor.h"
 #include "base/clock.h"
 #include "base/ids.h"
+#include "kv/commands/limits.h"
+#include "kv/commands/redis_call.h"
+#include "kv/commands/restore_page.h"
 #include "kv/expiry.h"
-#include "kv/limits.h"
-#include "kv/redis/call.h"
-#include "kv/restore/page.h"
 #include "sharding/slot.h"
 
 namespace flotilla::kv {
@@ -140,7 +140,7 @@ struct Reap {
   uint32_t rows = 0;
 };
 // Has every replica digest about so many bytes of its rows, as of the end of this entry
-// (kv/digest.h). Changes no row. The result's version is the entry's index.
+// (kv/rows/digest.h). Changes no row. The result's version is the entry's index.
 struct DigestPage {
   std::string from;  // a row key; empty: the first row
   uint32_t bytes = 0;

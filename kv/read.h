@@ -15,8 +15,8 @@
 #include "absl/status/statusor.h"
 #include "base/ids.h"
 #include "kv/applied_state.h"
-#include "kv/limits.h"
-#include "kv/redis/call.h"
+#include "kv/commands/limits.h"
+#include "kv/commands/redis_call.h"
 #include "sharding/slot.h"
 #include "storage/engine.h"
 

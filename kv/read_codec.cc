@@ -5,8 +5,8 @@
 
 #include "base/coding.h"
 #include "base/status_macros.h"
-#include "kv/arc_codec.h"
 #include "kv/cluster_version.h"
+#include "kv/commands/arc_codec.h"
 #include "kv/formats.h"
 #include "kv/read.h"
 

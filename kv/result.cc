@@ -5,7 +5,7 @@
 
 #include "base/coding.h"
 #include "base/status_macros.h"
-#include "kv/arc_codec.h"
+#include "kv/commands/arc_codec.h"
 #include "kv/formats.h"
 
 namespace flotilla::kv {

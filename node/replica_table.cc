@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/replica/memtable_budget.h"
 
 namespace flotilla::node {

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "kv/command.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/errors.h"
 #include "node/requests/request_keys.h"
 #include "node/requests/request_needs.h"

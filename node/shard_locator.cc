@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {

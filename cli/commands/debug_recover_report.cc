@@ -5,7 +5,7 @@
 
 #include "absl/time/time.h"
 #include "cli/io/json_values.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include <nlohmann/json.hpp>
 
 namespace flotilla::client::cli {

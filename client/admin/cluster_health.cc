@@ -14,7 +14,7 @@ namespace {
 
 // A follower of a busy shard is always some entries behind.
 constexpr uint64_t kLagEntriesMax = 1000;
-// The directory's replica count is independent of the other shards' (kv/directory.h).
+// The directory's replica count is independent of the other shards' (kv/directory/directory.h).
 constexpr uint32_t kDirectoryReplicas = 3;
 
 std::string NameOf(uint64_t node) { return "node " + std::to_string(node); }

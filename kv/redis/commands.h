@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/redis/call.h"
+#include "kv/commands/redis_call.h"
 #include "kv/redis/reply.h"
 #include "kv/redis/store.h"
 

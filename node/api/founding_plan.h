@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/coding.h"
-#include "kv/limits.h"
+#include "kv/commands/limits.h"
 
 namespace flotilla::node {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/operation_record.h"
+#include "kv/directory/operation_record.h"
 #include "node/api/peer_transport.h"
 #include "node/api/transfer_meter.h"
 #include "raft/raft_core.h"

@@ -8,7 +8,7 @@
 
 #include "base/coding.h"
 #include "base/ids.h"
-#include "kv/digest.h"
+#include "kv/rows/digest.h"
 #include "raft/types.h"
 
 namespace flotilla::node {

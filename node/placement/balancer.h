@@ -20,7 +20,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/logger.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/peer/shard_order.h"
 #include "node/placement/cluster_watch.h"
 #include "node/placement/load_watch.h"

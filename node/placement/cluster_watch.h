@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/placement/directory_keeper.h"
 #include "node/placement/plan_progress.h"
 #include "sharding/planner/cluster_view.h"

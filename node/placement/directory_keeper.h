@@ -20,7 +20,7 @@
 
 #include "base/clock.h"
 #include "base/logger.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/request.h"
 #include "node/peer/directory_messages.h"
 

@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/ids.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/plan_preview.h"
 #include "node/placement/plan_progress.h"
 #include "sharding/planner/cluster_view.h"

@@ -8,7 +8,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "base/ids.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/peer/directory_messages.h"
 #include "sharding/plan_step.h"
 

@@ -9,8 +9,8 @@
 
 #include "base/bytes.h"
 #include "base/status_macros.h"
-#include "kv/directory.h"
-#include "kv/rows.h"
+#include "kv/directory/directory.h"
+#include "kv/rows/rows.h"
 #include "kv/state_machine.h"
 #include "sharding/shard_map_codec.h"
 

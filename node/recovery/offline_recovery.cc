@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/recovery/folder_survey.h"
 #include "node/recovery/offline_log.h"
 #include "node/recovery/revived_state.h"

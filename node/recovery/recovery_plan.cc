@@ -9,7 +9,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/recovery/survivors.h"
 #include "node/replica/replica_start.h"
 #include "node/state/recovery_marks.h"

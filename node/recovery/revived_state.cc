@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/status_macros.h"
-#include "kv/directory.h"
-#include "kv/rows.h"
+#include "kv/directory/directory.h"
+#include "kv/rows/rows.h"
 #include "kv/state_machine.h"
 #include "node/state/replica_state.h"
 #include "storage/durable_folder.h"

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 
 namespace flotilla::node {
 

@@ -7,7 +7,7 @@
 
 #include "base/status_macros.h"
 #include "kv/command.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/errors.h"
 #include "node/replica/replica_start.h"
 #include "raft/quorum.h"

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "kv/digest.h"
+#include "kv/rows/digest.h"
 #include "raft/types.h"
 
 namespace flotilla::node {

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 
 namespace flotilla::node {
 

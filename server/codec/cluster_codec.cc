@@ -6,7 +6,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/status_macros.h"
 #include "flotilla/v1/cluster.pb.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "sharding/slot_ring.h"
 
 namespace flotilla::server {

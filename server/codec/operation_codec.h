@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "kv/command.h"
-#include "kv/limits.h"
+#include "kv/commands/limits.h"
 #include "kv/read.h"
 #include "node/api/request.h"
 

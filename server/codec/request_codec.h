@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/clock.h"
-#include "kv/limits.h"
+#include "kv/commands/limits.h"
 #include "server/codec/client_operation.h"
 
 namespace flotilla::v1 {

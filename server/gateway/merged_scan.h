@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "kv/limits.h"
+#include "kv/commands/limits.h"
 #include "sharding/scan_merge.h"
 
 namespace flotilla::v1 {

@@ -1,6 +1,6 @@
 #include "backup/session_merge.h"
 
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::backup {

@@ -12,7 +12,7 @@
 #include "kv/command.h"
 #include "kv/read.h"
 #include "kv/result.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "tests/kv/random_commands.h"
 #include "tests/support/golden_file.h"
 

@@ -1,11 +1,11 @@
 // What the digest of a page covers, and what it must overlook.
-#include "kv/digest.h"
+#include "kv/rows/digest.h"
 
 #include <string>
 #include <vector>
 
 #include "absl/strings/escaping.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "tests/kv/shard_fixture.h"
 #include "tests/support/golden_file.h"
 #include <gmock/gmock.h>

@@ -1,5 +1,5 @@
 // The directory, changed by transactions of its shard and read back from its rows.
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 
 #include <optional>
 #include <string>

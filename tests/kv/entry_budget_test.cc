@@ -1,5 +1,5 @@
 // Small entries that would make much of little.
-#include "kv/entry_budget.h"
+#include "kv/rows/entry_budget.h"
 
 #include <cstdint>
 #include <string>

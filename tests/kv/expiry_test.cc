@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "base/random.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "tests/kv/shard_fixture.h"
 
 namespace flotilla::kv {

@@ -9,7 +9,7 @@
 #include "base/random.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "tests/kv/shard_fixture.h"
 
 namespace flotilla::kv {

@@ -1,5 +1,5 @@
 // What the steps of a restore do to a shard.
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "tests/kv/shard_fixture.h"
 
 namespace flotilla::kv {

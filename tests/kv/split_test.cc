@@ -4,7 +4,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "tests/kv/shard_fixture.h"
 #include "tests/support/ring_halves.h"
 

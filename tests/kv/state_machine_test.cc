@@ -6,7 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "raft/message_codec.h"
 #include "tests/kv/shard_fixture.h"
 

@@ -7,7 +7,7 @@ MUTANTS = [
         name="applied_index_in_a_batch_of_its_own",
         wrong="How far the state has come is written after the state, in a second batch.",
         changes=(
-            Change("kv/state_machine.cc",
+            Change("kv/apply/state_machine.cc",
                    "  rows.Put(AppliedRowKey(), EncodeAppliedRow(applied_));\n", ""),
             Change("node/state/applier.cc",
                    "  FLOTILLA_RETURN_IF_ERROR(holder.engine->Write(holder.batch, "
@@ -19,7 +19,7 @@ MUTANTS = [
                    "  FLOTILLA_RETURN_IF_ERROR(holder.engine->Write(second, state.index));\n"),
             Change("node/state/applier.cc",
                    "#include \"base/status_macros.h\"\n",
-                   "#include \"base/status_macros.h\"\n#include \"kv/rows.h\"\n"),
+                   "#include \"base/status_macros.h\"\n#include \"kv/rows/rows.h\"\n"),
         ),
         expected=("the states of machines",)),
     Mutant(
@@ -53,18 +53,18 @@ MUTANTS = [
                    "  start.raft.applied =\n"
                    "      std::max(group.snapshot.index, "
                    "state.machine->applied().index.prev());\n"),
-            Change("kv/state_machine.cc",
+            Change("kv/apply/state_machine.cc",
                    "    FLOTILLA_CHECK_EQ(entry.index, applied_.index.next());\n", ""),
             Change("tests/support/map_engine.cc",
                    "  FLOTILLA_CHECK_GE(applied, applied_);\n", ""),
-            Change("kv/sessions.cc", "  FLOTILLA_CHECK_GT(entry, entry_);\n", ""),
+            Change("kv/sessions/sessions.cc", "  FLOTILLA_CHECK_GT(entry, entry_);\n", ""),
         ),
         expected=("goes back", "the states of machines", "CHECK failed")),
     Mutant(
         name="write_does_not_see_the_one_before",
         wrong="Within one round of applying, a command sees the state as of its beginning.",
         changes=(
-            Change("kv/pending_rows.cc",
+            Change("kv/rows/pending_rows.cc",
                    "  if (at == index_.end()) return below_.Get(key);\n",
                    "  if (at == index_.end() || at != index_.end()) return below_.Get(key);\n"),
         ),
@@ -73,7 +73,7 @@ MUTANTS = [
         name="cas_not_atomic",
         wrong="A compare-and-swap compares with any value that is there.",
         changes=(
-            Change("kv/data_operations.cc",
+            Change("kv/apply/data_operations.cc",
                    "return row.has_value() && !row->is_hash && row->value == condition.value;",
                    "return row.has_value() && !condition.value.empty();"),
         ),
@@ -82,7 +82,7 @@ MUTANTS = [
         name="batch_half_applied",
         wrong="A batch that fails leaves behind what its first operations did.",
         changes=(
-            Change("kv/data_operations.cc",
+            Change("kv/apply/data_operations.cc",
                    "      failure.failed_operation = static_cast<uint32_t>(all.nested.size());\n",
                    "      failure.failed_operation = static_cast<uint32_t>(all.nested.size());\n"
                    "      scope_.revision = revision;\n"
@@ -93,7 +93,7 @@ MUTANTS = [
         name="delete_leaves_the_row",
         wrong="A deleted row is still there after the next restart.",
         changes=(
-            Change("kv/data_operations.cc",
+            Change("kv/apply/data_operations.cc",
                    "keys_.Delete(DataRowKey(scope_.keyspace, del.key))", "absl::OkStatus()"),
         ),
         expected=("not linearizable", "versions")),
@@ -101,7 +101,7 @@ MUTANTS = [
         name="version_given_twice",
         wrong="Two writes of a shard get the same version.",
         changes=(
-            Change("kv/data_operations.cc",
+            Change("kv/apply/data_operations.cc",
                    "  const uint64_t version = ++scope_.revision;\n",
                    "  const uint64_t version = ++scope_.revision / 2 + 1;\n"),
         ),

@@ -11,12 +11,12 @@ MUTANTS = [
            "  if (bytes >= limits_.bytes && !range_.reverse) *page.resume_key += '\\0';\n"),
     mutant("sessions_are_as_old_as_the_shard_after_a_restart",
            "A replica that was opened again does not know when its sessions were used last.",
-           "kv/sessions.cc",
+           "kv/sessions/sessions.cc",
            "  session.used_time_ = row.time;\n", "",
            ("the states of machines",)),
     mutant("full_session_forgets_the_oldest_answer",
            "A session that is full makes room by forgetting what was not acknowledged.",
-           "kv/state_machine.cc",
+           "kv/apply/state_machine.cc",
            "  if (!sessions_.HasRoom(*session)) return CommandResult{.code = "
            "ResultCode::kWindowFull};\n",
            "  if (!sessions_.HasRoom(*session)) {\n"

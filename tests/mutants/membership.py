@@ -47,7 +47,7 @@ MUTANTS = [
         name="snapshot_without_configuration",
         wrong="The state keeps the configuration that it began with, and gives that to others.",
         changes=(
-            Change("kv/state_machine.cc",
+            Change("kv/apply/state_machine.cc",
                    "  applied_.configuration_index = entry.index;\n"
                    "  scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));\n",
                    "  applied_.configuration_index = entry.index;\n  (void)scope;\n"),

@@ -7,7 +7,7 @@ MUTANTS = [
         name="parent_serves_after_the_split",
         wrong="The parent gives nothing up, so that two shards serve the same slots.",
         changes=(
-            Change("kv/state_machine.cc",
+            Change("kv/apply/state_machine.cc",
                    "  own.arc.last.value = split.at.value - 1;\n", ""),
         ),
         expected=("has no owner, or more than one", "not linearizable", "versions")),
@@ -15,7 +15,7 @@ MUTANTS = [
         name="read_of_what_was_given_up",
         wrong="A read is served from rows that the shard no longer owns.",
         changes=(
-            Change("kv/read.cc",
+            Change("kv/apply/read.cc",
                    "return arc.IsWholeRing() || arc.Contains(sharding::SlotOf(key));",
                    "return arc.first <= arc.last || key.empty();"),
         ),
@@ -24,14 +24,14 @@ MUTANTS = [
         name="split_without_a_new_version",
         wrong="Both halves keep the version that the whole had.",
         changes=(
-            Change("kv/state_machine.cc", "  ++own.version;\n", ""),
+            Change("kv/apply/state_machine.cc", "  ++own.version;\n", ""),
         ),
         expected=("has another arc for version",)),
     Mutant(
         name="sessions_lost_in_a_split",
         wrong="A child does not know the sessions of its parent.",
         changes=(
-            Change("kv/state_machine.cc",
+            Change("kv/apply/state_machine.cc",
                    "  FLOTILLA_RETURN_IF_ERROR(machine->LoadSessions(state));\n",
                    "  if (!machine->applied().IsNewborn()) "
                    "FLOTILLA_RETURN_IF_ERROR(machine->LoadSessions(state));\n"),
@@ -41,7 +41,7 @@ MUTANTS = [
         name="versions_begin_anew_in_a_child",
         wrong="A child gives out versions that its parent has given out before.",
         changes=(
-            Change("kv/replica_rows.cc",
+            Change("kv/rows/replica_rows.cc",
                    "  child.last_split.reset();\n",
                    "  child.last_split.reset();\n  child.revision = 0;\n"),
         ),
@@ -116,7 +116,7 @@ MUTANTS = [
         name="sweep_in_the_entry_of_the_split",
         wrong="A sweep behind a split in one entry deletes what the child is yet to be made of.",
         changes=(
-            Change("kv/state_machine.cc",
+            Change("kv/apply/state_machine.cc",
                    "  if (!applied_.sweep_from.has_value() || applied_.StandsAtSplit()) "
                    "return result;\n",
                    "  if (!applied_.sweep_from.has_value()) return result;\n"),
@@ -144,7 +144,7 @@ MUTANTS = [
         name="sweep_deletes_owned_keys",
         wrong="The clean-up takes the first slot of the arc for a neighbour's.",
         changes=(
-            Change("kv/state_machine.cc",
+            Change("kv/apply/state_machine.cc",
                    "if (applied_.descriptor.arc.Contains(sharding::SlotOf(UserKey(row_key)))) {",
                    "const sharding::Slot slot = sharding::SlotOf(UserKey(row_key));\n"
                    "    if (applied_.descriptor.arc.Contains(slot) && "

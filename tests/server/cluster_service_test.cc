@@ -12,7 +12,7 @@
 #include "google/rpc/status.pb.h"
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/errors.h"
 #include "server/net/credentials.h"
 #include "server/net/grpc_endpoint.h"

@@ -14,7 +14,16 @@ ROOMS = {
     "raft": {".": "", "member": ".", "roles": ". member", "core": ". member roles"},
     "storage": {".": "", "disks": "", "wal": ".", "leveldb": ".", "snapshot": ". leveldb"},
     "sharding": {".": "", "planner": "."},
-    "kv": {"redis": "", "restore": "", ".": "redis restore"},
+    "kv": {
+        "commands": "",
+        ".": "commands",
+        "redis": "commands",
+        "rows": ". commands redis",
+        "sessions": ". commands rows",
+        "restore": ". commands rows sessions",
+        "apply": ". commands redis rows sessions restore",
+        "directory": ". commands",
+    },
     "bench": {".": "", "load": "."},
     "chaos": {"hardware": "", "programs": ""},
     "node": {

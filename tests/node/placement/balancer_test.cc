@@ -5,7 +5,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/node.h"
 #include "tests/node/node_rig.h"
 #include "tests/support/ring_halves.h"

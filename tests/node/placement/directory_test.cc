@@ -1,5 +1,5 @@
 // Nodes tell the directory of themselves and their shards, and all of them find everything by it.
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 
 #include <map>
 #include <optional>

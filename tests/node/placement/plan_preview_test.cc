@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/node.h"
 #include "tests/node/node_rig.h"
 #include "tests/node/placement/balancer_rig.h"

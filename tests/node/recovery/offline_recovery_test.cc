@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/status_macros.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "tests/node/node_rig.h"
 #include "tests/support/ring_halves.h"
 #include <gtest/gtest.h>

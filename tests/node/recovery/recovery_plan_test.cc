@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/state/recovery_marks.h"
 #include "tests/support/golden_file.h"
 #include <gtest/gtest.h>

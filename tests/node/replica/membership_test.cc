@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/node.h"
 #include "tests/node/node_rig.h"
 #include "tests/node/replica/snapshot_rig.h"

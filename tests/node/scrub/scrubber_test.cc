@@ -2,7 +2,7 @@
 #include <optional>
 #include <string>
 
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "node/peer/envelope.h"
 #include "tests/node/node_rig.h"
 #include <gtest/gtest.h>

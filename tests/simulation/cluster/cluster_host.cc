@@ -7,7 +7,7 @@
 #include <utility>
 #include <variant>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 
 namespace flotilla::simulation {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "tests/simulation/cluster/world/inspecting_runner.h"
 #include "tests/simulation/cluster/world/member_changer.h"
 #include "tests/simulation/cluster/world/shard_splitter.h"

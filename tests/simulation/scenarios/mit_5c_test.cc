@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "tests/simulation/scenarios/scenario_seeds.h"
 #include "tests/simulation/scenarios/sharded_scenario.h"
 #include <gtest/gtest.h>

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "tests/simulation/scenarios/power_cut.h"
 #include "tests/simulation/scenarios/scenario_seeds.h"
 #include "tests/simulation/scenarios/sharded_scenario.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "tests/simulation/history/history_checks.h"
 #include "tests/simulation/history/linearizability.h"
 #include <gtest/gtest.h>

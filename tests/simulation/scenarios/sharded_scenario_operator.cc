@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "tests/simulation/scenarios/sharded_scenario.h"
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "base/check.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/peer_transport.h"
 #include "tests/simulation/machine/sim_transport.h"
 

@@ -15,7 +15,7 @@
 #include "base/executor.h"
 #include "base/logger.h"
 #include "base/metrics.h"
-#include "kv/limits.h"
+#include "kv/commands/limits.h"
 #include "node/node.h"
 #include "server/codec/request_codec.h"
 #include "server/gateway/gateway.h"

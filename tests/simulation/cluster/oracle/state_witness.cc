@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "kv/applied_state.h"
-#include "kv/directory.h"
-#include "kv/rows.h"
+#include "kv/directory/directory.h"
+#include "kv/rows/rows.h"
 
 namespace flotilla::simulation {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 
 namespace flotilla::simulation {
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/directory.h"
-#include "kv/rows.h"
+#include "kv/directory/directory.h"
+#include "kv/rows/rows.h"
 #include "node/node.h"
 #include "storage/wal/log_format.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/node.h"
 #include "node/placement/balancer.h"
 #include "node/placement/requested_step.h"

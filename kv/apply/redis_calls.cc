@@ -1,0 +1,203 @@
+#include "kv/apply/redis_calls.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coding.h"
+#include "base/crc32c.h"
+#include "base/status_macros.h"
+#include "kv/redis/commands.h"
+#include "kv/rows/key_rows.h"
+#include "kv/rows/rows.h"
+
+namespace flotilla::kv {
+
+namespace {
+
+using redis::HashHead;
+using redis::Item;
+
+std::string KeyOfField(const HashHead& hash, std::string_view name) {
+  return FieldRowKey({hash.id, Crc32c(name), name});
+}
+
+// A field's row holds its order as a varint, and then its value.
+redis::Field DecodeField(std::string_view row) {
+  Decoder in(row);
+  const uint64_t order = in.Varint();
+  return {.value = in.rest(), .order = order};
+}
+
+class ShardStore final : public redis::Store {
+ public:
+  // The shard's clock may have stood for `stood_ms_max` since its last entry.
+  ShardStore(const CommandScope& scope, int64_t stood_ms_max)
+      : scope_(scope), keys_(scope.rows, scope.upkeep, scope.budget), stood_ms_max_(stood_ms_max) {}
+
+  const absl::Status& status() const { return status_; }
+  // Even one command can handle too much. The store then does nothing more, and the call is void.
+  bool IsExhausted() const { return bytes_handled() > (256 << 20); }
+
+  std::optional<Item> Find(std::string_view key) override {
+    const std::optional<std::string> bytes = Get(DataRowKey(scope_.keyspace, key));
+    if (!bytes.has_value()) return std::nullopt;
+    const DataRow row = Checked(DecodeDataRow(*bytes));
+    if (row.expiry.HasPassed(scope_.upkeep.clock_ms)) return std::nullopt;
+    Item item{.version = row.version, .created_version = row.created_version};
+    if (row.expiry.is_set()) item.lifetime = LifetimeOf(row.expiry);
+    if (row.is_hash) {
+      item.hash = Checked(DecodeHashHead(row.value));
+    } else {
+      item.value = row.value;
+    }
+    return item;
+  }
+
+  void Write(std::string_view key, const Item& item) override {
+    if (IsExhausted()) return;
+    const std::string head = item.hash.has_value() ? EncodeHashHead(*item.hash) : "";
+    const uint64_t version = ++scope_.revision;
+    DataRow row{.version = version,
+                .created_version = item.created_version != 0 ? item.created_version : version,
+                .value = item.hash.has_value() ? head : item.value,
+                .is_hash = item.hash.has_value()};
+    if (item.lifetime.has_value()) {
+      row.expiry.deadline_ms = scope_.upkeep.clock_ms + item.lifetime->left_ms;
+      row.expiry.unix_ms = item.lifetime->end_unix_ms;
+    }
+    scope_.budget.Spend(row.value.size());
+    status_.Update(keys_.Put(DataRowKey(scope_.keyspace, key), row));
+  }
+
+  void Erase(std::string_view key, uint64_t kept_hash) override {
+    ++scope_.revision;
+    status_.Update(keys_.Delete(DataRowKey(scope_.keyspace, key), kept_hash));
+  }
+
+  HashHead NewHash() override { return {.id = ++scope_.revision}; }
+
+  std::optional<std::string> FindField(const HashHead& hash, std::string_view name) override {
+    const std::optional<std::string> row = Get(KeyOfField(hash, name));
+    if (!row.has_value()) return std::nullopt;
+    return std::string(DecodeField(*row).value);
+  }
+
+  void WriteField(HashHead& hash, std::string_view name, std::string_view value) override {
+    std::string key = KeyOfField(hash, name);
+    const std::optional<std::string> old = Get(key);
+    std::string row;
+    PutVarint(row, old.has_value() ? DecodeField(*old).order : hash.added++);
+    row += value;
+    if (old.has_value()) {
+      hash.bytes -= old->size();
+    } else {
+      ++hash.fields;
+      hash.bytes += key.size();
+    }
+    hash.bytes += row.size();
+    scope_.rows.Put(std::move(key), std::move(row));
+  }
+
+  void EraseField(HashHead& hash, std::string_view name) override {
+    std::string key = KeyOfField(hash, name);
+    const std::optional<std::string> old = Get(key);
+    if (!old.has_value()) return;
+    --hash.fields;
+    hash.bytes -= key.size() + old->size();
+    scope_.rows.Delete(std::move(key));
+  }
+
+  void WalkFields(const HashHead& hash, uint64_t cursor,
+                  absl::FunctionRef<bool(const redis::Field&)> visit) override {
+    scope_.budget.SpendOnWalk();
+    const auto visit_row = [&](std::string_view key, std::string_view row) {
+      scope_.budget.Spend(key.size() + row.size());
+      const FieldRowId id = DecodeFieldRowKey(key);
+      redis::Field field = DecodeField(row);
+      field.name = id.field;
+      field.cursor = id.checksum;
+      return visit(field);
+    };
+    status_.Update(scope_.rows.Walk(scope_.engine,
+                                    FieldRowKey({.hash = hash.id, .checksum = cursor}),
+                                    FieldRowKey({.hash = hash.id + 1}), visit_row));
+  }
+
+  int64_t unix_ms() const override { return static_cast<int64_t>(scope_.unix_ms); }
+  size_t max_value_bytes() const override { return scope_.limits.max_value_bytes; }
+  uint64_t bytes_handled() const override { return scope_.budget.spent() - spent_before_; }
+
+ private:
+  template <typename T>
+  T Checked(absl::StatusOr<T> result) {
+    status_.Update(result.status());
+    return std::move(result).value_or(T());
+  }
+
+  std::optional<std::string> Get(const std::string& row_key) {
+    if (IsExhausted()) return std::nullopt;
+    std::optional<std::string> row = Checked(scope_.rows.Get(row_key));
+    if (row.has_value()) scope_.budget.Spend(row->size());
+    return row;
+  }
+
+  // The wall clock says how much has passed since the last entry, within what is possible.
+  redis::Lifetime LifetimeOf(const Expiry& expiry) const {
+    const auto most = static_cast<int64_t>(expiry.deadline_ms - scope_.upkeep.clock_ms);
+    const auto end = static_cast<int64_t>(expiry.unix_ms);
+    return {.left_ms = std::clamp(end - unix_ms(), most - std::min(most, stood_ms_max_), most),
+            .end_unix_ms = end};
+  }
+
+  const CommandScope scope_;
+  KeyRows keys_;
+  const int64_t stood_ms_max_;
+  const uint64_t spent_before_ = scope_.budget.spent();
+  absl::Status status_;
+};
+
+}  // namespace
+
+absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const CommandScope& scope) {
+  // A call that handles too much is undone, so it runs on a layer of its own.
+  storage::WriteBatch batch;
+  PendingRows rows(scope.rows, batch);
+  uint64_t revision = scope.revision;
+  Upkeep upkeep = scope.upkeep;
+  ShardStore store({scope.keyspace, scope.limits, scope.engine, rows, revision, upkeep,
+                    scope.budget, scope.unix_ms},
+                   /*stood_ms_max=*/0);
+  std::optional<std::vector<redis::Reply>> replies = redis::Run(call, store);
+  FLOTILLA_RETURN_IF_ERROR(store.status());
+  if (store.IsExhausted()) return CommandResult{.code = ResultCode::kTooLarge};
+  CommandResult result{.conditions_held = replies.has_value()};
+  if (!replies.has_value()) return result;
+  if (call.is_transaction && replies->size() < call.commands.size())
+    return CommandResult{.code = ResultCode::kTooLarge};
+  scope.revision = revision;
+  scope.upkeep = upkeep;
+  scope.rows.Append(std::move(batch));
+  scope.budget.SpendOnResults(replies->size());
+  result.nested.reserve(replies->size());
+  for (redis::Reply& reply : *replies) result.nested.push_back({.value = std::move(reply)});
+  return result;
+}
+
+absl::StatusOr<std::vector<std::string>> ReadRedisCall(const redis::Call& call, uint32_t keyspace,
+                                                       const storage::StateReader& state,
+                                                       const AppliedState& as_of) {
+  const EngineRows engine_rows(state);
+  storage::WriteBatch stays_empty;
+  PendingRows rows(engine_rows, stays_empty);
+  uint64_t revision = as_of.revision;
+  Upkeep upkeep = as_of.upkeep;
+  EntryBudget budget;
+  ShardStore store({keyspace, as_of.limits, state, rows, revision, upkeep, budget, call.unix_ms},
+                   kLongestTick.count());
+  std::vector<redis::Reply> replies = redis::Run(call, store).value_or(std::vector<redis::Reply>());
+  FLOTILLA_RETURN_IF_ERROR(store.status());
+  if (store.IsExhausted()) return absl::InvalidArgumentError("the command reads more than 256 MiB");
+  return replies;
+}
+
+}  // namespace flotilla::kv

@@ -1,0 +1,73 @@
+// The command that fills a shard of an empty cluster from a backup (decision 28). Every step may be
+// repeated, and a step that arrives after the end changes nothing.
+#ifndef FLOTILLA_KV_COMMANDS_RESTORE_PAGE_H_
+#define FLOTILLA_KV_COMMANDS_RESTORE_PAGE_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/coding.h"
+#include "base/ids.h"
+#include "sharding/slot.h"
+
+namespace flotilla::kv {
+
+// What a shard remembers of the restore that filled it.
+struct RestoreState {
+  uint64_t id = 0;   // 0: the shard was never restored
+  ClusterId source;  // the cluster that was backed up
+  // Counts the restores that the data has been through. Session tokens carry it, which keeps those
+  // of the new cluster apart from the restored ones.
+  uint8_t epoch = 0;
+  bool running = false;  // the shard serves no client
+
+  friend bool operator==(const RestoreState&, const RestoreState&) = default;
+};
+
+struct RestorePage {
+  enum class Step : uint8_t {
+    kCheck = 1,  // answers as kBegin would, without its effect
+    kBegin = 2,
+    kRows = 3,
+    kEnd = 4,
+    kCancel = 5,  // undoes kBegin, unless rows have followed
+  };
+  struct Key {
+    std::string key;
+    std::string value;  // of a hash: its head
+    uint64_t version = 0;
+    uint64_t created_version = 0;
+    uint64_t expire_unix_ms = 0;
+    bool is_hash = false;
+  };
+  // Fields come before their hash's key, so that its expiry finds them all.
+  struct Field {
+    std::string key;
+    uint64_t hash = 0;
+    std::string name;
+    std::string row;  // as the engine stores it
+  };
+  struct Session {
+    std::string token;
+    uint64_t acknowledged_below = 0;
+    std::string answers;  // as in a SessionRow
+  };
+
+  Step step = Step::kCheck;
+  uint64_t id = 0;
+  sharding::Arc arc;      // a shard with other slots answers kWrongShard
+  ClusterId source;       // kBegin
+  uint8_t epoch = 0;      // kBegin
+  uint64_t revision = 0;  // kEnd: the shard's next versions and hash ids lie above it
+  std::vector<Field> fields;
+  std::vector<Key> keys;
+  std::vector<Session> sessions;
+};
+
+void PutRestorePage(std::string& out, const RestorePage& page);
+RestorePage TakeRestorePage(Decoder& in);
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_COMMANDS_RESTORE_PAGE_H_

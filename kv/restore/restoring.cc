@@ -1,0 +1,109 @@
+#include "kv/restore/restoring.h"
+
+#include <algorithm>
+#include <map>
+
+#include "base/crc32c.h"
+#include "base/status_macros.h"
+#include "kv/rows/key_rows.h"
+#include "kv/rows/rows.h"
+
+namespace flotilla::kv {
+
+namespace {
+
+using Step = RestorePage::Step;
+
+CommandResult Unfit(const char* why) { return {.code = ResultCode::kCompareFailed, .value = why}; }
+
+absl::StatusOr<bool> HasKeys(const CommandScope& scope) {
+  // The fields of a dropped hash count, since reaping them would take restored ones along.
+  bool found = scope.upkeep.HasDroppedFields();
+  FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(scope.engine, DataRowKey(0, ""), DataRowsEnd(0),
+                                           [&found](std::string_view, std::string_view) {
+                                             found = true;
+                                             return false;
+                                           }));
+  return found;
+}
+
+// A key ends at the same wall time as it would have in the old cluster.
+absl::Status PutKey(const RestorePage::Key& key, const CommandScope& scope) {
+  DataRow row{.version = key.version,
+              .created_version = key.created_version,
+              .value = key.value,
+              .is_hash = key.is_hash};
+  if (key.expire_unix_ms != 0) {
+    const uint64_t left = key.expire_unix_ms - std::min(key.expire_unix_ms, scope.unix_ms);
+    // An expired hash is written all the same, because its fields are here and must go with it.
+    if (left == 0 && !key.is_hash) return absl::OkStatus();
+    row.expiry = {.deadline_ms = scope.upkeep.clock_ms + std::max<uint64_t>(left, 1),
+                  .unix_ms = key.expire_unix_ms};
+  }
+  return KeyRows(scope.rows, scope.upkeep, scope.budget).Put(DataRowKey(0, key.key), row);
+}
+
+absl::Status PutRows(const RestorePage& page, uint32_t position, const CommandScope& scope,
+                     Sessions& sessions) {
+  for (const RestorePage::Field& field : page.fields) {
+    scope.rows.Put(FieldRowKey({field.hash, Crc32c(field.name), field.name}), field.row);
+  }
+  for (const RestorePage::Key& key : page.keys) FLOTILLA_RETURN_IF_ERROR(PutKey(key, scope));
+  // A restarted replica orders the sessions of one command by token, and eviction follows that.
+  std::map<SessionToken, const RestorePage::Session*> by_token;
+  for (const RestorePage::Session& session : page.sessions) {
+    FLOTILLA_ASSIGN_OR_RETURN(const SessionToken token, DecodeSessionToken(session.token));
+    by_token.emplace(token, &session);
+  }
+  for (const auto& [token, session] : by_token) {
+    FLOTILLA_RETURN_IF_ERROR(
+        sessions.Adopt(token, position, session->acknowledged_below, session->answers, scope.rows));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<CommandResult> Begin(const RestorePage& page, const CommandScope& scope,
+                                    RestoreState& state, const Sessions& sessions) {
+  if (state.running) return Unfit("a restore of another --at or --prefix is unfinished there");
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_keys, HasKeys(scope));
+  if (has_keys) return Unfit("it has keys");
+  // A token of this cluster could equal a restored one, and get that session's answers.
+  if (!sessions.empty()) return Unfit("a client has opened a session with it");
+  if (page.step == Step::kBegin) state = {page.id, page.source, page.epoch, /*running=*/true};
+  return CommandResult{};
+}
+
+absl::StatusOr<CommandResult> TakeStep(const RestorePage& page, uint32_t position,
+                                       const CommandScope& scope, RestoreState& state,
+                                       Sessions& sessions) {
+  if (state.id != page.id) {
+    if (page.step == Step::kCancel) return CommandResult{};
+    if (page.step > Step::kBegin) return Unfit("this restore has not begun there");
+    return Begin(page, scope, state, sessions);
+  }
+  if (!state.running) return CommandResult{.replayed = true};
+  if (page.step == Step::kRows) {
+    FLOTILLA_RETURN_IF_ERROR(PutRows(page, position, scope, sessions));
+  } else if (page.step == Step::kEnd) {
+    scope.revision = std::max(scope.revision, page.revision);
+    state.running = false;
+  } else if (page.step == Step::kCancel) {
+    FLOTILLA_ASSIGN_OR_RETURN(const bool has_keys, HasKeys(scope));
+    if (!has_keys) state = {};
+  }
+  return CommandResult{};
+}
+
+}  // namespace
+
+absl::StatusOr<CommandResult> ApplyRestorePage(const RestorePage& page, uint32_t position,
+                                               const CommandScope& scope, AppliedState& applied,
+                                               Sessions& sessions) {
+  if (page.arc != applied.descriptor.arc) return CommandResult{.code = ResultCode::kWrongShard};
+  const RestoreState before = applied.restore;
+  absl::StatusOr<CommandResult> result = TakeStep(page, position, scope, applied.restore, sessions);
+  if (applied.restore != before) scope.rows.Put(ShardRowKey(), EncodeShardRow(applied));
+  return result;
+}
+
+}  // namespace flotilla::kv

@@ -1,0 +1,65 @@
+#include "kv/rows/pending_rows.h"
+
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+namespace flotilla::kv {
+
+using storage::WriteBatch;
+
+PendingRows::PendingRows(const RowSource& below, WriteBatch& batch)
+    : below_(below), batch_(batch), index_(0, Hash{{&batch}}, Equal{{&batch}}) {}
+
+void PendingRows::IndexNewRows() const {
+  batch_.Merge(indexed_, [&](size_t position) { return *index_.insert(position).first; });
+  indexed_ = batch_.operations().size();
+}
+
+absl::StatusOr<std::optional<std::string>> PendingRows::Get(const std::string& key) const {
+  IndexNewRows();
+  const auto at = index_.find(std::string_view(key));
+  if (at == index_.end()) return below_.Get(key);
+  return batch_.operations()[*at].value;
+}
+
+void PendingRows::ListChanges(const std::string& from, const std::string& to,
+                              Changes& changes) const {
+  IndexNewRows();
+  for (const WriteBatch::Operation& change : batch_.operations()) {
+    if (from <= change.key && change.key < to) changes.push_back(&change);
+  }
+  below_.ListChanges(from, to, changes);
+}
+
+absl::Status PendingRows::Walk(
+    const storage::StateReader& engine, const std::string& from, const std::string& to,
+    absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) const {
+  Changes changes;
+  ListChanges(from, to, changes);
+  std::ranges::stable_sort(changes, {}, &WriteBatch::Operation::key);
+  changes.erase(std::ranges::unique(changes, {}, &WriteBatch::Operation::key).begin(),
+                changes.end());
+
+  const std::unique_ptr<storage::RowIterator> rows = engine.NewIterator();
+  rows->Seek(from);
+  auto change = changes.begin();
+  while (true) {
+    const bool row_left = rows->Valid() && rows->key() < to;
+    const bool change_left = change != changes.end();
+    if (!row_left && !change_left) return rows->status();
+    if (!change_left || (row_left && rows->key() < (*change)->key)) {
+      if (!visit(rows->key(), rows->value())) return absl::OkStatus();
+      rows->Next();
+      continue;
+    }
+    // The change hides the row that it replaces or deletes.
+    if (row_left && rows->key() == (*change)->key) rows->Next();
+    if ((*change)->value.has_value() && !visit((*change)->key, *(*change)->value)) {
+      return absl::OkStatus();
+    }
+    ++change;
+  }
+}
+
+}  // namespace flotilla::kv

@@ -1,0 +1,233 @@
+#include "kv/rows/rows.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "base/status_macros.h"
+#include "kv/formats.h"
+
+namespace flotilla::kv {
+
+namespace {
+
+constexpr char kReplicaPrefix = 0x01;
+constexpr char kSessionPrefix = 0x02;
+constexpr char kDataPrefix = 0x10;
+constexpr char kDeadlinePrefix = 0x14;
+constexpr char kFieldPrefix = 0x15;
+constexpr char kDroppedPrefix = 0x16;
+constexpr size_t kDataPrefixBytes = 1 + sizeof(uint32_t);
+
+constexpr std::string_view kDataRowName = "data row";
+constexpr std::string_view kSessionKeyName = "session row's key";
+constexpr std::string_view kSessionRowName = "session row";
+
+void PutOrdered32(std::string& out, uint32_t value) {
+  for (int shift = 24; shift >= 0; shift -= 8) out.push_back(static_cast<char>(value >> shift));
+}
+
+std::string DataRowsBegin(uint32_t keyspace) {
+  std::string out(1, kDataPrefix);
+  PutOrdered32(out, keyspace);
+  return out;
+}
+
+}  // namespace
+
+std::string AppliedRowKey() { return {kReplicaPrefix, 'a'}; }
+std::string ShardRowKey() { return {kReplicaPrefix, 's'}; }
+
+std::string DataRowKey(uint32_t keyspace, std::string_view key) {
+  std::string out;
+  out.reserve(kDataPrefixBytes + key.size());
+  out.push_back(kDataPrefix);
+  PutOrdered32(out, keyspace);
+  out.append(key);
+  return out;
+}
+
+std::string DataRowsEnd(uint32_t keyspace) {
+  if (keyspace == std::numeric_limits<uint32_t>::max()) return AllDataRowsEnd();
+  return DataRowsBegin(keyspace + 1);
+}
+
+std::string AllDataRowsBegin() { return std::string(1, kDataPrefix); }
+std::string AllDataRowsEnd() { return std::string(1, kDataPrefix + 1); }
+
+std::string_view UserKey(std::string_view row_key) {
+  FLOTILLA_CHECK(row_key.size() >= kDataPrefixBytes && row_key.front() == kDataPrefix);
+  return row_key.substr(kDataPrefixBytes);
+}
+
+std::string EncodeDataRow(const DataRow& row) {
+  constexpr size_t kLongestHeader = 3 + 10 + 10 + 1;
+  std::string out;
+  out.reserve(kLongestHeader + row.value.size());
+  PutFormat(out, row.is_hash ? Format::kHashRow : Format::kDataRow);
+  PutVarint(out, row.version);
+  PutVarint(out, row.version - row.created_version);
+  PutVarint(out, row.expiry.deadline_ms);
+  if (row.expiry.is_set()) PutVarint(out, row.expiry.unix_ms);
+  out.append(row.value);
+  return out;
+}
+
+absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes) {
+  Decoder in(bytes);
+  const bool is_hash = bytes.starts_with(static_cast<char>(Format::kHashRow));
+  FLOTILLA_RETURN_IF_ERROR(
+      ReadFormat(in, is_hash ? Format::kHashRow : Format::kDataRow, kDataRowName));
+  DataRow row{.version = in.Varint(), .is_hash = is_hash};
+  const uint64_t since_creation = in.Varint();
+  row.expiry.deadline_ms = in.Varint();
+  if (row.expiry.is_set()) row.expiry.unix_ms = in.Varint();
+  if (!in.ok() || since_creation >= row.version) {
+    return absl::DataLossError("data row is malformed");
+  }
+  row.created_version = row.version - since_creation;
+  row.value = in.rest();
+  return row;
+}
+
+std::string DeadlineRowKey(const DeadlineRowId& id) {
+  std::string out(1, kDeadlinePrefix);
+  PutOrdered64(out, id.deadline_ms);
+  out.append(id.data_row_key);
+  return out;
+}
+
+std::string DeadlineRowsEnd() { return std::string(1, kDeadlinePrefix + 1); }
+
+DeadlineRowId DecodeDeadlineRowKey(std::string_view row_key) {
+  Decoder in(row_key.substr(1));
+  return {.deadline_ms = in.Ordered64(), .data_row_key = in.rest()};
+}
+
+std::string EncodeHashHead(const redis::HashHead& head) {
+  std::string out;
+  for (const uint64_t number : {head.id, head.fields, head.bytes, head.added})
+    PutVarint(out, number);
+  return out;
+}
+
+absl::StatusOr<redis::HashHead> DecodeHashHead(std::string_view bytes) {
+  Decoder in(bytes);
+  const redis::HashHead head{
+      .id = in.Varint(), .fields = in.Varint(), .bytes = in.Varint(), .added = in.Varint()};
+  FLOTILLA_RETURN_IF_ERROR(in.Finish("hash row"));
+  return head;
+}
+
+uint64_t BytesOfFields(std::string_view data_row) {
+  const absl::StatusOr<DataRow> row = DecodeDataRow(data_row);
+  return row.ok() && row->is_hash ? DecodeHashHead(row->value).value_or(redis::HashHead()).bytes
+                                  : 0;
+}
+
+std::string FieldRowsPrefix(uint64_t hash) {
+  std::string out(1, kFieldPrefix);
+  PutOrdered64(out, hash);
+  return out;
+}
+
+std::string FieldRowKey(const FieldRowId& id) {
+  std::string out = FieldRowsPrefix(id.hash);
+  PutOrdered64(out, id.checksum);
+  out.append(id.field);
+  return out;
+}
+
+FieldRowId DecodeFieldRowKey(std::string_view row_key) {
+  Decoder in(row_key.substr(1));
+  return {.hash = in.Ordered64(), .checksum = in.Ordered64(), .field = in.rest()};
+}
+
+std::string DroppedRowKey(uint64_t number) {
+  std::string out(1, kDroppedPrefix);
+  PutOrdered64(out, number);
+  return out;
+}
+
+std::string SessionRowsBegin() { return std::string(1, kSessionPrefix); }
+std::string SessionRowsEnd() { return std::string(1, kSessionPrefix + 1); }
+
+std::string SessionRowKey(const SessionToken& token, LogIndex entry) {
+  std::string out;
+  out.reserve(1 + 3 * sizeof(uint64_t) + sizeof(uint32_t));
+  out.push_back(kSessionPrefix);
+  PutOrdered64(out, token.shard.value());
+  PutOrdered64(out, token.index.value());
+  PutOrdered32(out, token.position);
+  PutOrdered64(out, entry.value());
+  return out;
+}
+
+absl::StatusOr<SessionRowId> DecodeSessionRowKey(std::string_view row_key) {
+  Decoder in(row_key);
+  if (in.Fixed8() != kSessionPrefix) in.Fail();
+  SessionRowId id;
+  id.token.shard = ShardId(in.Ordered64());
+  id.token.index = LogIndex(in.Ordered64());
+  for (int i = 0; i < 4; ++i) id.token.position = (id.token.position << 8) | in.Fixed8();
+  id.entry = LogIndex(in.Ordered64());
+  FLOTILLA_RETURN_IF_ERROR(in.Finish(kSessionKeyName));
+  return id;
+}
+
+std::string EncodeSessionRow(const SessionRow& row) {
+  constexpr size_t kLongestHeader = 3 + 5 + 10 + 10;
+  std::string out;
+  out.reserve(kLongestHeader + row.answers.size());
+  PutFormat(out, Format::kSessionRow);
+  PutVarint(out, row.position);
+  PutVarint(out, static_cast<uint64_t>(row.time.count()));
+  PutVarint(out, row.acknowledged_below);
+  out.append(row.answers);
+  return out;
+}
+
+absl::StatusOr<SessionRow> DecodeSessionRow(std::string_view bytes) {
+  Decoder in(bytes);
+  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kSessionRow, kSessionRowName));
+  const uint64_t position = in.Varint();
+  const uint64_t time = in.Varint();
+  SessionRow row{.position = static_cast<uint32_t>(position),
+                 .time = Duration(static_cast<int64_t>(time)),
+                 .acknowledged_below = in.Varint()};
+  if (!in.ok() || position > std::numeric_limits<uint32_t>::max() || row.time < Duration(0)) {
+    return absl::DataLossError("session row is malformed");
+  }
+  row.answers = in.rest();
+  return row;
+}
+
+void AppendAnswer(std::string& answers, uint64_t sequence, const CommandResult& result) {
+  PutVarint(answers, sequence);
+  PutString(answers, EncodeResult(result));
+}
+
+absl::StatusOr<std::vector<Answer>> ListAnswers(std::string_view answers) {
+  Decoder in(answers);
+  std::vector<Answer> list;
+  while (in.ok() && !in.done()) {
+    const size_t offset = answers.size() - in.rest().size();
+    list.push_back({.sequence = in.Varint(), .offset = offset});
+    in.String();
+  }
+  FLOTILLA_RETURN_IF_ERROR(in.Finish(kSessionRowName));
+  return list;
+}
+
+absl::StatusOr<CommandResult> DecodeAnswer(std::string_view answers, const Answer& answer) {
+  Decoder in(answers.substr(std::min(answer.offset, answers.size())));
+  const uint64_t sequence = in.Varint();
+  const std::string_view result = in.String();
+  if (!in.ok() || sequence != answer.sequence) {
+    return absl::DataLossError("session row lacks an answer that it had");
+  }
+  return DecodeResult(result);
+}
+
+}  // namespace flotilla::kv
