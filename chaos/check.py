@@ -10,9 +10,8 @@ import os
 import pathlib
 import sys
 
-from cluster import processes
-
 from chaos import history, judge
+from chaos.clusters import processes
 
 
 def main() -> int:

@@ -13,10 +13,9 @@ import shutil
 from collections.abc import Callable
 from typing import Any
 
-from cluster import processes
-from cluster.compose_cluster import NODES
-
 from chaos import run
+from chaos.clusters import processes
+from chaos.clusters.compose_cluster import NODES
 from chaos.faults.processes import Kill, OfNodes, Unplug
 from chaos.faults.scene import Scene
 from chaos.schedule import Schedule

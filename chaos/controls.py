@@ -10,9 +10,8 @@ import json
 import shutil
 import time
 
-from cluster import processes
-
 from chaos import report, run
+from chaos.clusters import processes
 from chaos.faults import KINDS
 from chaos.options import Options
 from chaos.workloads import WORKLOADS

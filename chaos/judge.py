@@ -11,10 +11,9 @@ import tempfile
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from cluster.local_cluster import PROGRAMS
-
 from chaos import checkers, demands, history, told_by_nodes
 from chaos.checkers import traffic
+from chaos.clusters.local_cluster import PROGRAMS
 from chaos.options import Options
 from chaos.schedule import Schedule
 from chaos.service import Service

@@ -15,9 +15,8 @@ import time
 from collections import Counter
 from typing import Any
 
-from cluster import processes
-
 from chaos import report, run
+from chaos.clusters import processes
 from chaos.options import Options
 from chaos.schedule import FaultKind
 

@@ -18,11 +18,6 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import python_api
-from cluster import network_cluster, processes
-from cluster.compose_cluster import compose_program
-from cluster.local_cluster import temporary_parent
-
 from chaos import judge, report
 from chaos.callers import Caller, Callers
 from chaos.clients.client import Client
@@ -30,8 +25,11 @@ from chaos.clients.library import Library
 from chaos.clients.plain import PlainClient
 from chaos.clients.redis_port import BothPorts, RedisClient
 from chaos.clients.sessions import SessionClient
+from chaos.clusters import network_cluster, processes, python_api
 from chaos.clusters.cluster import Cluster
 from chaos.clusters.compose import DockerCluster
+from chaos.clusters.compose_cluster import compose_program
+from chaos.clusters.local_cluster import temporary_parent
 from chaos.clusters.namespaces import NamespaceCluster
 from chaos.faults.scene import Scene
 from chaos.history import Recorder

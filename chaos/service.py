@@ -6,8 +6,7 @@ import pathlib
 from collections.abc import Iterable
 from typing import Any
 
-from cluster.reshard_load import ReshardLoad
-
+from chaos.clusters.reshard_load import ReshardLoad
 from chaos.history import Recorder
 from chaos.schedule import Episode
 

@@ -15,8 +15,8 @@ from bench.suite.case import Report
 from bench.suite.measure import is_disturbed, noise_note
 from bench.suite.redis_load import Server, load
 from bench.suite.rounds import medians, print_spread, setting
-from cluster import processes
-from cluster.local_cluster import temporary_parent
+from chaos.clusters import processes
+from chaos.clusters.local_cluster import temporary_parent
 
 QUIET_SECONDS_MAX = 10
 # Each is a test of redis-benchmark and the depth of its pipeline.

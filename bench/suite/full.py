@@ -13,8 +13,8 @@ import statistics
 from bench.suite import machine, picture
 from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure, progress_line
-from cluster import processes
-from cluster.local_cluster import PROGRAMS, ROOT
+from chaos.clusters import processes
+from chaos.clusters.local_cluster import PROGRAMS, ROOT
 
 # A node as it comes has 16 MiB of memtables and a block cache of 64 MiB.
 CACHE_BYTES = 80 << 20

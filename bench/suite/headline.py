@@ -12,7 +12,7 @@ from bench.suite import machine, targets
 from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure, progress_line
 from bench.suite.rounds import medians, print_spread, setting
-from cluster import processes
+from chaos.clusters import processes
 
 SHARDS_AS_IT_COMES = 16
 QUIET_SECONDS_MAX = 60

@@ -6,7 +6,7 @@ import re
 import time
 from collections.abc import Sequence
 
-from cluster import processes
+from chaos.clusters import processes
 
 # Other work may take this share of all cores while the machine counts as quiet.
 QUIET_SHARE = 0.12

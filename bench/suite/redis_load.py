@@ -10,8 +10,8 @@ from collections.abc import Iterator
 
 from bench.suite import machine, targets
 from bench.suite.case import Report
-from cluster import addresses, processes
-from cluster.local_cluster import READY_SECONDS_MAX, LocalCluster, plan, with_redis_ports
+from chaos.clusters import addresses, processes
+from chaos.clusters.local_cluster import READY_SECONDS_MAX, LocalCluster, plan, with_redis_ports
 
 CLIENTS = 256
 KEYS = 100_000

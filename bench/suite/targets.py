@@ -8,9 +8,10 @@ import signal
 import tempfile
 from collections.abc import Iterable, Iterator
 
+from bench.suite import etcd
 from bench.suite.case import Case
-from cluster import addresses, etcd, placement, processes
-from cluster.local_cluster import READY_SECONDS_MAX, LocalCluster, plan, temporary_parent
+from chaos.clusters import addresses, placement, processes
+from chaos.clusters.local_cluster import READY_SECONDS_MAX, LocalCluster, plan, temporary_parent
 
 
 class Flotilla:

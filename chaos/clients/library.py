@@ -10,10 +10,9 @@ import threading
 from collections.abc import Iterable
 from typing import Any
 
-from cluster import processes
-
 from chaos.calls import Call, Reply
 from chaos.clients.client import PATIENCE_SECONDS
+from chaos.clusters import processes
 
 # The program answers within its own time limit, unless it is gone.
 _ANSWER_SECONDS_MAX = 4 * PATIENCE_SECONDS

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from python_api import api
-
 from chaos.calls import Call, Reply
 from chaos.clients.client import LIST_END
+from chaos.clusters.python_api import api
 
 WRITES = frozenset({"write", "delete", "cas", "increment", "add", "append", "batch"})
 STALE = "stale"

@@ -8,11 +8,10 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 import grpc
-from python_api import api, error_of
-
 from chaos.calls import Call, Reply
 from chaos.clients import messages
 from chaos.clients.client import PATIENCE_SECONDS, account_key, account_of
+from chaos.clusters.python_api import api, error_of
 
 _CONNECT_SECONDS_MAX = 1.0
 _OPTIONS = [

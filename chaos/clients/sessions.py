@@ -9,12 +9,11 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 import grpc
-from python_api import api
-
 from chaos.calls import Call, Reply, tag_of
 from chaos.clients import messages
 from chaos.clients.client import PATIENCE_SECONDS
 from chaos.clients.plain import Line, PlainClient, Refused
+from chaos.clusters.python_api import api
 
 _PAUSE_SECONDS = 0.05
 _SLOTS = 16384

@@ -7,11 +7,10 @@ import dataclasses
 import pathlib
 from collections.abc import Iterable
 
-from cluster.client import Client
-from cluster.name_service import NameServer
-
+from chaos.clusters.client import Client
 from chaos.clusters.detours import Detours
 from chaos.clusters.hardware import Hardware
+from chaos.clusters.name_service import NameServer
 from chaos.clusters.wires import Wires
 
 

@@ -8,11 +8,10 @@ import pathlib
 import subprocess
 from typing import Any, cast
 
-from cluster import addresses
-from cluster.client import Client
-from cluster.compose_cluster import NODES, ComposeCluster, compose_program, docker
-
+from chaos.clusters import addresses
+from chaos.clusters.client import Client
 from chaos.clusters.cluster import Cluster, Machine
+from chaos.clusters.compose_cluster import NODES, ComposeCluster, compose_program, docker
 from chaos.clusters.wires import Wires
 
 _PEER_PORT = 6171

@@ -12,8 +12,8 @@ import os
 import pathlib
 import subprocess
 
-from cluster import processes
-from cluster.network_cluster import BRIDGE, port_of
+from chaos.clusters import processes
+from chaos.clusters.network_cluster import BRIDGE, port_of
 
 # As Cluster.why_not knows it.
 ABILITY = "lines that can be delayed"

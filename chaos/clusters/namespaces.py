@@ -8,14 +8,12 @@ import signal
 from collections.abc import Iterable
 from typing import cast
 
-from cluster import network_cluster, processes
-from cluster.client import Client
-from cluster.local_cluster import PROGRAMS
-from cluster.named_cluster import NamedCluster
-
-from chaos.clusters import detours, hardware
+from chaos.clusters import detours, hardware, network_cluster, processes
+from chaos.clusters.client import Client
 from chaos.clusters.cluster import SPARE_NODES, Cluster, Machine
 from chaos.clusters.hardware import Hardware
+from chaos.clusters.local_cluster import PROGRAMS
+from chaos.clusters.named_cluster import NamedCluster
 from chaos.clusters.wires import Wires
 
 

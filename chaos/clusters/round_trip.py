@@ -10,7 +10,7 @@ import socket
 import struct
 import time
 
-from cluster.network_cluster import BRIDGE, OWN_HOST
+from chaos.clusters.network_cluster import BRIDGE, OWN_HOST
 
 _ARP, _IPV4, _ETHERNET = 0x0806, 0x0800, 1
 _REQUEST, _REPLY = 1, 2

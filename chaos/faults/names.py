@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster.name_service import Manner
-
+from chaos.clusters.name_service import Manner
 from chaos.faults.fault import Fault
 from chaos.faults.processes import Kill
 from chaos.faults.scene import Scene

@@ -5,10 +5,8 @@ import pathlib
 import traceback
 
 import pytest
-from cluster import network_cluster
-from cluster.name_service import Manner
-
-from chaos.clusters import detours
+from chaos.clusters import detours, network_cluster
+from chaos.clusters.name_service import Manner
 from chaos.clusters.namespaces import NamespaceCluster
 from chaos.clusters.round_trip import round_trips_ms
 

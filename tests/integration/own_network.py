@@ -5,17 +5,12 @@ own.
 """
 
 import os
-import pathlib
 import subprocess
-import sys
 
 import pytest
 
-# The tests' own module "cluster" hides the package of that name.
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "cluster"))
-
-import private_namespaces  # noqa: E402
-from name_service import Manner, NameServer, Names  # noqa: E402, F401
+from chaos.clusters import private_namespaces
+from chaos.clusters.name_service import Manner, NameServer, Names  # noqa: F401
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="a network of its own needs root")
 

@@ -1,0 +1,128 @@
+"""A cluster on loopback whose nodes can change their flags and their program."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from typing import Any, Self
+
+from chaos.clusters import processes
+from chaos.clusters.local_cluster import PROGRAMS, plan, temporary_parent, with_redis_ports
+from chaos.clusters.reshard_load import ReshardLoad
+
+
+def require(condition: object, complaint: object) -> None:
+    if not condition:
+        raise RuntimeError(str(complaint))
+
+
+def last_line(**figures: object) -> None:
+    print(json.dumps(figures, separators=(",", ":")))
+
+
+@contextlib.contextmanager
+def scratch() -> Iterator[pathlib.Path]:
+    """Makes a folder, and keeps the caller's own proxy and credentials out of the drill."""
+    for name in list(os.environ):
+        if name.lower().endswith("_proxy") or name.startswith("FLOTILLA_"):
+            del os.environ[name]
+    with tempfile.TemporaryDirectory(prefix="flotilla-drill.", dir=temporary_parent()) as folder:
+        yield pathlib.Path(folder)
+
+
+class Stage:
+    """A context manager that leaves no node running. Nodes are named by their numbers."""
+
+    def __init__(self, folder: pathlib.Path, size: int = 3, redis: bool = True) -> None:
+        folder.mkdir(exist_ok=True)
+        nodes = with_redis_ports(plan(folder, size)) if redis else plan(folder, size)
+        self.folder = folder
+        self.nodes = {node.node_id: node for node in nodes}
+        self.host = nodes[0].host
+        self.endpoints = ",".join(node.client for node in nodes)
+        # The variables with which the tool and the loads run.
+        self.credentials: dict[str, str] = {}
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for number in list(self.processes):
+            self.kill(number)
+
+    def start(self, number: int, *flags: str, programs: pathlib.Path = PROGRAMS) -> None:
+        node = self.nodes[number]
+        node.folder.mkdir(exist_ok=True)
+        usual = node.command([other.peer for other in self.nodes.values()])[1:]
+        self.processes[number] = processes.start([programs / "flotillad", *usual, *flags], node.log)
+
+    def start_all(self, *flags: str, programs: pathlib.Path = PROGRAMS) -> None:
+        for number in self.nodes:
+            self.start(number, *flags, programs=programs)
+        self.wait_healthy()
+
+    def restart(self, number: int, *flags: str, programs: pathlib.Path = PROGRAMS) -> None:
+        require(processes.stop(self.processes[number]) == 0, self.last_words(number))
+        self.start(number, *flags, programs=programs)
+        self.wait_healthy()
+
+    def kill(self, number: int) -> None:
+        self.processes[number].kill()
+        self.processes.pop(number).wait()
+
+    def last_words(self, number: int) -> str:
+        return f"node {number}:\n{processes.tail(self.nodes[number].log)}"
+
+    def wait_healthy(self) -> None:
+        def is_healthy() -> bool:
+            for number, process in self.processes.items():
+                require(process.poll() is None, self.last_words(number))
+            return self.attempt("cluster", "health").returncode == 0
+
+        try:
+            processes.wait_until(is_healthy, 60, "the cluster gets healthy", 0.1)
+        except TimeoutError:
+            self.run("cluster", "health")
+
+    def command(self, program: str, **credentials: str) -> list[str]:
+        variables = (credentials or self.credentials).items()
+        return ["env", *(f"FLOTILLA_{name.upper()}={value}" for name, value in variables),
+                str(PROGRAMS / program)]
+
+    def attempt(self, *words: object, stdin: str = "",
+                **credentials: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            [*self.command("flotilla", **credentials), "--endpoints", self.endpoints,
+             *map(str, words)], input=stdin, text=True, capture_output=True, timeout=600,
+            check=False)
+
+    def run(self, *words: object, stdin: str = "", **credentials: str) -> str:
+        done = self.attempt(*words, stdin=stdin, **credentials)
+        require(done.returncode == 0, f"flotilla {words}: {done.stdout}{done.stderr}")
+        return done.stdout.strip()
+
+    def checked_load(self, callers: int = 8) -> ReshardLoad:
+        """Writes until it is finished, and then reads all of it back."""
+        return ReshardLoad([self.endpoints], self.folder / "load.log", ["--callers", callers],
+                           self.command("reshard_load"))
+
+    def generator(self, seconds: float, **credentials: str) -> list[str]:
+        return [*self.command("load_generator", **credentials), "--store=flotilla",
+                f"--endpoints={self.endpoints}", "--style=events", "--callers=256",
+                "--key-bytes=16", "--value-bytes=256", "--warm-up=1", f"--seconds={seconds}"]
+
+    def puts_per_second(self, seconds: float) -> float:
+        report = json.loads(subprocess.check_output(self.generator(seconds), timeout=120))
+        require(not report["failures"], report)
+        return float(report["per_s"])
+
+    def events(self, number: int, file: str = "log.jsonl") -> list[dict[str, Any]]:
+        path = self.nodes[number].folder / file
+        lines = path.read_text().splitlines() if path.exists() else []
+        return [json.loads(line) for line in lines if line.startswith("{") and line.endswith("}")]

@@ -1,0 +1,84 @@
+"""Four nodes, each of which runs the release or this build."""
+
+import json
+import pathlib
+import time
+from typing import Any
+
+import grpc
+
+from chaos.clusters import processes
+from chaos.clusters.local_cluster import PROGRAMS, with_redis_ports
+from chaos.clusters.python_api import api
+from chaos.drills.stage import Stage
+
+SHARDS = 4
+# Each shard leaves one node out, which must forward. The small log is recycled many times.
+FLAGS = (f"--shards={SHARDS}", "--balance=false", "--log.segment-size=1MiB",
+         "--log.flush-after=1MiB", "--log.budget=4MiB")
+
+
+class Fleet(Stage):
+    def __init__(self, folder: pathlib.Path, released: pathlib.Path) -> None:
+        super().__init__(folder, size=4, redis=False)
+        self.released = released
+        # These nodes run this build.
+        self.upgraded: set[int] = set()
+        # The release lacks the flag for this port.
+        self.redis_ports = {node.node_id: node.redis_port
+                            for node in with_redis_ports(list(self.nodes.values()))}
+        self._began = time.monotonic()
+
+    def say(self, text: str) -> None:
+        print(f"{time.monotonic() - self._began:5.1f} s  {text}", flush=True)
+
+    def switch(self, number: int, new: bool) -> None:
+        """Restarts a node as an operator does, and waits until the cluster is healthy."""
+        flags, programs = self._choose(number, new)
+        self.restart(number, *flags, programs=programs)
+        self.say(f"node {number} runs {'this build' if new else 'the release'}")
+
+    def crash_all_into(self, new: bool) -> None:
+        for number in list(self.processes):
+            self.kill(number)
+        for number in self.nodes:
+            flags, programs = self._choose(number, new)
+            self.start(number, *flags, programs=programs)
+        self.wait_healthy()
+        self.say(f"all nodes run {'this build' if new else 'the release'}")
+
+    def _choose(self, number: int, new: bool) -> tuple[tuple[str, ...], pathlib.Path]:
+        if not new:
+            self.upgraded.discard(number)
+            return FLAGS, self.released
+        self.upgraded.add(number)
+        return (*FLAGS, f"--listen-redis={self.host}:{self.redis_ports[number]}"), PROGRAMS
+
+    def holders(self) -> dict[int, set[int]]:
+        """Returns the nodes of each shard."""
+        holders: dict[int, set[int]] = {}
+        for node in json.loads(self.run("cluster", "status", "--json"))["nodes"]:
+            for replica in node["replicas"]:
+                holders.setdefault(replica["shard_id"], set()).add(node["node_id"])
+        return holders
+
+    def call(self, number: int, method: str, **fields: object) -> Any:
+        """Calls one node without the library, so that the node itself must find the shard."""
+        request = getattr(api.kv, f"{method}Request")(**fields)
+
+        def attempt() -> Any:
+            with grpc.insecure_channel(self.nodes[number].client) as channel:
+                stub = api.kv_service.KvServiceStub(channel)
+                try:
+                    answer = getattr(stub, method)(request, timeout=20)
+                    return [list(answer) if method == "Scan" else answer]
+                except grpc.RpcError as error:
+                    # The release leaves it to the caller to wait until a node knows the leaders.
+                    if number in self.upgraded or error.code() != grpc.StatusCode.UNAVAILABLE:
+                        raise
+                    return None
+
+        return processes.wait_until(attempt, 20, f"node {number} serves {method}", 0.1)[0]
+
+    def count(self, number: int, event: str) -> int:
+        return sum(line["event"] == event for line in self.events(number))

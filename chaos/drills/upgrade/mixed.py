@@ -1,0 +1,42 @@
+"""What a cluster must do while its nodes run different builds."""
+
+from chaos.drills.stage import require
+from chaos.drills.upgrade.fleet import Fleet
+
+
+def forward_through_all(fleet: Fleet) -> None:
+    """The keys lie in all shards, so every node forwards to leaders of both builds."""
+    keys = [f"mixed/{i}".encode() for i in range(8)]
+    for number in fleet.nodes:
+        value = str(number).encode()
+        for key in keys:
+            fleet.call(number, "Batch", operations=[{"put": {"key": key, "value": value}}])
+            answer = fleet.call(number, "Get", key=key)
+            require(answer.row.value == value, f"node {number}: {answer}")
+        pages = fleet.call(number, "Scan", start_key=b"mixed/", end_key=b"mixed0")
+        require([row.key for page in pages for row in page.rows] == sorted(keys), pages)
+
+
+def snapshot_and_split(fleet: Fleet, from_new: bool) -> None:
+    """A leader of one build sends a snapshot to the other build, and then splits its shard."""
+    senders = fleet.upgraded if from_new else fleet.nodes.keys() - fleet.upgraded
+    # Two of four nodes send, so a shard that has both lacks one of the others.
+    shard, holders = next(item for item in fleet.holders().items() if senders <= item[1])
+    leader, leaving = sorted(senders)
+    (receiver,) = fleet.nodes.keys() - holders
+    fleet.run("shard", "transfer", shard, leader)
+    installed = fleet.count(receiver, "snapshot_installed")
+    fleet.run("shard", "move", shard, leaving, receiver)
+    require(fleet.count(receiver, "snapshot_installed") > installed, "the move took no snapshot")
+    fleet.run("shard", "split", shard)
+    fleet.wait_healthy()
+    fleet.say(f"node {leader} has sent shard {shard} to node {receiver}, and has split it")
+
+
+def require_no_misunderstanding(fleet: Fleet) -> None:
+    """A cluster repairs much by itself, which would hide a format that one build cannot read."""
+    signs = ("peer_message_refused", "replica_failed", "directory_unreadable", "log_group_suspect",
+             "directory_update_refused", "snapshot_install_failed", "shard_split_failed")
+    for number in fleet.nodes:
+        found = [line for line in fleet.events(number) if line["event"] in signs]
+        require(not found, found[:3])

@@ -1,0 +1,22 @@
+"""A recovery by this build leaves the way back to the release open."""
+
+import pathlib
+
+from chaos.clusters import processes
+from chaos.drills.stage import Stage, require
+from chaos.drills.upgrade.fleet import FLAGS
+
+
+def require_release_opens_recovered_folder(folder: pathlib.Path, released: pathlib.Path) -> None:
+    with Stage(folder, redis=False) as stage:
+        stage.start_all(*FLAGS, programs=released)
+        stage.run("put", "kept", "value")
+        stage.endpoints = stage.nodes[1].client
+        processes.wait_until(lambda: stage.attempt("get", "kept", "--stale").returncode == 0, 20,
+                             "node 1 has the key", 0.1)
+        for number in stage.nodes:
+            stage.kill(number)
+        stage.run("debug", "recover", stage.nodes[1].folder / "data", "--apply", "--lost=2,3")
+        stage.start(1, *FLAGS, programs=released)
+        read = stage.attempt("get", "kept", "--timeout=20s")
+        require(read.stdout.strip() == "value", stage.last_words(1))

@@ -1,7 +1,0 @@
-"""Lets the tests import the package `chaos`, and what it shares with the other programs."""
-
-import pathlib
-import sys
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT), str(ROOT / "scripts")]
