@@ -21,7 +21,6 @@ flotilla_library(base
     background_pool.h
     bytes.h
     check.h
-    check_reporter.h
     clock.h
     coding.h
     crc32c.h

@@ -5,14 +5,12 @@
 #include <cstdlib>
 #include <string>
 
-#include "base/check_reporter.h"
-
 namespace flotilla {
 
 namespace {
 
-void WriteToStandardError(std::string_view complaint) {
-  std::fprintf(stderr, "%.*s\n", static_cast<int>(complaint.size()), complaint.data());
+void WriteToStandardError(std::string_view message) {
+  std::fprintf(stderr, "%.*s\n", static_cast<int>(message.size()), message.data());
   std::fflush(stderr);
 }
 

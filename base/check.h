@@ -1,5 +1,6 @@
-// CHECK: a broken invariant stops the process before it can lie. Always on, in every build.
-// For what the world can cause (disk, network, peers, callers) use absl::Status instead.
+// Assertions. FLOTILLA_CHECK aborts the process when an invariant is broken, in every build, before
+// the bug can corrupt data or return a wrong result. Use absl::Status for errors that the disk, the
+// network, a peer or a caller can cause.
 #ifndef FLOTILLA_BASE_CHECK_H_
 #define FLOTILLA_BASE_CHECK_H_
 
@@ -7,9 +8,16 @@
 #include <string>
 #include <string_view>
 
-namespace flotilla::check_internal {
+namespace flotilla {
 
-// Writes "CHECK failed: ..." to stderr and aborts. In tests a death test observes it.
+// Receives "FILE:LINE: CHECK failed: ..." on the failing thread, just before the process aborts.
+// The default reporter writes to standard error.
+using CheckReporter = void (*)(std::string_view message);
+void SetCheckReporter(CheckReporter reporter);
+
+namespace check_internal {
+
+// Reports the failure and aborts.
 [[noreturn]] void Fail(const char* file, int line, std::string_view what);
 [[noreturn]] void Fail(const char* file, int line, const char* condition, std::string_view meaning);
 
@@ -20,8 +28,8 @@ template <typename A, typename B>
   Fail(file, line, os.str());
 }
 
-// The operands are arguments of a call, so that temporaries in them live until it returns:
-// `Find().value()` bound to a reference of its own would dangle.
+// The operands are passed as function arguments, which keeps their temporaries alive during the
+// comparison. A local reference to `Find().value()` would dangle.
 template <typename Op, typename A, typename B>
 void CheckOp(Op op, const char* file, int line, const char* text, const A& a, const B& b) {
   if (!op(a, b)) [[unlikely]] {
@@ -29,7 +37,9 @@ void CheckOp(Op op, const char* file, int line, const char* text, const A& a, co
   }
 }
 
-}  // namespace flotilla::check_internal
+}  // namespace check_internal
+
+}  // namespace flotilla
 
 #define FLOTILLA_CHECK(cond)                                       \
   do {                                                             \
@@ -37,7 +47,7 @@ void CheckOp(Op op, const char* file, int line, const char* text, const A& a, co
       ::flotilla::check_internal::Fail(__FILE__, __LINE__, #cond); \
   } while (false)
 
-// CHECK with a message (std::string or string literal) that says what it means.
+// CHECK with a message (std::string or string literal) that explains the failure.
 #define FLOTILLA_CHECK_MSG(cond, msg)                                     \
   do {                                                                    \
     if (!(cond)) [[unlikely]]                                             \

@@ -1,5 +1,5 @@
-// Time, as a port. Deciding code asks a Clock and never the operating system, so that the simulator
-// can run it in virtual time and a decorator can skew it.
+// The clock interface. Deterministic code reads the time from a Clock instead of the operating
+// system, so that the simulator can run it in virtual time and a decorator can skew the clock.
 #ifndef FLOTILLA_BASE_CLOCK_H_
 #define FLOTILLA_BASE_CLOCK_H_
 
@@ -9,8 +9,8 @@ namespace flotilla {
 
 using Duration = std::chrono::nanoseconds;
 
-// Time since an unspecified start, never going back on one node; not comparable between nodes.
-// The only time that timers, deadlines and leases may use.
+// Monotonic time since an unspecified start. Values from different nodes are not comparable.
+// Timers, deadlines and leases must use this time.
 struct MonoClockTag {
   using rep = Duration::rep;
   using period = Duration::period;
@@ -18,8 +18,8 @@ struct MonoClockTag {
 };
 using MonoTime = std::chrono::time_point<MonoClockTag, Duration>;
 
-// Time since the Unix epoch as this node believes it: it may jump by hours in either direction.
-// For log lines and for the leader's stamps, which are made monotone in the log.
+// Wall-clock time since the Unix epoch, which may jump by hours in either direction. It is used in
+// log lines and in the leader's timestamps, which the Raft log makes monotonic.
 struct WallClockTag {
   using rep = Duration::rep;
   using period = Duration::period;

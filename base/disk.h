@@ -1,6 +1,6 @@
-// Files, as a port. All calls block, so they belong on a Sequence (executor.h) or in start-up code.
-// The posix implementation is in posix_disk.h; the simulator's keeps a page cache that a crash
-// forgets, and a decorator can inject faults into either.
+// The file system interface. All calls block, so they belong on a Sequence (executor.h) or in
+// start-up code. The real implementation is in base/posix/posix_disk.h. The simulator's models a
+// page cache that is lost in a crash. A decorator can inject faults into either.
 //
 // Durability, as on Linux: file contents are durable after File::Sync; a name (created, renamed,
 // linked, removed) is durable after Disk::SyncDir of its folder. A failed Sync is fatal to the
@@ -23,8 +23,8 @@
 
 namespace flotilla {
 
-// An open file. One thread at a time. Closed by the destructor; a writer that must know calls
-// Close.
+// An open file, used by one thread at a time. The destructor closes it and ignores errors; call
+// Close to see them.
 class File {
  public:
   virtual ~File() = default;
@@ -35,9 +35,8 @@ class File {
   virtual absl::Status Write(uint64_t offset, std::string_view data) = 0;
   // Makes contents and size durable (fdatasync).
   virtual absl::Status Sync() = 0;
-  // Forgets what memory remembers of the contents and the device should have: Read then returns
-  // what the device holds. That differs after a Sync which failed, even one of an earlier process.
-  // Contents that wait to be synced stay as they are.
+  // Evicts the file's clean pages from the page cache, so that Read returns what is on the device.
+  // The two can differ after a failed Sync, even one in an earlier process. Dirty pages are kept.
   virtual absl::Status DropCache() = 0;
   virtual absl::Status Truncate(uint64_t size) = 0;
   virtual absl::StatusOr<uint64_t> Size() const = 0;
@@ -51,7 +50,7 @@ enum class OpenMode {
   kCreateOrReuse,  // created when missing, else opened as it is
 };
 
-// Held until destroyed: no other process can take the same lock.
+// An exclusive lock between processes, held until the object is destroyed.
 class FileLock {
  public:
   virtual ~FileLock() = default;
@@ -67,25 +66,25 @@ class Disk {
   // Names in a folder (not paths), sorted.
   virtual absl::StatusOr<std::vector<std::string>> List(const std::string& folder) = 0;
   virtual absl::Status Remove(const std::string& path) = 0;
-  // Removes a folder and all in it; OK when it does not exist.
+  // Removes a folder recursively; OK when it does not exist.
   virtual absl::Status RemoveTree(const std::string& folder) = 0;
   // Atomic; replaces `to` when it exists.
   virtual absl::Status Rename(const std::string& from, const std::string& to) = 0;
-  // A second name for the same contents (hard link).
+  // Creates a hard link.
   virtual absl::Status Link(const std::string& from, const std::string& to) = 0;
   // Creates the folder and its missing parents; OK when it exists. Not durable before SyncDir.
   virtual absl::Status CreateFolder(const std::string& folder) = 0;
   virtual absl::Status SyncDir(const std::string& folder) = 0;
   virtual absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) = 0;
-  // kFailedPrecondition when another process holds it.
+  // kFailedPrecondition when another process holds the lock.
   virtual absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
 };
 
-// The whole file; kNotFound when missing.
+// kNotFound when the file is missing.
 absl::StatusOr<std::string> ReadWholeFile(Disk& disk, const std::string& path);
 
-// Replaces `path` so that a crash leaves the old contents or the new, both whole: writes
-// `path`.tmp, syncs it, renames it, syncs the folder.
+// Replaces `path` atomically: a crash leaves either the old contents or the new. Writes `path`.tmp,
+// syncs it, renames it and syncs the folder.
 absl::Status ReplaceFileDurably(Disk& disk, const std::string& path, std::string_view contents);
 
 // "a/b" + "c" -> "a/b/c".

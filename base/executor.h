@@ -1,5 +1,5 @@
-// Where deciding code runs: one task at a time, in order. A worker thread in the server, the event
-// queue in the simulator. Everything that lives on an executor needs no lock.
+// An executor is an event loop: it runs tasks one at a time, in order. It is a thread in the server
+// and the event queue in the simulator. An object that is used on only one executor needs no lock.
 #ifndef FLOTILLA_BASE_EXECUTOR_H_
 #define FLOTILLA_BASE_EXECUTOR_H_
 
@@ -13,7 +13,7 @@ namespace flotilla {
 
 using Task = absl::AnyInvocable<void()>;
 
-// Names a pending timer. 0 is never a timer.
+// Identifies a pending timer. 0 means no timer.
 using TimerId = uint64_t;
 
 class Executor {
@@ -23,32 +23,34 @@ class Executor {
   // Runs `task` later on this executor, after every task posted before it. Thread-safe.
   virtual void Post(Task task) = 0;
 
-  // Runs `task` on this executor at `when` or as soon as possible after it. Only to be called on
-  // the executor itself.
+  // Runs `task` on this executor at `when` or as soon as possible after it. Must be called on this
+  // executor.
   virtual TimerId PostAt(MonoTime when, Task task) = 0;
 
-  // Forgets a timer; does nothing when it has run or never was. Only on the executor itself.
+  // Cancels a timer, unless it has already fired or is unknown. Must be called on this executor.
   virtual void Cancel(TimerId timer) = 0;
 };
 
-// Carries out blocking work (disk, LevelDB) away from the executor that decides.
+// A serial queue for blocking work (disk, LevelDB), which would otherwise stall an executor.
 //
-// The jobs of one Sequence run one at a time, in order. `work` runs elsewhere, then `done` runs on
-// the executor that the sequence was made for. Both run exactly once, unless the process (or
-// simulated node) dies first. Destroying a sequence (on the home executor, or when that has
-// stopped) waits for the running job and drops the rest: no `done` of it runs afterwards.
+// The jobs of one Sequence run one at a time, in order. `work` runs in the background. Then `done`
+// runs on the home executor, which is the one passed to NewSequence. Both run exactly once, unless
+// the process (or simulated node) dies first.
+//
+// The destructor waits for the running job and drops the queued ones; no `done` runs afterwards.
+// Destroy a sequence on its home executor, or after that executor has stopped.
 class Sequence {
  public:
   virtual ~Sequence() = default;
-  // Only to be called on the home executor.
+  // Must be called on the home executor.
   virtual void Run(Task work, Task done) = 0;
 };
 
-// Makes sequences. Sequences of one source may run in parallel with each other.
+// Creates sequences. Different sequences may run in parallel.
 class SequenceSource {
  public:
   virtual ~SequenceSource() = default;
-  // What the sequence is for: the server gives log, apply and bulk work different threads.
+  // The kind of work. The server runs each kind on separate threads.
   enum class Use { kLog, kApply, kRead, kBulk };
   virtual std::unique_ptr<Sequence> NewSequence(Use use, Executor& home) = 0;
 };

@@ -1,6 +1,5 @@
-// Strong types for identities and log positions: no function takes two bare integers that could be
-// swapped. All are 64-bit values, cheap to copy, totally ordered, hashable with absl, and 0 means
-// "none" wherever a none is possible.
+// Strong types for identifiers and log positions, so that the compiler rejects swapped arguments.
+// All are 64-bit values, cheap to copy, totally ordered and hashable with absl. 0 means "none".
 #ifndef FLOTILLA_BASE_IDS_H_
 #define FLOTILLA_BASE_IDS_H_
 
@@ -11,7 +10,7 @@
 
 namespace flotilla {
 
-// An identity: comparable, but without arithmetic.
+// An identifier. It supports comparison but no arithmetic.
 template <typename Tag>
 class StrongId {
  public:
@@ -33,7 +32,7 @@ class StrongId {
   uint64_t value_ = 0;
 };
 
-// A position in a sequence: an identity that also counts.
+// A position in a sequence. It supports comparison, increments and distances.
 template <typename Tag>
 class StrongPosition {
  public:
@@ -43,7 +42,7 @@ class StrongPosition {
   constexpr uint64_t value() const { return value_; }
   constexpr bool is_none() const { return value_ == 0; }
   constexpr StrongPosition next() const { return StrongPosition(value_ + 1); }
-  // The position before this one; the position before the first is none (0).
+  // The previous position. Saturates at 0.
   constexpr StrongPosition prev() const { return StrongPosition(value_ == 0 ? 0 : value_ - 1); }
 
   constexpr StrongPosition& operator++() {
@@ -76,14 +75,14 @@ class StrongPosition {
 
 // A process with a data folder. Chosen by the operator, from 1.
 using NodeId = StrongId<struct NodeIdTag>;
-// A member's identity inside one group. Assigned by the configuration entry that adds the member,
-// never reused in that group (design: a replica that left and came back is another replica).
+// A member of one Raft group. The configuration entry that adds the member assigns the id, and the
+// group never reuses it: a node that leaves and rejoins hosts a new replica.
 using ReplicaId = StrongId<struct ReplicaIdTag>;
 // A shard and the Raft group that replicates it. From 1.
 using ShardId = StrongId<struct ShardIdTag>;
-// Drawn at random when a cluster is formed; peers of another cluster are refused.
+// Chosen at random when a cluster is formed. A node refuses peers from another cluster.
 using ClusterId = StrongId<struct ClusterIdTag>;
-// Drawn at random when a data folder is formatted: tells a wiped disk from a restart.
+// Chosen at random when a data folder is formatted, to distinguish a wiped disk from a restart.
 using Incarnation = StrongId<struct IncarnationTag>;
 
 // Raft's logical clock (Raft thesis 3.3).
@@ -92,7 +91,7 @@ using Term = StrongPosition<struct TermTag>;
 using LogIndex = StrongPosition<struct LogIndexTag>;
 // Position of a batch in one write-ahead log stream, from 1.
 using Lsn = StrongPosition<struct LsnTag>;
-// Names one installed state of a replica on its node; grows with every installed snapshot.
+// Identifies one installed state of a replica on its node; grows with every installed snapshot.
 using Generation = StrongPosition<struct GenerationTag>;
 
 template <typename Tag>

@@ -1,4 +1,4 @@
-// How many replicas a shard gets where there are too few nodes for all that are wanted.
+// How many replicas a shard gets when the cluster has too few nodes for the wanted number.
 #ifndef FLOTILLA_SHARDING_REPLICA_COUNT_H_
 #define FLOTILLA_SHARDING_REPLICA_COUNT_H_
 
@@ -6,8 +6,8 @@
 
 namespace flotilla::sharding {
 
-// Of `wanted` replicas, with room for `places`. An even number bears no loss more than the odd one
-// below, and needs one node more.
+// `places` is the number of nodes that can take a replica. If it is too small it is rounded down to
+// an odd number: the next even number needs a larger majority and tolerates no more failures.
 constexpr uint32_t PossibleReplicas(uint32_t wanted, uint32_t places) {
   if (places >= wanted) return wanted;
   return places % 2 == 0 && places > 0 ? places - 1 : places;

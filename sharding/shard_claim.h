@@ -1,7 +1,6 @@
-// What a shard says of itself to those who keep a directory of shards. The shard's own log is the
-// truth; a claim is a copy of what it said at some moment, may arrive late, twice or never, and is
-// therefore stamped part by part with what orders it: the arc by its version, the configuration by
-// its log index, the leader by its term.
+// A claim is a shard's report of its own state to the directory. It may arrive late, twice or not
+// at all, so each part carries a number that orders it: the arc has its version, the configuration
+// its log index, and the leader its term.
 #ifndef FLOTILLA_SHARDING_SHARD_CLAIM_H_
 #define FLOTILLA_SHARDING_SHARD_CLAIM_H_
 
@@ -25,13 +24,13 @@ struct ReplicaPlace {
   friend bool operator==(const ReplicaPlace&, const ReplicaPlace&) = default;
 };
 
-// Who the members of the shard's group are. While it is joint, the voters of both halves.
+// The members of the shard's Raft group. A joint configuration lists the old and the new voters.
 struct ConfigurationClaim {
-  LogIndex index;  // of the entry that set it; none: the claim does not tell
+  LogIndex index;  // of the entry that set it; none: unknown
   bool joint = false;
   std::vector<ReplicaPlace> replicas;  // ascending by node, one per node
 
-  // Null where the node has none.
+  // Returns null if the node has no replica.
   const ReplicaPlace* On(NodeId node) const;
 
   friend bool operator==(const ConfigurationClaim&, const ConfigurationClaim&) = default;
@@ -44,13 +43,13 @@ struct LeaderClaim {
   friend bool operator==(const LeaderClaim&, const LeaderClaim&) = default;
 };
 
-// Estimates, for placement alone: nothing is routed by them.
+// Estimates for the placement planner. Routing ignores them.
 struct ShardCounters {
-  // Of the rows inside the arc only: a shard that was just split still stores what it gave away.
+  // Counts only rows inside the arc, although a shard still stores its child's rows after a split.
   uint64_t bytes = 0;
   // Requests per second that the leader has served, in the last window that it has measured.
   uint64_t load = 0;
-  // Counts these windows, of one leader in one term with one arc, from 1; 0: no load was measured
+  // The number of that window, from 1. It restarts with a new term or arc. 0: no load was measured
   // yet.
   uint64_t report = 0;
 
@@ -67,8 +66,8 @@ struct ShardClaim {
   friend bool operator==(const ShardClaim&, const ShardClaim&) = default;
 };
 
-// kInvalidArgument for what no shard can say: no id, no version, an empty arc or one beyond the
-// ring, replicas that are not in order or without an id.
+// Returns kInvalidArgument if the id or version is missing, the arc is empty or out of range, or
+// the replicas are unsorted or lack an id.
 absl::Status ValidateClaim(const ShardClaim& claim);
 
 }  // namespace flotilla::sharding

@@ -1,5 +1,5 @@
-// What a shard owns, as of one state of it. Part of the replicated state: the shard's own log is
-// the truth about its arc and version; every directory of shards is a copy that may lag.
+// The slots that a shard owns, and its version. The descriptor is part of the shard's replicated
+// state, which is authoritative. Shard maps hold copies that may be stale.
 #ifndef FLOTILLA_SHARDING_SHARD_DESCRIPTOR_H_
 #define FLOTILLA_SHARDING_SHARD_DESCRIPTOR_H_
 
@@ -13,8 +13,8 @@ namespace flotilla::sharding {
 struct ShardDescriptor {
   ShardId shard;
   Arc arc;
-  // Grows with every change of the arc, and when one is called off. Requests name the version that
-  // they were routed by.
+  // Increases when the arc changes and when a split is cancelled. A request carries the version
+  // that was used to route it.
   uint64_t version = 1;
 
   friend bool operator==(const ShardDescriptor&, const ShardDescriptor&) = default;

@@ -1,7 +1,7 @@
-// The directory of shards: which shard holds a slot, where its replicas are and who leads it. The
-// meta group keeps it, every node and client caches a copy. It decides nothing: it is merged from
-// what the shards claim, part by part by what is newest, so that late and repeated claims do no
-// harm, and copies are brought up to date with deltas.
+// The shard map: which shard owns each slot, where its replicas are and which one leads. The
+// directory stores the map, and nodes cache copies that they update with deltas. The map is not
+// authoritative. It merges the shards' claims (shard_claim.h) and keeps the newest value of each
+// part, so late and duplicate claims are harmless.
 //
 // A value; not thread-safe.
 #ifndef FLOTILLA_SHARDING_SHARD_MAP_H_
@@ -20,7 +20,7 @@
 
 namespace flotilla::sharding {
 
-// Which claim the counters of a shard came from; a greater one is newer.
+// Identifies the claim that a shard's counters came from. A greater stamp is newer.
 struct CountersStamp {
   uint64_t version = 0;  // of the arc that they were measured on
   Term term;
@@ -30,13 +30,13 @@ struct CountersStamp {
 };
 
 struct MappedShard {
-  // The newest that is known of each part; no single claim need have said all of it.
+  // The newest known value of each part. The parts may come from different claims.
   ShardClaim claim;
   CountersStamp counters_stamp;
   // The map's version when this shard last changed visibly. At most the map's own.
   uint64_t changed = 0;
 
-  // Whether the counters are of the arc as it is now, and not of before a split.
+  // Whether the counters were measured on the current arc, that is, after the last split.
   bool IsMeasured() const {
     return claim.counters.report > 0 && counters_stamp.version == claim.descriptor.version;
   }
@@ -44,12 +44,12 @@ struct MappedShard {
   friend bool operator==(const MappedShard&, const MappedShard&) = default;
 };
 
-// What a copy of the map lacks: all that changed after `since`, as it is at `version`. Since 0 it
-// is the whole map.
+// The shards that changed after map version `since`, as of `version`. If `since` is 0, the delta is
+// the whole map.
 struct ShardMapDelta {
   struct Item {
     MappedShard shard;
-    std::vector<Holding> holdings;  // all of this shard
+    std::vector<Holding> holdings;  // all holdings of this shard
 
     friend bool operator==(const Item&, const Item&) = default;
   };
@@ -63,37 +63,38 @@ struct ShardMapDelta {
 
 class ShardMap {
  public:
-  // Takes over claims that are true together, all or none: a shard's own, and after a split also
-  // the child's as of the split, so that the child's slots change hands in the same step. Returns
-  // whether anything visible changed; then the version has grown by one. Counters are taken over in
-  // silence, or every report would outdate every copy.
+  // Merges the claims atomically. After a split they are the parent's and the child's, so that the
+  // child's slots change owner in one step. Returns whether anything but the counters changed, in
+  // which case the version has increased by one. New counters leave the version alone, because
+  // every report would otherwise make every copy stale.
   //
-  // Nothing changes on kInvalidArgument (ValidateClaim) and kFailedPrecondition (a claim
-  // contradicts what was claimed at the same version, index or term: somebody's log has lied).
+  // Errors leave the map unchanged: kInvalidArgument (ValidateClaim), or kFailedPrecondition if a
+  // claim contradicts an earlier one with the same version, index or term.
   absl::StatusOr<bool> Merge(std::span<const ShardClaim> claims);
 
-  // What a copy of version `since` lacks. Of counters only those of changed shards.
+  // Returns the changes after version `since`. It includes the counters of changed shards only.
   ShardMapDelta Since(uint64_t since) const;
-  // Brings a copy up to date; a delta that is older than the copy changes nothing. Errors, nothing
-  // changed: kFailedPrecondition (the copy is older than delta.since: ask again, from its version),
-  // kDataLoss (the delta does not fit together with this map).
+  // Updates a copy, and ignores a delta that is older than the copy. Errors leave the map
+  // unchanged: kFailedPrecondition if the copy is older than delta.since (request a delta from the
+  // copy's version), or kDataLoss if the delta is inconsistent with this map.
   absl::Status Apply(const ShardMapDelta& delta);
 
-  // Null when nobody holds the slot, which only is so before all founding shards were heard of.
-  // O(log n).
+  // Returns null if the slot has no owner, which happens only until all initial shards have
+  // reported. O(log n).
   const MappedShard* Find(Slot slot) const;
   const MappedShard* FindShard(ShardId shard) const;
 
   // Grows with every visible change; 0: nothing is known.
   uint64_t version() const { return version_; }
-  // Whether all slots are held. Once they are, they stay so.
+  // Whether every slot has an owner. Once true, it stays true.
   bool IsFounded() const { return ring_.IsCovered(); }
   const std::map<ShardId, MappedShard>& shards() const { return shards_; }
   const SlotRing& ring() const { return ring_; }
 
-  // The map's invariants: holdings are of known shards and claimed at no higher version than the
-  // shard's; what is held by a shard's newest claim is in its arc; every shard holds a slot; every
-  // claim is valid; nothing has changed later than the map. kDataLoss says which one is broken.
+  // Checks the invariants, and returns kDataLoss naming a broken one:
+  //   - Every holding belongs to a known shard, and its version is at most that shard's.
+  //   - A holding of a shard's current version lies within the shard's arc.
+  //   - Every shard holds a slot, has a valid claim, and has `changed` <= version().
   absl::Status Validate() const;
 
   friend bool operator==(const ShardMap&, const ShardMap&) = default;

@@ -1,5 +1,5 @@
-// The hash ring: 16,384 points. Redis Cluster's function on purpose, so that its clients can route
-// to us without translation (Redis Cluster specification, "Key distribution model").
+// Maps keys to the 16,384 slots of the hash ring. The function is Redis Cluster's, so that its
+// clients route correctly (Redis Cluster specification, "Key distribution model").
 #ifndef FLOTILLA_SHARDING_SLOT_H_
 #define FLOTILLA_SHARDING_SLOT_H_
 
@@ -12,26 +12,25 @@ namespace flotilla::sharding {
 
 inline constexpr uint32_t kSlotCount = 16384;
 
-// A point of the ring, in [0, kSlotCount).
+// A position on the ring, in [0, kSlotCount).
 struct Slot {
   uint16_t value = 0;
   friend auto operator<=>(Slot, Slot) = default;
 };
 
-// CRC16-XMODEM. Of "123456789": 0x31c3.
+// CRC16-XMODEM. The checksum of "123456789" is 0x31c3.
 uint16_t Crc16(std::string_view data);
 
-// The part of a key that decides its slot: what is between its first '{' and the first '}' after
-// that, if both are there and anything is between them, else the whole key. So the tag of "{{a}}"
-// is
-// "{a", and "{}{a}" has none. Keys with one tag share a slot, and so can share an atomic command.
+// Returns the part of a key that is hashed: the text between its first '{' and the next '}'. If
+// that text is missing or empty, returns the whole key. So "{{a}}" has the tag "{a", and "{}{a}"
+// has none. Keys with the same tag share a slot, so one command can change them atomically.
 std::string_view HashTag(std::string_view key);
 
 // Crc16 of the hash tag, modulo 16,384.
 Slot SlotOf(std::string_view key);
 
-// The slot of all keys in [from, to), where a hash tag that they begin with tells; an empty `to` is
-// no bound.
+// Returns the slot of all keys in [from, to) if their common prefix contains a hash tag. An empty
+// `to` means no upper bound.
 std::optional<Slot> SlotOfRange(std::string_view from, std::string_view to);
 
 // A contiguous range of slots, both ends included; never empty.
@@ -41,7 +40,7 @@ struct Arc {
 
   bool IsWholeRing() const { return first.value == 0 && last.value == kSlotCount - 1; }
   bool Contains(Slot slot) const { return first <= slot && slot <= last; }
-  // Whether something is left on both sides of a cut before this slot.
+  // Whether a split just before `slot` leaves two non-empty arcs.
   bool IsCutBy(Slot slot) const { return first < slot && slot <= last; }
   friend bool operator==(const Arc&, const Arc&) = default;
 };

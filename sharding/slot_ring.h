@@ -1,7 +1,7 @@
-// Who holds each slot of the ring, merged from claims: of all claims to a slot the one with the
-// highest version counts. Versions grow along the history of every slot (both sides of a split take
-// the next one), so claims may come in any order, repeatedly and with gaps: the result is the same,
-// no slot is held twice, and none that was held is ever given up before a newer claim takes it.
+// The owner of each slot, merged from claims. The claim with the highest version wins a slot. A
+// slot's version only increases, because both halves of a split take the next version. So the
+// result is the same if claims are reordered, duplicated or skipped. A slot has at most one owner,
+// and keeps it until a newer claim arrives.
 #ifndef FLOTILLA_SHARDING_SLOT_RING_H_
 #define FLOTILLA_SHARDING_SLOT_RING_H_
 
@@ -15,8 +15,8 @@
 
 namespace flotilla::sharding {
 
-// Slots that one shard holds by one claim. While news is missing this may be less than the shard's
-// arc, more, or several pieces of it.
+// A run of slots that one claim gave to a shard. Until all newer claims have arrived, a shard's
+// holdings may be smaller or larger than its arc, or fragmented.
 struct Holding {
   Arc arc;
   ShardId shard;
@@ -27,13 +27,13 @@ struct Holding {
 
 class SlotRing {
  public:
-  // A ring of these holdings, in any order. kDataLoss when two overlap or one is no arc.
+  // Accepts the holdings in any order. kDataLoss if two overlap or one has an invalid arc.
   static absl::StatusOr<SlotRing> Of(std::vector<Holding> holdings);
 
-  // Takes every slot of the arc that is held by a lower version or by nobody. Returns the shards
-  // whose holdings changed, ascending; empty when the claim is stale or known. Nothing changes on
-  // kFailedPrecondition: another shard has claimed one of the slots at the same version, which no
-  // history of splits can bring about.
+  // Gives the shard every slot of its arc that has no owner or a lower version. Returns the shards
+  // whose holdings changed, ascending; empty if the claim is stale or a duplicate. Returns
+  // kFailedPrecondition and changes nothing if another shard has claimed one of the slots at the
+  // same version, which no sequence of splits can cause.
   absl::StatusOr<std::vector<ShardId>> Claim(const ShardDescriptor& claim);
 
   // Null when nobody holds the slot. O(log n).

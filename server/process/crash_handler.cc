@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/check_reporter.h"
+#include "base/check.h"
 #include <grpc/support/log.h>
 
 namespace flotilla::server {
