@@ -1,21 +1,31 @@
-// Numbers as Increment keeps them: decimal text, as Redis does, so that Get shows what was counted.
+// Parses decimal numbers, with or without a unit.
 #ifndef FLOTILLA_BASE_DECIMAL_H_
 #define FLOTILLA_BASE_DECIMAL_H_
 
 #include <charconv>
 #include <cstdint>
+#include <limits>
 #include <optional>
-#include <string>
+#include <span>
 #include <string_view>
 
 namespace flotilla {
 
-// Accepts exactly what std::to_string(int64_t) writes: no spaces, plus sign, leading zeros or -0.
-inline std::optional<int64_t> ParseDecimal(std::string_view text) {
-  int64_t number = 0;
+// Returns nullopt unless the whole text is one number that fits the type.
+template <typename Number>
+std::optional<Number> ParseNumber(std::string_view text) {
+  Number number{};
   const char* const end = text.data() + text.size();
   const auto [stopped, error] = std::from_chars(text.data(), end, number);
   if (error != std::errc() || stopped != end) return std::nullopt;
+  return number;
+}
+
+// Parses a counter as Increment and Redis store it. Accepts exactly what std::to_string(int64_t)
+// writes: no spaces, plus sign, leading zeros or -0.
+inline std::optional<int64_t> ParseDecimal(std::string_view text) {
+  const std::optional<int64_t> number = ParseNumber<int64_t>(text);
+  if (!number.has_value()) return std::nullopt;
   const std::string_view digits = text.substr(text.front() == '-' ? 1 : 0);
   if (digits.front() == '0' && text.size() > 1) return std::nullopt;
   return number;
@@ -26,6 +36,27 @@ inline std::optional<int64_t> AddExactly(int64_t a, int64_t b) {
   int64_t sum = 0;
   if (__builtin_add_overflow(a, b, &sum)) return std::nullopt;
   return sum;
+}
+
+// A suffix such as "ms" or "MiB", and its size in base units.
+struct Unit {
+  std::string_view name;
+  int64_t factor = 1;
+};
+
+// Parses a number and one of the units, such as "1.5s", into base units. Returns nullopt if the
+// text is malformed, negative or too large. The result is exact up to 2^53.
+inline std::optional<int64_t> ParseQuantity(std::string_view text, std::span<const Unit> units) {
+  const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789."));
+  const std::optional<double> number = ParseNumber<double>(digits);
+  if (!number.has_value()) return std::nullopt;
+  for (const Unit& unit : units) {
+    if (text.substr(digits.size()) != unit.name) continue;
+    const double product = *number * static_cast<double>(unit.factor);
+    if (product >= static_cast<double>(std::numeric_limits<int64_t>::max())) return std::nullopt;
+    return static_cast<int64_t>(product);
+  }
+  return std::nullopt;
 }
 
 }  // namespace flotilla

@@ -83,7 +83,6 @@ flotilla_library(cli
     commands/txn_command.h
     commands/upgrade_command.h
     io/context.h
-    io/decimal.h
     io/duration_text.h
     io/entry_fields.h
     io/environment.h

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "cli/io/decimal.h"
+#include "base/decimal.h"
 #include "cli/io/duration_text.h"
 #include "flotilla/types.h"
 #include <CLI/CLI.hpp>
@@ -53,14 +53,14 @@ template <typename Number>
 CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::function<void(Number)> set,
                        const std::string& description, NumberRange<Number> range = {}) {
   const auto malformed = [range](const std::string& text) {
-    const std::optional<Number> number = ParseDecimal<Number>(text);
+    const std::optional<Number> number = ParseNumber<Number>(text);
     return number.has_value() && *number >= range.min && *number <= range.max
                ? ""
                : "\"" + text + "\" is no decimal number from " + std::to_string(range.min) +
                      " to " + std::to_string(range.max);
   };
   const auto take = [set = std::move(set)](const CLI::results_t& texts) {
-    const std::optional<Number> number = ParseDecimal<Number>(texts.front());
+    const std::optional<Number> number = ParseNumber<Number>(texts.front());
     if (number.has_value()) set(*number);
     return number.has_value();
   };

@@ -9,12 +9,12 @@
 #include <sstream>
 #include <utility>
 
+#include "base/decimal.h"
 #include "base/posix/posix_background_pool.h"
 #include "base/posix/posix_clock.h"
 #include "base/posix/posix_disk.h"
 #include "base/status_macros.h"
 #include "cli/commands/debug_recover_report.h"
-#include "cli/io/decimal.h"
 #include "cli/io/progress.h"
 #include "node/recovery/offline_recovery.h"
 #include "storage/leveldb/leveldb_engine_source.h"
@@ -58,7 +58,7 @@ bool IsConfirmed(const node::RecoveryPlan& plan, const DebugRecoverArguments& ar
   std::set<NodeId> named;
   std::istringstream list(arguments.lost);
   for (std::string item; std::getline(list, item, ',');) {
-    named.emplace(ParseDecimal<uint64_t>(item).value_or(0));
+    named.emplace(ParseNumber<uint64_t>(item).value_or(0));
   }
   return named == plan.lost &&
          (arguments.allow_empty || plan.Count(node::ShardPlan::Fate::kEmptied) == 0);

@@ -1,9 +1,8 @@
 #include "cli/io/duration_text.h"
 
-#include <charconv>
-#include <cstdint>
-#include <system_error>
+#include <array>
 
+#include "base/decimal.h"
 #include "flotilla/types.h"
 
 namespace flotilla::client::cli {
@@ -13,25 +12,15 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kLongest = std::chrono::hours(24 * 365);
+constexpr std::array kMillisecondUnits = {Unit{"ms", 1}, Unit{"s", 1'000}, Unit{"m", 60'000},
+                                          Unit{"h", 3'600'000}, Unit{"d", 86'400'000}};
 
-std::optional<milliseconds> UnitOf(std::string_view name) {
-  if (name == "ms") return milliseconds(1);
-  if (name == "s") return std::chrono::seconds(1);
-  if (name == "m") return std::chrono::minutes(1);
-  if (name == "h") return std::chrono::hours(1);
-  if (name == "d") return std::chrono::days(1);
-  return std::nullopt;
-}
-
+// Unlike the server's settings, the tool's options take whole numbers only.
 std::optional<milliseconds> ParseUpTo(std::string_view text, milliseconds longest) {
-  int64_t count = 0;
-  const char* const end = text.data() + text.size();
-  const auto [rest, error] = std::from_chars(text.data(), end, count);
-  const std::optional<milliseconds> unit =
-      UnitOf(std::string_view(rest, static_cast<size_t>(end - rest)));
-  if (error != std::errc() || !unit.has_value() || count <= 0) return std::nullopt;
-  if (count > longest / *unit) return std::nullopt;
-  return count * *unit;
+  if (text.find('.') != std::string_view::npos) return std::nullopt;
+  const milliseconds time(ParseQuantity(text, kMillisecondUnits).value_or(0));
+  if (time.count() == 0 || time > longest) return std::nullopt;
+  return time;
 }
 
 }  // namespace

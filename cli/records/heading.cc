@@ -4,7 +4,7 @@
 #include <cctype>
 #include <string_view>
 
-#include "cli/io/decimal.h"
+#include "base/decimal.h"
 
 namespace flotilla::client::cli {
 
@@ -44,7 +44,7 @@ int UsualNamesIn(const Record& record) {
 }
 
 std::optional<size_t> ByNumber(std::string_view column) {
-  const size_t number = ParseDecimal<size_t>(column).value_or(0);
+  const size_t number = ParseNumber<size_t>(column).value_or(0);
   return number > 0 ? std::optional(number - 1) : std::nullopt;
 }
 

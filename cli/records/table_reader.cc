@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/io/decimal.h"
+#include "base/decimal.h"
 #include "cli/io/text_encoding.h"
 #include "cli/records/tab_dialect.h"
 
@@ -64,7 +64,7 @@ bool TableReader::TakeMark() {
   }
   if (!line.starts_with(kBeforeCount) || !line.ends_with(kAfterCount)) return false;
   const size_t digits = line.size() - kBeforeCount.size() - kAfterCount.size();
-  const auto count = ParseDecimal<uint64_t>(line.substr(kBeforeCount.size(), digits));
+  const auto count = ParseNumber<uint64_t>(line.substr(kBeforeCount.size(), digits));
   if (!count.has_value()) return false;
   ++marks_.ends;
   marks_.count += *count;

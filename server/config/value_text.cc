@@ -1,14 +1,14 @@
 #include "server/config/value_text.h"
 
 #include <array>
-#include <charconv>
-#include <limits>
+#include <optional>
 #include <string>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/decimal.h"
 #include "base/net/address_text.h"
 #include "base/status_macros.h"
 
@@ -20,38 +20,11 @@ absl::Status Wrong(std::string_view text, std::string_view wanted) {
       absl::StrCat("\"", absl::Utf8SafeCEscape(AbslView(text)), "\" is not ", AbslView(wanted)));
 }
 
-template <typename Number>
-bool ParseNumber(std::string_view text, Number* value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *value);
-  return error == std::errc() && end == text.data() + text.size() && !text.empty();
-}
-
-struct Unit {
-  std::string_view name;
-  int64_t factor;
-};
 constexpr std::array kTimeUnits = {Unit{"h", 3'600'000'000'000}, Unit{"m", 60'000'000'000},
                                    Unit{"s", 1'000'000'000}, Unit{"ms", 1'000'000},
                                    Unit{"us", 1'000}};
 constexpr std::array kSizeUnits = {Unit{"GiB", 1 << 30}, Unit{"MiB", 1 << 20}, Unit{"KiB", 1 << 10},
                                    Unit{"B", 1}};
-
-// Parses a number with a unit into base units. Returns false if it is malformed, negative or too
-// large.
-template <typename Units>
-bool ParseQuantity(std::string_view text, const Units& units, int64_t* value) {
-  const size_t digits = std::min(text.find_first_not_of("0123456789."), text.size());
-  double number = 0;
-  if (!ParseNumber(text.substr(0, digits), &number)) return false;
-  for (const Unit& unit : units) {
-    if (text.substr(digits) != unit.name) continue;
-    const double product = number * static_cast<double>(unit.factor);
-    if (product >= static_cast<double>(std::numeric_limits<int64_t>::max())) return false;
-    *value = static_cast<int64_t>(product);
-    return true;
-  }
-  return false;
-}
 
 // In the largest unit that divides it.
 template <typename Units>
@@ -81,7 +54,10 @@ std::string_view ToString(LogLevel level) {
 }
 
 absl::Status ParseValue(std::string_view text, uint64_t* value) {
-  return ParseNumber(text, value) ? absl::OkStatus() : Wrong(text, "a whole number, like 3");
+  const std::optional<uint64_t> number = ParseNumber<uint64_t>(text);
+  if (!number.has_value()) return Wrong(text, "a whole number, like 3");
+  *value = *number;
+  return absl::OkStatus();
 }
 
 absl::Status ParseValue(std::string_view text, bool* value) {
@@ -96,30 +72,28 @@ absl::Status ParseValue(std::string_view text, std::string* value) {
 }
 
 absl::Status ParseValue(std::string_view text, ByteSize* value) {
-  int64_t bytes = 0;
-  if (!ParseQuantity(text, kSizeUnits, &bytes) && !ParseNumber(text, &bytes)) {
-    return Wrong(text, "a size, like 64MiB");
-  }
-  if (bytes < 0) return Wrong(text, "a size, like 64MiB");
-  value->bytes = static_cast<uint64_t>(bytes);
+  std::optional<int64_t> bytes = ParseQuantity(text, kSizeUnits);
+  if (!bytes.has_value()) bytes = ParseNumber<int64_t>(text);
+  if (!bytes.has_value() || *bytes < 0) return Wrong(text, "a size, like 64MiB");
+  value->bytes = static_cast<uint64_t>(*bytes);
   return absl::OkStatus();
 }
 
 absl::Status ParseValue(std::string_view text, Duration* value) {
-  int64_t nanos = 0;
-  if (!ParseQuantity(text, kTimeUnits, &nanos)) return Wrong(text, "a time, like 250ms or 10s");
+  const std::optional<int64_t> nanos = ParseQuantity(text, kTimeUnits);
+  if (!nanos.has_value()) return Wrong(text, "a time, like 250ms or 10s");
   // A finer value could not be printed. 1.001s, for one, comes out a nanosecond short.
-  *value = std::chrono::round<std::chrono::microseconds>(Duration(nanos));
+  *value = std::chrono::round<std::chrono::microseconds>(Duration(*nanos));
   return absl::OkStatus();
 }
 
 absl::Status ParseValue(std::string_view text, Address* value) {
   text = WithoutPlainScheme(text);
   const size_t colon = text.rfind(':');
-  if (colon == std::string_view::npos || colon == 0 ||
-      !ParseNumber(text.substr(colon + 1), &value->port)) {
-    return Wrong(text, "an address, like 127.0.0.1:6170");
-  }
+  const bool has_host = colon != std::string_view::npos && colon != 0;
+  const std::optional<uint16_t> port = ParseNumber<uint16_t>(text.substr(colon + 1));
+  if (!has_host || !port.has_value()) return Wrong(text, "an address, like 127.0.0.1:6170");
+  value->port = *port;
   std::string_view host = text.substr(0, colon);
   const bool bracketed = host.starts_with('[') && host.ends_with(']');
   if (bracketed) host = host.substr(1, host.size() - 2);

@@ -1,9 +1,9 @@
 #include "storage/leveldb/leveldb_recovery.h"
 
-#include <charconv>
 #include <cstdio>
 #include <vector>
 
+#include "base/decimal.h"
 #include "base/status_macros.h"
 #include "storage/leveldb/leveldb_manifest.h"
 
@@ -11,14 +11,6 @@ namespace flotilla::storage {
 namespace {
 
 constexpr std::string_view kManifestPrefix = "MANIFEST-";
-
-std::optional<uint64_t> ParseNumber(std::string_view digits) {
-  uint64_t number = 0;
-  const char* end = digits.data() + digits.size();
-  const auto [stop, error] = std::from_chars(digits.data(), end, number);
-  if (error != std::errc() || stop != end || digits.empty()) return std::nullopt;
-  return number;
-}
 
 LevelDBFileName::Kind KindOfSuffix(std::string_view suffix) {
   if (suffix == ".log") return LevelDBFileName::Kind::kLog;
@@ -102,13 +94,14 @@ absl::StatusOr<FolderState> InspectExisting(Disk& disk, const std::string& folde
 LevelDBFileName LevelDBFileName::Parse(std::string_view path) {
   const std::string_view name = path.substr(path.rfind('/') + 1);
   if (name.substr(0, kManifestPrefix.size()) == kManifestPrefix) {
-    const std::optional<uint64_t> number = ParseNumber(name.substr(kManifestPrefix.size()));
+    const std::optional<uint64_t> number =
+        ParseNumber<uint64_t>(name.substr(kManifestPrefix.size()));
     if (!number.has_value()) return {};
     return {Kind::kManifest, *number};
   }
   const size_t dot = name.find('.');
   if (dot == std::string_view::npos) return {};
-  const std::optional<uint64_t> number = ParseNumber(name.substr(0, dot));
+  const std::optional<uint64_t> number = ParseNumber<uint64_t>(name.substr(0, dot));
   const Kind kind = KindOfSuffix(name.substr(dot));
   if (!number.has_value() || kind == Kind::kOther) return {};
   return {kind, *number};

@@ -50,9 +50,17 @@ TEST(DurationText, TakesANumberAndAUnit) {
   EXPECT_EQ(ParseDuration("5s"), milliseconds(5000));
   EXPECT_EQ(ParseDuration("2m"), milliseconds(120'000));
   EXPECT_EQ(ParseDuration("1h"), milliseconds(3'600'000));
-  for (const char* bad : {"", "5", "s", "0s", "-1s", "1.5s", "5 s", "5sec", "99999999999h"}) {
+  for (const char* bad : {"", "5", "s", "0s", "-1s", "1.5s", "5 s", "5sec", "99999999999h", "1.0s",
+                          "5us", "7d", "8761h", "+5s"}) {
     EXPECT_FALSE(ParseDuration(bad).has_value()) << bad;
   }
+}
+
+TEST(DurationText, ATtlMayBeInDaysAndIsExactUpToACentury) {
+  EXPECT_EQ(ParseTtl("7d"), std::chrono::days(7));
+  EXPECT_EQ(ParseTtl("3155759999999ms"), std::chrono::days(36'525) - milliseconds(1));
+  EXPECT_EQ(ParseTtl("36525d"), std::chrono::days(36'525));
+  EXPECT_FALSE(ParseTtl("3155760000001ms").has_value());
 }
 
 }  // namespace
