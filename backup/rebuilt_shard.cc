@@ -105,7 +105,7 @@ absl::Status RebuiltShard::ForEachKey(
                       if (!applied().descriptor.arc.Contains(sharding::SlotOf(key)))
                         return absl::OkStatus();
                       FLOTILLA_ASSIGN_OR_RETURN(const kv::DataRow row, kv::DecodeDataRow(bytes));
-                      return row.expiry.HasPassed(applied().upkeep.clock_ms) ? absl::OkStatus()
+                      return row.expiry.HasPassed(applied().expiry.clock_ms) ? absl::OkStatus()
                                                                              : visit(key, row);
                     });
 }

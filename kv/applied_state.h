@@ -45,7 +45,7 @@ struct AppliedState {
   // clock is an hour ahead, or the first write after an outage, would end every session at once.
   Duration session_time{0};
   uint64_t revision = 0;  // the newest version given out; only grows
-  Upkeep upkeep;
+  ExpiryState expiry;
 
   raft::Configuration configuration;  // as of index
   LogIndex configuration_index;

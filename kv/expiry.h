@@ -37,7 +37,7 @@ struct Expiry {
 };
 
 // What a shard knows about the rows that it must remove by itself.
-struct Upkeep {
+struct ExpiryState {
   uint64_t clock_ms = 0;           // it runs only while there is a deadline
   uint64_t first_deadline_ms = 0;  // every deadline is at or behind it; 0: there is none
   // These keys own further rows: a deadline's, or a hash's fields. Without any, a put can be blind.
@@ -49,7 +49,7 @@ struct Upkeep {
   bool HasDeadlines() const { return first_deadline_ms != 0; }
   bool HasExpiredRows() const { return HasDeadlines() && clock_ms > first_deadline_ms; }
   bool HasDroppedFields() const { return dropped_begin < dropped_end; }
-  friend bool operator==(const Upkeep&, const Upkeep&) = default;
+  friend bool operator==(const ExpiryState&, const ExpiryState&) = default;
 };
 
 }  // namespace flotilla::kv

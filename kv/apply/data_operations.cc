@@ -27,7 +27,7 @@ absl::StatusOr<std::optional<DataOperations::Found>> DataOperations::Find(
                             scope_.rows.Get(DataRowKey(scope_.keyspace, key)));
   if (!bytes.has_value()) return std::nullopt;
   FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
-  if (row.expiry.HasPassed(scope_.upkeep.clock_ms)) return std::nullopt;
+  if (row.expiry.HasPassed(scope_.expiry.clock_ms)) return std::nullopt;
   return Found{.version = row.version,
                .created_version = row.created_version,
                .value = std::string(row.is_hash ? "" : row.value),
@@ -136,8 +136,8 @@ absl::StatusOr<CommandResult> DataOperations::RunAll(
   storage::WriteBatch batch;
   PendingRows rows(scope_.rows, batch);
   uint64_t revision = scope_.revision;
-  Upkeep upkeep = scope_.upkeep;
-  DataOperations layer({scope_.keyspace, scope_.limits, scope_.engine, rows, revision, upkeep,
+  ExpiryState expiry = scope_.expiry;
+  DataOperations layer({scope_.keyspace, scope_.limits, scope_.engine, rows, revision, expiry,
                         scope_.budget, scope_.unix_ms});
   CommandResult all;
   scope_.budget.SpendOnResults(operations.size());
@@ -155,7 +155,7 @@ absl::StatusOr<CommandResult> DataOperations::RunAll(
   }
   if (revision != scope_.revision) all.version = revision;
   scope_.revision = revision;
-  scope_.upkeep = upkeep;
+  scope_.expiry = expiry;
   scope_.rows.Append(std::move(batch));
   return all;
 }
@@ -194,7 +194,7 @@ absl::StatusOr<CommandResult> DataOperations::Run(const DeleteRange& range,
     ++rows_read;
     bytes_read += key.size() + value.size();
     const absl::StatusOr<DataRow> row = DecodeDataRow(value);
-    if (row.ok() && row->expiry.HasPassed(scope_.upkeep.clock_ms)) return true;
+    if (row.ok() && row->expiry.HasPassed(scope_.expiry.clock_ms)) return true;
     if (arc.Contains(sharding::SlotOf(key))) doomed.emplace_back(row_key);
     return true;
   };

@@ -24,7 +24,7 @@ namespace flotilla::kv {
 class DataOperations {
  public:
   explicit DataOperations(const CommandScope& scope)
-      : scope_(scope), keys_(scope.rows, scope.upkeep, scope.budget) {}
+      : scope_(scope), keys_(scope.rows, scope.expiry, scope.budget) {}
 
   absl::StatusOr<CommandResult> operator()(const Put& put);
   absl::StatusOr<CommandResult> operator()(const Delete& del);

@@ -94,7 +94,7 @@ class Reader {
                               state_.Get(DataRowKey(keyspace_, key)));
     if (!bytes.has_value()) return std::nullopt;
     FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
-    if (row.expiry.HasPassed(as_of_.upkeep.clock_ms)) return std::nullopt;
+    if (row.expiry.HasPassed(as_of_.expiry.clock_ms)) return std::nullopt;
     return ToRow(key, row);
   }
 
@@ -146,7 +146,7 @@ class Reader {
     const std::string_view key = UserKey(rows.key());
     if (!Owns(key) || !IsWanted(page, key)) return absl::OkStatus();
     FLOTILLA_ASSIGN_OR_RETURN(DataRow row, DecodeDataRow(rows.value()));
-    if (row.expiry.HasPassed(as_of_.upkeep.clock_ms)) return absl::OkStatus();
+    if (row.expiry.HasPassed(as_of_.expiry.clock_ms)) return absl::OkStatus();
     if (page.count_only) {
       result_.count +=
           page.counts_bytes ? key.size() + row.value.size() + BytesOfFields(rows.value()) : 1;

@@ -32,7 +32,7 @@ class ShardStore final : public redis::Store {
  public:
   // The shard's clock may have stood for `stood_ms_max` since its last entry.
   ShardStore(const CommandScope& scope, int64_t stood_ms_max)
-      : scope_(scope), keys_(scope.rows, scope.upkeep, scope.budget), stood_ms_max_(stood_ms_max) {}
+      : scope_(scope), keys_(scope.rows, scope.expiry, scope.budget), stood_ms_max_(stood_ms_max) {}
 
   const absl::Status& status() const { return status_; }
   // Even one command can handle too much. The store then does nothing more, and the call is void.
@@ -42,7 +42,7 @@ class ShardStore final : public redis::Store {
     const std::optional<std::string> bytes = Get(DataRowKey(scope_.keyspace, key));
     if (!bytes.has_value()) return std::nullopt;
     const DataRow row = Checked(DecodeDataRow(*bytes));
-    if (row.expiry.HasPassed(scope_.upkeep.clock_ms)) return std::nullopt;
+    if (row.expiry.HasPassed(scope_.expiry.clock_ms)) return std::nullopt;
     Item item{.version = row.version, .created_version = row.created_version};
     if (row.expiry.is_set()) item.lifetime = LifetimeOf(row.expiry);
     if (row.is_hash) {
@@ -62,7 +62,7 @@ class ShardStore final : public redis::Store {
                 .value = item.hash.has_value() ? head : item.value,
                 .is_hash = item.hash.has_value()};
     if (item.lifetime.has_value()) {
-      row.expiry.deadline_ms = scope_.upkeep.clock_ms + item.lifetime->left_ms;
+      row.expiry.deadline_ms = scope_.expiry.clock_ms + item.lifetime->left_ms;
       row.expiry.unix_ms = item.lifetime->end_unix_ms;
     }
     scope_.budget.Spend(row.value.size());
@@ -143,7 +143,7 @@ class ShardStore final : public redis::Store {
 
   // The wall clock says how much has passed since the last entry, within what is possible.
   redis::Lifetime LifetimeOf(const Expiry& expiry) const {
-    const auto most = static_cast<int64_t>(expiry.deadline_ms - scope_.upkeep.clock_ms);
+    const auto most = static_cast<int64_t>(expiry.deadline_ms - scope_.expiry.clock_ms);
     const auto end = static_cast<int64_t>(expiry.unix_ms);
     return {.left_ms = std::clamp(end - unix_ms(), most - std::min(most, stood_ms_max_), most),
             .end_unix_ms = end};
@@ -163,8 +163,8 @@ absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const Comm
   storage::WriteBatch batch;
   PendingRows rows(scope.rows, batch);
   uint64_t revision = scope.revision;
-  Upkeep upkeep = scope.upkeep;
-  ShardStore store({scope.keyspace, scope.limits, scope.engine, rows, revision, upkeep,
+  ExpiryState expiry = scope.expiry;
+  ShardStore store({scope.keyspace, scope.limits, scope.engine, rows, revision, expiry,
                     scope.budget, scope.unix_ms},
                    /*stood_ms_max=*/0);
   std::optional<std::vector<redis::Reply>> replies = redis::Run(call, store);
@@ -175,7 +175,7 @@ absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const Comm
   if (call.is_transaction && replies->size() < call.commands.size())
     return CommandResult{.code = ResultCode::kTooLarge};
   scope.revision = revision;
-  scope.upkeep = upkeep;
+  scope.expiry = expiry;
   scope.rows.Append(std::move(batch));
   scope.budget.SpendOnResults(replies->size());
   result.nested.reserve(replies->size());
@@ -190,9 +190,9 @@ absl::StatusOr<std::vector<std::string>> ReadRedisCall(const redis::Call& call, 
   storage::WriteBatch stays_empty;
   PendingRows rows(engine_rows, stays_empty);
   uint64_t revision = as_of.revision;
-  Upkeep upkeep = as_of.upkeep;
+  ExpiryState expiry = as_of.expiry;
   EntryBudget budget;
-  ShardStore store({keyspace, as_of.limits, state, rows, revision, upkeep, budget, call.unix_ms},
+  ShardStore store({keyspace, as_of.limits, state, rows, revision, expiry, budget, call.unix_ms},
                    kLongestTick.count());
   std::vector<redis::Reply> replies = redis::Run(call, store).value_or(std::vector<redis::Reply>());
   FLOTILLA_RETURN_IF_ERROR(store.status());

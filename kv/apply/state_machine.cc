@@ -124,7 +124,7 @@ absl::Status KvStateMachine::Apply(const storage::StateReader& state,
 }
 
 bool KvStateMachine::AreBlind(std::span<const raft::Entry> entries) const {
-  if (applied_.upkeep.owning_keys > 0) return false;
+  if (applied_.expiry.owning_keys > 0) return false;
   for (const raft::Entry& entry : entries) {
     if (entry.kind != raft::EntryKind::kCommand) return false;
     const absl::StatusOr<EntryPayload> payload = DecodeEntryPayload(View(entry.payload));
@@ -176,10 +176,10 @@ absl::Status KvStateMachine::ApplyCommands(const raft::Entry& entry, Scope scope
 
 void KvStateMachine::AdvanceClock(const EntryPayload& payload) {
   stamp_ = payload.log_time;
-  if (!applied_.upkeep.HasDeadlines()) return;
+  if (!applied_.expiry.HasDeadlines()) return;
   const auto [measured, outage_max] = payload.elapsed;
   const uint64_t by_wall = UnixMillis(stamp_) - UnixMillis(std::min(stamp_, applied_.log_time));
-  applied_.upkeep.clock_ms += std::max(measured, std::min(by_wall, measured + outage_max));
+  applied_.expiry.clock_ms += std::max(measured, std::min(by_wall, measured + outage_max));
 }
 
 void KvStateMachine::AdvanceTime(WallTime stamp) {
@@ -209,7 +209,7 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyCommand(const Command& comman
   if (const auto* sweep = std::get_if<SweepShard>(&command.operation)) return Sweep(*sweep, scope);
   if (const auto* reap = std::get_if<Reap>(&command.operation)) {
     FLOTILLA_RETURN_IF_ERROR(
-        KeyRows(scope.rows, applied_.upkeep, budget_).Reap(scope.engine, reap->rows));
+        KeyRows(scope.rows, applied_.expiry, budget_).Reap(scope.engine, reap->rows));
     return CommandResult{};
   }
   if (const auto* page = std::get_if<RestorePage>(&command.operation)) {
@@ -294,7 +294,7 @@ bool KvStateMachine::AwaitsRestore(const Command& command) const {
 
 CommandScope KvStateMachine::ScopeOf(uint32_t keyspace, uint64_t& revision, Scope scope) {
   return {keyspace, applied_.limits, scope.engine, scope.rows,
-          revision, applied_.upkeep, budget_,      UnixMillis(stamp_)};
+          revision, applied_.expiry, budget_,      UnixMillis(stamp_)};
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::Execute(const Command& command, Scope scope) {
@@ -378,7 +378,7 @@ absl::StatusOr<CommandResult> KvStateMachine::Sweep(const SweepShard& sweep, Sco
       scope.rows.Walk(scope.engine, *applied_.sweep_from, AllDataRowsEnd(), visit));
   budget_.SpendOnDeletePage(bytes_read);
   result.deleted = unowned.size();
-  KeyRows keys(scope.rows, applied_.upkeep, budget_);
+  KeyRows keys(scope.rows, applied_.expiry, budget_);
   for (std::string& row_key : unowned) FLOTILLA_RETURN_IF_ERROR(keys.Delete(std::move(row_key)));
   applied_.sweep_from = std::move(next);
   scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));

@@ -71,8 +71,8 @@ absl::Status CheckRestorePage(const RestorePage& page, const Limits& limits) {
     FLOTILLA_RETURN_IF_ERROR(CheckLimit("a value", row.rest().size(), limits.max_value_bytes));
   }
   for (const RestorePage::Session& session : page.sessions) {
-    const absl::StatusOr<std::vector<Answer>> answers = ListAnswers(session.answers);
-    const auto is_whole = [&](const Answer& one) {
+    const absl::StatusOr<std::vector<StoredAnswer>> answers = ListAnswers(session.answers);
+    const auto is_whole = [&](const StoredAnswer& one) {
       return DecodeAnswer(session.answers, one).ok();
     };
     if (!DecodeSessionToken(session.token).ok() || !answers.ok() ||

@@ -18,7 +18,7 @@ CommandResult Unfit(const char* why) { return {.code = ResultCode::kCompareFaile
 
 absl::StatusOr<bool> HasKeys(const CommandScope& scope) {
   // The fields of a dropped hash count, since reaping them would take restored ones along.
-  bool found = scope.upkeep.HasDroppedFields();
+  bool found = scope.expiry.HasDroppedFields();
   FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(scope.engine, DataRowKey(0, ""), DataRowsEnd(0),
                                            [&found](std::string_view, std::string_view) {
                                              found = true;
@@ -37,10 +37,10 @@ absl::Status PutKey(const RestorePage::Key& key, const CommandScope& scope) {
     const uint64_t left = key.expire_unix_ms - std::min(key.expire_unix_ms, scope.unix_ms);
     // An expired hash is written all the same, because its fields are here and must go with it.
     if (left == 0 && !key.is_hash) return absl::OkStatus();
-    row.expiry = {.deadline_ms = scope.upkeep.clock_ms + std::max<uint64_t>(left, 1),
+    row.expiry = {.deadline_ms = scope.expiry.clock_ms + std::max<uint64_t>(left, 1),
                   .unix_ms = key.expire_unix_ms};
   }
-  return KeyRows(scope.rows, scope.upkeep, scope.budget).Put(DataRowKey(0, key.key), row);
+  return KeyRows(scope.rows, scope.expiry, scope.budget).Put(DataRowKey(0, key.key), row);
 }
 
 absl::Status PutRows(const RestorePage& page, uint32_t position, const CommandScope& scope,

@@ -18,14 +18,14 @@ struct CommandScope {
   const storage::StateReader& engine;  // the state below `rows`
   PendingRows& rows;
   uint64_t& revision;  // the newest version given out so far
-  Upkeep& upkeep;
+  ExpiryState& expiry;
   EntryBudget& budget;
   uint64_t unix_ms;  // the wall clock of the entry's leader
 
   Expiry ExpiryAfter(uint64_t ttl_ms) const {
     return ttl_ms == 0
                ? Expiry()
-               : Expiry{.deadline_ms = upkeep.clock_ms + ttl_ms, .unix_ms = unix_ms + ttl_ms};
+               : Expiry{.deadline_ms = expiry.clock_ms + ttl_ms, .unix_ms = unix_ms + ttl_ms};
   }
 };
 

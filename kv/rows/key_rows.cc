@@ -14,12 +14,12 @@ absl::Status KeyRows::Put(std::string row_key, const DataRow& row) {
     FLOTILLA_ASSIGN_OR_RETURN(head, DecodeHashHead(row.value));
   }
   FLOTILLA_RETURN_IF_ERROR(Release(row_key, head.id));
-  if (row.expiry.is_set() || row.is_hash) ++upkeep_.owning_keys;
+  if (row.expiry.is_set() || row.is_hash) ++expiry_.owning_keys;
   if (row.expiry.is_set()) {
     const uint64_t deadline = row.expiry.deadline_ms;
     rows_.Put(DeadlineRowKey({deadline, row_key}), "");
-    if (!upkeep_.HasDeadlines() || deadline < upkeep_.first_deadline_ms)
-      upkeep_.first_deadline_ms = deadline;
+    if (!expiry_.HasDeadlines() || deadline < expiry_.first_deadline_ms)
+      expiry_.first_deadline_ms = deadline;
   }
   rows_.Put(std::move(row_key), EncodeDataRow(row));
   return absl::OkStatus();
@@ -32,24 +32,24 @@ absl::Status KeyRows::Delete(std::string row_key, uint64_t kept_hash) {
 }
 
 absl::Status KeyRows::Release(const std::string& row_key, uint64_t kept_hash) {
-  if (upkeep_.owning_keys == 0) return absl::OkStatus();
+  if (expiry_.owning_keys == 0) return absl::OkStatus();
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, rows_.Get(row_key));
   if (!bytes.has_value()) return absl::OkStatus();
   budget_.Spend(bytes->size());
   FLOTILLA_ASSIGN_OR_RETURN(const DataRow old, DecodeDataRow(*bytes));
-  if (old.expiry.is_set() || old.is_hash) --upkeep_.owning_keys;
-  if (upkeep_.owning_keys == 0) upkeep_.first_deadline_ms = 0;
+  if (old.expiry.is_set() || old.is_hash) --expiry_.owning_keys;
+  if (expiry_.owning_keys == 0) expiry_.first_deadline_ms = 0;
   if (old.expiry.is_set()) rows_.Delete(DeadlineRowKey({old.expiry.deadline_ms, row_key}));
   if (!old.is_hash) return absl::OkStatus();
   FLOTILLA_ASSIGN_OR_RETURN(const redis::HashHead head, DecodeHashHead(old.value));
   if (head.id != kept_hash)
-    rows_.Put(DroppedRowKey(upkeep_.dropped_end++), FieldRowKey({.hash = head.id}));
+    rows_.Put(DroppedRowKey(expiry_.dropped_end++), FieldRowKey({.hash = head.id}));
   return absl::OkStatus();
 }
 
 absl::Status KeyRows::Reap(const storage::StateReader& engine, uint32_t rows) {
-  if (upkeep_.HasExpiredRows()) FLOTILLA_RETURN_IF_ERROR(ReapKeys(engine, rows));
-  while (upkeep_.HasDroppedFields() && rows > 0 && !budget_.IsSpent()) {
+  if (expiry_.HasExpiredRows()) FLOTILLA_RETURN_IF_ERROR(ReapKeys(engine, rows));
+  while (expiry_.HasDroppedFields() && rows > 0 && !budget_.IsSpent()) {
     FLOTILLA_RETURN_IF_ERROR(ReapFields(engine, rows));
   }
   return absl::OkStatus();
@@ -60,7 +60,7 @@ absl::Status KeyRows::ReapKeys(const storage::StateReader& engine, uint32_t rows
   uint64_t next_deadline = 0;
   const auto visit = [&](std::string_view row_key, std::string_view) {
     const DeadlineRowId id = DecodeDeadlineRowKey(row_key);
-    if (expired.size() == rows || !Expiry{id.deadline_ms}.HasPassed(upkeep_.clock_ms)) {
+    if (expired.size() == rows || !Expiry{id.deadline_ms}.HasPassed(expiry_.clock_ms)) {
       next_deadline = id.deadline_ms;
       return false;
     }
@@ -69,19 +69,19 @@ absl::Status KeyRows::ReapKeys(const storage::StateReader& engine, uint32_t rows
   };
   // Starting at the first deadline passes over the engine's tombstones of earlier pages.
   FLOTILLA_RETURN_IF_ERROR(rows_.Walk(engine,
-                                      DeadlineRowKey({.deadline_ms = upkeep_.first_deadline_ms}),
+                                      DeadlineRowKey({.deadline_ms = expiry_.first_deadline_ms}),
                                       DeadlineRowsEnd(), visit));
   for (std::string& row_key : expired) {
     if (budget_.IsSpent()) return absl::OkStatus();
     FLOTILLA_RETURN_IF_ERROR(Delete(std::move(row_key)));
   }
-  upkeep_.first_deadline_ms = next_deadline;
+  expiry_.first_deadline_ms = next_deadline;
   return absl::OkStatus();
 }
 
 // Works on the hash that was dropped first.
 absl::Status KeyRows::ReapFields(const storage::StateReader& engine, uint32_t& rows_left) {
-  const std::string dropped_key = DroppedRowKey(upkeep_.dropped_begin);
+  const std::string dropped_key = DroppedRowKey(expiry_.dropped_begin);
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> from, rows_.Get(dropped_key));
   if (!from.has_value() || from->empty())
     return absl::DataLossError("the row of a dropped hash is missing");
@@ -105,7 +105,7 @@ absl::Status KeyRows::ReapFields(const storage::StateReader& engine, uint32_t& r
     rows_.Put(dropped_key, *std::move(next));
   } else {
     rows_.Delete(dropped_key);
-    ++upkeep_.dropped_begin;
+    ++expiry_.dropped_begin;
   }
   return absl::OkStatus();
 }

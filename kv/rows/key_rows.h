@@ -17,8 +17,8 @@ namespace flotilla::kv {
 // An error means a damaged engine.
 class KeyRows {
  public:
-  KeyRows(PendingRows& rows, Upkeep& upkeep, EntryBudget& budget)
-      : rows_(rows), upkeep_(upkeep), budget_(budget) {}
+  KeyRows(PendingRows& rows, ExpiryState& expiry, EntryBudget& budget)
+      : rows_(rows), expiry_(expiry), budget_(budget) {}
 
   absl::Status Put(std::string row_key, const DataRow& row);
   // The fields of `kept_hash` stay, because another key takes them over.
@@ -33,7 +33,7 @@ class KeyRows {
   absl::Status ReapFields(const storage::StateReader& engine, uint32_t& rows_left);
 
   PendingRows& rows_;
-  Upkeep& upkeep_;
+  ExpiryState& expiry_;
   EntryBudget& budget_;
 };
 

@@ -19,10 +19,10 @@ constexpr std::string_view kShardName = "shard row";
 constexpr uint8_t kShardRowWithSplits = 2;
 constexpr uint8_t kShardRowWithRestore = 3;
 constexpr uint8_t kAppliedRowWithBytes = 2;
-constexpr uint8_t kAppliedRowWithUpkeep = 3;
-constexpr uint64_t Upkeep::*kUpkeepFields[] = {&Upkeep::clock_ms, &Upkeep::first_deadline_ms,
-                                               &Upkeep::owning_keys, &Upkeep::dropped_begin,
-                                               &Upkeep::dropped_end};
+constexpr uint8_t kAppliedRowWithExpiry = 3;
+constexpr uint64_t ExpiryState::*kExpiryFields[] = {
+    &ExpiryState::clock_ms, &ExpiryState::first_deadline_ms, &ExpiryState::owning_keys,
+    &ExpiryState::dropped_begin, &ExpiryState::dropped_end};
 
 bool HasSplits(const AppliedState& state) {
   return !state.origins.empty() || state.last_split.has_value() || state.sweep_from.has_value();
@@ -72,7 +72,7 @@ void TakeSplits(Decoder& in, AppliedState& state) {
 
 std::string EncodeAppliedRow(const AppliedState& state) {
   uint8_t version = state.owned_bytes_max ? kAppliedRowWithBytes : kFormatVersion;
-  if (state.upkeep != Upkeep()) version = kAppliedRowWithUpkeep;
+  if (state.expiry != ExpiryState()) version = kAppliedRowWithExpiry;
   std::string out;
   PutFormatHeader(out, static_cast<uint8_t>(Format::kAppliedRow), version);
   PutVarint(out, state.index.value());
@@ -80,8 +80,8 @@ std::string EncodeAppliedRow(const AppliedState& state) {
   PutVarint(out, static_cast<uint64_t>(state.log_time.time_since_epoch().count()));
   PutVarint(out, static_cast<uint64_t>(state.session_time.count()));
   PutVarint(out, state.revision);
-  if (version == kAppliedRowWithUpkeep) {
-    for (const auto field : kUpkeepFields) PutVarint(out, state.upkeep.*field);
+  if (version == kAppliedRowWithExpiry) {
+    for (const auto field : kExpiryFields) PutVarint(out, state.expiry.*field);
     PutFixed8(out, state.owned_bytes_max ? 1 : 0);
   }
   if (state.owned_bytes_max) PutVarint(out, *state.owned_bytes_max);
@@ -92,15 +92,15 @@ absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state) {
   Decoder in(row);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kAppliedRow),
-                                            kAppliedRowWithUpkeep, kAppliedName, &header));
+                                            kAppliedRowWithExpiry, kAppliedName, &header));
   state->index = LogIndex(in.Varint());
   state->term = Term(in.Varint());
   state->log_time = WallTime(TakeDuration(in));
   state->session_time = TakeDuration(in);
   state->revision = in.Varint();
   bool has_bytes = header.version == kAppliedRowWithBytes;
-  if (header.version == kAppliedRowWithUpkeep) {
-    for (const auto field : kUpkeepFields) state->upkeep.*field = in.Varint();
+  if (header.version == kAppliedRowWithExpiry) {
+    for (const auto field : kExpiryFields) state->expiry.*field = in.Varint();
     has_bytes = in.Bool();
   }
   if (has_bytes) state->owned_bytes_max = in.Varint();

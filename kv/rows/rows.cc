@@ -208,9 +208,9 @@ void AppendAnswer(std::string& answers, uint64_t sequence, const CommandResult& 
   PutString(answers, EncodeResult(result));
 }
 
-absl::StatusOr<std::vector<Answer>> ListAnswers(std::string_view answers) {
+absl::StatusOr<std::vector<StoredAnswer>> ListAnswers(std::string_view answers) {
   Decoder in(answers);
-  std::vector<Answer> list;
+  std::vector<StoredAnswer> list;
   while (in.ok() && !in.done()) {
     const size_t offset = answers.size() - in.rest().size();
     list.push_back({.sequence = in.Varint(), .offset = offset});
@@ -220,7 +220,7 @@ absl::StatusOr<std::vector<Answer>> ListAnswers(std::string_view answers) {
   return list;
 }
 
-absl::StatusOr<CommandResult> DecodeAnswer(std::string_view answers, const Answer& answer) {
+absl::StatusOr<CommandResult> DecodeAnswer(std::string_view answers, const StoredAnswer& answer) {
   Decoder in(answers.substr(std::min(answer.offset, answers.size())));
   const uint64_t sequence = in.Varint();
   const std::string_view result = in.String();

@@ -114,14 +114,14 @@ std::string EncodeSessionRow(const SessionRow& row);
 // `answers` is a view into the decoded bytes.
 absl::StatusOr<SessionRow> DecodeSessionRow(std::string_view bytes);
 
-struct Answer {
+struct StoredAnswer {
   uint64_t sequence = 0;
   size_t offset = 0;  // where it begins in the answers
 };
 void AppendAnswer(std::string& answers, uint64_t sequence, const CommandResult& result);
-absl::StatusOr<std::vector<Answer>> ListAnswers(std::string_view answers);
+absl::StatusOr<std::vector<StoredAnswer>> ListAnswers(std::string_view answers);
 // kDataLoss unless an answer to `sequence` begins at the offset.
-absl::StatusOr<CommandResult> DecodeAnswer(std::string_view answers, const Answer& answer);
+absl::StatusOr<CommandResult> DecodeAnswer(std::string_view answers, const StoredAnswer& answer);
 
 }  // namespace flotilla::kv
 

@@ -74,10 +74,10 @@ absl::Status Sessions::Adopt(const SessionToken& token, uint32_t position,
                              uint64_t acknowledged_below, std::string_view answers,
                              PendingRows& rows) {
   if (by_token_.contains(token)) return absl::OkStatus();
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Answer> listed, ListAnswers(answers));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<StoredAnswer> listed, ListAnswers(answers));
   Open(token, position, rows);
   Session* const session = Use(token, position, acknowledged_below, rows);
-  for (const Answer& answer : listed) {
+  for (const StoredAnswer& answer : listed) {
     if (answer.sequence < acknowledged_below || HoldsAnswer({token, answer.sequence})) continue;
     FLOTILLA_ASSIGN_OR_RETURN(const CommandResult result, DecodeAnswer(answers, answer));
     Record(session, answer.sequence, result);
@@ -229,7 +229,7 @@ void Sessions::CopyFrom(const Sessions& other) {
 absl::Status Sessions::LoadRow(std::string_view key, std::string_view value) {
   FLOTILLA_ASSIGN_OR_RETURN(const SessionRowId id, DecodeSessionRowKey(key));
   FLOTILLA_ASSIGN_OR_RETURN(const SessionRow row, DecodeSessionRow(value));
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Answer> answers, ListAnswers(row.answers));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<StoredAnswer> answers, ListAnswers(row.answers));
   if (by_use_.empty() || by_use_.back().token_ != id.token) {
     by_use_.emplace_back();
     by_use_.back().token_ = id.token;
@@ -243,7 +243,7 @@ absl::Status Sessions::LoadRow(std::string_view key, std::string_view value) {
   session.rows_.push_back({.entry = id.entry, .bytes = value.size()});
   session.bytes_ += value.size();
   bytes_ += value.size();
-  for (const Answer& answer : answers) {
+  for (const StoredAnswer& answer : answers) {
     session.answers_.push_back(
         {.sequence = answer.sequence, .entry = id.entry, .offset = answer.offset});
   }

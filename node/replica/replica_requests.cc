@@ -128,7 +128,7 @@ void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
 }
 
 void ReplicaRequests::ReapWhenDue() {
-  const std::optional<MonoTime> due = clock_.NextReapAt(shared_.applied.upkeep);
+  const std::optional<MonoTime> due = clock_.NextReapAt(shared_.applied.expiry);
   if (!due.has_value() || reaping_ || !shared_.IsLeader()) return;
   const MonoTime now = shared_.Now();
   if (*due <= now) {

@@ -35,14 +35,14 @@ class ShardClock {
     outage_max_ = Duration::zero();
   }
 
-  // Returns nullopt if the shard needs no upkeep.
-  std::optional<MonoTime> NextReapAt(const kv::Upkeep& upkeep) const {
+  // Returns nullopt if the shard has nothing to reap.
+  std::optional<MonoTime> NextReapAt(const kv::ExpiryState& expiry) const {
     const MonoTime earliest = reaped_at_ + kReapPause;
-    if (upkeep.HasExpiredRows() || upkeep.HasDroppedFields()) return earliest;
-    if (!upkeep.HasDeadlines()) return std::nullopt;
+    if (expiry.HasExpiredRows() || expiry.HasDroppedFields()) return earliest;
+    if (!expiry.HasDeadlines()) return std::nullopt;
     if (outage_max_ > Duration::zero()) return earliest;
     const uint64_t wait =
-        std::min(upkeep.first_deadline_ms + 1 - upkeep.clock_ms, Millis(kv::kLongestTick));
+        std::min(expiry.first_deadline_ms + 1 - expiry.clock_ms, Millis(kv::kLongestTick));
     return std::max(earliest, counted_until_ + std::chrono::milliseconds(wait));
   }
 

@@ -158,8 +158,8 @@ absl::StatusOr<std::string> RecodeShardRow(std::string_view bytes) {
 }
 absl::StatusOr<std::string> RecodeSessionRow(std::string_view bytes) {
   FLOTILLA_ASSIGN_OR_RETURN(const SessionRow row, DecodeSessionRow(bytes));
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Answer> answers, ListAnswers(row.answers));
-  for (const Answer& answer : answers) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<StoredAnswer> answers, ListAnswers(row.answers));
+  for (const StoredAnswer& answer : answers) {
     FLOTILLA_RETURN_IF_ERROR(DecodeAnswer(row.answers, answer).status());
   }
   return EncodeSessionRow(row);
@@ -238,7 +238,7 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
            .recode = RecodeEntryPayload,
            .newest_version = 2},
           {.name = "applied_row_with_upkeep",
-           .golden = EncodeAppliedRow({.upkeep = {1, 2, 3, 4, 5}, .owned_bytes_max = 6}),
+           .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5}, .owned_bytes_max = 6}),
            .recode = RecodeAppliedRow,
            .newest_version = 3},
           {.name = "expiring_hash_row",
@@ -486,11 +486,12 @@ TEST(DataRowKeys, AreInTheOrderOfKeysWithinTheirKeyspace) {
 
 TEST(Answers, AreFoundByTheirPlace) {
   const std::string answers = GoldenAnswers();
-  const std::vector<Answer> list = ListAnswers(answers).value();
+  const std::vector<StoredAnswer> list = ListAnswers(answers).value();
   ASSERT_EQ(list.size(), 2);
   EXPECT_EQ(DecodeAnswer(answers, list[1])->code, ResultCode::kNotFound);
-  for (const Answer& wrong : {Answer{9, list[1].offset}, Answer{9, 1}, Answer{9, answers.size()},
-                              Answer{9, answers.size() + 5}}) {
+  for (const StoredAnswer& wrong :
+       {StoredAnswer{9, list[1].offset}, StoredAnswer{9, 1}, StoredAnswer{9, answers.size()},
+        StoredAnswer{9, answers.size() + 5}}) {
     EXPECT_EQ(DecodeAnswer(answers, wrong).status().code(), absl::StatusCode::kDataLoss);
   }
 }

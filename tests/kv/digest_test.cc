@@ -93,7 +93,7 @@ TEST(Digest, TheRowsAboutTheReplicaCountButForTheSizeEstimate) {
   };
   const std::vector<PageDigest> sound = AllPages(shard.state());
   EXPECT_NE(with([](AppliedState& applied) { ++applied.revision; }), sound);
-  EXPECT_NE(with([](AppliedState& applied) { ++applied.upkeep.clock_ms; }), sound);
+  EXPECT_NE(with([](AppliedState& applied) { ++applied.expiry.clock_ms; }), sound);
   EXPECT_NE(with([](AppliedState& applied) { ++applied.descriptor.version; }), sound);
   EXPECT_EQ(with([](AppliedState& applied) { applied.owned_bytes_max = 1000; }), sound);
 }

@@ -23,7 +23,7 @@ size_t RowsOfKeys(TestShard& shard) {
 }
 
 void ReapAll(TestShard& shard) {
-  while (shard.applied().upkeep.HasExpiredRows() || shard.applied().upkeep.HasDroppedFields())
+  while (shard.applied().expiry.HasExpiredRows() || shard.applied().expiry.HasDroppedFields())
     shard.Do(Reap{.rows = 3});
 }
 
@@ -61,7 +61,7 @@ TEST(Expiry, TheWallClockCountsOnlyForAnOutage) {
   for (const uint64_t outage : {0, 300}) {
     shard.PassTime(std::chrono::hours(5));
     Pass(shard, {.outage_ms_max = outage});
-    EXPECT_EQ(shard.applied().upkeep.clock_ms, outage);
+    EXPECT_EQ(shard.applied().expiry.clock_ms, outage);
   }
 }
 
@@ -122,7 +122,7 @@ TEST(Expiry, NoRowOutlivesItsKeyInEitherHalfOfASplit) {
       half->Do(DeleteRange{.limit = 1000});
       ReapAll(*half);
       EXPECT_EQ(RowsOfKeys(*half), 0) << seed;
-      EXPECT_EQ(half->applied().upkeep.owning_keys, 0) << seed;
+      EXPECT_EQ(half->applied().expiry.owning_keys, 0) << seed;
     }
   }
 }

@@ -70,8 +70,8 @@ std::string LeftoverIn(const storage::Engine& engine, ShardId shard) {
     if (rows->key() >= kv::DroppedRowKey(0)) return "the row of a dropped hash";
   }
   if (fields != 0) return "other fields than its hashes have";
-  if (state->upkeep.owning_keys != hashes) return "a wrong count of the keys that own rows";
-  return state->upkeep.HasDeadlines() ? "a running clock" : "";
+  if (state->expiry.owning_keys != hashes) return "a wrong count of the keys that own rows";
+  return state->expiry.HasDeadlines() ? "a running clock" : "";
 }
 
 class ExpiryWorld {
