@@ -16,11 +16,11 @@ include(FlotillaTargets)
 
 # In the order of the arrows: a folder may depend only on folders before it (docs/architecture.md).
 if(FLOTILLA_CLIENT_ONLY)
-  set(flotilla_folders base sharding proto client)
+  set(flotilla_folders base sharding proto health client)
 else()
   enable_testing()
-  set(flotilla_folders base raft storage sharding kv backup proto node server client cli bench
-      chaos/programs packaging tests)
+  set(flotilla_folders base raft storage sharding kv backup proto node health server client cli
+      bench chaos/programs packaging tests)
 endif()
 foreach(folder IN LISTS flotilla_folders)
   add_subdirectory(${folder})

@@ -23,15 +23,10 @@ flotilla_library(client_core
     endpoints.cc
     kv_client.cc
     scan.cc
-    status.cc
     types.cc
     admin/cluster_admin.cc
     admin/cluster_admin_nodes.cc
     admin/cluster_admin_replicas.cc
-    admin/cluster_health.cc
-    admin/cluster_members.cc
-    admin/cluster_status.cc
-    admin/shard_status.cc
     calls/backoff.cc
     calls/call_status.cc
     calls/deadline_wheel.cc
@@ -82,6 +77,7 @@ flotilla_library(client_core
     absl::any_invocable
     absl::flat_hash_map
     flotilla::base
+    flotilla::health
     flotilla::sharding)
 target_sources(flotilla_client_core PUBLIC
   FILE_SET public_headers TYPE HEADERS BASE_DIRS include FILES ${public_headers})
@@ -90,7 +86,6 @@ target_sources(flotilla_client_core PUBLIC
 # the core speaks real bytes there too.
 flotilla_library(client_codec
   SOURCES
-    wire/wire_cluster_codec.cc
     wire/wire_codec.cc
     wire/wire_plan_codec.cc
     wire/wire_reply_codec.cc
@@ -143,7 +138,8 @@ set_target_properties(flotilla_client flotilla_client_codec flotilla_client_core
 add_library(flotilla_client_shared SHARED
   $<TARGET_OBJECTS:flotilla_client>
   $<TARGET_OBJECTS:flotilla_client_codec>
-  $<TARGET_OBJECTS:flotilla_client_core>)
+  $<TARGET_OBJECTS:flotilla_client_core>
+  $<TARGET_OBJECTS:flotilla_health>)
 set_target_properties(flotilla_client_shared PROPERTIES
   OUTPUT_NAME flotilla_client
   EXPORT_NAME client

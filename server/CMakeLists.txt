@@ -183,7 +183,7 @@ add_custom_command(
   COMMENT "Embedding the console"
   VERBATIM)
 
-# What the console shows. The client's code judges the cluster, as it does for the tool.
+# What the console shows.
 flotilla_library(server_console
   SOURCES
     console/status_json.cc
@@ -192,7 +192,7 @@ flotilla_library(server_console
     console/embedded_files.h
     console/status_json.h
   PRIVATE_DEPS
-    flotilla::client_codec
+    flotilla::health
     flotilla::proto_report
     nlohmann_json::nlohmann_json
 )

@@ -12,6 +12,7 @@
 #include "client/shell/grpc_connection.h"
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
+#include "health/status_codec.h"
 #include <grpcpp/client_context.h>
 
 namespace flotilla::client {
@@ -107,7 +108,7 @@ class GrpcAdminChannel final : public AdminChannel {
     v1::ListOperationsResponse response;
     Call call(endpoint, login_);
     AdminReply reply = call.Reply(call.stub->ListOperations(&call.context, {}, &response));
-    reply.operations = DecodeOperations(response);
+    reply.operations = health::DecodeOperations(response);
     return reply;
   }
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "client/shell/grpc_connection.h"
-#include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
+#include "health/status_codec.h"
 #include <grpcpp/client_context.h>
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/support/async_unary_call.h>
@@ -70,7 +70,7 @@ ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints, const Login
     for (const auto& question : AskAtOnce(round, login, timeout)) {
       NodeStatus node;
       if (question->status.ok()) {
-        node = DecodeNodeStatus(question->response);
+        node = health::DecodeNodeStatus(question->response);
         // One node may have several addresses.
         if (node.node_id != 0 && !answered.insert(node.node_id).second) continue;
         for (const v1::Node& other : question->response.nodes()) {

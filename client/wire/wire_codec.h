@@ -4,16 +4,12 @@
 #define FLOTILLA_CLIENT_WIRE_WIRE_CODEC_H_
 
 #include <span>
-#include <vector>
 
 #include "client/routing/kv_channel.h"
 #include "flotilla/cluster_plan.h"
-#include "flotilla/cluster_status.h"
 
 namespace flotilla::v1 {
-class GetClusterStatusResponse;
 class GetShardMapResponse;
-class ListOperationsResponse;
 class PipelineRequest;
 class PipelineResult;
 class PlanChangesResponse;
@@ -28,9 +24,6 @@ void EncodeBatch(std::span<const OutgoingOperation> batch, v1::PipelineRequest& 
 Reply DecodeReply(v1::PipelineResult& result);
 
 ShardMap DecodeShardMap(const v1::GetShardMapResponse& response);
-// Fills in every field except endpoint and status.
-NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response);
-std::vector<ClusterOperation> DecodeOperations(const v1::ListOperationsResponse& response);
 ClusterPlan DecodePlan(const v1::PlanChangesResponse& response);
 
 }  // namespace flotilla::client

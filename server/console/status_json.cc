@@ -5,9 +5,8 @@
 #include <utility>
 
 #include "base/metrics.h"
-#include "client/wire/wire_codec.h"
-#include "flotilla/cluster_status.h"
 #include "flotilla/console/v1/report.pb.h"
+#include "health/status_codec.h"
 #include "nlohmann/json.hpp"
 
 namespace flotilla::server {
@@ -42,7 +41,7 @@ ClusterStatus Merge(const std::vector<NodeAnswer>& answers) {
     if (answer.report == nullptr) {
       node.status = Status(StatusCode::kUnavailable, answer.why_silent);
     } else {
-      node = client::DecodeNodeStatus(answer.report->status());
+      node = health::DecodeNodeStatus(answer.report->status());
     }
     node.endpoint = answer.client_address;
   }
@@ -129,7 +128,7 @@ Json OperationsJson(const std::vector<NodeAnswer>& answers, uint64_t leader) {
   const auto answer = std::ranges::find(answers, leader, &NodeAnswer::node_id);
   if (answer == answers.end() || answer->report == nullptr || !answer->report->has_operations())
     return nullptr;
-  return ListOf(client::DecodeOperations(answer->report->operations()), OperationJson);
+  return ListOf(health::DecodeOperations(answer->report->operations()), OperationJson);
 }
 
 Json SlowRequestJson(uint64_t node_id, const wire::SlowRequest& slow) {

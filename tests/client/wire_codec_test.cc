@@ -3,6 +3,7 @@
 
 #include "flotilla/v1/cluster.pb.h"
 #include "flotilla/v1/kv.pb.h"
+#include "health/status_codec.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -191,7 +192,7 @@ TEST(WireCodec, OnlyTheDirectorysLeaderKnowsWhoIsSilent) {
   node.set_zone("a");
   node.set_weight(2);
   node.set_duty(v1::NODE_DUTY_LEAVE);
-  DirectoryStatus directory = DecodeNodeStatus(response).directory;
+  DirectoryStatus directory = health::DecodeNodeStatus(response).directory;
   EXPECT_EQ(directory.leader_node_id, 2);
   EXPECT_EQ(directory.map_version, 7);
   ASSERT_EQ(directory.nodes.size(), 1);
@@ -206,7 +207,7 @@ TEST(WireCodec, OnlyTheDirectorysLeaderKnowsWhoIsSilent) {
   step.set_operation_id(17);
   step.mutable_progress()->set_bytes_total(5);
   message.mutable_replica()->set_role(v1::REPLICA_ROLE_LEADER);
-  directory = DecodeNodeStatus(response).directory;
+  directory = health::DecodeNodeStatus(response).directory;
   EXPECT_EQ(directory.nodes[0].silent_seconds, 0);
   EXPECT_TRUE(directory.from_leader);
   EXPECT_EQ(directory.steps[0].what, "move");

@@ -5,6 +5,7 @@
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster.pb.h"
 #include "flotilla/v1/kv.pb.h"
+#include "health/status_codec.h"
 #include "kv/redis/arguments.h"
 #include "node/api/errors.h"
 #include "server/codec/cluster_codec.h"
@@ -240,8 +241,8 @@ TEST(Fuzz, KvReply) { FuzzMessage<v1::PipelineResult>(client::DecodeReply); }
 
 TEST(Fuzz, AdminReplies) {
   FuzzMessage<v1::GetShardMapResponse>(client::DecodeShardMap);
-  FuzzMessage<v1::GetClusterStatusResponse>(client::DecodeNodeStatus);
-  FuzzMessage<v1::ListOperationsResponse>(client::DecodeOperations);
+  FuzzMessage<v1::GetClusterStatusResponse>(health::DecodeNodeStatus);
+  FuzzMessage<v1::ListOperationsResponse>(health::DecodeOperations);
   FuzzMessage<v1::PlanChangesResponse>(client::DecodePlan);
 }
 

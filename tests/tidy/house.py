@@ -5,7 +5,7 @@ import re
 from check import Check
 
 PROJECT_FOLDERS = {"base", "raft", "storage", "sharding", "kv", "node", "server", "client", "bench",
-                   "backup", "cli", "chaos", "tests"}
+                   "backup", "cli", "chaos", "health", "tests"}
 BUILT_BY_PYTHON = "chaos/hardware/"
 SHELL_BLOCK = re.compile(r"^```(?:sh|bash|console)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 CPP_BLOCK = re.compile(r"^```(?:cpp|c\+\+)\n(.*?)^```", re.MULTILINE | re.DOTALL)

@@ -4,7 +4,8 @@ import re
 
 from check import Check
 
-# A folder may include itself and what is listed. "proto" stands for all generated headers.
+# A folder may include itself and what is listed. "proto" stands for all generated headers, and
+# "api" for the public headers, which include nothing but each other.
 ARROWS = {
     "base": {},
     "raft": {"base"},
@@ -13,19 +14,15 @@ ARROWS = {
     "kv": {"base", "raft", "sharding", "storage"},
     "backup": {"base", "raft", "sharding", "storage", "kv"},
     "node": {"base", "raft", "sharding", "storage", "kv"},
-    "server": {"base", "raft", "sharding", "storage", "kv", "node", "proto"},
-    "client": {"base", "sharding", "proto"},
-    "cli": {"base", "raft", "sharding", "storage", "kv", "backup", "node", "client", "proto"},
-    "bench": {"base", "raft", "sharding", "storage", "kv", "node", "server", "client", "proto"},
-    "chaos": {"base", "sharding", "client", "bench"},
+    "health": {"base", "sharding", "proto", "api"},
+    "server": {"base", "raft", "sharding", "storage", "kv", "node", "proto", "health"},
+    "client": {"base", "sharding", "proto", "api", "health"},
+    "cli": {"base", "raft", "sharding", "storage", "kv", "backup", "node", "proto", "api",
+            "client"},
+    "bench": {"base", "raft", "sharding", "storage", "kv", "proto", "api"},
+    "chaos": {"base", "api", "bench"},
 }
 FOLDERS = set(ARROWS) | {"proto", "tests"}
-
-# Files inside a folder that may include more than their folder: a prefix of the path, and what.
-SUB_AREAS = {
-    # The console and the tool must come to one verdict on a cluster's health.
-    "server/console/status_json.cc": {"client"},
-}
 
 # What users of the installed package compile: the standard library and each other, nothing else.
 PUBLIC_HEADERS = "client/include/"
@@ -40,6 +37,8 @@ WIRE_FOLDERS = {"server", "client", "cli", "bench", "tests"}
 def target_folder(include):
     if GENERATED.search(include):
         return "proto"
+    if include.startswith("flotilla/"):
+        return "api"
     folder = include.split("/")[0]
     return folder if "/" in include and folder in FOLDERS else None
 
@@ -47,9 +46,6 @@ def target_folder(include):
 def find_forbidden_arrows(tree):
     for file in tree.in_folders(*ARROWS):
         allowed = {file.folder} | set(ARROWS[file.folder])
-        for prefix, more in SUB_AREAS.items():
-            if file.path.startswith(prefix):
-                allowed |= more
         for line, include in file.includes:
             target = target_folder(include)
             if target and target not in allowed:
@@ -86,6 +82,7 @@ CHECKS = [
             {"raft/a.cc": '#include "storage/log.h"\n'},
             {"base/a.h": '#include "raft/types.h"\n'},
             {"server/a.cc": '#include "client/client.h"\n'},
+            {"server/a.cc": '#include "flotilla/client.h"\n'},
             {"client/a.cc": '#include "kv/command.h"\n'},
             {"kv/a.cc": '#include "flotilla/v1/kv.pb.h"\n'},
             {"node/a.cc": '#include "tests/support/fake.h"\n'},

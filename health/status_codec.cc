@@ -1,10 +1,10 @@
-// How a node describes itself and its cluster.
+#include "health/status_codec.h"
+
 #include <string>
 
-#include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster.pb.h"
 
-namespace flotilla::client {
+namespace flotilla::health {
 
 namespace {
 
@@ -176,4 +176,4 @@ std::vector<ClusterOperation> DecodeOperations(const v1::ListOperationsResponse&
   return operations;
 }
 
-}  // namespace flotilla::client
+}  // namespace flotilla::health

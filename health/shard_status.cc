@@ -12,7 +12,7 @@ inline namespace client_v1 {
 namespace {
 
 // What one node says of its replica.
-struct Word {
+struct ReplicaReport {
   uint64_t node_id = 0;
   const ReplicaStatus* replica = nullptr;
 
@@ -21,14 +21,15 @@ struct Word {
 
 // Ranks the nodes' reports: the leader of the newest term wins, otherwise a replica that has seen
 // that term. A leader that is unaware of being deposed has an older term.
-bool TellsLess(const Word& a, const Word& b) {
-  const auto weight = [](const Word& word) {
-    return std::make_tuple(word.replica->shard_version != 0, word.replica->term, word.leads());
+bool HasLessAuthority(const ReplicaReport& a, const ReplicaReport& b) {
+  const auto weight = [](const ReplicaReport& report) {
+    return std::make_tuple(report.replica->shard_version != 0, report.replica->term,
+                           report.leads());
   };
   return weight(a) < weight(b);
 }
 
-ShardReplica MakeReplica(const Word& best, const MemberProgress& member) {
+ShardReplica MakeReplica(const ReplicaReport& best, const MemberProgress& member) {
   ShardReplica replica;
   replica.node_id = member.node_id;
   replica.role = member.voter ? "voter" : "learner";
@@ -43,8 +44,8 @@ ShardReplica MakeReplica(const Word& best, const MemberProgress& member) {
   return replica;
 }
 
-ShardStatus MakeShard(uint64_t shard_id, const std::vector<Word>& words) {
-  const Word& best = *std::max_element(words.begin(), words.end(), TellsLess);
+ShardStatus MakeShard(uint64_t shard_id, const std::vector<ReplicaReport>& reports) {
+  const ReplicaReport& best = *std::max_element(reports.begin(), reports.end(), HasLessAuthority);
   ShardStatus shard;
   shard.shard_id = shard_id;
   shard.shard_version = best.replica->shard_version;
@@ -55,7 +56,7 @@ ShardStatus MakeShard(uint64_t shard_id, const std::vector<Word>& words) {
   for (const MemberProgress& member : best.replica->members) {
     replicas[member.node_id] = MakeReplica(best, member);
   }
-  for (const auto& [node_id, replica] : words) {
+  for (const auto& [node_id, replica] : reports) {
     shard.bytes = std::max(shard.bytes, replica->engine_bytes);
     shard.pending_requests += replica->pending_requests;
     shard.requests_per_second += replica->requests_per_second;
@@ -72,23 +73,23 @@ ShardStatus MakeShard(uint64_t shard_id, const std::vector<Word>& words) {
 }  // namespace
 
 std::optional<ShardStatus> ClusterStatus::directory_shard() const {
-  std::vector<Word> words;
+  std::vector<ReplicaReport> reports;
   for (const NodeStatus& node : nodes) {
     if (!node.directory.replica.has_value()) continue;
-    words.push_back({node.node_id, &*node.directory.replica});
+    reports.push_back({node.node_id, &*node.directory.replica});
   }
-  return words.empty() ? std::nullopt : std::optional(MakeShard(0, words));
+  return reports.empty() ? std::nullopt : std::optional(MakeShard(0, reports));
 }
 
 std::vector<ShardStatus> ClusterStatus::shards() const {
-  std::map<uint64_t, std::vector<Word>> words;
+  std::map<uint64_t, std::vector<ReplicaReport>> reports;
   for (const NodeStatus& node : nodes) {
     for (const ReplicaStatus& replica : node.replicas) {
-      words[replica.shard_id].push_back({node.node_id, &replica});
+      reports[replica.shard_id].push_back({node.node_id, &replica});
     }
   }
   std::vector<ShardStatus> shards;
-  for (const auto& [shard_id, said] : words) shards.push_back(MakeShard(shard_id, said));
+  for (const auto& [shard_id, of_shard] : reports) shards.push_back(MakeShard(shard_id, of_shard));
   std::stable_sort(shards.begin(), shards.end(), [](const ShardStatus& a, const ShardStatus& b) {
     return a.first_slot < b.first_slot;
   });

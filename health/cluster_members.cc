@@ -22,31 +22,31 @@ auto Authority(const DirectoryStatus& directory) {
 }
 
 // Evidence about a node from sources other than the directory.
-struct Signs {
+struct Evidence {
   bool answers = false;
   bool is_connected = false;  // a node that answers is connected to it
 };
 
-Signs SignsOf(uint64_t node_id, const std::vector<NodeStatus>& nodes) {
-  Signs signs;
+Evidence EvidenceOf(uint64_t node_id, const std::vector<NodeStatus>& nodes) {
+  Evidence evidence;
   for (const NodeStatus& node : nodes) {
     if (!node.status.ok()) continue;
-    signs.answers |= node.node_id == node_id;
-    signs.is_connected |= std::count(node.connected.begin(), node.connected.end(), node_id) > 0;
+    evidence.answers |= node.node_id == node_id;
+    evidence.is_connected |= std::count(node.connected.begin(), node.connected.end(), node_id) > 0;
   }
-  return signs;
+  return evidence;
 }
 
 // A newly elected directory leader cannot tell yet which nodes are silent. Connections fill that
 // gap, because they break when a process dies.
-std::string StateOf(const ListedNode& listed, const Signs& signs) {
+std::string StateOf(const ListedNode& listed, const Evidence& evidence) {
   if (listed.silent_seconds.value_or(0) > kDownAfterSeconds) return "down";
-  if (!signs.answers) return signs.is_connected ? "unreachable" : "down";
+  if (!evidence.answers) return evidence.is_connected ? "unreachable" : "down";
   if (listed.duty == "drain") return "draining";
   return listed.duty == "leave" ? "leaving" : "up";
 }
 
-ClusterNode MakeNode(const ListedNode& listed, const Signs& signs) {
+ClusterNode MakeNode(const ListedNode& listed, const Evidence& evidence) {
   ClusterNode node;
   node.node_id = listed.node_id;
   node.client_address = listed.client_address;
@@ -54,7 +54,7 @@ ClusterNode MakeNode(const ListedNode& listed, const Signs& signs) {
   node.zone = listed.zone;
   node.weight = listed.weight;
   node.duty = listed.duty;
-  node.state = StateOf(listed, signs);
+  node.state = StateOf(listed, evidence);
   if (node.state == "down") node.down_seconds = listed.silent_seconds;
   return node;
 }
@@ -100,7 +100,7 @@ std::vector<ClusterNode> ClusterStatus::members() const {
   }
   std::map<uint64_t, ClusterNode> members;
   for (const ListedNode& listed : known.nodes) {
-    members[listed.node_id] = MakeNode(listed, SignsOf(listed.node_id, nodes));
+    members[listed.node_id] = MakeNode(listed, EvidenceOf(listed.node_id, nodes));
   }
   for (const auto& [node_id, status] : answers) {
     if (members.count(node_id) > 0) continue;
@@ -113,7 +113,7 @@ std::vector<ClusterNode> ClusterStatus::members() const {
       if (!known.from_leader && members.count(replica.node_id) == 0) {
         ListedNode holder;
         holder.node_id = replica.node_id;
-        members[holder.node_id] = MakeNode(holder, SignsOf(holder.node_id, nodes));
+        members[holder.node_id] = MakeNode(holder, EvidenceOf(holder.node_id, nodes));
       }
       const auto member = members.find(replica.node_id);
       if (member == members.end()) continue;

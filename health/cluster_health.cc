@@ -44,9 +44,9 @@ bool IsVoter(const ShardReplica& replica) { return replica.role != "learner"; }
 bool IsLive(const ClusterNode& node) { return node.state != "down"; }
 
 // Collects problems. A fault that many shards share counts as one problem.
-class Examination {
+class HealthCheck {
  public:
-  explicit Examination(const ClusterStatus& cluster)
+  explicit HealthCheck(const ClusterStatus& cluster)
       : cluster_(cluster), directory_(cluster.directory()) {
     for (ClusterNode& node : cluster.members()) nodes_[node.node_id] = std::move(node);
     for (const NodeStatus& node : cluster.nodes) {
@@ -288,7 +288,7 @@ class Examination {
 
 }  // namespace
 
-ClusterHealth ClusterStatus::health() const { return Examination(*this).Run(); }
+ClusterHealth ClusterStatus::health() const { return HealthCheck(*this).Run(); }
 
 }  // namespace client_v1
 }  // namespace flotilla
