@@ -32,19 +32,17 @@ flotilla_library(client_core
     calls/deadline_wheel.cc
     calls/operation.cc
     calls/server_error.cc
-    calls/session_keeper.cc
+    calls/session_manager.cc
     calls/write_session.cc
-    routing/circuit_breaker.cc
+    fanout/fan_out.cc
+    fanout/fan_out_delete.cc
+    fanout/fan_out_get.cc
+    fanout/fan_out_runner.cc
+    fanout/fan_out_scan.cc
     routing/node_link.cc
     routing/node_set.cc
     routing/route_table.cc
     shell/future.cc
-    spread/page_position.cc
-    spread/spread_call.cc
-    spread/spread_calls.cc
-    spread/spread_delete.cc
-    spread/spread_get.cc
-    spread/spread_scan.cc
   HEADERS
     client_core.h
     endpoints.h
@@ -58,8 +56,13 @@ flotilla_library(client_core
     calls/operation.h
     calls/pending_call.h
     calls/server_error.h
-    calls/session_keeper.h
+    calls/session_manager.h
     calls/write_session.h
+    fanout/fan_out.h
+    fanout/fan_out_delete.h
+    fanout/fan_out_get.h
+    fanout/fan_out_runner.h
+    fanout/fan_out_scan.h
     routing/circuit_breaker.h
     routing/kv_channel.h
     routing/node_link.h
@@ -67,12 +70,6 @@ flotilla_library(client_core
     routing/route_table.h
     shell/blocking.h
     shell/ttl_checks.h
-    spread/page_position.h
-    spread/spread_call.h
-    spread/spread_calls.h
-    spread/spread_delete.h
-    spread/spread_get.h
-    spread/spread_scan.h
   DEPS
     absl::any_invocable
     absl::flat_hash_map
@@ -112,7 +109,6 @@ flotilla_library(client
     shell/upgrade.cc
   HEADERS
     shell/any_node.h
-    shell/grpc_admin_channel.h
     shell/grpc_cluster.h
     shell/grpc_connection.h
     shell/grpc_event_loop.h

@@ -16,12 +16,12 @@ constexpr uint32_t kRedirectsMax = 2;
 
 }  // namespace
 
-class ClientCore::Batch {
+class ClientCore::EventBatch {
  public:
-  explicit Batch(ClientCore& core) : core_(core) { core_.BeginEvents(); }
-  ~Batch() { core_.EndEvents(); }
-  Batch(const Batch&) = delete;
-  Batch& operator=(const Batch&) = delete;
+  explicit EventBatch(ClientCore& core) : core_(core) { core_.BeginEvents(); }
+  ~EventBatch() { core_.EndEvents(); }
+  EventBatch(const EventBatch&) = delete;
+  EventBatch& operator=(const EventBatch&) = delete;
 
  private:
   ClientCore& core_;
@@ -43,24 +43,24 @@ ClientCore::ClientCore(CoreOptions options, const Clock& clock, Executor& execut
 ClientCore::~ClientCore() { executor_.Cancel(timer_); }
 
 void ClientCore::Execute(std::vector<Call> calls) {
-  Batch batch(*this);
+  EventBatch batch(*this);
   for (Call& call : calls) Start(std::move(call));
 }
 
 void ClientCore::Execute(Call call) {
-  Batch batch(*this);
+  EventBatch batch(*this);
   Start(std::move(call));
 }
 
 void ClientCore::Close() {
-  Batch batch(*this);
+  EventBatch batch(*this);
   closed_ = true;
   while (!calls_.empty()) Finish(calls_.front(), ClosedStatus(calls_.front()));
 }
 
 void ClientCore::Start(Call call) {
-  if (!call.slot.has_value() && IsSpread(call.operation)) {
-    spread_.Begin(std::move(call));
+  if (!call.slot.has_value() && NeedsFanOut(call.operation)) {
+    fan_outs_.Begin(std::move(call));
     return;
   }
   PendingCall& pending = calls_.emplace_back();
@@ -81,7 +81,7 @@ void ClientCore::Start(Call call) {
 void ClientCore::Enqueue(PendingCall& call) {
   const MonoTime now = clock_.Now();
   if (now >= call.call.deadline) {
-    FinishLate(call);
+    FinishTimedOut(call);
     return;
   }
   Schedule(call, call.call.deadline);
@@ -91,7 +91,7 @@ void ClientCore::Enqueue(PendingCall& call) {
     return;
   }
   call.shard = route->descriptor.shard;
-  if (call.is_write && !HasIdentity(call, *route)) return;
+  if (call.is_write && !AssignSession(call, *route)) return;
 
   // A newly split shard usually has its parent's leader, which is the node that reported the split.
   const std::string& leader = route->leader_endpoint;
@@ -101,14 +101,14 @@ void ClientCore::Enqueue(PendingCall& call) {
     return;
   }
   link->Enqueue(call);
-  const Duration patience = link->is_open() ? options_.link.doubt_after : options_.silence_limit;
-  Schedule(call, std::min(call.call.deadline, now + patience));
+  const Duration timeout = link->is_open() ? options_.link.stalled_after : options_.silence_limit;
+  Schedule(call, std::min(call.call.deadline, now + timeout));
   // Any node forwards the call, but reaching the leader directly saves a hop. A fresh map may name
   // a new leader.
   if (!nodes_.IsUsable(leader)) AskForMap();
 }
 
-bool ClientCore::IsNews(const std::optional<RouteHint>& route) const {
+bool ClientCore::HasNewerVersion(const std::optional<RouteHint>& route) const {
   const ShardRoute* known = route.has_value() ? routes_.Find(route->shard) : nullptr;
   return known == nullptr || known->descriptor.version < route->shard_version;
 }
@@ -122,15 +122,15 @@ const ShardRoute* ClientCore::RouteOf(const PendingCall& call) const {
   return routes_.empty() ? nullptr : &routes_.shards().front();
 }
 
-bool ClientCore::HasIdentity(PendingCall& call, const ShardRoute& route) {
+bool ClientCore::AssignSession(PendingCall& call, const ShardRoute& route) {
   const ShardId shard = route.descriptor.shard;
   switch (sessions_.Admit(call, shard, clock_.Now())) {
-    case SessionKeeper::Admission::kAdmitted:
+    case SessionManager::Admission::kAdmitted:
       return true;
-    case SessionKeeper::Admission::kNeedsSession:
+    case SessionManager::Admission::kNeedsSession:
       OpenSessionOf(shard);
       return false;
-    case SessionKeeper::Admission::kWaits:
+    case SessionManager::Admission::kWaits:
       return false;
   }
   return false;
@@ -161,7 +161,7 @@ void ClientCore::OnSessionOpening(ShardId shard, MonoTime deadline, StatusOr<Res
 
 void ClientCore::OnLinkReply(NodeLink& link, PendingCall& call, Reply reply) {
   if (auto* error = std::get_if<ServerError>(&reply.outcome)) {
-    Refused(link, call, *error);
+    OnRefusal(link, call, *error);
     return;
   }
   if (call.search.has_begun()) ended_search_ = NodeSearch();
@@ -172,16 +172,16 @@ void ClientCore::OnLinkReply(NodeLink& link, PendingCall& call, Reply reply) {
 // client with short timeouts would stay forever with a node that is partitioned from its majority.
 void ClientCore::OnLinkLateRefusal(NodeLink& link, const ServerError& error) {
   if (RemedyFor(error) != Remedy::kTryElsewhere) return;
-  TurnFrom(link);
+  AvoidNode(link);
 }
 
 // Makes calls try another node first, whatever the map says.
-void ClientCore::TurnFrom(const NodeLink& link) {
+void ClientCore::AvoidNode(const NodeLink& link) {
   routes_.ForgetLeader(link.endpoint());
-  nodes_.Disfavour(link);
+  nodes_.Deprioritize(link);
 }
 
-void ClientCore::Refused(NodeLink& link, PendingCall& call, const ServerError& error) {
+void ClientCore::OnRefusal(NodeLink& link, PendingCall& call, const ServerError& error) {
   if (error.route.has_value() && routes_.Learn(*error.route)) {
     nodes_.Add(error.route->leader_endpoint);
     ReleaseAwaitingLeader();
@@ -232,9 +232,9 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
       break;
     }
     case Remedy::kRefreshRoutes:
-      if (IsNews(error.route)) {
+      if (HasNewerVersion(error.route)) {
         map_source_ = link.endpoint();
-        map_search_.BeginAgain();
+        map_search_.Restart();
       }
       AskForMap();
       break;
@@ -255,7 +255,7 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
   if (route != nullptr && route->leader_endpoint == link.endpoint()) {
     routes_.ForgetLeader(link.endpoint());
   }
-  nodes_.Disfavour(link);
+  nodes_.Deprioritize(link);
   RecordFailedAttempt(call);
   BackOff(call, error.retry_after);
   // Every refusal for a stale map names a leader, so that name must not end the back-off.
@@ -263,7 +263,7 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
 }
 
 void ClientCore::RecordFailedAttempt(PendingCall& call) {
-  if (!call.search.has_begun()) call.search.GoOnWith(ended_search_);
+  if (!call.search.has_begun()) call.search.ResumeFrom(ended_search_);
   call.search.RecordFailedAttempt();
 }
 
@@ -307,7 +307,7 @@ void ClientCore::Finish(PendingCall& call, StatusOr<Result> result) {
   calls_.erase(call.self);
 }
 
-void ClientCore::EndSpread(Call call, StatusOr<Result> result) {
+void ClientCore::EndFanOut(Call call, StatusOr<Result> result) {
   ended_cost_ += call.cost;
   finished_.emplace_back(std::move(call.done), std::move(result));
 }
@@ -331,10 +331,10 @@ bool ClientCore::LacksLeader(const PendingCall& call) const {
          !nodes_.IsUsable(route->leader_endpoint);
 }
 
-void ClientCore::FinishLate(PendingCall& call) {
+void ClientCore::FinishTimedOut(PendingCall& call) {
   const bool needs_session = call.is_write && call.session == nullptr;
   if (call.last_error.ok() && needs_session) {
-    call.last_error = sessions_.WhatDelaysOpening(call.shard);
+    call.last_error = sessions_.OpeningError(call.shard);
   }
   // A node that knows no leader holds the request until the deadline. Meanwhile the client sees
   // only connection errors from dead nodes, which would hide the real cause.
@@ -346,7 +346,7 @@ void ClientCore::FinishLate(PendingCall& call) {
   if (call.last_error.ok()) call.last_error = last_link_error_;
   if (call.search.has_begun()) ended_search_ = call.search;
   NodeLink* const link = call.link;
-  Finish(call, LateStatus(call, nodes_.Describe()));
+  Finish(call, TimeoutStatus(call, nodes_.Describe()));
   // This check detects a silent node even if all timeouts are shorter than the silence limit.
   if (link != nullptr && link->IsSilent(options_.silence_limit, clock_.Now())) GiveUp(*link);
 }

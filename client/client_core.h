@@ -1,18 +1,17 @@
-// The part of the client that decides: where each call goes, when it is tried again, and what is
-// true about a write that failed. Single-threaded and event-driven, so that the simulator runs the
-// very code that the library runs on its thread.
+// ClientCore routes each call, retries it, and determines the outcome of a failed write. It is
+// single-threaded and event-driven, so that the simulator runs the same code as the library.
 //
 //   Execute -> route (shard map) -> session (writes) -> link (batches) -> reply
 //      |  ^         |  unknown          | none open         | refused, lost, silent
 //      |            v                   v                   v
 //      |  +--- wait for map      wait for session      back off, other node
-//      +-> several shards (spread_calls.h): as many calls, and their answers together
+//      +-> several shards (fan_out_runner.h): one call per shard, then merge the results
 //
-// What it promises:
-//   - A call ends at the latest a few milliseconds after its deadline.
-//   - A write is repeated only under the session and sequence of its first try, so it takes effect
-//     at most once; if the session is gone, it is not repeated.
-//   - NOT_APPLIED is said only when every try of the write is known to have done nothing.
+// Guarantees:
+//   - A call ends at most a few milliseconds after its deadline.
+//   - A write is retried with the session and sequence number of its first try, so it takes effect
+//     at most once. It gets a new session only if no earlier try can take effect.
+//   - A write fails with the outcome NOT_APPLIED only if every try is known to have had no effect.
 #ifndef FLOTILLA_CLIENT_CLIENT_CORE_H_
 #define FLOTILLA_CLIENT_CLIENT_CORE_H_
 
@@ -31,12 +30,12 @@
 #include "client/calls/deadline_wheel.h"
 #include "client/calls/operation.h"
 #include "client/calls/pending_call.h"
-#include "client/calls/session_keeper.h"
+#include "client/calls/session_manager.h"
+#include "client/fanout/fan_out_runner.h"
 #include "client/routing/kv_channel.h"
 #include "client/routing/node_link.h"
 #include "client/routing/node_set.h"
 #include "client/routing/route_table.h"
-#include "client/spread/spread_calls.h"
 #include "flotilla/status.h"
 
 namespace flotilla::client {
@@ -50,14 +49,14 @@ struct CoreOptions {
   // The delay between shard map requests while a shard has no known leader.
   BackoffLimits map_poll{std::chrono::milliseconds(4), std::chrono::milliseconds(250)};
   // If a node takes longer than this to send the map, the core asks another node too.
-  Duration map_patience = std::chrono::milliseconds(200);
+  Duration map_hedge_delay = std::chrono::milliseconds(200);
   // The timeout for opening a session, including retries.
   Duration session_timeout = std::chrono::seconds(5);
   LinkLimits link;
   SessionLimits sessions;
 };
 
-class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
+class ClientCore final : private NodeLink::Owner, private FanOutRunner::Host {
  public:
   // All references outlive the core. The core, its calls and its callbacks run on `executor`. A
   // callback must not destroy the core.
@@ -71,18 +70,18 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
   void Execute(std::vector<Call> calls);
   void Execute(Call call);
 
-  // Ends all calls, and from then on every new one, with reason::kClientClosed.
+  // Fails all pending and future calls with reason::kClientClosed.
   void Close();
 
   size_t pending_calls() const { return calls_.size(); }
 
-  // `release` is told the Call::cost of calls that have ended, before their callbacks run.
+  // `release` receives the Call::cost of calls that have ended, before their callbacks run.
   void ReleaseCostsTo(absl::AnyInvocable<void(size_t cost)> release) {
     release_cost_ = std::move(release);
   }
 
  private:
-  class Batch;  // groups events; callbacks and sends happen when the outermost batch ends
+  class EventBatch;  // groups events; callbacks and sends happen when the outermost batch ends
 
   // Starting and routing a call.
   void Start(Call call);
@@ -93,20 +92,21 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
   void Enqueue(PendingCall& call);
   const ShardRoute* RouteOf(const PendingCall& call) const;
   // Whether the hint may show a newer version of the shard than the map has.
-  bool IsNews(const std::optional<RouteHint>& route) const;
-  bool HasIdentity(PendingCall& call, const ShardRoute& route);
+  bool HasNewerVersion(const std::optional<RouteHint>& route) const;
+  // Returns false if the write must wait for a session, or for room in the session's window.
+  bool AssignSession(PendingCall& call, const ShardRoute& route);
   void OpenSessionOf(ShardId shard);
   void OnSessionOpening(ShardId shard, MonoTime deadline, StatusOr<Result> result);
 
-  // SpreadCalls::Host: the core runs each part of a multi-shard call as an ordinary call.
+  // FanOutRunner::Host: the core runs each part of a multi-shard call as an ordinary call.
   const RouteTable& Routes() const override { return routes_; }
   void StartPart(Call part) override { Start(std::move(part)); }
-  void EndSpread(Call call, StatusOr<Result> result) override;
+  void EndFanOut(Call call, StatusOr<Result> result) override;
 
   // Refusals and retries.
-  void Refused(NodeLink& link, PendingCall& call, const ServerError& error);
+  void OnRefusal(NodeLink& link, PendingCall& call, const ServerError& error);
   void Retry(NodeLink& link, PendingCall& call, const ServerError& error);
-  void TurnFrom(const NodeLink& link);
+  void AvoidNode(const NodeLink& link);
   void RecordFailedAttempt(PendingCall& call);
   void BackOff(PendingCall& call, Duration at_least);
   void AwaitNode(PendingCall& call);
@@ -116,7 +116,7 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
   // Finishing a call.
   void Finish(PendingCall& call, StatusOr<Result> result);
   void FinishRefused(PendingCall& call, const ServerError& error);
-  void FinishLate(PendingCall& call);
+  void FinishTimedOut(PendingCall& call);
   // Whether the call was waiting only for its shard to have a leader.
   bool LacksLeader(const PendingCall& call) const;
 
@@ -127,11 +127,11 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
   void OnMapFailure();
   bool NeedsMap() const;
   // Abandons a silent node once other nodes report a different leader.
-  void LeaveDeposed();
+  void AbandonDeposedLeader();
   void MoveToRestoredCluster();
 
   // Time.
-  void Schedule(Timed& entry, MonoTime due);
+  void Schedule(TimerEntry& entry, MonoTime due);
   void OnTimer();
   void OnDue(PendingCall& call, MonoTime now);
   void OnSilence(PendingCall& call, MonoTime now);
@@ -159,19 +159,19 @@ class ClientCore final : private NodeLink::Owner, private SpreadCalls::Host {
 
   NodeSet nodes_;
   RouteTable routes_;
-  SessionKeeper sessions_;
-  SpreadCalls spread_{*this};
+  SessionManager sessions_;
+  FanOutRunner fan_outs_{*this};
 
-  std::list<PendingCall> calls_;  // in the order of their start
+  std::list<PendingCall> calls_;  // oldest first
   CallQueue await_map_;
-  const NodeLink* map_asked_ = nullptr;  // the node that owes the reply to the latest map request
+  const NodeLink* map_asked_ = nullptr;  // the target of the pending map request
   // The endpoint of a node known to have a newer map; empty if there is none.
   std::string map_source_;
   NodeSearch map_search_;
   NodeSearch ended_search_;  // the latest unfinished search, which the next failing call resumes
-  Timed map_poll_;           // in the wheel while the map is asked for: when to ask again
+  TimerEntry map_poll_;      // scheduled while polling for the map: the time of the next request
   uint32_t map_failures_ = 0;
-  Status last_link_error_;  // why calls that were never sent have to wait; OK: no reason is known
+  Status last_link_error_;  // why unsent calls are waiting; OK if unknown
 
   int open_batches_ = 0;
   std::vector<std::pair<decltype(Call::done), StatusOr<Result>>> finished_;

@@ -10,11 +10,11 @@ namespace flotilla::client {
 namespace {
 
 // A try may take this many silence limits on a node that answers other calls and so is merely slow.
-constexpr int kPatience = 4;
+constexpr int kSlowTryFactor = 4;
 // Calls mostly wait for an election or a split, which takes a few round trips and syncs. So the
 // first map polls come in quick succession and go to the best-informed node.
 constexpr uint32_t kQuickPolls = 20;
-constexpr Duration kPollsInDoubt = std::chrono::milliseconds(20);
+constexpr Duration kPollDelayWhileStalled = std::chrono::milliseconds(20);
 
 }  // namespace
 
@@ -38,7 +38,7 @@ void ClientCore::EndEvents() {
   --open_batches_;
 }
 
-void ClientCore::Schedule(Timed& entry, MonoTime due) {
+void ClientCore::Schedule(TimerEntry& entry, MonoTime due) {
   wheel_.Schedule(entry, due);
   if (due < timer_at_) timer_moved_ = true;
 }
@@ -48,7 +48,7 @@ void ClientCore::SetTimer() {
   timer_moved_ = false;
   executor_.Cancel(timer_);
   timer_ = 0;
-  timer_at_ = wheel_.NextLook().value_or(MonoTime::max());
+  timer_at_ = wheel_.NextCheckTime().value_or(MonoTime::max());
   if (timer_at_ != MonoTime::max()) {
     timer_ = executor_.PostAt(timer_at_, [this] { OnTimer(); });
   }
@@ -60,7 +60,7 @@ void ClientCore::OnTimer() {
   timer_at_ = MonoTime::max();
   timer_moved_ = true;
   const MonoTime now = clock_.Now();
-  while (Timed* due = wheel_.PopDue(now)) {
+  while (TimerEntry* due = wheel_.PopDue(now)) {
     if (due == &map_poll_) {
       OnMapDue();
     } else {
@@ -72,7 +72,7 @@ void ClientCore::OnTimer() {
 
 void ClientCore::OnDue(PendingCall& call, MonoTime now) {
   if (now >= call.call.deadline) {
-    FinishLate(call);
+    FinishTimedOut(call);
     return;
   }
   switch (call.stage) {
@@ -92,23 +92,23 @@ void ClientCore::OnDue(PendingCall& call, MonoTime now) {
 void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
   NodeLink& link = *call.link;
   const bool sent = call.stage == PendingCall::Stage::kSent;
-  MonoTime look_again = link.SilentAt(options_.silence_limit);
-  if (now >= look_again) {
+  MonoTime next_check = link.SilentAt(options_.silence_limit);
+  if (now >= next_check) {
     // A node may answer keep-alive pings while its operations hang, so only replies to operations
     // count (etcd#8660).
     Schedule(call, call.call.deadline);
     GiveUp(link);
     return;
   }
-  if (link.IsInDoubt()) AskForMap();
-  const MonoTime doubtful_at = link.DoubtfulAt();
-  if (now < doubtful_at) look_again = std::min(look_again, doubtful_at);
+  if (link.IsStalled()) AskForMap();
+  const MonoTime stalled_at = link.StalledAt();
+  if (now < stalled_at) next_check = std::min(next_check, stalled_at);
   if (sent) {
-    const Duration patience = kPatience * options_.silence_limit + link.TransferTime();
-    look_again = std::min(look_again, call.sent_at + patience);
+    const Duration timeout = kSlowTryFactor * options_.silence_limit + link.TransferTime();
+    next_check = std::min(next_check, call.sent_at + timeout);
   }
-  if (now < look_again) {
-    Schedule(call, std::min(call.call.deadline, look_again));
+  if (now < next_check) {
+    Schedule(call, std::min(call.call.deadline, next_check));
     return;
   }
   link.Remove(call);
@@ -116,7 +116,7 @@ void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
   call.last_error =
       Status(StatusCode::kDeadlineExceeded,
              link.endpoint() + " did not answer this call, though others", "DEADLINE_EXCEEDED");
-  TurnFrom(link);
+  AvoidNode(link);
   RecordFailedAttempt(call);
   BackOff(call, Duration(0));
 }
@@ -137,7 +137,7 @@ void ClientCore::OnLinkOpen(NodeLink&) {
 
 void ClientCore::OnLinkDown(NodeLink& link, const Status& why, CallQueue& sent, CallQueue& unsent) {
   last_link_error_ = why;
-  TurnFrom(link);
+  AvoidNode(link);
   if (map_source_ == link.endpoint()) map_source_.clear();
   if (map_asked_ == &link) OnMapFailure();
   while (PendingCall* call = sent.PopFront()) {
@@ -156,7 +156,7 @@ void ClientCore::OnLinkDown(NodeLink& link, const Status& why, CallQueue& sent, 
 bool ClientCore::NeedsMap() const {
   if (!await_map_.empty()) return true;
   if (calls_.empty()) return false;
-  if (nodes_.FindInDoubt() != nullptr) return true;
+  if (nodes_.FindStalled() != nullptr) return true;
   const std::vector<ShardRoute>& shards = routes_.shards();
   return std::any_of(shards.begin(), shards.end(), [this](const ShardRoute& route) {
     return !nodes_.IsUsable(route.leader_endpoint);
@@ -173,7 +173,7 @@ void ClientCore::AskForMap() {
   }
   map_asked_ = link;
   link->RequestShardMap();
-  Schedule(map_poll_, clock_.Now() + options_.map_patience);
+  Schedule(map_poll_, clock_.Now() + options_.map_hedge_delay);
 }
 
 void ClientCore::OnMapDue() {
@@ -186,8 +186,8 @@ void ClientCore::OnMapFailure() {
   ++map_failures_;
   const uint32_t grown = std::max(map_failures_, kQuickPolls) - kQuickPolls;
   Duration delay = BackoffDelay(options_.map_poll, grown, random_);
-  // A node in doubt soon either answers or is given up, so the fast polling is brief.
-  if (nodes_.FindInDoubt() != nullptr) delay = std::min(delay, kPollsInDoubt);
+  // A stalled node soon either answers or is given up, so the fast polling is brief.
+  if (nodes_.FindStalled() != nullptr) delay = std::min(delay, kPollDelayWhileStalled);
   Schedule(map_poll_, clock_.Now() + delay);
 }
 
@@ -212,7 +212,7 @@ void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
       while (PendingCall* call = await_map_.PopFront()) Finish(*call, map.status());
     }
     last_link_error_ = map.status();
-    nodes_.Disfavour(link);
+    nodes_.Deprioritize(link);
     map_source_.clear();
     OnMapFailure();
     return;
@@ -224,11 +224,11 @@ void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
   CallQueue waiting;
   waiting.TakeAll(await_map_);
   while (PendingCall* call = waiting.PopFront()) Enqueue(*call);
-  LeaveDeposed();
+  AbandonDeposedLeader();
   map_asked_ = nullptr;
   map_poll_.Unlink();
   // This node may know only the shards that it has replicas of, so another is asked next.
-  if (!await_map_.empty()) nodes_.Disfavour(link);
+  if (!await_map_.empty()) nodes_.Deprioritize(link);
   if (NeedsMap()) {
     OnMapFailure();
     return;
@@ -246,8 +246,8 @@ void ClientCore::MoveToRestoredCluster() {
   for (PendingCall& call : calls_) call.session_inherited = true;
 }
 
-void ClientCore::LeaveDeposed() {
-  NodeLink* const silent = nodes_.FindInDoubt();
+void ClientCore::AbandonDeposedLeader() {
+  NodeLink* const silent = nodes_.FindStalled();
   if (silent == nullptr) return;
   const bool deposed = std::any_of(calls_.begin(), calls_.end(), [&](const PendingCall& call) {
     if (call.link != silent) return false;

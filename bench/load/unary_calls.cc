@@ -8,7 +8,7 @@ namespace flotilla::bench {
 
 namespace {
 
-struct Call {
+struct PendingRpc {
   Store::Done done;
   grpc::ClientContext context;
   grpc::Status status;
@@ -39,7 +39,7 @@ UnaryCalls::~UnaryCalls() {
 
 void UnaryCalls::Start(const std::string& method, const google::protobuf::MessageLite& request,
                        Store::Done done) {
-  auto* const call = new Call();  // Poll deletes it
+  auto* const call = new PendingRpc();  // Poll deletes it
   call->done = std::move(done);
   if (timeout_ > Duration::zero()) {
     call->context.set_deadline(std::chrono::system_clock::now() + timeout_);
@@ -55,7 +55,7 @@ void UnaryCalls::Poll() {
   void* tag = nullptr;
   bool ok = false;
   while (answers_.Next(&tag, &ok)) {
-    const std::unique_ptr<Call> call(static_cast<Call*>(tag));
+    const std::unique_ptr<PendingRpc> call(static_cast<PendingRpc*>(tag));
     const auto code = static_cast<absl::StatusCode>(call->status.error_code());
     const bool absent = code == absl::StatusCode::kNotFound;
     call->done(absent ? absl::OkStatus() : absl::Status(code, call->status.error_message()));

@@ -18,42 +18,42 @@ namespace flotilla::client::cli {
 namespace {
 
 template <typename Response>
-struct Call {
+struct NodeRpc {
   grpc::ClientContext context;
   Response response;
   grpc::Status status;
 };
 
-struct Interview {
+struct NodeQuery {
   uint64_t node = 0;
   DialTarget target;
   std::unique_ptr<v1::ClusterService::Stub> cluster;
   std::unique_ptr<v1::DebugService::Stub> debug;
-  Call<v1::GetClusterStatusResponse> status;
-  Call<v1::GetDiagnosticsResponse> diagnostics;
+  NodeRpc<v1::GetClusterStatusResponse> status;
+  NodeRpc<v1::GetDiagnosticsResponse> diagnostics;
   bool leads_directory = false;
-  Call<v1::ListOperationsResponse> operations;
+  NodeRpc<v1::ListOperationsResponse> operations;
 };
 
-void Begin(Interview& interview, const Login& login, std::chrono::milliseconds timeout,
+void Begin(NodeQuery& query, const Login& login, std::chrono::milliseconds timeout,
            grpc::CompletionQueue& queue) {
-  const std::shared_ptr<grpc::Channel> channel = Dial(interview.target, login);
-  interview.cluster = v1::ClusterService::NewStub(channel);
-  interview.debug = v1::DebugService::NewStub(channel);
+  const std::shared_ptr<grpc::Channel> channel = Dial(query.target, login);
+  query.cluster = v1::ClusterService::NewStub(channel);
+  query.debug = v1::DebugService::NewStub(channel);
   const auto begin = [&](auto& stub, auto method, auto& call) {
     login.Sign(call.context);
     call.context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                                            gpr_time_from_millis(timeout.count(), GPR_TIMESPAN)));
     (stub.*method)(&call.context, {}, &queue)->Finish(&call.response, &call.status, &call);
   };
-  begin(*interview.cluster, &v1::ClusterService::Stub::AsyncGetClusterStatus, interview.status);
-  begin(*interview.debug, &v1::DebugService::Stub::AsyncGetDiagnostics, interview.diagnostics);
-  if (!interview.leads_directory) return;
-  begin(*interview.cluster, &v1::ClusterService::Stub::AsyncListOperations, interview.operations);
+  begin(*query.cluster, &v1::ClusterService::Stub::AsyncGetClusterStatus, query.status);
+  begin(*query.debug, &v1::DebugService::Stub::AsyncGetDiagnostics, query.diagnostics);
+  if (!query.leads_directory) return;
+  begin(*query.cluster, &v1::ClusterService::Stub::AsyncListOperations, query.operations);
 }
 
 template <typename Response>
-StatusOr<std::string> JsonOf(const Call<Response>& call, const DialTarget& target) {
+StatusOr<std::string> JsonOf(const NodeRpc<Response>& call, const DialTarget& target) {
   if (!call.status.ok()) return StatusOfCall(call.status, target);
   google::protobuf::util::JsonPrintOptions options;
   options.add_whitespace = true;
@@ -72,15 +72,15 @@ std::string TextOf(const google::protobuf::Map<std::string, std::string>& settin
   return text;
 }
 
-void AddFiles(const Interview& interview, std::vector<BundleFile>& files) {
-  const std::string folder = "nodes/" + std::to_string(interview.node) + "/";
-  files.push_back({folder + "status.json", JsonOf(interview.status, interview.target)});
-  const Call<v1::GetDiagnosticsResponse>& call = interview.diagnostics;
+void AddFiles(const NodeQuery& query, std::vector<BundleFile>& files) {
+  const std::string folder = "nodes/" + std::to_string(query.node) + "/";
+  files.push_back({folder + "status.json", JsonOf(query.status, query.target)});
+  const NodeRpc<v1::GetDiagnosticsResponse>& call = query.diagnostics;
   const auto add = [&](const char* name, std::string text) {
     if (call.status.ok()) {
       files.push_back({folder + name, std::move(text)});
     } else {
-      files.push_back({folder + name, StatusOfCall(call.status, interview.target)});
+      files.push_back({folder + name, StatusOfCall(call.status, query.target)});
     }
   };
   add("settings.txt", TextOf(call.response.settings()));
@@ -93,20 +93,20 @@ void AddFiles(const Interview& interview, std::vector<BundleFile>& files) {
 std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const Login& login,
                                          std::chrono::milliseconds timeout) {
   const uint64_t leader = cluster.directory().leader_node_id;
-  std::deque<Interview> interviews;
+  std::deque<NodeQuery> queries;
   std::vector<std::string> endpoints;
   for (const NodeStatus& node : cluster.nodes) {
     if (!node.status.ok()) continue;
-    interviews.emplace_back().node = node.node_id;
-    interviews.back().leads_directory = node.node_id == leader;
+    queries.emplace_back().node = node.node_id;
+    queries.back().leads_directory = node.node_id == leader;
     endpoints.push_back(node.endpoint);
   }
   // These nodes have just answered, so their names are resolved already.
   std::vector<DialTarget> targets = AwaitTargets(endpoints, Duration::zero(), Duration::zero());
   grpc::CompletionQueue queue;
-  for (size_t i = 0; i < interviews.size(); ++i) {
-    interviews[i].target = std::move(targets[i]);
-    Begin(interviews[i], login, timeout, queue);
+  for (size_t i = 0; i < queries.size(); ++i) {
+    queries[i].target = std::move(targets[i]);
+    Begin(queries[i], login, timeout, queue);
   }
   queue.Shutdown();
   void* tag = nullptr;
@@ -116,11 +116,11 @@ std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const Log
   std::vector<BundleFile> files = {
       {"operations.json",
        Status(StatusCode::kUnavailable, "the directory has no leader that answers")}};
-  for (const Interview& interview : interviews) {
-    if (interview.leads_directory) {
-      files.front().contents = JsonOf(interview.operations, interview.target);
+  for (const NodeQuery& query : queries) {
+    if (query.leads_directory) {
+      files.front().contents = JsonOf(query.operations, query.target);
     }
-    AddFiles(interview, files);
+    AddFiles(query, files);
   }
   return files;
 }

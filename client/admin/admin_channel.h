@@ -20,12 +20,12 @@ struct ReplicaChange {
 };
 
 // The new shard gets the slots from `at` on.
-struct ShardCut {
+struct SplitRequest {
   uint64_t shard = 0;
   uint32_t at = 0;
 };
 
-struct DutyOrder {
+struct DutyRequest {
   uint64_t node = 0;
   NodeDuty duty = NodeDuty::kServe;
   bool force = false;  // even if no other node could take its replicas
@@ -48,9 +48,9 @@ class AdminChannel {
   virtual AdminReply TransferLeadership(const std::string& endpoint, uint64_t shard,
                                         uint64_t node) = 0;
 
-  virtual AdminReply SetNodeDuty(const std::string& endpoint, const DutyOrder& order) = 0;
+  virtual AdminReply SetNodeDuty(const std::string& endpoint, const DutyRequest& order) = 0;
   virtual AdminReply BeginOperation(const std::string& endpoint, const ReplicaChange& change) = 0;
-  virtual AdminReply BeginSplit(const std::string& endpoint, const ShardCut& cut) = 0;
+  virtual AdminReply BeginSplit(const std::string& endpoint, const SplitRequest& cut) = 0;
   virtual AdminReply ListOperations(const std::string& endpoint) = 0;
   virtual AdminReply CancelOperation(const std::string& endpoint, uint64_t operation) = 0;
   virtual AdminReply PlanChanges(const std::string& endpoint,

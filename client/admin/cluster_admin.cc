@@ -72,7 +72,7 @@ struct Halves {
 };
 
 // Returns the two halves of the split, or nullopt until a node reports the new shard.
-std::optional<Halves> FindHalves(const ClusterStatus& cluster, const ShardCut& cut) {
+std::optional<Halves> FindHalves(const ClusterStatus& cluster, const SplitRequest& cut) {
   const std::optional<ShardStatus> shard = Find(cluster, cut.shard);
   if (!shard.has_value() || shard->last_slot >= cut.at) return std::nullopt;
   for (const ShardStatus& other : cluster.shards()) {
@@ -101,15 +101,16 @@ bool IsTransient(const Status& status) {
 ClusterAdmin::ClusterAdmin(AdminOptions options, std::unique_ptr<AdminChannel> channel)
     : options_(std::move(options)), channel_(std::move(channel)) {}
 
-Status ClusterAdmin::Rest(const Patience& patience, uint64_t shard, const std::string& what) {
-  if (patience.last_error.code() == StatusCode::kUnauthenticated) return patience.last_error;
-  if (channel_->Now() >= patience.until) {
-    if (patience.last_error.ok()) return Status(StatusCode::kDeadlineExceeded, "gave up: " + what);
+Status ClusterAdmin::WaitBeforePoll(const StallTimer& timer, uint64_t shard,
+                                    const std::string& what) {
+  if (timer.last_error.code() == StatusCode::kUnauthenticated) return timer.last_error;
+  if (channel_->Now() >= timer.until) {
+    if (timer.last_error.ok()) return Status(StatusCode::kDeadlineExceeded, "gave up: " + what);
     Status::Fields fields;
-    fields.code = patience.last_error.code();
-    fields.message = "gave up; the last try: " + patience.last_error.message();
-    fields.reason = patience.last_error.reason();
-    fields.details = patience.last_error.details();
+    fields.code = timer.last_error.code();
+    fields.message = "gave up; the last try: " + timer.last_error.message();
+    fields.reason = timer.last_error.reason();
+    fields.details = timer.last_error.details();
     return Status(std::move(fields));
   }
   if (options_.on_progress) options_.on_progress({shard, what});
@@ -118,7 +119,7 @@ Status ClusterAdmin::Rest(const Patience& patience, uint64_t shard, const std::s
 }
 
 AdminReply ClusterAdmin::CallLeader(const ClusterStatus& cluster, uint64_t leader,
-                                    const Call& call) {
+                                    const LeaderRpc& call) {
   std::string endpoint = EndpointOf(cluster, leader);
   AdminReply reply;
   reply.status =
@@ -132,14 +133,14 @@ AdminReply ClusterAdmin::CallLeader(const ClusterStatus& cluster, uint64_t leade
 }
 
 Status ClusterAdmin::TransferLeadership(uint64_t id, uint64_t node) {
-  Patience patience = NewPatience();
+  StallTimer timer = NewStallTimer();
   while (true) {
     const ClusterStatus cluster = channel_->Describe();
     const std::optional<ShardStatus> shard = Find(cluster, id);
     std::string what = Name(id) + " has no leader now";
     if (!shard.has_value() || shard->leader_node_id == 0) {
-      patience.last_error = NoLeader(cluster, shard, id);
-      if (IsNotFound(patience.last_error)) return patience.last_error;
+      timer.last_error = NoLeader(cluster, shard, id);
+      if (IsNotFound(timer.last_error)) return timer.last_error;
     } else if (shard->leader_node_id == node) {
       return Status();
     } else if (!HasVote(node, *shard)) {
@@ -148,37 +149,38 @@ Status ClusterAdmin::TransferLeadership(uint64_t id, uint64_t node) {
     } else {
       what = "changing the leader of " + Name(id);
       // A transfer that has begun can still fail.
-      patience.last_error =
+      timer.last_error =
           CallLeader(cluster, shard->leader_node_id, [&](const std::string& endpoint) {
             return channel_->TransferLeadership(endpoint, id, node);
           }).status;
-      if (patience.last_error.code() == StatusCode::kInvalidArgument) return patience.last_error;
+      if (timer.last_error.code() == StatusCode::kInvalidArgument) return timer.last_error;
     }
-    if (Status late = Rest(patience, id, what); !late.ok()) return late;
+    if (Status late = WaitBeforePoll(timer, id, what); !late.ok()) return late;
   }
 }
 
-StatusOr<ShardCut> ClusterAdmin::PlanSplit(uint64_t id, const SplitOptions& options) {
-  Patience patience = NewPatience();
+StatusOr<SplitRequest> ClusterAdmin::PlanSplit(uint64_t id, const SplitOptions& options) {
+  StallTimer timer = NewStallTimer();
   while (true) {
     const ClusterStatus cluster = channel_->Describe();
     const std::optional<ShardStatus> shard = Find(cluster, id);
     if (shard.has_value() && shard->leader_node_id != 0) {
-      if (options.at.has_value()) return ShardCut{id, *options.at};
+      if (options.at.has_value()) return SplitRequest{id, *options.at};
       if (shard->first_slot < shard->last_slot) {
-        return ShardCut{id, (shard->first_slot + shard->last_slot + 1) / 2};
+        return SplitRequest{id, (shard->first_slot + shard->last_slot + 1) / 2};
       }
       return Status(StatusCode::kInvalidArgument, Name(id) + " is one slot, which cannot be split",
                     reason::kInvalidRequest);
     }
-    patience.last_error = NoLeader(cluster, shard, id);
-    if (IsNotFound(patience.last_error)) return patience.last_error;
-    if (Status late = Rest(patience, id, Name(id) + " has no leader now"); !late.ok()) return late;
+    timer.last_error = NoLeader(cluster, shard, id);
+    if (IsNotFound(timer.last_error)) return timer.last_error;
+    if (Status late = WaitBeforePoll(timer, id, Name(id) + " has no leader now"); !late.ok())
+      return late;
   }
 }
 
 StatusOr<SplitResult> ClusterAdmin::SplitShard(uint64_t id, SplitOptions options) {
-  const StatusOr<ShardCut> cut = PlanSplit(id, options);
+  const StatusOr<SplitRequest> cut = PlanSplit(id, options);
   if (!cut.ok()) return cut.status();
   const AdminReply begun = AskDirectory(
       [&](const std::string& endpoint) { return channel_->BeginSplit(endpoint, *cut); });
@@ -194,12 +196,12 @@ StatusOr<SplitResult> ClusterAdmin::SplitShard(uint64_t id, SplitOptions options
 
 // A new shard usually elects a leader within moments. The split has happened even if that takes
 // longer.
-StatusOr<SplitResult> ClusterAdmin::AwaitHalves(const ShardCut& cut) {
-  const Patience patience = NewPatience();
+StatusOr<SplitResult> ClusterAdmin::AwaitHalves(const SplitRequest& cut) {
+  const StallTimer timer = NewStallTimer();
   while (true) {
     const std::optional<Halves> halves = FindHalves(channel_->Describe(), cut);
     if (halves.has_value() && halves->child_is_led) return halves->arcs;
-    Status late = Rest(patience, cut.shard, "the new shard has no leader yet");
+    Status late = WaitBeforePoll(timer, cut.shard, "the new shard has no leader yet");
     if (late.ok()) continue;
     if (halves.has_value()) return halves->arcs;
     return late;

@@ -35,10 +35,10 @@ class ClusterAdmin final : public Admin {
   Status RemoveReplica(uint64_t shard, uint64_t node) override;
   Status MoveReplica(uint64_t shard, uint64_t from, uint64_t to) override;
   Status SetNodeDuty(uint64_t node, NodeDuty duty) override {
-    return Order({.node = node, .duty = duty});
+    return ChangeDuty({.node = node, .duty = duty});
   }
   Status ForceNodeDuty(uint64_t node, NodeDuty duty) override {
-    return Order({.node = node, .duty = duty, .force = true});
+    return ChangeDuty({.node = node, .duty = duty, .force = true});
   }
   Status AwaitEmptyNode(uint64_t node) override;
   StatusOr<std::vector<ClusterOperation>> ListOperations() override;
@@ -46,30 +46,30 @@ class ClusterAdmin final : public Admin {
   StatusOr<ClusterPlan> PlanChanges(const std::vector<NodeDutyChange>& changes) override;
 
  private:
-  using Call = std::function<AdminReply(const std::string& endpoint)>;
+  using LeaderRpc = std::function<AdminReply(const std::string& endpoint)>;
 
   // The timeout for an operation that makes no progress, and the reason for the stall.
-  struct Patience {
+  struct StallTimer {
     MonoTime until;
     Status last_error;  // the latest error that blocked the operation
   };
 
-  Patience NewPatience() { return {channel_->Now() + options_.timeout, Status()}; }
-  void Renew(Patience& patience) { patience.until = channel_->Now() + options_.timeout; }
-  // Sleeps before the next poll. Returns an error once `patience` has expired.
-  Status Rest(const Patience& patience, uint64_t shard, const std::string& what);
+  StallTimer NewStallTimer() { return {channel_->Now() + options_.timeout, Status()}; }
+  void Renew(StallTimer& timer) { timer.until = channel_->Now() + options_.timeout; }
+  // Sleeps before the next poll. Returns an error once `timer` has expired.
+  Status WaitBeforePoll(const StallTimer& timer, uint64_t shard, const std::string& what);
 
   // Begins the operation, unless there is nothing left to do, and waits for its end.
-  Status Carry(const ReplicaChange& change);
+  Status RunOperation(const ReplicaChange& change);
   Status AwaitOperation(uint64_t operation, uint64_t shard);
   // Calls the leader and follows redirects.
-  AdminReply CallLeader(const ClusterStatus& cluster, uint64_t leader, const Call& call);
-  Status Order(const DutyOrder& order);
+  AdminReply CallLeader(const ClusterStatus& cluster, uint64_t leader, const LeaderRpc& call);
+  Status ChangeDuty(const DutyRequest& order);
   // Calls the directory's leader and retries on transient errors.
-  AdminReply AskDirectory(const Call& call);
+  AdminReply AskDirectory(const LeaderRpc& call);
 
-  StatusOr<ShardCut> PlanSplit(uint64_t shard, const SplitOptions& options);
-  StatusOr<SplitResult> AwaitHalves(const ShardCut& cut);
+  StatusOr<SplitRequest> PlanSplit(uint64_t shard, const SplitOptions& options);
+  StatusOr<SplitResult> AwaitHalves(const SplitRequest& cut);
 
   const AdminOptions options_;
   const std::unique_ptr<AdminChannel> channel_;

@@ -57,24 +57,25 @@ std::optional<ClusterNode> FindMember(const ClusterStatus& cluster, uint64_t nod
   return std::nullopt;
 }
 
-AdminReply ClusterAdmin::AskDirectory(const Call& call) {
-  Patience patience = NewPatience();
+AdminReply ClusterAdmin::AskDirectory(const LeaderRpc& call) {
+  StallTimer timer = NewStallTimer();
   std::string under_way;
   while (true) {
     const ClusterStatus cluster = channel_->Describe();
     // A running operation may block the request, so its progress renews the timeout.
     std::string now = Describe(cluster.directory().steps);
-    if (now != under_way) Renew(patience);
+    if (now != under_way) Renew(timer);
     under_way = std::move(now);
     AdminReply reply = CallLeader(cluster, WhomToAsk(cluster), call);
     if (reply.status.ok() || !IsTransient(reply.status)) return reply;
-    patience.last_error = reply.status;
-    reply.status = Rest(patience, 0, "asking the directory's leader: " + reply.status.message());
+    timer.last_error = reply.status;
+    reply.status =
+        WaitBeforePoll(timer, 0, "asking the directory's leader: " + reply.status.message());
     if (!reply.status.ok()) return reply;
   }
 }
 
-Status ClusterAdmin::Order(const DutyOrder& order) {
+Status ClusterAdmin::ChangeDuty(const DutyRequest& order) {
   return AskDirectory(
              [&](const std::string& endpoint) { return channel_->SetNodeDuty(endpoint, order); })
       .status;
@@ -102,7 +103,7 @@ StatusOr<ClusterPlan> ClusterAdmin::PlanChanges(const std::vector<NodeDutyChange
 }
 
 Status ClusterAdmin::AwaitEmptyNode(uint64_t node) {
-  Patience patience = NewPatience();
+  StallTimer timer = NewStallTimer();
   std::optional<uint64_t> fewest;
   std::optional<MonoTime> empty_since;
   while (true) {
@@ -120,14 +121,14 @@ Status ClusterAdmin::AwaitEmptyNode(uint64_t node) {
       empty_since.reset();
       what = LeftOn(node, held);
       const bool moving = !cluster.directory().steps.empty();
-      if (moving || held < fewest.value_or(held)) Renew(patience);
+      if (moving || held < fewest.value_or(held)) Renew(timer);
       fewest = std::min(held, fewest.value_or(held));
     } else {
       if (!empty_since.has_value()) empty_since = channel_->Now();
       if (channel_->Now() - *empty_since >= kEmptyForGood) return Status();
       what = LeftOn(node, 0);
     }
-    if (Rest(patience, 0, what).ok()) continue;
+    if (WaitBeforePoll(timer, 0, what).ok()) continue;
     return Status(StatusCode::kDeadlineExceeded,
                   "gave up: " + what +
                       (fewest.has_value() ? ", and nothing is moving: there may be no other node "

@@ -70,20 +70,20 @@ bool IsJoining(uint64_t node, const ClusterStatus& cluster) {
 
 Status ClusterAdmin::AddReplica(uint64_t shard, uint64_t node) {
   if (node == 0) return NoNodeZero();
-  return Carry({.shard = shard, .from = 0, .to = node});
+  return RunOperation({.shard = shard, .from = 0, .to = node});
 }
 
 Status ClusterAdmin::RemoveReplica(uint64_t shard, uint64_t node) {
   if (node == 0) return NoNodeZero();
-  return Carry({.shard = shard, .from = node, .to = 0});
+  return RunOperation({.shard = shard, .from = node, .to = 0});
 }
 
 Status ClusterAdmin::MoveReplica(uint64_t shard, uint64_t from, uint64_t to) {
   if (from == 0 || to == 0) return NoNodeZero();
-  return Carry({.shard = shard, .from = from, .to = to});
+  return RunOperation({.shard = shard, .from = from, .to = to});
 }
 
-Status ClusterAdmin::Carry(const ReplicaChange& change) {
+Status ClusterAdmin::RunOperation(const ReplicaChange& change) {
   if (IsReached(change, channel_->Describe())) return Status();
   const AdminReply begun = AskDirectory([&](const std::string& endpoint) {
     AdminReply reply = channel_->BeginOperation(endpoint, change);
@@ -101,7 +101,7 @@ Status ClusterAdmin::Carry(const ReplicaChange& change) {
 }
 
 Status ClusterAdmin::AwaitOperation(uint64_t id, uint64_t shard) {
-  Patience patience = NewPatience();
+  StallTimer timer = NewStallTimer();
   std::string last;
   while (true) {
     const auto operations = ListOperations();
@@ -115,9 +115,9 @@ Status ClusterAdmin::AwaitOperation(uint64_t id, uint64_t shard) {
     }
     if (found->has_ended()) return ResultOf(*found);
     std::string now = Describe(*found);
-    if (now != last) Renew(patience);
+    if (now != last) Renew(timer);
     last = std::move(now);
-    if (Rest(patience, shard, last).ok()) continue;
+    if (WaitBeforePoll(timer, shard, last).ok()) continue;
     return Status(StatusCode::kDeadlineExceeded, "gave up waiting, the operation goes on: " + last);
   }
 }

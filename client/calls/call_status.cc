@@ -25,7 +25,7 @@ Status StatusOf(const ServerError& error, Outcome outcome) {
   return Status(std::move(fields));
 }
 
-Status LateStatus(const PendingCall& call, std::string_view endpoints) {
+Status TimeoutStatus(const PendingCall& call, std::string_view endpoints) {
   Status::Fields fields;
   fields.outcome = OutcomeOf(call);
   const Status& last = call.last_error;

@@ -13,7 +13,7 @@ namespace flotilla::client {
 Status StatusOf(const ServerError& error, Outcome outcome);
 
 // The status of a call whose deadline has passed. `endpoints` lists the known nodes.
-Status LateStatus(const PendingCall& call, std::string_view endpoints);
+Status TimeoutStatus(const PendingCall& call, std::string_view endpoints);
 
 // The status of a call that ended because the client was closed.
 Status ClosedStatus(const PendingCall& call);

@@ -9,25 +9,25 @@ DeadlineWheel::DeadlineWheel(MonoTime now, Duration granularity)
       cursor_(now.time_since_epoch() / granularity),
       buckets_(kBuckets) {}
 
-void DeadlineWheel::Schedule(Timed& entry, MonoTime due) {
+void DeadlineWheel::Schedule(TimerEntry& entry, MonoTime due) {
   const int64_t rounded_up = (due.time_since_epoch() + granularity_ - Duration(1)) / granularity_;
   entry.tick_ = std::max(rounded_up, cursor_ + 1);
   buckets_[BucketOf(entry.tick_)].PushBack(entry);
 }
 
-Timed* DeadlineWheel::FindDue(Bucket& bucket, int64_t tick) const {
-  for (Timed* entry = bucket.front(); entry != nullptr; entry = bucket.Next(*entry)) {
+TimerEntry* DeadlineWheel::FindDue(Bucket& bucket, int64_t tick) const {
+  for (TimerEntry* entry = bucket.front(); entry != nullptr; entry = bucket.Next(*entry)) {
     if (entry->tick_ <= tick) return entry;
   }
   return nullptr;
 }
 
-Timed* DeadlineWheel::PopDue(MonoTime now) {
+TimerEntry* DeadlineWheel::PopDue(MonoTime now) {
   const int64_t current = now.time_since_epoch() / granularity_;
   // After a long pause one turn of the wheel meets every entry.
   cursor_ = std::max(cursor_, current - static_cast<int64_t>(kBuckets));
   while (cursor_ < current) {
-    if (Timed* due = FindDue(buckets_[BucketOf(cursor_ + 1)], current)) {
+    if (TimerEntry* due = FindDue(buckets_[BucketOf(cursor_ + 1)], current)) {
       due->Unlink();
       return due;
     }
@@ -36,11 +36,11 @@ Timed* DeadlineWheel::PopDue(MonoTime now) {
   return nullptr;
 }
 
-std::optional<MonoTime> DeadlineWheel::NextLook() const {
+std::optional<MonoTime> DeadlineWheel::NextCheckTime() const {
   bool any = false;
   for (int64_t tick = cursor_ + 1; tick <= cursor_ + static_cast<int64_t>(kBuckets); ++tick) {
     const Bucket& bucket = buckets_[BucketOf(tick)];
-    for (Timed* entry = bucket.front(); entry != nullptr; entry = bucket.Next(*entry)) {
+    for (TimerEntry* entry = bucket.front(); entry != nullptr; entry = bucket.Next(*entry)) {
       any = true;
       if (entry->tick_ == tick) return MonoTime(tick * granularity_);
     }

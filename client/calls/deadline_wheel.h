@@ -15,7 +15,7 @@
 namespace flotilla::client {
 
 // The base class of the wheel's entries. An entry leaves the wheel when it is destroyed.
-class Timed : public Linked<class TimedTag> {
+class TimerEntry : public Linked<class TimerTag> {
  private:
   friend class DeadlineWheel;
   int64_t tick_ = 0;
@@ -27,20 +27,20 @@ class DeadlineWheel {
   DeadlineWheel(MonoTime now, Duration granularity);
 
   // Sets or moves the time of `entry`.
-  void Schedule(Timed& entry, MonoTime due);
+  void Schedule(TimerEntry& entry, MonoTime due);
 
   // Takes out one entry that is due; null when there is none (left). `now` must not go back.
-  Timed* PopDue(MonoTime now);
+  TimerEntry* PopDue(MonoTime now);
 
   // When PopDue can next have something to report; nullopt when nothing is scheduled.
-  std::optional<MonoTime> NextLook() const;
+  std::optional<MonoTime> NextCheckTime() const;
 
  private:
   static constexpr size_t kBuckets = 1024;
-  using Bucket = LinkedList<Timed, TimedTag>;
+  using Bucket = LinkedList<TimerEntry, TimerTag>;
 
   static constexpr size_t BucketOf(int64_t tick) { return static_cast<size_t>(tick) % kBuckets; }
-  Timed* FindDue(Bucket& bucket, int64_t tick) const;
+  TimerEntry* FindDue(Bucket& bucket, int64_t tick) const;
 
   const Duration granularity_;
   // Invariant: all entries have a tick above cursor_, and lie in its bucket.

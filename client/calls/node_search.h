@@ -1,16 +1,16 @@
-// Decides when the client follows routing advice and when it tries another node.
+// Decides when the client follows a routing hint and when it tries another node.
 //
 // A shard's version is a fact: it only grows, so a newer one from any node replaces the known one.
 // Everything else that nodes report about shards (which node leads, or that the map is unchanged)
-// is advice and may be stale. A partitioned node is unaware of the partition, and the nodes on its
-// side agree with it. So advice saves time but never decides where a call ends up:
+// is a hint and may be stale. A partitioned node is unaware of the partition, and the nodes on its
+// side agree with it. So a hint saves time but never decides where a call ends up:
 //
 //   try       1st  2nd | 3rd   4th  5th   6th ...
-//   asked     advised  | ring  adv. ring  adv.
+//   asked     hinted   | ring  hint ring  hint
 //
 // The ring visits all known nodes in turn, including the initial endpoints. Every failed try
 // advances the search, whatever the reply said. So the client asks each of n reachable nodes within
-// 2n + 1 tries, and finds one that can help regardless of the others' advice. A call that times out
+// 2n + 1 tries, and finds one that can help regardless of the others' hints. A call that times out
 // earlier passes its search on to the next call.
 //
 // Shard map requests use a separate search, in which every request counts as failed. That search
@@ -29,22 +29,22 @@ class NodeSearch {
  public:
   void RecordFailedAttempt() { ++failed_attempts_; }
   // Resumes where another call's search stopped. The core calls it after the first failed try.
-  void GoOnWith(const NodeSearch& ended) {
+  void ResumeFrom(const NodeSearch& ended) {
     failed_attempts_ = ended.failed_attempts_;
     next_ = ended.next_;
   }
-  // Restarts the search because better advice has arrived.
-  void BeginAgain() { failed_attempts_ = 0; }
+  // Restarts the search because a better hint has arrived.
+  void Restart() { failed_attempts_ = 0; }
   bool has_begun() const { return failed_attempts_ > 0; }
-  bool follows_advice() const { return failed_attempts_ < 2 || was_in_ring_; }
-  void Advised() { was_in_ring_ = false; }
+  bool follows_hint() const { return failed_attempts_ < 2 || was_in_ring_; }
+  void UseHint() { was_in_ring_ = false; }
 
-  // Returns the next node in the ring that satisfies `may_be_asked`, or `count` if there is none.
-  template <typename MayBeAsked>
-  size_t NextInRing(size_t count, MayBeAsked may_be_asked) {
+  // Returns the next node in the ring that satisfies `is_eligible`, or `count` if there is none.
+  template <typename IsEligible>
+  size_t NextInRing(size_t count, IsEligible is_eligible) {
     for (size_t i = 0; i < count; ++i) {
       const size_t index = (next_ + i) % count;
-      if (!may_be_asked(index)) continue;
+      if (!is_eligible(index)) continue;
       next_ = index + 1;
       was_in_ring_ = true;
       return index;

@@ -34,7 +34,7 @@ struct Scan {
   uint64_t limit = 0;
   uint32_t page_size = 0;
   std::string page_token;
-  // These fields describe one shard's part of a scan (spread_scan.h). A part has a range and no
+  // These fields describe one shard's part of a scan (fan_out_scan.h). A part has a range and no
   // page token.
   std::optional<sharding::Arc> slots;
   uint64_t page_bytes = 0;
@@ -116,7 +116,7 @@ struct Call {
   ReadLevel level = ReadLevel::kLinearizable;
   MonoTime deadline;  // covers all tries together
   std::string traceparent;
-  // Set for a part of a multi-shard call (spread_call.h): the part goes to this slot's owner.
+  // Set for a part of a multi-shard call (fan_out.h): the part goes to this slot's owner.
   std::optional<sharding::Slot> slot;
   // Set for a part whose keys may span slots. If they now span shards, the part fails with
   // WRONG_SHARD and its caller must divide it.

@@ -24,7 +24,7 @@ class NodeLink;
 
 // A pending call is always in the deadline wheel and in at most one queue: the calls waiting for
 // the shard map or a session, a link's outbox, or a link's unanswered calls.
-struct PendingCall : Timed, Linked<struct QueueTag> {
+struct PendingCall : TimerEntry, Linked<struct QueueTag> {
   enum class Stage : uint8_t {
     kWaiting,     // for the shard map or a session
     kQueued,      // in the outbox of `link`

@@ -33,7 +33,11 @@ class CircuitBreaker {
   // Only a reply proves that a node works. Until then each failure lengthens the back-off, even if
   // a connection succeeded in between.
   void Answered() { failures_ = 0; }
-  void Fail(MonoTime now, Random& random);
+  void Fail(MonoTime now, Random& random) {
+    state_ = State::kOpen;
+    ++failures_;
+    retry_at_ = now + BackoffDelay(limits_, failures_, random);
+  }
 
  private:
   enum class State : uint8_t { kClosed, kOpen, kHalfOpen };

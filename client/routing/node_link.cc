@@ -13,8 +13,8 @@ constexpr Duration kTimePerByte = std::chrono::microseconds(1);
 // The allowance is capped: of thousands of unanswered calls, most are not waiting for bandwidth.
 constexpr Duration kTransferTimeMax = std::chrono::seconds(4);
 
-constexpr int kPatienceMax = 4;
-constexpr Duration kPatienceLasts = std::chrono::minutes(1);
+constexpr int kTimeoutFactorMax = 4;
+constexpr Duration kTimeoutFactorLasts = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -142,7 +142,7 @@ void NodeLink::Break(const Status& why) {
 
 void NodeLink::GiveUp(const Status& why) {
   if (open_) {
-    patience_ = std::min(2 * patience_, kPatienceMax);
+    timeout_factor_ = std::min(2 * timeout_factor_, kTimeoutFactorMax);
     gave_up_at_ = clock_.Now();
   }
   Break(why);
@@ -166,7 +166,7 @@ void NodeLink::OnSent() {
 void NodeLink::OnReplies(std::vector<Reply> replies) {
   owner_.BeginEvents();
   heard_at_ = clock_.Now();
-  if (patience_ > 1 && heard_at_ - gave_up_at_ > kPatienceLasts) patience_ = 1;
+  if (timeout_factor_ > 1 && heard_at_ - gave_up_at_ > kTimeoutFactorLasts) timeout_factor_ = 1;
   breaker_.Answered();
   for (Reply& reply : replies) {
     auto found = by_try_.find(reply.id);

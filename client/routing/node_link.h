@@ -28,9 +28,9 @@ struct LinkLimits {
   size_t max_unanswered = 16384;
   // The timeout for one try on the node, and for a shard map request.
   Duration try_timeout = std::chrono::seconds(2);
-  // A node that owes replies and stays silent this long is in doubt: the client asks other nodes
+  // A node that owes replies and stays silent this long is stalled: the client asks other nodes
   // for the leader.
-  Duration doubt_after = std::chrono::milliseconds(150);
+  Duration stalled_after = std::chrono::milliseconds(150);
   BackoffLimits backoff;
 };
 
@@ -68,21 +68,21 @@ class NodeLink final : public KvConnectionEvents {
   // requests. The link sees only complete replies, so large requests get more time. The allowance
   // also grows after a timeout, because replies may be large too.
   MonoTime SilentAt(Duration limit) const {
-    return std::max(heard_at_, busy_since_) + patience_ * limit + TransferTime();
+    return std::max(heard_at_, busy_since_) + timeout_factor_ * limit + TransferTime();
   }
   // Whether the first request since the node's last message has been unanswered for too long, even
   // if its caller has given up.
   bool IsSilent(Duration limit, MonoTime now) const {
-    const MonoTime silent_at = asked_at_ + patience_ * limit + TransferTime();
+    const MonoTime silent_at = asked_at_ + timeout_factor_ * limit + TransferTime();
     return open_ && asked_at_ > heard_at_ && now >= silent_at;
   }
   bool owes_map() const { return map_wanted_ || map_requested_; }
-  // Doubt costs only a map request, so earlier timeouts leave this limit as it is.
-  MonoTime DoubtfulAt() const {
-    return std::max(heard_at_, busy_since_) + limits_.doubt_after + TransferTime();
+  // A stall costs only a map request, so earlier timeouts leave this limit as it is.
+  MonoTime StalledAt() const {
+    return std::max(heard_at_, busy_since_) + limits_.stalled_after + TransferTime();
   }
   // Whether it owes answers and has said nothing for a while.
-  bool IsInDoubt() const { return open_ && !by_try_.empty() && clock_.Now() >= DoubtfulAt(); }
+  bool IsStalled() const { return open_ && !by_try_.empty() && clock_.Now() >= StalledAt(); }
   // The time that a slow network may need to transfer the unanswered requests.
   Duration TransferTime() const;
 
@@ -125,10 +125,10 @@ class NodeLink final : public KvConnectionEvents {
   bool sending_ = false;  // between Send and OnSent
   bool map_wanted_ = false;
   bool map_requested_ = false;
-  MonoTime heard_at_{};    // when the node last said anything
-  MonoTime busy_since_{};  // when a call was sent while none was unanswered
-  MonoTime asked_at_{};    // when the first message after heard_at_ was sent
-  int patience_ = 1;       // multiplies the silence limit; GiveUp raises it for a while
+  MonoTime heard_at_{};     // when the node last said anything
+  MonoTime busy_since_{};   // when a call was sent while none was unanswered
+  MonoTime asked_at_{};     // when the first message after heard_at_ was sent
+  int timeout_factor_ = 1;  // multiplies the silence limit; GiveUp raises it for a while
   MonoTime gave_up_at_{};
 
   CallQueue outbox_;

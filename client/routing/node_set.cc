@@ -16,44 +16,44 @@ void NodeSet::Add(const std::string& endpoint) {
       std::make_unique<NodeLink>(endpoint, limits_, clock_, random_.Split(), channel_, owner_));
 }
 
-template <typename MayBeAsked>
-NodeLink* NodeSet::Find(std::string_view advice, NodeSearch& search, MayBeAsked may_be_asked) {
-  const auto allowed = [&](size_t index) { return may_be_asked(*links_[index]); };
-  if (!search.follows_advice()) {
+template <typename IsEligible>
+NodeLink* NodeSet::Find(std::string_view hint, NodeSearch& search, IsEligible is_eligible) {
+  const auto allowed = [&](size_t index) { return is_eligible(*links_[index]); };
+  if (!search.follows_hint()) {
     const size_t index = search.NextInRing(links_.size(), allowed);
     return index < links_.size() ? links_[index].get() : nullptr;
   }
-  search.Advised();
+  search.UseHint();
   for (size_t i = 0; i < links_.size(); ++i) {
-    if (links_[i]->endpoint() != advice) continue;
+    if (links_[i]->endpoint() != hint) continue;
     if (allowed(i)) return links_[i].get();
     links_[i]->ProbeIfDue();
   }
   for (size_t i = 0; i < links_.size(); ++i) {
-    const size_t index = (favourite_ + i) % links_.size();
+    const size_t index = (preferred_ + i) % links_.size();
     if (!allowed(index)) continue;
-    favourite_ = index;
+    preferred_ = index;
     return links_[index].get();
   }
   return nullptr;
 }
 
-NodeLink* NodeSet::Choose(std::string_view advice, NodeSearch& search) {
-  NodeLink* const link = Find(advice, search, [](const NodeLink& each) { return each.usable(); });
+NodeLink* NodeSet::Choose(std::string_view hint, NodeSearch& search) {
+  NodeLink* const link = Find(hint, search, [](const NodeLink& each) { return each.usable(); });
   if (link == nullptr) ProbeDue();
   return link;
 }
 
-NodeLink* NodeSet::ChooseForMap(std::string_view advice, NodeSearch& search) {
-  NodeLink* const link = Find(advice, search, [](const NodeLink& each) {
-    return each.usable() && !each.IsInDoubt() && !each.owes_map();
+NodeLink* NodeSet::ChooseForMap(std::string_view hint, NodeSearch& search) {
+  NodeLink* const link = Find(hint, search, [](const NodeLink& each) {
+    return each.usable() && !each.IsStalled() && !each.owes_map();
   });
-  return link != nullptr ? link : Choose(advice, search);
+  return link != nullptr ? link : Choose(hint, search);
 }
 
-NodeLink* NodeSet::FindInDoubt() const {
+NodeLink* NodeSet::FindStalled() const {
   for (const auto& link : links_) {
-    if (link->IsInDoubt()) return link.get();
+    if (link->IsStalled()) return link.get();
   }
   return nullptr;
 }
@@ -69,8 +69,8 @@ bool NodeSet::AnyAnswers() const {
                      [](const auto& link) { return link->usable() && link->is_open(); });
 }
 
-void NodeSet::Disfavour(const NodeLink& link) {
-  if (links_[favourite_].get() == &link) favourite_ = (favourite_ + 1) % links_.size();
+void NodeSet::Deprioritize(const NodeLink& link) {
+  if (links_[preferred_].get() == &link) preferred_ = (preferred_ + 1) % links_.size();
   // This node did not help, but a node that failed earlier may have recovered.
   ProbeDue();
 }

@@ -27,20 +27,20 @@ class NodeSet {
   // Nodes once known stay known: an address may be the only one that is reachable from here.
   void Add(const std::string& endpoint);
 
-  // Returns the next node for `search`, whose advised endpoint is `advice`. If `advice` is empty or
-  // failing, the favourite or the next usable node replaces it. If all nodes are failing, probes
+  // Returns the next node for `search`. `hint` is the presumed leader's endpoint. If it is empty or
+  // failing, the preferred or the next usable node replaces it. If all nodes are failing, probes
   // those that are due and returns null.
-  NodeLink* Choose(std::string_view advice, NodeSearch& search);
-  // Like Choose, for a shard map request. Nodes that already owe a map or are in doubt come last.
-  NodeLink* ChooseForMap(std::string_view advice, NodeSearch& search);
+  NodeLink* Choose(std::string_view hint, NodeSearch& search);
+  // Like Choose, for a shard map request. Nodes that already owe a map or are stalled come last.
+  NodeLink* ChooseForMap(std::string_view hint, NodeSearch& search);
   bool IsUsable(std::string_view endpoint) const;
   // Whether some node is connected.
   bool AnyAnswers() const;
   // Returns a node that owes replies and has been silent for a while, or null.
-  NodeLink* FindInDoubt() const;
-  // Records that `link` did not help. Picks another favourite if `link` was the favourite, and
+  NodeLink* FindStalled() const;
+  // Records that `link` did not help. Prefers the next node if `link` was the preferred one, and
   // probes the failing nodes that are due.
-  void Disfavour(const NodeLink& link);
+  void Deprioritize(const NodeLink& link);
   // When a failing node can next be probed; nullopt when none waits for that.
   std::optional<MonoTime> next_probe_at() const;
 
@@ -50,8 +50,8 @@ class NodeSet {
   std::string Describe() const;
 
  private:
-  template <typename MayBeAsked>
-  NodeLink* Find(std::string_view advice, NodeSearch& search, MayBeAsked may_be_asked);
+  template <typename IsEligible>
+  NodeLink* Find(std::string_view hint, NodeSearch& search, IsEligible is_eligible);
 
   const LinkLimits limits_;
   const Clock& clock_;
@@ -60,7 +60,7 @@ class NodeSet {
   NodeLink::Owner& owner_;
   std::vector<std::unique_ptr<NodeLink>> links_;
   // Calls that any node can take all go to this one, so that they share messages.
-  size_t favourite_ = 0;
+  size_t preferred_ = 0;
 };
 
 }  // namespace flotilla::client

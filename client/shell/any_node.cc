@@ -19,14 +19,14 @@ StatusOr<AnyNode> AnyNode::Of(std::string_view endpoints, const AdminOptions& op
 }
 
 Status AnyNode::Call(const Try& call) const {
-  const auto patience = std::min<std::chrono::milliseconds>(timeout, std::chrono::seconds(8));
+  const auto try_timeout = std::min<std::chrono::milliseconds>(timeout, std::chrono::seconds(8));
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   Status telling;
   for (size_t turn = 0;; ++turn) {
     const DialTarget target =
-        AwaitTargets({endpoints[turn % endpoints.size()]}, patience, patience).front();
+        AwaitTargets({endpoints[turn % endpoints.size()]}, try_timeout, try_timeout).front();
     grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + patience);
+    context.set_deadline(std::chrono::system_clock::now() + try_timeout);
     login.Sign(context);
     const grpc::Status answer = call(Dial(target, login), &context);
     if (answer.ok()) return Status();

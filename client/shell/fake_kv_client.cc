@@ -80,7 +80,7 @@ std::optional<int64_t> ParseNumber(const std::string& text) {
 }
 
 template <typename T>
-using Answer = Future<StatusOr<T>>;
+using AsyncResult = Future<StatusOr<T>>;
 
 }  // namespace
 
@@ -112,7 +112,7 @@ class FakeKvClient::Store {
 
   // Runs `call` on the rows, unless it is to fail.
   template <typename T, typename F>
-  Answer<T> Run(bool is_write, F call) {
+  AsyncResult<T> Run(bool is_write, F call) {
     MutexLock lock(mu_);
     if (failures_.empty()) return MakeReadyFuture(StatusOr<T>(call(*this)));
     const Status error = std::move(failures_.front());
@@ -243,7 +243,7 @@ FakeKvClient::~FakeKvClient() = default;
 void FakeKvClient::FailNext(Status error) { store_->FailNext(std::move(error)); }
 void FakeKvClient::AdvanceTime(std::chrono::milliseconds time) { store_->AdvanceTime(time); }
 
-Answer<GetResult> FakeKvClient::DoGet(std::string key, ReadOptions) {
+AsyncResult<GetResult> FakeKvClient::DoGet(std::string key, ReadOptions) {
   return store_->Run<GetResult>(false, [&](Store& store) -> StatusOr<GetResult> {
     if (Status bad = CheckKey(key); !bad.ok()) return bad;
     std::optional<Entry> entry = store.EntryOf(key);
@@ -254,7 +254,7 @@ Answer<GetResult> FakeKvClient::DoGet(std::string key, ReadOptions) {
   });
 }
 
-Answer<BatchGetResult> FakeKvClient::DoBatchGet(std::vector<std::string> keys, ReadOptions) {
+AsyncResult<BatchGetResult> FakeKvClient::DoBatchGet(std::vector<std::string> keys, ReadOptions) {
   return store_->Run<BatchGetResult>(false, [&](Store& store) -> StatusOr<BatchGetResult> {
     if (keys.empty() || keys.size() > kMaxBatchGetKeys) {
       return Invalid("1 to 1000 keys, not " + std::to_string(keys.size()));
@@ -268,7 +268,8 @@ Answer<BatchGetResult> FakeKvClient::DoBatchGet(std::vector<std::string> keys, R
   });
 }
 
-Answer<ScanPage> FakeKvClient::DoScanPage(KeyRange range, ScanOptions options, bool count_only) {
+AsyncResult<ScanPage> FakeKvClient::DoScanPage(KeyRange range, ScanOptions options,
+                                               bool count_only) {
   return store_->Run<ScanPage>(false, [&](Store& store) -> StatusOr<ScanPage> {
     std::vector<std::string> keys;
     for (const auto& [key, row] : store.rows()) {
@@ -296,7 +297,8 @@ Answer<ScanPage> FakeKvClient::DoScanPage(KeyRange range, ScanOptions options, b
   });
 }
 
-Answer<PutResult> FakeKvClient::DoPut(std::string key, std::string value, WriteOptions options) {
+AsyncResult<PutResult> FakeKvClient::DoPut(std::string key, std::string value,
+                                           WriteOptions options) {
   return store_->Run<PutResult>(true, [&](Store& store) -> StatusOr<PutResult> {
     if (Status bad = client::CheckTtl(options.ttl); !bad.ok()) return bad;
     AtomicCheck check;
@@ -306,7 +308,7 @@ Answer<PutResult> FakeKvClient::DoPut(std::string key, std::string value, WriteO
   });
 }
 
-Answer<DeleteResult> FakeKvClient::DoDelete(std::string key, WriteOptions options) {
+AsyncResult<DeleteResult> FakeKvClient::DoDelete(std::string key, WriteOptions options) {
   return store_->Run<DeleteResult>(true, [&](Store& store) -> StatusOr<DeleteResult> {
     if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return bad;
     if (Status bad = CheckKey(key); !bad.ok()) return bad;
@@ -315,8 +317,8 @@ Answer<DeleteResult> FakeKvClient::DoDelete(std::string key, WriteOptions option
   });
 }
 
-Answer<CasResult> FakeKvClient::DoCompareAndSwap(Condition condition, std::string value,
-                                                 WriteOptions options) {
+AsyncResult<CasResult> FakeKvClient::DoCompareAndSwap(Condition condition, std::string value,
+                                                      WriteOptions options) {
   return store_->Run<CasResult>(true, [&](Store& store) -> StatusOr<CasResult> {
     if (Status bad = client::CheckTtl(options.ttl); !bad.ok()) return bad;
     AtomicCheck check;
@@ -332,8 +334,8 @@ Answer<CasResult> FakeKvClient::DoCompareAndSwap(Condition condition, std::strin
   });
 }
 
-Answer<IncrementResult> FakeKvClient::DoIncrement(std::string key, int64_t delta,
-                                                  WriteOptions options) {
+AsyncResult<IncrementResult> FakeKvClient::DoIncrement(std::string key, int64_t delta,
+                                                       WriteOptions options) {
   return store_->Run<IncrementResult>(true, [&](Store& store) -> StatusOr<IncrementResult> {
     if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return bad;
     if (Status bad = CheckKey(key); !bad.ok()) return bad;
@@ -343,8 +345,8 @@ Answer<IncrementResult> FakeKvClient::DoIncrement(std::string key, int64_t delta
   });
 }
 
-Answer<AppendResult> FakeKvClient::DoAppend(std::string key, std::string value,
-                                            WriteOptions options) {
+AsyncResult<AppendResult> FakeKvClient::DoAppend(std::string key, std::string value,
+                                                 WriteOptions options) {
   return store_->Run<AppendResult>(true, [&](Store& store) -> StatusOr<AppendResult> {
     if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return bad;
     AtomicCheck check;
@@ -356,8 +358,8 @@ Answer<AppendResult> FakeKvClient::DoAppend(std::string key, std::string value,
   });
 }
 
-Answer<DeleteRangeResult> FakeKvClient::DoDeleteRangePage(KeyRange range,
-                                                          DeleteRangeOptions options) {
+AsyncResult<DeleteRangeResult> FakeKvClient::DoDeleteRangePage(KeyRange range,
+                                                               DeleteRangeOptions options) {
   return store_->Run<DeleteRangeResult>(true, [&](Store& store) -> StatusOr<DeleteRangeResult> {
     const uint32_t limit = options.page_size == 0 ? kMaxPageSize : options.page_size;
     const std::string from = std::max(range.from, options.page_token);
@@ -377,7 +379,8 @@ Answer<DeleteRangeResult> FakeKvClient::DoDeleteRangePage(KeyRange range,
   });
 }
 
-Answer<BatchResult> FakeKvClient::DoBatch(std::vector<Mutation> mutations, WriteOptions options) {
+AsyncResult<BatchResult> FakeKvClient::DoBatch(std::vector<Mutation> mutations,
+                                               WriteOptions options) {
   return store_->Run<BatchResult>(true, [&](Store& store) -> StatusOr<BatchResult> {
     if (Status bad = client::CheckTtls(mutations, options); !bad.ok()) return bad;
     AtomicCheck check;
@@ -389,7 +392,7 @@ Answer<BatchResult> FakeKvClient::DoBatch(std::vector<Mutation> mutations, Write
   });
 }
 
-Answer<TxnResult> FakeKvClient::DoTxn(Transaction transaction, WriteOptions options) {
+AsyncResult<TxnResult> FakeKvClient::DoTxn(Transaction transaction, WriteOptions options) {
   return store_->Run<TxnResult>(true, [&](Store& store) -> StatusOr<TxnResult> {
     if (Status bad = client::CheckTtls(transaction, options); !bad.ok()) return bad;
     AtomicCheck check;

@@ -1,15 +1,20 @@
-#include "client/shell/grpc_admin_channel.h"
-
+// An operator's calls over gRPC. They are rare, so each opens a new connection.
+#include <chrono>
+#include <memory>
 #include <optional>
+#include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "base/posix/posix_clock.h"
+#include "client/admin/admin_channel.h"
 #include "client/admin/cluster_admin.h"
 #include "client/calls/server_error.h"
 #include "client/endpoints.h"
 #include "client/shell/grpc_cluster.h"
 #include "client/shell/grpc_connection.h"
+#include "client/shell/login.h"
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "health/status_codec.h"
@@ -21,7 +26,7 @@ namespace {
 
 // A change waits for a majority, and a split also waits for that majority to flush its data.
 constexpr std::chrono::seconds kChangeTimeout{90};
-constexpr std::chrono::seconds kNamePatience{10};
+constexpr std::chrono::seconds kResolveTimeout{10};
 
 AdminReply ReplyOf(const grpc::Status& status, const DialTarget& target) {
   AdminReply reply;
@@ -51,6 +56,7 @@ v1::NodeDuty Encode(NodeDuty duty) {
   return v1::NODE_DUTY_UNSPECIFIED;
 }
 
+// Thread-safe. `attempt_timeout` limits a round of status requests to all nodes.
 class GrpcAdminChannel final : public AdminChannel {
  public:
   GrpcAdminChannel(std::vector<std::string> endpoints, Login login,
@@ -67,17 +73,17 @@ class GrpcAdminChannel final : public AdminChannel {
     request.set_shard_id(shard);
     request.set_target_node_id(node);
     v1::TransferLeadershipResponse response;
-    Call call(endpoint, login_);
+    AdminRpc call(endpoint, login_);
     return call.Reply(call.stub->TransferLeadership(&call.context, request, &response));
   }
 
-  AdminReply SetNodeDuty(const std::string& endpoint, const DutyOrder& order) override {
+  AdminReply SetNodeDuty(const std::string& endpoint, const DutyRequest& order) override {
     v1::SetNodeDutyRequest request;
     request.set_node_id(order.node);
     request.set_duty(Encode(order.duty));
     request.set_force(order.force);
     v1::SetNodeDutyResponse response;
-    Call call(endpoint, login_);
+    AdminRpc call(endpoint, login_);
     return call.Reply(call.stub->SetNodeDuty(&call.context, request, &response));
   }
 
@@ -97,7 +103,7 @@ class GrpcAdminChannel final : public AdminChannel {
     return Begin(endpoint, request);
   }
 
-  AdminReply BeginSplit(const std::string& endpoint, const ShardCut& cut) override {
+  AdminReply BeginSplit(const std::string& endpoint, const SplitRequest& cut) override {
     v1::BeginOperationRequest request;
     request.mutable_split_shard()->set_shard_id(cut.shard);
     request.mutable_split_shard()->set_at_slot(cut.at);
@@ -106,7 +112,7 @@ class GrpcAdminChannel final : public AdminChannel {
 
   AdminReply ListOperations(const std::string& endpoint) override {
     v1::ListOperationsResponse response;
-    Call call(endpoint, login_);
+    AdminRpc call(endpoint, login_);
     AdminReply reply = call.Reply(call.stub->ListOperations(&call.context, {}, &response));
     reply.operations = health::DecodeOperations(response);
     return reply;
@@ -116,7 +122,7 @@ class GrpcAdminChannel final : public AdminChannel {
     v1::CancelOperationRequest request;
     request.set_operation_id(operation);
     v1::CancelOperationResponse response;
-    Call call(endpoint, login_);
+    AdminRpc call(endpoint, login_);
     return call.Reply(call.stub->CancelOperation(&call.context, request, &response));
   }
 
@@ -129,7 +135,7 @@ class GrpcAdminChannel final : public AdminChannel {
       one->set_duty(Encode(change.duty));
     }
     v1::PlanChangesResponse response;
-    Call call(endpoint, login_);
+    AdminRpc call(endpoint, login_);
     AdminReply reply = call.Reply(call.stub->PlanChanges(&call.context, request, &response));
     reply.plan = DecodePlan(response);
     return reply;
@@ -141,15 +147,15 @@ class GrpcAdminChannel final : public AdminChannel {
  private:
   AdminReply Begin(const std::string& endpoint, const v1::BeginOperationRequest& request) {
     v1::BeginOperationResponse response;
-    Call call(endpoint, login_);
+    AdminRpc call(endpoint, login_);
     AdminReply reply = call.Reply(call.stub->BeginOperation(&call.context, request, &response));
     reply.operation_id = response.operation_id();
     return reply;
   }
 
-  struct Call {
-    Call(const std::string& endpoint, const Login& login)
-        : target(AwaitTargets({endpoint}, kNamePatience, kNamePatience).front()),
+  struct AdminRpc {
+    AdminRpc(const std::string& endpoint, const Login& login)
+        : target(AwaitTargets({endpoint}, kResolveTimeout, kResolveTimeout).front()),
           stub(v1::ClusterService::NewStub(Dial(target, login))) {
       login.Sign(context);
       context.set_deadline(
@@ -171,12 +177,6 @@ class GrpcAdminChannel final : public AdminChannel {
 
 }  // namespace
 
-std::unique_ptr<AdminChannel> NewGrpcAdminChannel(std::vector<std::string> endpoints, Login login,
-                                                  std::chrono::milliseconds attempt_timeout) {
-  return std::make_unique<GrpcAdminChannel>(std::move(endpoints), std::move(login),
-                                            attempt_timeout);
-}
-
 }  // namespace flotilla::client
 
 namespace flotilla {
@@ -191,8 +191,8 @@ StatusOr<std::unique_ptr<Admin>> Admin::Connect(std::string_view endpoints, Admi
   }
   auto login = client::Login::Of(options.credentials);
   if (!login.ok()) return login.status();
-  auto channel =
-      client::NewGrpcAdminChannel(*std::move(parsed), *std::move(login), options.attempt_timeout);
+  auto channel = std::make_unique<client::GrpcAdminChannel>(*std::move(parsed), *std::move(login),
+                                                            options.attempt_timeout);
   return std::unique_ptr<Admin>(
       std::make_unique<client::ClusterAdmin>(std::move(options), std::move(channel)));
 }

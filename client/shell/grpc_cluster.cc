@@ -17,9 +17,9 @@ namespace flotilla::client {
 namespace {
 
 // The system resolver falls back to the second name server after five seconds.
-constexpr int kFirstNamePatience = 5;
+constexpr int kFirstResolveFactor = 5;
 
-struct Question {
+struct StatusRpc {
   DialTarget target;
   std::unique_ptr<v1::ClusterService::Stub> stub;
   grpc::ClientContext context;
@@ -27,28 +27,28 @@ struct Question {
   grpc::Status status;
 };
 
-std::vector<std::unique_ptr<Question>> AskAtOnce(const std::vector<std::string>& endpoints,
-                                                 const Login& login,
-                                                 std::chrono::milliseconds timeout) {
+std::vector<std::unique_ptr<StatusRpc>> AskAtOnce(const std::vector<std::string>& endpoints,
+                                                  const Login& login,
+                                                  std::chrono::milliseconds timeout) {
   grpc::CompletionQueue queue;
-  std::vector<std::unique_ptr<Question>> questions;
-  for (DialTarget& target : AwaitTargets(endpoints, timeout, kFirstNamePatience * timeout)) {
-    auto question = std::make_unique<Question>();
-    question->target = std::move(target);
-    question->stub = v1::ClusterService::NewStub(Dial(question->target, login));
-    login.Sign(question->context);
-    question->context.set_deadline(gpr_time_add(
-        gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(timeout.count(), GPR_TIMESPAN)));
-    auto call = question->stub->AsyncGetClusterStatus(&question->context, {}, &queue);
-    call->Finish(&question->response, &question->status, question.get());
-    questions.push_back(std::move(question));
+  std::vector<std::unique_ptr<StatusRpc>> rpcs;
+  for (DialTarget& target : AwaitTargets(endpoints, timeout, kFirstResolveFactor * timeout)) {
+    auto rpc = std::make_unique<StatusRpc>();
+    rpc->target = std::move(target);
+    rpc->stub = v1::ClusterService::NewStub(Dial(rpc->target, login));
+    login.Sign(rpc->context);
+    rpc->context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                                           gpr_time_from_millis(timeout.count(), GPR_TIMESPAN)));
+    auto call = rpc->stub->AsyncGetClusterStatus(&rpc->context, {}, &queue);
+    call->Finish(&rpc->response, &rpc->status, rpc.get());
+    rpcs.push_back(std::move(rpc));
   }
   queue.Shutdown();
   void* tag = nullptr;
   bool ok = false;
   while (queue.Next(&tag, &ok)) {
   }
-  return questions;
+  return rpcs;
 }
 
 // Sorts the nodes that answered first, by node id.
@@ -67,22 +67,22 @@ ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints, const Login
   std::vector<std::pair<uint64_t, std::string>> named;
   std::vector<std::string> round(asked.begin(), asked.end());
   while (!round.empty()) {
-    for (const auto& question : AskAtOnce(round, login, timeout)) {
+    for (const auto& rpc : AskAtOnce(round, login, timeout)) {
       NodeStatus node;
-      if (question->status.ok()) {
-        node = health::DecodeNodeStatus(question->response);
+      if (rpc->status.ok()) {
+        node = health::DecodeNodeStatus(rpc->response);
         // One node may have several addresses.
         if (node.node_id != 0 && !answered.insert(node.node_id).second) continue;
-        for (const v1::Node& other : question->response.nodes()) {
+        for (const v1::Node& other : rpc->response.nodes()) {
           named.emplace_back(other.node_id(), other.client_address());
         }
         for (const ListedNode& other : node.directory.nodes) {
           named.emplace_back(other.node_id, other.client_address);
         }
       } else {
-        node.status = TakeFailure(question->status, question->target);
+        node.status = TakeFailure(rpc->status, rpc->target);
       }
-      node.endpoint = question->target.endpoint;
+      node.endpoint = rpc->target.endpoint;
       cluster.nodes.push_back(std::move(node));
     }
     round.clear();

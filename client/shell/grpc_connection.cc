@@ -54,8 +54,8 @@ std::shared_ptr<grpc::Channel> Dial(const DialTarget& target, const Login& login
   return grpc::CreateCustomChannel(target.uri, login.ForChannel(), arguments);
 }
 
-std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, Duration patience,
-                                     Duration first_patience) {
+std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, Duration timeout,
+                                     Duration first_timeout) {
   const PosixClock clock;
   const MonoTime begun_at = clock.Now();
   // Names that wait for the second name server come one shortly after the other.
@@ -73,7 +73,7 @@ std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, 
     const bool is_settled = std::none_of(targets.begin(), targets.end(), [](const auto& target) {
       return !target.is_known() && target.pending;
     });
-    const MonoTime limit = first_known_at ? *first_known_at + patience : begun_at + first_patience;
+    const MonoTime limit = first_known_at ? *first_known_at + timeout : begun_at + first_timeout;
     if (is_settled || now >= limit) return targets;
     std::this_thread::sleep_for(pause);
   }

@@ -25,10 +25,10 @@ namespace flotilla::client {
 // it. All calls fail at once when the target is not known.
 std::shared_ptr<grpc::Channel> Dial(const DialTarget& target, const Login& login);
 
-// Resolves all endpoints. Blocks for at most `first_patience` until one address is known, and then
-// for at most `patience`.
-std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, Duration patience,
-                                     Duration first_patience);
+// Resolves all endpoints. Blocks for at most `first_timeout` until one address is known, and then
+// for at most `timeout`.
+std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, Duration timeout,
+                                     Duration first_timeout);
 
 // Returns the error details that the server attached; nullopt if it sent none, as when the
 // connection failed.

@@ -30,7 +30,7 @@ StepGroup NextByteBalance(const Placement& placement, const PlannerOptions& opti
     if (node.Accepts()) vessels.push_back({i, node.bytes, node.weight});
   }
   const auto share = [&](NodeIndex node) {
-    return Share{placement.nodes()[node].replicas, placement.nodes()[node].weight};
+    return WeightedCount{placement.nodes()[node].replicas, placement.nodes()[node].weight};
   };
   return Exchange(
       vessels, {.percent = options.tolerance_percent, .least = 0},

@@ -22,7 +22,7 @@ bool MustNotLead(const Placement& placement, NodeIndex node) {
 // The voter that leads the least of its share; kNobody when none may lead.
 NodeIndex BestHeir(const Placement& placement, const PlacedShard& shard) {
   const auto share = [&](NodeIndex node) {
-    return Share{placement.nodes()[node].leaders, placement.nodes()[node].weight};
+    return WeightedCount{placement.nodes()[node].leaders, placement.nodes()[node].weight};
   };
   NodeIndex best = kNobody;
   for (const PlacedReplica& replica : shard.replicas) {

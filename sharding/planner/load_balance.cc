@@ -40,7 +40,7 @@ StepGroup NextLoadBalance(const Placement& placement, const PlannerOptions& opti
     if (node.Accepts()) vessels.push_back({i, node.load, node.weight});
   }
   const auto share = [&](NodeIndex node) {
-    return Share{placement.nodes()[node].leaders, placement.nodes()[node].weight};
+    return WeightedCount{placement.nodes()[node].leaders, placement.nodes()[node].weight};
   };
   return Exchange(
       vessels, ToleranceOf(vessels, options),

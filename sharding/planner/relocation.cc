@@ -12,7 +12,7 @@ struct Target {
   Vacancy vacancy;
   NodeIndex node = kNobody;
   uint32_t conflicts = 0;
-  Share share;
+  WeightedCount share;
   double room = 0;
   uint64_t affinity = 0;
 };

@@ -15,7 +15,7 @@ namespace flotilla::sharding {
 
 struct Holder {
   NodeIndex node = kNobody;
-  Share share;
+  WeightedCount share;
 };
 
 // The step that would take one unit from a node to another; none when nothing may go that way.

@@ -2,12 +2,12 @@ flotilla_test(client
   SOURCES
     cluster_admin_test.cc
     cluster_health_test.cc
+    core_fan_out_test.cc
     core_fixture.h
     core_parts_test.cc
     core_random_test.cc
     core_search_test.cc
     core_session_test.cc
-    core_spread_test.cc
     core_test.cc
     endpoints_test.cc
     fake_cluster.cc

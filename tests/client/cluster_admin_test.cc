@@ -56,7 +56,7 @@ struct ClusterModel {
   uint64_t step_bytes = 0;
   std::vector<ClusterOperation> operations;
   // Of those that were begun here, which are the first ones.
-  using Change = std::variant<ReplicaChange, ShardCut>;
+  using Change = std::variant<ReplicaChange, SplitRequest>;
   std::vector<Change> changes;
   uint64_t bytes_to_copy = 100;
   uint64_t bytes_copied_per_look = 50;
@@ -107,7 +107,7 @@ class FakeChannel final : public AdminChannel {
     const std::string to = change.to == 0 ? "" : " to " + std::to_string(change.to);
     return Begin(endpoint, from + to, change.shard, change);
   }
-  AdminReply BeginSplit(const std::string& endpoint, const ShardCut& cut) override {
+  AdminReply BeginSplit(const std::string& endpoint, const SplitRequest& cut) override {
     return Begin(endpoint, " split at " + std::to_string(cut.at), cut.shard, cut);
   }
   AdminReply ListOperations(const std::string& endpoint) override {
@@ -135,7 +135,7 @@ class FakeChannel final : public AdminChannel {
     if (reply.status.ok()) reply.plan.replicas_to_copy = changes.size();
     return reply;
   }
-  AdminReply SetNodeDuty(const std::string& endpoint, const DutyOrder& order) override {
+  AdminReply SetNodeDuty(const std::string& endpoint, const DutyRequest& order) override {
     static constexpr const char* kNames[] = {"serve", "drain", "leave"};
     const uint64_t node = order.node;
     const std::string name = kNames[static_cast<int>(order.duty)];
@@ -203,7 +203,7 @@ class FakeChannel final : public AdminChannel {
     std::erase_if(members, [&](const auto& member) { return member.node == change.from; });
     if (change.to != 0) members.push_back({change.to});
   }
-  void Take(const ShardCut& cut) {
+  void Take(const SplitRequest& cut) {
     ClusterModel::Shard& shard = *model_.Find(cut.shard);
     ClusterModel::Shard child = shard;
     child.id = 1'000'000 + model_.shards.size();

@@ -70,13 +70,13 @@ TEST(CircuitBreaker, WaitsLongerWhileNothingIsAnswered) {
   EXPECT_LE(breaker.retry_at() - kStart, milliseconds(10));
 }
 
-struct Item : Timed {
+struct Item : TimerEntry {
   explicit Item(int n) : number(n) {}
   int number;
 };
 
 int Popped(DeadlineWheel& wheel, MonoTime now) {
-  Timed* due = wheel.PopDue(now);
+  TimerEntry* due = wheel.PopDue(now);
   return due == nullptr ? -1 : static_cast<Item*>(due)->number;
 }
 
@@ -91,13 +91,13 @@ TEST(DeadlineWheel, ReportsWhatIsDueNeitherEarlyNorLate) {
 
 TEST(DeadlineWheel, NextLookIsWhenSomethingIsDue) {
   DeadlineWheel wheel(kStart, milliseconds(4));
-  EXPECT_FALSE(wheel.NextLook().has_value());
+  EXPECT_FALSE(wheel.NextCheckTime().has_value());
   Item far(1);
   Item near(2);
   wheel.Schedule(far, kStart + seconds(3600));
-  EXPECT_LE(*wheel.NextLook(), kStart + milliseconds(4 * 1024)) << "in a turn at the latest";
+  EXPECT_LE(*wheel.NextCheckTime(), kStart + milliseconds(4 * 1024)) << "in a turn at the latest";
   wheel.Schedule(near, kStart + milliseconds(50));
-  EXPECT_EQ(Popped(wheel, *wheel.NextLook()), 2);
+  EXPECT_EQ(Popped(wheel, *wheel.NextCheckTime()), 2);
 }
 
 TEST(DeadlineWheel, EntriesCanMoveAndLeave) {

@@ -23,8 +23,8 @@ TEST(NodeSearch, AsksEveryNodeWithinTwoRoundsWhateverItIsAdvised) {
     size_t tries = 0;
     for (; asked.size() < nodes; search.RecordFailedAttempt(), ++tries) {
       ASSERT_LE(tries, 2 * nodes);
-      if (search.follows_advice()) {
-        search.Advised();
+      if (search.follows_hint()) {
+        search.UseHint();
         asked.insert(0);
       } else {
         asked.insert(search.NextInRing(nodes, [](size_t) { return true; }));
@@ -202,7 +202,7 @@ TEST_F(CoreTest, EarlierTimeoutsDoNotDelayLeavingASilentLeader) {
   cluster_.leader = "b";
   const MonoTime cut = time_.Now();
   EXPECT_TRUE(Run(Put{"k", "v"})->ok());
-  EXPECT_LT(time_.Now() - cut, options_.link.doubt_after + milliseconds(100));
+  EXPECT_LT(time_.Now() - cut, options_.link.stalled_after + milliseconds(100));
 }
 
 TEST_F(CoreTest, ASlowLeaderIsKeptAsLongAsOthersNameIt) {

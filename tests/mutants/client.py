@@ -63,7 +63,7 @@ MUTANTS = [
         name="range_delete_is_done_by_one_shard",
         wrong="What one shard has deleted of a range counts for all.",
         changes=(
-            Change("client/spread/spread_delete.cc",
+            Change("client/fanout/fan_out_delete.cc",
                    "  cover_.Add(*deletion.arc);\n",
                    "  cover_.Add(sharding::Arc());\n"),
         ),
@@ -72,7 +72,7 @@ MUTANTS = [
         name="read_of_many_shards_is_mixed_up",
         wrong="Rows of a part of a read are taken for those of the first keys of the whole.",
         changes=(
-            Change("client/spread/spread_get.cc",
+            Change("client/fanout/fan_out_get.cc",
                    "result_.entries[keys[i]] = std::move(got.entries[i]);",
                    "result_.entries[i] = std::move(got.entries[i]);"),
         ),
@@ -85,8 +85,8 @@ MUTANTS = [
                    "return failed_attempts_ < 2 || was_in_ring_;",
                    "return failed_attempts_ < 2 || was_in_ring_ || failed_attempts_ > 0;"),
             Change("client/routing/node_set.cc",
-                   "  if (links_[favourite_].get() == &link) "
-                   "favourite_ = (favourite_ + 1) % links_.size();\n",
+                   "  if (links_[preferred_].get() == &link) "
+                   "preferred_ = (preferred_ + 1) % links_.size();\n",
                    "  (void)link;\n"),
         ),
         expected=("requests are not answered",)),

@@ -74,7 +74,7 @@ MUTANTS = [
            ("who asks for keys gets values",)),
     mutant("age_is_that_of_the_last_shard",
            "A stale read of many shards is called as old as the last answer, not as the oldest.",
-           "client/spread/spread_get.cc",
+           "client/fanout/fan_out_get.cc",
            "  result_.lag = std::max(result_.lag, got.lag);\n",
            "  result_.lag = got.lag;\n"),
 ]

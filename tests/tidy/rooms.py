@@ -60,8 +60,8 @@ ROOMS = {
     "client": {
         "calls": "",
         "routing": "calls",
-        "spread": "calls routing",
-        ".": "calls routing spread",
+        "fanout": "calls routing",
+        ".": "calls routing fanout",
         "admin": "",
         "wire": "routing",
         "shell": ". admin calls routing wire",

@@ -20,8 +20,8 @@
 namespace flotilla {
 inline namespace client_v1 {
 
-// To administer is to read, to write, and to grant within the prefix. On all keys, it also covers
-// the cluster and its users.
+// kAdminister allows reading, writing and granting within the prefix. With an empty prefix it also
+// allows managing the cluster and its users.
 enum class Permission : uint8_t { kRead = 1, kWrite = 2, kAdminister = 3 };
 
 struct AccessGrant {
@@ -36,18 +36,18 @@ struct AccessRole {
 
 // 0 means no limit. SetLimits leaves an unset field as it is.
 struct AccessLimits {
-  // The first three count on each node by itself.
+  // Each node enforces the first three limits separately.
   std::optional<uint64_t> requests_per_second;
   std::optional<uint64_t> bytes_per_second;
   std::optional<uint64_t> connections;
-  std::optional<uint64_t> stored_bytes;  // of all keys that the user may write
-  std::optional<uint64_t> burst_ms;      // how long an unused rate may be saved up; else a second
+  std::optional<uint64_t> stored_bytes;  // summed over all keys that the user may write
+  std::optional<uint64_t> burst_ms;      // how much unused rate may accumulate; default 1000
 };
 
 struct AccessToken {
   uint64_t id = 0;
   uint64_t expire_unix_ms = 0;
-  std::string secret;  // only CreateToken tells it
+  std::string secret;  // returned only by CreateToken
 };
 
 struct AccessUser {
@@ -74,14 +74,14 @@ class FLOTILLA_EXPORT Access {
 
   // Returns "" for an unknown caller while access control is off.
   StatusOr<std::string> WhoAmI() const;
-  // An administrator sees all users and roles, and others their own.
+  // An administrator sees all users and roles, and other users see only their own.
   StatusOr<AccessList> List() const;
 
-  // Needs the credentials of an administrator, as proof that one can get in afterwards.
+  // Requires an administrator's credentials, which proves that someone can log in afterwards.
   Status Enable() const;
   Status Disable() const;
 
-  // With an empty password, the user gets in by a certificate or a token only.
+  // With an empty password, the user can log in only with a certificate or a token.
   Status AddUser(const std::string& user, const std::string& password,
                  const std::vector<std::string>& roles = {}) const;
   Status RemoveUser(const std::string& user) const;

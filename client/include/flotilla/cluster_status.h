@@ -118,7 +118,7 @@ struct NodeStatus {
   uint64_t node_id = 0;
   uint64_t cluster_id = 0;
   std::string phase;   // "serving", "joining", ...
-  std::string detail;  // what it waits for, in words
+  std::string detail;  // describes what the node is waiting for
   bool ready = false;
   bool disk_full = false;
   std::string version;
@@ -127,7 +127,7 @@ struct NodeStatus {
   std::vector<ReplicaStatus> replicas;
   DirectoryStatus directory;
   std::vector<NameFailure> unresolved_names;
-  // Until the node's certificate or its authority ends. Unset without TLS.
+  // The time until the node's certificate or its CA's expires. Unset without TLS.
   std::optional<int64_t> certificate_seconds_left{};
 };
 

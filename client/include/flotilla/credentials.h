@@ -1,4 +1,4 @@
-// How a client secures its connections and says who it is (docs/security.md).
+// TLS and authentication settings of a client (docs/security.md).
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_CREDENTIALS_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_CREDENTIALS_H_
 
@@ -9,20 +9,20 @@
 namespace flotilla {
 inline namespace client_v1 {
 
-// A client whose credentials are all empty takes those of the environment. It reads the files anew
-// for each connection, so renewed ones take effect by themselves.
+// If all fields are empty, the client reads them from the environment. It rereads the files for
+// each connection, so renewed certificates take effect without a restart.
 struct Credentials {
-  // Reads the variables that are named below.
+  // Reads the environment variables named below.
   FLOTILLA_EXPORT static Credentials FromEnvironment();
 
-  // Turns TLS on: a folder of `flotilla cert`, with ca.crt and perhaps the user's certificate.
+  // Enables TLS. A folder made by `flotilla cert`, with ca.crt and optionally a user's certificate.
   std::string certs_folder{};  // FLOTILLA_CERTS
-  // These PEM files take the place of the folder's. The first turns TLS on, too.
+  // These PEM files override those in the folder. Setting ca_file also enables TLS.
   std::string ca_file{};    // FLOTILLA_CA_FILE
   std::string cert_file{};  // FLOTILLA_CERT_FILE
   std::string key_file{};   // FLOTILLA_KEY_FILE
 
-  // A token counts before a password, and that before a certificate.
+  // A token takes precedence over a password, and a password over a certificate.
   std::string user{};      // FLOTILLA_USER
   std::string password{};  // FLOTILLA_PASSWORD
   std::string token{};     // FLOTILLA_TOKEN

@@ -55,7 +55,7 @@ class FLOTILLA_EXPORT FutureStateBase {
   }
 
   bool ready() const { return (phase_.load(std::memory_order_acquire) & kReady) != 0; }
-  // Aborts when the calling thread is one that must make the future ready itself.
+  // Aborts if called on a thread that completes futures, because that would deadlock.
   void Wait();
   // Returns whether it became ready in time.
   bool WaitFor(std::chrono::nanoseconds limit);
@@ -114,7 +114,7 @@ class StateRef {
   FutureState<T>* state_ = nullptr;
 };
 
-// Prints what was done wrong with a promise or future, and aborts.
+// Reports a misuse of a promise or future, and aborts.
 [[noreturn]] FLOTILLA_EXPORT void AbortOnMisuse(const char* what);
 
 template <typename T>

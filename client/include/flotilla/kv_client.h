@@ -1,4 +1,4 @@
-// The store as programs see it. Client (client.h) talks to a cluster; FakeKvClient
+// The key-value interface. Client (client.h) talks to a cluster; FakeKvClient
 // (testing/fake_kv_client.h) keeps everything in memory for your own tests.
 //
 // Every call has a synchronous form and one that returns a Future. Thread-safe.
@@ -25,8 +25,8 @@ inline namespace client_v1 {
 FLOTILLA_EXPORT uint16_t HashSlot(std::string_view key);
 
 // Reads are linearizable unless their options say otherwise. Writes are exactly-once: the client
-// retries them until the timeout, and each takes effect at most once. A failed write says what
-// became of it (Status::outcome).
+// retries them until the timeout, and each takes effect at most once. Status::outcome tells whether
+// a failed write was applied.
 class FLOTILLA_EXPORT KvClient {
  public:
   KvClient() = default;

@@ -1,4 +1,4 @@
-// A scan as a range: pages are fetched as the loop comes to them.
+// A scan as a range: the iterator fetches pages on demand.
 //
 //   for (auto& entry : client.Scan(KeyRange::Prefix("user/"))) {
 //     if (!entry.ok()) return entry.status();

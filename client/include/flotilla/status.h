@@ -41,7 +41,7 @@ enum class StatusCode : int {
 // As in "NOT_FOUND".
 FLOTILLA_EXPORT std::string_view ToString(StatusCode code);
 
-// What became of a write that failed.
+// Whether a failed write took effect.
 enum class Outcome : uint8_t {
   kNotApplied = 1,  // it has had no effect, and that is final; failed reads report this too
   kApplied = 2,     // it happened; only its answer was lost
@@ -67,7 +67,7 @@ inline constexpr std::string_view kClientClosed = "CLIENT_CLOSED";          // d
 inline constexpr std::string_view kClientOverloaded = "CLIENT_OVERLOADED";  // max_pending_bytes
 }  // namespace reason
 
-// Immutable, cheap to copy; OK costs nothing. Thread-safe as any value is.
+// Immutable and cheap to copy; an OK status allocates nothing. Const methods are thread-safe.
 class [[nodiscard]] FLOTILLA_EXPORT Status {
  public:
   struct Fields {
@@ -75,7 +75,7 @@ class [[nodiscard]] FLOTILLA_EXPORT Status {
     std::string message;
     std::string reason;
     Outcome outcome = Outcome::kNotApplied;
-    // How long to wait before trying again; 0: no advice.
+    // How long to wait before trying again; 0 if the server gave no hint.
     std::chrono::milliseconds retry_after{0};
     // Further details as names and values, such as "attempts" and "endpoint".
     std::vector<std::pair<std::string, std::string>> details;

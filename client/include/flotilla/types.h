@@ -26,7 +26,7 @@ struct Entry {
   // and append keep it.
   uint64_t created_version = 0;
   // When the key expires, in milliseconds since 1970, by the wall clock of the leader that set the
-  // deadline. 0: the key stays.
+  // expiry. 0: the key never expires.
   uint64_t expire_time_ms = 0;
   // The key holds a Redis hash, and `value` is empty.
   bool is_hash = false;
@@ -49,8 +49,8 @@ struct ReadOptions {
 struct WriteOptions {
   std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
   std::string traceparent;
-  // The key expires this long after a Put or CompareAndSwap. 0: the key stays, whatever deadline it
-  // had. Other calls refuse a ttl with INVALID_ARGUMENT.
+  // The key expires this long after a Put or CompareAndSwap. 0: the key never expires, even if it
+  // had a ttl before. Other calls refuse a ttl with INVALID_ARGUMENT.
   std::chrono::milliseconds ttl{0};
 };
 

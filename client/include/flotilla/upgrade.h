@@ -20,12 +20,12 @@ struct NodeVersions {
   // Both are 0 if the node gave no answer.
   uint32_t cluster_version = 0;
   uint32_t supported_version = 0;
-  // Says what keeps the node from the report's supported version, or is empty.
+  // Why the node cannot move to the report's supported version; empty if it can.
   std::string obstacle;
 };
 
 struct VersionReport {
-  // These two are the answering node's.
+  // The versions of the node that answered.
   uint32_t cluster_version = 0;
   uint32_t supported_version = 0;
   std::vector<NodeVersions> nodes;
@@ -35,7 +35,7 @@ struct VersionReport {
 FLOTILLA_EXPORT StatusOr<VersionReport> CheckUpgrade(std::string_view endpoints,
                                                      const AdminOptions& options = {});
 
-// Raises the cluster version for good, and reports the state afterwards. It fails with
+// Raises the cluster version irreversibly, and reports the state afterwards. It fails with
 // FAILED_PRECONDITION while a node has an obstacle.
 FLOTILLA_EXPORT StatusOr<VersionReport> UpgradeCluster(std::string_view endpoints,
                                                        const AdminOptions& options = {});

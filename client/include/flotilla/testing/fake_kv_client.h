@@ -18,7 +18,7 @@ namespace testing {
 // Futures are ready when they are returned. Thread-safe.
 class FakeKvClient final : public KvClient {
  public:
-  // The fake's time begins at the wall clock's, or at `start_ms` since 1970. Only AdvanceTime moves
+  // The fake clock starts at the current time, or at `start_ms` since 1970. Only AdvanceTime moves
   // it.
   FakeKvClient();
   explicit FakeKvClient(uint64_t start_ms);
@@ -28,7 +28,8 @@ class FakeKvClient final : public KvClient {
   // kApplied or kUnknown. Repeated calls queue more errors.
   void FailNext(Status error);
 
-  // Lets time pass; a negative time counts as 0. A key is gone once more than its ttl has passed.
+  // Advances the fake clock; a negative time counts as 0. A key is gone once more than its ttl has
+  // passed.
   void AdvanceTime(std::chrono::milliseconds time);
 
  private:

@@ -3,7 +3,7 @@
 #include <utility>
 #include <variant>
 
-#include "client/spread/spread_call.h"
+#include "client/fanout/fan_out.h"
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/kv.pb.h"
 #include "tests/simulation/cluster/clients/call_notes.h"
@@ -76,8 +76,8 @@ void RepeatingCaller::Ask(const v1::PipelineRequest& message,
 void RepeatingCaller::Next() {
   write_.reset();
   Question question = source_.Next();
-  const bool fits =
-      !question.bad && client::IsWrite(question.operation) && !client::IsSpread(question.operation);
+  const bool fits = !question.bad && client::IsWrite(question.operation) &&
+                    !client::NeedsFanOut(question.operation);
   if (!fits) return After(milliseconds(1), &RepeatingCaller::Next);
   const std::string* key = client::RoutingKey(question.operation);
   write_ = Write{.question = question, .shard = surroundings_.shard_of(*key)};

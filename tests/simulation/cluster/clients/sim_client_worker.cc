@@ -5,7 +5,7 @@
 #include <utility>
 #include <variant>
 
-#include "client/spread/spread_call.h"
+#include "client/fanout/fan_out.h"
 #include "tests/simulation/cluster/clients/call_notes.h"
 
 namespace flotilla::simulation {
@@ -85,7 +85,7 @@ void SimClientWorker::Ask(Question question) {
   client::Call call;
   Duration timeout = surroundings_.options.timeout;
   const bool must_succeed = !demands_.empty();
-  if (must_succeed && client::IsSpread(question.operation)) {
+  if (must_succeed && client::NeedsFanOut(question.operation)) {
     timeout = std::max(timeout, kTimeForAllShards);
   }
   call.operation = question.operation;
@@ -154,7 +154,7 @@ void SimClientWorker::MarkAnswer() {
     if (!scan->page_token.empty()) surroundings_.record.Mark("client.scan_resumed");
   }
   const bool many_slots = std::holds_alternative<client::BatchGet>(asked_->operation) &&
-                          client::IsSpread(asked_->operation);
+                          client::NeedsFanOut(asked_->operation);
   if (many_slots) mark += ".spread";
   if (asked_->level == ReadLevel::kStale) mark += ".stale";
   surroundings_.record.Mark(mark);

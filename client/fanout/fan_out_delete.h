@@ -1,30 +1,30 @@
 // One page of a delete-range: every shard deletes a page of its keys in the range. Only a single
 // shard's page is atomic.
-#ifndef FLOTILLA_CLIENT_SPREAD_SPREAD_DELETE_H_
-#define FLOTILLA_CLIENT_SPREAD_SPREAD_DELETE_H_
+#ifndef FLOTILLA_CLIENT_FANOUT_FAN_OUT_DELETE_H_
+#define FLOTILLA_CLIENT_FANOUT_FAN_OUT_DELETE_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <vector>
 
-#include "client/spread/spread_call.h"
+#include "client/fanout/fan_out.h"
 #include "sharding/arc_cover.h"
 
 namespace flotilla::client {
 
-class SpreadDelete final : public SpreadCall {
+class FanOutDelete final : public FanOut {
  public:
   // kInvalidArgument: the token does not belong to this range.
-  static StatusOr<std::unique_ptr<SpreadCall>> Of(DeleteRange range);
+  static StatusOr<std::unique_ptr<FanOut>> Of(DeleteRange range);
 
   std::vector<Part> NextParts(const RouteTable& routes) override;
-  Status Take(size_t part, StatusOr<Result> answer) override;
+  Status OnPartDone(size_t part, StatusOr<Result> answer) override;
   Result End() override;
   Status Failure(Status of_part) const override;
 
  private:
-  SpreadDelete(DeleteRange range, uint32_t fingerprint);
+  FanOutDelete(DeleteRange range, uint32_t fingerprint);
 
   const uint32_t page_size_;
   const uint32_t fingerprint_;
@@ -38,4 +38,4 @@ class SpreadDelete final : public SpreadCall {
 
 }  // namespace flotilla::client
 
-#endif  // FLOTILLA_CLIENT_SPREAD_SPREAD_DELETE_H_
+#endif  // FLOTILLA_CLIENT_FANOUT_FAN_OUT_DELETE_H_

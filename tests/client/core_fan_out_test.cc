@@ -19,10 +19,10 @@ using testing::SizeIs;
 
 Slot At(uint64_t slot) { return Slot{static_cast<uint16_t>(slot)}; }
 
-class CoreSpreadTest : public CoreTest {
+class CoreFanOutTest : public CoreTest {
  protected:
   // Four shards, and keys of all of them.
-  CoreSpreadTest() {
+  CoreFanOutTest() {
     cluster_.Split(ShardId(1), At(8192), ShardId(2));
     cluster_.Split(ShardId(1), At(4096), ShardId(3));
     cluster_.Split(ShardId(2), At(12288), ShardId(4));
@@ -65,14 +65,14 @@ class CoreSpreadTest : public CoreTest {
   std::vector<std::string> keys_;
 };
 
-TEST_F(CoreSpreadTest, AScanMergesThePagesOfAllShards) {
+TEST_F(CoreFanOutTest, AScanMergesThePagesOfAllShards) {
   Fill(100);
   EXPECT_EQ(ScanAll(Scan{.range = {}, .page_size = 7}), keys_);
   std::reverse(keys_.begin(), keys_.end());
   EXPECT_EQ(ScanAll(Scan{.range = {}, .reverse = true, .page_size = 7}), keys_);
 }
 
-TEST_F(CoreSpreadTest, AllShardsAreAskedAtTheSameTime) {
+TEST_F(CoreFanOutTest, AllShardsAreAskedAtTheSameTime) {
   Fill(100);
   const size_t before = cluster_.received().size();
   const MonoTime start = time_.Now();
@@ -82,7 +82,7 @@ TEST_F(CoreSpreadTest, AllShardsAreAskedAtTheSameTime) {
   EXPECT_LE(time_.Now() - start, 3 * kHop);
 }
 
-TEST_F(CoreSpreadTest, APageIsAsLargeAsItWasAskedFor) {
+TEST_F(CoreFanOutTest, APageIsAsLargeAsItWasAskedFor) {
   Fill(100);
   EXPECT_THAT(Page(Scan{.range = {}, .page_size = 10}).entries, SizeIs(10));
   EXPECT_THAT(Page(Scan{.range = {}, .limit = 3}).entries, SizeIs(3));
@@ -95,7 +95,7 @@ TEST_F(CoreSpreadTest, APageIsAsLargeAsItWasAskedFor) {
   }
 }
 
-TEST_F(CoreSpreadTest, AnotherClientGoesOnAtAToken) {
+TEST_F(CoreFanOutTest, AnotherClientGoesOnAtAToken) {
   Fill(50);
   const ScanPage first = Page(Scan{.range = {}, .page_size = 20});
   core().Close();
@@ -109,7 +109,7 @@ TEST_F(CoreSpreadTest, AnotherClientGoesOnAtAToken) {
   EXPECT_EQ(keys, keys_);
 }
 
-TEST_F(CoreSpreadTest, ATokenOfAnotherRangeIsRefused) {
+TEST_F(CoreFanOutTest, ATokenOfAnotherRangeIsRefused) {
   Fill(10);
   const ScanPage first = Page(Scan{.range = {}, .page_size = 2});
   auto other = Run(Scan{.range = {"k1", ""}, .page_token = first.next_page_token});
@@ -117,7 +117,7 @@ TEST_F(CoreSpreadTest, ATokenOfAnotherRangeIsRefused) {
   EXPECT_THAT(other->status().message(), HasSubstr("another range"));
 }
 
-TEST_F(CoreSpreadTest, SplitsInTheMiddleOfAPageLoseAndRepeatNothing) {
+TEST_F(CoreFanOutTest, SplitsInTheMiddleOfAPageLoseAndRepeatNothing) {
   Fill(100);
   uint64_t next_child = 100;
   Random random(7);
@@ -135,7 +135,7 @@ TEST_F(CoreSpreadTest, SplitsInTheMiddleOfAPageLoseAndRepeatNothing) {
   EXPECT_GT(cluster_.shards.size(), 20);
 }
 
-TEST_F(CoreSpreadTest, OfAHashTagOnlyOneShardIsAsked) {
+TEST_F(CoreFanOutTest, OfAHashTagOnlyOneShardIsAsked) {
   Fill(10);
   ASSERT_TRUE(Run(Put{"{tag}a", "v"})->ok());
   const size_t before = cluster_.received().size();
@@ -143,7 +143,7 @@ TEST_F(CoreSpreadTest, OfAHashTagOnlyOneShardIsAsked) {
   EXPECT_EQ(AskedSince(before).size(), 1);
 }
 
-TEST_F(CoreSpreadTest, CountsOfAllShardsAreAddedUp) {
+TEST_F(CoreFanOutTest, CountsOfAllShardsAreAddedUp) {
   Fill(100);
   EXPECT_EQ(Page(Scan{.range = {}, .count_only = true}).count, 100);
   cluster_.max_page_rows = 7;
@@ -157,14 +157,14 @@ TEST_F(CoreSpreadTest, CountsOfAllShardsAreAddedUp) {
   EXPECT_EQ(count, 100);
 }
 
-TEST_F(CoreSpreadTest, AScanOutlivesTheLossOfTheLeader) {
+TEST_F(CoreFanOutTest, AScanOutlivesTheLossOfTheLeader) {
   Fill(30);
   cluster_.Kill("a");
   cluster_.leader = "b";
   EXPECT_EQ(ScanAll(Scan{}), keys_);
 }
 
-TEST_F(CoreSpreadTest, KeysOfAllShardsAreReadAndAnsweredInTheirOrder) {
+TEST_F(CoreFanOutTest, KeysOfAllShardsAreReadAndAnsweredInTheirOrder) {
   Fill(100);
   std::vector<std::string> asked = keys_;
   std::reverse(asked.begin(), asked.end());
@@ -181,7 +181,7 @@ TEST_F(CoreSpreadTest, KeysOfAllShardsAreReadAndAnsweredInTheirOrder) {
   EXPECT_EQ(cluster_.received().size() - before, 4) << "one question for each shard";
 }
 
-TEST_F(CoreSpreadTest, KeysThatASplitTookApartAreReadAllTheSame) {
+TEST_F(CoreFanOutTest, KeysThatASplitTookApartAreReadAllTheSame) {
   Fill(100);
   cluster_.Split(ShardId(1), At(2048), ShardId(5));
   cluster_.Split(ShardId(4), At(14000), ShardId(6));
@@ -192,7 +192,7 @@ TEST_F(CoreSpreadTest, KeysThatASplitTookApartAreReadAllTheSame) {
   }
 }
 
-TEST_F(CoreSpreadTest, TooManyKeysAreRefusedByName) {
+TEST_F(CoreFanOutTest, TooManyKeysAreRefusedByName) {
   std::vector<std::string> keys;
   for (int i = 0; i < 1001; ++i) keys.push_back(std::to_string(i));
   auto ended = Run(BatchGet{keys});
@@ -200,7 +200,7 @@ TEST_F(CoreSpreadTest, TooManyKeysAreRefusedByName) {
   EXPECT_THAT(ended->status().message(), HasSubstr("1001 keys, the limit is 1000"));
 }
 
-TEST_F(CoreSpreadTest, ARangeIsDeletedInAllShards) {
+TEST_F(CoreFanOutTest, ARangeIsDeletedInAllShards) {
   Fill(100);
   cluster_.Split(ShardId(2), At(9000), ShardId(5));
   cluster_.max_page_rows = 5;
@@ -217,7 +217,7 @@ TEST_F(CoreSpreadTest, ARangeIsDeletedInAllShards) {
   EXPECT_THAT(ScanAll(Scan{}), SizeIs(20));
 }
 
-TEST_F(CoreSpreadTest, ADeleteRangeWhoseAnswerIsLostIsCountedOnce) {
+TEST_F(CoreFanOutTest, ADeleteRangeWhoseAnswerIsLostIsCountedOnce) {
   Fill(20);
   cluster_.LoseNextReply();
   auto ended = Run(DeleteRange{});
@@ -225,7 +225,7 @@ TEST_F(CoreSpreadTest, ADeleteRangeWhoseAnswerIsLostIsCountedOnce) {
   EXPECT_EQ(std::get<DeleteRangeResult>(**ended->result).deleted, 20);
 }
 
-TEST_F(CoreSpreadTest, ADeleteRangeThatFailsInOneShardMayHaveHappenedInOthers) {
+TEST_F(CoreFanOutTest, ADeleteRangeThatFailsInOneShardMayHaveHappenedInOthers) {
   Fill(20);
   cluster_.RefuseNext({StatusCode::kPermissionDenied, Reason::kPermissionDenied,
                        Outcome::kNotApplied, "no", Duration(0), std::nullopt});
@@ -234,7 +234,7 @@ TEST_F(CoreSpreadTest, ADeleteRangeThatFailsInOneShardMayHaveHappenedInOthers) {
   EXPECT_EQ(ended->status().outcome(), Outcome::kUnknown);
 }
 
-TEST_F(CoreSpreadTest, ClosingEndsACallOnce) {
+TEST_F(CoreFanOutTest, ClosingEndsACallOnce) {
   WarmUp();
   cluster_.leader = "";
   auto scan = Begin(Scan{});
@@ -247,7 +247,7 @@ TEST_F(CoreSpreadTest, ClosingEndsACallOnce) {
   EXPECT_EQ(Run(Scan{})->status().reason(), reason::kClientClosed);
 }
 
-TEST_F(CoreSpreadTest, ACallEndsAtItsDeadline) {
+TEST_F(CoreFanOutTest, ACallEndsAtItsDeadline) {
   WarmUp();
   for (const char* node : {"a", "b", "c"}) cluster_.Isolate(node);
   const MonoTime start = time_.Now();

@@ -1,4 +1,4 @@
-#include "client/calls/session_keeper.h"
+#include "client/calls/session_manager.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 
 namespace flotilla::client {
 
-SessionKeeper::Admission SessionKeeper::Admit(PendingCall& call, ShardId shard, MonoTime now) {
+SessionManager::Admission SessionManager::Admit(PendingCall& call, ShardId shard, MonoTime now) {
   if (call.session != nullptr) return Admission::kAdmitted;
   ShardState& state = shards_[shard];
   if (now - state.used_at > limits_.idle_limit) state.current.reset();
@@ -29,7 +29,7 @@ SessionKeeper::Admission SessionKeeper::Admit(PendingCall& call, ShardId shard, 
   return Admission::kAdmitted;
 }
 
-void SessionKeeper::Opened(ShardId shard, std::string token, MonoTime now) {
+void SessionManager::Opened(ShardId shard, std::string token, MonoTime now) {
   ShardState& state = shards_[shard];
   FLOTILLA_CHECK(state.opening);
   state.opening = false;
@@ -38,18 +38,18 @@ void SessionKeeper::Opened(ShardId shard, std::string token, MonoTime now) {
   state.used_at = now;
 }
 
-void SessionKeeper::OpeningFailed(ShardId shard) { shards_[shard].opening = false; }
+void SessionManager::OpeningFailed(ShardId shard) { shards_[shard].opening = false; }
 
-void SessionKeeper::OpeningDelayed(ShardId shard, const Status& why) {
+void SessionManager::OpeningDelayed(ShardId shard, const Status& why) {
   shards_[shard].delayed_by = why;
 }
 
-Status SessionKeeper::WhatDelaysOpening(ShardId shard) const {
+Status SessionManager::OpeningError(ShardId shard) const {
   const auto found = shards_.find(shard);
   return found == shards_.end() || !found->second.opening ? Status() : found->second.delayed_by;
 }
 
-void SessionKeeper::Inherit(ShardId child, ShardId parent) {
+void SessionManager::Inherit(ShardId child, ShardId parent) {
   const auto from = shards_.find(parent);
   if (from == shards_.end() || from->second.current == nullptr) return;
   ShardState& state = shards_[child];
@@ -59,28 +59,28 @@ void SessionKeeper::Inherit(ShardId child, ShardId parent) {
   state.inherited = true;
 }
 
-void SessionKeeper::Drop(ShardId shard, const WriteSession& session) {
+void SessionManager::Drop(ShardId shard, const WriteSession& session) {
   ShardState& state = shards_[shard];
   if (state.current.get() == &session) state.current.reset();
 }
 
-void SessionKeeper::DropAll() {
+void SessionManager::DropAll() {
   for (auto& [shard, state] : shards_) state.current.reset();
 }
 
-bool SessionKeeper::IsShared(const WriteSession& session) const {
+bool SessionManager::IsShared(const WriteSession& session) const {
   return std::count_if(shards_.begin(), shards_.end(), [&session](const auto& shard) {
            return shard.second.current.get() == &session;
          }) > 1;
 }
 
-void SessionKeeper::End(PendingCall& call) {
+void SessionManager::End(PendingCall& call) {
   if (call.session == nullptr) return;
   call.session->End(call.session_position);
   call.session.reset();
 }
 
-PendingCall* SessionKeeper::NextReady() {
+PendingCall* SessionManager::NextReady() {
   for (auto& [shard, state] : shards_) {
     if (state.waiting.empty()) continue;
     const bool ready = state.current == nullptr
@@ -91,7 +91,7 @@ PendingCall* SessionKeeper::NextReady() {
   return nullptr;
 }
 
-PendingCall* SessionKeeper::NextWaiting(ShardId shard) {
+PendingCall* SessionManager::NextWaiting(ShardId shard) {
   auto found = shards_.find(shard);
   return found == shards_.end() ? nullptr : found->second.waiting.PopFront();
 }

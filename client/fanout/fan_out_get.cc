@@ -1,4 +1,4 @@
-#include "client/spread/spread_get.h"
+#include "client/fanout/fan_out_get.h"
 
 #include <algorithm>
 #include <map>
@@ -15,22 +15,22 @@ constexpr size_t kKeysMax = 1000;
 
 }  // namespace
 
-StatusOr<std::unique_ptr<SpreadCall>> SpreadGet::Of(BatchGet get) {
+StatusOr<std::unique_ptr<FanOut>> FanOutGet::Of(BatchGet get) {
   if (get.keys.size() > kKeysMax) {
     return Status(StatusCode::kInvalidArgument,
                   "a batch of gets has " + std::to_string(get.keys.size()) +
                       " keys, the limit is " + std::to_string(kKeysMax),
                   reason::kInvalidRequest);
   }
-  return std::unique_ptr<SpreadCall>(new SpreadGet(std::move(get)));
+  return std::unique_ptr<FanOut>(new FanOutGet(std::move(get)));
 }
 
-SpreadGet::SpreadGet(BatchGet get) : keys_(std::move(get.keys)), left_(keys_.size()) {
+FanOutGet::FanOutGet(BatchGet get) : keys_(std::move(get.keys)), left_(keys_.size()) {
   result_.entries.resize(keys_.size());
   std::iota(left_.begin(), left_.end(), size_t{0});
 }
 
-std::vector<SpreadCall::Part> SpreadGet::NextParts(const RouteTable& routes) {
+std::vector<FanOut::Part> FanOutGet::NextParts(const RouteTable& routes) {
   asked_ = Group(routes);
   left_.clear();
   std::vector<Part> parts;
@@ -40,7 +40,7 @@ std::vector<SpreadCall::Part> SpreadGet::NextParts(const RouteTable& routes) {
 }
 
 // Groups the keys by shard, or by slot where the shard is unknown.
-std::vector<SpreadGet::Keys> SpreadGet::Group(const RouteTable& routes) const {
+std::vector<FanOutGet::Keys> FanOutGet::Group(const RouteTable& routes) const {
   std::map<std::pair<ShardId, sharding::Slot>, Keys> groups;
   for (const size_t key : left_) {
     const sharding::Slot slot = sharding::SlotOf(keys_[key]);
@@ -55,7 +55,7 @@ std::vector<SpreadGet::Keys> SpreadGet::Group(const RouteTable& routes) const {
   return grouped;
 }
 
-SpreadCall::Part SpreadGet::PartOf(const Keys& keys) const {
+FanOut::Part FanOutGet::PartOf(const Keys& keys) const {
   Part part{.operation = {}, .slot = sharding::SlotOf(keys_[keys.front()])};
   BatchGet get;
   get.keys.reserve(keys.size());
@@ -67,7 +67,7 @@ SpreadCall::Part SpreadGet::PartOf(const Keys& keys) const {
   return part;
 }
 
-Status SpreadGet::Take(size_t part, StatusOr<Result> answer) {
+Status FanOutGet::OnPartDone(size_t part, StatusOr<Result> answer) {
   const Keys& keys = asked_[part];
   if (!answer.ok()) {
     if (answer.status().reason() != ToString(Reason::kWrongShard)) return answer.status();

@@ -1,27 +1,27 @@
-#include "client/spread/spread_delete.h"
+#include "client/fanout/fan_out_delete.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
-#include "client/spread/page_position.h"
+#include "client/fanout/fan_out.h"
 #include "sharding/page_token.h"
 
 namespace flotilla::client {
 
-StatusOr<std::unique_ptr<SpreadCall>> SpreadDelete::Of(DeleteRange range) {
+StatusOr<std::unique_ptr<FanOut>> FanOutDelete::Of(DeleteRange range) {
   const StatusOr<uint32_t> fingerprint = ResumeAt(range.page_token, false, range.range);
   if (!fingerprint.ok()) return fingerprint.status();
-  return std::unique_ptr<SpreadCall>(new SpreadDelete(std::move(range), *fingerprint));
+  return std::unique_ptr<FanOut>(new FanOutDelete(std::move(range), *fingerprint));
 }
 
-SpreadDelete::SpreadDelete(DeleteRange range, uint32_t fingerprint)
+FanOutDelete::FanOutDelete(DeleteRange range, uint32_t fingerprint)
     : page_size_(range.page_size),
       fingerprint_(fingerprint),
       range_(std::move(range.range)),
       cover_(sharding::ArcCover::WithoutKeys(range_.from, range_.to)) {}
 
-std::vector<SpreadCall::Part> SpreadDelete::NextParts(const RouteTable& routes) {
+std::vector<FanOut::Part> FanOutDelete::NextParts(const RouteTable& routes) {
   const std::vector<sharding::Arc> asked = sharding::CutAlong(cover_.Missing(), ArcsOf(routes));
   DeleteRange part;
   part.range = range_;
@@ -36,7 +36,7 @@ std::vector<SpreadCall::Part> SpreadDelete::NextParts(const RouteTable& routes) 
   return parts;
 }
 
-Status SpreadDelete::Take(size_t, StatusOr<Result> answer) {
+Status FanOutDelete::OnPartDone(size_t, StatusOr<Result> answer) {
   if (!answer.ok()) {
     any_unknown_ = any_unknown_ || answer.status().outcome() != Outcome::kNotApplied;
     return answer.status();
@@ -59,7 +59,7 @@ Status SpreadDelete::Take(size_t, StatusOr<Result> answer) {
   return Status();
 }
 
-Result SpreadDelete::End() {
+Result FanOutDelete::End() {
   DeleteRangeResult result;
   result.deleted = deleted_;
   if (ends_early_) result.next_page_token = sharding::EncodePageToken(fingerprint_, range_.to);
@@ -67,7 +67,7 @@ Result SpreadDelete::End() {
 }
 
 // The outcome is "not applied" only if no shard can have deleted a key.
-Status SpreadDelete::Failure(Status of_part) const {
+Status FanOutDelete::Failure(Status of_part) const {
   const bool nothing = deleted_ == 0 && !any_unknown_;
   return Status({of_part.code(), of_part.message(), of_part.reason(),
                  nothing ? Outcome::kNotApplied : Outcome::kUnknown, of_part.retry_after(),

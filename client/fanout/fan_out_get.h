@@ -1,30 +1,30 @@
 // A BatchGet of keys in several slots. It sends one part to each shard, and each part reads a
 // single state of its shard.
-#ifndef FLOTILLA_CLIENT_SPREAD_SPREAD_GET_H_
-#define FLOTILLA_CLIENT_SPREAD_SPREAD_GET_H_
+#ifndef FLOTILLA_CLIENT_FANOUT_FAN_OUT_GET_H_
+#define FLOTILLA_CLIENT_FANOUT_FAN_OUT_GET_H_
 
 #include <cstddef>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "client/spread/spread_call.h"
+#include "client/fanout/fan_out.h"
 
 namespace flotilla::client {
 
-class SpreadGet final : public SpreadCall {
+class FanOutGet final : public FanOut {
  public:
   // kInvalidArgument: too many keys.
-  static StatusOr<std::unique_ptr<SpreadCall>> Of(BatchGet get);
+  static StatusOr<std::unique_ptr<FanOut>> Of(BatchGet get);
 
   std::vector<Part> NextParts(const RouteTable& routes) override;
-  Status Take(size_t part, StatusOr<Result> answer) override;
+  Status OnPartDone(size_t part, StatusOr<Result> answer) override;
   Result End() override { return std::move(result_); }
 
  private:
   using Keys = std::vector<size_t>;  // by their place in the call
 
-  explicit SpreadGet(BatchGet get);
+  explicit FanOutGet(BatchGet get);
   std::vector<Keys> Group(const RouteTable& routes) const;
   Part PartOf(const Keys& keys) const;
 
@@ -39,4 +39,4 @@ class SpreadGet final : public SpreadCall {
 
 }  // namespace flotilla::client
 
-#endif  // FLOTILLA_CLIENT_SPREAD_SPREAD_GET_H_
+#endif  // FLOTILLA_CLIENT_FANOUT_FAN_OUT_GET_H_

@@ -1,6 +1,6 @@
 // One page of a scan, merged from a page of every shard (sharding/scan_merge.h).
-#ifndef FLOTILLA_CLIENT_SPREAD_SPREAD_SCAN_H_
-#define FLOTILLA_CLIENT_SPREAD_SPREAD_SCAN_H_
+#ifndef FLOTILLA_CLIENT_FANOUT_FAN_OUT_SCAN_H_
+#define FLOTILLA_CLIENT_FANOUT_FAN_OUT_SCAN_H_
 
 #include <chrono>
 #include <cstddef>
@@ -8,22 +8,22 @@
 #include <memory>
 #include <vector>
 
-#include "client/spread/spread_call.h"
+#include "client/fanout/fan_out.h"
 #include "sharding/scan_merge.h"
 
 namespace flotilla::client {
 
-class SpreadScan final : public SpreadCall {
+class FanOutScan final : public FanOut {
  public:
   // kInvalidArgument: the token does not belong to this range.
-  static StatusOr<std::unique_ptr<SpreadCall>> Of(Scan scan);
+  static StatusOr<std::unique_ptr<FanOut>> Of(Scan scan);
 
   std::vector<Part> NextParts(const RouteTable& routes) override;
-  Status Take(size_t part, StatusOr<Result> answer) override;
+  Status OnPartDone(size_t part, StatusOr<Result> answer) override;
   Result End() override;
 
  private:
-  SpreadScan(Scan scan, uint32_t fingerprint);
+  FanOutScan(Scan scan, uint32_t fingerprint);
 
   const Scan scan_;  // covers the rest of the range
   const uint32_t fingerprint_;
@@ -38,4 +38,4 @@ class SpreadScan final : public SpreadCall {
 
 }  // namespace flotilla::client
 
-#endif  // FLOTILLA_CLIENT_SPREAD_SPREAD_SCAN_H_
+#endif  // FLOTILLA_CLIENT_FANOUT_FAN_OUT_SCAN_H_

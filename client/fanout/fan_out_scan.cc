@@ -1,10 +1,10 @@
-#include "client/spread/spread_scan.h"
+#include "client/fanout/fan_out_scan.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
-#include "client/spread/page_position.h"
+#include "client/fanout/fan_out.h"
 #include "sharding/page_token.h"
 
 namespace flotilla::client {
@@ -43,19 +43,19 @@ sharding::ScanMerge::ShardPage ToMerge(ShardPage page, const sharding::Arc& arc)
 
 }  // namespace
 
-StatusOr<std::unique_ptr<SpreadCall>> SpreadScan::Of(Scan scan) {
+StatusOr<std::unique_ptr<FanOut>> FanOutScan::Of(Scan scan) {
   const StatusOr<uint32_t> fingerprint = ResumeAt(scan.page_token, scan.reverse, scan.range);
   if (!fingerprint.ok()) return fingerprint.status();
-  return std::unique_ptr<SpreadCall>(new SpreadScan(std::move(scan), *fingerprint));
+  return std::unique_ptr<FanOut>(new FanOutScan(std::move(scan), *fingerprint));
 }
 
-SpreadScan::SpreadScan(Scan scan, uint32_t fingerprint)
+FanOutScan::FanOutScan(Scan scan, uint32_t fingerprint)
     : scan_(std::move(scan)),
       fingerprint_(fingerprint),
       limits_(LimitsOf(scan_)),
       merge_(BoundsOf(scan_), scan_.count_only, limits_) {}
 
-std::vector<SpreadCall::Part> SpreadScan::NextParts(const RouteTable& routes) {
+std::vector<FanOut::Part> FanOutScan::NextParts(const RouteTable& routes) {
   asked_ = sharding::CutAlong(merge_.Missing(), ArcsOf(routes));
   asked_range_ = merge_.range();
   const sharding::PageLimits share =
@@ -75,7 +75,7 @@ std::vector<SpreadCall::Part> SpreadScan::NextParts(const RouteTable& routes) {
   return parts;
 }
 
-Status SpreadScan::Take(size_t part, StatusOr<Result> answer) {
+Status FanOutScan::OnPartDone(size_t part, StatusOr<Result> answer) {
   if (!answer.ok()) return answer.status();
   auto& page = std::get<ShardPage>(*answer);
   if (!page.arc.has_value() || !page.arc->Contains(asked_[part].first)) {
@@ -84,11 +84,11 @@ Status SpreadScan::Take(size_t part, StatusOr<Result> answer) {
   }
   lag_ = std::max(lag_, page.lag);
   const sharding::Arc arc = *page.arc;
-  merge_.Take(asked_[part], asked_range_, ToMerge(std::move(page), arc));
+  merge_.OnPartDone(asked_[part], asked_range_, ToMerge(std::move(page), arc));
   return Status();
 }
 
-Result SpreadScan::End() {
+Result FanOutScan::End() {
   sharding::ScanMerge::Page merged = merge_.Merge();
   ScanPage page;
   page.entries.reserve(merged.rows.size());

@@ -2,8 +2,8 @@
 // shard created by a split inherits its parent's sessions, so the client keeps using the parent's.
 // A write gets its identity (session, sequence) once. If it were resent under another token, a
 // delayed copy could apply it twice.
-#ifndef FLOTILLA_CLIENT_CALLS_SESSION_KEEPER_H_
-#define FLOTILLA_CLIENT_CALLS_SESSION_KEEPER_H_
+#ifndef FLOTILLA_CLIENT_CALLS_SESSION_MANAGER_H_
+#define FLOTILLA_CLIENT_CALLS_SESSION_MANAGER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -26,7 +26,7 @@ struct SessionLimits {
   Duration idle_limit = std::chrono::seconds(60);
 };
 
-class SessionKeeper {
+class SessionManager {
  public:
   enum class Admission : uint8_t {
     kAdmitted,
@@ -34,7 +34,7 @@ class SessionKeeper {
     kNeedsSession  // waits, and the caller must open a session: Opened or OpeningFailed ends that
   };
 
-  explicit SessionKeeper(const SessionLimits& limits) : limits_(limits) {}
+  explicit SessionManager(const SessionLimits& limits) : limits_(limits) {}
 
   // Gives the write a place in the shard's session, unless it has one.
   Admission Admit(PendingCall& call, ShardId shard, MonoTime now);
@@ -44,7 +44,7 @@ class SessionKeeper {
   // Records why the shard's writes wait while the core retries opening the session.
   void OpeningDelayed(ShardId shard, const Status& why);
   // Returns that reason, or OK if none is known.
-  Status WhatDelaysOpening(ShardId shard) const;
+  Status OpeningError(ShardId shard) const;
   // `child` was split off `parent`, and has a session of its own only when it needs one.
   void Inherit(ShardId child, ShardId parent);
   // The shard does not know the session (any more): new writes take another one.
@@ -81,4 +81,4 @@ class SessionKeeper {
 
 }  // namespace flotilla::client
 
-#endif  // FLOTILLA_CLIENT_CALLS_SESSION_KEEPER_H_
+#endif  // FLOTILLA_CLIENT_CALLS_SESSION_MANAGER_H_
