@@ -15,7 +15,7 @@ from typing import Any
 
 from chaos import run
 from chaos.clusters import processes
-from chaos.clusters.compose_cluster import NODES
+from chaos.clusters.compose import NODES
 from chaos.faults.processes import Kill, OfNodes, Unplug
 from chaos.faults.scene import Scene
 from chaos.schedule import Schedule

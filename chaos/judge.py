@@ -13,7 +13,7 @@ from typing import Any
 
 from chaos import checkers, demands, history, told_by_nodes
 from chaos.checkers import traffic
-from chaos.clusters.local_cluster import PROGRAMS
+from chaos.clusters.node import PROGRAMS
 from chaos.options import Options
 from chaos.schedule import Schedule
 from chaos.service import Service

@@ -27,8 +27,7 @@ from chaos.clients.redis_port import BothPorts, RedisClient
 from chaos.clients.sessions import SessionClient
 from chaos.clusters import network_cluster, processes, python_api
 from chaos.clusters.cluster import Cluster
-from chaos.clusters.compose import DockerCluster
-from chaos.clusters.compose_cluster import compose_program
+from chaos.clusters.compose import DockerCluster, compose_program
 from chaos.clusters.local_cluster import temporary_parent
 from chaos.clusters.namespaces import NamespaceCluster
 from chaos.faults.scene import Scene

@@ -22,8 +22,10 @@ import threading
 import time
 
 from chaos.clusters import processes
-from chaos.clusters.local_cluster import PROGRAMS, LocalCluster, plan, temporary_parent
+from chaos.clusters.local_cluster import LocalCluster, temporary_parent
+from chaos.clusters.node import PROGRAMS, plan
 from chaos.clusters.placement import nodes_of, shards_of
+from chaos.clusters.reshard_load import fill
 
 SIZE_MB = 1000
 SPLITS = 3
@@ -34,7 +36,6 @@ SETTLE_SECONDS = 5
 AFTER_SPLIT_SECONDS = 3
 QUIET_CPU_PERCENT = 20
 QUIET_SECONDS_MAX = 60
-FILL_SECONDS_MAX = 400
 MOVE_SECONDS_MAX = 300
 SHARD = 1
 # A balancer would give the newcomer its share by itself.
@@ -105,24 +106,6 @@ class PeakMemory:
                 self._growth = max(self._growth, processes.memory_bytes(pid) - before)
 
 
-def fill(cluster, size_mb, log):
-    """Puts so much into the cluster."""
-    process = processes.start(
-        [PROGRAMS / "shard_load", "fill", "--endpoints", ",".join(cluster.endpoints),
-         "--bytes", size_mb * 1_000_000], log, text=True, stdout=subprocess.PIPE)
-    began = time.monotonic()
-    try:
-        for line in process.stdout:
-            seconds = time.monotonic() - began
-            say(f"  {int(line) / 1e6:6.0f} MB after {seconds:4.0f} s")
-            if seconds > FILL_SECONDS_MAX:
-                raise TimeoutError(f"no {size_mb} MB within {FILL_SECONDS_MAX} s")
-        if process.wait(30) != 0:
-            raise RuntimeError(f"the load failed:\n{processes.tail(log)}")
-    finally:
-        processes.stop(process)
-
-
 def cpu_percents(pids, seconds):
     """Of one core, of each process, on average over so long."""
     before = [processes.cpu_seconds(pid) for pid in pids]
@@ -144,15 +127,15 @@ def measure_move(cluster, newcomer):
     """A replica of the shard goes to a node that has none."""
     shard = shards_of(cluster)[SHARD]
     cluster.join(newcomer)
-    processes.wait_until(lambda: newcomer.node_id in nodes_of(cluster), SETTLE_SECONDS,
-                         "the directory lists the new node")
+    processes.wait_until(lambda: newcomer.number in nodes_of(cluster),
+                         "the directory lists the new node", SETTLE_SECONDS)
     source = next(replica["node_id"] for replica in shard["replicas"]
                   if replica["role"] != "leader")
     say(f"moving a replica of {shard['bytes'] / 1e6:.0f} MB "
-        f"from node {source} to node {newcomer.node_id}")
+        f"from node {source} to node {newcomer.number}")
     with PeakMemory(cluster.pids) as memory:
         report = json.loads(cluster.client.run(
-            "shard", "move", SHARD, source, newcomer.node_id, "--json", timeout=MOVE_SECONDS_MAX))
+            "shard", "move", SHARD, source, newcomer.number, "--json", timeout=MOVE_SECONDS_MAX))
     say(f"  {report['seconds']:.1f} s, {memory.mb:.0f} MB of memory")
     return {"move_bytes": shard["bytes"], "move_s": round(report["seconds"], 1),
             "move_rss_growth_mb": round(memory.mb)}
@@ -197,7 +180,7 @@ def measure_idle(cluster, shards, seconds):
     split_into(cluster, shards)
     processes.wait_until(
         lambda: all(len(node["replicas"]) == shards for node in cluster.client.statuses().values()),
-        60, "all nodes have a replica of every shard", pause=0.5)
+        "all nodes have a replica of every shard", 60, pause=0.5)
     time.sleep(min(SETTLE_SECONDS, seconds))
     percents = cpu_percents(cluster.pids, seconds)
     memory = [processes.memory_bytes(pid) / 1e6 for pid in cluster.pids]

@@ -13,7 +13,8 @@ import tempfile
 
 from bench.suite import etcd
 from chaos.clusters import processes
-from chaos.clusters.local_cluster import PROGRAMS, LocalCluster, plan, temporary_parent
+from chaos.clusters.local_cluster import LocalCluster, temporary_parent
+from chaos.clusters.node import PROGRAMS, plan
 
 CALLERS = 256
 CONNECTIONS = 16

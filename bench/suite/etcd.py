@@ -74,10 +74,9 @@ class EtcdCluster:
     """Three etcd servers with default settings (fsync on), on loopback. A context manager."""
 
     def __init__(self, path, folder, nodes=3):
-        host = addresses.free_loopback_host()
-        ports = addresses.free_ports(host, 2 * nodes)
+        ports = addresses.free_ports(2 * nodes)
         self._client_ports, self._peer_ports = ports[:nodes], ports[nodes:]
-        self._host, self._program, self._folder = host, path, pathlib.Path(folder)
+        self._host, self._program, self._folder = addresses.LOOPBACK, path, pathlib.Path(folder)
         self._processes = []
 
     @property
@@ -93,7 +92,7 @@ class EtcdCluster:
             stack.callback(self.stop)
             for number in range(len(self._client_ports)):
                 self._processes.append(self._start(number))
-            processes.wait_until(self._is_ready, START_SECONDS_MAX, "etcd gets ready")
+            processes.wait_until(self._is_ready, "etcd gets ready", START_SECONDS_MAX)
             stack.pop_all()
         return self
 

@@ -14,7 +14,8 @@ from bench.suite import machine, picture
 from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure, progress_line
 from chaos.clusters import processes
-from chaos.clusters.local_cluster import PROGRAMS, ROOT
+from chaos.clusters.node import PROGRAMS
+from chaos.clusters.python_api import SOURCE
 
 # A node as it comes has 16 MiB of memtables and a block cache of 64 MiB.
 CACHE_BYTES = 80 << 20
@@ -86,7 +87,7 @@ def main() -> None:
     chosen = (os.environ.get("ONLY") or ",".join(GROUPS)).split(",")
     if unknown := set(chosen) - GROUPS.keys():
         raise RuntimeError(f"ONLY takes {', '.join(GROUPS)}; not {', '.join(sorted(unknown))}")
-    folder = pathlib.Path(os.environ.get("REPORTS") or ROOT / "build" / "bench-full")
+    folder = pathlib.Path(os.environ.get("REPORTS") or SOURCE / "build" / "bench-full")
     programs = b"".join((PROGRAMS / name).read_bytes() for name in ("flotillad", "load_generator"))
     results = Results(folder, hashlib.sha256(programs).hexdigest())
     reports = {}

@@ -6,7 +6,7 @@ import time
 
 from bench.suite import machine, targets
 from bench.suite.case import Case, Report
-from chaos.clusters.local_cluster import PROGRAMS
+from chaos.clusters.node import PROGRAMS
 
 QUIET_SECONDS_MAX = 3
 # A load gets this long beyond its own duration; a fill has only this.

@@ -25,8 +25,9 @@ import time
 from typing import Callable, Iterator
 
 from chaos.clusters import network_cluster, placement, processes
-from chaos.clusters.local_cluster import Node, temporary_parent
+from chaos.clusters.local_cluster import temporary_parent
 from chaos.clusters.network_cluster import NetworkCluster
+from chaos.clusters.node import Node
 from chaos.clusters.reshard_load import ReshardLoad
 
 ROUNDS = int(os.environ.get("ROUNDS", "10"))

@@ -11,7 +11,8 @@ from collections.abc import Iterator
 from bench.suite import machine, targets
 from bench.suite.case import Report
 from chaos.clusters import addresses, processes
-from chaos.clusters.local_cluster import READY_SECONDS_MAX, LocalCluster, plan, with_redis_ports
+from chaos.clusters.local_cluster import LocalCluster
+from chaos.clusters.node import READY_SECONDS_MAX, plan, with_redis_ports
 
 CLIENTS = 256
 KEYS = 100_000
@@ -46,8 +47,8 @@ def redis(folder: pathlib.Path) -> Iterator[Server]:
     # Debian's redis-server is this same link, in a package that also starts a service.
     link = folder / "redis-server"
     link.symlink_to(_program("redis-check-rdb"))
-    host = addresses.free_loopback_host()
-    port, = addresses.free_ports(host, 1)
+    host = addresses.LOOPBACK
+    port, = addresses.free_ports(1)
     log = folder / "redis.log"
     process = processes.start([link, "--bind", host, "--port", port, "--dir", folder, "--save", "",
                                "--appendonly", "yes", "--appendfsync", "always"], log)
@@ -59,7 +60,7 @@ def redis(folder: pathlib.Path) -> Iterator[Server]:
         return _run([*server.command("redis-cli"), "ping"]).stdout.strip() == "PONG"
 
     try:
-        processes.wait_until(answers, READY_SECONDS_MAX, "Redis answers")
+        processes.wait_until(answers, "Redis answers", READY_SECONDS_MAX)
         yield server
     finally:
         processes.stop(process)

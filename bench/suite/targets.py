@@ -11,14 +11,15 @@ from collections.abc import Iterable, Iterator
 from bench.suite import etcd
 from bench.suite.case import Case
 from chaos.clusters import addresses, placement, processes
-from chaos.clusters.local_cluster import READY_SECONDS_MAX, LocalCluster, plan, temporary_parent
+from chaos.clusters.local_cluster import LocalCluster, temporary_parent
+from chaos.clusters.node import READY_SECONDS_MAX, plan
 
 
 class Flotilla:
     def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
         processes.wait_until(lambda: not placement.unsettled(cluster, cluster.nodes),
-                             READY_SECONDS_MAX, "the shards settle", pause=0.1)
+                             "the shards settle", READY_SECONDS_MAX, pause=0.1)
         self.pids: list[int] = cluster.pids
         self.arguments = [f"--endpoints={','.join(cluster.endpoints)}"]
 

@@ -1,33 +1,47 @@
 """Free addresses on this machine, and a look at what listens there."""
 
-import contextlib
+import pathlib
 import random
 import socket
 import ssl
+import threading
 import urllib.error
 import urllib.request
+from collections.abc import Iterator
 
+LOOPBACK = "127.0.0.1"
+# Below Linux's ephemeral ports, so that no outgoing connection takes one while its node is down.
+_PORTS = range(20000, 32000)
+_BLOCK_SIZE = 50
 # Loopback is never reached through a proxy, whatever the environment says.
 _DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
-def free_loopback_host():
-    """An address of 127.0.0.0/8 for one cluster alone.
+def _reserved_ports() -> Iterator[int]:
+    """Yields the ports of blocks that no other process has reserved.
 
-    All of 127.0.0.0/8 is loopback on Linux. On an address of its own a cluster's ports are not
-    taken by outgoing connections, which leave from 127.0.0.1, nor by another cluster's.
+    A reservation is a socket with an abstract name. Only one process can bind the name, and the
+    kernel frees it when that process ends.
     """
-    chooser = random.SystemRandom()
-    return ".".join(["127", *(str(chooser.randint(1, 254)) for _ in range(3))])
+    blocks = _PORTS[::_BLOCK_SIZE]
+    for first in random.SystemRandom().sample(blocks, len(blocks)):
+        with socket.socket(socket.AF_UNIX) as reservation:
+            try:
+                reservation.bind(f"\0flotilla-ports-{first}")
+            except OSError:
+                continue
+            reservation.detach()
+        yield from (port for port in range(first, first + _BLOCK_SIZE) if is_free(LOOPBACK, port))
+    raise OSError(f"all ports from {_PORTS[0]} to {_PORTS[-1]} are taken")
 
 
-def free_ports(host, count):
-    """Ports of `host` that nobody listens on; held all at once, so all differ."""
-    with contextlib.ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for one in sockets:
-            one.bind((host, 0))
-        return [one.getsockname()[1] for one in sockets]
+_own_ports, _own_ports_lock = _reserved_ports(), threading.Lock()
+
+
+def free_ports(count: int) -> list[int]:
+    """Returns ports that nobody listens on. No other call gets them while this process lives."""
+    with _own_ports_lock:
+        return [next(_own_ports) for _ in range(count)]
 
 
 def is_free(host, port):
@@ -40,8 +54,9 @@ def is_free(host, port):
         return True
 
 
-def http_get(endpoint, path, seconds=2, authority=None):
-    """The body of a successful answer; empty while there is none. An `authority` means HTTPS."""
+def http_page(endpoint: str, path: str, seconds: float,
+              authority: pathlib.Path | None = None) -> tuple[int, str]:
+    """Returns status and body, or (0, "") without an answer. An `authority` means HTTPS."""
     opener, scheme = _DIRECT, "http"
     if authority:
         secure = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=authority))
@@ -49,6 +64,14 @@ def http_get(endpoint, path, seconds=2, authority=None):
         scheme = "https"
     try:
         with opener.open(f"{scheme}://{endpoint}{path}", timeout=seconds) as response:
-            return response.read().decode()
-    except (urllib.error.URLError, OSError):
-        return ""
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+    except OSError:
+        return 0, ""
+
+
+def http_get(endpoint, path):
+    """The body of a successful answer; empty while there is none."""
+    status, body = http_page(endpoint, path, 2)
+    return body if status == 200 else ""

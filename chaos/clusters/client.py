@@ -47,8 +47,8 @@ class Client:
 
     def leader(self):
         """The node that leads most shards, waited for until each shard is led."""
-        return processes.wait_until(lambda: leader_of(self.statuses()), WAIT_SECONDS_MAX,
-                                    "leaders show")
+        return processes.wait_until(lambda: leader_of(self.statuses()), "leaders show",
+                                    WAIT_SECONDS_MAX)
 
     def wait_until_caught_up(self, node_id):
         """Until a node has applied all that was known to be committed when this was called."""
@@ -58,7 +58,7 @@ class Client:
             has = applied(self.statuses()).get(node_id, {})
             return has and all(index >= wanted.get(shard, 0) for shard, index in has.items())
 
-        processes.wait_until(caught_up, WAIT_SECONDS_MAX, f"node {node_id} catches up")
+        processes.wait_until(caught_up, f"node {node_id} catches up", WAIT_SECONDS_MAX)
 
     def wait_until_all_agree(self, nodes):
         """Until so many nodes have applied the same of every shard; returns how many entries in
@@ -68,7 +68,7 @@ class Client:
             return (len(states) == nodes and all(state == states[0] for state in states)
                     and sum(states[0].values()))
 
-        return processes.wait_until(agreed, WAIT_SECONDS_MAX, "all nodes agree")
+        return processes.wait_until(agreed, "all nodes agree", WAIT_SECONDS_MAX)
 
 
 def leader_of(statuses):

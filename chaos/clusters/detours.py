@@ -68,8 +68,8 @@ class Detours:
         # Both take commands from their standard input, and end with it.
         self._programs[number].append(processes.start(
             [program, *arguments], self._folder / f"{program}{number}.log", stdin=subprocess.PIPE))
-        processes.wait_until(lambda: "LOWER_UP" in _ip(f"link show {tap}"), _START_SECONDS_MAX,
-                             f"{program} delays the line of node {number}")
+        processes.wait_until(lambda: "LOWER_UP" in _ip(f"link show {tap}"),
+                             f"{program} delays the line of node {number}", _START_SECONDS_MAX)
 
 
 def _devices(number: int) -> tuple[str, str, str]:

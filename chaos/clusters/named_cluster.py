@@ -4,13 +4,13 @@ import dataclasses
 import pathlib
 from typing import Iterable
 
-from chaos.clusters.local_cluster import Node
 from chaos.clusters.name_service import Names, NameServer
 from chaos.clusters.network_cluster import NAME_SERVER_HOST, NetworkCluster
+from chaos.clusters.node import Node
 
 
 def _named(node: Node) -> Node:
-    return dataclasses.replace(node, name=f"node{node.node_id}")
+    return dataclasses.replace(node, name=f"node{node.number}")
 
 
 class NamedCluster(NetworkCluster):

@@ -8,12 +8,12 @@ import signal
 from collections.abc import Iterable
 from typing import cast
 
-from chaos.clusters import detours, hardware, network_cluster, processes
+from chaos.clusters import addresses, detours, hardware, network_cluster, processes
 from chaos.clusters.client import Client
 from chaos.clusters.cluster import SPARE_NODES, Cluster, Machine
 from chaos.clusters.hardware import Hardware
-from chaos.clusters.local_cluster import PROGRAMS
 from chaos.clusters.named_cluster import NamedCluster
+from chaos.clusters.node import PROGRAMS
 from chaos.clusters.wires import Wires
 
 
@@ -23,8 +23,7 @@ _SMALL = {"FLOTILLA_ENGINE_MEMTABLE": "64KiB", "FLOTILLA_LOG_FLUSH_AFTER": "64Ki
 
 
 class _Nodes(NamedCluster):
-    """A NamedCluster whose processes can be paused, and stopped in order, and have hardware that
-    can fail."""
+    """A NamedCluster whose processes have hardware that can fail."""
 
     def __init__(self, folder: pathlib.Path, count: int, flags: Iterable[str]) -> None:
         super().__init__(folder, network_cluster.plan(folder, count), flags)
@@ -36,28 +35,19 @@ class _Nodes(NamedCluster):
             self._hardware[node_id] = Hardware.at(self._orders(node_id))
         return self._hardware[node_id]
 
-    def has_ended(self, node_id: int) -> bool:
-        return self._processes[node_id].poll() is not None
-
-    def signal(self, node_id: int, number: int) -> None:
-        self._processes[node_id].send_signal(number)
-
-    def stop(self, node_id: int) -> None:
-        processes.stop(self._processes.pop(node_id))
-
     def _orders(self, node_id: int) -> pathlib.Path:
         return cast(pathlib.Path, self.nodes[node_id].folder / "hardware")
 
-    def _command(self, node_id: int) -> list[str]:
+    def _wrapper(self, node_id: int) -> list[str]:
         self.hardware(node_id)
         variables = {"LD_PRELOAD": self._library, "CHAOS_HARDWARE": self._orders(node_id),
-                     "CHAOS_DATA": self.nodes[node_id].folder / "data", **_SMALL}
+                     "CHAOS_DATA": self.nodes[node_id].data, **_SMALL}
         # Each kill is a power cut for half of the nodes; the others keep what the kernel has. No
         # flag, for that may be among those of all nodes, and none may be given twice.
         if node_id % 2:
             variables["FLOTILLA_TEST_LOSE_UNSYNCED"] = "true"
         return ["env", *(f"{name}={value}" for name, value in variables.items()),
-                *super()._command(node_id)]
+                *super()._wrapper(node_id)]
 
 
 class NamespaceCluster(Cluster):
@@ -92,7 +82,7 @@ class NamespaceCluster(Cluster):
                 for number, node in list(self._nodes.nodes.items())}
 
     def running(self) -> set[int]:
-        return {number for number in self._nodes.running if not self._nodes.has_ended(number)}
+        return set(self._nodes.running)
 
     def start(self, number: int) -> None:
         self._nodes.start(number)
@@ -101,13 +91,13 @@ class NamespaceCluster(Cluster):
         self._nodes.kill(number)
 
     def stop(self, number: int) -> None:
-        self._nodes.stop(number)
+        processes.stop(self._nodes.nodes[number].process)
 
     def pause(self, number: int) -> None:
-        self._nodes.signal(number, signal.SIGSTOP)
+        self._nodes.nodes[number].process.send_signal(signal.SIGSTOP)
 
     def resume(self, number: int) -> None:
-        self._nodes.signal(number, signal.SIGCONT)
+        self._nodes.nodes[number].process.send_signal(signal.SIGCONT)
 
     def unplug(self, number: int) -> None:
         self._nodes.cut(number)
@@ -116,7 +106,7 @@ class NamespaceCluster(Cluster):
         self._nodes.mend(number)
 
     def is_ready(self, number: int) -> bool:
-        return bool(self._nodes.nodes[number].is_ready())
+        return bool(addresses.http_get(self._nodes.nodes[number].http, "/readyz"))
 
     def beside(self, program: str) -> list[str]:
         return [str(PROGRAMS / program)]
@@ -136,10 +126,10 @@ class NamespaceCluster(Cluster):
         return self._nodes.hardware(number)
 
     def data(self, number: int) -> pathlib.Path:
-        return cast(pathlib.Path, self._nodes.nodes[number].folder / "data")
+        return cast(pathlib.Path, self._nodes.nodes[number].data)
 
     def forget(self, number: int) -> None:
-        shutil.rmtree(self._nodes.nodes.pop(number).folder / "data")
+        shutil.rmtree(self._nodes.nodes.pop(number).data)
 
     def why_not(self, ability: str) -> str | None:
         if ability == SPARE_NODES and len(self._nodes.nodes) <= _REPLICAS:

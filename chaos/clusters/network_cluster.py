@@ -11,7 +11,8 @@ import subprocess
 from typing import Iterable
 
 from chaos.clusters import private_namespaces, processes
-from chaos.clusters.local_cluster import LocalCluster, Node
+from chaos.clusters.local_cluster import LocalCluster
+from chaos.clusters.node import Node
 
 BRIDGE = "bridge0"
 _NETWORK = "10.77.0"
@@ -50,7 +51,8 @@ class NetworkCluster(LocalCluster):
     """A LocalCluster whose nodes can be cut off. Call enter_new_network first."""
 
     def __init__(self, nodes: Iterable[Node], flags: Iterable[str] = ()) -> None:
-        super().__init__(nodes, flags)
+        # Nobody but this process can reach the addresses.
+        super().__init__(nodes, [*flags, "--insecure"])
         self._networks: dict[int, subprocess.Popen] = {}
 
     def cut(self, node_id: int) -> None:
@@ -77,18 +79,16 @@ class NetworkCluster(LocalCluster):
             self._networks[node_id] = self._make_network(node_id)
         return f"/proc/{self._networks[node_id].pid}/ns/net"
 
-    def _command(self, node_id: int) -> list[str]:
-        # Nobody but this process can reach the addresses.
-        return ["nsenter", f"--net={self.network_of(node_id)}", *super()._command(node_id),
-                "--insecure"]
+    def _wrapper(self, node_id: int) -> list[str]:
+        return ["nsenter", f"--net={self.network_of(node_id)}"]
 
     def _make_network(self, node_id: int) -> subprocess.Popen:
         """A process that does nothing but keep the namespace."""
         node = self.nodes[node_id]
         holder = processes.start(["unshare", "--net", "sleep", "infinity"], node.log)
         own = os.readlink("/proc/self/ns/net")
-        processes.wait_until(lambda: os.readlink(f"/proc/{holder.pid}/ns/net") != own, 10,
-                             f"node {node_id} has a network")
+        processes.wait_until(lambda: os.readlink(f"/proc/{holder.pid}/ns/net") != own,
+                             f"node {node_id} has a network", 10)
         port = port_of(node_id)
         _run("ip", "link", "add", port, "type", "veth", "peer", "name", "eth0", "netns", holder.pid)
         _run("ip", "link", "set", port, "master", BRIDGE, "up")

@@ -1,11 +1,18 @@
 """Processes: start them so that they cannot be forgotten, and read what /proc knows of them."""
 
+import concurrent.futures
 import os
 import pathlib
 import signal
 import subprocess
 import sys
+import threading
 import time
+from collections.abc import Callable
+from typing import Any
+
+# The kernel sends the parent's death signal when the starting thread ends. This thread stays.
+_STARTER = concurrent.futures.ThreadPoolExecutor(1)
 
 
 def _die_with_parent():
@@ -28,7 +35,10 @@ def start(command, log, outlive=False, **kwargs):
         options = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output,
                    "start_new_session": True, **kwargs}
         prefix = [] if outlive else _die_with_parent()
-        return subprocess.Popen([str(part) for part in (*prefix, *command)], **options)
+        words = [str(part) for part in (*prefix, *command)]
+        if threading.current_thread() is threading.main_thread():
+            return subprocess.Popen(words, **options)
+        return _STARTER.submit(subprocess.Popen, words, **options).result()
 
 
 def stop(process, seconds=30):
@@ -71,7 +81,8 @@ def memory_bytes(pid):
     return int(pages) * os.sysconf("SC_PAGE_SIZE")
 
 
-def wait_until(condition, seconds, what, pause=0.02):
+def wait_until(condition: Callable[[], object], what: str, seconds: float = 60,
+               pause: float = 0.02) -> Any:
     """Polls until `condition()` gives something true and returns that; else TimeoutError."""
     deadline = time.monotonic() + seconds
     while True:

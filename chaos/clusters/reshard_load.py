@@ -8,7 +8,7 @@ import threading
 import time
 
 from chaos.clusters import processes
-from chaos.clusters.local_cluster import PROGRAMS
+from chaos.clusters.node import PROGRAMS
 from chaos.clusters.placement import RING_SLOTS
 
 # Each half of each of 16 shards is watched by itself.
@@ -17,6 +17,25 @@ ARCS = 32
 SHORTEST_GAP_MS = 30
 BEGIN_SECONDS_MAX = 60
 VERIFY_SECONDS_MAX = 200
+FILL_SECONDS_MAX = 400
+
+
+def fill(cluster, size_mb, log):
+    """Puts so much into the cluster."""
+    process = processes.start(
+        [PROGRAMS / "shard_load", "fill", "--endpoints", ",".join(cluster.endpoints),
+         "--bytes", size_mb * 1_000_000], log, text=True, stdout=subprocess.PIPE)
+    began = time.monotonic()
+    try:
+        for line in process.stdout:
+            seconds = time.monotonic() - began
+            print(f"  {int(line) / 1e6:6.0f} MB after {seconds:4.0f} s", flush=True)
+            if seconds > FILL_SECONDS_MAX:
+                raise TimeoutError(f"no {size_mb} MB within {FILL_SECONDS_MAX} s")
+        if process.wait(30) != 0:
+            raise RuntimeError(f"the load failed:\n{processes.tail(log)}")
+    finally:
+        processes.stop(process)
 
 
 class ReshardLoad:

@@ -14,7 +14,8 @@ import time
 
 from chaos.clusters import placement, processes
 from chaos.clusters.client import BULK_SECONDS_MAX
-from chaos.clusters.local_cluster import PROGRAMS, LocalCluster, plan, temporary_parent
+from chaos.clusters.local_cluster import LocalCluster, temporary_parent
+from chaos.clusters.node import PROGRAMS, plan
 from chaos.demos import history, packages
 from chaos.demos.recorder import Recorder
 

@@ -19,9 +19,10 @@ import signal
 import subprocess
 
 from chaos.clusters import addresses, processes
-from chaos.clusters.local_cluster import PROGRAMS, LocalCluster, Node, plan, with_redis_ports
+from chaos.clusters.local_cluster import LocalCluster
+from chaos.clusters.node import PROGRAMS, Node, plan, with_redis_ports
 
-HOST = "127.0.0.1"
+HOST = addresses.LOOPBACK
 # As in docker-compose.yml; the first are the defaults of node and client.
 PORTS = {1: (6170, 6171, 6172), 2: (6270, 6271, 6272), 3: (6370, 6371, 6372)}
 REDIS_PORTS = {1: 6173, 2: 6273, 3: 6373}
@@ -47,7 +48,7 @@ class Record:
         self.nodes, self._started = [], {}
         if self._path.exists():
             content = json.loads(self._path.read_text(encoding="utf-8"))
-            self.nodes = [Node(**{**node, "folder": pathlib.Path(node["folder"])})
+            self.nodes = [Node(node.pop("node_id"), folder=pathlib.Path(node.pop("folder")), **node)
                           for node in content["nodes"]]
             self._started = {int(pid): who for pid, who in content["processes"].items()}
 
@@ -66,7 +67,9 @@ class Record:
     def save(self, nodes, pids):
         self.nodes = nodes
         self._started = {pid: processes.identity(pid) for pid in pids}
-        content = {"nodes": [{**vars(node), "folder": str(node.folder)} for node in nodes],
+        saved = [dataclasses.asdict(node) for node in nodes]
+        content = {"nodes": [{"node_id": node.pop("number"), **node, "folder": str(node["folder"])}
+                             for node in saved],
                    "processes": self._started}
         scratch = self._path.with_suffix(".new")
         scratch.write_text(json.dumps(content, indent=2), encoding="utf-8")
@@ -87,14 +90,14 @@ def offering_redis(nodes: list[Node]) -> list[Node]:
     """Nodes keep their Redis ports. Those without get the usual ones, or others if one is taken."""
     if all(node.redis_port for node in nodes):
         return nodes
-    if all(addresses.is_free(node.host, REDIS_PORTS[node.node_id]) for node in nodes):
-        return [dataclasses.replace(node, redis_port=REDIS_PORTS[node.node_id]) for node in nodes]
+    if all(addresses.is_free(node.host, REDIS_PORTS[node.number]) for node in nodes):
+        return [dataclasses.replace(node, redis_port=REDIS_PORTS[node.number]) for node in nodes]
     return with_redis_ports(nodes)
 
 
 def renew_certificates(certs: pathlib.Path, nodes: list[Node]) -> None:
     commands = [] if (certs / "ca.crt").exists() else [["ca"]]
-    commands += [["client", "root"], *(["node", str(node.node_id), node.host] for node in nodes)]
+    commands += [["client", "root"], *(["node", str(node.number), node.host] for node in nodes)]
     for words in commands:
         subprocess.check_output([PROGRAMS / "flotilla", "cert", *words, "--certs", certs])
 
@@ -166,7 +169,7 @@ def stop(record):
     for pid in record.running():
         os.kill(pid, signal.SIGTERM)
     try:
-        processes.wait_until(lambda: not record.running(), STOP_SECONDS_MAX, "all nodes stop")
+        processes.wait_until(lambda: not record.running(), "all nodes stop", STOP_SECONDS_MAX)
     except TimeoutError:
         for pid in record.running():
             os.kill(pid, signal.SIGKILL)

@@ -32,11 +32,11 @@ import sys
 import tempfile
 import time
 
-from bench.suite import bench_shards
 from chaos.clusters import placement, processes
-from chaos.clusters.local_cluster import LocalCluster, plan, temporary_parent
+from chaos.clusters.local_cluster import LocalCluster, temporary_parent
+from chaos.clusters.node import plan
 from chaos.clusters.placement import RING_SLOTS
-from chaos.clusters.reshard_load import ReshardLoad
+from chaos.clusters.reshard_load import ReshardLoad, fill
 
 SIZE_MB = 300
 SHARDS = 16
@@ -116,13 +116,13 @@ class Run:
         """Until all is where it belongs and the balancer does nothing any more."""
         watch = Settling(self.cluster, self.load, serving)
         try:
-            processes.wait_until(watch.is_over, SETTLE_SECONDS_MAX, "the cluster settles", 0.3)
+            processes.wait_until(watch.is_over, "the cluster settles", SETTLE_SECONDS_MAX, 0.3)
         except TimeoutError as error:
             raise TimeoutError(f"{error}; {watch.problem}") from error
 
     def wait_until_forgotten(self, node_id):
         processes.wait_until(lambda: node_id not in placement.nodes_of(self.cluster),
-                             FORGET_SECONDS_MAX, f"node {node_id} is forgotten", 0.5)
+                             f"node {node_id} is forgotten", FORGET_SECONDS_MAX, 0.5)
 
     def kill(self, node_id, what):
         """SIGKILL, and until all shards are led by others."""
@@ -136,7 +136,7 @@ class Run:
             directory = placement.directory_leader(self.cluster)
             return not leaders & {0, node_id} and directory not in (None, node_id)
 
-        processes.wait_until(led_elsewhere, FAILOVER_SECONDS_MAX, "all shards are led again", 0.2)
+        processes.wait_until(led_elsewhere, "all shards are led again", FAILOVER_SECONDS_MAX, 0.2)
 
     def kill_and_restart(self, node_id, what):
         self.kill(node_id, what)
@@ -150,8 +150,8 @@ class Run:
         begin = time.monotonic()
         with self.change("two nodes join"):
             for node in newcomers:
-                self.cluster.nodes[node.node_id] = node
-                self.cluster.start(node.node_id)
+                self.cluster.nodes[node.number] = node
+                self.cluster.start(node.number)
             self.wait_until_settled(self.cluster.nodes)
         bytes_of = {shard_id: shard["bytes"] for shard_id, shard in before.items()}
         moved = [bytes_of.get(step.shard, 0) for step in placement.steps_of(self._nodes)
@@ -196,7 +196,7 @@ class Run:
                 processes.wait_until(
                     lambda left=left:
                     placement.replica_counts(self.cluster)[node_id] <= left * had,
-                    SETTLE_SECONDS_MAX, f"node {node_id} is emptied", 0.2)
+                    f"node {node_id} is emptied", SETTLE_SECONDS_MAX, 0.2)
                 self.kill_and_restart(victim_of(), what)
             self.wait_until_settled(others)
         with self.change(f"removing node {node_id}"):
@@ -206,12 +206,12 @@ class Run:
 
     def replace_dead(self, newcomer):
         """A node dies for good; another one takes its place."""
-        with self.change(f"a node dies, node {newcomer.node_id} takes its place"):
+        with self.change(f"a node dies, node {newcomer.number} takes its place"):
             victim = placement.busiest_leader(self.cluster, None)
             self.kill(victim, "for good")
             del self.cluster.nodes[victim]
-            self.cluster.nodes[newcomer.node_id] = newcomer
-            self.cluster.start(newcomer.node_id)
+            self.cluster.nodes[newcomer.number] = newcomer
+            self.cluster.start(newcomer.number)
             self.wait_until_settled(self.cluster.nodes)
             self.cluster.client.run("node", "remove", victim)
             self.wait_until_forgotten(victim)
@@ -309,7 +309,7 @@ def show(folder, size_mb):
     flags = [f"--shards={SHARDS}", f"--dead-after={DEAD_AFTER_SECONDS}s"]
     with LocalCluster(founders, flags) as cluster:
         say(f"three nodes, {SHARDS} shards; loading {size_mb} MB")
-        bench_shards.fill(cluster, size_mb, folder / "fill.log")
+        fill(cluster, size_mb, folder / "fill.log")
         with ReshardLoad(cluster.endpoints, folder / "load.log") as load:
             load.wait_until_begun()
             run = Run(cluster, load, nodes)
@@ -317,7 +317,7 @@ def show(folder, size_mb):
             run.join_two([fourth, fifth])
             run.split(SPLITS)
             leader = placement.directory_leader(cluster)
-            run.drain_and_remove(next(node.node_id for node in founders if node.node_id != leader))
+            run.drain_and_remove(next(node.number for node in founders if node.number != leader))
             run.replace_dead(sixth)
             even = run.measure_imbalance()
             run.measure_rest()

@@ -66,7 +66,7 @@ def back_up_the_rest(stage: Stage, folder: pathlib.Path) -> None:
     def copies_nothing() -> bool:
         return not json.loads(stage.run("backup", "create", folder, "--json"))["copied_bytes"]
 
-    processes.wait_until(copies_nothing, 60, "the backup has all writes", 0.2)
+    processes.wait_until(copies_nothing, "the backup has all writes", 60, 0.2)
 
 
 def successor(old: Stage, folder: pathlib.Path) -> Stage:
@@ -110,7 +110,7 @@ def main() -> int:
 
             say("the client wakes up, writes on, and reads everything back")
             load.send_signal(signal.SIGCONT)
-            processes.wait_until(lambda: load.rate > 0, 60, "the client writes again", 0.1)
+            processes.wait_until(lambda: load.rate > 0, "the client writes again", 60, 0.1)
             verdict = load.finish()
             require(fingerprint(new) == ballast, "the imported keys differ")
             require(not verdict["scan_errors"], verdict)

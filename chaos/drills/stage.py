@@ -12,8 +12,12 @@ from collections.abc import Iterator
 from typing import Any, Self
 
 from chaos.clusters import processes
-from chaos.clusters.local_cluster import PROGRAMS, plan, temporary_parent, with_redis_ports
+from chaos.clusters.local_cluster import temporary_parent
+from chaos.clusters.node import PROGRAMS, events_in, plan, with_redis_ports
 from chaos.clusters.reshard_load import ReshardLoad
+
+# Certificates name 127.0.0.1 by default. This address works only if a drill has asked for it.
+HOST = "127.0.0.2"
 
 
 def require(condition: object, complaint: object) -> None:
@@ -40,27 +44,29 @@ class Stage:
 
     def __init__(self, folder: pathlib.Path, size: int = 3, redis: bool = True) -> None:
         folder.mkdir(exist_ok=True)
-        nodes = with_redis_ports(plan(folder, size)) if redis else plan(folder, size)
+        nodes = plan(folder, size, HOST)
+        if redis:
+            nodes = with_redis_ports(nodes)
         self.folder = folder
-        self.nodes = {node.node_id: node for node in nodes}
-        self.host = nodes[0].host
+        self.nodes = {node.number: node for node in nodes}
+        self.host = HOST
         self.endpoints = ",".join(node.client for node in nodes)
         # The variables with which the tool and the loads run.
         self.credentials: dict[str, str] = {}
-        self.processes: dict[int, subprocess.Popen[bytes]] = {}
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for number in list(self.processes):
+        for number in self.nodes:
             self.kill(number)
 
     def start(self, number: int, *flags: str, programs: pathlib.Path = PROGRAMS) -> None:
         node = self.nodes[number]
-        node.folder.mkdir(exist_ok=True)
-        usual = node.command([other.peer for other in self.nodes.values()])[1:]
-        self.processes[number] = processes.start([programs / "flotillad", *usual, *flags], node.log)
+        node.program = programs / "flotillad"
+        node.join = [other.peer for other in self.nodes.values()]
+        node.flags = [f"--initial-nodes={len(self.nodes)}", *flags]
+        node.start()
 
     def start_all(self, *flags: str, programs: pathlib.Path = PROGRAMS) -> None:
         for number in self.nodes:
@@ -68,25 +74,24 @@ class Stage:
         self.wait_healthy()
 
     def restart(self, number: int, *flags: str, programs: pathlib.Path = PROGRAMS) -> None:
-        require(processes.stop(self.processes[number]) == 0, self.last_words(number))
+        require(self.nodes[number].terminate() == 0, self.last_words(number))
         self.start(number, *flags, programs=programs)
         self.wait_healthy()
 
     def kill(self, number: int) -> None:
-        self.processes[number].kill()
-        self.processes.pop(number).wait()
+        self.nodes[number].kill()
 
     def last_words(self, number: int) -> str:
         return f"node {number}:\n{processes.tail(self.nodes[number].log)}"
 
     def wait_healthy(self) -> None:
         def is_healthy() -> bool:
-            for number, process in self.processes.items():
-                require(process.poll() is None, self.last_words(number))
+            for node in self.nodes.values():
+                node.require_no_crash()
             return self.attempt("cluster", "health").returncode == 0
 
         try:
-            processes.wait_until(is_healthy, 60, "the cluster gets healthy", 0.1)
+            processes.wait_until(is_healthy, "the cluster gets healthy", 60, 0.1)
         except TimeoutError:
             self.run("cluster", "health")
 
@@ -123,6 +128,4 @@ class Stage:
         return float(report["per_s"])
 
     def events(self, number: int, file: str = "log.jsonl") -> list[dict[str, Any]]:
-        path = self.nodes[number].folder / file
-        lines = path.read_text().splitlines() if path.exists() else []
-        return [json.loads(line) for line in lines if line.startswith("{") and line.endswith("}")]
+        return events_in(self.nodes[number].folder / file)

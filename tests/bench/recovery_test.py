@@ -7,7 +7,7 @@ import pytest
 
 from bench.suite import recovery
 from chaos.clusters import network_cluster, processes
-from chaos.clusters.local_cluster import Node
+from chaos.clusters.node import Node
 
 
 def node_with_log(folder, *lines):
@@ -40,7 +40,7 @@ def is_cut_and_mended(folder):
     cluster = network_cluster.NetworkCluster(nodes)
     try:
         cluster.network_of(1)
-        processes.wait_until(lambda: is_reached(nodes[0]), 10, "the network is up")
+        processes.wait_until(lambda: is_reached(nodes[0]), "the network is up", 10)
         cluster.cut(1)
         cut = not is_reached(nodes[0])
         cluster.mend(1)

@@ -9,7 +9,7 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.keys import Keys
 
-from cluster import wait_until
+from chaos.clusters.processes import wait_until
 
 # This name leads to loopback, as that of a page would after DNS rebinding.
 FOREIGN_NAME = "foreign.test"
@@ -77,7 +77,7 @@ class Browser:
         try:
             wait_until(lambda: any(text in found for found in self.texts(selector)),
                        f"{selector} shows {text!r}")
-        except AssertionError as error:
+        except TimeoutError as error:
             raise AssertionError(f"{error}: {self.texts('body')} {self.errors()}") from None
 
     def press(self, *keys: str) -> None:

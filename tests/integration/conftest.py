@@ -2,15 +2,13 @@
 
 import os
 import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+import pytest
 
-import pytest  # noqa: E402
-
-import api  # noqa: E402
-from cluster import Cluster, Node  # noqa: E402
-from shell import Shell  # noqa: E402
+from chaos.clusters import python_api
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.node import Node
+from shell import Shell
 
 
 def pytest_configure() -> None:
@@ -26,7 +24,7 @@ def pytest_addoption(parser):
 
 @pytest.fixture(scope="session", autouse=True)
 def _generated_api(tmp_path_factory):
-    api.generate(tmp_path_factory.mktemp("api"))
+    python_api.generate(tmp_path_factory.mktemp("api"))
 
 
 @pytest.fixture(scope="session")
@@ -40,12 +38,20 @@ def make_cluster(program, tmp_path):
     clusters = []
 
     def make(size=3, flags=(), folder=tmp_path):
-        clusters.append(Cluster(program, folder, size, flags))
+        clusters.append(GrpcCluster(program, folder, size, flags))
         return clusters[-1]
 
     yield make
     for cluster in clusters:
         cluster.stop()
+
+
+@pytest.fixture
+def add_node(program, tmp_path):
+    """Makes nodes that join through `members` once they are started, and leaves none running."""
+    added = GrpcCluster(program, tmp_path, size=0)
+    yield added.add_node
+    added.stop()
 
 
 @pytest.fixture
@@ -57,7 +63,7 @@ def cluster(make_cluster):
 @pytest.fixture(scope="module")
 def shared_cluster(program, tmp_path_factory):
     """Three nodes that serve, for all tests of a module that leave them well."""
-    nodes = Cluster(program, tmp_path_factory.mktemp("shared"))
+    nodes = GrpcCluster(program, tmp_path_factory.mktemp("shared"))
     yield nodes.start()
     nodes.stop()
 
@@ -65,7 +71,7 @@ def shared_cluster(program, tmp_path_factory):
 @pytest.fixture(scope="module")
 def shared_node(program, tmp_path_factory):
     """One node that serves, for all tests of a module that leave it well."""
-    single = Cluster(program, tmp_path_factory.mktemp("shared"), size=1)
+    single = GrpcCluster(program, tmp_path_factory.mktemp("shared"), size=1)
     yield single.start().nodes[0]
     single.stop()
 

@@ -1,16 +1,9 @@
-"""A network, a hosts file and a name server of the test's own.
-
-They live in namespaces that this process enters for good. Every test file runs in a process of its
-own.
-"""
+"""Namespaces that this process enters for good. Every test file runs in a process of its own."""
 
 import os
 import subprocess
 
 import pytest
-
-from chaos.clusters import private_namespaces
-from chaos.clusters.name_service import Manner, NameServer, Names  # noqa: F401
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="a network of its own needs root")
 
@@ -19,9 +12,9 @@ def run(*command: str) -> str:
     return subprocess.run(command, check=True, capture_output=True, text=True).stdout
 
 
-def enter() -> None:
-    """Leaves the machine's network and mounts behind."""
+def enter(leave_the_machine) -> None:
+    """Calls a function that makes namespaces, and skips the test where that is not allowed."""
     try:
-        private_namespaces.enter()
+        leave_the_machine()
     except OSError as error:
         pytest.skip(str(error))

@@ -2,7 +2,8 @@
 
 import socket
 
-from cluster import Cluster, free_ports
+from chaos.clusters.addresses import free_ports
+from chaos.clusters.grpc_cluster import GrpcCluster
 
 
 def encode(*words: object) -> bytes:
@@ -10,13 +11,11 @@ def encode(*words: object) -> bytes:
     return b"*%d\r\n" % len(raw) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in raw)
 
 
-def add_redis_ports(cluster: Cluster) -> list[int]:
+def add_redis_ports(cluster: GrpcCluster) -> list[int]:
     """Call this before the cluster starts."""
-    taken = " ".join(f"{node.client} {node.peer} {node.http}" for node in cluster.nodes)
-    size = len(cluster.nodes)
-    ports = [port for port in free_ports(4 * size) if str(port) not in taken][:size]
+    ports = free_ports(len(cluster.nodes))
     for node, port in zip(cluster.nodes, ports):
-        node.command.append(f"--listen-redis=127.0.0.1:{port}")
+        node.redis_port = port
     return ports
 
 

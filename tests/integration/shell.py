@@ -5,7 +5,7 @@ import os
 import pathlib
 import subprocess
 
-from cluster import Node
+from chaos.clusters.node import Node
 
 
 class Shell:

@@ -12,8 +12,9 @@ import time
 import grpc
 import pytest
 
-from api import api, error_of
-from cluster import Node, free_ports, retry, wait_until
+from chaos.clusters.grpc_cluster import retry
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api, error_of
 
 KEYS = [b"key%03d" % number for number in range(40)]
 TIMEOUT = 3.0
@@ -120,13 +121,10 @@ def shards(program, node):
 
 
 @pytest.fixture
-def four_nodes(program, make_cluster, tmp_path):
+def four_nodes(make_cluster):
     """Three nodes with three shards, and one that has none of them."""
     cluster = make_cluster(flags=("--shards=3",)).start()
-    ports = free_ports(3)
-    join = ",".join([node.peer for node in cluster.nodes] + [f"127.0.0.1:{ports[1]}"])
-    node = Node(program, 4, tmp_path / "node4", ports, join, ["--initial-nodes=3"])
-    cluster.nodes.append(node.start())
+    node = cluster.add_node(4, cluster.nodes, ["--initial-nodes=3"]).start()
     wait_until(lambda: node.has_logged("cluster_joined"), "the newcomer joins")
     for key in KEYS:
         request = api.kv.PutRequest(key=key, value=key)

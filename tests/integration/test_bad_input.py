@@ -7,7 +7,7 @@ import re
 import grpc
 import pytest
 
-from api import api, error_of
+from chaos.clusters.python_api import api, error_of
 
 INVALID = grpc.StatusCode.INVALID_ARGUMENT
 

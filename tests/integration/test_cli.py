@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from cluster import wait_until
+from chaos.clusters.processes import wait_until
 
 
 @pytest.fixture
@@ -160,8 +160,8 @@ def test_the_log_of_a_node_can_be_printed(program, make_cluster):
     cluster = make_cluster(size=1).start()
     node = cluster.nodes[0]
     assert node.terminate() == 0
-    folders = [path.parent for path in node.folder.rglob("*.wal")]
-    assert folders, list(node.folder.rglob("*"))
+    folders = [path.parent for path in node.data.rglob("*.wal")]
+    assert folders, list(node.data.rglob("*"))
     done = subprocess.run([program.parent / "flotilla", "debug", "wal", "dump", folders[0]],
                           capture_output=True, text=True, timeout=30, check=False)
     assert done.returncode == 0 and done.stdout, done.stderr

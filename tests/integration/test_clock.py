@@ -5,8 +5,9 @@ import os
 
 import pytest
 
-from api import api
-from cluster import retry, wait_until
+from chaos.clusters.grpc_cluster import retry
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 
 LIBRARY = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1"
 HOUR = 3600

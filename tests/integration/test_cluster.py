@@ -6,8 +6,9 @@ import time
 import grpc
 import pytest
 
-from api import api, error_of
-from cluster import retry, wait_until
+from chaos.clusters.grpc_cluster import retry
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api, error_of
 
 
 def put(node, key, value, timeout=5):
@@ -259,7 +260,7 @@ def test_the_shard_map_covers_the_ring_and_names_the_leader(shared_cluster):
 
 def test_a_new_node_joins_and_replaces_a_dead_one(cluster, make_cluster, tmp_path):
     put(cluster.nodes[0], b"before", b"v")
-    join = next(flag for flag in cluster.nodes[0].command if flag.startswith("--join="))
+    join = "--join=" + ",".join(cluster.nodes[0].join)
     newcomer = make_cluster(1, [join, "--initial-nodes=3", "--node-id=4"],
                             tmp_path / "fourth").nodes[0].start()
     wait_until(lambda: newcomer.has_logged("cluster_joined"), "it joined")

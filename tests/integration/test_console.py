@@ -15,12 +15,14 @@ from collections.abc import Callable, Iterator
 import pytest
 from selenium.webdriver.common.keys import Keys
 
-from api import api
 from browser import FAINT_TEXTS, FOREIGN_NAME, Browser
-from cluster import Cluster, Node, retry, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from web import ADA_PASSWORD, add_users, call, healthy_view, path_of, tool
 
-MakeCluster = Callable[..., Cluster]
+MakeCluster = Callable[..., GrpcCluster]
 MARKUP = b"<img src=x onerror=window.ran=1><script>window.ran=1</script>"
 VIEWS = {"overview": "#nodes li", "shards": "#shards tbody tr", "keys": "#key-list li",
          "slow": "#slow .stages"}
@@ -46,8 +48,8 @@ def browser(chromium: Browser) -> Iterator[Browser]:
 
 @pytest.fixture(scope="module")
 def node(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    cluster = Cluster(program, tmp_path_factory.mktemp("console"), 1,
-                      ["--http.keys", "--shards=4", "--slow-request=0s"])
+    cluster = GrpcCluster(program, tmp_path_factory.mktemp("console"), 1,
+                          ["--http.keys", "--shards=4", "--slow-request=0s"])
     try:
         first = cluster.start().nodes[0]
         healthy_view(first)

@@ -4,8 +4,8 @@ import os
 import pathlib
 import subprocess
 
-from api import SOURCE
-from cluster import Node
+from chaos.clusters.node import Node
+from chaos.clusters.python_api import SOURCE
 
 ONLY_FOR_PROGRAMS = ("leveldb", "CLI11", "yaml-cpp", "nlohmann_json", "GTest", "benchmark")
 

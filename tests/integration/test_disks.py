@@ -9,8 +9,10 @@ from collections.abc import Callable
 import grpc
 import pytest
 
-from api import api, error_of
-from cluster import Cluster, Node, retry, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api, error_of
 from test_start import DATA_FOLDER, as_root, small_disk
 
 VALUE = b"v" * 500_000
@@ -49,15 +51,15 @@ def is_refused(node: Node) -> bool:
 
 @as_root
 def test_a_disk_that_is_full_at_a_restart_is_left_by_deletes(
-        make_cluster: Callable[..., Cluster], tmp_path: pathlib.Path) -> None:
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
     with small_disk(tmp_path / "disk", 300) as disk:
         node = make_cluster(1, ["--min-free-space=32MiB", "--shards=4"], disk).nodes[0]
-        node.log_path = tmp_path / "node.log"  # what it says is not to fall victim to the disk
+        node.log = tmp_path / "node.log"  # what it says is not to fall victim to the disk
         node.start()
         wait_until(node.is_ready, "it is ready")
         for i in range(200):
             put(node, i)
-        wait_until(lambda: (disk / "node1/RESERVE").stat().st_size == 16 << 20, "it has a reserve")
+        wait_until(lambda: (node.data / "RESERVE").stat().st_size == 16 << 20, "it has a reserve")
         for _ in range(3):
             node.kill()
             take_all_space(disk / "ballast")
@@ -93,7 +95,7 @@ def restart_without(node: Node, library: pathlib.Path, region: str) -> None:
 
 @pytest.mark.parametrize("block", [0, 1, 2, 5, 9])
 def test_an_unreadable_sector_of_the_log_stops_no_node(
-        make_cluster: Callable[..., Cluster], unreadable: pathlib.Path, block: int) -> None:
+        make_cluster: Callable[..., GrpcCluster], unreadable: pathlib.Path, block: int) -> None:
     cluster = make_cluster(3, ["--shards=4"]).start()
     for i in range(50):
         retry(lambda i=i: put(cluster.nodes[0], i, b"v"))
@@ -107,7 +109,7 @@ def test_an_unreadable_sector_of_the_log_stops_no_node(
 
 
 def test_a_node_knows_itself_though_one_identity_is_unreadable(
-        make_cluster: Callable[..., Cluster], unreadable: pathlib.Path) -> None:
+        make_cluster: Callable[..., GrpcCluster], unreadable: pathlib.Path) -> None:
     node = make_cluster(1).start().nodes[0]
     put(node, 1)
     restart_without(node, unreadable, "/IDENTITY:0:1")
@@ -115,8 +117,8 @@ def test_a_node_knows_itself_though_one_identity_is_unreadable(
     assert node.process.wait(timeout=30) == DATA_FOLDER
     node.start()
     wait_until(node.is_ready, "it is ready")
-    shutil.copy(node.folder / "IDENTITY", node.folder / "IDENTITY.copy")
-    (node.folder / "IDENTITY").write_bytes(b"rot")
+    shutil.copy(node.data / "IDENTITY", node.data / "IDENTITY.copy")
+    (node.data / "IDENTITY").write_bytes(b"rot")
     node.kill()
     node.start()
     assert get(node, 1) == VALUE

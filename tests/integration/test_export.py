@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from cluster import Cluster
+from chaos.clusters.grpc_cluster import GrpcCluster
 from resp import Wire, add_redis_ports
 from shell import Shell
 
@@ -67,7 +67,7 @@ def test_a_deadline_survives_export_and_import(shell: Shell) -> None:
 
 
 def test_a_hash_never_passes_for_an_empty_string(
-        program: pathlib.Path, make_cluster: Callable[..., Cluster],
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
         tmp_path: pathlib.Path) -> None:
     cluster = make_cluster(size=1)
     ports = add_redis_ports(cluster)

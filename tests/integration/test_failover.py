@@ -7,8 +7,8 @@ import time
 
 import grpc
 
-from api import api
-from cluster import wait_until
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 
 SHARDS = 8
 RING_SLOTS = 16384

@@ -10,19 +10,21 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from api import api
-from cluster import Cluster, Node, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from web import (ADA_PASSWORD, ROOT_PASSWORD, add_users, as_root, basic, bytes_of, call,
                  healthy_view, path_of)
 
-MakeCluster = Callable[..., Cluster]
+MakeCluster = Callable[..., GrpcCluster]
 ALL_BYTES = bytes(range(256))
 
 
 @pytest.fixture(scope="module")
 def nodes(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
     # Patient followers keep a busy machine from causing elections.
-    cluster = Cluster(program, tmp_path_factory.mktemp("keys"), flags=[
+    cluster = GrpcCluster(program, tmp_path_factory.mktemp("keys"), flags=[
         "--http.keys", "--shards=4", "--http.hosts=db.example.org", "--raft.election-ticks=60"])
     try:
         healthy_view(cluster.start().nodes[0])
@@ -234,7 +236,7 @@ def test_users_have_their_rights_and_limits(make_cluster: MakeCluster) -> None:
             ("GET", "/other", {}), ("GET", "", {}), ("GET", "?prefix=shop", {})):
         denied = call(node, method, "/v1/keys" + path, None, ada | condition)
         assert denied.failure[:2] == (403, "PERMISSION_DENIED"), (method, path)
-    assert '"permission_denied"' in wait_until((node.folder / "audit.jsonl").read_text, "a line")
+    assert '"permission_denied"' in wait_until((node.data / "audit.jsonl").read_text, "a line")
     everything = call(node, "GET", "/v1/keys", None, root).json["keys"]
     assert [entry["key"] for entry in everything] == ["prices/a", "shop/a"]
 

@@ -11,11 +11,13 @@ from typing import Any
 import grpc
 import pytest
 
-from api import api
-from cluster import Cluster, Node, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from web import call, healthy_view, tool
 
-MakeCluster = Callable[..., Cluster]
+MakeCluster = Callable[..., GrpcCluster]
 
 
 def entry_of(other: Node, asked: Node) -> Any:
@@ -46,7 +48,7 @@ def test_every_node_shows_the_whole_cluster_as_the_tool_does(make_cluster: MakeC
     assert view["health"] == {name: said[name] for name in view["health"]}
 
 
-def test_a_hung_or_dead_node_is_named_and_comes_back(cluster: Cluster) -> None:
+def test_a_hung_or_dead_node_is_named_and_comes_back(cluster: GrpcCluster) -> None:
     asked, hung, dead = cluster.nodes
     healthy_view(asked)
     freeze(hung)
@@ -66,7 +68,7 @@ def test_a_node_without_its_cluster_says_what_it_waits_for(make_cluster: MakeClu
     assert any("joining" in problem["text"] for problem in health["problems"])
 
 
-def test_a_build_without_reports_is_asked_as_a_client_would(cluster: Cluster) -> None:
+def test_a_build_without_reports_is_asked_as_a_client_would(cluster: GrpcCluster) -> None:
     asked, _, old = cluster.nodes
     healthy_view(asked)
     status = old.status()

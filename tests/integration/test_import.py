@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from cluster import wait_until
+from chaos.clusters.processes import wait_until
 from shell import Shell
 
 SAMPLE = {"ship/1": "Zoë 船 🚢", "ship/2": 'say "hi", then; go|on', "ship/3": "C:\\temp\\new",

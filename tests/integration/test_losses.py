@@ -7,8 +7,10 @@ from typing import Any, Optional
 import grpc
 import pytest
 
-from api import api
-from cluster import Cluster, Node, retry, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from test_start import USAGE, complaint_of, loopback_flags, run
 
 FORGETFUL = "--test.lose-unsynced"
@@ -29,24 +31,23 @@ def key(i: int) -> bytes:
     return b"key%d" % i
 
 
-def write_all(cluster: Cluster, first: int, last: int) -> None:
+def write_all(cluster: GrpcCluster, first: int, last: int) -> None:
     for i in range(first, last):
         retry(lambda i=i: put(cluster.nodes[i % len(cluster.nodes)], key(i)))
 
 
-def missing(cluster: Cluster, last: int) -> list[int]:
+def missing(cluster: GrpcCluster, last: int) -> list[int]:
     return [i for i in range(last) if get(cluster.nodes[0], key(i)) != b"of " + key(i)]
 
 
-def kill_all(cluster: Cluster) -> None:
+def kill_all(cluster: GrpcCluster) -> None:
     for node in cluster.running:
         node.process.kill()
-    for node in cluster.nodes:
-        node.process.wait()
+    cluster.stop()
 
 
 def test_a_node_that_loses_what_it_has_not_synced_loses_nothing_acknowledged(
-        make_cluster: Callable[..., Cluster]) -> None:
+        make_cluster: Callable[..., GrpcCluster]) -> None:
     # Small enough that segments are recycled and tables flushed and compacted.
     cluster = make_cluster(3, [FORGETFUL, "--shards=4", "--log.segment-size=64KiB",
                                "--log.flush-after=16KiB", "--engine.memtable=64KiB"]).start()
@@ -60,25 +61,25 @@ def test_a_node_that_loses_what_it_has_not_synced_loses_nothing_acknowledged(
 
 
 def test_what_such_a_node_leaves_serves_without_it_and_is_cleaned_up(
-        make_cluster: Callable[..., Cluster]) -> None:
+        make_cluster: Callable[..., GrpcCluster]) -> None:
     cluster = make_cluster(1, [FORGETFUL]).start()
     node = cluster.nodes[0]
     write_all(cluster, 0, 10)
     kill_all(cluster)
-    assert (node.folder / "UNSYNCED").exists()
-    node.command.remove(FORGETFUL)
+    assert (node.data / "UNSYNCED").exists()
+    node.flags.remove(FORGETFUL)
     cluster.start()
     assert not missing(cluster, 10)
-    assert not (node.folder / "UNSYNCED").exists()
+    assert not (node.data / "UNSYNCED").exists()
 
 
 def test_without_syncs_a_power_cut_loses_acknowledged_writes(
-        make_cluster: Callable[..., Cluster]) -> None:
+        make_cluster: Callable[..., GrpcCluster]) -> None:
     cluster = make_cluster(3, [FORGETFUL]).start()
     write_all(cluster, 0, 10)
     kill_all(cluster)
     for node in cluster.nodes:
-        node.command += ["--test.break=no-fsync", CONSENT]
+        node.flags += ["--test.break=no-fsync", CONSENT]
     cluster.start()
     write_all(cluster, 10, 20)
     assert not missing(cluster, 20), "nothing is lost yet"
@@ -88,7 +89,8 @@ def test_without_syncs_a_power_cut_loses_acknowledged_writes(
     assert cluster.nodes[0].has_logged("broken_on_purpose")
 
 
-def test_without_syncs_from_the_start_nothing_is_left(make_cluster: Callable[..., Cluster]) -> None:
+def test_without_syncs_from_the_start_nothing_is_left(
+        make_cluster: Callable[..., GrpcCluster]) -> None:
     cluster = make_cluster(3, [FORGETFUL, "--test.break=no-fsync", CONSENT]).start()
     write_all(cluster, 0, 10)
     kill_all(cluster)
@@ -96,7 +98,7 @@ def test_without_syncs_from_the_start_nothing_is_left(make_cluster: Callable[...
     assert missing(cluster, 10) == list(range(10))
 
 
-def test_with_stale_reads_a_node_answers_alone(make_cluster: Callable[..., Cluster]) -> None:
+def test_with_stale_reads_a_node_answers_alone(make_cluster: Callable[..., GrpcCluster]) -> None:
     cluster = make_cluster(3, ["--test.break=stale-reads", CONSENT]).start()
     lonely = cluster.nodes[0]
     put(lonely, b"k")
@@ -110,7 +112,7 @@ def test_with_stale_reads_a_node_answers_alone(make_cluster: Callable[..., Clust
 
 @pytest.mark.parametrize("flags, counted", [((), 1), (("--test.break=no-sessions", CONSENT), 3)])
 def test_without_sessions_a_retry_takes_effect_again(
-        make_cluster: Callable[..., Cluster], flags: tuple[str, ...], counted: int) -> None:
+        make_cluster: Callable[..., GrpcCluster], flags: tuple[str, ...], counted: int) -> None:
     node = make_cluster(1, flags).start().nodes[0]
     token = node.kv.OpenSession(api.kv.OpenSessionRequest(), timeout=5).session_token
     request = api.kv.IncrementRequest(
@@ -120,7 +122,7 @@ def test_without_sessions_a_retry_takes_effect_again(
 
 
 def test_a_quorum_of_one_acknowledges_what_another_leader_lacks(
-        make_cluster: Callable[..., Cluster]) -> None:
+        make_cluster: Callable[..., GrpcCluster]) -> None:
     # With patient leaders, so that this one still leads when it is asked.
     cluster = make_cluster(
         3, ["--test.break=quorum-of-one", CONSENT, "--raft.election-ticks=40"]).start()

@@ -4,15 +4,19 @@ import subprocess
 
 import pytest
 
-from cluster import Cluster, wait_until
-from own_network import Manner, NameServer, Names, enter, needs_root
+from chaos.clusters import private_namespaces
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.name_service import Manner, NameServer, Names
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from own_network import enter, needs_root
 
 pytestmark = needs_root
 
 
 @pytest.fixture(scope="module", name="names")
 def _names(tmp_path_factory):
-    enter()
+    enter(private_namespaces.enter)
     return Names(tmp_path_factory.mktemp("names"))
 
 
@@ -24,25 +28,16 @@ def _server():
     server.close()
 
 
-class NamedCluster(Cluster):
+def plan_named(folder, count):
     """Every node has an address and a name of its own, and the same ports."""
+    return [Node(i, f"127.0.0.1{i}", 6170, 6171, 6172, folder / f"node{i}", name=f"node{i}")
+            for i in range(1, count + 1)]
 
+
+class NamedCluster(GrpcCluster):
     def __init__(self, program, folder, flags=()):
-        super().__init__(program, folder, 3, [
-            "--join=node1:6171,node2:6171,node3:6171", *flags])
+        super().__init__(program, folder, 3, flags, plan_named)
         self.tool = program.with_name("flotilla")
-        for node in self.nodes:
-            self.place(node, f"127.0.0.1{node.number}")
-
-    @staticmethod
-    def place(node, host):
-        """Where it listens when it is started next."""
-        node.client, node.peer, node.http = (f"{host}:{port}" for port in (6170, 6171, 6172))
-        kept = [part for part in node.command
-                if not part.startswith(("--listen-", "--advertise-"))]
-        node.command = [*kept, f"--listen-client={node.client}", f"--listen-peer={node.peer}",
-                        f"--listen-http={node.http}", f"--advertise-client=node{node.number}:6170",
-                        f"--advertise-peer=node{node.number}:6171"]
 
     def run_tool(self, *arguments, seconds=30):
         return subprocess.run([self.tool, *arguments], capture_output=True, text=True,
@@ -117,7 +112,7 @@ def test_names_that_come_late_change_and_go_are_followed(names, server, make_nam
     # A host that comes back with another address.
     three.kill()
     server.addresses["node3"] = "127.0.0.33"
-    cluster.place(three, "127.0.0.33")
+    three.host = "127.0.0.33"
     three.start()
     wait_until(three.is_ready, "it is found again", 20)
 

@@ -6,8 +6,8 @@ import subprocess
 import grpc
 import pytest
 
-from api import api, error_of
-from cluster import Node, free_ports, wait_until
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api, error_of
 
 BALANCED = ("--balance=true", "--shards=4", "--dead-after=3s")
 
@@ -53,13 +53,8 @@ def balanced(make_cluster):
 
 
 @pytest.fixture
-def newcomer(program, balanced, tmp_path):
-    ports = free_ports(3)
-    join = ",".join([node.peer for node in balanced.nodes] + [f"127.0.0.1:{ports[1]}"])
-    node = Node(program, 4, tmp_path / "node4", ports, join, ["--initial-nodes=3", *BALANCED])
-    yield node
-    if node.running:
-        node.kill()
+def newcomer(add_node, balanced):
+    return add_node(4, balanced.nodes, ["--initial-nodes=3", *BALANCED])
 
 
 def held_by(node):

@@ -7,8 +7,10 @@ from collections.abc import Callable, Iterator
 import grpc
 import pytest
 
-from api import api, error_of
-from cluster import Cluster, Node, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api, error_of
 
 SHARDS = 16
 
@@ -16,7 +18,7 @@ SHARDS = 16
 class Tool:
     """`flotilla`, as its user sees it."""
 
-    def __init__(self, program, cluster: Cluster) -> None:
+    def __init__(self, program, cluster: GrpcCluster) -> None:
         self._program = program.parent / "flotilla"
         self._endpoints = ",".join(node.client for node in cluster.nodes)
 
@@ -26,12 +28,12 @@ class Tool:
 
 
 @pytest.fixture(name="cluster")
-def _cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
+def _cluster(make_cluster: Callable[..., GrpcCluster]) -> GrpcCluster:
     return make_cluster(flags=["--balance=true", f"--shards={SHARDS}"])
 
 
 @pytest.fixture(name="flotilla")
-def _flotilla(program, cluster: Cluster) -> Iterator[Tool]:
+def _flotilla(program, cluster: GrpcCluster) -> Iterator[Tool]:
     yield Tool(program, cluster)
 
 
@@ -62,7 +64,7 @@ def knows_no_leader(node: Node) -> bool:
 
 
 def test_a_cluster_is_up_when_every_node_knows_every_shard(
-        cluster: Cluster, flotilla: Tool) -> None:
+        cluster: GrpcCluster, flotilla: Tool) -> None:
     for node in cluster.nodes:
         node.start()
     done = flotilla("cluster", "status", "--wait", "60s")
@@ -72,7 +74,7 @@ def test_a_cluster_is_up_when_every_node_knows_every_shard(
         assert len(shards) == SHARDS
 
 
-def test_who_does_not_lead_says_who_does_or_that_nobody_does(cluster: Cluster) -> None:
+def test_who_does_not_lead_says_who_does_or_that_nobody_does(cluster: GrpcCluster) -> None:
     cluster.start()
     leader = wait_until(lambda: cluster.nodes[0].status().directory.leader_node_id, "there is one")
     other = next(node for node in cluster.nodes if node.number != leader)
@@ -92,7 +94,7 @@ def test_who_does_not_lead_says_who_does_or_that_nobody_does(cluster: Cluster) -
         assert error_of(error).reason == api.error.REASON_NO_LEADER, name
 
 
-def test_without_a_majority_nothing_looks_well(cluster: Cluster, flotilla: Tool) -> None:
+def test_without_a_majority_nothing_looks_well(cluster: GrpcCluster, flotilla: Tool) -> None:
     cluster.start()
     assert flotilla("cluster", "status", "--wait", "60s").returncode == 0
     for node in cluster.nodes[1:]:
@@ -120,7 +122,7 @@ def test_without_a_majority_nothing_looks_well(cluster: Cluster, flotilla: Tool)
     assert "NO_LEADER (not applied)" in written.stderr, written.stderr
 
 
-def test_a_drain_that_cannot_be_done_says_so(cluster: Cluster, flotilla: Tool) -> None:
+def test_a_drain_that_cannot_be_done_says_so(cluster: GrpcCluster, flotilla: Tool) -> None:
     cluster.start()
     assert flotilla("cluster", "status", "--wait", "60s").returncode == 0
     for node in 1, 2:
@@ -139,7 +141,7 @@ def test_a_drain_that_cannot_be_done_says_so(cluster: Cluster, flotilla: Tool) -
     assert flotilla("put", "k", "v").returncode == 0
 
 
-def flotilla_api_drain(cluster: Cluster, number: int) -> None:
+def flotilla_api_drain(cluster: GrpcCluster, number: int) -> None:
     leader = wait_until(lambda: cluster.nodes[0].status().directory.leader_node_id, "there is one")
     cluster.nodes[leader - 1].admin.SetNodeDuty(
         api.cluster.SetNodeDutyRequest(node_id=number, duty=api.cluster.NODE_DUTY_DRAIN),

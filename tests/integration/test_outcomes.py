@@ -7,8 +7,10 @@ from typing import Any, Optional
 import grpc
 import pytest
 
-from api import SOURCE, api, error_of
-from cluster import Cluster, Node, retry, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import SOURCE, api, error_of
 
 
 def session_of(node: Node) -> bytes:
@@ -32,7 +34,7 @@ def error_from(node: Node, request: Any) -> Any:
     return error
 
 
-def leave_alone(cluster: Cluster, node: Node) -> None:
+def leave_alone(cluster: GrpcCluster, node: Node) -> None:
     """Kills all others; returns when the node knows that nobody leads."""
     for other in cluster.nodes:
         if other is not node:
@@ -45,7 +47,7 @@ def value_of(node: Node, key: bytes) -> Optional[bytes]:
     return reply.row.value if reply.HasField("row") else None
 
 
-def test_an_applied_write_is_never_denied_when_it_is_repeated(cluster: Cluster) -> None:
+def test_an_applied_write_is_never_denied_when_it_is_repeated(cluster: GrpcCluster) -> None:
     lonely = cluster.nodes[0]
     token = session_of(lonely)
     assert lonely.kv.Increment(increment(token, 1, first_try=True), timeout=5).value == 1
@@ -64,7 +66,7 @@ def test_an_applied_write_is_never_denied_when_it_is_repeated(cluster: Cluster) 
     assert value_of(lonely, b"n") == b"1"
 
 
-def test_a_first_try_that_came_to_nothing_was_not_applied(cluster: Cluster) -> None:
+def test_a_first_try_that_came_to_nothing_was_not_applied(cluster: GrpcCluster) -> None:
     lonely = cluster.nodes[0]
     token = session_of(lonely)
     leave_alone(cluster, lonely)
@@ -80,7 +82,7 @@ def test_a_first_try_that_came_to_nothing_was_not_applied(cluster: Cluster) -> N
     assert (answer.value, answer.replayed) == (1, False)
 
 
-def test_a_session_that_is_gone_says_nothing_of_earlier_tries(shared_cluster: Cluster) -> None:
+def test_a_session_that_is_gone_says_nothing_of_earlier_tries(shared_cluster: GrpcCluster) -> None:
     node = shared_cluster.nodes[0]
     token = session_of(node)
     node.kv.Increment(increment(token, 1), timeout=5)
@@ -93,7 +95,7 @@ def test_a_session_that_is_gone_says_nothing_of_earlier_tries(shared_cluster: Cl
         assert (error.reason, error.outcome) == (api.error.REASON_SESSION_UNKNOWN, outcome)
 
 
-def test_what_is_refused_for_what_it_is_was_never_applied(shared_cluster: Cluster) -> None:
+def test_what_is_refused_for_what_it_is_was_never_applied(shared_cluster: GrpcCluster) -> None:
     node = shared_cluster.nodes[0]
     token = session_of(node)
     node.kv.Put(api.kv.PutRequest(key=b"n", value=b"a word"), timeout=5)
@@ -118,7 +120,7 @@ def run_example(nodes: list[grpc.Channel]) -> dict[str, Any]:
     return defined
 
 
-def kill_leaders(cluster: Cluster, times: int) -> None:
+def kill_leaders(cluster: GrpcCluster, times: int) -> None:
     for _ in range(times):
         victim = cluster.leader()
         victim.kill()
@@ -128,7 +130,8 @@ def kill_leaders(cluster: Cluster, times: int) -> None:
         cluster.wait_until_ready()
 
 
-def test_the_example_in_the_manual_counts_right_while_leaders_are_killed(cluster: Cluster) -> None:
+def test_the_example_in_the_manual_counts_right_while_leaders_are_killed(
+        cluster: GrpcCluster) -> None:
     nodes = [grpc.insecure_channel(node.client, [("grpc.max_reconnect_backoff_ms", 200)])
              for node in cluster.nodes]
     example = run_example(nodes)

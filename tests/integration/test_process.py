@@ -15,10 +15,12 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from api import api
-from cluster import Cluster, Node, retry, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 
-MakeCluster = Callable[..., Cluster]
+MakeCluster = Callable[..., GrpcCluster]
 
 
 def put(node: Node, key: bytes = b"k") -> None:
@@ -121,7 +123,6 @@ def test_a_node_survives_its_terminal(make_cluster: MakeCluster) -> None:
     ours, terminal = os.openpty()
 
     def take_terminal() -> None:
-        os.setsid()
         fcntl.ioctl(terminal, termios.TIOCSCTTY, 0)
 
     node.start(stdin=terminal, stdout=terminal, stderr=terminal, preexec_fn=take_terminal)

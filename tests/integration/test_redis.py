@@ -8,8 +8,9 @@ from collections.abc import Callable, Iterator
 import pytest
 import redis
 
-from api import SOURCE
-from cluster import Cluster, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import SOURCE
 from resp import Wire, add_redis_ports, encode
 from shell import Shell
 from test_clock import HOUR, WallClocks
@@ -21,7 +22,7 @@ Served = tuple[Shell, list[int]]
 @pytest.fixture(scope="module", name="served")
 def _served(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
     folder = tmp_path_factory.mktemp("redis")
-    cluster = Cluster(program, folder, flags=["--shards=3"])
+    cluster = GrpcCluster(program, folder, flags=["--shards=3"])
     ports = add_redis_ports(cluster)
     yield Shell(program, cluster.start().nodes[0], folder), ports
     cluster.stop()
@@ -112,7 +113,7 @@ def test_large_replies_keep_their_order_for_a_late_reader(wire: Wire, served: Se
         assert wire.read() == b":%d\r\n" % count
 
 
-def test_without_a_majority_even_readonly_ends(make_cluster: Callable[..., Cluster]) -> None:
+def test_without_a_majority_even_readonly_ends(make_cluster: Callable[..., GrpcCluster]) -> None:
     cluster = make_cluster(flags=["--request.default-timeout=2s"])
     port = add_redis_ports(cluster)[0]
     cluster.start()
@@ -125,7 +126,7 @@ def test_without_a_majority_even_readonly_ends(make_cluster: Callable[..., Clust
 
 
 def test_deadlines_ignore_the_wall_clock_and_survive_a_restart(
-        make_cluster: Callable[..., Cluster], tmp_path: pathlib.Path) -> None:
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
     cluster, clocks = make_cluster(1), WallClocks(tmp_path)
     (node,), (port,) = cluster.nodes, add_redis_ports(cluster)
     environment = clocks.environment(node)

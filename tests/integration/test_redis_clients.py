@@ -9,11 +9,13 @@ from collections.abc import Callable
 import pytest
 import redis
 
-from cluster import Cluster, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.processes import wait_until
 from resp import add_redis_ports
 from shell import Shell
 
 HOST = "127.0.0.1"
+MakeCluster = Callable[..., GrpcCluster]
 
 
 class Load:
@@ -62,7 +64,7 @@ class Load:
         assert "GET" in self.run("redis-benchmark --cluster -c 9 -n 500 -r 99 -t set,get,hset -q")
 
 
-def start(cluster: Cluster, program: pathlib.Path, folder: pathlib.Path) -> tuple[Shell, int]:
+def start(cluster: GrpcCluster, program: pathlib.Path, folder: pathlib.Path) -> tuple[Shell, int]:
     port = add_redis_ports(cluster)[0]
     shell = Shell(program, cluster.start().nodes[0], folder)
     shell.run("flotilla cluster status --wait 60s")
@@ -71,7 +73,7 @@ def start(cluster: Cluster, program: pathlib.Path, folder: pathlib.Path) -> tupl
     return shell, port
 
 
-def test_plain_clients_notice_nothing(make_cluster: Callable[..., Cluster], program: pathlib.Path,
+def test_plain_clients_notice_nothing(make_cluster: MakeCluster, program: pathlib.Path,
                                       tmp_path: pathlib.Path) -> None:
     cluster = make_cluster()
     shell, port = start(cluster, program, tmp_path)
@@ -99,7 +101,7 @@ def test_plain_clients_notice_nothing(make_cluster: Callable[..., Cluster], prog
 
 
 @pytest.mark.parametrize("redirect", ["false", "true"])
-def test_cluster_clients_find_their_way(make_cluster: Callable[..., Cluster], program: pathlib.Path,
+def test_cluster_clients_find_their_way(make_cluster: MakeCluster, program: pathlib.Path,
                                         tmp_path: pathlib.Path, redirect: str) -> None:
     cluster = make_cluster(flags=["--shards=3", f"--redis.redirect={redirect}"])
     shell, port = start(cluster, program, tmp_path)

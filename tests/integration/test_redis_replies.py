@@ -8,7 +8,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from cluster import Cluster, free_ports, wait_until
+from chaos.clusters.addresses import free_ports
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.processes import wait_until
 from resp import Wire, add_redis_ports
 
 LARGEST = 2**63 - 1
@@ -66,7 +68,7 @@ def accepts(port: int) -> bool:
 @pytest.fixture(scope="module", name="ports")
 def _ports(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[int]]:
     folder = tmp_path_factory.mktemp("redis")
-    cluster = Cluster(program, folder, flags=["--shards=4"])
+    cluster = GrpcCluster(program, folder, flags=["--shards=4"])
     ours = add_redis_ports(cluster)[0]
     cluster.start()
     theirs, = free_ports(1)

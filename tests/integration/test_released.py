@@ -10,8 +10,8 @@ import re
 import subprocess
 from collections.abc import Iterator
 
-from api import SOURCE
-from cluster import Node
+from chaos.clusters.node import Node
+from chaos.clusters.python_api import SOURCE
 
 GOLDEN = SOURCE / "tests/golden/surface.txt"
 CALLS = ("put k v", "get k", "get missing", "incr k", "incr n", "append k w", "mget k n", "scan",
@@ -46,10 +46,10 @@ def metrics_of(node: Node) -> Iterator[str]:
 
 
 def files_of(node: Node) -> Iterator[str]:
-    for path in node.folder.rglob("*"):
+    for path in node.data.rglob("*"):
         # A spare segment is there only when its preparation was quick enough.
         if path.is_file() and not path.name.startswith("spare-"):
-            yield "file " + re.sub(r"\d+", "N", str(path.relative_to(node.folder)))
+            yield "file " + re.sub(r"\d+", "N", str(path.relative_to(node.data)))
 
 
 def log_events() -> Iterator[str]:

@@ -7,8 +7,9 @@ import threading
 import grpc
 import pytest
 
-from api import api, error_of
-from cluster import Node, free_ports, retry, wait_until
+from chaos.clusters.grpc_cluster import retry
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api, error_of
 
 
 class Operator:
@@ -107,15 +108,9 @@ class Writer:
 
 
 @pytest.fixture
-def newcomer(program, cluster, tmp_path):
+def newcomer(add_node, cluster):
     """A fourth node, without a replica."""
-    ports = free_ports(3)
-    join = ",".join([node.peer for node in cluster.nodes] + [f"127.0.0.1:{ports[1]}"])
-    node = Node(program, 4, tmp_path / "node4", ports, join, ["--initial-nodes=3"])
-    node.start()
-    yield node
-    if node.running:
-        node.kill()
+    return add_node(4, cluster.nodes, ["--initial-nodes=3"]).start()
 
 
 def test_a_shard_is_split_and_moved_and_nothing_is_lost(program, cluster, newcomer):

@@ -6,8 +6,10 @@ import time
 
 import pytest
 
-from api import api
-from cluster import Cluster, retry, wait_until
+from chaos.clusters import network_cluster
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from own_network import enter, needs_root, run
 
 pytestmark = needs_root
@@ -17,40 +19,21 @@ RATE = "10mbit"
 
 @pytest.fixture(scope="module", name="network", autouse=True)
 def _network():
-    """A switch in this process's network, with a host for each node: 10.0.0.N in netns nN."""
-    enter()
-    run("mount", "-t", "tmpfs", "none", "/run")
-    run("ip", "link", "add", "switch", "type", "bridge")
-    run("ip", "address", "add", "10.0.0.254/24", "dev", "switch")
-    run("ip", "link", "set", "switch", "up")
-    for i in range(1, 4):
-        run("ip", "netns", "add", f"n{i}")
-        run("ip", "link", "add", f"port{i}", "type", "veth", "peer", "name", "eth0",
-            "netns", f"n{i}")
-        run("ip", "link", "set", f"port{i}", "master", "switch", "up")
-        run("ip", "-n", f"n{i}", "address", "add", f"10.0.0.{i}/24", "dev", "eth0")
-        run("ip", "-n", f"n{i}", "link", "set", "eth0", "up")
-        run("ip", "-n", f"n{i}", "link", "set", "lo", "up")
+    enter(network_cluster.enter_new_network)
 
 
 @pytest.fixture(name="cluster")
-def _cluster(make_cluster):
-    cluster = make_cluster(3, ["--insecure", "--join=10.0.0.1:6171,10.0.0.2:6171,10.0.0.3:6171"])
-    for node in cluster.nodes:
-        host = f"10.0.0.{node.number}"
-        node.client, node.peer, node.http = (f"{host}:{port}" for port in (6170, 6171, 6172))
-        kept = [part for part in node.command if not part.startswith("--listen-")]
-        node.command = ["ip", "netns", "exec", f"n{node.number}", *kept,
-                        f"--listen-client={node.client}", f"--listen-peer={node.peer}",
-                        f"--listen-http={node.http}"]
-    return cluster.start()
+def _cluster(program, tmp_path):
+    cluster = GrpcCluster(program, tmp_path, planner=network_cluster.plan)
+    with network_cluster.NetworkCluster(cluster.nodes, cluster.nodes[0].flags):
+        yield cluster
 
 
 def slow_down(node):
     """Both ways; what is too much waits for up to 200 ms and is then dropped, as in a router."""
     shape = ("root", "tbf", "rate", RATE, "burst", "16kb", "latency", "200ms")
-    run("tc", "qdisc", "replace", "dev", f"port{node.number}", *shape)
-    run("tc", "-n", f"n{node.number}", "qdisc", "replace", "dev", "eth0", *shape)
+    run("tc", "qdisc", "replace", "dev", network_cluster.port_of(node.number), *shape)
+    run(*node.wrapper, "tc", "qdisc", "replace", "dev", "eth0", *shape)
 
 
 def total(cluster, metric):
@@ -118,10 +101,10 @@ def test_a_cut_line_is_noticed_within_two_seconds(cluster):
     leader, lost = cluster.nodes[0], cluster.nodes[2]
     lead_from(cluster, leader)
     slow_down(lost)
-    run("ip", "link", "set", f"port{lost.number}", "down")
+    run("ip", "link", "set", network_cluster.port_of(lost.number), "down")
     began = time.monotonic()
     wait_until(lambda: not any(node.connected for node in leader.status().nodes
                                if node.node_id == lost.number), "it is given up", 10)
     assert time.monotonic() - began < 2
-    run("ip", "link", "set", f"port{lost.number}", "up")
+    run("ip", "link", "set", network_cluster.port_of(lost.number), "up")
     wait_until(lambda: has_caught_up(leader, lost), "it is back", 20)

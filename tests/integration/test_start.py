@@ -12,8 +12,10 @@ import time
 import grpc
 import pytest
 
-from api import api, error_of
-from cluster import SMALL_LOG, free_ports, retry, wait_until
+from chaos.clusters.addresses import free_ports
+from chaos.clusters.grpc_cluster import SMALL_LOG, retry
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api, error_of
 
 USAGE, DATA_FOLDER, ADDRESS, LIMITS, STOP_OVERDUE = 2, 3, 4, 5, 6
 
@@ -103,14 +105,14 @@ def test_an_address_of_another_machine_is_refused(program, tmp_path):
 
 def test_two_processes_never_share_a_folder(program, make_cluster):
     node = make_cluster(1).start().nodes[0]
-    complaint_of(run(program, *loopback_flags(node.folder)), DATA_FOLDER)
+    complaint_of(run(program, *loopback_flags(node.data)), DATA_FOLDER)
     node.kv.Put(api.kv.PutRequest(key=b"k", value=b"v"), timeout=5)
 
 
 def test_a_folder_of_another_node_or_of_something_else_is_refused(program, make_cluster, tmp_path):
     node = make_cluster(1).start().nodes[0]
     assert node.terminate() == 0
-    text = complaint_of(run(program, *loopback_flags(node.folder, node_id=9)), DATA_FOLDER)
+    text = complaint_of(run(program, *loopback_flags(node.data, node_id=9)), DATA_FOLDER)
     assert "node 1" in text and "node 9" in text
 
     foreign = tmp_path / "photos"
@@ -127,11 +129,11 @@ def test_a_folder_of_another_cluster_is_refused(make_cluster, tmp_path):
     cluster = make_cluster().start()
     impostor = cluster.nodes[1]
     impostor.kill()
-    shutil.rmtree(impostor.folder)
-    shutil.copytree(stranger.folder, impostor.folder)
+    shutil.rmtree(impostor.data)
+    shutil.copytree(stranger.data, impostor.data)
     impostor.start()
     assert impostor.process.wait(timeout=30) == 3
-    said = impostor.log_path.read_text()
+    said = impostor.log.read_text()
     assert "belongs to another cluster" in said
     assert "check --data-dir" in said
     cluster.nodes.remove(impostor)
@@ -141,15 +143,15 @@ def test_a_folder_of_another_cluster_is_refused(make_cluster, tmp_path):
 def test_a_damaged_identity_and_a_newer_format_are_refused_by_name(program, make_cluster):
     node = make_cluster(1).start().nodes[0]
     assert node.terminate() == 0
-    identity = node.folder / "IDENTITY"
-    copy = node.folder / "IDENTITY.copy"
+    identity = node.data / "IDENTITY"
+    copy = node.data / "IDENTITY.copy"
     intact = identity.read_bytes()
     for file in (identity, copy):
         file.write_bytes(intact[:5] + bytes([intact[5] ^ 1]) + intact[6:])
-    assert "IDENTITY" in complaint_of(run(program, *loopback_flags(node.folder)), DATA_FOLDER)
+    assert "IDENTITY" in complaint_of(run(program, *loopback_flags(node.data)), DATA_FOLDER)
     # The second byte of every format is its version.
     identity.write_bytes(intact[:1] + b"\x63" + intact[2:])
-    assert "IDENTITY" in complaint_of(run(program, *loopback_flags(node.folder)), DATA_FOLDER)
+    assert "IDENTITY" in complaint_of(run(program, *loopback_flags(node.data)), DATA_FOLDER)
     identity.write_bytes(intact)
     assert node.start() and wait_until(node.is_ready, "the intact folder serves")
 
@@ -208,11 +210,11 @@ def test_a_stop_during_start_is_clean_at_any_moment(make_cluster):
     delays = (0, 1, 2, 5, 10, 20, 40, 80, 160, 320)
     moments = [("starting", 0), ("cluster_formed", 0), *(("starting", delay) for delay in delays)]
     for event, delay_ms in moments:
-        node.log_path.write_text("")
+        node.log.write_text("")
         node.start()
         wait_until(lambda event=event: node.has_logged(event), "it runs")
         time.sleep(delay_ms / 1000)
-        assert node.terminate() == 0, node.log_path.read_text()
+        assert node.terminate() == 0, node.log.read_text()
     assert node.start() and wait_until(node.is_ready, "it serves after all of that")
 
 
@@ -278,7 +280,7 @@ def test_a_read_only_folder_is_refused(program, tmp_path):
 def test_a_node_on_a_disk_that_is_full_from_the_start_says_so_and_waits(make_cluster, tmp_path):
     with small_disk(tmp_path / "disk", 4) as disk:
         node = make_cluster(1, folder=disk).nodes[0]
-        node.log_path = tmp_path / "node.log"  # what it says is not to fall victim to the disk
+        node.log = tmp_path / "node.log"  # what it says is not to fall victim to the disk
         node.start()
         wait_until(lambda: node.has_logged("replica_founding_failed"), "it says why it waits")
         assert not node.is_ready()
@@ -290,7 +292,7 @@ def test_a_full_disk_refuses_writes_serves_reads_and_recovers(make_cluster, tmp_
     with small_disk(tmp_path / "disk", 200) as disk:
         cluster = make_cluster(1, folder=disk)
         node = cluster.nodes[0]
-        node.log_path = tmp_path / "node.log"
+        node.log = tmp_path / "node.log"
         cluster.start()
         node.kv.Put(api.kv.PutRequest(key=b"kept", value=b"safe"), timeout=5)
         ballast = disk / "ballast"
@@ -333,7 +335,7 @@ def test_a_sole_founder_that_lost_its_disk_founds_no_second_cluster(make_cluster
     wait_until(lambda: later.has_logged("cluster_joined"), "it joins")
     wait_until(lambda: founder.has_logged("peer_connected"), "the founder knows it")
     founder.kill()
-    shutil.rmtree(founder.folder)
+    shutil.rmtree(founder.data)
     founder.start()
     assert founder.process.wait(timeout=30) == 3
     assert founder.has_logged("join_failed")
@@ -345,7 +347,7 @@ def test_a_wiped_node_under_a_known_number_is_refused_by_its_peers(make_cluster)
     cluster = make_cluster().start()
     victim = cluster.followers()[0]
     victim.kill()
-    shutil.rmtree(victim.folder)
+    shutil.rmtree(victim.data)
     victim.start()
     wait_until(lambda: "incarnation" in victim.get_page("/readyz")[1]
                or victim.has_logged("join_failed"), "it learns that it is refused", 20)

@@ -8,8 +8,8 @@ import subprocess
 import grpc
 import pytest
 
-from api import SOURCE, api
-from cluster import wait_until
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import SOURCE, api
 
 SERVICES = ("", "flotilla.v1.KvService", "flotilla.v1.ClusterService")
 
@@ -158,7 +158,7 @@ def test_log_lines_are_json_with_the_fields_that_all_have(shared_node):
     for event in events:
         assert {"ts", "level", "node", "event"} <= event.keys()
         assert event["node"] == 1
-    assert all(line.startswith("{") for line in shared_node.log_path.read_text().splitlines())
+    assert all(line.startswith("{") for line in shared_node.log.read_text().splitlines())
 
 
 def test_a_node_that_stops_tells_health_checks_first(make_cluster):

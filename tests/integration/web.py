@@ -5,13 +5,13 @@ import dataclasses
 import http.client
 import json
 import os
-import pathlib
 import ssl
 import subprocess
 import urllib.parse
 from typing import Any
 
-from cluster import Node, wait_until
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
 
 ROOT_PASSWORD = "a password of root"
 ADA_PASSWORD = "ädä's: password"
@@ -62,7 +62,7 @@ def basic(user: str, password: str) -> dict[str, str]:
 def tool(node: Node, *words: object, stdin: str = "", **environment: str) -> str:
     """Runs `flotilla` against the node."""
     done = subprocess.run(
-        [pathlib.Path(node.command[0]).with_name("flotilla"), *map(str, words)], input=stdin,
+        [node.program.with_name("flotilla"), *map(str, words)], input=stdin,
         env=dict(os.environ, FLOTILLA_ENDPOINTS=node.client, **environment),
         capture_output=True, encoding="utf-8", timeout=60, check=False)
     assert done.returncode == 0, done.stderr

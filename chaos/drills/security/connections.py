@@ -9,7 +9,7 @@ import warnings
 from collections.abc import Callable
 
 from chaos.clusters import processes
-from chaos.clusters.local_cluster import PROGRAMS
+from chaos.clusters.node import PROGRAMS
 from chaos.clusters.reshard_load import ReshardLoad
 from chaos.drills.security.doors import CLIENT_DOORS, CLOSED, OK, Guest, http, visit_peer
 from chaos.drills.security.house import House
@@ -94,7 +94,7 @@ def await_reload(house: House, *words: object) -> None:
     before = {number: loads(number) for number in house.nodes}
     house.cert(*words) if words else house.renew()
     processes.wait_until(lambda: all(loads(number) > count for number, count in before.items()),
-                         20, "all nodes take the new files")
+                         "all nodes take the new files", 20)
 
 
 def rotate(house: House) -> bool:
@@ -106,12 +106,12 @@ def rotate(house: House) -> bool:
         load.wait_until_begun()
         house.cert("node", 1, house.host, "--ttl=13d")
         processes.wait_until(
-            lambda: "expires within 13 days" in house.attempt("cluster", "health").stdout, 20,
-            "the health warns")
+            lambda: "expires within 13 days" in house.attempt("cluster", "health").stdout,
+            "the health warns", 20)
         require("certificate_expiry_timestamp" in http(node, house.root, "GET /metrics"), "metric")
         (house.certs / "node-1.key").write_bytes((house.certs / "node-2.key").read_bytes())
-        processes.wait_until(lambda: "certificate_refused" in node.log.read_text(), 20,
-                             "the node notices the wrong key")
+        processes.wait_until(lambda: "certificate_refused" in node.log.read_text(),
+                             "the node notices the wrong key", 20)
         for door, visit in CLIENT_DOORS.items():
             house.admits(f"{door} after a bad renewal", visit(node, house.root))
         await_reload(house)

@@ -11,7 +11,7 @@ from typing import Any
 
 import grpc
 
-from chaos.clusters.local_cluster import Node
+from chaos.clusters.node import Node
 from chaos.clusters.python_api import api, error_of
 
 OK = "OK"

@@ -6,7 +6,7 @@ import time
 from typing import Any
 
 from chaos.clusters import processes
-from chaos.clusters.local_cluster import Node
+from chaos.clusters.node import Node
 from chaos.clusters.python_api import api
 from chaos.drills.security.connections import FLAGS
 from chaos.drills.security.doors import CLOSED, OK, Guest, Redis, ask, call, reason_of, visit_grpc
@@ -78,7 +78,7 @@ def try_a_lone_node(house: House, ada: Guest) -> None:
     house.kill(3)
     for copy in ("its old copy", "no copy"):
         house.start(1, *FLAGS, house.tls)
-        processes.wait_until(lambda: visit_grpc(node, ada) != CLOSED, 30, "node 1 listens")
+        processes.wait_until(lambda: visit_grpc(node, ada) != CLOSED, "node 1 listens", 30)
         for name, guest in (("a removed user", ada), ("a stranger", Guest(house.trust))):
             house.refuses(f"{name} at a lone node with {copy}", ask(node, guest, "Get", **stale),
                           "NOT_READY", "UNAUTHENTICATED")
@@ -98,7 +98,7 @@ def check_audit(house: House) -> None:
     wanted = {("access_change", "root"), ("cluster_change", "root"), ("permission_denied", "ada"),
               ("authentication_failed", "eve"), ("connection_refused", None)}
     processes.wait_until(lambda: wanted <= {(line["event"], line.get("user")) for line in lines()},
-                         20, "the audit logs have all kinds of lines")
+                         "the audit logs have all kinds of lines", 20)
     for number, node in house.nodes.items():
         written = node.log.read_bytes() + (node.folder / "data/ACCESS").read_bytes()
         written += str(lines()).encode()

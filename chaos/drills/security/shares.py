@@ -49,10 +49,10 @@ def try_limits(house: House) -> None:
 
     house.run("user", "limit", "dan", "--bytes=0", "--stored=50kB")
     with contextlib.suppress(TimeoutError):
-        processes.wait_until(lambda: redis.ask("SET attic/2 x") != OK, 20, "the node measures")
+        processes.wait_until(lambda: redis.ask("SET attic/2 x") != OK, "the node measures", 20)
     house.refuses("too much stored", ask(node, guest, "Put", key=b"attic/2"), "QUOTA_EXCEEDED")
     require(redis.pipeline("GET attic/1", "DEL attic/1") == ["x" * 60_000, ":1"], "still served")
-    processes.wait_until(lambda: redis.ask("SET attic/2 x") == OK, 20, "the space is back")
+    processes.wait_until(lambda: redis.ask("SET attic/2 x") == OK, "the space is back", 20)
 
 
 def measure(folder: pathlib.Path) -> dict[str, float]:

@@ -8,7 +8,7 @@ from typing import Any
 import grpc
 
 from chaos.clusters import processes
-from chaos.clusters.local_cluster import PROGRAMS, with_redis_ports
+from chaos.clusters.node import PROGRAMS, with_redis_ports
 from chaos.clusters.python_api import api
 from chaos.drills.stage import Stage
 
@@ -25,7 +25,7 @@ class Fleet(Stage):
         # These nodes run this build.
         self.upgraded: set[int] = set()
         # The release lacks the flag for this port.
-        self.redis_ports = {node.node_id: node.redis_port
+        self.redis_ports = {node.number: node.redis_port
                             for node in with_redis_ports(list(self.nodes.values()))}
         self._began = time.monotonic()
 
@@ -39,7 +39,7 @@ class Fleet(Stage):
         self.say(f"node {number} runs {'this build' if new else 'the release'}")
 
     def crash_all_into(self, new: bool) -> None:
-        for number in list(self.processes):
+        for number in self.nodes:
             self.kill(number)
         for number in self.nodes:
             flags, programs = self._choose(number, new)
@@ -78,7 +78,7 @@ class Fleet(Stage):
                         raise
                     return None
 
-        return processes.wait_until(attempt, 20, f"node {number} serves {method}", 0.1)[0]
+        return processes.wait_until(attempt, f"node {number} serves {method}", 20, 0.1)[0]
 
     def count(self, number: int, event: str) -> int:
         return sum(line["event"] == event for line in self.events(number))

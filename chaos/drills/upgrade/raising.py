@@ -1,10 +1,10 @@
 """What holds before and after the cluster version rises."""
 
-import dataclasses
 import json
 import socket
 
 from chaos.clusters import addresses, processes
+from chaos.clusters.node import loopback_node
 from chaos.drills.stage import require
 from chaos.drills.upgrade.fleet import FLAGS, Fleet
 
@@ -47,7 +47,7 @@ def require_gauges(fleet: Fleet, version: int) -> None:
     for node in fleet.nodes.values():
         lines = addresses.http_get(node.http, "/metrics").splitlines()
         require({f"flotilla_cluster_version {version}", "flotilla_cluster_version_supported 3"}
-                <= set(lines), f"node {node.node_id} is not at version {version}")
+                <= set(lines), f"node {node.number} is not at version {version}")
 
 
 def raise_version(fleet: Fleet) -> None:
@@ -61,19 +61,20 @@ def raise_version(fleet: Fleet) -> None:
     processes.wait_until(
         lambda: any("UpgradeCluster" in line.get("request", "") and line["result"] == "ok"
                     for number in fleet.nodes for line in fleet.events(number, "data/audit.jsonl")),
-        20, "the audit log tells of the upgrade")
+        "the audit log tells of the upgrade", 20)
     fleet.say("the cluster is at version 3")
 
 
 def require_folder_refused(fleet: Fleet, number: int) -> None:
     def contents() -> dict[object, bytes]:
-        files = (fleet.nodes[number].folder / "data").rglob("*")
+        files = fleet.nodes[number].data.rglob("*")
         return {path: path.read_bytes() for path in files if path.is_file()}
 
-    require(processes.stop(fleet.processes[number]) == 0, fleet.last_words(number))
+    require(fleet.nodes[number].terminate() == 0, fleet.last_words(number))
     before = contents()
     fleet.start(number, *FLAGS, programs=fleet.released)
-    require(fleet.processes[number].wait(60) != 0, fleet.last_words(number))
+    process = fleet.nodes[number].process
+    require(process and process.wait(60) != 0, fleet.last_words(number))
     require("start the newer version" in fleet.last_words(number), fleet.last_words(number))
     require(contents() == before, "the release has changed a folder that it cannot read")
     fleet.start(number, *FLAGS)
@@ -82,12 +83,10 @@ def require_folder_refused(fleet: Fleet, number: int) -> None:
 
 
 def require_newcomer_refused(fleet: Fleet) -> None:
-    client, peer, http = addresses.free_ports(fleet.host, 3)
-    fleet.nodes[5] = dataclasses.replace(fleet.nodes[1], node_id=5, folder=fleet.folder / "node5",
-                                         client_port=client, peer_port=peer, http_port=http)
+    fleet.nodes[5] = loopback_node(fleet.folder, 5, fleet.host)
     fleet.start(5, *FLAGS, programs=fleet.released)
     processes.wait_until(lambda: "start it with a newer release" in fleet.nodes[5].log.read_text(),
-                         60, "the cluster refuses a new node that runs the release")
+                         "the cluster refuses a new node that runs the release", 60)
     fleet.kill(5)
     require(fleet.count(5, "cluster_joined") == 0, fleet.last_words(5))
     del fleet.nodes[5]

@@ -12,8 +12,8 @@ def require_release_opens_recovered_folder(folder: pathlib.Path, released: pathl
         stage.start_all(*FLAGS, programs=released)
         stage.run("put", "kept", "value")
         stage.endpoints = stage.nodes[1].client
-        processes.wait_until(lambda: stage.attempt("get", "kept", "--stale").returncode == 0, 20,
-                             "node 1 has the key", 0.1)
+        processes.wait_until(lambda: stage.attempt("get", "kept", "--stale").returncode == 0,
+                             "node 1 has the key", 20, 0.1)
         for number in stage.nodes:
             stage.kill(number)
         stage.run("debug", "recover", stage.nodes[1].folder / "data", "--apply", "--lost=2,3")

@@ -5,6 +5,7 @@ import pathlib
 import signal
 import subprocess
 import sys
+import threading
 
 import pytest
 
@@ -20,7 +21,7 @@ def test_a_process_keeps_its_identity_while_it_runs_and_loses_it_then(tmp_path):
     identity = processes.identity(sleeper.pid)
     assert identity and processes.identity(sleeper.pid) == identity
     sleeper.kill()
-    processes.wait_until(lambda: not processes.identity(sleeper.pid), 10, "it is gone")
+    processes.wait_until(lambda: not processes.identity(sleeper.pid), "it is gone", 10)
     sleeper.wait()
 
 
@@ -36,7 +37,7 @@ def test_stop_reports_how_a_process_ended(tmp_path):
 def test_stop_insists(tmp_path):
     deaf = processes.start(["sh", "-c", "trap '' TERM; echo deaf; while :; do sleep 1; done"],
                            tmp_path / "log")
-    processes.wait_until(lambda: (tmp_path / "log").read_text(encoding="ascii"), 10, "it is deaf")
+    processes.wait_until(lambda: (tmp_path / "log").read_text(encoding="ascii"), "it is deaf", 10)
     assert processes.stop(deaf, seconds=0.1) == -signal.SIGKILL
 
 
@@ -55,9 +56,25 @@ def test_a_child_outlives_its_killed_owner_only_if_it_shall(tmp_path, outlive):
     if outlive:
         assert processes.identity(child)
         os.kill(child, signal.SIGKILL)
-    processes.wait_until(lambda: not processes.identity(child), 10, "the child is gone")
+    processes.wait_until(lambda: not processes.identity(child), "the child is gone", 10)
+
+
+def test_a_child_outlives_the_thread_that_started_it(tmp_path):
+    started = []
+
+    def start_and_await_exec():
+        started.append(start_sleeper(tmp_path))
+        name = pathlib.Path(f"/proc/{started[0].pid}/comm")
+        processes.wait_until(lambda: name.read_text() == "sleep\n", "it runs", 10)
+
+    thread = threading.Thread(target=start_and_await_exec)
+    thread.start()
+    thread.join()
+    processes.wait_until(lambda: not os.path.exists(f"/proc/self/task/{thread.native_id}"),
+                         "the thread has ended", 10)
+    assert processes.stop(started[0]) == -signal.SIGTERM
 
 
 def test_waiting_has_an_end():
     with pytest.raises(TimeoutError, match="pigs fly: not within 0.05 s"):
-        processes.wait_until(lambda: False, 0.05, "pigs fly")
+        processes.wait_until(lambda: False, "pigs fly", 0.05)

@@ -1,10 +1,11 @@
 """What `up` starts `down` finds again, and nothing else."""
 
+import json
 import os
 import socket
 
 from chaos.clusters import addresses, processes
-from chaos.clusters.local_cluster import plan
+from chaos.clusters.node import plan
 from chaos.demos.lasting_cluster import Record
 
 
@@ -16,6 +17,16 @@ def test_a_record_remembers_nodes_and_running_processes(tmp_path):
     assert Record(tmp_path).running() == [sleeper.pid]
     processes.stop(sleeper)
     assert Record(tmp_path).running() == []
+
+
+def test_a_record_keeps_the_format_of_the_releases(tmp_path):
+    saved = {"nodes": [{"node_id": 1, "host": "127.0.0.1", "client_port": 1, "peer_port": 2,
+                        "http_port": 3, "folder": "node1", "name": "", "redis_port": 4}],
+             "processes": {}}
+    (tmp_path / "cluster.json").write_text(json.dumps(saved))
+    record = Record(tmp_path)
+    record.save(record.nodes, [])
+    assert json.loads((tmp_path / "cluster.json").read_text()) == saved
 
 
 def test_a_number_that_another_process_has_by_now_is_left_alone(tmp_path):

@@ -9,7 +9,8 @@ import urllib.parse
 import urllib.request
 from typing import Any
 
-from cluster import free_ports, wait_until
+from chaos.clusters.addresses import free_ports
+from chaos.clusters.processes import wait_until
 
 
 def program(name: str) -> pathlib.Path:

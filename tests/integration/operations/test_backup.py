@@ -13,8 +13,9 @@ from typing import Any
 
 import pytest
 
-from api import api
-from cluster import Cluster, retry, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from resp import Wire, add_redis_ports
 from shell import Shell
 
@@ -26,7 +27,7 @@ BALLAST = "head -c 4500000 /dev/urandom | base64 -w 3000 | sed = | paste -d, - -
 class Site(Shell):
     """A cluster of its own, and a shell in the folder that all sites of a test share."""
 
-    def __init__(self, program: pathlib.Path, cluster: Cluster, folder: pathlib.Path) -> None:
+    def __init__(self, program: pathlib.Path, cluster: GrpcCluster, folder: pathlib.Path) -> None:
         self.redis_port = add_redis_ports(cluster)[0]
         self.cluster = cluster.start()
         self.kv = cluster.nodes[0].kv
@@ -53,7 +54,7 @@ MakeSite = Callable[..., Site]
 
 
 @pytest.fixture
-def site(program: pathlib.Path, make_cluster: Callable[..., Cluster],
+def site(program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
          tmp_path: pathlib.Path) -> MakeSite:
     numbers = itertools.count()
 
@@ -184,7 +185,7 @@ def test_a_gap_in_the_log_costs_only_the_new_tables(site: MakeSite) -> None:
     node = old.cluster.nodes[0]
     last = node.status().replicas[0].applied_index
     node.terminate()
-    node.command.append("--log.budget=4MiB")
+    node.flags.append("--log.budget=4MiB")
     wait_until(node.start().is_ready, "the node is back")
     redis = Wire(old.redis_port)
     for _ in range(10):
@@ -207,7 +208,7 @@ def test_a_replica_that_is_cut_off_gives_no_second_checkpoint(site: MakeSite) ->
     last = source.status().replicas[0].applied_index
     old.run(f"flotilla cert ca && flotilla cert node {source.number} 127.0.0.1")
     source.terminate()
-    source.command += [f"--tls.dir={old.folder}/certs", "--tls.mode=prefer"]
+    source.flags += [f"--tls.dir={old.folder}/certs", "--tls.mode=prefer"]
     source.start()
     old.environment["FLOTILLA_ENDPOINTS"] = ",".join(node.client for node in others)
 
@@ -229,7 +230,7 @@ def test_a_throttled_backup_outlives_its_node(
     ended.append(old.begin("backup create b --rate 3MB"))
 
     def source() -> Any:
-        return [node for node in old.cluster.nodes if list(node.folder.glob("*/1/checkpoint-*"))]
+        return [node for node in old.cluster.nodes if list(node.data.glob("*/1/checkpoint-*"))]
 
     wait_until(source, "a node has made a checkpoint")[0].kill()
     assert ended[0].wait(120) == 0
@@ -293,9 +294,9 @@ def test_a_cluster_that_was_put_back_is_refused(site: MakeSite) -> None:
         old.run(command)
         wait_until(node.start().is_ready, "the node is back")
 
-    while_stopped(f"cp -a {node.folder} copy")
+    while_stopped(f"cp -a {node.data} copy")
     old.run("for n in 1 2 3; do flotilla put lost$n v; done; flotilla backup create b")
-    while_stopped(f"rm -r {node.folder} && mv copy {node.folder}")
+    while_stopped(f"rm -r {node.data} && mv copy {node.data}")
     assert "another history" in old.refusal("create b")
     old.run("for n in 1 2 3 4 5 6; do flotilla put new$n v; done")
     assert "another history" in old.refusal("create b")

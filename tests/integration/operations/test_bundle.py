@@ -10,11 +10,13 @@ import tarfile
 import time
 from collections.abc import Callable
 
-from api import api
-from cluster import Cluster, Node, retry, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from shell import Shell
 
-MakeCluster = Callable[..., Cluster]
+MakeCluster = Callable[..., GrpcCluster]
 OVERVIEWS = {f"{name}.{form}" for name in ("health", "status", "nodes", "shards")
              for form in ("txt", "json")}
 
@@ -35,7 +37,7 @@ def missing_in(files: dict[str, str]) -> set[str]:
 
 
 def test_a_bundle_describes_every_node_from_one_address(
-        program: pathlib.Path, shared_cluster: Cluster, tmp_path: pathlib.Path) -> None:
+        program: pathlib.Path, shared_cluster: GrpcCluster, tmp_path: pathlib.Path) -> None:
     shell = Shell(program, shared_cluster.nodes[0], tmp_path)
     shell.run("flotilla shard split 1")
     summary = json.loads(shell.run("flotilla debug bundle --json").stdout)
@@ -57,7 +59,7 @@ def test_a_bundle_describes_every_node_from_one_address(
 
 
 def test_dead_and_frozen_nodes_cost_one_timeout_and_are_listed(
-        program: pathlib.Path, cluster: Cluster, tmp_path: pathlib.Path) -> None:
+        program: pathlib.Path, cluster: GrpcCluster, tmp_path: pathlib.Path) -> None:
     alive, frozen, dead = cluster.nodes
     shell = Shell(program, alive, tmp_path)
     wait_until(lambda: len(alive.status().directory.nodes) == 3, "the directory lists all")
@@ -121,7 +123,7 @@ def test_a_bundle_holds_no_data_and_no_secret_and_is_for_administrators(
     events = [json.loads(line) for line in log.splitlines()]
     assert {each["request_id"] for each in events if "request_id" in each} == {"(withheld)"}
     assert {each["message"] for each in events if each["event"] == "grpc"} == {"(withheld)"}
-    assert "MARKER-request" in node.log_path.read_text()
+    assert "MARKER-request" in node.log.read_text()
     archive = (tmp_path / "admin.tar").read_text()
     private_key = (tmp_path / "certs/node-1.key").read_text().splitlines()[1]
     basic = base64.b64encode(b"MARKER-user:MARKER-password").decode()

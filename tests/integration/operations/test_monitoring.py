@@ -12,8 +12,8 @@ import pytest
 import yaml
 
 import prometheus
-from api import SOURCE
-from cluster import Cluster
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.python_api import SOURCE
 from prometheus import Prometheus
 from shell import Shell
 
@@ -36,7 +36,7 @@ def scraper(program: pathlib.Path,
             tmp_path_factory: pytest.TempPathFactory) -> Iterator[Prometheus]:
     """Scrapes three nodes over TLS with a token, as docs/monitoring.md tells."""
     folder = tmp_path_factory.mktemp("scraped")
-    cluster = Cluster(program, folder, flags=(f"--tls.dir={folder}/certs", "--tls.mode=accept"))
+    cluster = GrpcCluster(program, folder, flags=(f"--tls.dir={folder}/certs", "--tls.mode=accept"))
     shell = Shell(program, cluster.nodes[0], folder)
     shell.run("flotilla cert ca && flotilla cert client root && "
               "for n in 1 2 3; do flotilla cert node $n 127.0.0.1; done")

@@ -10,18 +10,20 @@ import shutil
 import subprocess
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 import grpc
 import pytest
 
-from api import api
-from cluster import Cluster, Node, free_ports, retry, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from shell import Shell
 
 BALANCED = ("--balance=true", "--shards=4")
-MakeCluster = Callable[..., Cluster]
+MakeCluster = Callable[..., GrpcCluster]
 Json = dict[str, Any]
 
 
@@ -80,21 +82,6 @@ def tool(program: pathlib.Path) -> Tool:
     return Tool(program)
 
 
-@pytest.fixture
-def add_node(program: pathlib.Path, tmp_path: pathlib.Path) -> Iterator[Callable[..., Node]]:
-    nodes = []
-
-    def add(number: int, member: Node) -> Node:
-        ports = free_ports(3)
-        nodes.append(Node(program, number, tmp_path / f"node{number}", ports,
-                          f"{member.peer},127.0.0.1:{ports[1]}", BALANCED).start())
-        return nodes[-1]
-
-    yield add
-    for node in nodes:
-        node.kill()
-
-
 def slot_of(key: str) -> int:
     return binascii.crc_hqx(key.encode(), 0) % 16384
 
@@ -141,20 +128,20 @@ def test_one_of_three_nodes_brings_back_all_that_the_report_promises(
     writer.join()
     for node in lost:
         node.kill()
-        shutil.rmtree(node.folder)
+        shutil.rmtree(node.data)
 
-    before = contents(survivor.folder)
-    report = tool.recover(survivor.folder)
-    assert "--apply --lost 2,3" in tool.run("debug", "recover", survivor.folder).stdout
+    before = contents(survivor.data)
+    report = tool.recover(survivor.data)
+    assert "--apply --lost 2,3" in tool.run("debug", "recover", survivor.data).stdout
     for wrong in ([], ["--lost", "2"], ["--lost", "1,2,3"], ["--lost", "two,3"]):
-        assert "--lost 2,3" in tool.refusal(survivor.folder, "--apply", *wrong, code=2)
-    assert contents(survivor.folder) == before
+        assert "--lost 2,3" in tool.refusal(survivor.data, "--apply", *wrong, code=2)
+    assert contents(survivor.data) == before
     assert [shard["fate"] for shard in report["shards"]] == ["revived"] * 6
-    assert tool.recover(survivor.folder, "--apply", "--lost", "2,3") == {**report, "applied": True}
-    assert not tool.recover(survivor.folder, "--apply", "--lost", "2,3")["needed"]
+    assert tool.recover(survivor.data, "--apply", "--lost", "2,3") == {**report, "applied": True}
+    assert not tool.recover(survivor.data, "--apply", "--lost", "2,3")["needed"]
 
     wait_until(survivor.start().is_ready, "the survivor serves")
-    newcomers = [add_node(number, survivor) for number in (4, 5)]
+    newcomers = [add_node(number, [survivor], BALANCED).start() for number in (4, 5)]
     for node in lost:
         tool.run("--endpoints", survivor.client, "node", "remove", node.number)
     wait_until(lambda: tool.tolerates_a_failure(survivor), "the shards have grown back", 120)
@@ -167,18 +154,18 @@ def test_one_of_three_nodes_brings_back_all_that_the_report_promises(
     assert put(newcomers[0], "new") > max(version for _, _, version in writer.acknowledged)
 
 
-def test_lost_nodes_that_come_back_stop(cluster: Cluster, tool: Tool) -> None:
+def test_lost_nodes_that_come_back_stop(cluster: GrpcCluster, tool: Tool) -> None:
     survivor, *lost = cluster.nodes
     cluster.stop()
-    assert not tool.recover(survivor.folder, lost[0].folder, "--apply")["needed"]
-    tool.recover(survivor.folder, "--apply", "--lost", "2,3")
-    assert "has missed" in tool.refusal(survivor.folder, lost[0].folder, code=2)
+    assert not tool.recover(survivor.data, lost[0].data, "--apply")["needed"]
+    tool.recover(survivor.data, "--apply", "--lost", "2,3")
+    assert "has missed" in tool.refusal(survivor.data, lost[0].data, code=2)
     wait_until(survivor.start().is_ready, "the survivor serves")
     for node in lost:
         node.start()
     for node in lost:
         assert node.process.wait(timeout=60) == 3
-        assert "recovered without this node" in node.log_path.read_text()
+        assert "recovered without this node" in node.log.read_text()
     put(survivor, "k")
 
 
@@ -190,15 +177,15 @@ def test_a_damaged_replica_is_passed_over_and_surveys_carry_the_plan(
         retry(lambda: node.kv.Get(api.kv.GetRequest(key=b"k"), timeout=5))
     cluster.stop()
     damaged, whole, _ = cluster.nodes
-    for table in (damaged.folder / "shards/1").rglob("*.ldb"):
+    for table in (damaged.data / "shards/1").rglob("*.ldb"):
         with table.open("r+b") as file:
             file.write(b"\xff" * 16)
     surveys = [tmp_path / f"{number}.survey" for number in (1, 2)]
     for node, survey in zip((damaged, whole), surveys):
-        tool.run("debug", "recover", node.folder, "--save-survey", survey)
-    assert "lack node 1" in tool.refusal(damaged.folder, "--surveys", surveys[1], code=2)
+        tool.run("debug", "recover", node.data, "--save-survey", survey)
+    assert "lack node 1" in tool.refusal(damaged.data, "--surveys", surveys[1], code=2)
     for node in (damaged, whole):
-        report = tool.recover(node.folder, "--surveys", *surveys, "--apply", "--lost", "3")
+        report = tool.recover(node.data, "--surveys", *surveys, "--apply", "--lost", "3")
         assert [(each["shard_id"], each["node_id"]) for each in report["damaged"]] == [(1, 1)]
         assert [(each["fate"], each.get("node_id")) for each in report["shards"]] == [
             ("revived", 2), ("kept", None)]
@@ -216,7 +203,7 @@ def test_a_shard_of_which_nothing_is_left_needs_its_own_consent(
         put(cluster.nodes[0], key)
     cluster.stop()
     survivors = cluster.nodes[:2]
-    folders = [node.folder for node in survivors]
+    folders = [node.data for node in survivors]
     assert "--allow-empty" in tool.refusal(*folders, "--apply", "--lost", "3", code=2)
     report = tool.recover(*folders, "--apply", "--lost", "3", "--allow-empty")
     assert [each["fate"] for each in report["shards"]] == ["kept", "kept", "emptied", "kept"]
@@ -244,10 +231,10 @@ def test_a_cluster_whose_users_are_lost_stays_closed_until_their_copies_are_remo
     cluster.start()
     root = "flotilla --certs certs --user root"
     shell.run(f"{root} user add root --role admin --no-password && {root} auth enable")
-    saved = survivor.folder / "ACCESS"
+    saved = survivor.data / "ACCESS"
     wait_until(lambda: b"root" in saved.read_bytes(), "the survivor has saved the users")
     cluster.stop()
-    report = tool.recover(survivor.folder, "--apply", "--lost", lost.number, "--allow-empty")
+    report = tool.recover(survivor.data, "--apply", "--lost", lost.number, "--allow-empty")
     assert [each["fate"] for each in report["shards"] if each.get("holds_users")] == ["emptied"]
     survivor.start()
     wait_until(lambda: 'flotilla_raft_is_leader{shard="2"} 1' in shell.run(
@@ -261,7 +248,7 @@ def test_a_cluster_whose_users_are_lost_stays_closed_until_their_copies_are_remo
 
 def test_bad_input_is_refused_and_changes_nothing(
         shared_node: Node, tool: Tool, tmp_path: pathlib.Path) -> None:
-    assert "lock" in tool.refusal(shared_node.folder, code=1)
+    assert "lock" in tool.refusal(shared_node.data, code=1)
     for path in (tmp_path, tmp_path / "absent"):
         assert "no data folder" in tool.refusal(path, "--apply", code=2)
     assert os.listdir(tmp_path) == []

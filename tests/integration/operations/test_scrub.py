@@ -7,8 +7,10 @@ from typing import Any
 
 import pytest
 
-from api import api
-from cluster import Cluster, Node, retry, wait_until
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from shell import Shell
 
 KEYS = 100
@@ -35,25 +37,25 @@ def put(node: Node, i: int) -> None:
     retry(lambda: node.kv.Put(api.kv.PutRequest(key=key(i), value=value(i)), timeout=10))
 
 
-def total(cluster: Cluster, metric: str) -> float:
+def total(cluster: GrpcCluster, metric: str) -> float:
     pages = [node.get_page("/metrics")[1] for node in cluster.running]
     return sum(float(re.findall(rf"^{metric} (\S+)$", page, re.MULTILINE)[0]) for page in pages)
 
 
-def events(cluster: Cluster, name: str) -> list[dict[str, Any]]:
+def events(cluster: GrpcCluster, name: str) -> list[dict[str, Any]]:
     return [line for node in cluster.nodes for line in node.log_events() if line["event"] == name]
 
 
-def replica_ids(cluster: Cluster) -> list[int]:
+def replica_ids(cluster: GrpcCluster) -> list[int]:
     return [replica.replica_id for node in cluster.nodes for replica in node.status().replicas]
 
 
-def restart_damaged(cluster: Cluster, damage: dict[int, bytes], interval: str = "1s") -> None:
+def restart_damaged(cluster: GrpcCluster, damage: dict[int, bytes], interval: str = "1s") -> None:
     """XORs the marked value in the tables of the nodes with these numbers."""
     cluster.stop()
     for number, pattern in damage.items():
         changed = 0
-        for table in (cluster.nodes[number - 1].folder / "shards/1").glob("*/*.ldb"):
+        for table in (cluster.nodes[number - 1].data / "shards/1").glob("*/*.ldb"):
             content = bytearray(table.read_bytes())
             at = content.find(value(MARKED))
             if at < 0:
@@ -64,12 +66,12 @@ def restart_damaged(cluster: Cluster, damage: dict[int, bytes], interval: str = 
             changed += 1
         assert changed > 0
     for node in cluster.nodes:
-        node.command[-1] = f"--scrub.interval={interval}"
+        node.flags[-1] = f"--scrub.interval={interval}"
         node.start()
 
 
 @pytest.fixture
-def flushed(make_cluster: Callable[..., Cluster]) -> Cluster:
+def flushed(make_cluster: Callable[..., GrpcCluster]) -> GrpcCluster:
     """Three nodes that have the marked key in a table, and do not compare yet."""
     cluster = make_cluster(3, ["--log.flush-after=1MiB", "--scrub.interval=0s"]).start()
     leader = cluster.leader()
@@ -83,7 +85,7 @@ def flushed(make_cluster: Callable[..., Cluster]) -> Cluster:
     return cluster
 
 
-def expect_repair_of_node_2(cluster: Cluster) -> None:
+def expect_repair_of_node_2(cluster: GrpcCluster) -> None:
     wait_until(lambda: events(cluster, "divergence_resolved"), "the difference is resolved")
     # A pass may have lacked a node that was still starting.
     alarm = next(event for event in events(cluster, "replica_diverged") if event["majority"])
@@ -95,7 +97,7 @@ def expect_repair_of_node_2(cluster: Cluster) -> None:
     wait_until(lambda: total(cluster, "flotilla_shards_divergent") == 0, "the gauge is back at 0")
 
 
-def test_a_change_that_checksums_miss_is_repaired(flushed: Cluster) -> None:
+def test_a_change_that_checksums_miss_is_repaired(flushed: GrpcCluster) -> None:
     restart_damaged(flushed, {2: UNNOTICED}, interval="0s")
     flushed.wait_until_ready()
     wrong = get(flushed.nodes[1], MARKED)
@@ -105,14 +107,14 @@ def test_a_change_that_checksums_miss_is_repaired(flushed: Cluster) -> None:
     expect_repair_of_node_2(flushed)
 
 
-def test_a_damaged_block_that_nobody_reads_is_repaired(flushed: Cluster) -> None:
+def test_a_damaged_block_that_nobody_reads_is_repaired(flushed: GrpcCluster) -> None:
     restart_damaged(flushed, {2: b"\x01"})
     expect_repair_of_node_2(flushed)
     assert flushed.nodes[1].has_logged("scrub_read_failed")
 
 
 def test_without_a_majority_the_alarm_stays(
-        flushed: Cluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+        flushed: GrpcCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
     restart_damaged(flushed, {1: UNNOTICED, 2: b"\0" + UNNOTICED})
     wait_until(lambda: len(events(flushed, "replica_diverged")) >= 3, "three passes have found it")
     assert {(e["nodes"], e["majority"]) for e in events(flushed, "replica_diverged")} <= {
