@@ -55,7 +55,6 @@ flotilla_library(cli
   HEADERS
     command_tree.h
     option_kinds.h
-    transfer_options.h
     backup/backup_commands.h
     backup/grpc_backup_cluster.h
     backup/opened_backup.h
@@ -67,21 +66,16 @@ flotilla_library(cli
     commands/access_commands.h
     commands/admin_operation.h
     commands/cert_command.h
-    commands/cluster_command.h
+    commands/cluster_commands.h
     commands/data_commands.h
-    commands/debug_recover_command.h
+    commands/debug_commands.h
     commands/debug_recover_report.h
-    commands/debug_wal_command.h
-    commands/health_command.h
     commands/import_window.h
     commands/node_command.h
     commands/op_command.h
-    commands/plan_command.h
-    commands/scan_command.h
     commands/shard_command.h
     commands/transfer_commands.h
     commands/txn_command.h
-    commands/upgrade_command.h
     io/context.h
     io/duration_text.h
     io/entry_fields.h
@@ -92,7 +86,6 @@ flotilla_library(cli
     io/output_file.h
     io/printer.h
     io/progress.h
-    io/secret_line.h
     io/tar_writer.h
     io/text_decoder.h
     io/text_encoding.h

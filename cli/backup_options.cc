@@ -3,7 +3,7 @@
 #include "cli/command_tree.h"
 #include "cli/option_kinds.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 void AddBackup(CommandTree& tree, const char* group) {
   CLI::App* backup = CommandTree::Add(tree.app(), "backup", "Back up and restore", group);
@@ -48,4 +48,4 @@ void AddBackup(CommandTree& tree, const char* group) {
       ->add_flag("--no-users", given->without_users, "Leave out users, roles and access control");
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -6,29 +6,23 @@
 
 #include "cli/bundle/bundle_command.h"
 #include "cli/command_tree.h"
-#include "cli/commands/cluster_command.h"
+#include "cli/commands/cluster_commands.h"
 #include "cli/commands/data_commands.h"
-#include "cli/commands/debug_recover_command.h"
-#include "cli/commands/debug_wal_command.h"
-#include "cli/commands/health_command.h"
+#include "cli/commands/debug_commands.h"
 #include "cli/commands/node_command.h"
 #include "cli/commands/op_command.h"
-#include "cli/commands/plan_command.h"
-#include "cli/commands/scan_command.h"
 #include "cli/commands/shard_command.h"
 #include "cli/commands/transfer_commands.h"
 #include "cli/commands/txn_command.h"
-#include "cli/commands/upgrade_command.h"
 #include "cli/io/context.h"
 #include "cli/io/environment.h"
 #include "cli/io/exit_code.h"
 #include "cli/io/text_encoding.h"
 #include "cli/option_kinds.h"
-#include "cli/transfer_options.h"
 #include "sharding/slot.h"
 #include <CLI/CLI.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -489,4 +483,4 @@ int RunCommandLine(std::vector<std::string> args, Environment& environment) {
                      Status(StatusCode::kInternal, "standard output cannot be written"));
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

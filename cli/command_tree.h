@@ -6,10 +6,11 @@
 #include <memory>
 #include <utility>
 
+#include "cli/commands/transfer_commands.h"
 #include "cli/io/context.h"
 #include <CLI/CLI.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // Each command's arguments live in a shared object that its callback keeps.
 class CommandTree {
@@ -50,6 +51,10 @@ class CommandTree {
 void AddSecurity(CommandTree& tree);
 void AddBackup(CommandTree& tree, const char* group);
 
-}  // namespace flotilla::client::cli
+// Add the options of import and export. The arguments outlive the parsing.
+void AddImportOptions(CLI::App& command, ImportArguments& arguments);
+void AddExportOptions(CLI::App& command, ExportArguments& arguments);
+
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMAND_TREE_H_

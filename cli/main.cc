@@ -14,7 +14,7 @@
 #include "client/shell/grpc_connection.h"
 #include <grpc/support/log.h>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -23,18 +23,18 @@ StatusOr<std::unique_ptr<KvClient>> Connect(const std::string& endpoints,
   auto client = Client::Connect(endpoints, options);
   if (!client.ok()) return client.status();
   // Each run resolves host names afresh, which alone takes five seconds if a name server is down.
-  AwaitTargets(*ParseEndpoints(endpoints), Duration::zero(), 2 * options.timeout);
+  client::AwaitTargets(*client::ParseEndpoints(endpoints), Duration::zero(), 2 * options.timeout);
   return std::unique_ptr<KvClient>(*std::move(client));
 }
 
 StatusOr<ClusterStatus> DescribeCluster(const std::string& endpoints,
                                         const Credentials& credentials,
                                         std::chrono::milliseconds timeout) {
-  auto parsed = ParseEndpoints(endpoints);
+  auto parsed = client::ParseEndpoints(endpoints);
   if (!parsed.ok()) return parsed.status();
-  auto login = Login::Of(credentials);
+  auto login = client::Login::Of(credentials);
   if (!login.ok()) return login.status();
-  ClusterStatus cluster = AskAllNodes(*parsed, *login, timeout);
+  ClusterStatus cluster = client::AskAllNodes(*parsed, *login, timeout);
   for (const NodeStatus& node : cluster.nodes) {
     if (node.status.code() == StatusCode::kUnauthenticated) return node.status;
   }
@@ -99,6 +99,6 @@ int Main(int argc, char** argv) {
   return RunCommandLine({argv + 1, argv + argc}, environment);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
-int main(int argc, char** argv) { return flotilla::client::cli::Main(argc, argv); }
+int main(int argc, char** argv) { return flotilla::cli::Main(argc, argv); }

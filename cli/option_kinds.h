@@ -14,7 +14,7 @@
 #include "flotilla/types.h"
 #include <CLI/CLI.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 inline CLI::Option* AddDuration(CLI::App& app, const std::string& name,
                                 std::function<void(std::chrono::milliseconds)> set,
@@ -119,6 +119,6 @@ inline void AddStale(CLI::App& command, bool& stale) {
   command.add_flag("--stale", stale, "What the asked node has, without asking a majority");
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_OPTION_KINDS_H_

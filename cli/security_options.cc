@@ -4,10 +4,10 @@
 #include "cli/command_tree.h"
 #include "cli/commands/access_commands.h"
 #include "cli/commands/cert_command.h"
-#include "cli/io/secret_line.h"
+#include "cli/io/input.h"
 #include "cli/option_kinds.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -215,4 +215,4 @@ void AddSecurity(CommandTree& tree) {
   commands.AddRoles();
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

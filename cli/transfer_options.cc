@@ -1,11 +1,10 @@
-#include "cli/transfer_options.h"
-
 #include <map>
 #include <string>
 
+#include "cli/command_tree.h"
 #include "cli/option_kinds.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -102,4 +101,4 @@ void AddExportOptions(CLI::App& command, ExportArguments& arguments) {
   AddStale(command, arguments.stale);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 AnswerWriter::~AnswerWriter() {
   {
@@ -40,4 +40,4 @@ void AnswerWriter::Run(std::FILE* out) {
   }
 }
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

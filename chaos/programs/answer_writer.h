@@ -11,7 +11,7 @@
 #include "absl/base/thread_annotations.h"
 #include "base/mutex.h"
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 // Thread-safe.
 class AnswerWriter {
@@ -36,6 +36,6 @@ class AnswerWriter {
   std::thread thread_;  // the last: it uses the others
 };
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos
 
 #endif  // FLOTILLA_CHAOS_PROGRAMS_ANSWER_WRITER_H_

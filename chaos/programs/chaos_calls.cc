@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 namespace {
 
@@ -431,4 +431,4 @@ Future<ChaosCalls::Json> ChaosCalls::Perform(const Json& question) {
   return Performer(client_, timeout_, question).Run();
 }
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

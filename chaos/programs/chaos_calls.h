@@ -9,7 +9,7 @@
 #include "flotilla/kv_client.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 // Thread-safe.
 class ChaosCalls {
@@ -29,6 +29,6 @@ class ChaosCalls {
   const std::chrono::milliseconds timeout_;
 };
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos
 
 #endif  // FLOTILLA_CHAOS_PROGRAMS_CHAOS_CALLS_H_

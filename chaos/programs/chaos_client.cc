@@ -18,7 +18,7 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 namespace {
 
@@ -66,6 +66,6 @@ int Main(int argc, char** argv) {
 
 }  // namespace
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos
 
-int main(int argc, char** argv) { return flotilla::bench::Main(argc, argv); }
+int main(int argc, char** argv) { return flotilla::chaos::Main(argc, argv); }

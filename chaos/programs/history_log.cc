@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 namespace {
 
@@ -72,4 +72,4 @@ bool HistoryLog::Flush() {
   return static_cast<bool>(file_.flush());
 }
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

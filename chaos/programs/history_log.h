@@ -17,7 +17,7 @@
 #include "base/posix/posix_clock.h"
 #include <nlohmann/json_fwd.hpp>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 // What became of an operation.
 enum class Completion : uint8_t {
@@ -62,6 +62,6 @@ class HistoryLog {
   uint64_t next_index_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos
 
 #endif  // FLOTILLA_CHAOS_PROGRAMS_HISTORY_LOG_H_

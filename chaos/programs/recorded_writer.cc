@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 namespace {
 
@@ -55,4 +55,4 @@ void RecordedWriter::Finish(const HistoryOperation& operation, const Status& sta
   std::this_thread::sleep_for(kPauseAfterFailure);
 }
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

@@ -11,7 +11,7 @@
 #include "chaos/programs/history_log.h"
 #include "flotilla/kv_client.h"
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 // What all writers of a run share. Constant, but for the counters.
 struct RecordedRun {
@@ -45,6 +45,6 @@ class RecordedWriter {
   uint64_t puts_ = 0;
 };
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos
 
 #endif  // FLOTILLA_CHAOS_PROGRAMS_RECORDED_WRITER_H_

@@ -25,7 +25,7 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 namespace {
 
@@ -115,7 +115,7 @@ class ReshardLoad {
   }
 
   Status Verify() {
-    CallWindow window(kReadsInFlight);
+    bench::CallWindow window(kReadsInFlight);
     WriteVerdict verdict;
     for (WriteRecord& record : callers_) record.Verify(*client_, window, verdict);
     for (WriteRecord& record : arcs_) record.Verify(*client_, window, verdict);
@@ -134,7 +134,7 @@ class ReshardLoad {
   ScanCheck scan_check_;
   std::deque<WriteRecord> callers_;
   std::deque<WriteRecord> arcs_;
-  CallWindow paced_{arguments_.in_flight};
+  bench::CallWindow paced_{arguments_.in_flight};
   std::atomic<bool> stopped_ = false;
 };
 
@@ -161,6 +161,6 @@ int Main(int argc, char** argv) {
 
 }  // namespace
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos
 
-int main(int argc, char** argv) { return flotilla::bench::Main(argc, argv); }
+int main(int argc, char** argv) { return flotilla::chaos::Main(argc, argv); }

@@ -7,7 +7,7 @@
 
 #include "bench/call_window.h"
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 namespace {
 
@@ -35,7 +35,7 @@ ScanCheck::ScanCheck(KvClient& client) : client_(client) {
 }
 
 Status ScanCheck::Prepare() {
-  CallWindow window(kInFlight);
+  bench::CallWindow window(kInFlight);
   for (const std::string& key : keys_) {
     window.Enter();
     (void)client_.PutAsync(key, "stays").then([&window](const StatusOr<PutResult>& put) {
@@ -87,4 +87,4 @@ std::string ScanCheck::Scan(const std::string& prefix) {
   return missed ? "ends before " + *expected : "";
 }
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

@@ -10,7 +10,7 @@
 #include "base/random.h"
 #include "flotilla/kv_client.h"
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 // Used by one thread.
 class ScanCheck {
@@ -40,6 +40,6 @@ class ScanCheck {
   uint64_t errors_ = 0;
 };
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos
 
 #endif  // FLOTILLA_CHAOS_PROGRAMS_SCAN_CHECK_H_

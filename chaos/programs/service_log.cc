@@ -5,7 +5,7 @@
 
 #include "flotilla/kv_client.h"
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 namespace {
 
@@ -72,4 +72,4 @@ void ServiceLog::EndSeconds(MonoTime now) {
   }
 }
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

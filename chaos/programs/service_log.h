@@ -17,7 +17,7 @@
 #include "base/posix/posix_clock.h"
 #include "bench/machine_halts.h"
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 // Thread-safe.
 class ServiceLog {
@@ -44,7 +44,7 @@ class ServiceLog {
   void EndSeconds(MonoTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const PosixClock clock_;
-  const MachineHalts halts_;
+  const bench::MachineHalts halts_;
   const size_t arcs_;
   const Duration shortest_gap_;
 
@@ -55,6 +55,6 @@ class ServiceLog {
   uint64_t acked_ ABSL_GUARDED_BY(mu_) = 0;  // in that second
 };
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos
 
 #endif  // FLOTILLA_CHAOS_PROGRAMS_SERVICE_LOG_H_

@@ -3,7 +3,7 @@
 #include <charconv>
 #include <utility>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 namespace {
 
@@ -66,7 +66,7 @@ Future<bool> WriteRecord::Increment(KvClient& client) {
       });
 }
 
-void WriteRecord::Verify(KvClient& client, CallWindow& window, WriteVerdict& verdict) {
+void WriteRecord::Verify(KvClient& client, bench::CallWindow& window, WriteVerdict& verdict) {
   VerifyPuts(client, window);
   VerifyCounter(client, window);
   window.Drain();
@@ -77,7 +77,7 @@ void WriteRecord::Verify(KvClient& client, CallWindow& window, WriteVerdict& ver
   verdict.repeated += verdict_.repeated;
 }
 
-void WriteRecord::VerifyPuts(KvClient& client, CallWindow& window) {
+void WriteRecord::VerifyPuts(KvClient& client, bench::CallWindow& window) {
   std::vector<Fate> puts;
   {
     MutexLock lock(mu_);
@@ -103,7 +103,7 @@ void WriteRecord::VerifyPuts(KvClient& client, CallWindow& window) {
   }
 }
 
-void WriteRecord::VerifyCounter(KvClient& client, CallWindow& window) {
+void WriteRecord::VerifyCounter(KvClient& client, bench::CallWindow& window) {
   window.Enter();
   (void)client.GetAsync(CounterKey()).then([this, &window](const StatusOr<GetResult>& got) {
     {
@@ -119,4 +119,4 @@ void WriteRecord::VerifyCounter(KvClient& client, CallWindow& window) {
   });
 }
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

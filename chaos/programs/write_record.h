@@ -12,7 +12,7 @@
 #include "bench/call_window.h"
 #include "flotilla/kv_client.h"
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 
 // What reading back has shown.
 struct WriteVerdict {
@@ -36,7 +36,7 @@ class WriteRecord {
 
   // Adds to `verdict` what the store holds of this. All writes must be answered. What `window`
   // says afterwards is whether all could be read.
-  void Verify(KvClient& client, CallWindow& window, WriteVerdict& verdict);
+  void Verify(KvClient& client, bench::CallWindow& window, WriteVerdict& verdict);
 
  private:
   enum class Fate : uint8_t { kPending, kAcknowledged, kRefused, kUnknown };
@@ -47,8 +47,8 @@ class WriteRecord {
   static std::string PutValue(uint64_t number) { return "written as " + std::to_string(number); }
   Future<bool> Put(KvClient& client);
   Future<bool> Increment(KvClient& client);
-  void VerifyPuts(KvClient& client, CallWindow& window);
-  void VerifyCounter(KvClient& client, CallWindow& window);
+  void VerifyPuts(KvClient& client, bench::CallWindow& window);
+  void VerifyCounter(KvClient& client, bench::CallWindow& window);
 
   const std::vector<std::string> prefixes_;
   uint64_t writes_ = 0;  // of the writing thread
@@ -60,6 +60,6 @@ class WriteRecord {
   WriteVerdict verdict_ ABSL_GUARDED_BY(mu_);
 };
 
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos
 
 #endif  // FLOTILLA_CHAOS_PROGRAMS_WRITE_RECORD_H_

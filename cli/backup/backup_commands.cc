@@ -14,7 +14,7 @@
 #include "cli/io/progress.h"
 #include "flotilla/access.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -62,7 +62,7 @@ class Ticker {
 absl::StatusOr<std::unique_ptr<GrpcBackupCluster>> Connect(Context& context) {
   AdminOptions options = context.ForAnyNode();
   options.timeout = context.TimeoutOr(std::chrono::seconds(30));
-  StatusOr<AnyNode> seeds = AnyNode::Of(context.options.endpoints, options);
+  StatusOr<client::AnyNode> seeds = client::AnyNode::Of(context.options.endpoints, options);
   if (!seeds.ok()) return ToAbsl(seeds.status());
   return GrpcBackupCluster::Of(*std::move(seeds));
 }
@@ -253,4 +253,4 @@ ExitCode RunBackupRestore(Context& context, const BackupArguments& arguments) {
                                : "repeat it with the same --at; shards serve once it has ended"));
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -9,7 +9,7 @@
 
 #include "cli/io/context.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct BackupArguments {
   std::string place;  // a folder, a tar archive to read, or "-"
@@ -29,6 +29,6 @@ ExitCode RunBackupList(Context& context, const BackupArguments& arguments);
 ExitCode RunBackupVerify(Context& context, const BackupArguments& arguments);
 ExitCode RunBackupRestore(Context& context, const BackupArguments& arguments);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_BACKUP_BACKUP_COMMANDS_H_

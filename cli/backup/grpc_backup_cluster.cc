@@ -13,7 +13,7 @@
 #include "flotilla/tool/v1/backup.grpc.pb.h"
 #include "sharding/arc_cover.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -40,7 +40,7 @@ bool AnotherNodeMayServe(const absl::Status& status) {
 
 class OverGrpc final : public GrpcBackupCluster {
  public:
-  explicit OverGrpc(AnyNode seeds) : seeds_(std::move(seeds)) {
+  explicit OverGrpc(client::AnyNode seeds) : seeds_(std::move(seeds)) {
     std::random_device device;
     reader_ = uint64_t{device()} << 32 | device();
   }
@@ -151,7 +151,7 @@ class OverGrpc final : public GrpcBackupCluster {
   template <typename Request, typename Response>
   using Method = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Response*);
   struct Link {
-    DialTarget target;
+    client::DialTarget target;
     std::shared_ptr<grpc::Channel> channel;
     MonoTime doubted_until;
   };
@@ -252,8 +252,8 @@ class OverGrpc final : public GrpcBackupCluster {
     const auto patience = std::min<std::chrono::milliseconds>(seeds_.timeout / 3, kTryTimeout);
     Link& link = links_[address];
     if (link.channel == nullptr) {
-      link.target = AwaitTargets({address}, patience, patience).front();
-      link.channel = Dial(link.target, seeds_.login);
+      link.target = client::AwaitTargets({address}, patience, patience).front();
+      link.channel = client::Dial(link.target, seeds_.login);
     }
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + patience);
@@ -261,7 +261,7 @@ class OverGrpc final : public GrpcBackupCluster {
     Response response;
     const grpc::Status status = (Stub(link.channel).*method)(&context, request, &response);
     if (status.ok()) return response;
-    const Status failure = TakeFailure(status, link.target);
+    const Status failure = client::TakeFailure(status, link.target);
     if (link.channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_READY ||
         failure.code() == StatusCode::kDeadlineExceeded) {
       link.channel.reset();
@@ -273,7 +273,7 @@ class OverGrpc final : public GrpcBackupCluster {
     return ToAbsl(failure);
   }
 
-  const AnyNode seeds_;
+  const client::AnyNode seeds_;
   const PosixClock clock_{};
   uint64_t reader_ = 0;
   ClusterId cluster_;
@@ -287,7 +287,7 @@ class OverGrpc final : public GrpcBackupCluster {
 
 }  // namespace
 
-std::unique_ptr<GrpcBackupCluster> GrpcBackupCluster::Of(AnyNode seeds) {
+std::unique_ptr<GrpcBackupCluster> GrpcBackupCluster::Of(client::AnyNode seeds) {
   return std::make_unique<OverGrpc>(std::move(seeds));
 }
 
@@ -295,4 +295,4 @@ absl::Status ToAbsl(const Status& status) {
   return absl::Status(static_cast<absl::StatusCode>(status.code()), status.message());
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

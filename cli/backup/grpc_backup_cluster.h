@@ -8,7 +8,7 @@
 #include "backup/cluster.h"
 #include "client/shell/any_node.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 class GrpcBackupCluster : public backup::Cluster {
  public:
@@ -18,7 +18,7 @@ class GrpcBackupCluster : public backup::Cluster {
   };
 
   // The first call must be GetLayout. Calls fail from then on if the cluster is replaced.
-  static std::unique_ptr<GrpcBackupCluster> Of(AnyNode seeds);
+  static std::unique_ptr<GrpcBackupCluster> Of(client::AnyNode seeds);
 
   // See server::PolicyEditor::Restore.
   virtual absl::StatusOr<Users> RestoreUsers(const std::string& policy) = 0;
@@ -26,6 +26,6 @@ class GrpcBackupCluster : public backup::Cluster {
 
 absl::Status ToAbsl(const Status& status);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_BACKUP_GRPC_BACKUP_CLUSTER_H_

@@ -7,7 +7,7 @@
 #include "base/status_macros.h"
 #include "cli/backup/tar_stream.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 OpenedBackup::OpenedBackup()
     : engines_({.open_tables_max = 256, .block_cache_bytes = 16 << 20, .reserved_disk_bytes = 0},
@@ -39,4 +39,4 @@ absl::Status OpenedBackup::OpenStore(const std::string& source, std::istream& in
   return file.is_open() ? Unpack(file, *store_) : DiskError(errno, "open " + source);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -15,7 +15,7 @@
 #include "storage/disks/never_syncing_disk.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 class OpenedBackup {
  public:
@@ -45,6 +45,6 @@ class OpenedBackup {
   backup::Catalog catalog_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_BACKUP_OPENED_BACKUP_H_

@@ -11,7 +11,7 @@
 
 #include "base/disk.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -69,4 +69,4 @@ void ScratchFolder::RemoveWhenTold() const {
   if (caught != 0) std::raise(caught);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // There is one at a time.
 class ScratchFolder {
@@ -28,6 +28,6 @@ class ScratchFolder {
   std::thread remover_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_BACKUP_SCRATCH_FOLDER_H_

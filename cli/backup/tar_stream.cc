@@ -8,7 +8,7 @@
 #include "base/status_macros.h"
 #include "cli/io/tar_writer.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -75,4 +75,4 @@ absl::Status Unpack(std::istream& in, backup::Store& store) {
   return absl::OkStatus();
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -9,7 +9,7 @@
 
 #include "backup/store.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // Writes each file to the stream, and has none to give back.
 class TarStore final : public backup::Store {
@@ -35,6 +35,6 @@ class TarStore final : public backup::Store {
 // kDataLoss when the stream is cut off or is no tar archive.
 absl::Status Unpack(std::istream& in, backup::Store& store);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_BACKUP_TAR_STREAM_H_

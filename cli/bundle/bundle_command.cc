@@ -9,8 +9,7 @@
 
 #include "absl/time/time.h"
 #include "cli/bundle/node_files.h"
-#include "cli/commands/cluster_command.h"
-#include "cli/commands/health_command.h"
+#include "cli/commands/cluster_commands.h"
 #include "cli/commands/node_command.h"
 #include "cli/commands/shard_command.h"
 #include "cli/io/json_values.h"
@@ -19,7 +18,7 @@
 #include "cli/io/tar_writer.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -134,7 +133,7 @@ ExitCode RunDebugBundle(Context& context, const BundleArguments& arguments) {
     return context.Report(
         kName, Status(StatusCode::kInternal, "cannot write " + name + ": " + std::strerror(errno)));
   };
-  const StatusOr<Login> login = Login::Of(environment.credentials);
+  const StatusOr<client::Login> login = client::Login::Of(environment.credentials);
   if (!login.ok()) return context.Report(kName, login.status());
   OutputFile archive;
   if (!archive.Open(name)) return cannot_write();
@@ -159,4 +158,4 @@ ExitCode RunDebugBundle(Context& context, const BundleArguments& arguments) {
   return manifest["node_versions"].empty() ? kExitUnavailable : kExitOk;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -6,7 +6,7 @@
 
 #include "cli/io/context.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct BundleArguments {
   std::string file;  // empty: named by the time
@@ -15,6 +15,6 @@ struct BundleArguments {
 // Writes what it can get, and lists the rest as missing. Exit code 4 if no node answers.
 ExitCode RunDebugBundle(Context& context, const BundleArguments& arguments);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_BUNDLE_BUNDLE_COMMAND_H_

@@ -13,7 +13,7 @@
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/support/async_unary_call.h>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -26,7 +26,7 @@ struct NodeRpc {
 
 struct NodeQuery {
   uint64_t node = 0;
-  DialTarget target;
+  client::DialTarget target;
   std::unique_ptr<v1::ClusterService::Stub> cluster;
   std::unique_ptr<v1::DebugService::Stub> debug;
   NodeRpc<v1::GetClusterStatusResponse> status;
@@ -35,9 +35,9 @@ struct NodeQuery {
   NodeRpc<v1::ListOperationsResponse> operations;
 };
 
-void Begin(NodeQuery& query, const Login& login, std::chrono::milliseconds timeout,
+void Begin(NodeQuery& query, const client::Login& login, std::chrono::milliseconds timeout,
            grpc::CompletionQueue& queue) {
-  const std::shared_ptr<grpc::Channel> channel = Dial(query.target, login);
+  const std::shared_ptr<grpc::Channel> channel = client::Dial(query.target, login);
   query.cluster = v1::ClusterService::NewStub(channel);
   query.debug = v1::DebugService::NewStub(channel);
   const auto begin = [&](auto& stub, auto method, auto& call) {
@@ -53,8 +53,8 @@ void Begin(NodeQuery& query, const Login& login, std::chrono::milliseconds timeo
 }
 
 template <typename Response>
-StatusOr<std::string> JsonOf(const NodeRpc<Response>& call, const DialTarget& target) {
-  if (!call.status.ok()) return StatusOfCall(call.status, target);
+StatusOr<std::string> JsonOf(const NodeRpc<Response>& call, const client::DialTarget& target) {
+  if (!call.status.ok()) return client::StatusOfCall(call.status, target);
   google::protobuf::util::JsonPrintOptions options;
   options.add_whitespace = true;
   options.always_print_primitive_fields = true;
@@ -80,7 +80,7 @@ void AddFiles(const NodeQuery& query, std::vector<BundleFile>& files) {
     if (call.status.ok()) {
       files.push_back({folder + name, std::move(text)});
     } else {
-      files.push_back({folder + name, StatusOfCall(call.status, query.target)});
+      files.push_back({folder + name, client::StatusOfCall(call.status, query.target)});
     }
   };
   add("settings.txt", TextOf(call.response.settings()));
@@ -90,7 +90,7 @@ void AddFiles(const NodeQuery& query, std::vector<BundleFile>& files) {
 
 }  // namespace
 
-std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const Login& login,
+std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const client::Login& login,
                                          std::chrono::milliseconds timeout) {
   const uint64_t leader = cluster.directory().leader_node_id;
   std::deque<NodeQuery> queries;
@@ -102,7 +102,8 @@ std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const Log
     endpoints.push_back(node.endpoint);
   }
   // These nodes have just answered, so their names are resolved already.
-  std::vector<DialTarget> targets = AwaitTargets(endpoints, Duration::zero(), Duration::zero());
+  std::vector<client::DialTarget> targets =
+      client::AwaitTargets(endpoints, Duration::zero(), Duration::zero());
   grpc::CompletionQueue queue;
   for (size_t i = 0; i < queries.size(); ++i) {
     queries[i].target = std::move(targets[i]);
@@ -125,4 +126,4 @@ std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const Log
   return files;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

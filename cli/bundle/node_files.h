@@ -9,7 +9,7 @@
 #include "client/shell/login.h"
 #include "flotilla/cluster_status.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct BundleFile {
   std::string name;                // its path in the archive
@@ -18,9 +18,9 @@ struct BundleFile {
 
 // Asks every node that has answered for its status, settings, metrics and log, and the directory's
 // leader for the operations. All calls run at once, are made once, and end within `timeout`.
-std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const Login& login,
+std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const client::Login& login,
                                          std::chrono::milliseconds timeout);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_BUNDLE_NODE_FILES_H_

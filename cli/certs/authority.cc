@@ -12,7 +12,7 @@
 #include "openssl/rand.h"
 #include "openssl/x509v3.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -136,4 +136,4 @@ StatusOr<PemPair> Issue(const Subject& subject, const PemPair& authority) {
   return Sign(pair, *issuer);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

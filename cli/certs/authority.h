@@ -8,7 +8,7 @@
 
 #include "flotilla/status.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct PemPair {
   std::string certificate;
@@ -28,6 +28,6 @@ StatusOr<std::string> OwnCertificate(const PemPair& authority);
 // INVALID_ARGUMENT: a host is malformed. FAILED_PRECONDITION: the authority is unfit.
 StatusOr<PemPair> Issue(const Subject& subject, const PemPair& authority);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_CERTS_AUTHORITY_H_

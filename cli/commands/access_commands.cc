@@ -2,9 +2,9 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
-#include "cli/io/secret_line.h"
+#include "cli/io/input.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -120,4 +120,4 @@ Status AccessCommand::ListRoles() {
   return Status();
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -9,7 +9,7 @@
 #include "cli/io/context.h"
 #include "flotilla/access.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct AccessArguments {
   std::string user;
@@ -61,6 +61,6 @@ class AccessCommand {
   const AccessArguments& given_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_ACCESS_COMMANDS_H_

@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <utility>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 std::string InSeconds(double seconds) {
   std::array<char, 32> text{};
@@ -48,4 +48,4 @@ ExitCode AdminOperation::Report(const Status& status, const std::string& remedy)
   return ReportError(context_.environment().err, name_, status, remedy);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

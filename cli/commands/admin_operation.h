@@ -10,7 +10,7 @@
 #include "cli/io/progress.h"
 #include "flotilla/admin.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // "3.2 s"
 std::string InSeconds(double seconds);
@@ -40,6 +40,6 @@ class AdminOperation {
   std::unique_ptr<Admin> admin_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_ADMIN_OPERATION_H_

@@ -11,7 +11,7 @@
 #include "cli/certs/authority.h"
 #include "cli/io/output_file.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -133,4 +133,4 @@ ExitCode RunCertClient(Context& context, const CertArguments& arguments) {
                   folder.Issue(ClientStem(folder.path(), arguments.user), arguments.user, {}));
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

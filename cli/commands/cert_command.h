@@ -9,7 +9,7 @@
 
 #include "cli/io/context.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct CertArguments {
   std::string authority_key;  // empty: ca.key in the folder
@@ -25,6 +25,6 @@ ExitCode RunCertAuthority(Context& context, const CertArguments& arguments);
 ExitCode RunCertNode(Context& context, const CertArguments& arguments);
 ExitCode RunCertClient(Context& context, const CertArguments& arguments);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_CERT_COMMAND_H_

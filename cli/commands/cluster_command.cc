@@ -1,14 +1,13 @@
-#include "cli/commands/cluster_command.h"
-
 #include <algorithm>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "cli/commands/cluster_commands.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -150,4 +149,4 @@ ExitCode RunClusterStatus(Context& context, const ClusterStatusArguments& argume
   }
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

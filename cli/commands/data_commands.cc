@@ -8,7 +8,7 @@
 #include "cli/io/entry_fields.h"
 #include "cli/io/input.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -179,4 +179,4 @@ ExitCode RunDelete(Context& context, const DeleteArguments& arguments) {
   return deleted > 0 ? kExitOk : kExitNotFound;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

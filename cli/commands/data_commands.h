@@ -1,4 +1,4 @@
-// The commands on single keys: get, mget, put, del, cas, incr, append.
+// The commands on keys: get, mget, put, del, cas, incr, append, scan.
 #ifndef FLOTILLA_CLI_COMMANDS_DATA_COMMANDS_H_
 #define FLOTILLA_CLI_COMMANDS_DATA_COMMANDS_H_
 
@@ -11,7 +11,7 @@
 #include "cli/io/context.h"
 #include "flotilla/types.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct GetArguments {
   std::vector<std::string> keys;
@@ -50,6 +50,14 @@ struct DeleteArguments {
 };
 ExitCode RunDelete(Context& context, const DeleteArguments& arguments);
 
-}  // namespace flotilla::client::cli
+struct ScanArguments {
+  KeyRange range;
+  ScanOptions options;
+  bool count = false;  // only how many there are
+};
+// When a limit or a failure ends it early, says on standard error how to go on.
+ExitCode RunScan(Context& context, const ScanArguments& arguments);
+
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_DATA_COMMANDS_H_

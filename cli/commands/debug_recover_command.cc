@@ -1,5 +1,3 @@
-#include "cli/commands/debug_recover_command.h"
-
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,12 +12,13 @@
 #include "base/posix/posix_clock.h"
 #include "base/posix/posix_disk.h"
 #include "base/status_macros.h"
+#include "cli/commands/debug_commands.h"
 #include "cli/commands/debug_recover_report.h"
 #include "cli/io/progress.h"
 #include "node/recovery/offline_recovery.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -130,4 +129,4 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
   return kExitOk;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

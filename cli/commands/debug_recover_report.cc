@@ -8,7 +8,7 @@
 #include "kv/directory/directory.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -182,4 +182,4 @@ std::string ConfirmationOf(const RecoveryPlan& plan) {
          (plan.Count(Fate::kEmptied) > 0 ? " --allow-empty" : "");
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

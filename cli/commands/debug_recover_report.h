@@ -7,13 +7,13 @@
 #include "cli/io/context.h"
 #include "node/recovery/offline_recovery.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 void PrintRecoveryReport(Context& context, const node::OfflineRecovery& recovery, bool applied);
 
 // The options with which an operator accepts the plan: "--apply --lost 2,3".
 std::string ConfirmationOf(const node::RecoveryPlan& plan);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_DEBUG_RECOVER_REPORT_H_

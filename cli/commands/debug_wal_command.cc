@@ -1,12 +1,11 @@
-#include "cli/commands/debug_wal_command.h"
-
 #include <string_view>
 
 #include "base/posix/posix_disk.h"
 #include "base/status_macros.h"
+#include "cli/commands/debug_commands.h"
 #include "storage/wal/log_dump.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 ExitCode RunDebugWalDump(Context& context, const DebugWalArguments& arguments) {
   PosixDisk disk;
@@ -30,4 +29,4 @@ ExitCode RunDebugWalDump(Context& context, const DebugWalArguments& arguments) {
       Status(static_cast<StatusCode>(dumped.raw_code()), std::string(StdView(dumped.message()))));
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

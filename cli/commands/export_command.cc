@@ -7,7 +7,7 @@
 #include "cli/io/progress.h"
 #include "cli/records/record_writer.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -117,4 +117,4 @@ ExitCode RunExport(Context& context, const ExportArguments& arguments) {
                      : ExportToFile(context, arguments, name);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -1,13 +1,12 @@
-#include "cli/commands/health_command.h"
-
 #include <algorithm>
 #include <optional>
 #include <string>
 
+#include "cli/commands/cluster_commands.h"
 #include "cli/io/json_values.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -96,4 +95,4 @@ ExitCode RunClusterHealth(Context& context, const ClusterHealthArguments& argume
   return last->state == "healthy" ? kExitOk : kExitUnavailable;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

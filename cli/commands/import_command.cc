@@ -8,7 +8,7 @@
 #include "cli/commands/transfer_commands.h"
 #include "cli/records/input_form.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -208,4 +208,4 @@ ExitCode RunImport(Context& context, const ImportArguments& arguments) {
   return Importer(context, arguments, file.is_open() ? file : environment.in).Run();
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

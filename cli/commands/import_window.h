@@ -15,7 +15,7 @@
 #include "cli/records/record.h"
 #include "flotilla/kv_client.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // The ttl that ends at the record's expiry time, by this machine's clock: 0 for a key that stays,
 // and nullopt for one that has expired.
@@ -105,6 +105,6 @@ class ImportWindow {
   Status failed_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_IMPORT_WINDOW_H_

@@ -3,12 +3,12 @@
 #include <string>
 
 #include "cli/commands/admin_operation.h"
-#include "cli/commands/plan_command.h"
+#include "cli/commands/cluster_commands.h"
 #include "cli/io/json_values.h"
 #include "flotilla/admin.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -151,4 +151,4 @@ ExitCode RunNodeRemove(Context& context, const NodeDutyArguments& arguments) {
              arguments);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -6,7 +6,7 @@
 
 #include "cli/io/context.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct NodeListArguments {};
 // Exit code 4 when no node answers.
@@ -15,13 +15,13 @@ ExitCode RunNodeList(Context& context, const NodeListArguments& arguments);
 struct NodeDutyArguments {
   uint64_t node = 0;
   bool wait = false;     // until it holds nothing; shows progress on a terminal
-  bool dry_run = false;  // only shows what would be done; see plan_command.h
+  bool dry_run = false;  // only shows what would be done; see RunDryRun
   bool force = false;    // even if no other node could take its replicas
 };
 ExitCode RunNodeDrain(Context& context, const NodeDutyArguments& arguments);
 ExitCode RunNodeServe(Context& context, const NodeDutyArguments& arguments);
 ExitCode RunNodeRemove(Context& context, const NodeDutyArguments& arguments);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_NODE_COMMAND_H_

@@ -9,7 +9,7 @@
 #include "cli/io/json_values.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -258,4 +258,4 @@ ExitCode RunOperationWatch(Context& context, const OperationWatchArguments& argu
   }
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

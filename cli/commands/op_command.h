@@ -6,7 +6,7 @@
 
 #include "cli/io/context.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct OperationListArguments {
   bool all = false;  // includes finished operations
@@ -30,6 +30,6 @@ struct OperationWatchArguments {
 // polling through transient errors.
 ExitCode RunOperationWatch(Context& context, const OperationWatchArguments& arguments);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_OP_COMMAND_H_

@@ -1,14 +1,13 @@
-#include "cli/commands/plan_command.h"
-
 #include <algorithm>
 #include <ostream>
 #include <vector>
 
 #include "cli/commands/admin_operation.h"
+#include "cli/commands/cluster_commands.h"
 #include "cli/io/json_values.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -197,4 +196,4 @@ ExitCode RunDryRun(Context& context, const std::string& command, const NodeDutyC
              {.name = command, .changes = {change}});
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -1,12 +1,11 @@
-#include "cli/commands/scan_command.h"
-
 #include <algorithm>
 #include <utility>
 
+#include "cli/commands/data_commands.h"
 #include "cli/io/entry_fields.h"
 #include "cli/io/text_encoding.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -58,4 +57,4 @@ ExitCode RunScan(Context& context, const ScanArguments& arguments) {
   return kExitOk;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

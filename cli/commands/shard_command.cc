@@ -11,7 +11,7 @@
 #include "cli/io/json_values.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -207,4 +207,4 @@ ExitCode RunShardMove(Context& context, const ShardReplicaArguments& arguments) 
                              });
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -8,7 +8,7 @@
 #include "cli/io/context.h"
 #include "flotilla/admin.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct ShardListArguments {};
 // Exit code 4 when no node answers.
@@ -32,6 +32,6 @@ ExitCode RunShardAddReplica(Context& context, const ShardReplicaArguments& argum
 ExitCode RunShardRemoveReplica(Context& context, const ShardReplicaArguments& arguments);
 ExitCode RunShardMove(Context& context, const ShardReplicaArguments& arguments);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_SHARD_COMMAND_H_

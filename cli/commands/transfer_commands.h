@@ -11,7 +11,7 @@
 #include "cli/records/record.h"
 #include "flotilla/types.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct ImportArguments {
   std::optional<std::string> file;  // none or "-": standard input
@@ -34,6 +34,6 @@ struct ExportArguments {
 };
 ExitCode RunExport(Context& context, const ExportArguments& arguments);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_TRANSFER_COMMANDS_H_

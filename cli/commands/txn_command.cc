@@ -11,7 +11,7 @@
 #include "cli/io/text_decoder.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -180,4 +180,4 @@ ExitCode RunTxn(Context& context, const TxnArguments& arguments) {
   return result->conditions_held ? kExitOk : kExitNotFound;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

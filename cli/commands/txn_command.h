@@ -16,7 +16,7 @@
 #include "cli/io/context.h"
 #include "flotilla/types.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // INVALID_ARGUMENT says what is wrong. An unknown field is an error.
 StatusOr<Transaction> ParseTransaction(std::string_view json);
@@ -27,6 +27,6 @@ struct TxnArguments {
 // Exit code 3 when the conditions did not hold, whatever the "else" branch did.
 ExitCode RunTxn(Context& context, const TxnArguments& arguments);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_COMMANDS_TXN_COMMAND_H_

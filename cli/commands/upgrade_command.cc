@@ -1,10 +1,9 @@
-#include "cli/commands/upgrade_command.h"
-
 #include <algorithm>
 
+#include "cli/commands/cluster_commands.h"
 #include "flotilla/upgrade.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -61,4 +60,4 @@ ExitCode RunClusterUpgrade(Context& context, const ClusterUpgradeArguments& argu
   return kExitNotFound;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

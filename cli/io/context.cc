@@ -4,7 +4,7 @@
 
 #include "cli/io/text_encoding.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 KvClient* Context::Connect() {
   if (client_ != nullptr) return client_.get();
@@ -44,4 +44,4 @@ std::string Quoted(std::string_view key) {
   return '"' + (IsUtf8(text) ? text : "base64:" + ToBase64(key)) + '"';
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

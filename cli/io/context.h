@@ -14,7 +14,7 @@
 #include "cli/io/printer.h"
 #include "flotilla/client.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 struct GlobalOptions {
   std::string endpoints = "localhost:6170";
@@ -59,6 +59,6 @@ class Context {
 // Quotes a key for use in a message.
 std::string Quoted(std::string_view key);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_CONTEXT_H_

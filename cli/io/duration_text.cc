@@ -5,7 +5,7 @@
 #include "base/decimal.h"
 #include "flotilla/types.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -31,4 +31,4 @@ std::optional<milliseconds> ParseDuration(std::string_view text) {
 
 std::optional<milliseconds> ParseTtl(std::string_view text) { return ParseUpTo(text, kLongestTtl); }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // nullopt when malformed, zero, or longer than a year.
 std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text);
@@ -14,6 +14,6 @@ std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text);
 std::optional<std::chrono::milliseconds> ParseTtl(std::string_view text);
 inline constexpr const char* kMalformedTtl = "is no time such as 30s or 7d, from 1ms to a century";
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_DURATION_TEXT_H_

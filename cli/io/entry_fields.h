@@ -5,7 +5,7 @@
 #include "cli/io/printer.h"
 #include "flotilla/types.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // A hash has a null value, so that readers can tell it from an empty string.
 inline Field ValueField(const Entry& entry) {
@@ -20,6 +20,6 @@ inline void AddExpiryAndKind(const Entry& entry, Row& row) {
   if (entry.is_hash) row.push_back({"is_hash", true, Field::Use::kDetail});
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_ENTRY_FIELDS_H_

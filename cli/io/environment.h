@@ -14,7 +14,7 @@
 #include "flotilla/admin.h"
 #include "flotilla/client.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // All references outlive the run.
 struct Environment {
@@ -52,6 +52,6 @@ struct Environment {
 // `args` without the program's name. Returns the exit code (exit_code.h).
 int RunCommandLine(std::vector<std::string> args, Environment& environment);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_ENVIRONMENT_H_

@@ -2,7 +2,7 @@
 
 #include <string>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -114,4 +114,4 @@ ExitCode ReportUsageError(std::ostream& err, std::string_view why, std::string_v
   return kExitUsage;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

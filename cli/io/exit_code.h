@@ -7,7 +7,7 @@
 
 #include "flotilla/status.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 enum ExitCode : int {
   kExitOk = 0,
@@ -32,6 +32,6 @@ ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status
                           std::string_view what_next);
 ExitCode ReportUsageError(std::ostream& err, std::string_view why, std::string_view what_next);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_EXIT_CODE_H_

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <istream>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 std::optional<std::string> ReadInput(Context& context, size_t limit) {
   constexpr size_t kStep = 64 << 10;
@@ -32,4 +32,4 @@ std::optional<std::string> ReadInput(Context& context, size_t limit) {
   return text;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

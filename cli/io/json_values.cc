@@ -7,7 +7,7 @@
 #include "cli/io/text_encoding.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -47,4 +47,4 @@ void PrintJson(std::ostream& out, const nlohmann::ordered_json& object) {
       << std::flush;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

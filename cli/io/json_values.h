@@ -9,7 +9,7 @@
 #include "flotilla/status.h"
 #include <nlohmann/json_fwd.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // A string, or {"base64":"..."}. INVALID_ARGUMENT names the field.
 StatusOr<std::string> BytesField(const nlohmann::json& object, const char* name);
@@ -18,6 +18,6 @@ StatusOr<int64_t> IntegerField(const nlohmann::json& object, const char* name, i
 // Prints one line and flushes it, because a watcher may be reading from a pipe.
 void PrintJson(std::ostream& out, const nlohmann::ordered_json& object);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_JSON_VALUES_H_

@@ -11,7 +11,7 @@
 #include <tuple>
 #include <utility>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -134,4 +134,4 @@ bool OutputFile::CopyIntoTarget() {
   return copied && ftruncate(fileno(file_), size) == 0 && Sync(file_);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

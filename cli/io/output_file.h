@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 class OutputFile {
  public:
@@ -37,6 +37,6 @@ class OutputFile {
   std::FILE* file_ = nullptr;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_OUTPUT_FILE_H_

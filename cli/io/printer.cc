@@ -6,7 +6,7 @@
 
 #include "cli/io/text_encoding.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -164,4 +164,4 @@ void Printer::FlushTable() {
   table_.clear();
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

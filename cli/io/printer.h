@@ -14,7 +14,7 @@
 #include <variant>
 #include <vector>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 enum class OutputFormat : uint8_t { kTable, kPlain, kJson, kRaw };
 
@@ -61,6 +61,6 @@ class Printer {
   std::vector<std::vector<std::string>> table_;  // the heading first
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_PRINTER_H_

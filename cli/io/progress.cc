@@ -5,7 +5,7 @@
 #include <cstdio>
 #include <utility>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -84,4 +84,4 @@ void Progress::Draw() {
   line_.Show(text + Summary());
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

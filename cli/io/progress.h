@@ -11,7 +11,7 @@
 
 #include "cli/io/environment.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // A status line that shows arbitrary text.
 class StatusLine {
@@ -60,6 +60,6 @@ class Progress {
   StatusLine line_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_PROGRESS_H_

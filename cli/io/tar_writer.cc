@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -52,4 +52,4 @@ std::string TarEntry(std::string_view name, std::string_view contents,
 
 std::string TarEnd() { return std::string(2 * kTarBlockBytes, '\0'); }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

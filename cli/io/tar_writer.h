@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 inline constexpr size_t kTarBlockBytes = 512;
 
@@ -18,6 +18,6 @@ std::string TarEnd();
 // The value of the checksum field that fits this header block.
 unsigned TarChecksum(std::string_view header);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_TAR_WRITER_H_

@@ -7,7 +7,7 @@
 
 #include "base/utf8.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 std::optional<std::string> DetectEncoding(std::string_view start) {
   using std::string_view_literals::operator""sv;
@@ -82,4 +82,4 @@ std::optional<std::string> DecodeText(std::string_view bytes) {
   return text;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 inline constexpr std::string_view kUtf8 = "UTF-8";
 inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
@@ -40,6 +40,6 @@ class TextDecoder {
 // Decodes a whole text by DetectEncoding. Returns nullopt unless the result is UTF-8.
 std::optional<std::string> DecodeText(std::string_view bytes);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_TEXT_DECODER_H_

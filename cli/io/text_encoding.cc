@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <cstdio>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -125,4 +125,4 @@ std::optional<std::string> UnescapeField(std::string_view text) {
   return bytes;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

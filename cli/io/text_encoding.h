@@ -8,7 +8,7 @@
 
 #include "base/utf8.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // RFC 4648, with padding.
 std::string ToBase64(std::string_view bytes);
@@ -23,6 +23,6 @@ std::string EscapeField(std::string_view bytes);
 // nullopt for an unknown escape.
 std::optional<std::string> UnescapeField(std::string_view text);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_TEXT_ENCODING_H_

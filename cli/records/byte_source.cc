@@ -1,6 +1,6 @@
 #include "cli/records/byte_source.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -70,4 +70,4 @@ std::string_view ByteSource::ReadStream() {
   return {chunk_.data(), 1 + static_cast<size_t>(in_.readsome(&chunk_[1], kChunkBytes - 1))};
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

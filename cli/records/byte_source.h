@@ -15,7 +15,7 @@
 #include "cli/io/environment.h"
 #include "cli/io/progress.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 class ByteSource {
  public:
@@ -47,6 +47,6 @@ class ByteSource {
   StatusLine status_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_BYTE_SOURCE_H_

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 DelimiterUse UseOf(char delimiter, std::string_view start) {
   // A quote behind any possible delimiter opens a field. Behind another quote, it reopens one.
@@ -42,4 +42,4 @@ std::string LikeliestDelimiters(std::string_view candidates, std::string_view st
   return likeliest;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // How one candidate occurs in the first rows, outside of quotes.
 struct DelimiterUse {
@@ -19,6 +19,6 @@ DelimiterUse UseOf(char delimiter, std::string_view start);
 // whole.
 std::string LikeliestDelimiters(std::string_view candidates, std::string_view start);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_DELIMITER_H_

@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 inline constexpr const char* kBeginField = "export";
 inline constexpr const char* kBeginValue = "begin";
@@ -34,6 +34,6 @@ struct ExportMarks {
   }
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_EXPORT_MARKS_H_

@@ -6,7 +6,7 @@
 
 #include "base/decimal.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -130,4 +130,4 @@ bool FirstRecordCheck::LooksLikeTitle() const {
   return records_ > 1 && signs >= 2;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -10,7 +10,7 @@
 #include "cli/records/record.h"
 #include "cli/records/row_reader.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // Both count from 0.
 struct Columns {
@@ -62,6 +62,6 @@ class FirstRecordCheck {
   bool has_gap_below_ = false;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_HEADING_H_

@@ -7,7 +7,7 @@
 #include "cli/records/tab_dialect.h"
 #include "cli/records/table_reader.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -163,4 +163,4 @@ std::string InputForm::Describe() const {
   return format + ", " + source_.encoding;
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -11,7 +11,7 @@
 #include "cli/records/row_reader.h"
 #include "cli/records/text_reader.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 class InputForm {
  public:
@@ -44,6 +44,6 @@ class InputForm {
   Dialect dialect_;  // unless json_
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_INPUT_FORM_H_

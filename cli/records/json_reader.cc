@@ -6,7 +6,7 @@
 #include "cli/io/json_values.h"
 #include <nlohmann/json.hpp>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -156,4 +156,4 @@ void JsonReader::Parse(Record& record) {
   if (key_field_ == "key" && value_field_ == "value") ReadExpiry(object, record);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -8,7 +8,7 @@
 #include "cli/records/record_reader.h"
 #include "cli/records/text_reader.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 enum class JsonLayout : uint8_t {
   kLines,  // one object a line
@@ -40,6 +40,6 @@ class JsonReader final : public RecordReader {
   Line object_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_JSON_READER_H_

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 enum class RecordFormat : uint8_t {
   kJson,  // objects, one a line or in an array
@@ -51,6 +51,6 @@ struct InputOptions {
   bool chooses_columns() const { return key_column.has_value() || value_column.has_value(); }
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_RECORD_H_

@@ -8,7 +8,7 @@
 #include "cli/records/export_marks.h"
 #include "cli/records/record.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 class RecordReader {
  public:
@@ -26,6 +26,6 @@ class RecordReader {
   std::set<std::string> notes_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_RECORD_READER_H_

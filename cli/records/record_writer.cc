@@ -3,7 +3,7 @@
 #include "cli/io/text_encoding.h"
 #include "cli/records/export_marks.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 std::string RecordWriter::Begin() const {
   return counted_ && format_ == RecordFormat::kTab ? std::string(kBeginLine) + '\n' : "";
@@ -30,4 +30,4 @@ std::string RecordWriter::End(bool whole) const {
   return whole ? "," + ToJson(kCountField) + ":" + count + "}\n" : "}\n";
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

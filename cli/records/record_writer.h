@@ -8,7 +8,7 @@
 
 #include "cli/records/record.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 class RecordWriter {
  public:
@@ -27,6 +27,6 @@ class RecordWriter {
   uint64_t records_ = 0;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_RECORD_WRITER_H_

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <memory>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -94,4 +94,4 @@ bool RowReader::IsBlank(const TableRow& row) const {
                              [](const std::string& field) { return Trimmed(field).empty(); });
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

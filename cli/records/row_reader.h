@@ -8,7 +8,7 @@
 
 #include "cli/records/text_reader.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // How a table is written.
 struct Dialect {
@@ -46,6 +46,6 @@ class RowReader {
   Line line_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_ROW_READER_H_

@@ -8,7 +8,7 @@
 
 #include "cli/io/text_encoding.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -175,4 +175,4 @@ Flaw AmbiguousQuotes(uint64_t line) {
           "--format tsv removes them; --no-quotes keeps them; --format tab reads an export"};
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -9,7 +9,7 @@
 #include "cli/records/record.h"
 #include "cli/records/row_reader.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // Previews lines that have neither a heading nor a mark, and completes `dialect`. Turns
 // `options.header` off for an export that holds the record "key", "value".
@@ -22,6 +22,6 @@ bool MayHoldWindowsPath(std::string_view field);
 Flaw AmbiguousBackslash(uint64_t line);
 Flaw AmbiguousQuotes(uint64_t line);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_TAB_DIALECT_H_

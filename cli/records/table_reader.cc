@@ -7,7 +7,7 @@
 #include "cli/io/text_encoding.h"
 #include "cli/records/tab_dialect.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -225,4 +225,4 @@ void TableReader::ReadBackslashes(Record& record) {
   record.value = *std::move(value);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

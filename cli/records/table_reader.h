@@ -8,7 +8,7 @@
 #include "cli/records/record_reader.h"
 #include "cli/records/row_reader.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 class TableReader final : public RecordReader {
  public:
@@ -45,6 +45,6 @@ class TableReader final : public RecordReader {
   FirstRecordCheck first_;
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_TABLE_READER_H_

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 TextReader::TextReader(const TextSource& source, ByteSource::Pass pass)
     : bytes_(source.bytes), encoding_(source.encoding), decoder_(source.encoding) {
@@ -93,4 +93,4 @@ std::string_view Trimmed(std::string_view text) {
   return text.substr(0, text.find_last_not_of(kBlanks) + 1);
 }
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

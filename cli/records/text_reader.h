@@ -14,7 +14,7 @@
 #include "cli/records/byte_source.h"
 #include "cli/records/record.h"
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // The largest key and value fit, with every byte escaped.
 inline constexpr size_t kRowBytesMax = 2 * kMaxValueBytes + (1 << 20);
@@ -72,6 +72,6 @@ class TextReader {
 // Removes white space, and the Ctrl-Z with which DOS programs end a file.
 std::string_view Trimmed(std::string_view text);
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_RECORDS_TEXT_READER_H_

@@ -8,7 +8,7 @@
 #include "flotilla/testing/fake_kv_client.h"
 #include <gtest/gtest.h>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 // What a test wants of pages, and learns about them.
 struct Paging {
@@ -135,6 +135,6 @@ class CliTest : public ::testing::Test {
   std::chrono::milliseconds timeout_{0};
 };
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli
 
 #endif  // FLOTILLA_TESTS_CLI_CLI_FIXTURE_H_

@@ -10,7 +10,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 namespace {
 
 using ::testing::ElementsAre;
@@ -471,4 +471,4 @@ TEST_F(CliNodeTest, NobodyAnswers) {
 }
 
 }  // namespace
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -9,7 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 namespace {
 
 using ::testing::ElementsAre;
@@ -244,4 +244,4 @@ TEST_F(CliShardTest, UsageErrorsAreExitCodeTwo) {
 }
 
 }  // namespace
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

@@ -7,7 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 namespace {
 
 using ::testing::HasSubstr;
@@ -444,4 +444,4 @@ TEST_F(CliTest, DebugWalDumpReportsAFolderThatIsNotThere) {
 }
 
 }  // namespace
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

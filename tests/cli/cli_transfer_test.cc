@@ -3,7 +3,7 @@
 #include "tests/cli/cli_fixture.h"
 #include <gmock/gmock.h>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 
 namespace {
 
@@ -209,4 +209,4 @@ TEST_F(CliTest, ATabExportSaysThatItDropsDeadlines) {
 
 }  // namespace
 
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

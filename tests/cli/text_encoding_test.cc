@@ -4,7 +4,7 @@
 #include "cli/io/duration_text.h"
 #include <gtest/gtest.h>
 
-namespace flotilla::client::cli {
+namespace flotilla::cli {
 namespace {
 
 using std::chrono::milliseconds;
@@ -64,4 +64,4 @@ TEST(DurationText, ATtlMayBeInDaysAndIsExactUpToACentury) {
 }
 
 }  // namespace
-}  // namespace flotilla::client::cli
+}  // namespace flotilla::cli

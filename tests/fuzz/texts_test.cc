@@ -23,8 +23,6 @@
 namespace flotilla::fuzz {
 namespace {
 
-namespace cli = client::cli;
-
 TEST(FuzzDriver, NamesTheInputThatEndedTheParser) {
   const Parser dies_of_nothing = [](std::string_view input) {
     return !input.empty() || std::raise(SIGKILL) == 0;

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 namespace {
 
 std::string ContentOf(std::FILE* file) {
@@ -38,4 +38,4 @@ TEST(AnswerWriter, WithoutQuestionsEndsAtOnce) {
 }
 
 }  // namespace
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

@@ -5,7 +5,7 @@
 #include "flotilla/testing/fake_kv_client.h"
 #include <gtest/gtest.h>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 namespace {
 
 using Json = ChaosCalls::Json;
@@ -152,4 +152,4 @@ TEST_F(ChaosCallsTest, WhatIsNoQuestionFailsAndDoesNothing) {
 }
 
 }  // namespace
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

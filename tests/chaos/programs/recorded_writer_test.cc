@@ -8,7 +8,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 namespace {
 
 using Json = nlohmann::json;
@@ -95,4 +95,4 @@ TEST_F(RecordedWriterTest, FaultsStandAmongTheEvents) {
 }
 
 }  // namespace
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

@@ -3,7 +3,7 @@
 #include "flotilla/testing/fake_kv_client.h"
 #include <gtest/gtest.h>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 namespace {
 
 class ScanCheckTest : public ::testing::Test {
@@ -43,4 +43,4 @@ TEST_F(ScanCheckTest, ARowTooManyIsAnError) {
 }
 
 }  // namespace
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

@@ -5,7 +5,7 @@
 #include "flotilla/testing/fake_kv_client.h"
 #include <gtest/gtest.h>
 
-namespace flotilla::bench {
+namespace flotilla::chaos {
 namespace {
 
 class WriteRecordTest : public ::testing::Test {
@@ -17,7 +17,7 @@ class WriteRecordTest : public ::testing::Test {
     return acknowledged;
   }
   WriteVerdict Verdict() {
-    CallWindow window(10);
+    bench::CallWindow window(10);
     WriteVerdict verdict;
     record_.Verify(store_, window, verdict);
     EXPECT_TRUE(window.failure().ok()) << window.failure();
@@ -91,11 +91,11 @@ TEST_F(WriteRecordTest, WhatWasRefusedDidNotHappen) {
 TEST_F(WriteRecordTest, WhatCannotBeReadIsNoVerdict) {
   Write(1);
   FailNextWrite(Outcome::kNotApplied);
-  CallWindow window(10);
+  bench::CallWindow window(10);
   WriteVerdict verdict;
   record_.Verify(store_, window, verdict);
   EXPECT_FALSE(window.failure().ok());
 }
 
 }  // namespace
-}  // namespace flotilla::bench
+}  // namespace flotilla::chaos

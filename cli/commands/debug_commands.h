@@ -1,0 +1,33 @@
+// The commands that work on the data folders of stopped nodes.
+#ifndef FLOTILLA_CLI_COMMANDS_DEBUG_COMMANDS_H_
+#define FLOTILLA_CLI_COMMANDS_DEBUG_COMMANDS_H_
+
+#include <string>
+#include <vector>
+
+#include "cli/io/context.h"
+
+namespace flotilla::cli {
+
+// debug recover: brings back shards that have lost their majority for good
+// (docs/disaster-recovery.md).
+struct DebugRecoverArguments {
+  std::vector<std::string> folders;
+  std::vector<std::string> surveys;  // files
+  std::string save_survey;           // a file; empty: none is saved
+  bool apply = false;
+  std::string lost;  // "2,3"
+  bool allow_empty = false;
+};
+// Exit code 2, with nothing changed, if the confirmation differs from the plan.
+ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& arguments);
+
+// debug wal dump: what the write-ahead log of a node holds.
+struct DebugWalArguments {
+  std::string folder;
+};
+ExitCode RunDebugWalDump(Context& context, const DebugWalArguments& arguments);
+
+}  // namespace flotilla::cli
+
+#endif  // FLOTILLA_CLI_COMMANDS_DEBUG_COMMANDS_H_
