@@ -1,13 +1,13 @@
 #include "flotilla/testing/fake_kv_client.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <deque>
 #include <map>
 #include <optional>
 #include <utility>
 
+#include "base/decimal.h"
 #include "base/mutex.h"
 #include "client/shell/ttl_checks.h"
 
@@ -71,13 +71,6 @@ class AtomicCheck {
   std::optional<uint16_t> slot_;
   size_t operations_ = 0;
 };
-
-std::optional<int64_t> ParseNumber(const std::string& text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
 
 template <typename T>
 using AsyncResult = Future<StatusOr<T>>;
@@ -205,16 +198,16 @@ class FakeKvClient::Store {
   }
   StatusOr<MutationResult> Increment(const std::string& key, int64_t delta) {
     const Row* row = Find(key);
-    const std::optional<int64_t> before = ParseNumber(row == nullptr ? "0" : row->value);
+    const std::optional<int64_t> before = ParseDecimal(row == nullptr ? "0" : row->value);
     if (!before.has_value()) {
       return Status(StatusCode::kFailedPrecondition, "the value is not a number",
                     reason::kNotANumber);
     }
-    int64_t after = 0;
-    if (__builtin_add_overflow(*before, delta, &after)) {
+    const std::optional<int64_t> after = AddExactly(*before, delta);
+    if (!after.has_value()) {
       return Status(StatusCode::kOutOfRange, "the number would leave 64 bits", "NUMBER_OVERFLOW");
     }
-    return MutationResult{Update(key, std::to_string(after)), after, false};
+    return MutationResult{Update(key, std::to_string(*after)), *after, false};
   }
   StatusOr<MutationResult> Append(const std::string& key, const std::string& value) {
     const Row* row = Find(key);

@@ -174,6 +174,13 @@ TEST_P(KvClientContract, IncrementCountsFromZero) {
   EXPECT_EQ(kv().Get("n")->value, "-8");
 }
 
+TEST_P(KvClientContract, IncrementRefusesLeadingZerosAndMinusZero) {
+  for (const char* value : {"007", "-0"}) {
+    ASSERT_TRUE(kv().Put("n", value).ok());
+    EXPECT_EQ(kv().Increment("n").status().reason(), reason::kNotANumber) << value;
+  }
+}
+
 TEST_P(KvClientContract, IncrementOfSomethingElseChangesNothing) {
   PutAll({"word"});
   auto word = kv().Increment("word");
