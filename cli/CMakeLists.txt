@@ -107,6 +107,7 @@ flotilla_library(cli
     flotilla::client
     nlohmann_json::nlohmann_json
   PRIVATE_DEPS
+    absl::strings
     absl::time
     csv
     flotilla::backup

@@ -25,9 +25,17 @@ TEST(TextEncoding, Base64AgreesWithRfc4648) {
   EXPECT_EQ(ToBase64("fo"), "Zm8=");
   EXPECT_EQ(ToBase64("foobar"), "Zm9vYmFy");
   EXPECT_EQ(FromBase64("Zm9vYg=="), "foob");
-  for (const char* bad : {"Zg", "Z===", "Zg=a", "Z!==", "===="}) {
+  EXPECT_EQ(FromBase64("Zh=="), "f") << "unused bits are ignored";
+  for (const char* bad : {"Zg", "Z===", "Zg=a", "Z!==", "====", "Zg..", "Zm9v    ",
+                          "Zm9v====", "Zg==Zg==", "Zm8\n", "-_-_"}) {
     EXPECT_FALSE(FromBase64(bad).has_value()) << bad;
   }
+}
+
+TEST(TextEncoding, JsonEscapesOnlyQuotesBackslashesAndControlCharacters) {
+  EXPECT_EQ(ToJson("\"\\\n\r\t/\x7fä"), "\"\\\"\\\\\\n\\r\\t/\x7fä\"");
+  EXPECT_EQ(ToJson("\b\f\x1f"), R"("\u0008\u000c\u001f")");
+  EXPECT_EQ(ToJson("\\b\\\f"), R"("\\b\\\u000c")");
 }
 
 TEST(TextEncoding, EveryEncodingIsLossless) {
