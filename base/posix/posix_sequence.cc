@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "base/lifetime.h"
 #include "base/mutex.h"
 
 namespace flotilla {
@@ -36,8 +37,8 @@ class PosixSequenceSource::Pool {
     std::atomic<bool> cancelled = false;
     // What is being run; the running thread's while `running`.
     std::vector<Job> batch;
-    // Shared with what is on its way to the home executor, and used only there.
-    std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+    // Guards the completions that are on their way to the home executor.
+    Lifetime lifetime;
   };
 
   Pool(const std::string& name, int threads) {
@@ -115,9 +116,7 @@ class PosixSequenceSource::Pool {
       if (lane.cancelled.load(std::memory_order_relaxed)) return;
       job.work();
       job.work = nullptr;
-      lane.home->Post([alive = lane.alive, done = std::move(job.done)]() mutable {
-        if (*alive) done();
-      });
+      lane.home->Post(lane.lifetime.Guard(std::move(job.done)));
     }
     lane.batch.clear();
   }
@@ -136,10 +135,7 @@ class PosixSequenceSource::PoolSequence : public Sequence {
   PoolSequence(std::shared_ptr<Pool> pool, Executor& home) : pool_(std::move(pool)) {
     lane_.home = &home;
   }
-  ~PoolSequence() override {
-    pool_->Retire(lane_);
-    *lane_.alive = false;
-  }
+  ~PoolSequence() override { pool_->Retire(lane_); }
 
   void Run(Task work, Task done) override {
     pool_->Add(lane_, {.work = std::move(work), .done = std::move(done)});
