@@ -1,36 +1,47 @@
 # Benchmarks: loads on whole clusters (scripts/bench, bench-shards), and microbenchmarks.
 
-flotilla_proto(unary_requests
-  PROTOS bench/load/unary_requests.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
-
-flotilla_library(bench_load
+flotilla_library(bench_meters
   SOURCES
     latency_histogram.cc
-    load/flotilla_store.cc
-    load/load.cc
-    load/store.cc
-    load/unary_calls.cc
-    load/unary_stores.cc
-    load/workload.cc
     machine_halts.cc
     process_cpu.cc
   HEADERS
     ack_gaps.h
     call_window.h
     latency_histogram.h
+    machine_halts.h
+    process_cpu.h
+  DEPS
+    absl::statusor
+    flotilla::base
+    flotilla::client
+  PRIVATE_DEPS
+    absl::strings)
+
+flotilla_proto(unary_requests
+  PROTOS bench/load/unary_requests.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
+
+flotilla_library(bench_load
+  SOURCES
+    load/flotilla_store.cc
+    load/load.cc
+    load/store.cc
+    load/unary_calls.cc
+    load/unary_stores.cc
+    load/workload.cc
+  HEADERS
     load/flotilla_store.h
     load/load.h
     load/store.h
     load/unary_calls.h
     load/unary_stores.h
     load/workload.h
-    machine_halts.h
-    process_cpu.h
   DEPS
     absl::any_invocable
     absl::status
     absl::statusor
     flotilla::base
+    flotilla::bench_meters
     flotilla::client
   PRIVATE_DEPS
     absl::strings
@@ -50,7 +61,7 @@ flotilla_executable(shard_load
     shard_load.cc
   DEPS
     CLI11::CLI11
-    flotilla::bench_load
+    flotilla::bench_meters
     nlohmann_json::nlohmann_json)
 
 flotilla_executable(apply_bench

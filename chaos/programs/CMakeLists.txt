@@ -4,12 +4,15 @@ flotilla_library(chaos_history
   SOURCES
     history_log.cc
     recorded_writer.cc
+    write_record.cc
   HEADERS
     history_log.h
     recorded_writer.h
+    write_record.h
   DEPS
     absl::statusor
     flotilla::base
+    flotilla::bench_meters
     flotilla::client
     nlohmann_json::nlohmann_json)
 
@@ -43,14 +46,13 @@ flotilla_library(chaos_reshard
   SOURCES
     scan_check.cc
     service_log.cc
-    write_record.cc
   HEADERS
     scan_check.h
     service_log.h
-    write_record.h
   DEPS
     flotilla::base
-    flotilla::bench_load
+    flotilla::bench_meters
+    flotilla::chaos_history
     flotilla::client)
 
 flotilla_executable(reshard_load

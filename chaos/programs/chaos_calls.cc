@@ -1,7 +1,6 @@
 #include "chaos/programs/chaos_calls.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -10,6 +9,8 @@
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "base/decimal.h"
 
 namespace flotilla::chaos {
 
@@ -58,14 +59,6 @@ Json FailureOfWrite(const Status& status) {
   Json failure = FailureOf(status);
   if (status.outcome() != Outcome::kNotApplied) failure["type"] = "info";
   return failure;
-}
-
-std::optional<int64_t> NumberIn(const std::string& text) {
-  int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stopped, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc() || stopped != end) return std::nullopt;
-  return number;
 }
 
 Json ElementsOf(const std::string& list) {
@@ -242,7 +235,8 @@ class Performer {
       for (size_t i = 0; i < accounts.size(); ++i) {
         const std::optional<Entry>& row = rows.entries[i];
         // What is no number is told as it is: nobody has written that.
-        const std::optional<int64_t> number = NumberIn(row.has_value() ? row->value : "");
+        const std::optional<int64_t> number =
+            ParseNumber<int64_t>(row.has_value() ? row->value : "");
         balances[accounts[i]] = !row.has_value()     ? Json()
                                 : number.has_value() ? Json(*number)
                                                      : Json(row->value);
@@ -341,7 +335,7 @@ class Performer {
           Transaction transaction;
           for (size_t i = 0; i < keys.size(); ++i) {
             const Entry row = rows->entries.at(i).value_or(Entry{.value = "0"});
-            const std::optional<int64_t> balance = NumberIn(row.value);
+            const std::optional<int64_t> balance = ParseNumber<int64_t>(row.value);
             if (!balance.has_value()) return MakeReadyFuture(Failure("NOT_A_NUMBER"));
             if (i == 0 && *balance < amount) return MakeReadyFuture(Failure("INSUFFICIENT"));
             const int64_t left = i == 0 ? *balance - amount : *balance + amount;

@@ -1,57 +1,52 @@
 #include "chaos/programs/recorded_writer.h"
 
-#include <chrono>
 #include <thread>
 
 #include <nlohmann/json.hpp>
 
 namespace flotilla::chaos {
 
-namespace {
-
-// After a refusal, so that a store that refuses everything is not asked without pause.
-constexpr std::chrono::milliseconds kPauseAfterFailure{10};
-
-}  // namespace
-
 void RecordedWriter::Run() {
   while (!run_.stopped.load(std::memory_order_relaxed)) WriteOnce();
 }
 
 void RecordedWriter::WriteOnce() {
-  Put();
-  Increment();
+  WriteNext();
+  WriteNext();
 }
 
-void RecordedWriter::Put() {
-  const std::string name = std::to_string(process_) + "/" + std::to_string(puts_++);
-  const std::string key = run_.prefix + "put/" + name;
-  const std::string value = "written by " + name;
-  const HistoryOperation operation{process_, "register", "write", key};
-  run_.history.Invoke(operation, value);
-  const auto result = run_.client.Put(key, value, run_.options);
-  if (!result.ok()) return Finish(operation, result.status());
-  run_.history.Complete(operation, Completion::kOk, value);
-  ++run_.acknowledged;
+void RecordedWriter::BeginProcess() {
+  const std::string name = std::to_string(process_);
+  record_.emplace(WritePattern{.put_prefixes = {run_.prefix + "put/" + name + "/"},
+                               .counter_key = run_.prefix + "count/" + name,
+                               .value_prefix = "written by " + name + "/",
+                               .writes_per_increment = 2,
+                               .options = run_.options});
 }
 
-void RecordedWriter::Increment() {
-  const std::string key = run_.prefix + "count/" + std::to_string(process_);
-  const HistoryOperation operation{process_, "counter", "increment", key};
-  run_.history.Invoke(operation, 1);
-  const auto result = run_.client.Increment(key, 1, run_.options);
-  if (!result.ok()) return Finish(operation, result.status());
-  run_.history.Complete(operation, Completion::kOk, result->value);
-  ++run_.acknowledged;
-}
-
-void RecordedWriter::Finish(const HistoryOperation& operation, const Status& status) {
-  const bool certain = status.outcome() == Outcome::kNotApplied;
+void RecordedWriter::WriteNext() {
+  using Json = nlohmann::ordered_json;
+  const bool increment = record_->NextIsIncrement();
+  const std::string key = record_->NextKey();
+  const Json argument = increment ? Json(1) : Json(record_->NextValue());
+  const HistoryOperation operation{process_, increment ? "counter" : "register",
+                                   increment ? "increment" : "write", key};
+  run_.history.Invoke(operation, argument);
+  const StatusOr<int64_t> result = record_->WriteNext(run_.client).get();
+  if (result.ok()) {
+    run_.history.Complete(operation, Completion::kOk, increment ? Json(*result) : argument);
+    ++run_.acknowledged;
+    return;
+  }
+  const bool certain = result.status().outcome() == Outcome::kNotApplied;
   run_.history.Complete(operation, certain ? Completion::kFail : Completion::kInfo,
-                        status.ToString());
-  // Nobody knows when the write happens, so it runs beside whatever this caller does next: in a
-  // history that is another process, with a counter of its own.
-  if (!certain) process_ += run_.writers;
+                        result.status().ToString());
+  // The write may still take effect, concurrently with this caller's next one. A history models
+  // that as a new process, which gets a counter of its own.
+  if (!certain) {
+    process_ += run_.writers;
+    BeginProcess();
+  }
   std::this_thread::sleep_for(kPauseAfterFailure);
 }
 

@@ -1,14 +1,15 @@
-// A caller that never stops writing and records what it was told: puts of keys that nobody else
-// writes, in turn with increments of a counter of its own. So the history alone tells, against what
-// the store holds in the end, which acknowledged write was lost and which was applied twice.
+// A caller that makes the writes of a WriteRecord one at a time and logs each in a history, which a
+// checker later compares with the store's contents.
 #ifndef FLOTILLA_CHAOS_PROGRAMS_RECORDED_WRITER_H_
 #define FLOTILLA_CHAOS_PROGRAMS_RECORDED_WRITER_H_
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "chaos/programs/history_log.h"
+#include "chaos/programs/write_record.h"
 #include "flotilla/kv_client.h"
 
 namespace flotilla::chaos {
@@ -28,21 +29,22 @@ struct RecordedRun {
 class RecordedWriter {
  public:
   // `number` is in [0, run.writers). The run must outlive the writer.
-  RecordedWriter(RecordedRun& run, uint64_t number) : run_(run), process_(number) {}
+  RecordedWriter(RecordedRun& run, uint64_t number) : run_(run), process_(number) {
+    BeginProcess();
+  }
 
   // Writes until the run is stopped and the last write is answered.
   void Run();
-  // One put and one increment.
+  // Makes two writes, normally a put and an increment.
   void WriteOnce();
 
  private:
-  void Put();
-  void Increment();
-  void Finish(const HistoryOperation& operation, const Status& status);
+  void BeginProcess();
+  void WriteNext();
 
   RecordedRun& run_;
   uint64_t process_;
-  uint64_t puts_ = 0;
+  std::optional<WriteRecord> record_;  // of this process; always set
 };
 
 }  // namespace flotilla::chaos

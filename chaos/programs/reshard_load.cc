@@ -31,8 +31,6 @@ namespace {
 
 constexpr size_t kTagsPerArc = 8;
 constexpr size_t kReadsInFlight = 4000;
-// After a refusal, so that a store that refuses everything is not asked without pause.
-constexpr std::chrono::milliseconds kPauseAfterFailure{10};
 
 struct Arguments {
   std::string endpoints;
@@ -43,6 +41,10 @@ struct Arguments {
   size_t shortest_gap_ms = 30;
 };
 
+WritePattern PatternOf(const std::vector<std::string>& prefixes) {
+  return {.put_prefixes = prefixes, .counter_key = prefixes.front() + "count"};
+}
+
 class ReshardLoad {
  public:
   ReshardLoad(std::unique_ptr<Client> client, const Arguments& arguments)
@@ -51,9 +53,10 @@ class ReshardLoad {
         log_(arguments.arcs, std::chrono::milliseconds(arguments.shortest_gap_ms)),
         scan_check_(*client_) {
     for (size_t i = 0; i < arguments.callers; ++i) {
-      callers_.emplace_back(std::vector<std::string>{"caller/" + std::to_string(i) + "/"});
+      callers_.emplace_back(PatternOf({"caller/" + std::to_string(i) + "/"}));
     }
-    for (size_t arc = 0; arc < arguments.arcs; ++arc) arcs_.emplace_back(PrefixesIn(arc));
+    for (size_t arc = 0; arc < arguments.arcs; ++arc)
+      arcs_.emplace_back(PatternOf(PrefixesIn(arc)));
   }
   ~ReshardLoad() { client_.reset(); }  // before what its answers go to
   ReshardLoad(const ReshardLoad&) = delete;
@@ -91,7 +94,7 @@ class ReshardLoad {
   void WriteAndWait(WriteRecord& caller) {
     while (!stopped_) {
       const size_t arc = log_.ArcOf(caller.NextKey());
-      if (caller.WriteNext(*client_).get()) {
+      if (caller.WriteNext(*client_).get().ok()) {
         log_.Acknowledged(arc);
       } else {
         std::this_thread::sleep_for(kPauseAfterFailure);
@@ -107,8 +110,8 @@ class ReshardLoad {
     for (size_t arc = 0; !stopped_; arc = (arc + 1) % arcs_.size(), due += step) {
       std::this_thread::sleep_until(due);
       paced_.Enter();
-      (void)arcs_[arc].WriteNext(*client_).then([this, arc](bool acknowledged) {
-        if (acknowledged) log_.Acknowledged(arc);
+      (void)arcs_[arc].WriteNext(*client_).then([this, arc](const StatusOr<int64_t>& result) {
+        if (result.ok()) log_.Acknowledged(arc);
         paced_.Leave(Status());
       });
     }

@@ -1,68 +1,50 @@
 #include "chaos/programs/write_record.h"
 
-#include <charconv>
-#include <utility>
+#include "base/decimal.h"
 
 namespace flotilla::chaos {
 
-namespace {
-
-constexpr uint64_t kWritesPerIncrement = 4;
-
-// 0 for what is no number: the counter is lost then.
-uint64_t NumberIn(const std::string& text) {
-  uint64_t number = 0;
-  (void)std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
-
-}  // namespace
-
 bool WriteRecord::NextIsIncrement() const {
-  return writes_ % kWritesPerIncrement == kWritesPerIncrement - 1;
+  return writes_ % pattern_.writes_per_increment == pattern_.writes_per_increment - 1;
 }
 
 std::string WriteRecord::PutKey(uint64_t number) const {
-  return prefixes_[number % prefixes_.size()] + std::to_string(number);
+  return pattern_.put_prefixes[number % pattern_.put_prefixes.size()] + std::to_string(number);
 }
 
-std::string WriteRecord::NextKey() const {
-  if (NextIsIncrement()) return CounterKey();
-  return PutKey(writes_ - writes_ / kWritesPerIncrement);
-}
-
-Future<bool> WriteRecord::WriteNext(KvClient& client) {
-  Future<bool> sent = NextIsIncrement() ? Increment(client) : Put(client);
+Future<StatusOr<int64_t>> WriteRecord::WriteNext(KvClient& client) {
+  Future<StatusOr<int64_t>> sent = NextIsIncrement() ? Increment(client) : Put(client);
   ++writes_;
   return sent;
 }
 
-Future<bool> WriteRecord::Put(KvClient& client) {
+Future<StatusOr<int64_t>> WriteRecord::Put(KvClient& client) {
   uint64_t number = 0;
   {
     MutexLock lock(mu_);
     number = puts_.size();
     puts_.push_back(Fate::kPending);
   }
-  return client.PutAsync(PutKey(number), PutValue(number))
-      .then([this, number](const StatusOr<PutResult>& put) {
+  return client.PutAsync(PutKey(number), PutValue(number), pattern_.options)
+      .then([this, number](const StatusOr<PutResult>& put) -> StatusOr<int64_t> {
         MutexLock lock(mu_);
         const bool unknown = put.status().outcome() == Outcome::kUnknown;
         puts_[number] = put.ok() ? Fate::kAcknowledged : unknown ? Fate::kUnknown : Fate::kRefused;
-        return put.ok();
+        if (!put.ok()) return put.status();
+        return 0;
       });
 }
 
-Future<bool> WriteRecord::Increment(KvClient& client) {
-  return client.IncrementAsync(CounterKey())
-      .then([this](const StatusOr<IncrementResult>& increment) {
+Future<StatusOr<int64_t>> WriteRecord::Increment(KvClient& client) {
+  return client.IncrementAsync(pattern_.counter_key, 1, pattern_.options)
+      .then([this](const StatusOr<IncrementResult>& increment) -> StatusOr<int64_t> {
         MutexLock lock(mu_);
         if (increment.ok()) {
           ++increments_acknowledged_;
-        } else if (increment.status().outcome() != Outcome::kNotApplied) {
-          ++increments_unknown_;
+          return increment->value;
         }
-        return increment.ok();
+        if (increment.status().outcome() != Outcome::kNotApplied) ++increments_unknown_;
+        return increment.status();
       });
 }
 
@@ -105,10 +87,11 @@ void WriteRecord::VerifyPuts(KvClient& client, bench::CallWindow& window) {
 
 void WriteRecord::VerifyCounter(KvClient& client, bench::CallWindow& window) {
   window.Enter();
-  (void)client.GetAsync(CounterKey()).then([this, &window](const StatusOr<GetResult>& got) {
+  (void)client.GetAsync(pattern_.counter_key).then([this, &window](const StatusOr<GetResult>& got) {
     {
       MutexLock lock(mu_);
-      const uint64_t value = got.ok() ? NumberIn(got->value) : 0;
+      // A counter that is missing or malformed has lost all its increments.
+      const uint64_t value = got.ok() ? ParseNumber<uint64_t>(got->value).value_or(0) : 0;
       const uint64_t most = increments_acknowledged_ + increments_unknown_;
       verdict_.acked += increments_acknowledged_;
       verdict_.unknown += increments_unknown_;

@@ -4,8 +4,10 @@
 #ifndef FLOTILLA_CHAOS_PROGRAMS_WRITE_RECORD_H_
 #define FLOTILLA_CHAOS_PROGRAMS_WRITE_RECORD_H_
 
+#include <chrono>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -13,6 +15,9 @@
 #include "flotilla/kv_client.h"
 
 namespace flotilla::chaos {
+
+// How long a caller waits after a failed write, so that it does not flood a failing store.
+inline constexpr std::chrono::milliseconds kPauseAfterFailure{10};
 
 // What reading back has shown.
 struct WriteVerdict {
@@ -22,17 +27,28 @@ struct WriteVerdict {
   uint64_t repeated = 0;  // increments that happened more than once
 };
 
+// What a record writes. No other record may use the same keys.
+struct WritePattern {
+  // The key of a put is one of these, in turn, followed by the put's number. Not empty.
+  std::vector<std::string> put_prefixes;
+  std::string counter_key;
+  std::string value_prefix = "written as ";  // followed by the put's number
+  uint64_t writes_per_increment = 4;
+  WriteOptions options{};
+};
+
 // One thread writes; the answers come on any.
 class WriteRecord {
  public:
-  // The keys begin with these, in turn. No other record may have the same. Not empty.
-  explicit WriteRecord(std::vector<std::string> prefixes) : prefixes_(std::move(prefixes)) {}
+  explicit WriteRecord(WritePattern pattern) : pattern_(std::move(pattern)) {}
 
-  // The key of the next write.
-  std::string NextKey() const;
-  // Sends it: a put, or every fourth time an increment. True when it was acknowledged. The record
-  // must outlive the answer.
-  Future<bool> WriteNext(KvClient& client);
+  bool NextIsIncrement() const;
+  std::string NextKey() const { return NextIsIncrement() ? pattern_.counter_key : PutKey(puts()); }
+  // Requires that the next write is a put.
+  std::string NextValue() const { return PutValue(puts()); }
+  // Sends the next write. The result is the counter's new value for an increment, and 0 for a put.
+  // The record must outlive the answer.
+  Future<StatusOr<int64_t>> WriteNext(KvClient& client);
 
   // Adds to `verdict` what the store holds of this. All writes must be answered. What `window`
   // says afterwards is whether all could be read.
@@ -41,16 +57,17 @@ class WriteRecord {
  private:
   enum class Fate : uint8_t { kPending, kAcknowledged, kRefused, kUnknown };
 
-  bool NextIsIncrement() const;
-  std::string CounterKey() const { return prefixes_.front() + "count"; }
+  uint64_t puts() const { return writes_ - writes_ / pattern_.writes_per_increment; }
   std::string PutKey(uint64_t number) const;
-  static std::string PutValue(uint64_t number) { return "written as " + std::to_string(number); }
-  Future<bool> Put(KvClient& client);
-  Future<bool> Increment(KvClient& client);
+  std::string PutValue(uint64_t number) const {
+    return pattern_.value_prefix + std::to_string(number);
+  }
+  Future<StatusOr<int64_t>> Put(KvClient& client);
+  Future<StatusOr<int64_t>> Increment(KvClient& client);
   void VerifyPuts(KvClient& client, bench::CallWindow& window);
   void VerifyCounter(KvClient& client, bench::CallWindow& window);
 
-  const std::vector<std::string> prefixes_;
+  const WritePattern pattern_;
   uint64_t writes_ = 0;  // of the writing thread
 
   Mutex mu_;

@@ -13,7 +13,7 @@ class WriteRecordTest : public ::testing::Test {
   // Returns how many were acknowledged.
   int Write(int count) {
     int acknowledged = 0;
-    for (int i = 0; i < count; ++i) acknowledged += record_.WriteNext(store_).get() ? 1 : 0;
+    for (int i = 0; i < count; ++i) acknowledged += record_.WriteNext(store_).get().ok() ? 1 : 0;
     return acknowledged;
   }
   WriteVerdict Verdict() {
@@ -29,7 +29,7 @@ class WriteRecordTest : public ::testing::Test {
   }
 
   testing::FakeKvClient store_;
-  WriteRecord record_{{"a/", "b/"}};
+  WriteRecord record_{{.put_prefixes = {"a/", "b/"}, .counter_key = "a/count"}};
 };
 
 TEST_F(WriteRecordTest, EveryFourthWriteIsAnIncrement) {
