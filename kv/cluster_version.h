@@ -11,11 +11,18 @@ namespace flotilla::kv {
 struct ReadRequest;
 
 // The newest version that this build supports. It supports all from 1 on.
-inline constexpr uint32_t kNewestClusterVersion = 2;
+inline constexpr uint32_t kNewestClusterVersion = 3;
 
-// Takes an encoded command. A kind of operation that no release has had needs the newest version.
-uint32_t VersionNeededBy(std::string_view command);
-uint32_t VersionNeededBy(const ReadRequest& read);
+// The first version with each of the formats that a node writes without a request.
+inline constexpr uint32_t kVersionWithCensus = 2;
+inline constexpr uint32_t kVersionWithElapsedTime = 2;
+inline constexpr uint32_t kVersionWithRedisAddress = 2;
+inline constexpr uint32_t kVersionWithScrubbing = 2;
+
+// Return the oldest version from `at_least` on that has the encoded command, or the read. A kind
+// that no release has had needs the newest version. From 2 on, only a command's head is decoded.
+uint32_t VersionNeededBy(std::string_view command, uint32_t at_least = 1);
+uint32_t VersionNeededBy(const ReadRequest& read, uint32_t at_least = 1);
 
 }  // namespace flotilla::kv
 

@@ -39,8 +39,9 @@ enum class OperationKind : uint8_t {
   kRestorePage = 21,
 };
 
-// Cluster version 1 has the kinds up to this one.
-constexpr OperationKind kLastKindOfVersion1 = OperationKind::kCallOffSplit;
+// Each released cluster version has the kinds up to this number. The numbers never change.
+constexpr OperationKind kLastKindOfVersion1{15};
+constexpr OperationKind kLastKindOfVersion2{21};
 
 enum class IdentityKind : uint8_t { kNone = 0, kSession = 1 };
 
@@ -344,13 +345,15 @@ std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
   return is_put && in.ok() ? std::optional(identity) : std::nullopt;
 }
 
-uint32_t VersionNeededBy(std::string_view command) {
+uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
   Decoder in(command);
   if (!ReadFormat(in, Format::kCommand, kName).ok()) return kNewestClusterVersion;
   const uint64_t keyspace = in.Varint();
   in.Varint();  // reserved
   TakeIdentity(in);
   const auto kind = static_cast<OperationKind>(Decoder(in.rest()).Fixed8());
+  if (kind > kLastKindOfVersion2) return kNewestClusterVersion;
+  if (at_least >= 2) return at_least;
   if (keyspace != 0 || kind > kLastKindOfVersion1) return 2;
   const bool nests = kind == OperationKind::kBatch || kind == OperationKind::kTxn;
   return nests && NestsExpiringPut(TakeOperation(in)) ? 2 : 1;

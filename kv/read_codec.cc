@@ -1,4 +1,5 @@
 // Read requests and results to bytes and back. Layout: docs/formats.md, "Read request".
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -157,11 +158,17 @@ absl::StatusOr<ReadRequest> DecodeReadRequest(std::string_view bytes) {
 
 // The keyspace does not count. Every release decodes a read of system rows and answers it, and a
 // node must see the users of its cluster at any version.
-uint32_t VersionNeededBy(const ReadRequest& read) {
-  if (const auto* page = std::get_if<ScanPage>(&read.operation)) return page->counts_bytes ? 2 : 1;
-  const bool is_get = std::holds_alternative<Get>(read.operation) ||
-                      std::holds_alternative<BatchGet>(read.operation);
-  return is_get ? 1 : 2;
+uint32_t VersionNeededBy(const ReadRequest& read, uint32_t at_least) {
+  uint32_t needed = kNewestClusterVersion;
+  if (std::holds_alternative<Get>(read.operation) ||
+      std::holds_alternative<BatchGet>(read.operation)) {
+    needed = 1;
+  } else if (const auto* page = std::get_if<ScanPage>(&read.operation)) {
+    needed = page->counts_bytes ? 2 : 1;
+  } else if (std::holds_alternative<redis::Call>(read.operation)) {
+    needed = 2;
+  }
+  return std::max(needed, at_least);
 }
 
 std::string EncodeReadResult(const ReadResult& result) {

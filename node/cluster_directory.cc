@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/cluster_version.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -66,7 +67,9 @@ DirectoryReport ClusterDirectory::MakeReport() const {
                  .client_address = context_.options.advertise_client,
                  .zone = context_.options.zone,
                  .weight = context_.options.weight};
-  if (context_.cluster_version >= 2) report.self.redis_address = context_.options.advertise_redis;
+  if (context_.cluster_version >= kv::kVersionWithRedisAddress) {
+    report.self.redis_address = context_.options.advertise_redis;
+  }
   report.disk_low = context_.LacksSpace();
   for (const auto& [shard, replica] : replicas_.running()) {
     if (shard == kv::kDirectoryShard) continue;

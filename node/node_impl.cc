@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "node/api/errors.h"
 #include "node/state/recovery_marks.h"
 
@@ -80,7 +81,7 @@ absl::Status NodeImpl::Open() {
   options_.log.folder = folder_->LogPath();
   options_.log.node = options_.node;
   options_.log.incarnation = folder_->identity().incarnation;
-  options_.log.census = folder_->identity().cluster_version >= 2;
+  options_.log.census = folder_->identity().cluster_version >= kv::kVersionWithCensus;
   storage::Recovery recovery;
   FLOTILLA_ASSIGN_OR_RETURN(
       log_, storage::Log::Open(

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "node/node_impl.h"
 #include "node/peer/address_codec.h"
 
@@ -21,7 +22,7 @@ void NodeImpl::OnJoinFailed(absl::Status status) { Fatal(std::move(status)); }
 void NodeImpl::OnClusterVersion(uint32_t version) {
   context_->cluster_version = version;
   outbox_.SetClusterVersion(version);
-  if (version >= 2) log_->BeginCensuses();
+  if (version >= kv::kVersionWithCensus) log_->BeginCensuses();
   metrics_.cluster_version.Set(version);
 }
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "storage/wal/log_entry_reader.h"
 
 namespace flotilla::node {
@@ -55,7 +56,7 @@ storage::LogOptions StoppedFolder::LogOptions() const {
           .node = data_->identity().node,
           .incarnation = data_->identity().incarnation,
           .segment_bytes = kSegmentBytes,
-          .census = data_->identity().cluster_version >= 2};
+          .census = data_->identity().cluster_version >= kv::kVersionWithCensus};
 }
 
 const storage::RecoveredGroup* StoppedFolder::Find(ShardId shard) const {

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -20,7 +21,8 @@ bool MayScrub(const ReplicaShared& shared) {
   // A stalled engine admits few writes, and those are for clients. Only a batch renews the figure.
   const bool is_stalled =
       shared.engine_stats.stalled && shared.Now() < shared.apply_started + std::chrono::seconds(1);
-  return shared.context.cluster_version >= 2 && !is_stalled && !shared.context.LacksSpace();
+  return shared.context.cluster_version >= kv::kVersionWithScrubbing && !is_stalled &&
+         !shared.context.LacksSpace();
 }
 
 void DiscardAsDivergent(ReplicaShared& shared) {

@@ -92,7 +92,7 @@ struct ReplicaContext {
   template <typename Request>
   std::optional<Error> RefuseIfTooNew(const Request& request) const {
     if (cluster_version == kv::kNewestClusterVersion) return std::nullopt;
-    const uint32_t needed = kv::VersionNeededBy(request);
+    const uint32_t needed = kv::VersionNeededBy(request, cluster_version);
     if (needed <= cluster_version) return std::nullopt;
     return NeedsUpgrade(needed, cluster_version);
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "kv/command.h"
 #include "node/api/errors.h"
 #include "node/requests/request_keys.h"
@@ -177,7 +178,8 @@ void ReplicaRequests::ProposeWaiting() {
     for (const PendingWrite& write : batch) commands.push_back(View(write.request.command));
     const kv::Elapsed elapsed = clock_.ElapsedAt(now);
     // Version 1 has no deadlines, and its entries have no place for the time.
-    const kv::Elapsed logged = context_.cluster_version >= 2 ? elapsed : kv::Elapsed();
+    const kv::Elapsed logged =
+        context_.cluster_version >= kv::kVersionWithElapsedTime ? elapsed : kv::Elapsed();
     const absl::StatusOr<raft::Position> position =
         shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands, logged)));
     if (!position.ok()) {

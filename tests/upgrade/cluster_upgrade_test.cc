@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/cluster_version.h"
 #include "node/state/data_folder.h"
 #include "storage/wal/log_dump.h"
 #include "tests/node/node_rig.h"
@@ -81,10 +82,10 @@ TEST(GoldenFormats, IdentityAtClusterVersion2) {
 }
 
 TEST_F(ClusterUpgradeTest, NewFoundersAndThoseWhoJoinThemBeginAtTheNewestVersion) {
-  for (uint64_t id = 1; id <= 4; ++id) Start(id, 2);
+  for (uint64_t id = 1; id <= 4; ++id) Start(id, kv::kNewestClusterVersion);
   for (uint64_t id = 1; id <= 4; ++id) {
     ASSERT_TRUE(rig_.RunUntil([&] { return !rig_.node(id)->Status().cluster.is_none(); }));
-    EXPECT_EQ(VersionOf(id), 2);
+    EXPECT_EQ(VersionOf(id), kv::kNewestClusterVersion);
   }
   EXPECT_EQ(rig_.logged().Count("cluster_version_raised"), 0);
 }
@@ -117,6 +118,31 @@ TEST_F(ClusterUpgradeTest, NewerFormatsBeginWithTheRaise) {
   Settle();
   EXPECT_TRUE(LogHasCensus(3));
   EXPECT_EQ(rig_.node(1)->Status().directory.nodes.at(2).redis_address, "redis:6173");
+}
+
+TEST_F(ClusterUpgradeTest, ANewerBuildKeepsTheFormatsOfVersion2UntilTheRaise) {
+  Found(3, 3, 2);
+  EXPECT_TRUE(PutExpiring(1).ok());
+  Settle();
+  EXPECT_EQ(VersionOf(1), 2);
+  EXPECT_TRUE(LogHasCensus(1));
+  EXPECT_EQ(rig_.node(3)->Status().directory.nodes.at(0).redis_address, "redis:6173");
+  EXPECT_TRUE(absl::IsFailedPrecondition(Upgrade(1, UpgradeMode::kRaise).status()));
+  Start(3, 3);
+  Settle();
+  ASSERT_TRUE(Upgrade(1, UpgradeMode::kRaise).ok());
+  EXPECT_EQ(VersionOf(3), 3);
+}
+
+TEST_F(ClusterUpgradeTest, ARaiseMaySkipAVersion) {
+  Found(1, 1, 1);
+  for (uint64_t id = 1; id <= 3; ++id) Start(id, 3);
+  Settle();
+  ASSERT_TRUE(Upgrade(2, UpgradeMode::kRaise).ok());
+  EXPECT_TRUE(PutExpiring(1).ok());
+  Settle();
+  EXPECT_EQ(VersionOf(3), 3);
+  EXPECT_TRUE(LogHasCensus(3));
 }
 
 TEST_F(ClusterUpgradeTest, ACheckChangesNothing) {

@@ -36,11 +36,20 @@ TEST(ClusterVersion, ATimeToLiveNeedsVersion2WhereverItStands) {
   EXPECT_EQ(NeededBy(Txn{.then = {put}, .otherwise = {expiring}}), 2);
 }
 
-TEST(ClusterVersion, EveryLaterKindOfOperationNeedsVersion2) {
+TEST(ClusterVersion, Kinds16To21NeedVersion2AndAllLaterOnesVersion3) {
   std::string command = EncodeCommand({.operation = KeepAlive{}});
   for (int kind = 16; kind < 256; ++kind) {
     command.back() = static_cast<char>(kind);
-    EXPECT_EQ(VersionNeededBy(command), 2) << kind;
+    EXPECT_EQ(VersionNeededBy(command), kind <= 21 ? 2 : 3) << kind;
+    EXPECT_EQ(VersionNeededBy(command, 2), kind <= 21 ? 2 : 3) << kind;
+  }
+}
+
+TEST(ClusterVersion, AVersionHasTheRequestsOfAllEarlierOnes) {
+  const std::string batch = EncodeCommand({.operation = Batch{{Put{"k", "v", 5}}}});
+  for (const uint32_t version : {2U, 3U}) {
+    EXPECT_EQ(VersionNeededBy(batch, version), version);
+    EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = Get{"k"}}, version), version);
   }
 }
 

@@ -46,7 +46,7 @@ def require_older_nodes_in_the_way(fleet: Fleet) -> None:
 def require_gauges(fleet: Fleet, version: int) -> None:
     for node in fleet.nodes.values():
         lines = addresses.http_get(node.http, "/metrics").splitlines()
-        require({f"flotilla_cluster_version {version}", "flotilla_cluster_version_supported 2"}
+        require({f"flotilla_cluster_version {version}", "flotilla_cluster_version_supported 3"}
                 <= set(lines), f"node {node.node_id} is not at version {version}")
 
 
@@ -54,7 +54,7 @@ def raise_version(fleet: Fleet) -> None:
     fleet.run("cluster", "upgrade", "--check")
     require_gauges(fleet, 1)
     fleet.run("cluster", "upgrade")
-    require_gauges(fleet, 2)
+    require_gauges(fleet, 3)
     fleet.run("cluster", "upgrade")
     complaints = try_newer_requests(fleet, 3)
     require(not complaints, complaints)
@@ -62,7 +62,7 @@ def raise_version(fleet: Fleet) -> None:
         lambda: any("UpgradeCluster" in line.get("request", "") and line["result"] == "ok"
                     for number in fleet.nodes for line in fleet.events(number, "data/audit.jsonl")),
         20, "the audit log tells of the upgrade")
-    fleet.say("the cluster is at version 2")
+    fleet.say("the cluster is at version 3")
 
 
 def require_folder_refused(fleet: Fleet, number: int) -> None:

@@ -8,7 +8,7 @@ import subprocess
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 COMMITS = [line for line in (ROOT / "RELEASES").read_text().splitlines() if line[:1] != "#"]
-COMMIT = COMMITS[-1]
+COMMIT = COMMITS[0]
 NAME = COMMIT[:7]
 
 
