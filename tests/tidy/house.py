@@ -90,6 +90,16 @@ def find_careless_scripts(tree):
             yield file.finding(1, "a script stops at the first error: set -euo pipefail")
 
 
+def find_unlinted_scripts(tree):
+    """flake8 finds Python by the file name alone."""
+    config = tree.by_path.get("setup.cfg")
+    named = re.findall(r"^filename = (.*)", config.text if config else "", re.MULTILINE)
+    for file in tree.files:
+        if file.is_python and not file.path.endswith(".py"):
+            if f"./{file.path}" not in "".join(named).split(", "):
+                yield file.finding(1, "flake8 misses it: add it to `filename` in setup.cfg")
+
+
 _MAKEFILE = {"Makefile": "targets := demo test\n"}
 
 CHECKS = [
@@ -141,5 +151,11 @@ CHECKS = [
         find_careless_scripts,
         bad=[{"scripts/a": "#!/usr/bin/env bash\nfalse\n"}],
         good=[{"scripts/a": "#!/usr/bin/env bash\nset -euo pipefail\n"}],
+    ),
+    Check(
+        "flake8 sees Python scripts without a suffix",
+        find_unlinted_scripts,
+        bad=[{"scripts/a": "#!/usr/bin/python3\n", "setup.cfg": "filename = *.py, ./scripts/ab"}],
+        good=[{"scripts/a": "#!/usr/bin/python3\n", "setup.cfg": "filename = *.py, ./scripts/a"}],
     ),
 ]
