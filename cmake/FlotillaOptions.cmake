@@ -7,6 +7,10 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 add_compile_options(-fno-semantic-interposition)
 
+option(FLOTILLA_UNITY "Compile sources in groups: faster for a whole tree, slower for one edit" ON)
+# A group of this size takes about 1.5 GB of memory to compile.
+set(FLOTILLA_UNITY_GROUP_MAX 32)
+
 # Another project chooses its own build type and tools. Its warnings are meant for its own code.
 if(FLOTILLA_CLIENT_ONLY)
   add_compile_options(-w)
@@ -31,6 +35,8 @@ add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtu
 # GCC 12 sees uninitialised values in every StatusOr that it has inlined far enough.
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   add_compile_options(-Wno-maybe-uninitialized)
+  # It takes a source in a unity group for a header, where members of local types would be wrong.
+  add_compile_options(-Wno-subobject-linkage)
 endif()
 
 set(FLOTILLA_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them (empty: none)")

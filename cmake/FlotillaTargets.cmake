@@ -44,7 +44,7 @@ function(flotilla_library folder)
     FILE_SET headers_alone TYPE HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${alone})
   set_target_properties(${target} PROPERTIES INTERFACE_HEADER_SETS_TO_VERIFY headers_alone)
   target_link_libraries(${target} ${scope} ${arg_DEPS})
-  _flotilla_precompile(${target})
+  _flotilla_speed_up(${target})
 endfunction()
 
 # flotilla_executable(<name> SOURCES <.cc>... [DEPS <target>...] [INSTALL])
@@ -58,6 +58,7 @@ function(flotilla_executable name)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE ${arg_DEPS})
+  _flotilla_speed_up(${name})
   if(arg_INSTALL)
     install(TARGETS ${name} RUNTIME COMPONENT programs)
   endif()
@@ -75,7 +76,7 @@ function(flotilla_test folder)
   endif()
   add_executable(${folder}_test ${arg_SOURCES})
   target_link_libraries(${folder}_test PRIVATE ${arg_DEPS} flotilla::test_main)
-  _flotilla_precompile(${folder}_test <gmock/gmock.h>)
+  _flotilla_speed_up(${folder}_test <gmock/gmock.h>)
   # A test says what happens; the work is done in libraries. Half of all sources are tests, and they
   # compile in two thirds of the time like this, with sanitizers in half of it.
   target_compile_options(${folder}_test PRIVATE -O0)
@@ -141,6 +142,8 @@ function(flotilla_proto name)
 
   add_library(${target} STATIC ${generated})
   add_library(flotilla::proto_${name} ALIAS ${target})
+  # protoc gives the same local names to each file.
+  set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${generated_root}>)
   # Not our code: no warnings, no checks of its arithmetic; -O1 halves the time it takes to compile.
   target_compile_options(${target} PRIVATE -w -O1)
@@ -153,16 +156,24 @@ function(flotilla_proto name)
   endif()
 endfunction()
 
-# Precompiles the libraries' headers that most sources of a target include, and those named here.
-# Parsing them is a third of a source's time. The preset "lint" goes without, for clang cannot read
-# GCC's result; so a missing include still shows.
-function(_flotilla_precompile target)
+# Most of a source's time goes into parsing the same headers and instantiating the same templates.
+# A unity build does that once for a group of sources. Without it, a large target at least
+# precompiles the libraries' headers, and those named here.
+function(_flotilla_speed_up target)
   get_target_property(sources ${target} SOURCES)
   list(FILTER sources INCLUDE REGEX "\\.cc$")
   list(LENGTH sources count)
-  if(count LESS 9)
-    return()
+  if(FLOTILLA_UNITY AND count GREATER 1)
+    # Groups of equal size, so that no group pays for the headers on behalf of a few sources.
+    math(EXPR groups "(${count} + ${FLOTILLA_UNITY_GROUP_MAX} - 1) / ${FLOTILLA_UNITY_GROUP_MAX}")
+    math(EXPR size "(${count} + ${groups} - 1) / ${groups}")
+    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE ${size})
+  elseif(count GREATER 8)
+    _flotilla_precompile(${target} ${ARGN})
   endif()
+endfunction()
+
+function(_flotilla_precompile target)
   target_precompile_headers(${target} PRIVATE
     <algorithm> <chrono> <deque> <functional> <map> <memory> <optional> <set> <span> <sstream>
     <string> <variant> <vector> <absl/functional/any_invocable.h> <absl/status/statusor.h> ${ARGN})

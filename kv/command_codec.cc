@@ -141,14 +141,6 @@ struct OperationEncoder {
   }
 };
 
-std::string TakeString(Decoder& in) { return std::string(in.String()); }
-
-uint32_t TakeUint32(Decoder& in) {
-  const uint64_t value = in.Varint();
-  if (value > std::numeric_limits<uint32_t>::max()) in.Fail();
-  return static_cast<uint32_t>(value);
-}
-
 // A count of things that take a byte each at least: a damaged one is found before memory is taken.
 uint64_t TakeCount(Decoder& in) {
   const uint64_t count = in.Varint();

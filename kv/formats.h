@@ -4,6 +4,7 @@
 #define FLOTILLA_KV_FORMATS_H_
 
 #include <cstdint>
+#include <limits>
 #include <string>
 #include <string_view>
 
@@ -33,6 +34,14 @@ inline void PutFormat(std::string& out, Format format) {
 }
 inline absl::Status ReadFormat(Decoder& in, Format format, std::string_view what) {
   return ReadFormatHeader(in, static_cast<uint8_t>(format), kFormatVersion, what);
+}
+
+inline std::string TakeString(Decoder& in) { return std::string(in.String()); }
+
+inline uint32_t TakeUint32(Decoder& in) {
+  const uint64_t value = in.Varint();
+  if (value > std::numeric_limits<uint32_t>::max()) in.Fail();
+  return static_cast<uint32_t>(value);
 }
 
 }  // namespace flotilla::kv

@@ -2,17 +2,9 @@
 
 #include <limits>
 
+#include "kv/formats.h"
+
 namespace flotilla::kv {
-
-namespace {
-
-uint32_t TakeUint32(Decoder& in) {
-  const uint64_t value = in.Varint();
-  if (value > std::numeric_limits<uint32_t>::max()) in.Fail();
-  return static_cast<uint32_t>(value);
-}
-
-}  // namespace
 
 void PutLimits(std::string& out, const Limits& limits) {
   PutVarint(out, limits.max_key_bytes);

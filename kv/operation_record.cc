@@ -9,7 +9,7 @@ namespace flotilla::kv {
 namespace {
 
 constexpr uint8_t kKind = 'O';
-constexpr uint8_t kNewestVersion = 1;
+constexpr uint8_t kNewestRecordVersion = 1;
 
 enum class StepKind : uint8_t { kMove = 1, kAdd = 2, kRemove = 3, kSplit = 4 };
 
@@ -82,7 +82,7 @@ std::string_view ToString(OperationState state) {
 
 std::string EncodeOperationRecord(const OperationRecord& record) {
   std::string out;
-  PutFormatHeader(out, kKind, kNewestVersion);
+  PutFormatHeader(out, kKind, kNewestRecordVersion);
   PutVarint(out, record.id.value());
   PutFixed8(out, static_cast<uint8_t>(record.state));
   PutVarint(out, ShardOf(record.step).value());
@@ -100,7 +100,7 @@ std::string EncodeOperationRecord(const OperationRecord& record) {
 
 absl::StatusOr<OperationRecord> DecodeOperationRecord(std::string_view bytes) {
   Decoder in(bytes);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kKind, kNewestVersion, "operation record"));
+  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kKind, kNewestRecordVersion, "operation record"));
   OperationRecord record;
   record.id = OperationId(in.Varint());
   const uint8_t state = in.Fixed8();

@@ -31,18 +31,10 @@ enum ScanFlag : uint8_t {
 };
 constexpr uint8_t kAllScanFlags = kReverse | kKeysOnly | kCountOnly | kOfSlots | kCountsBytes;
 
-enum ResultFlag : uint8_t { kWrongShard = 1 << 0, kHasResumeKey = 1 << 1, kHasArc = 1 << 2 };
-constexpr uint8_t kAllResultFlags = kWrongShard | kHasResumeKey | kHasArc;
+enum ResultFlag : uint8_t { kWrongShard = 1 << 0, kHasResumeKey = 1 << 1, kNamesArc = 1 << 2 };
+constexpr uint8_t kAllResultFlags = kWrongShard | kHasResumeKey | kNamesArc;
 
-std::string TakeString(Decoder& in) { return std::string(in.String()); }
-
-uint32_t TakeUint32(Decoder& in) {
-  const uint64_t value = in.Varint();
-  if (value > std::numeric_limits<uint32_t>::max()) in.Fail();
-  return static_cast<uint32_t>(value);
-}
-
-struct OperationEncoder {
+struct ReadEncoder {
   std::string& out;
 
   void operator()(const Get& get) const {
@@ -128,7 +120,7 @@ std::string EncodeReadRequest(const ReadRequest& request) {
   std::string out;
   PutFormat(out, Format::kReadRequest);
   PutVarint(out, request.keyspace);
-  std::visit(OperationEncoder{out}, request.operation);
+  std::visit(ReadEncoder{out}, request.operation);
   return out;
 }
 
@@ -182,7 +174,7 @@ std::string EncodeReadResult(const ReadResult& result) {
   uint8_t flags = 0;
   if (result.wrong_shard) flags |= kWrongShard;
   if (result.resume_key.has_value()) flags |= kHasResumeKey;
-  if (result.arc.has_value()) flags |= kHasArc;
+  if (result.arc.has_value()) flags |= kNamesArc;
   PutFixed8(out, flags);
   PutVarint(out, result.applied.value());
   PutVarint(out, result.revision);
@@ -207,7 +199,7 @@ absl::StatusOr<ReadResult> DecodeReadResult(std::string_view bytes) {
   result.shard_version = in.Varint();
   result.count = in.Varint();
   if ((flags & kHasResumeKey) != 0) result.resume_key = TakeString(in);
-  if ((flags & kHasArc) != 0) result.arc = TakeArc(in);
+  if ((flags & kNamesArc) != 0) result.arc = TakeArc(in);
   const uint64_t count = in.Varint();
   for (uint64_t i = 0; in.ok() && i < count; ++i) result.rows.push_back(TakeRow(in));
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kResultName));

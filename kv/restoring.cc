@@ -73,9 +73,9 @@ absl::StatusOr<CommandResult> Begin(const RestorePage& page, const CommandScope&
   return CommandResult{};
 }
 
-absl::StatusOr<CommandResult> TakeStep(const RestorePage& page, uint32_t position,
-                                       const CommandScope& scope, RestoreState& state,
-                                       Sessions& sessions) {
+absl::StatusOr<CommandResult> ApplyRestoreStep(const RestorePage& page, uint32_t position,
+                                               const CommandScope& scope, RestoreState& state,
+                                               Sessions& sessions) {
   if (state.id != page.id) {
     if (page.step == Step::kCancel) return CommandResult{};
     if (page.step > Step::kBegin) return Unfit("this restore has not begun there");
@@ -101,7 +101,8 @@ absl::StatusOr<CommandResult> ApplyRestorePage(const RestorePage& page, uint32_t
                                                Sessions& sessions) {
   if (page.arc != applied.descriptor.arc) return CommandResult{.code = ResultCode::kWrongShard};
   const RestoreState before = applied.restore;
-  absl::StatusOr<CommandResult> result = TakeStep(page, position, scope, applied.restore, sessions);
+  absl::StatusOr<CommandResult> result =
+      ApplyRestoreStep(page, position, scope, applied.restore, sessions);
   if (applied.restore != before) scope.rows.Put(ShardRowKey(), EncodeShardRow(applied));
   return result;
 }

@@ -12,7 +12,7 @@ namespace flotilla::kv {
 
 namespace {
 
-constexpr std::string_view kName = "command result";
+constexpr std::string_view kCommandResultName = "command result";
 
 // Which fields follow, in this order. Most results have none but a version.
 enum Field : uint64_t {
@@ -145,9 +145,9 @@ std::string EncodeResult(const CommandResult& result) {
 
 absl::StatusOr<CommandResult> DecodeResult(std::string_view bytes) {
   Decoder in(bytes);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kResult, kName));
+  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kResult, kCommandResultName));
   CommandResult result = TakeBody(in, Level::kTop);
-  FLOTILLA_RETURN_IF_ERROR(in.Finish(kName));
+  FLOTILLA_RETURN_IF_ERROR(in.Finish(kCommandResultName));
   return result;
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 using Shards = std::map<ShardId, MappedShard>;
 
-absl::Status Contradiction(const ShardClaim& claim, std::string_view what) {
+absl::Status ContradictoryClaim(const ShardClaim& claim, std::string_view what) {
   return absl::FailedPreconditionError("shard " + ToString(claim.descriptor.shard) + " claims " +
                                        std::string(what));
 }
@@ -28,7 +28,7 @@ absl::StatusOr<bool> MergeDescriptor(const ShardClaim& claim, ShardClaim& known)
   if (claim.descriptor.version < known.descriptor.version) return false;
   if (claim.descriptor.version == known.descriptor.version) {
     if (claim.descriptor == known.descriptor) return false;
-    return Contradiction(claim, "two arcs of one version");
+    return ContradictoryClaim(claim, "two arcs of one version");
   }
   known.descriptor = claim.descriptor;
   return true;
@@ -38,7 +38,7 @@ absl::StatusOr<bool> MergeConfiguration(const ShardClaim& claim, ShardClaim& kno
   if (claim.configuration.index < known.configuration.index) return false;
   if (claim.configuration.index == known.configuration.index) {
     if (claim.configuration == known.configuration) return false;
-    return Contradiction(claim, "two configurations of one index");
+    return ContradictoryClaim(claim, "two configurations of one index");
   }
   known.configuration = claim.configuration;
   return true;
@@ -48,7 +48,7 @@ absl::StatusOr<bool> MergeLeader(const ShardClaim& claim, ShardClaim& known) {
   if (claim.leader.term < known.leader.term || claim.leader == known.leader) return false;
   if (claim.leader.term == known.leader.term) {
     if (claim.leader.node.is_none()) return false;
-    if (!known.leader.node.is_none()) return Contradiction(claim, "two leaders of one term");
+    if (!known.leader.node.is_none()) return ContradictoryClaim(claim, "two leaders of one term");
   }
   known.leader = claim.leader;
   return true;

@@ -18,7 +18,7 @@ Arc ArcOf(uint32_t begin, uint32_t end) {
   return {Slot{static_cast<uint16_t>(begin)}, Slot{static_cast<uint16_t>(end - 1)}};
 }
 
-bool Overlap(const Arc& a, const Arc& b) { return a.first <= b.last && b.first <= a.last; }
+bool Intersect(const Arc& a, const Arc& b) { return a.first <= b.last && b.first <= a.last; }
 
 bool ByFirstSlot(const Holding& a, const Holding& b) { return a.arc.first < b.arc.first; }
 
@@ -45,7 +45,7 @@ void FillGaps(const ShardDescriptor& claim, Holdings& holdings) {
   Holdings taken;
   uint32_t next = Begin(claim.arc);
   for (const Holding& held : holdings) {
-    if (!Overlap(held.arc, claim.arc)) continue;
+    if (!Intersect(held.arc, claim.arc)) continue;
     if (next < Begin(held.arc)) {
       taken.push_back({ArcOf(next, Begin(held.arc)), claim.shard, claim.version});
     }
@@ -97,7 +97,7 @@ absl::StatusOr<std::vector<ShardId>> SlotRing::Claim(const ShardDescriptor& clai
   std::set<ShardId> changed;
   Holdings next;
   for (const Holding& held : holdings_) {
-    if (!Overlap(held.arc, claim.arc) || held.version > claim.version) {
+    if (!Intersect(held.arc, claim.arc) || held.version > claim.version) {
       next.push_back(held);
     } else if (held.version == claim.version) {
       if (held.shard != claim.shard) return Contradiction(held, claim);

@@ -12,7 +12,7 @@ constexpr Duration kBetweenLooks = std::chrono::milliseconds(200);
 // Limits redirects: if two nodes redirect to each other, the request is retried later.
 constexpr int kMaxRedirects = 3;
 
-std::string Name(uint64_t shard) { return "shard " + std::to_string(shard); }
+std::string ShardName(uint64_t shard) { return "shard " + std::to_string(shard); }
 
 std::optional<ShardStatus> Find(const ClusterStatus& cluster, uint64_t shard) {
   for (ShardStatus& known : cluster.shards()) {
@@ -45,13 +45,14 @@ Status NoLeader(const ClusterStatus& cluster, const std::optional<ShardStatus>& 
                 uint64_t id) {
   if (auto denial = DenialIn(cluster)) return *denial;
   if (shard.has_value()) {
-    return Status(StatusCode::kUnavailable, Name(id) + " has no leader now", reason::kNoLeader);
+    return Status(StatusCode::kUnavailable, ShardName(id) + " has no leader now",
+                  reason::kNoLeader);
   }
   if (AllAnswer(cluster)) {
-    return Status(StatusCode::kNotFound, "there is no " + Name(id));
+    return Status(StatusCode::kNotFound, "there is no " + ShardName(id));
   }
   return Status(StatusCode::kUnavailable,
-                "no node that answers has a replica of " + Name(id) + "; others do not answer",
+                "no node that answers has a replica of " + ShardName(id) + "; others do not answer",
                 reason::kUnreachable);
 }
 
@@ -136,7 +137,7 @@ Status ClusterAdmin::TransferLeadership(uint64_t id, uint64_t node) {
   while (true) {
     const ClusterStatus cluster = channel_->Describe();
     const std::optional<ShardStatus> shard = Find(cluster, id);
-    std::string what = Name(id) + " has no leader now";
+    std::string what = ShardName(id) + " has no leader now";
     if (!shard.has_value() || shard->leader_node_id == 0) {
       patience.last_error = NoLeader(cluster, shard, id);
       if (IsNotFound(patience.last_error)) return patience.last_error;
@@ -144,9 +145,9 @@ Status ClusterAdmin::TransferLeadership(uint64_t id, uint64_t node) {
       return Status();
     } else if (!HasVote(node, *shard)) {
       return Status(StatusCode::kFailedPrecondition,
-                    "node " + std::to_string(node) + " has no vote in " + Name(id));
+                    "node " + std::to_string(node) + " has no vote in " + ShardName(id));
     } else {
-      what = "changing the leader of " + Name(id);
+      what = "changing the leader of " + ShardName(id);
       // A transfer that has begun can still fail.
       patience.last_error =
           CallLeader(cluster, shard->leader_node_id, [&](const std::string& endpoint) {
@@ -168,12 +169,13 @@ StatusOr<ShardCut> ClusterAdmin::PlanSplit(uint64_t id, const SplitOptions& opti
       if (shard->first_slot < shard->last_slot) {
         return ShardCut{id, (shard->first_slot + shard->last_slot + 1) / 2};
       }
-      return Status(StatusCode::kInvalidArgument, Name(id) + " is one slot, which cannot be split",
-                    reason::kInvalidRequest);
+      return Status(StatusCode::kInvalidArgument,
+                    ShardName(id) + " is one slot, which cannot be split", reason::kInvalidRequest);
     }
     patience.last_error = NoLeader(cluster, shard, id);
     if (IsNotFound(patience.last_error)) return patience.last_error;
-    if (Status late = Rest(patience, id, Name(id) + " has no leader now"); !late.ok()) return late;
+    if (Status late = Rest(patience, id, ShardName(id) + " has no leader now"); !late.ok())
+      return late;
   }
 }
 

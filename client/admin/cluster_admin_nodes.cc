@@ -16,7 +16,7 @@ namespace {
 // replica.
 constexpr Duration kEmptyForGood = std::chrono::seconds(1);
 
-std::string Name(uint64_t node) { return "node " + std::to_string(node); }
+std::string NodeName(uint64_t node) { return "node " + std::to_string(node); }
 
 uint64_t HeldBy(const ClusterNode& node) {
   return node.replicas + (node.directory_role.empty() ? 0 : 1);
@@ -45,7 +45,8 @@ std::string Describe(const std::vector<StepUnderWay>& steps) {
 }
 
 std::string LeftOn(uint64_t node, uint64_t held) {
-  return std::to_string(held) + (held == 1 ? " replica" : " replicas") + " left on " + Name(node);
+  return std::to_string(held) + (held == 1 ? " replica" : " replicas") + " left on " +
+         NodeName(node);
 }
 
 }  // namespace
@@ -115,7 +116,7 @@ Status ClusterAdmin::AwaitEmptyNode(uint64_t node) {
     } else if (!now.has_value() || now->duty.empty()) {
       return Status();
     } else if (now->duty == "serve") {
-      return Status(StatusCode::kFailedPrecondition, Name(node) + " is meant to serve");
+      return Status(StatusCode::kFailedPrecondition, NodeName(node) + " is meant to serve");
     } else if (const uint64_t held = HeldBy(*now); held > 0) {
       empty_since.reset();
       what = LeftOn(node, held);

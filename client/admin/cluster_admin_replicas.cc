@@ -11,14 +11,14 @@ namespace flotilla::client {
 
 namespace {
 
-std::string Name(const ClusterOperation& operation) {
+std::string OperationName(const ClusterOperation& operation) {
   return "operation " + std::to_string(operation.operation_id) + ", " + operation.what;
 }
 
 // "operation 7, move shard 3 from node 1 to node 4: 34 of 100 bytes"
-std::string Describe(const ClusterOperation& operation) {
+std::string DescribeOperation(const ClusterOperation& operation) {
   const TransferProgress& progress = operation.progress;
-  std::string text = Name(operation) + ": ";
+  std::string text = OperationName(operation) + ": ";
   if (operation.state != "running") return text + operation.state;
   if (progress.bytes_done < progress.bytes_total) {
     return text + std::to_string(progress.bytes_done) + " of " +
@@ -33,7 +33,7 @@ Status ResultOf(const ClusterOperation& operation) {
   const bool cancelled = operation.state == "cancelled";
   const std::string why = operation.reason.empty() ? "" : ": " + operation.reason;
   return Status(cancelled ? StatusCode::kCancelled : StatusCode::kAborted,
-                Name(operation) + (cancelled ? ", was cancelled" : ", has failed") + why);
+                OperationName(operation) + (cancelled ? ", was cancelled" : ", has failed") + why);
 }
 
 Status NoNodeZero() {
@@ -114,7 +114,7 @@ Status ClusterAdmin::AwaitOperation(uint64_t id, uint64_t shard) {
                                                " has ended so long ago that nobody knows how");
     }
     if (found->has_ended()) return ResultOf(*found);
-    std::string now = Describe(*found);
+    std::string now = DescribeOperation(*found);
     if (now != last) Renew(patience);
     last = std::move(now);
     if (Rest(patience, shard, last).ok()) continue;

@@ -9,7 +9,7 @@ inline namespace client_v1 {
 
 namespace {
 
-std::string NameOf(const NodeStatus& node) {
+std::string NodeLabel(const NodeStatus& node) {
   if (node.node_id == 0) return node.endpoint;
   return "node " + std::to_string(node.node_id) + " (" + node.endpoint + ")";
 }
@@ -40,23 +40,23 @@ void AddNodeProblems(const NodeStatus& node, bool voter_is_missing,
                      std::vector<std::string>& problems) {
   if (!node.status.ok()) {
     if (voter_is_missing) {
-      problems.push_back(NameOf(node) + " does not answer: " + node.status.message());
+      problems.push_back(NodeLabel(node) + " does not answer: " + node.status.message());
     }
     return;
   }
   if (!node.ready) {
-    problems.push_back(NameOf(node) + " is not ready: " + node.phase +
+    problems.push_back(NodeLabel(node) + " is not ready: " + node.phase +
                        (node.detail.empty() ? "" : ", " + node.detail));
   }
-  if (node.disk_full) problems.push_back("the disk of " + NameOf(node) + " is full");
+  if (node.disk_full) problems.push_back("the disk of " + NodeLabel(node) + " is full");
   if (node.ready && node.directory.unknown_slots > 0) {
-    problems.push_back(NameOf(node) + " does not know yet which shards have " +
+    problems.push_back(NodeLabel(node) + " does not know yet which shards have " +
                        std::to_string(node.directory.unknown_slots) + " of the slots");
   }
   for (const ReplicaStatus& replica : node.replicas) {
     if (replica.failure.empty()) continue;
     problems.push_back("the replica of shard " + std::to_string(replica.shard_id) + " on " +
-                       NameOf(node) + " stopped itself: " + replica.failure);
+                       NodeLabel(node) + " stopped itself: " + replica.failure);
   }
 }
 

@@ -21,8 +21,8 @@ namespace {
 // KvChannel's promise: OnOpen or OnClosed within this.
 constexpr Duration kConnectLimit = std::chrono::seconds(1);
 // The poll interval while a name is being resolved. Most resolve in less than a millisecond.
-constexpr Duration kNameIntervalLeast = std::chrono::milliseconds(1);
-constexpr Duration kNameIntervalMost = std::chrono::milliseconds(32);
+constexpr Duration kResolvePollMin = std::chrono::milliseconds(1);
+constexpr Duration kResolvePollMax = std::chrono::milliseconds(32);
 
 class Stream;
 
@@ -64,7 +64,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
       Start();
     } else if (target_.pending && clock_.Now() < open_by_) {
       open_timer_ = loop_.PostAt(clock_.Now() + name_interval_, [this] { Open(); });
-      name_interval_ = std::min(2 * name_interval_, kNameIntervalMost);
+      name_interval_ = std::min(2 * name_interval_, kResolvePollMax);
     } else {
       // The look-up goes on: the next attempt may find its answer.
       open_timer_ = loop_.PostAt(clock_.Now(), [this] { ReportClosed(); });
@@ -181,7 +181,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   const std::string endpoint_;
   const MonoTime open_by_;
   DialTarget target_;
-  Duration name_interval_ = kNameIntervalLeast;
+  Duration name_interval_ = kResolvePollMin;
   std::unique_ptr<v1::KvService::Stub> kv_;
   std::unique_ptr<v1::ClusterService::Stub> cluster_;
   KvConnectionEvents* events_;  // null: abandoned

@@ -24,7 +24,7 @@ client::AnyNode::Try PassingOlderNodes(size_t endpoints, client::AnyNode::Try ca
   };
 }
 
-VersionReport Decode(const v1::VersionReport& report) {
+VersionReport DecodeVersionReport(const v1::VersionReport& report) {
   VersionReport decoded{report.cluster_version(), report.supported_version()};
   for (const v1::NodeVersions& node : report.nodes()) {
     decoded.nodes.push_back(
@@ -44,7 +44,7 @@ StatusOr<VersionReport> CheckUpgrade(std::string_view endpoints, const AdminOpti
   };
   Status status = nodes->Call(PassingOlderNodes(nodes->endpoints.size(), call));
   if (!status.ok()) return status;
-  return Decode(response.report());
+  return DecodeVersionReport(response.report());
 }
 
 StatusOr<VersionReport> UpgradeCluster(std::string_view endpoints, const AdminOptions& options) {
@@ -56,7 +56,7 @@ StatusOr<VersionReport> UpgradeCluster(std::string_view endpoints, const AdminOp
   };
   Status status = nodes->Change(PassingOlderNodes(nodes->endpoints.size(), call));
   if (!status.ok()) return status;
-  return Decode(response.report());
+  return DecodeVersionReport(response.report());
 }
 
 }  // namespace client_v1

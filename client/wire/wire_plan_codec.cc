@@ -8,7 +8,7 @@ namespace flotilla::client {
 
 namespace {
 
-std::string NameOf(v1::PlanObstacle obstacle) {
+std::string ObstacleName(v1::PlanObstacle obstacle) {
   switch (obstacle) {
     case v1::PLAN_OBSTACLE_NO_QUORUM:
       return "no_quorum";
@@ -27,7 +27,7 @@ ClusterPlan DecodePlan(const v1::PlanChangesResponse& response) {
     plan.steps.push_back({step.what(), step.cause(), step.shard_id(), step.bytes()});
   }
   for (const v1::PlanShortfall& shortfall : response.shortfalls()) {
-    plan.shortfalls.push_back({shortfall.shard_id(), NameOf(shortfall.obstacle())});
+    plan.shortfalls.push_back({shortfall.shard_id(), ObstacleName(shortfall.obstacle())});
   }
   plan.replicas_to_copy = response.replicas_to_copy();
   plan.bytes_to_copy = response.bytes_to_copy();

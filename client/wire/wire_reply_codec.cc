@@ -13,7 +13,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-void Decode(v1::KeyValue& row, Entry& entry) {
+void DecodeInto(v1::KeyValue& row, Entry& entry) {
   entry.key = std::move(*row.mutable_key());
   entry.value = std::move(*row.mutable_value());
   entry.version = row.version();
@@ -26,19 +26,19 @@ milliseconds LagOf(const v1::ReadState& state) {
   return milliseconds(static_cast<int64_t>(state.lag_ms()));
 }
 
-GetResult Decode(v1::GetResponse& response) {
+GetResult DecodeInto(v1::GetResponse& response) {
   GetResult result;
-  if (response.has_row()) Decode(*response.mutable_row(), result);
+  if (response.has_row()) DecodeInto(*response.mutable_row(), result);
   result.lag = LagOf(response.state());
   return result;
 }
 
-BatchGetResult Decode(v1::BatchGetResponse& response) {
+BatchGetResult DecodeInto(v1::BatchGetResponse& response) {
   BatchGetResult result;
   result.entries.reserve(static_cast<size_t>(response.items_size()));
   for (auto& item : *response.mutable_items()) {
     std::optional<Entry>& entry = result.entries.emplace_back();
-    if (item.has_row()) Decode(*item.mutable_row(), entry.emplace());
+    if (item.has_row()) DecodeInto(*item.mutable_row(), entry.emplace());
   }
   result.lag = LagOf(response.state());
   return result;
@@ -51,10 +51,10 @@ std::optional<sharding::Arc> ArcOf(uint32_t first_slot, uint32_t last_slot) {
                        sharding::Slot{static_cast<uint16_t>(last_slot)}};
 }
 
-ShardPage Decode(v1::ScanResponse& response) {
+ShardPage DecodeInto(v1::ScanResponse& response) {
   ShardPage page;
   page.entries.reserve(static_cast<size_t>(response.rows_size()));
-  for (auto& row : *response.mutable_rows()) Decode(row, page.entries.emplace_back());
+  for (auto& row : *response.mutable_rows()) DecodeInto(row, page.entries.emplace_back());
   page.count = response.count();
   page.resume_key = std::move(*response.mutable_resume_key());
   if (response.state().has_slots()) {
@@ -64,7 +64,7 @@ ShardPage Decode(v1::ScanResponse& response) {
   return page;
 }
 
-CasResult Decode(v1::CompareAndSwapResponse& response) {
+CasResult DecodeInto(v1::CompareAndSwapResponse& response) {
   CasResult result{response.succeeded(), response.version(), std::nullopt};
   if (response.has_current_value()) result.current = std::move(*response.mutable_current_value());
   return result;
@@ -91,7 +91,7 @@ Outcome DecodeOutcome(v1::Outcome outcome) {
   }
 }
 
-ServerError Decode(v1::Error& message) {
+ServerError DecodeInto(v1::Error& message) {
   ServerError error;
   error.code = static_cast<StatusCode>(message.code());
   error.reason = static_cast<Reason>(message.reason());
@@ -132,17 +132,17 @@ Reply DecodeReply(v1::PipelineResult& result) {
   using Case = v1::PipelineResult;
   switch (result.result_case()) {
     case Case::kError:
-      return {id, Decode(*result.mutable_error())};
+      return {id, DecodeInto(*result.mutable_error())};
     case Case::kGet:
-      return {id, Result(Decode(*result.mutable_get()))};
+      return {id, Result(DecodeInto(*result.mutable_get()))};
     case Case::kBatchGet:
-      return {id, Result(Decode(*result.mutable_batch_get()))};
+      return {id, Result(DecodeInto(*result.mutable_batch_get()))};
     case Case::kPut:
       return {id, Result(PutResult{result.put().version()})};
     case Case::kDelete:
       return {id, Result(DeleteResult{result.delete_().found(), result.delete_().version()})};
     case Case::kCompareAndSwap:
-      return {id, Result(Decode(*result.mutable_compare_and_swap()))};
+      return {id, Result(DecodeInto(*result.mutable_compare_and_swap()))};
     case Case::kIncrement:
       return {id,
               Result(IncrementResult{result.increment().value(), result.increment().version()})};
@@ -161,7 +161,7 @@ Reply DecodeReply(v1::PipelineResult& result) {
       return {id,
               Result(TxnResult{result.txn().succeeded(), DecodeResults(result.txn().results())})};
     case Case::kScan:
-      return {id, Result(Decode(*result.mutable_scan()))};
+      return {id, Result(DecodeInto(*result.mutable_scan()))};
     case Case::kOpenSession:
       return {id, Result(OpenSessionResult{
                       std::move(*result.mutable_open_session()->mutable_session_token())})};

@@ -70,7 +70,7 @@ Reply OnHash(const Request& request) {
   return hash.is_string() ? kWrongType : kRun(request, hash);
 }
 
-Reply Set(const Request& request) {
+Reply HashSet(const Request& request) {
   const Words& words = request.words;
   if (words.size() % 2 == 1) return WrongArity(request.name());
   Hash hash(request);
@@ -82,7 +82,7 @@ Reply Set(const Request& request) {
   return request.name() == "hmset" ? kOk : Count(hash.size() - before);
 }
 
-Reply Get(const Request& request, Hash& hash) {
+Reply HashGet(const Request& request, Hash& hash) {
   Reply reply = request.name() == "hmget" ? ArrayHead(request.words.size() - 2) : "";
   for (size_t i = 2; i < request.words.size(); ++i) {
     const std::optional<std::string> value = hash.Find(request.words[i]);
@@ -92,18 +92,18 @@ Reply Get(const Request& request, Hash& hash) {
   return reply;
 }
 
-Reply Delete(const Request& request, Hash& hash) {
+Reply HashDelete(const Request& request, Hash& hash) {
   const uint64_t before = hash.size();
   for (size_t i = 2; i < request.words.size() && hash.size() > 0; ++i) hash.Erase(request.words[i]);
   if (hash.size() < before) hash.Save();
   return Count(before - hash.size());
 }
 
-Reply Exists(const Request& request, Hash& hash) {
+Reply HashExists(const Request& request, Hash& hash) {
   return Count(hash.Find(request.words[2]).has_value() ? 1 : 0);
 }
 Reply Size(const Request& /*request*/, Hash& hash) { return Count(hash.size()); }
-Reply Length(const Request& request, Hash& hash) {
+Reply HashLength(const Request& request, Hash& hash) {
   return Count(hash.Find(request.words[2]).value_or("").size());
 }
 
@@ -151,7 +151,7 @@ Reply Scan(const Request& request) {
   return ScanReply(next, 2 * listing.size(), listing.Join());
 }
 
-Reply Increment(const Request& request) {
+Reply HashIncrement(const Request& request) {
   const std::optional<int64_t> amount = ParseDecimal(request.words[3]);
   if (!amount.has_value()) return kNotAnInteger;
   Hash hash(request);
@@ -165,7 +165,7 @@ Reply Increment(const Request& request) {
   return Integer(*sum);
 }
 
-Reply IncrementFloat(const Request& request) {
+Reply HashIncrementFloat(const Request& request) {
   const std::optional<long double> amount = ParseFloat(request.words[3]);
   if (!amount.has_value()) return Error("ERR value is not a valid float");
   if (!std::isfinite(*amount)) return Error("ERR value is NaN or Infinity");
@@ -181,26 +181,26 @@ Reply IncrementFloat(const Request& request) {
   return Bulk(sum);
 }
 
-constexpr Command kCommands[] = {
-    {"hset", -4, Set, kGrows},
-    {"hmset", -4, Set, kGrows},
-    {"hsetnx", 4, Set, kGrows},
-    {"hget", 3, OnHash<Get>},
-    {"hmget", -3, OnHash<Get>},
-    {"hdel", -3, OnHash<Delete>, kWrites},
-    {"hexists", 3, OnHash<Exists>},
+constexpr Command kHashCommands[] = {
+    {"hset", -4, HashSet, kGrows},
+    {"hmset", -4, HashSet, kGrows},
+    {"hsetnx", 4, HashSet, kGrows},
+    {"hget", 3, OnHash<HashGet>},
+    {"hmget", -3, OnHash<HashGet>},
+    {"hdel", -3, OnHash<HashDelete>, kWrites},
+    {"hexists", 3, OnHash<HashExists>},
     {"hlen", 2, OnHash<Size>},
-    {"hstrlen", 3, OnHash<Length>},
+    {"hstrlen", 3, OnHash<HashLength>},
     {"hgetall", 2, OnHash<List>, kWalks},
     {"hkeys", 2, OnHash<List>, kWalks},
     {"hvals", 2, OnHash<List>, kWalks},
     {"hscan", -3, Scan, kWalks},
-    {"hincrby", 4, Increment, kGrows},
-    {"hincrbyfloat", 4, IncrementFloat, kGrows},
+    {"hincrby", 4, HashIncrement, kGrows},
+    {"hincrbyfloat", 4, HashIncrementFloat, kGrows},
 };
 
 }  // namespace
 
-std::span<const Command> HashCommands() { return kCommands; }
+std::span<const Command> HashCommands() { return kHashCommands; }
 
 }  // namespace flotilla::kv::redis

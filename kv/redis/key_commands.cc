@@ -105,7 +105,7 @@ Reply ShowLifetime(const Request& request) {
   return Count(request.name().starts_with('p') ? ms : (ms + 500) / 1000);
 }
 
-constexpr Command kCommands[] = {
+constexpr Command kKeyCommands[] = {
     {"del", -2, Delete, kWrites | kDivides, Keys::kAll},
     {"unlink", -2, Delete, kWrites | kDivides, Keys::kAll},
     {"exists", -2, Exists, kDivides, Keys::kAll},
@@ -126,6 +126,6 @@ constexpr Command kCommands[] = {
 
 }  // namespace
 
-std::span<const Command> KeyCommands() { return kCommands; }
+std::span<const Command> KeyCommands() { return kKeyCommands; }
 
 }  // namespace flotilla::kv::redis

@@ -218,7 +218,7 @@ Reply IncrementFloat(const Request& request) {
   return Bulk(item.value);
 }
 
-constexpr Command kCommands[] = {
+constexpr Command kStringCommands[] = {
     {"get", 2, Get},
     {"set", -3, Set, kGrows},
     {"setnx", 3, SetNx, kGrows},
@@ -244,6 +244,6 @@ constexpr Command kCommands[] = {
 
 }  // namespace
 
-std::span<const Command> StringCommands() { return kCommands; }
+std::span<const Command> StringCommands() { return kStringCommands; }
 
 }  // namespace flotilla::kv::redis

@@ -6,31 +6,31 @@ namespace {
 
 enum class OrderKind : uint8_t { kChangeMembers = 1, kHandOver = 2, kSplit = 3, kCallOffSplit = 4 };
 
-void PutKind(std::string& out, OrderKind kind) { PutFixed8(out, static_cast<uint8_t>(kind)); }
+void PutOrderKind(std::string& out, OrderKind kind) { PutFixed8(out, static_cast<uint8_t>(kind)); }
 
 struct OrderWriter {
   std::string& out;
 
   void operator()(const ChangeMembers& change) const {
-    PutKind(out, OrderKind::kChangeMembers);
+    PutOrderKind(out, OrderKind::kChangeMembers);
     PutVarint(out, change.configuration.value());
     PutVarint(out, change.add_learner.value());
     PutVarint(out, change.promote.value());
     PutVarint(out, change.remove.value());
   }
   void operator()(const HandOver& hand_over) const {
-    PutKind(out, OrderKind::kHandOver);
+    PutOrderKind(out, OrderKind::kHandOver);
     PutVarint(out, hand_over.term.value());
     PutVarint(out, hand_over.to.value());
   }
   void operator()(const kv::SplitShard& split) const {
-    PutKind(out, OrderKind::kSplit);
+    PutOrderKind(out, OrderKind::kSplit);
     PutVarint(out, split.child.value());
     PutFixed16(out, split.at.value);
     PutVarint(out, split.shard_version);
   }
   void operator()(const kv::CallOffSplit& split) const {
-    PutKind(out, OrderKind::kCallOffSplit);
+    PutOrderKind(out, OrderKind::kCallOffSplit);
     PutVarint(out, split.shard_version);
   }
 };

@@ -23,7 +23,7 @@ sharding::ShardClaim WithoutCounters(sharding::ShardClaim claim) {
 }
 
 // Whether the map lacks a part of the claim, or contradicts it.
-bool IsNews(const sharding::ShardClaim& claim, const sharding::ShardMap& map) {
+bool IsNewToDirectory(const sharding::ShardClaim& claim, const sharding::ShardMap& map) {
   const sharding::MappedShard* known = map.FindShard(claim.descriptor.shard);
   if (known == nullptr) return true;
   const sharding::ShardClaim& old = known->claim;
@@ -222,7 +222,7 @@ kv::DirectoryChange DirectoryKeeper::MergeReports() {
     }
     bool all = true;
     for (const ShardReport& shard : report.shards) {
-      if (!IsNews(shard.claim, directory_->shards())) continue;
+      if (!IsNewToDirectory(shard.claim, directory_->shards())) continue;
       all = claims.size() < kMaxMerged;
       if (!all) break;  // the rest with the next change
       claims.push_back(WithoutCounters(shard.claim));

@@ -11,7 +11,7 @@ namespace flotilla::node {
 namespace {
 
 // Collecting a report costs a little for every shard that is led here.
-constexpr Duration kLookInterval = std::chrono::milliseconds(100);
+constexpr Duration kReportCheckInterval = std::chrono::milliseconds(100);
 constexpr Duration kReportInterval = std::chrono::seconds(1);
 // Every report gets a reply. After this timeout the reporter looks for the leader again.
 constexpr Duration kPatience = std::chrono::milliseconds(500);
@@ -48,7 +48,7 @@ std::vector<NodeId> DirectoryReporter::ChooseTargets(NodeId leader,
 void DirectoryReporter::Tick(NodeId leader, std::span<const NodeId> others,
                              absl::FunctionRef<DirectoryReport()> make_report) {
   const MonoTime now = clock_.Now();
-  if (now < looked_at_ + kLookInterval) return;
+  if (now < looked_at_ + kReportCheckInterval) return;
   looked_at_ = now;
   if (unanswered_since_.has_value() && now - *unanswered_since_ > kPatience) leader_ = NodeId();
   DirectoryReport report = make_report();

@@ -14,7 +14,7 @@ constexpr Duration kFirstDelay = std::chrono::seconds(1);
 constexpr Duration kLongestDelay = std::chrono::seconds(30);
 // A failure this long after the last one has nothing to do with it.
 constexpr Duration kCalm = std::chrono::minutes(2);
-constexpr size_t kReadBytes = 8 << 20;
+constexpr size_t kReplayReadBytes = 8 << 20;
 constexpr int kMovedMax = 10;
 
 // The caller is the only owner. Destruction waits for the running job and disables all callbacks.
@@ -75,7 +75,7 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
       Done(StartFrom(group_, std::move(state_), context_.options.node));
       return;
     }
-    context_.log.ReadEntries(shard_, first, last_, kReadBytes,
+    context_.log.ReadEntries(shard_, first, last_, kReplayReadBytes,
                              Alive([this](absl::StatusOr<std::vector<raft::Entry>> entries) {
                                OnEntries(std::move(entries));
                              }));

@@ -17,7 +17,7 @@ void MoveAll(std::vector<PendingRead>& from, std::vector<PendingRead>& to) {
   from.clear();
 }
 
-void Fail(std::vector<PendingRead>& reads, const Error& error) {
+void FailRead(std::vector<PendingRead>& reads, const Error& error) {
   for (PendingRead& read : reads) {
     if (!read.answered()) read.Answer({.error = error, .result = {}, .lag = {}});
   }
@@ -156,7 +156,7 @@ void PendingReads::Expire(MonoTime now, std::string_view why) {
     }
   }
   size_ -= expired.size();
-  Fail(expired, DeadlineExceeded(Outcome::kNotApplied, why));
+  FailRead(expired, DeadlineExceeded(Outcome::kNotApplied, why));
 }
 
 void PendingReads::FailAll(const Error& error) {
@@ -176,7 +176,7 @@ void PendingReads::FailAll(const Error& error) {
   confirmed_.clear();
   executing_.clear();
   size_ = 0;
-  Fail(all, error);
+  FailRead(all, error);
 }
 
 }  // namespace flotilla::node

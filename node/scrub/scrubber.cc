@@ -12,7 +12,7 @@ namespace flotilla::node {
 namespace {
 
 // The members have this long to digest a page.
-constexpr Duration kPatience = std::chrono::seconds(5);
+constexpr Duration kDigestTimeout = std::chrono::seconds(5);
 // The leader repeats an alarm this often, because a member forgets it when it restarts.
 constexpr Duration kBetweenReminders = std::chrono::seconds(1);
 // A replica may differ everywhere. The log names only so many ranges of a pass.
@@ -157,7 +157,7 @@ void Scrubber::AskWhenDue() {
                   is_proposing_ = false;
                   if (!reply.error.ok() || !office_.has_value() || office_->term != term) return;
                   office_->question = Question{.index = LogIndex(reply.result.version),
-                                               .patient_until = Now() + kPatience};
+                                               .patient_until = Now() + kDigestTimeout};
                 });
 }
 

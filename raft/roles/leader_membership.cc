@@ -17,7 +17,7 @@ namespace flotilla::raft {
 
 namespace {
 
-bool Contains(const std::vector<Member>& members, const Member& member) {
+bool HasMember(const std::vector<Member>& members, const Member& member) {
   return std::find(members.begin(), members.end(), member) != members.end();
 }
 
@@ -74,7 +74,7 @@ LogIndex Leader::AppendConfiguration(const Configuration& configuration) {
 void Leader::UpdatePeers() {
   const std::vector<Member> members = state_.configuration().AllMembers();
   for (Peer& peer : peers_) {
-    const bool removed = !Contains(members, peer.progress.member());
+    const bool removed = !HasMember(members, peer.progress.member());
     if (removed && !peer.removed_at.has_value()) {
       peer.removed_at = state_.configurations().active_index();
     }
@@ -90,7 +90,7 @@ void Leader::UpdatePeers() {
     peers_.push_back({Progress(member, state_.log().last_index(), window), std::nullopt, 0});
   }
   const auto target_is_voter = [this] {
-    return Contains(state_.configuration().voters, transfer_->target);
+    return HasMember(state_.configuration().voters, transfer_->target);
   };
   if (transfer_.has_value() && !target_is_voter()) transfer_.reset();
 }
@@ -128,7 +128,7 @@ const Leader::Peer* Leader::Heir() const {
   const Peer* heir = nullptr;
   for (const Peer& peer : peers_) {
     const Progress& progress = peer.progress;
-    if (!Contains(state_.configuration().voters, progress.member())) continue;
+    if (!HasMember(state_.configuration().voters, progress.member())) continue;
     if (!progress.recently_active()) continue;
     if (heir == nullptr || progress.match() > heir->progress.match()) heir = &peer;
   }

@@ -45,7 +45,7 @@ WallTime EndOf(const X509& certificate) {
   return WallTime(std::chrono::seconds(std::clamp<time_t>(::timegm(&end), 0, kLatest)));
 }
 
-absl::Status Refuse(const std::string& why) {
+absl::Status BadCertificate(const std::string& why) {
   ERR_clear_error();
   return absl::InvalidArgumentError(why);
 }
@@ -56,18 +56,20 @@ absl::Status Load(const TlsFiles& pem, SSL_CTX* context) {
   const std::shared_ptr<EVP_PKEY> key(
       PEM_read_bio_PrivateKey(ReaderOf(pem.key).get(), nullptr, NoPassphrase, nullptr),
       EVP_PKEY_free);
-  if (authorities.empty()) return Refuse("the authorities are no whole certificates in PEM");
-  if (chain.empty()) return Refuse("the node's certificate is no whole certificate in PEM");
-  if (key == nullptr) return Refuse("the key is no private key in PEM, or has a passphrase");
+  if (authorities.empty())
+    return BadCertificate("the authorities are no whole certificates in PEM");
+  if (chain.empty()) return BadCertificate("the node's certificate is no whole certificate in PEM");
+  if (key == nullptr)
+    return BadCertificate("the key is no private key in PEM, or has a passphrase");
   for (const auto& authority : authorities) {
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
     SSL_CTX_add_client_CA(context, authority.get());
   }
   if (SSL_CTX_use_certificate(context, chain[0].get()) != 1)
-    return Refuse("the certificate is too weak");
+    return BadCertificate("the certificate is too weak");
   for (size_t i = 1; i < chain.size(); ++i) SSL_CTX_add1_chain_cert(context, chain[i].get());
   if (SSL_CTX_use_PrivateKey(context, key.get()) != 1 || SSL_CTX_check_private_key(context) != 1) {
-    return Refuse("the key does not belong to the certificate");
+    return BadCertificate("the key does not belong to the certificate");
   }
   return absl::OkStatus();
 }
@@ -81,8 +83,8 @@ absl::StatusOr<WallTime> Verify(SSL_CTX* context, int purpose) {
                       SSL_CTX_get0_certificate(context), intermediates);
   X509_STORE_CTX_set_purpose(check.get(), purpose);
   if (X509_verify_cert(check.get()) != 1) {
-    return Refuse(std::string("the certificate must be valid for a server and a client: ") +
-                  X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())));
+    return BadCertificate(std::string("the certificate must be valid for a server and a client: ") +
+                          X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())));
   }
   const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(check.get());
   WallTime end = WallTime::max();
@@ -119,8 +121,8 @@ absl::StatusOr<std::shared_ptr<const NodeCertificate>> CheckCertificate(
     constexpr unsigned kExactly =
         X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
     if (X509_check_host(own, name.data(), name.size(), kExactly, nullptr) == 1) continue;
-    return Refuse("the certificate is not that of node " + ToString(node) +
-                  ": it lacks the DNS name " + name);
+    return BadCertificate("the certificate is not that of node " + ToString(node) +
+                          ": it lacks the DNS name " + name);
   }
   FLOTILLA_RETURN_IF_ERROR(Verify(context.get(), X509_PURPOSE_SSL_CLIENT).status());
   FLOTILLA_ASSIGN_OR_RETURN(const WallTime authority_end,

@@ -94,10 +94,11 @@ std::unique_ptr<Acceptor> AddAcceptor(grpc::ServerBuilder& builder,
       std::move(credentials));
 }
 
-class Endpoint : public GrpcEndpoint {
+class GrpcEndpointImpl : public GrpcEndpoint {
  public:
-  Endpoint(GrpcLoop& loop, std::unique_ptr<Listener> listener, CredentialsFactory& credentials,
-           const std::vector<RpcService*>& services, const Options& options)
+  GrpcEndpointImpl(GrpcLoop& loop, std::unique_ptr<Listener> listener,
+                   CredentialsFactory& credentials, const std::vector<RpcService*>& services,
+                   const Options& options)
       : address_(listener->address()), listener_(std::move(listener)), calls_(loop) {
     if (options.reflection) grpc::reflection::InitProtoReflectionServerBuilderPlugin();
     grpc::ServerBuilder builder;
@@ -130,7 +131,7 @@ class Endpoint : public GrpcEndpoint {
       listener_->Open([this](int fd) { Welcome(tls_ != nullptr ? *tls_ : *plain_, fd); });
     }
   }
-  ~Endpoint() override { Shutdown(Duration(0)); }
+  ~GrpcEndpointImpl() override { Shutdown(Duration(0)); }
 
   const Address& address() const override { return address_; }
 
@@ -165,7 +166,8 @@ std::unique_ptr<GrpcEndpoint> GrpcEndpoint::Start(GrpcLoop& loop,
                                                   CredentialsFactory& credentials,
                                                   const std::vector<RpcService*>& services,
                                                   const Options& options) {
-  return std::make_unique<Endpoint>(loop, std::move(listener), credentials, services, options);
+  return std::make_unique<GrpcEndpointImpl>(loop, std::move(listener), credentials, services,
+                                            options);
 }
 
 }  // namespace flotilla::server

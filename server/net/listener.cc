@@ -19,7 +19,7 @@
 namespace flotilla::server {
 namespace {
 
-void Count(Counter* counter) {
+void IncrementIfSet(Counter* counter) {
   if (counter != nullptr) counter->Add();
 }
 
@@ -98,12 +98,12 @@ void Listener::AcceptAll(const Descriptor& listener) {
       continue;
     }
     if (connection.get() >= options_.descriptor_limit) {
-      Count(options_.turned_away);
+      IncrementIfSet(options_.turned_away);
       continue;
     }
     const int on = 1;
     ::setsockopt(connection.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    Count(options_.accepted);
+    IncrementIfSet(options_.accepted);
     if (awaits_speech_) {
       silent_.push_back({std::move(connection), clock_.Now() + std::chrono::seconds(10)});
     } else {
@@ -116,7 +116,7 @@ void Listener::TurnOneAway(const Descriptor& listener) {
   spare_ = Descriptor();
   const Descriptor refused(::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC));
   if (refused.get() >= 0) {
-    Count(options_.turned_away);
+    IncrementIfSet(options_.turned_away);
   } else {
     // Another thread was faster to take the spare descriptor; waiting beats spinning.
     ::poll(nullptr, 0, 10);

@@ -13,7 +13,7 @@ namespace flotilla::server {
 
 namespace {
 
-constexpr std::chrono::seconds kInterval(5);
+constexpr std::chrono::seconds kTrimInterval(5);
 // An idle node uses less than this fraction of one core.
 constexpr double kIdleLoad = 0.1;
 
@@ -35,7 +35,7 @@ MemoryTrimmer::~MemoryTrimmer() {
 void MemoryTrimmer::Run() {
   MutexLock lock(mu_);
   while (!stopped_) {
-    if (!stop_.WaitFor(mu_, kInterval)) Look();
+    if (!stop_.WaitFor(mu_, kTrimInterval)) Look();
   }
 }
 
@@ -44,7 +44,7 @@ void MemoryTrimmer::Run() {
 void MemoryTrimmer::Look() {
   const double cpu_seconds = ReadProcessStats().cpu_seconds;
   const double used = cpu_seconds - std::exchange(cpu_seconds_, cpu_seconds);
-  if (used > kIdleLoad * std::chrono::duration<double>(kInterval).count()) return;
+  if (used > kIdleLoad * std::chrono::duration<double>(kTrimInterval).count()) return;
 #ifdef FLOTILLA_TCMALLOC
   MallocExtension::instance()->ReleaseFreeMemory();
 #endif

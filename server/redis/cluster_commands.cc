@@ -61,7 +61,7 @@ Reply Nodes(Client& client, const Words& /*words*/) {
   return Verbatim(client, text);
 }
 
-Reply Info(Client& client, const Words& /*words*/) {
+Reply ClusterInfo(Client& client, const Words& /*words*/) {
   const Topology& topology = client.service.topology;
   int failing = 0;
   std::set<NodeId> serving;
@@ -85,13 +85,14 @@ Reply KeySlot(Client& /*client*/, const Words& words) {
   return Count(sharding::SlotOf(words[2]).value);
 }
 
-constexpr NodeCommand kCommands[] = {
-    {"cluster|slots", 2, Slots}, {"cluster|shards", 2, Shards}, {"cluster|nodes", 2, Nodes},
-    {"cluster|info", 2, Info},   {"cluster|myid", 2, OwnName},  {"cluster|keyslot", 3, KeySlot},
+constexpr NodeCommand kClusterCommands[] = {
+    {"cluster|slots", 2, Slots},  {"cluster|shards", 2, Shards},
+    {"cluster|nodes", 2, Nodes},  {"cluster|info", 2, ClusterInfo},
+    {"cluster|myid", 2, OwnName}, {"cluster|keyslot", 3, KeySlot},
 };
 
 }  // namespace
 
-std::span<const NodeCommand> ClusterCommands() { return kCommands; }
+std::span<const NodeCommand> ClusterCommands() { return kClusterCommands; }
 
 }  // namespace flotilla::server::redis

@@ -119,9 +119,11 @@ std::string Describe(const Client& client) {
       " resp=", client.resp3 ? 3 : 2, "\n");
 }
 
-Reply Info(Client& client, const Words& /*words*/) { return Verbatim(client, Describe(client)); }
+Reply ClientInfo(Client& client, const Words& /*words*/) {
+  return Verbatim(client, Describe(client));
+}
 
-Reply List(Client& client, const Words& /*words*/) {
+Reply ClientList(Client& client, const Words& /*words*/) {
   std::string text;
   for (const auto& [id, each] : client.service.clients) {
     if (MaySee(client, *each)) text += Describe(*each);
@@ -135,7 +137,7 @@ Reply Redirect(Client& client, const Words& words) {
   return kOk;
 }
 
-constexpr NodeCommand kCommands[] = {
+constexpr NodeCommand kConnectionCommands[] = {
     {"ping", -1, Ping},
     {"echo", 2, Echo},
     {"hello", -1, nullptr, Hello},
@@ -153,13 +155,13 @@ constexpr NodeCommand kCommands[] = {
     {"client|getname", 2, GetName},
     {"client|setinfo", 4, Ok},
     {"client|no-evict", 3, Ok},
-    {"client|info", 2, Info},
-    {"client|list", 2, List},
+    {"client|info", 2, ClientInfo},
+    {"client|list", 2, ClientList},
     {"client|redirect", 3, Redirect},
 };
 
 }  // namespace
 
-std::span<const NodeCommand> ConnectionCommands() { return kCommands; }
+std::span<const NodeCommand> ConnectionCommands() { return kConnectionCommands; }
 
 }  // namespace flotilla::server::redis

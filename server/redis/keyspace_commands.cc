@@ -149,7 +149,7 @@ void Flush(Client& client, const Words& words, ReplyTo done) {
   std::make_shared<Flushing>(client, std::move(done))->Begin(KeyWalk::Everything(client));
 }
 
-constexpr NodeCommand kCommands[] = {
+constexpr NodeCommand kKeyspaceCommands[] = {
     {"scan", -2, nullptr, Scan},     {"keys", 2, nullptr, Keys},
     {"dbsize", 1, nullptr, Size},    {"randomkey", 1, nullptr, RandomKey},
     {"flushdb", -1, nullptr, Flush}, {"flushall", -1, nullptr, Flush},
@@ -157,6 +157,6 @@ constexpr NodeCommand kCommands[] = {
 
 }  // namespace
 
-std::span<const NodeCommand> KeyspaceCommands() { return kCommands; }
+std::span<const NodeCommand> KeyspaceCommands() { return kKeyspaceCommands; }
 
 }  // namespace flotilla::server::redis

@@ -19,7 +19,7 @@ struct Description {
   int step = 0;
 };
 
-Description Describe(const kv::redis::Command& command) {
+Description DescribeCommand(const kv::redis::Command& command) {
   Description description{command.arity, command.Has(kv::redis::kWrites) ? "write" : "readonly", 1,
                           1, command.keys == Keys::kPairs ? 2 : 1};
   if (command.keys != Keys::kFirst)
@@ -31,7 +31,7 @@ std::map<std::string_view, Description> Descriptions() {
   std::map<std::string_view, Description> all = {{"watch", {-2, "fast", 1, -1, 1}}};
   for (const auto table :
        {kv::redis::StringCommands(), kv::redis::KeyCommands(), kv::redis::HashCommands()}) {
-    for (const kv::redis::Command& command : table) all[command.name] = Describe(command);
+    for (const kv::redis::Command& command : table) all[command.name] = DescribeCommand(command);
   }
   for (const auto table : AllNodeCommands()) {
     for (const NodeCommand& command : table) {
@@ -49,7 +49,7 @@ Reply Entry(std::string_view name, const Description& is) {
                       "*0\r\n*0\r\n*0\r\n*0\r\n");
 }
 
-Reply Info(Client& client, const Words& words) {
+Reply CommandInfo(Client& client, const Words& words) {
   const auto all = Descriptions();
   Reply reply = ArrayHead(words.size() > 2 ? words.size() - 2 : all.size());
   if (words.size() <= 2) {
@@ -64,7 +64,7 @@ Reply Info(Client& client, const Words& words) {
 
 Reply CountAll(Client& /*client*/, const Words& /*words*/) { return Count(Descriptions().size()); }
 
-Reply List(Client& /*client*/, const Words& /*words*/) {
+Reply CommandList(Client& /*client*/, const Words& /*words*/) {
   const auto all = Descriptions();
   Reply reply = ArrayHead(all.size());
   for (const auto& [name, description] : all) reply += Bulk(name);
@@ -102,15 +102,16 @@ Reply Help(Client& /*client*/, const Words& words) {
   return ArrayHead(count) + lines;
 }
 
-constexpr NodeCommand kCommands[] = {
-    {"command", -1, Info},      {"command|info", -2, Info},       {"command|count", 2, CountAll},
-    {"command|list", 2, List},  {"command|getkeys", -3, GetKeys}, {"command|help", 2, Help},
-    {"client|help", 2, Help},   {"cluster|help", 2, Help},        {"config|help", 2, Help},
-    {"function|help", 2, Help},
+constexpr NodeCommand kListingCommands[] = {
+    {"command", -1, CommandInfo},     {"command|info", -2, CommandInfo},
+    {"command|count", 2, CountAll},   {"command|list", 2, CommandList},
+    {"command|getkeys", -3, GetKeys}, {"command|help", 2, Help},
+    {"client|help", 2, Help},         {"cluster|help", 2, Help},
+    {"config|help", 2, Help},         {"function|help", 2, Help},
 };
 
 }  // namespace
 
-std::span<const NodeCommand> ListingCommands() { return kCommands; }
+std::span<const NodeCommand> ListingCommands() { return kListingCommands; }
 
 }  // namespace flotilla::server::redis

@@ -99,7 +99,7 @@ Reply Role(Client& /*client*/, const Words& /*words*/) {
   return ArrayHead(3) + Bulk("master") + Count(0) + ArrayHead(0);
 }
 
-constexpr NodeCommand kCommands[] = {
+constexpr NodeCommand kServerCommands[] = {
     {"info", -1, Info},
     {"config|get", -3, GetConfig},
     {"config|set", -4, SetConfig},
@@ -111,6 +111,6 @@ constexpr NodeCommand kCommands[] = {
 
 }  // namespace
 
-std::span<const NodeCommand> ServerCommands() { return kCommands; }
+std::span<const NodeCommand> ServerCommands() { return kServerCommands; }
 
 }  // namespace flotilla::server::redis

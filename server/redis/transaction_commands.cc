@@ -109,14 +109,14 @@ void Exec(Client& client, const Words& /*words*/, ReplyTo done) {
       });
 }
 
-constexpr NodeCommand kCommands[] = {
+constexpr NodeCommand kTransactionCommands[] = {
     {"multi", 1, Multi},           {"exec", 1, nullptr, Exec}, {"discard", 1, Discard},
     {"watch", -2, nullptr, Watch}, {"unwatch", 1, Unwatch},
 };
 
 }  // namespace
 
-std::span<const NodeCommand> TransactionCommands() { return kCommands; }
+std::span<const NodeCommand> TransactionCommands() { return kTransactionCommands; }
 
 Reply Enqueue(Client& client, const Lookup& found, Words words) {
   Transaction& transaction = *client.transaction;

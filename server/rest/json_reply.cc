@@ -11,7 +11,7 @@ namespace flotilla::server {
 
 namespace {
 
-int StatusOf(v1::Reason reason) {
+int HttpStatusOf(v1::Reason reason) {
   switch (reason) {
     case v1::REASON_INVALID_REQUEST:
     case v1::REASON_UNSUPPORTED:
@@ -48,7 +48,7 @@ HttpError Refusal(bool is_write, int status, std::string reason, std::string mes
 
 HttpError ToHttpError(const v1::Error& error) {
   HttpError converted{
-      .status = StatusOf(error.reason()),
+      .status = HttpStatusOf(error.reason()),
       .reason = std::string(absl::StripPrefix(v1::Reason_Name(error.reason()), "REASON_")),
       .message = error.message(),
       .retry_after_ms = error.retry_after_ms()};

@@ -75,7 +75,7 @@ v1::ScanRequest ScanOf(const KeyRequest& asked) {
   return scan;
 }
 
-void Refuse(bool is_write, const node::Error& why, const HttpResponder& respond) {
+void RespondWithError(bool is_write, const node::Error& why, const HttpResponder& respond) {
   respond([error = ToHttpError(is_write, why)] { return ErrorReply(error); });
 }
 
@@ -119,7 +119,7 @@ class KeyCall : public AnswerSink, public std::enable_shared_from_this<KeyCall> 
  private:
   void BeginListing() {
     const absl::Status begun = listing_.emplace(codec_.limits()).BeginPage(ScanOf(asked_));
-    if (!begun.ok()) return Refuse(false, node::InvalidRequest(begun), respond_);
+    if (!begun.ok()) return RespondWithError(false, node::InvalidRequest(begun), respond_);
     ContinueListing();
   }
 
@@ -162,7 +162,7 @@ GuardedHandler KeysHandler(Gateway& gateway, const RequestCodec& codec) {
                             HttpResponder respond) {
     absl::StatusOr<KeyRequest> asked = ParseKeyRequest(request);
     if (!asked.ok())
-      return Refuse(!request.only_reads(), node::InvalidRequest(asked.status()), respond);
+      return RespondWithError(!request.only_reads(), node::InvalidRequest(asked.status()), respond);
     // The gateway answers and counts a visitor's refusal.
     std::make_shared<KeyCall>(gateway, codec, visitor, *std::move(asked), std::move(respond))
         ->Start(request);

@@ -8,7 +8,7 @@
 namespace flotilla::storage {
 namespace {
 
-absl::Status NoSuchFile(const std::string& path) {
+absl::Status MissingPath(const std::string& path) {
   return absl::NotFoundError(path + ": no such file or folder");
 }
 
@@ -129,7 +129,7 @@ absl::StatusOr<ForgetfulNode::Ptr> ForgetfulDisk::FindFile(std::string_view path
   ForgetfulNode::Ptr node = tree->Find(path);
   const bool may_create = mode == OpenMode::kCreate || mode == OpenMode::kCreateOrReuse;
   if (node == nullptr && may_create) return tree->CreateFile(path);
-  if (node == nullptr) return NoSuchFile(std::string(path));
+  if (node == nullptr) return MissingPath(std::string(path));
   if (node->is_folder) return absl::InvalidArgumentError(std::string(path) + ": is a folder");
   if (mode == OpenMode::kCreate) return absl::AlreadyExistsError(std::string(path) + ": exists");
   return node;
@@ -167,7 +167,7 @@ absl::StatusOr<std::vector<std::string>> ForgetfulDisk::List(const std::string& 
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(const ForgetfulTree* const tree, Tree());
   const ForgetfulNode::Ptr node = tree->Find(*inside);
-  if (node == nullptr) return NoSuchFile(folder);
+  if (node == nullptr) return MissingPath(folder);
   if (!node->is_folder) return absl::InvalidArgumentError(folder + ": is not a folder");
   std::vector<std::string> names;
   for (const auto& [name, child] : node->names) names.push_back(name);
@@ -198,7 +198,7 @@ absl::Status ForgetfulDisk::Rename(const std::string& from, const std::string& t
   const auto source = Inside(from);
   const auto target = Inside(to);
   if (!source.has_value() && !target.has_value()) return disk_.Rename(from, to);
-  if (!source.has_value() || !target.has_value()) return NoSuchFile(to);
+  if (!source.has_value() || !target.has_value()) return MissingPath(to);
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
   return tree->Rename(*source, *target);
@@ -208,7 +208,7 @@ absl::Status ForgetfulDisk::Link(const std::string& from, const std::string& to)
   const auto source = Inside(from);
   const auto target = Inside(to);
   if (!source.has_value() && !target.has_value()) return disk_.Link(from, to);
-  if (!source.has_value() || !target.has_value()) return NoSuchFile(to);
+  if (!source.has_value() || !target.has_value()) return MissingPath(to);
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
   return tree->Link(*source, *target);
@@ -226,7 +226,7 @@ absl::StatusOr<std::string> ForgetfulDisk::HandOnNames(std::string_view folder) 
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
   const ForgetfulNode::Ptr node = tree->Find(folder);
-  if (node == nullptr || !node->is_folder) return NoSuchFile(std::string(folder));
+  if (node == nullptr || !node->is_folder) return MissingPath(std::string(folder));
   FLOTILLA_RETURN_IF_ERROR(tree->HandOnNames(*node));
   return node->FolderPath();
 }
@@ -249,7 +249,7 @@ absl::StatusOr<uint64_t> ForgetfulDisk::FreeBytes(const std::string& folder) {
   if (!inside.has_value() || inside->empty()) return disk_.FreeBytes(folder);
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(const ForgetfulTree* const tree, Tree());
-  if (tree->Find(*inside) == nullptr) return NoSuchFile(folder);
+  if (tree->Find(*inside) == nullptr) return MissingPath(folder);
   return disk_.FreeBytes(tree->attic());
 }
 
@@ -260,7 +260,7 @@ absl::StatusOr<std::unique_ptr<FileLock>> ForgetfulDisk::Lock(const std::string&
   if (!inside.has_value() || tree_ == nullptr) return disk_.Lock(path);
   const std::string parent = ParentFolder(*inside);
   const ForgetfulNode::Ptr folder = tree_->Find(parent);
-  if (folder == nullptr || !folder->is_folder) return NoSuchFile(path);
+  if (folder == nullptr || !folder->is_folder) return MissingPath(path);
   const std::string name(inside->substr(inside->rfind('/') + 1));
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<FileLock> held,
                             disk_.Lock(JoinPath(folder->FolderPath(), name)));

@@ -8,7 +8,7 @@
 namespace flotilla::bench {
 namespace {
 
-using Json = ChaosCalls::Json;
+using CallJson = ChaosCalls::Json;
 
 Status Failure(Outcome outcome) {
   return Status({.code = StatusCode::kUnavailable,
@@ -19,12 +19,12 @@ Status Failure(Outcome outcome) {
 
 class ChaosCallsTest : public ::testing::Test {
  protected:
-  Json Ask(const char* question) { return calls_.Perform(Json::parse(question)).get(); }
+  CallJson Ask(const char* question) { return calls_.Perform(CallJson::parse(question)).get(); }
   // Of an answer that must be ok.
-  Json Value(const char* question) {
-    const Json answer = Ask(question);
+  CallJson Value(const char* question) {
+    const CallJson answer = Ask(question);
     EXPECT_EQ(answer.at("type"), "ok") << question << " -> " << answer;
-    return answer.value("value", Json());
+    return answer.value("value", CallJson());
   }
 
   flotilla::testing::FakeKvClient client_;
@@ -33,15 +33,15 @@ class ChaosCallsTest : public ::testing::Test {
 
 TEST_F(ChaosCallsTest, AnAbsentKeyIsReadAsNull) {
   EXPECT_EQ(Ask(R"({"f":"read","key":"k","value":null})"),
-            Json::parse(R"({"type":"ok","value":null})"));
+            CallJson::parse(R"({"type":"ok","value":null})"));
 }
 
 TEST_F(ChaosCallsTest, AWriteEchoesItsValueAndTellsTheVersion) {
-  const Json written = Ask(R"({"f":"write","key":"k","value":"v"})");
+  const CallJson written = Ask(R"({"f":"write","key":"k","value":"v"})");
   EXPECT_EQ(written.at("value"), "v");
   EXPECT_EQ(Ask(R"({"f":"read","key":"k"})"), written);
-  EXPECT_EQ(Value(R"({"f":"delete","key":"k","value":null})"), Json());
-  EXPECT_EQ(Value(R"({"f":"read","key":"k"})"), Json());
+  EXPECT_EQ(Value(R"({"f":"delete","key":"k","value":null})"), CallJson());
+  EXPECT_EQ(Value(R"({"f":"read","key":"k"})"), CallJson());
 }
 
 TEST_F(ChaosCallsTest, AStaleReadSaysHowOldItIs) {
@@ -53,13 +53,13 @@ TEST_F(ChaosCallsTest, AStaleReadSaysHowOldItIs) {
 }
 
 TEST_F(ChaosCallsTest, ACasThatFindsAnotherValueFailsWithItsVersion) {
-  const Json made = Ask(R"({"f":"cas","key":"k","value":[null,"a"]})");
-  EXPECT_EQ(made.at("value"), Json::parse(R"([null,"a"])"));
-  const Json mismatch = Ask(R"({"f":"cas","key":"k","value":["b","c"]})");
+  const CallJson made = Ask(R"({"f":"cas","key":"k","value":[null,"a"]})");
+  EXPECT_EQ(made.at("value"), CallJson::parse(R"([null,"a"])"));
+  const CallJson mismatch = Ask(R"({"f":"cas","key":"k","value":["b","c"]})");
   EXPECT_EQ(mismatch.at("type"), "fail");
   EXPECT_EQ(mismatch.at("error"), "MISMATCH");
   EXPECT_EQ(mismatch.at("version"), made.at("version"));
-  EXPECT_EQ(Value(R"({"f":"cas","key":"k","value":["a","c"]})"), Json::parse(R"(["a","c"])"));
+  EXPECT_EQ(Value(R"({"f":"cas","key":"k","value":["a","c"]})"), CallJson::parse(R"(["a","c"])"));
 }
 
 TEST_F(ChaosCallsTest, IncrementsTellTheSum) {
@@ -68,10 +68,10 @@ TEST_F(ChaosCallsTest, IncrementsTellTheSum) {
 }
 
 TEST_F(ChaosCallsTest, ListsAreTextWithACommaBehindEachElement) {
-  EXPECT_EQ(Value(R"({"f":"read-list","key":"l"})"), Json::array());
+  EXPECT_EQ(Value(R"({"f":"read-list","key":"l"})"), CallJson::array());
   EXPECT_EQ(Value(R"({"f":"append","key":"l","value":"1"})"), "1");
   EXPECT_EQ(Value(R"({"f":"append","key":"l","value":"2"})"), "2");
-  EXPECT_EQ(Value(R"({"f":"read-list","key":"l"})"), Json::parse(R"(["1","2"])"));
+  EXPECT_EQ(Value(R"({"f":"read-list","key":"l"})"), CallJson::parse(R"(["1","2"])"));
   EXPECT_EQ(client_.Get("l")->value, "1,2,");
 }
 
@@ -81,16 +81,16 @@ TEST_F(ChaosCallsTest, ABatchIsReadBackAtOnce) {
                                          ["delete","{t}c",null]]})";
   EXPECT_EQ(Value(batch).size(), 3u);
   EXPECT_EQ(Value(R"({"f":"read-many","key":"t","value":["{t}a","{t}b","{t}c"]})"),
-            Json::parse(R"({"{t}a":"1","{t}b":"2","{t}c":null})"));
+            CallJson::parse(R"({"{t}a":"1","{t}b":"2","{t}c":null})"));
 }
 
 TEST_F(ChaosCallsTest, CallsOnSeveralKeysTellAllVersions) {
   const char* batch = R"({"f":"batch","value":[["write","{t}/a","5"],["delete","{t}/b",null]]})";
-  const Json first = Ask(batch).at("versions");
+  const CallJson first = Ask(batch).at("versions");
   EXPECT_EQ(first.size(), 2u);
-  EXPECT_EQ(first.at(1), Json());
+  EXPECT_EQ(first.at(1), CallJson());
   EXPECT_EQ(Ask(R"({"f":"read-many","value":["{t}/a","{t}/b"]})").at("versions"), first);
-  const Json moved = Ask(R"({"f":"transfer","key":"t","value":["a","b",1]})").at("versions");
+  const CallJson moved = Ask(R"({"f":"transfer","key":"t","value":["a","b",1]})").at("versions");
   EXPECT_NE(moved.at(0), first.at(0));
   EXPECT_EQ(Ask(R"({"f":"read-accounts","key":"t","value":["a","b"]})").at("versions"), moved);
 }
@@ -98,11 +98,11 @@ TEST_F(ChaosCallsTest, CallsOnSeveralKeysTellAllVersions) {
 TEST_F(ChaosCallsTest, ATransferMovesMoneyThatIsThere) {
   client_.Put("{t}/a", "10").value();
   EXPECT_EQ(Value(R"({"f":"transfer","key":"t","value":["a","b",4]})"),
-            Json::parse(R"(["a","b",4])"));
+            CallJson::parse(R"(["a","b",4])"));
   EXPECT_EQ(Value(R"({"f":"read-accounts","key":"t","value":["a","b","c"]})"),
-            Json::parse(R"({"a":6,"b":4,"c":null})"));
+            CallJson::parse(R"({"a":6,"b":4,"c":null})"));
   EXPECT_EQ(Value(R"({"f":"read-accounts","key":"t","value":{"a":null}})"),
-            Json::parse(R"({"a":6})"));
+            CallJson::parse(R"({"a":6})"));
   EXPECT_EQ(Ask(R"({"f":"transfer","key":"t","value":["a","b",7]})").at("error"), "INSUFFICIENT");
 }
 
@@ -110,15 +110,15 @@ TEST_F(ChaosCallsTest, ReadAllTellsTheElementsOfOneTag) {
   Value(R"({"f":"add","key":"{t}/1","value":"1"})");
   Value(R"({"f":"add","key":"{t}/2","value":2})");
   Value(R"({"f":"add","key":"{u}/3","value":"3"})");
-  EXPECT_EQ(Value(R"({"f":"read-all","key":"t"})"), Json::parse(R"(["1","2"])"));
+  EXPECT_EQ(Value(R"({"f":"read-all","key":"t"})"), CallJson::parse(R"(["1","2"])"));
 }
 
 TEST_F(ChaosCallsTest, AScanTellsRowsUpToItsLimit) {
   for (const char* key : {"a", "b", "c", "d"}) client_.Put(key, "x").value();
   EXPECT_EQ(Value(R"({"f":"scan","value":{"from":"b","to":"d","limit":null}})"),
-            Json::parse(R"([["b","x"],["c","x"]])"));
+            CallJson::parse(R"([["b","x"],["c","x"]])"));
   EXPECT_EQ(Value(R"({"f":"scan","value":{"from":"a","to":"","limit":1}})"),
-            Json::parse(R"([["a","x"]])"));
+            CallJson::parse(R"([["a","x"]])"));
 }
 
 TEST_F(ChaosCallsTest, AScanOfManyPagesTellsAllOfThem) {
@@ -130,7 +130,7 @@ TEST_F(ChaosCallsTest, AScanOfManyPagesTellsAllOfThem) {
 TEST_F(ChaosCallsTest, WhatMayHaveHappenedIsUnknown) {
   client_.FailNext(Failure(Outcome::kNotApplied));
   EXPECT_EQ(Ask(R"({"f":"write","key":"k","value":"v"})"),
-            Json::parse(R"({"type":"fail","error":"UNAVAILABLE NO_LEADER"})"));
+            CallJson::parse(R"({"type":"fail","error":"UNAVAILABLE NO_LEADER"})"));
   client_.FailNext(Failure(Outcome::kUnknown));
   EXPECT_EQ(Ask(R"({"f":"write","key":"k","value":"v"})").at("type"), "info");
   client_.FailNext(Failure(Outcome::kNotApplied));
@@ -144,7 +144,7 @@ TEST_F(ChaosCallsTest, WhatIsNoQuestionFailsAndDoesNothing) {
         R"({"f":"batch","key":"k","value":[["read","k",null]]})",
         R"({"f":"transfer","key":"t","value":["a","a",1]})", R"({"f":"scan","value":7})",
         R"({"f":"read","key":"k","read":"soon"})"}) {
-    const Json answer = Ask(question);
+    const CallJson answer = Ask(question);
     EXPECT_EQ(answer.at("type"), "fail") << question;
     EXPECT_EQ(answer.at("error").get<std::string>().rfind("INVALID_QUESTION ", 0), 0u) << answer;
   }

@@ -7,25 +7,25 @@ namespace {
 
 using std::chrono::milliseconds;
 
-MonoTime At(int ms) { return MonoTime() + milliseconds(ms); }
+MonoTime AtMillisecond(int ms) { return MonoTime() + milliseconds(ms); }
 
 TEST(HaltMeter, ALongSilenceIsAHalt) {
-  HaltMeter meter(At(0));
-  for (const int ms : {1, 2, 4, 5}) meter.Beat(At(ms));
-  EXPECT_EQ(meter.Total(At(6)), milliseconds(0));
-  meter.Beat(At(105));
-  EXPECT_EQ(meter.Total(At(106)), milliseconds(100));
-  meter.Beat(At(107));
-  meter.Beat(At(117));
-  EXPECT_EQ(meter.Total(At(118)), milliseconds(110));
+  HaltMeter meter(AtMillisecond(0));
+  for (const int ms : {1, 2, 4, 5}) meter.Beat(AtMillisecond(ms));
+  EXPECT_EQ(meter.Total(AtMillisecond(6)), milliseconds(0));
+  meter.Beat(AtMillisecond(105));
+  EXPECT_EQ(meter.Total(AtMillisecond(106)), milliseconds(100));
+  meter.Beat(AtMillisecond(107));
+  meter.Beat(AtMillisecond(117));
+  EXPECT_EQ(meter.Total(AtMillisecond(118)), milliseconds(110));
 }
 
 // Whoever runs first behind a halt may ask before the next beat.
 TEST(HaltMeter, AHaltCountsBeforeTheNextBeat) {
-  HaltMeter meter(At(0));
-  EXPECT_EQ(meter.Total(At(50)), milliseconds(50));
-  meter.Beat(At(50));
-  EXPECT_EQ(meter.Total(At(51)), milliseconds(50));
+  HaltMeter meter(AtMillisecond(0));
+  EXPECT_EQ(meter.Total(AtMillisecond(50)), milliseconds(50));
+  meter.Beat(AtMillisecond(50));
+  EXPECT_EQ(meter.Total(AtMillisecond(51)), milliseconds(50));
 }
 
 TEST(MachineHalts, AreAPartOfTheTimeThatPasses) {

@@ -13,7 +13,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-Status Failure(Outcome outcome) {
+Status FailureWith(Outcome outcome) {
   return Status({.code = StatusCode::kUnavailable, .message = "gone", .outcome = outcome});
 }
 
@@ -71,14 +71,14 @@ TEST_F(RecordedWriterTest, IncrementsRecordTheirResult) {
 }
 
 TEST_F(RecordedWriterTest, ADeniedWriteFailsAndItsProcessGoesOn) {
-  client_.FailNext(Failure(Outcome::kNotApplied));
+  client_.FailNext(FailureWith(Outcome::kNotApplied));
   writer_.WriteOnce();
   EXPECT_EQ(Column("type"), (std::vector<Json>{"invoke", "fail", "invoke", "ok"}));
   EXPECT_EQ(Column("process"), (std::vector<Json>{1, 1, 1, 1}));
 }
 
 TEST_F(RecordedWriterTest, AProcessWithAWriteOfUnknownOutcomeNeverAppearsAgain) {
-  client_.FailNext(Failure(Outcome::kUnknown));
+  client_.FailNext(FailureWith(Outcome::kUnknown));
   writer_.WriteOnce();
   EXPECT_EQ(Column("type"), (std::vector<Json>{"invoke", "info", "invoke", "ok"}));
   EXPECT_EQ(Column("process"), (std::vector<Json>{1, 1, 4, 4}));

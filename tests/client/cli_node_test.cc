@@ -74,7 +74,7 @@ class RecordingAdmin final : public Admin {
   const ClusterPlan& plan_;
 };
 
-struct Ran {
+struct NodeCommandResult {
   int code;
   std::string out;
   std::string err;
@@ -110,7 +110,7 @@ class CliNodeTest : public ::testing::Test {
     cluster_.nodes = {node};
   }
 
-  Ran Run(std::vector<std::string> args) {
+  NodeCommandResult Run(std::vector<std::string> args) {
     std::istringstream in;
     std::ostringstream out;
     std::ostringstream err;
@@ -201,7 +201,7 @@ TEST_F(CliNodeTest, DutiesAreSetAndEmptyingIsWaitedForWhenAsked) {
 TEST_F(CliNodeTest, AChangeThatCannotBeCarriedOutSaysSo) {
   plan_.shortfalls = {{3, "no_target"}};
   plan_.nodes = {{4, 2, 2}};
-  const Ran ran = Run({"node", "drain", "4"});
+  const NodeCommandResult ran = Run({"node", "drain", "4"});
   EXPECT_EQ(ran.code, 0);
   EXPECT_EQ(ran.err,
             "warning: 2 replicas would stay on the node; flotilla node drain 4 --dry-run shows "
@@ -214,7 +214,7 @@ TEST_F(CliNodeTest, AChangeThatCannotBeCarriedOutSaysSo) {
 
 TEST_F(CliNodeTest, WhatIsRefusedCanBeForced) {
   answer_ = Status(StatusCode::kFailedPrecondition, "node 4 is the last one that is to serve");
-  const Ran refused = Run({"node", "drain", "4"});
+  const NodeCommandResult refused = Run({"node", "drain", "4"});
   EXPECT_EQ(refused.code, 1);
   EXPECT_EQ(refused.err,
             "error: node drain 4: FAILED_PRECONDITION\n"
@@ -227,7 +227,7 @@ TEST_F(CliNodeTest, WhatIsRefusedCanBeForced) {
 
 TEST_F(CliNodeTest, ErrorsSayWhatWhyAndWhatToDo) {
   answer_ = Status(StatusCode::kNotFound, "the cluster has no node 9");
-  const Ran ran = Run({"node", "remove", "9"});
+  const NodeCommandResult ran = Run({"node", "remove", "9"});
   EXPECT_EQ(ran.code, 3);
   EXPECT_EQ(ran.err,
             "error: node remove 9: NOT_FOUND\n"
@@ -247,7 +247,7 @@ TEST_F(CliNodeTest, ErrorsSayWhatWhyAndWhatToDo) {
 
 TEST_F(CliNodeTest, WaitingInVainSaysHowToTakeItBack) {
   awaited_ = Status(StatusCode::kDeadlineExceeded, "gave up: 3 replicas left on node 4");
-  const Ran ran = Run({"node", "drain", "4", "--wait"});
+  const NodeCommandResult ran = Run({"node", "drain", "4", "--wait"});
   EXPECT_EQ(ran.code, 4);
   EXPECT_EQ(ran.err,
             "error: node drain 4: DEADLINE_EXCEEDED\n"
@@ -263,7 +263,7 @@ TEST_F(CliNodeTest, ADryRunShowsThePlanAndSetsNoDuty) {
   plan_.ideal_replicas_to_copy = 2;
   plan_.ideal_bytes_to_copy = 600;
   plan_.nodes = {{2, 0, 1}, {4, 1, 0}};
-  const Ran ran = Run({"node", "drain", "4", "--dry-run", "-o", "table"});
+  const NodeCommandResult ran = Run({"node", "drain", "4", "--dry-run", "-o", "table"});
   EXPECT_EQ(ran.code, 0);
   EXPECT_EQ(ran.out,
             "STEP                                    CAUSE  BYTES\n"
@@ -294,7 +294,7 @@ TEST_F(CliNodeTest, APlanSaysWhatElseIsToBeExpected) {
   plan_ = ClusterPlan();
   plan_.steps = {{"split shard 1 at slot 5", "size", 1, 0}};
   plan_.complete = false;
-  const Ran ran = Run({"cluster", "plan", "-o", "plain"});
+  const NodeCommandResult ran = Run({"cluster", "plan", "-o", "plain"});
   EXPECT_EQ(ran.code, 0);
   EXPECT_THAT(ran.out, StartsWith("split shard 1 at slot 5\tsize\t\n\n1 step, 0 replicas"));
   EXPECT_THAT(ran.out, HasSubstr("more may follow: what comes of the splits must be seen first\n"));
@@ -303,7 +303,7 @@ TEST_F(CliNodeTest, APlanSaysWhatElseIsToBeExpected) {
 TEST_F(CliNodeTest, WhatCannotBeDoneIsToldByThePlan) {
   plan_.shortfalls = {{0, "no_target"}, {3, "no_quorum"}};
   plan_.nodes = {{4, 2, 2}};
-  const Ran ran = Run({"node", "drain", "4", "--dry-run"});
+  const NodeCommandResult ran = Run({"node", "drain", "4", "--dry-run"});
   EXPECT_EQ(ran.code, 4);
   EXPECT_EQ(ran.out,
             "nothing can be done now\n"
@@ -331,7 +331,7 @@ TEST_F(CliNodeTest, WhatCannotBeDoneIsToldByThePlan) {
 // It is down for a moment, or the balancer is off: there is no obstacle, and yet nothing happens.
 TEST_F(CliNodeTest, WhatWouldNotHappenByItselfIsToldByThePlan) {
   plan_.nodes = {{4, 2, 2}};
-  const Ran down = Run({"node", "drain", "4", "--dry-run"});
+  const NodeCommandResult down = Run({"node", "drain", "4", "--dry-run"});
   EXPECT_EQ(down.code, 4);
   EXPECT_THAT(down.out, StartsWith("nothing can be done now\n"));
   EXPECT_THAT(down.err, HasSubstr("2 replicas would stay on the node: what a node holds that is"));
@@ -341,7 +341,7 @@ TEST_F(CliNodeTest, WhatWouldNotHappenByItselfIsToldByThePlan) {
   plan_.balancer_off = true;
   EXPECT_EQ(Run({"cluster", "plan"}).code, 0);
   plan_.steps = {{"move shard 3 from node 4 to node 2", "drain", 3, 700}};
-  const Ran off = Run({"cluster", "plan"});
+  const NodeCommandResult off = Run({"cluster", "plan"});
   EXPECT_EQ(off.code, 4);
   EXPECT_THAT(off.err, HasSubstr("the balancer is off (--balance=false)"));
 }
@@ -362,7 +362,7 @@ TEST_F(CliNodeTest, StepsAreListed) {
                          R"("seconds":2.5,"bytes_done":300,"bytes_total":400,)"
                          R"("entries_behind":5,"seconds_left":12.6})"));
   directory().from_leader = false;
-  const Ran ran = Run({"op", "list"});
+  const NodeCommandResult ran = Run({"op", "list"});
   EXPECT_EQ(ran.code, 4);
   EXPECT_THAT(ran.err, HasSubstr("the directory's leader does not answer"));
 }
@@ -399,7 +399,7 @@ TEST_F(CliNodeTest, OperationsThatHaveEndedAreListedWhenAskedFor) {
               StartsWith(R"({"operation_id":17,"step":"move shard 3 from node 1 to node 4",)"
                          R"("shard_id":3,"cause":"drain","state":"failed",)"
                          R"("reason":"node 4 is down")"));
-  const Ran ran = Run({"op", "show", "18"});
+  const NodeCommandResult ran = Run({"op", "show", "18"});
   EXPECT_EQ(ran.code, 3);
   EXPECT_THAT(ran.err, HasSubstr("there is no operation 18"));
 }
@@ -407,21 +407,21 @@ TEST_F(CliNodeTest, OperationsThatHaveEndedAreListedWhenAskedFor) {
 TEST_F(CliNodeTest, OneOperationIsWatchedUntilItEnds) {
   operations_ = {{17, "split shard 1 at slot 5", 1, "size", "running", "", 0, 1, {}}};
   Then({[] {}, [this] { operations_[0].state = "succeeded"; }});
-  const Ran done = Run({"op", "watch", "17"});
+  const NodeCommandResult done = Run({"op", "watch", "17"});
   EXPECT_EQ(done.code, 0);
   EXPECT_EQ(done.out,
             "running    split shard 1 at slot 5, 1 s\n"
             "succeeded  split shard 1 at slot 5, 1 s\n");
   operations_[0].state = "failed";
   operations_[0].reason = "it came no further for too long";
-  const Ran failed = Run({"op", "watch", "17"});
+  const NodeCommandResult failed = Run({"op", "watch", "17"});
   EXPECT_EQ(failed.code, 1);
   EXPECT_EQ(failed.out,
             "failed     split shard 1 at slot 5, 1 s: it came no further for too long\n");
 }
 
 TEST_F(CliNodeTest, AnOperationIsCancelled) {
-  const Ran ran = Run({"op", "cancel", "17"});
+  const NodeCommandResult ran = Run({"op", "cancel", "17"});
   EXPECT_EQ(ran.code, 0);
   EXPECT_EQ(ran.out, "operation 17 is being cancelled (0.0 s)\n");
   EXPECT_THAT(calls_, ElementsAre("17 is cancelled"));
@@ -430,12 +430,12 @@ TEST_F(CliNodeTest, AnOperationIsCancelled) {
 }
 
 TEST_F(CliNodeTest, HealthSaysWhatIsWrongAndWhatItCanBear) {
-  const Ran well = Run({"cluster", "health"});
+  const NodeCommandResult well = Run({"cluster", "health"});
   EXPECT_EQ(well.code, 0);
   EXPECT_EQ(well.out, "healthy\nno further node may fail\n");
   cluster_.nodes[0].disk_full = true;
   directory().steps = {{"add shard 1 to node 4", 1, 7.9}};
-  const Ran ill = Run({"cluster", "health"});
+  const NodeCommandResult ill = Run({"cluster", "health"});
   EXPECT_EQ(ill.code, 4);
   EXPECT_EQ(ill.out,
             "degraded:\n"

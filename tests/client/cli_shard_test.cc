@@ -71,7 +71,7 @@ class ScriptedAdmin final : public Admin {
   Script& script_;
 };
 
-struct Ran {
+struct ShardCommandResult {
   int code;
   std::string out;
   std::string err;
@@ -79,7 +79,7 @@ struct Ran {
 
 class CliShardTest : public ::testing::Test {
  protected:
-  Ran Run(std::vector<std::string> args) {
+  ShardCommandResult Run(std::vector<std::string> args) {
     std::istringstream in;
     std::ostringstream out;
     std::ostringstream err;
@@ -166,7 +166,7 @@ TEST_F(CliShardTest, ListSaysWhenItIsNotAll) {
   AddShard();
   EXPECT_THAT(Run({"shard", "list"}).err, IsEmpty());
   for (NodeStatus& node : cluster_.nodes) node.replicas[0].last_slot = 8191;
-  const Ran ran = Run({"shard", "list", "--json"});
+  const ShardCommandResult ran = Run({"shard", "list", "--json"});
   EXPECT_THAT(ran.err, StartsWith("warning: this is not all"));
   EXPECT_THAT(ran.out, HasSubstr(R"(}],"complete":false})"));
 }
@@ -175,7 +175,7 @@ TEST_F(CliShardTest, ListSaysWhenNobodyAnswers) {
   NodeStatus silent;
   silent.status = Status(StatusCode::kUnavailable, "n1: refused", reason::kUnreachable);
   cluster_.nodes = {silent};
-  const Ran ran = Run({"shard", "list"});
+  const ShardCommandResult ran = Run({"shard", "list"});
   EXPECT_EQ(ran.code, 4);
   EXPECT_THAT(ran.err, StartsWith("error: shard list: UNAVAILABLE, UNREACHABLE\n"));
 }
@@ -213,7 +213,7 @@ TEST_F(CliShardTest, ProgressIsForTerminals) {
 
 TEST_F(CliShardTest, ErrorsSayWhatWhyAndWhatToDo) {
   script_.answer = Status(StatusCode::kFailedPrecondition, "node 4 has no vote in shard 1");
-  const Ran ran = Run({"shard", "transfer", "1", "4", "--timeout", "7s"});
+  const ShardCommandResult ran = Run({"shard", "transfer", "1", "4", "--timeout", "7s"});
   EXPECT_EQ(ran.code, 1);
   EXPECT_EQ(ran.err,
             "error: shard transfer 1: FAILED_PRECONDITION\n"

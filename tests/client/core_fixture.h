@@ -24,7 +24,7 @@ struct Ended {
   const Status& status() const { return result->status(); }
 };
 
-class CoreTest : public testing::Test {
+class CoreTest : public ::testing::Test {
  protected:
   CoreTest() : cluster_(time_, {"a", "b", "c"}) { options_.endpoints = {"a", "b", "c"}; }
   ~CoreTest() override {

@@ -128,7 +128,7 @@ TEST(CoreUnderRandomFaults, NeverRepeatsAWriteAndNeverLies) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
     RandomFaults(seed).Run();
-    if (testing::Test::HasFailure()) return;
+    if (::testing::Test::HasFailure()) return;
   }
 }
 

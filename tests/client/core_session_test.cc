@@ -233,7 +233,7 @@ TEST_F(SessionTest, ATryIsNoFirstOneOnceTheEndOfAnEarlierOneIsNotKnown) {
   for (const Received& each : cluster_.received()) {
     if (std::holds_alternative<Increment>(each.operation)) first.push_back(each.first_try);
   }
-  EXPECT_THAT(first, testing::ElementsAre(true, false, true, false));
+  EXPECT_THAT(first, ::testing::ElementsAre(true, false, true, false));
 }
 
 // A server of the first release says of every try by itself what became of it.

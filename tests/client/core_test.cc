@@ -7,7 +7,7 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 TEST_F(CoreTest, PutAndGetGoToTheLeader) {
   ASSERT_TRUE(Run(Put{"k", "v"})->ok());

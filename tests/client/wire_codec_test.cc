@@ -233,7 +233,7 @@ TEST(WireCodec, AShardMapOfAnotherRingIsNotTaken) {
   const ShardMap map = DecodeShardMap(response);
   EXPECT_EQ(map.shards.size(), 1);
   EXPECT_EQ(map.cluster, ClusterId(7));
-  EXPECT_THAT(map.endpoints, testing::ElementsAre("n1:6170"));
+  EXPECT_THAT(map.endpoints, ::testing::ElementsAre("n1:6170"));
 }
 
 }  // namespace

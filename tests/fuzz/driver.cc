@@ -130,12 +130,12 @@ void RunRounds(const Samples& samples, const Parser& parser, const Options& opti
                Progress& progress) {
   for (const std::string& sample : samples) {
     EXPECT_TRUE(Try(parser, sample, progress)) << "a sample must be valid";
-    if (testing::Test::HasFailure()) return;
+    if (::testing::Test::HasFailure()) return;
   }
   // Accepted inputs are mutated further, so that changes add up.
   Samples kept = samples;
   const uint64_t rounds = Setting("FLOTILLA_FUZZ_ROUNDS", kDefaultRounds) / options.cost;
-  for (uint64_t round = 0; round < rounds && !testing::Test::HasFailure(); ++round) {
+  for (uint64_t round = 0; round < rounds && !::testing::Test::HasFailure(); ++round) {
     std::string input = Mutated(random.Chance(1, 2) ? samples : kept, options, random);
     if (!Try(parser, input, progress)) continue;
     (kept.size() < kKeptInputsMax ? kept.emplace_back() : kept[random.Below(kept.size())]) =
@@ -157,7 +157,7 @@ void ExpectSameBytes(std::string_view actual, std::string_view expected) {
 }
 
 void Fuzz(const Samples& samples, const Parser& parser, const Options& options) {
-  if (testing::Test::HasFailure()) return;  // the child would blame its first input
+  if (::testing::Test::HasFailure()) return;  // the child would blame its first input
   const uint64_t seed = Setting("FLOTILLA_FUZZ_SEED", 1);
   void* shared =
       mmap(nullptr, sizeof(Progress), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -168,11 +168,11 @@ void Fuzz(const Samples& samples, const Parser& parser, const Options& options) 
   if (child == 0) {
     // An exception ends the process, as in the programs, before GoogleTest can catch it.
     [&]() noexcept { RunRounds(samples, parser, options, Random(seed), progress); }();
-    std::exit(testing::Test::HasFailure() ? 1 : 0);
+    std::exit(::testing::Test::HasFailure() ? 1 : 0);
   }
   int status = 0;
   EXPECT_TRUE(child > 0 && waitpid(child, &status, 0) == child);
-  const char* target = testing::UnitTest::GetInstance()->current_test_info()->name();
+  const char* target = ::testing::UnitTest::GetInstance()->current_test_info()->name();
   if (status != 0) {
     ADD_FAILURE() << target << ": "
                   << (WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "failed") << "\ninput: \""

@@ -75,8 +75,8 @@ SimpleOperation RandomCommands::NextSimple() {
       return Append{std::move(key), NextValue()};
     }
     default: {
-      constexpr int64_t kMax = std::numeric_limits<int64_t>::max();
-      const std::vector<int64_t> deltas = {1, -1, 1000, kMax, -kMax - 1};
+      constexpr int64_t kLargest = std::numeric_limits<int64_t>::max();
+      const std::vector<int64_t> deltas = {1, -1, 1000, kLargest, -kLargest - 1};
       std::string key = NextKey();
       return Increment{std::move(key), random_.Pick(deltas)};
     }

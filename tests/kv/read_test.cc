@@ -347,7 +347,7 @@ class RandomRows {
   std::map<std::string, std::string> owned_;
 };
 
-constexpr uint64_t kSeeds = 40;
+constexpr uint64_t kReadSeeds = 40;
 
 // Follows the resume keys to the end of the range.
 void CheckWholeScan(const RandomRows& rows, ScanPage page) {
@@ -367,7 +367,7 @@ void CheckWholeScan(const RandomRows& rows, ScanPage page) {
 }
 
 TEST(RandomScans, ReturnTheWholeRangeInOrderEachRowOnce) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+  for (uint64_t seed = 1; seed <= kReadSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     RandomRows rows(seed);
     for (int round = 0; round < 20; ++round) {
@@ -378,7 +378,7 @@ TEST(RandomScans, ReturnTheWholeRangeInOrderEachRowOnce) {
 }
 
 TEST(RandomScans, HaveNoLargerPagesThanTheyMay) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+  for (uint64_t seed = 1; seed <= kReadSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     RandomRows rows(seed);
     for (int round = 0; round < 50; ++round) {
@@ -396,7 +396,7 @@ TEST(RandomScans, HaveNoLargerPagesThanTheyMay) {
 }
 
 TEST(RandomScans, CountAsManyRowsAsThereAre) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+  for (uint64_t seed = 1; seed <= kReadSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     RandomRows rows(seed);
     for (int round = 0; round < 50; ++round) {

@@ -8,6 +8,7 @@ flotilla_test(node
     node_rig.cc
     node_rig.h
     node_test.cc
+    shorthand.h
     transfer_meter_test.cc
     peer/envelope_test.cc
     peer/golden_test.cc

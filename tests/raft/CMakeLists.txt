@@ -32,6 +32,7 @@ flotilla_test(raft
     scenario_runner.cc
     scenario_runner.h
     scenario_test.cc
+    shorthand.h
     snapshot_test.cc
     storage_test.cc
     test_member.cc

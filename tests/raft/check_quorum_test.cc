@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include "tests/raft/test_network.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,17 +13,10 @@ namespace {
 
 using testing::Contains;
 
-constexpr int kTimeout = 10;
-
 RaftOptions Options(bool pre_vote) {
   RaftOptions options;
   options.pre_vote = pre_vote;
   return options;
-}
-
-void Campaign(TestNetwork& network, int node) {
-  network.Step(node, [](RaftCore& core) { core.Campaign(); });
-  network.Stabilize();
 }
 
 TEST(RaftCheckQuorum, LeaderStaysWhenQuorumActive) {

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include "tests/raft/test_network.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -18,9 +19,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-constexpr int kTimeout = 10;
-
-RaftOptions Options(bool pre_vote, bool check_quorum = true) {
+RaftOptions ElectionOptions(bool pre_vote, bool check_quorum = true) {
   RaftOptions options;
   options.pre_vote = pre_vote;
   options.check_quorum = check_quorum;
@@ -30,17 +29,12 @@ RaftOptions Options(bool pre_vote, bool check_quorum = true) {
 // With PreVote and without.
 class RaftElection : public testing::TestWithParam<bool> {
  protected:
-  RaftOptions options_ = Options(GetParam(), false);
+  RaftOptions options_ = ElectionOptions(GetParam(), false);
 };
 
 INSTANTIATE_TEST_SUITE_P(PreVote, RaftElection, testing::Bool(), [](const auto& instance) {
   return instance.param ? std::string("On") : std::string("Off");
 });
-
-void Campaign(TestNetwork& network, int node) {
-  network.Step(node, [](RaftCore& core) { core.Campaign(); });
-  network.Stabilize();
-}
 
 // A member whose log has these terms and is not committed.
 void StartWith(TestNetwork& network, uint64_t id, const std::vector<uint64_t>& log,
@@ -275,7 +269,7 @@ TEST_P(RaftElection, CandidateCountsItsOwnVoteOnlyWhenItIsDurable) {
 
 TEST_P(RaftElection, CandidateDeliversPreCandidateSelfVoteAfterBecomingCandidate) {
   // Late pre-votes are not votes.
-  CoreDriver core({.voters = 5, .options = Options(true, false)});
+  CoreDriver core({.voters = 5, .options = ElectionOptions(true, false)});
   core->Campaign();
   core.Settle();
   core.Receive(2, 1, VoteResponse{true, true});
@@ -404,7 +398,7 @@ TEST_P(RaftElection, StateTransitionsAreReportedOnce) {
 
 TEST(RaftPreVote, DuelingPreCandidates) {
   // A pre-candidate with a shorter log, cut off before, neither wins nor raises the term.
-  TestNetwork network(Options(true, false));
+  TestNetwork network(ElectionOptions(true, false));
   network.Start(3);
   network.Cut(1, 3);
   network.Cut(3, 1);
@@ -416,7 +410,7 @@ TEST(RaftPreVote, DuelingPreCandidates) {
 }
 
 TEST(RaftPreVote, RejectionWithAHigherTermIsLearnedFrom) {
-  CoreDriver core({.options = Options(true)});
+  CoreDriver core({.options = ElectionOptions(true)});
   core->Campaign();
   core.Settle();
   core.Receive(2, 7, VoteResponse{true, false});
@@ -425,7 +419,7 @@ TEST(RaftPreVote, RejectionWithAHigherTermIsLearnedFrom) {
 }
 
 TEST(RaftPreVote, AGrantForAnotherTermIsIgnored) {
-  CoreDriver core({.term = 3, .options = Options(true)});
+  CoreDriver core({.term = 3, .options = ElectionOptions(true)});
   core->Campaign();
   core.Settle();
   core.Receive(2, 6, VoteResponse{true, true});
@@ -436,7 +430,7 @@ TEST(RaftPreVote, AGrantForAnotherTermIsIgnored) {
 }
 
 TEST(RaftPreVote, WhoTimeOutTogetherDoNotSplitTheVote) {
-  TestNetwork network(Options(true));
+  TestNetwork network(ElectionOptions(true));
   network.Start(3);
   network.Elect(1);
   network.Crash(1);
@@ -451,7 +445,7 @@ TEST(RaftPreVote, WhoTimeOutTogetherDoNotSplitTheVote) {
 
 TEST(RaftPreVote, MigrationCanCompleteElection) {
   // One member runs without PreVote yet, at a higher term.
-  TestNetwork network(Options(true));
+  TestNetwork network(ElectionOptions(true));
   network.Start(3);
   network.Elect(1);
   network.Crash(1);

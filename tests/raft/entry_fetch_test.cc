@@ -4,12 +4,11 @@
 
 #include "raft/member/raft_log.h"
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::raft {
 namespace {
-
-LogIndex At(uint64_t index) { return LogIndex(index); }
 
 RaftLog Log() { return RaftLog({}, EntriesOf({1, 1, 2, 2}), At(4), At(4), 0); }
 

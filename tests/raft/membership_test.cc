@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "tests/raft/core_driver.h"
 #include "tests/raft/message_text.h"
+#include "tests/raft/shorthand.h"
 #include "tests/raft/test_network.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -18,9 +19,7 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::Not;
 
-AppendResponse Ack(uint64_t index) { return {LogIndex(index), 0, std::nullopt}; }
-
-std::vector<NodeId> Nodes(const std::vector<uint64_t>& ids) {
+std::vector<NodeId> NodeIds(const std::vector<uint64_t>& ids) {
   std::vector<NodeId> nodes;
   for (uint64_t id : ids) nodes.emplace_back(id);
   return nodes;
@@ -99,7 +98,7 @@ TEST(RaftMembership, ConfchangeFromAnySetToAnyOther) {
 TEST(RaftMembership, AddNodeIsActiveWhenAppended) {
   CoreDriver core({.voters = 1, .learners = 1});
   core.BecomeLeader();
-  ASSERT_TRUE(core->ProposeConfiguration({.add_voters = Nodes({2})}).ok());
+  ASSERT_TRUE(core->ProposeConfiguration({.add_voters = NodeIds({2})}).ok());
   EXPECT_TRUE(core->configuration().IsJoint());
   core.Settle();
   // The new half has a say in its own entry already.
@@ -117,7 +116,7 @@ TEST(RaftMembership, AddNodeIsActiveWhenAppended) {
 TEST(RaftMembership, AddLearnerIsContactedOnceCommitted) {
   CoreDriver core({.voters = 3});
   core.BecomeLeader();
-  ASSERT_TRUE(core->ProposeConfiguration({.add_learners = Nodes({4})}).ok());
+  ASSERT_TRUE(core->ProposeConfiguration({.add_learners = NodeIds({4})}).ok());
   EXPECT_THAT(core.Settle(), Not(Contains(HasSubstr("1->4"))));
   core.Receive(2, 1, Ack(2));
   EXPECT_THAT(core.Settle(), Contains(HasSubstr("1->4 append")));
@@ -126,7 +125,7 @@ TEST(RaftMembership, AddLearnerIsContactedOnceCommitted) {
 TEST(RaftMembership, StepConfigIsOneEntry) {
   CoreDriver core;
   core.BecomeLeader();
-  const auto position = core->ProposeConfiguration({.add_learners = Nodes({4})});
+  const auto position = core->ProposeConfiguration({.add_learners = NodeIds({4})});
   ASSERT_TRUE(position.ok());
   EXPECT_EQ(position->index, LogIndex(2));
   EXPECT_EQ(position->term, Term(1));
@@ -137,17 +136,17 @@ TEST(RaftMembership, StepConfigIsOneEntry) {
 TEST(RaftMembership, StepIgnoreConfigWhileOneIsPending) {
   CoreDriver core;
   core.BecomeLeader();
-  ASSERT_TRUE(core->ProposeConfiguration({.remove = Nodes({3})}).ok());
-  EXPECT_EQ(core->ProposeConfiguration({.remove = Nodes({2})}).status().code(),
+  ASSERT_TRUE(core->ProposeConfiguration({.remove = NodeIds({3})}).ok());
+  EXPECT_EQ(core->ProposeConfiguration({.remove = NodeIds({2})}).status().code(),
             absl::StatusCode::kFailedPrecondition);
   core.Settle();
   core.Receive(2, 1, Ack(2));  // joint, committed; the final one is appended
   core.Settle();
-  EXPECT_EQ(core->ProposeConfiguration({.add_learners = Nodes({4})}).status().code(),
+  EXPECT_EQ(core->ProposeConfiguration({.add_learners = NodeIds({4})}).status().code(),
             absl::StatusCode::kFailedPrecondition);
   core.Receive(2, 1, Ack(3));
   core.Settle();
-  EXPECT_TRUE(core->ProposeConfiguration({.add_learners = Nodes({4})}).ok());
+  EXPECT_TRUE(core->ProposeConfiguration({.add_learners = NodeIds({4})}).ok());
 }
 
 // Of {1, 2, 3} node 2 has just died. Without 3 nothing could ever be committed again, although 1
@@ -156,19 +155,20 @@ TEST(RaftMembership, VotersThatCouldNotDecideAreRefused) {
   CoreDriver core;
   core.BecomeLeader();
   core->PeerLost(NodeId(2));
-  const absl::Status refused = core->ProposeConfiguration({.remove = Nodes({3})}).status();
+  const absl::Status refused = core->ProposeConfiguration({.remove = NodeIds({3})}).status();
   EXPECT_EQ(refused.code(), absl::StatusCode::kUnavailable);
   EXPECT_THAT(std::string(refused.message()), HasSubstr("node 2 does not answer"));
   EXPECT_EQ(core->last_index(), LogIndex(1));
   core.Receive(2, 1, HeartbeatResponse{});
-  EXPECT_TRUE(core->ProposeConfiguration({.remove = Nodes({3})}).ok());
+  EXPECT_TRUE(core->ProposeConfiguration({.remove = NodeIds({3})}).ok());
 }
 
 TEST(RaftMembership, ADeadVoterCanBeRemovedAndReplaced) {
   CoreDriver core({.voters = 3, .learners = 1});
   core.BecomeLeader();
   core->PeerLost(NodeId(2));
-  EXPECT_TRUE(core->ProposeConfiguration({.add_voters = Nodes({4}), .remove = Nodes({2})}).ok());
+  EXPECT_TRUE(
+      core->ProposeConfiguration({.add_voters = NodeIds({4}), .remove = NodeIds({2})}).ok());
 }
 
 // Else the shard would stand still until it has its snapshot, and for good if 1 died meanwhile.
@@ -178,10 +178,10 @@ TEST(RaftMembership, AVoterThatIsFarBehindIsNotReliedOn) {
   for (int i = 0; i < 6; ++i) ASSERT_TRUE(core->Propose(MakeBytes("x")).ok());
   core.Settle();
   core.Receive(3, 1, Ack(7));
-  EXPECT_EQ(core->ProposeConfiguration({.remove = Nodes({3})}).status().code(),
+  EXPECT_EQ(core->ProposeConfiguration({.remove = NodeIds({3})}).status().code(),
             absl::StatusCode::kUnavailable);
   core.Receive(2, 1, Ack(2));
-  EXPECT_TRUE(core->ProposeConfiguration({.remove = Nodes({3})}).ok());
+  EXPECT_TRUE(core->ProposeConfiguration({.remove = NodeIds({3})}).ok());
 }
 
 // A lone voter commits by itself, so it may not have heard of the others yet.
@@ -189,27 +189,27 @@ TEST(RaftMembership, ANewLeaderPromotesNobodyThatItHasNotHeardOf) {
   CoreDriver core({.voters = 1, .learners = 1});
   core.WinElection();
   core.Settle();
-  EXPECT_EQ(core->ProposeConfiguration({.add_voters = Nodes({2})}).status().code(),
+  EXPECT_EQ(core->ProposeConfiguration({.add_voters = NodeIds({2})}).status().code(),
             absl::StatusCode::kUnavailable);
   core.Receive(2, 1, Ack(1));
-  EXPECT_TRUE(core->ProposeConfiguration({.add_voters = Nodes({2})}).ok());
+  EXPECT_TRUE(core->ProposeConfiguration({.add_voters = NodeIds({2})}).ok());
 }
 
 TEST(RaftMembership, NewLeaderPendingConfig) {
   // A new leader makes no change before an entry of its own term is committed.
   CoreDriver core({.term = 1, .commit = 1, .log = {1}});
   core.WinElection();
-  EXPECT_EQ(core->ProposeConfiguration({.add_learners = Nodes({4})}).status().code(),
+  EXPECT_EQ(core->ProposeConfiguration({.add_learners = NodeIds({4})}).status().code(),
             absl::StatusCode::kFailedPrecondition);
   core.Receive(2, 2, Ack(2));
-  EXPECT_TRUE(core->ProposeConfiguration({.add_learners = Nodes({4})}).ok());
+  EXPECT_TRUE(core->ProposeConfiguration({.add_learners = NodeIds({4})}).ok());
 }
 
 TEST(RaftMembership, ANewLeaderLeavesTheJointConfigurationOfAnother) {
   TestNetwork network({.check_quorum = false});
   network.Start(3, 1);
   network.Elect(1);
-  network.Change(1, {.add_voters = Nodes({4})});
+  network.Change(1, {.add_voters = NodeIds({4})});
   // All get the joint entry, and it is committed, but 1 dies before it can leave it.
   network.lose = [](const Message& m) { return std::holds_alternative<AppendResponse>(m.body); };
   network.Stabilize();
@@ -227,7 +227,7 @@ TEST(RaftMembership, ElectionDuringConfchangeNeedsBothHalves) {
   network.Start(3, 2);
   network.Elect(1);
   network.lose = [](const Message& m) { return m.to.node == NodeId(1); };
-  network.Change(1, {.add_voters = Nodes({4, 5}), .remove = Nodes({1, 3})});
+  network.Change(1, {.add_voters = NodeIds({4, 5}), .remove = NodeIds({1, 3})});
   network.Stabilize();
   network.Crash(1);
   network.lose = nullptr;
@@ -246,7 +246,7 @@ TEST(RaftMembership, AddNodeCheckQuorumGivesANewVoterTime) {
   core.BecomeLeader();
   core.Tick(9);
   core.Receive(2, 1, HeartbeatResponse{});
-  ASSERT_TRUE(core->ProposeConfiguration({.add_voters = Nodes({2})}).ok());
+  ASSERT_TRUE(core->ProposeConfiguration({.add_voters = NodeIds({2})}).ok());
   core.Tick(2);
   EXPECT_EQ(core->role(), Role::kLeader);
   core.Tick(20);
@@ -257,7 +257,7 @@ TEST(RaftMembership, RemoveNode) {
   TestNetwork network;
   network.Start(2);
   network.Elect(1);
-  network.Change(1, {.remove = Nodes({2})});
+  network.Change(1, {.remove = NodeIds({2})});
   network.Stabilize();
   EXPECT_EQ(VotersOf(network.core(1).configuration()), (std::vector<uint64_t>{1}));
   network.Crash(2);
@@ -270,7 +270,7 @@ TEST(RaftMembership, RemoveLearner) {
   TestNetwork network;
   network.Start(1, 1);
   network.Elect(1);
-  network.Change(1, {.remove = Nodes({2})});
+  network.Change(1, {.remove = NodeIds({2})});
   network.Stabilize();
   EXPECT_TRUE(network.core(1).configuration().learners.empty());
   network.TickAll(2);
@@ -281,7 +281,7 @@ TEST(RaftMembership, CommitAfterRemoveNode) {
   // Removing the one that lags makes what waits committed at once.
   CoreDriver core({.voters = 2});
   core.BecomeLeader();
-  ASSERT_TRUE(core->ProposeConfiguration({.remove = Nodes({2})}).ok());
+  ASSERT_TRUE(core->ProposeConfiguration({.remove = NodeIds({2})}).ok());
   ASSERT_TRUE(core->Propose(MakeBytes("x")).ok());
   core.Settle();
   EXPECT_EQ(core->commit(), LogIndex(1));
@@ -293,7 +293,7 @@ TEST(RaftMembership, CommitAfterRemoveNode) {
 TEST(RaftMembership, RemovedFollowerIsServedForAWhileThenForgotten) {
   CoreDriver core;
   core.BecomeLeader();
-  ASSERT_TRUE(core->ProposeConfiguration({.remove = Nodes({3})}).ok());
+  ASSERT_TRUE(core->ProposeConfiguration({.remove = NodeIds({3})}).ok());
   core.Settle();
   for (uint64_t index : {2, 3}) {
     core.Receive(2, 1, Ack(index));
@@ -314,13 +314,13 @@ TEST(RaftMembership, RemoveNodeCycle) {
   network.Elect(1);
   ReplicaId last = network.at(3).self().replica;
   for (int round = 0; round < 4; ++round) {
-    network.Change(1, {.remove = Nodes({3})});
+    network.Change(1, {.remove = NodeIds({3})});
     network.Stabilize();
     network.TickAll(2);
-    network.Change(1, {.add_learners = Nodes({3})});
+    network.Change(1, {.add_learners = NodeIds({3})});
     network.Stabilize();
     network.TickAll(2);
-    network.Change(1, {.add_voters = Nodes({3})});
+    network.Change(1, {.add_voters = NodeIds({3})});
     network.Stabilize();
     network.Propose(1, "round");
     network.Stabilize();
@@ -360,7 +360,7 @@ TEST(RaftMembership, LearnerPromotionThenLeads) {
   TestNetwork network;
   network.Start(1, 1);
   network.Elect(1);
-  network.Change(1, {.add_voters = Nodes({2})});
+  network.Change(1, {.add_voters = NodeIds({2})});
   network.Stabilize();
   ASSERT_TRUE(
       network.Step(1, [](RaftCore& core) { return core.TransferLeadership(NodeId(2)); }).ok());
@@ -381,7 +381,7 @@ TEST(RaftMembership, TruncationRederivesTheConfiguration) {
   network.Start(3);
   network.Elect(1);
   network.Isolate(1);
-  network.Change(1, {.remove = Nodes({3})});
+  network.Change(1, {.remove = NodeIds({3})});
   network.CompleteAll(1);
   ASSERT_TRUE(network.core(1).configuration().IsJoint());
   network.Elect(2);
@@ -395,7 +395,7 @@ TEST(RaftMembership, TheConfigurationSurvivesARestart) {
   TestNetwork network;
   network.Start(1);
   network.Elect(1);
-  network.Change(1, {.add_learners = Nodes({2})});
+  network.Change(1, {.add_learners = NodeIds({2})});
   network.Stabilize();
   const Configuration expected = network.core(1).configuration();
   network.Crash(1);
@@ -416,7 +416,7 @@ TEST(RaftMembership, ARolledBackReplicaIdNeverCameToLife) {
   network.Start(3);
   network.Elect(1);
   network.Isolate(1);
-  network.Change(1, {.add_learners = Nodes({4})});
+  network.Change(1, {.add_learners = NodeIds({4})});
   network.CompleteAll(1);
   network.Tick(1, 3);
   const auto to_node_4 = [](const Message& message) { return message.to.node == NodeId(4); };
@@ -424,7 +424,7 @@ TEST(RaftMembership, ARolledBackReplicaIdNeverCameToLife) {
   network.DeliverInFlight();
   network.Heal();
   network.Elect(2);
-  network.Change(2, {.add_learners = Nodes({5})});
+  network.Change(2, {.add_learners = NodeIds({5})});
   network.Stabilize();
   EXPECT_FALSE(network.IsUp(4));
   EXPECT_EQ(network.at(5).self().replica, ReplicaId(4));
@@ -435,7 +435,7 @@ TEST(RaftMembership, ALeaderDemotedToLearnerStepsDown) {
   TestNetwork network;
   network.Start(3);
   network.Elect(1);
-  network.Change(1, {.demote = Nodes({1})});
+  network.Change(1, {.demote = NodeIds({1})});
   network.Stabilize();
   EXPECT_EQ(network.core(1).role(), Role::kFollower);
   EXPECT_NE(network.Leader(), 0);
@@ -448,7 +448,7 @@ TEST(RaftMembership, TwoNodeRemovalOfTheLeader) {
   TestNetwork network;
   network.Start(2);
   network.Elect(1);
-  network.Change(1, {.remove = Nodes({1})});
+  network.Change(1, {.remove = NodeIds({1})});
   network.Stabilize();
   EXPECT_EQ(network.Leader(), 2);
   network.Crash(1);

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include "tests/raft/test_network.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -30,12 +31,7 @@ RaftOptions AsInThePaper() {
 
 Start Fresh(int voters = 3) { return {.voters = voters, .options = AsInThePaper()}; }
 
-AppendRequest Append(uint64_t prev_index, uint64_t prev_term, std::vector<Entry> entries = {},
-                     uint64_t commit = 0) {
-  return {LogIndex(prev_index), Term(prev_term), LogIndex(commit), 0, std::move(entries)};
-}
-
-AppendResponse Ack(LogIndex index) { return {index, 0, std::nullopt}; }
+AppendResponse AckAt(LogIndex index) { return {index, 0, std::nullopt}; }
 
 // 5.1: if one's current term is smaller, it is updated to the larger value; candidates and leaders
 // revert to follower.
@@ -248,7 +244,7 @@ TEST(RaftPaper, LeaderCommitEntry) {
   core.BecomeLeader();
   ASSERT_TRUE(core->Propose(MakeBytes("x")).ok());
   core.Settle();
-  core.Receive(2, 1, Ack(LogIndex(2)));
+  core.Receive(2, 1, AckAt(LogIndex(2)));
   EXPECT_EQ(core->commit(), LogIndex(2));
   core.Settle();
   ASSERT_EQ(core.committed().size(), 2u);
@@ -274,7 +270,7 @@ TEST(RaftPaper, LeaderAcknowledgeCommit) {
     core.BecomeLeader();
     ASSERT_TRUE(core->Propose(MakeBytes("x")).ok());
     core.Settle();
-    for (uint64_t peer : c.acknowledging) core.Receive(peer, 1, Ack(LogIndex(2)));
+    for (uint64_t peer : c.acknowledging) core.Receive(peer, 1, AckAt(LogIndex(2)));
     EXPECT_EQ(core->commit() >= LogIndex(2), c.committed)
         << c.voters << " voters, " << c.acknowledging.size() << " acknowledge";
   }
@@ -288,7 +284,7 @@ TEST(RaftPaper, LeaderCommitPrecedingEntries) {
     core.WinElection();
     ASSERT_TRUE(core->Propose(MakeBytes("x")).ok());
     core.Settle();
-    core.Receive(2, 3, Ack(core->last_index()));
+    core.Receive(2, 3, AckAt(core->last_index()));
     core.Settle();
     EXPECT_EQ(core.committed().size(), log.size() + 2);
     for (size_t i = 0; i < core.committed().size(); ++i) {
@@ -424,7 +420,7 @@ TEST(RaftPaper, LeaderOnlyCommitsLogFromCurrentTerm) {
        std::vector<std::pair<uint64_t, uint64_t>>{{1, 0}, {2, 0}, {3, 3}}) {
     CoreDriver core({.term = 2, .log = {1, 2}, .options = AsInThePaper()});
     core.WinElection();  // its no-op is entry 3 of term 3
-    core.Receive(2, 3, Ack(LogIndex(acknowledged)));
+    core.Receive(2, 3, AckAt(LogIndex(acknowledged)));
     EXPECT_EQ(core->commit(), LogIndex(commit));
   }
 }

@@ -8,12 +8,11 @@
 #include "raft/member/raft_log.h"
 #include "tests/raft/core_driver.h"
 #include "tests/raft/message_text.h"
+#include "tests/raft/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::raft {
 namespace {
-
-LogIndex At(uint64_t index) { return LogIndex(index); }
 
 // A log and its persistence, kept in step as MemberState does.
 class Disk {
@@ -35,7 +34,7 @@ class Disk {
   Persistence disk;
 };
 
-Message Ack(uint64_t index, uint64_t term = 1, uint64_t to = 2) {
+Message AckMessage(uint64_t index, uint64_t term = 1, uint64_t to = 2) {
   return {ShardId(1), MemberNumber(1), MemberNumber(to), Term(term),
           AppendResponse{At(index), 0, std::nullopt}};
 }
@@ -165,7 +164,7 @@ TEST(RaftPersistence, TheCommitIndexAloneIsNotWritten) {
 TEST(RaftPersistence, MessagesWaitForAllThatPrecedesThem) {
   Disk d({1});
   d.Append({1});
-  d.disk.SendAfter(Ack(2));
+  d.disk.SendAfter(AckMessage(2));
   const PersistRequest request = d.Take();
   EXPECT_EQ(request.messages_after.size(), 1u);
   EXPECT_FALSE(d.WantsWrite());  // and are sent once
@@ -175,7 +174,7 @@ TEST(RaftPersistence, AMessageWithNothingToWriteIsABarrier) {
   Disk d({1});
   d.Append({1});
   const PersistRequest write = d.Take();
-  d.disk.SendAfter(Ack(2));
+  d.disk.SendAfter(AckMessage(2));
   const PersistRequest barrier = d.Take();
   EXPECT_TRUE(barrier.entries.empty());
   EXPECT_FALSE(barrier.hard_state.has_value());
@@ -188,9 +187,9 @@ TEST(RaftPersistence, AMessageWithNothingToWriteIsABarrier) {
 TEST(RaftPersistence, AcknowledgementsOfOneLeaderBecomeOne) {
   Disk d({1});
   d.Append({1, 1, 1});
-  d.disk.SendAfter(Ack(2));
-  d.disk.SendAfter(Ack(4));
-  d.disk.SendAfter(Ack(3));
+  d.disk.SendAfter(AckMessage(2));
+  d.disk.SendAfter(AckMessage(4));
+  d.disk.SendAfter(AckMessage(3));
   const PersistRequest request = d.Take();
   ASSERT_EQ(request.messages_after.size(), 1u);
   EXPECT_EQ(std::get<AppendResponse>(request.messages_after[0].body).index, At(4));
@@ -199,8 +198,8 @@ TEST(RaftPersistence, AcknowledgementsOfOneLeaderBecomeOne) {
 TEST(RaftPersistence, AcknowledgementsOfDifferentLeadersDoNot) {
   Disk d({1});
   d.Append({1});
-  d.disk.SendAfter(Ack(2, 1, 2));
-  d.disk.SendAfter(Ack(2, 2, 3));
+  d.disk.SendAfter(AckMessage(2, 1, 2));
+  d.disk.SendAfter(AckMessage(2, 2, 3));
   EXPECT_EQ(d.Take().messages_after.size(), 2u);
 }
 

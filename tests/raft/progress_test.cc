@@ -2,12 +2,11 @@
 
 #include "raft/roles/inflights.h"
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::raft {
 namespace {
-
-LogIndex At(uint64_t index) { return LogIndex(index); }
 
 Progress NewProgress(uint64_t next, size_t window = 3, size_t bytes = 1000) {
   return Progress(MemberNumber(2), At(next), Inflights(window, bytes));

@@ -6,14 +6,13 @@
 
 #include "base/bytes.h"
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::raft {
 namespace {
 
 constexpr size_t kNoLimit = SIZE_MAX;
-
-LogIndex At(uint64_t index) { return LogIndex(index); }
 
 RaftLog LogWith(const std::vector<uint64_t>& terms, uint64_t commit = 0, uint64_t applied = 0,
                 size_t cache_bytes = kNoLimit) {

@@ -5,12 +5,11 @@
 
 #include "raft/roles/forwarded_reads.h"
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::raft {
 namespace {
-
-LogIndex At(uint64_t index) { return LogIndex(index); }
 
 std::vector<ReadId> Ids(const std::vector<ConfirmedRead>& reads) {
   std::vector<ReadId> ids;

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include "tests/raft/test_network.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -19,10 +20,6 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::Not;
 using testing::SizeIs;
-
-AppendResponse Ack(uint64_t index, ReadCounter counter = 0) {
-  return {LogIndex(index), counter, std::nullopt};
-}
 
 // The index that the last read was answered with; none if it failed; nullopt if it waits.
 std::optional<LogIndex> LastRead(const CoreDriver& core) {

@@ -34,7 +34,7 @@ int Number(const std::string& text) { return std::stoi(text); }
 NodeId Node(const std::string& text) { return NodeId(static_cast<uint64_t>(Number(text))); }
 
 // The plain words, as numbers.
-std::vector<int> Nodes(const std::vector<ScenarioArgument>& arguments) {
+std::vector<int> NodeArguments(const std::vector<ScenarioArgument>& arguments) {
   std::vector<int> nodes;
   for (const auto& [key, value] : arguments) {
     if (key.empty() && std::isdigit(static_cast<unsigned char>(value[0]))) {
@@ -313,7 +313,7 @@ bool ScenarioRunner::CompleteWork(int node) {
 
 // Lets the named nodes (or all) work and talk until nothing moves. Messages to other nodes wait.
 void ScenarioRunner::Stabilize(const Arguments& arguments) {
-  std::vector<int> nodes = Nodes(arguments);
+  std::vector<int> nodes = NodeArguments(arguments);
   const bool all = nodes.empty();
   bool moved = true;
   while (moved) {
@@ -417,7 +417,7 @@ void ScenarioRunner::Isolate(const Arguments& arguments) { network_->Isolate(Fir
 void ScenarioRunner::Heal(const Arguments&) { network_->Heal(); }
 
 void ScenarioRunner::Status(const Arguments& arguments) {
-  std::vector<int> nodes = Nodes(arguments);
+  std::vector<int> nodes = NodeArguments(arguments);
   if (nodes.empty()) nodes = network_->nodes();
   for (int node : nodes) {
     if (!network_->IsUp(node)) {

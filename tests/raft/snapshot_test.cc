@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include "tests/raft/test_network.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -19,10 +20,6 @@ using testing::IsEmpty;
 using testing::Not;
 using testing::SizeIs;
 
-AppendResponse Ack(uint64_t index) { return {LogIndex(index), 0, std::nullopt}; }
-AppendResponse Rejection(uint64_t refused, uint64_t hint, uint64_t hint_term) {
-  return {LogIndex(refused), 0, AppendResponse::Conflict{LogIndex(hint), Term(hint_term)}};
-}
 SnapshotMeta MetaOf(uint64_t index, uint64_t term, int voters = 3, int learners = 0) {
   return {LogIndex(index), Term(term), MakeConfiguration(voters, learners), LogIndex(0)};
 }

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include "tests/raft/test_network.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -18,12 +19,6 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::SizeIs;
-
-AppendResponse Ack(uint64_t index) { return {LogIndex(index), 0, std::nullopt}; }
-AppendRequest Append(uint64_t prev_index, uint64_t prev_term, std::vector<Entry> entries,
-                     uint64_t commit = 0) {
-  return {LogIndex(prev_index), Term(prev_term), LogIndex(commit), 0, std::move(entries)};
-}
 
 TEST(RaftStorage, Start) {
   // A fresh member wants nothing.

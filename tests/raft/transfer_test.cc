@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "tests/raft/core_driver.h"
+#include "tests/raft/shorthand.h"
 #include "tests/raft/test_network.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -15,10 +16,6 @@ namespace {
 using testing::Contains;
 using testing::ElementsAre;
 using testing::IsEmpty;
-
-constexpr int kTimeout = 10;
-
-AppendResponse Ack(uint64_t index) { return {LogIndex(index), 0, std::nullopt}; }
 
 absl::Status Transfer(TestNetwork& network, int from, int to) {
   return network.Step(from, [to](RaftCore& core) {

@@ -16,6 +16,7 @@ flotilla_test(sharding
     shard_map_test.cc
     shard_split_test.cc
     share_balance_test.cc
+    shorthand.h
     slot_ring_test.cc
     slot_test.cc
   DEPS

@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/sharding/shorthand.h"
 
 namespace flotilla::sharding {
 namespace {
@@ -12,11 +13,7 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-Arc Of(uint64_t first, uint64_t last) {
-  return {Slot{static_cast<uint16_t>(first)}, Slot{static_cast<uint16_t>(last)}};
-}
-
-constexpr uint64_t kLast = kSlotCount - 1;
+constexpr uint64_t kLastPosition = kSlotCount - 1;
 
 TEST(ArcCover, BeginsWithNothing) { EXPECT_THAT(ArcCover().Missing(), ElementsAre(Arc{})); }
 
@@ -25,15 +22,15 @@ TEST(ArcCover, SaysWhatIsNew) {
   EXPECT_THAT(cover.Add(Of(10, 20)), ElementsAre(Of(10, 20)));
   EXPECT_THAT(cover.Add(Of(15, 15)), IsEmpty());
   EXPECT_THAT(cover.Add(Of(5, 25)), ElementsAre(Of(5, 9), Of(21, 25)));
-  EXPECT_THAT(cover.Missing(), ElementsAre(Of(0, 4), Of(26, kLast)));
+  EXPECT_THAT(cover.Missing(), ElementsAre(Of(0, 4), Of(26, kLastPosition)));
 }
 
 TEST(ArcCover, IsCompleteWhenBothEndsAreThere) {
   ArcCover cover;
   cover.Add(Of(0, 0));
-  cover.Add(Of(kLast, kLast));
-  EXPECT_THAT(cover.Missing(), ElementsAre(Of(1, kLast - 1)));
-  cover.Add(Of(1, kLast - 1));
+  cover.Add(Of(kLastPosition, kLastPosition));
+  EXPECT_THAT(cover.Missing(), ElementsAre(Of(1, kLastPosition - 1)));
+  cover.Add(Of(1, kLastPosition - 1));
   EXPECT_THAT(cover.Missing(), IsEmpty());
 }
 
@@ -44,7 +41,7 @@ TEST(ArcCover, KnowsEverySlotAsASetDoes) {
     std::vector<bool> covered(kSlotCount);
     for (int step = 0; step < 10; ++step) {
       const uint64_t first = random.Below(kSlotCount);
-      const Arc arc = Of(first, random.Between(first, kLast));
+      const Arc arc = Of(first, random.Between(first, kLastPosition));
       std::vector<bool> fresh(kSlotCount);
       for (const Arc& piece : cover.Add(arc)) {
         for (uint32_t slot = piece.first.value; slot <= piece.last.value; ++slot)

@@ -11,18 +11,13 @@
 #include "base/random.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/sharding/shorthand.h"
 
 namespace flotilla::sharding {
 namespace {
 
 using testing::ElementsAre;
 using testing::IsEmpty;
-
-constexpr uint64_t kLast = kSlotCount - 1;
-
-Arc Of(uint64_t first, uint64_t last) {
-  return {Slot{static_cast<uint16_t>(first)}, Slot{static_cast<uint16_t>(last)}};
-}
 
 using Rows = std::map<std::string, std::string>;
 

@@ -4,6 +4,7 @@
 
 #include "base/random.h"
 #include "tests/sharding/shard_history.h"
+#include "tests/sharding/shorthand.h"
 #include "tests/support/golden_file.h"
 #include <gtest/gtest.h>
 
@@ -12,8 +13,6 @@ namespace {
 
 using tests::ReadGoldenFile;
 using tests::ToHex;
-
-constexpr uint16_t kLast = kSlotCount - 1;
 
 // Two shards; the third has claimed a piece that the first has not let go of yet.
 ShardMap Example() {

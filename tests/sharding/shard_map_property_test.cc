@@ -11,7 +11,7 @@
 namespace flotilla::sharding {
 namespace {
 
-constexpr uint64_t kSeeds = 150;
+constexpr uint64_t kMapSeeds = 150;
 
 ShardHistory HistoryOf(Random& random, size_t steps) {
   ShardHistory history(random.Split(), static_cast<uint32_t>(random.Between(1, 8)));
@@ -49,7 +49,7 @@ void CheckSameButForVersions(const ShardMap& a, const ShardMap& b) {
 }
 
 TEST(ShardMapProperty, NoSlotIsEverUnownedOrOwnedByAnOlderClaim) {
-  for (uint64_t seed = 0; seed < kSeeds; ++seed) {
+  for (uint64_t seed = 0; seed < kMapSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Random random(seed);
     const ShardHistory history = HistoryOf(random, 40);
@@ -80,7 +80,7 @@ TEST(ShardMapProperty, NoSlotIsEverUnownedOrOwnedByAnOlderClaim) {
 }
 
 TEST(ShardMapProperty, TheOrderOfClaimsDoesNotMatter) {
-  for (uint64_t seed = 0; seed < kSeeds; ++seed) {
+  for (uint64_t seed = 0; seed < kMapSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Random random(seed);
     const ShardHistory history = HistoryOf(random, 40);
@@ -104,7 +104,7 @@ TEST(ShardMapProperty, TheOrderOfClaimsDoesNotMatter) {
 }
 
 TEST(ShardMapProperty, DeltasBringEveryCopyUpToDate) {
-  for (uint64_t seed = 0; seed < kSeeds; ++seed) {
+  for (uint64_t seed = 0; seed < kMapSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Random random(seed);
     ShardMap map;

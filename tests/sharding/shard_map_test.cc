@@ -3,12 +3,11 @@
 #include <vector>
 
 #include "tests/sharding/shard_history.h"
+#include "tests/sharding/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::sharding {
 namespace {
-
-constexpr uint16_t kLast = kSlotCount - 1;
 
 ShardMap MapOf(const Report& report) {
   ShardMap map;

@@ -1,5 +1,6 @@
 #include "sharding/slot_ring.h"
 
+#include "tests/sharding/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::sharding {
@@ -11,7 +12,6 @@ ShardDescriptor Claim(uint64_t shard, uint16_t first, uint16_t last, uint64_t ve
 Holding Held(uint64_t shard, uint16_t first, uint16_t last, uint64_t version) {
   return {{Slot{first}, Slot{last}}, ShardId(shard), version};
 }
-constexpr uint16_t kLast = kSlotCount - 1;
 
 SlotRing RingOf(const std::vector<ShardDescriptor>& claims) {
   SlotRing ring;

@@ -16,6 +16,7 @@ flotilla_test(storage
     map_rows_test.cc
     open_files_test.cc
     reserved_disk_test.cc
+    shorthand.h
     snapshot_files_test.cc
     snapshot_manifest_test.cc
   DEPS

@@ -5,16 +5,11 @@
 
 #include "base/random.h"
 #include "tests/storage/engine_world.h"
+#include "tests/storage/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {
 namespace {
-
-WriteBatch Put(std::string key, std::string value) {
-  WriteBatch batch;
-  batch.Put(std::move(key), std::move(value));
-  return batch;
-}
 
 class EngineContract : public ::testing::TestWithParam<EngineKind> {
  protected:

@@ -17,18 +17,13 @@
 #include "tests/simulation/machine/sim_clock.h"
 #include "tests/simulation/machine/sim_world.h"
 #include "tests/storage/engine_world.h"
+#include "tests/storage/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {
 namespace {
 
 using simulation::SimDisk;
-
-WriteBatch Put(std::string key, std::string value) {
-  WriteBatch batch;
-  batch.Put(std::move(key), std::move(value));
-  return batch;
-}
 
 class LevelDBEngineTest : public ::testing::Test {
  protected:

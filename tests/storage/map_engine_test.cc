@@ -146,15 +146,15 @@ TEST(MapEngine, OneSeedIsOneLife) {
 
 // --- Its files.
 
-MapState Sample() { return {.applied = LogIndex(7), .rows = {{"a", "1"}, {"b", ""}}}; }
+MapState SampleState() { return {.applied = LogIndex(7), .rows = {{"a", "1"}, {"b", ""}}}; }
 
 TEST(MapState, TheFormatIsTheGoldenOne) {
   const std::string golden = tests::ReadGoldenFile("map_state.hex");
-  EXPECT_EQ(tests::ToHex(EncodeMapState(Sample())), tests::ToHex(golden));
+  EXPECT_EQ(tests::ToHex(EncodeMapState(SampleState())), tests::ToHex(golden));
   const auto decoded = DecodeMapState(golden);
   ASSERT_TRUE(decoded.ok()) << decoded.status();
   EXPECT_EQ(decoded->applied, LogIndex(7));
-  EXPECT_EQ(decoded->rows, Sample().rows);
+  EXPECT_EQ(decoded->rows, SampleState().rows);
 }
 
 TEST(MapState, WhatAFailedSyncLeftInMemoryIsNotReliedOn) {
@@ -178,7 +178,7 @@ TEST(MapState, WhatAFailedSyncLeftInMemoryIsNotReliedOn) {
 }
 
 TEST(MapState, EveryCutAndEveryFlippedBitIsDataLoss) {
-  const std::string bytes = EncodeMapState(Sample());
+  const std::string bytes = EncodeMapState(SampleState());
   for (size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_EQ(DecodeMapState(bytes.substr(0, size)).status().code(), absl::StatusCode::kDataLoss);
   }

@@ -4,16 +4,12 @@
 
 #include "base/random.h"
 #include "tests/storage/engine_world.h"
+#include "tests/storage/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {
 namespace {
 
-WriteBatch Put(std::string key, std::string value) {
-  WriteBatch batch;
-  batch.Put(std::move(key), std::move(value));
-  return batch;
-}
 WriteBatch Delete(std::string key) {
   WriteBatch batch;
   batch.Delete(std::move(key));

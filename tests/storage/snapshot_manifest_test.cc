@@ -10,7 +10,7 @@
 namespace flotilla::storage {
 namespace {
 
-SnapshotManifest Sample() {
+SnapshotManifest SampleManifest() {
   SnapshotManifest manifest;
   manifest.group = ShardId(300);
   manifest.meta.index = LogIndex(1000);
@@ -35,28 +35,28 @@ absl::StatusCode DecodeCode(std::string_view bytes) {
 }
 
 absl::StatusCode CodeOfFileName(std::string name) {
-  SnapshotManifest manifest = Sample();
+  SnapshotManifest manifest = SampleManifest();
   manifest.files = {{std::move(name), 1, 1}};
   return DecodeCode(EncodeSnapshotManifest(manifest));
 }
 
 TEST(SnapshotManifest, ComesBackAsItWas) {
-  const auto decoded = DecodeSnapshotManifest(EncodeSnapshotManifest(Sample()));
+  const auto decoded = DecodeSnapshotManifest(EncodeSnapshotManifest(SampleManifest()));
   ASSERT_TRUE(decoded.ok()) << decoded.status();
-  EXPECT_EQ(*decoded, Sample());
+  EXPECT_EQ(*decoded, SampleManifest());
   EXPECT_EQ(decoded->TotalBytes(), 70016u);
 }
 
 TEST(SnapshotManifest, TheFormatIsTheGoldenOne) {
   const std::string golden = tests::ReadGoldenFile("snapshot_manifest.hex");
-  EXPECT_EQ(tests::ToHex(EncodeSnapshotManifest(Sample())), tests::ToHex(golden));
+  EXPECT_EQ(tests::ToHex(EncodeSnapshotManifest(SampleManifest())), tests::ToHex(golden));
   const auto decoded = DecodeSnapshotManifest(golden);
   ASSERT_TRUE(decoded.ok()) << decoded.status();
-  EXPECT_EQ(*decoded, Sample());
+  EXPECT_EQ(*decoded, SampleManifest());
 }
 
 TEST(SnapshotManifest, EveryCutIsRefused) {
-  const std::string bytes = EncodeSnapshotManifest(Sample());
+  const std::string bytes = EncodeSnapshotManifest(SampleManifest());
   for (size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_EQ(DecodeCode(bytes.substr(0, size)), absl::StatusCode::kDataLoss) << size;
     if (size >= 7) {
@@ -66,7 +66,7 @@ TEST(SnapshotManifest, EveryCutIsRefused) {
 }
 
 TEST(SnapshotManifest, EveryFlippedBitIsRefused) {
-  const std::string bytes = EncodeSnapshotManifest(Sample());
+  const std::string bytes = EncodeSnapshotManifest(SampleManifest());
   for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
     std::string damaged = bytes;
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << (bit % 8)));
@@ -75,10 +75,10 @@ TEST(SnapshotManifest, EveryFlippedBitIsRefused) {
 }
 
 TEST(SnapshotManifest, ANewerVersionAndUnknownFlagsAreRefusedByName) {
-  std::string newer = EncodeSnapshotManifest(Sample());
+  std::string newer = EncodeSnapshotManifest(SampleManifest());
   newer[1] = 2;
   EXPECT_EQ(DecodeCode(newer), absl::StatusCode::kUnimplemented);
-  std::string flagged = EncodeSnapshotManifest(Sample());
+  std::string flagged = EncodeSnapshotManifest(SampleManifest());
   flagged[2] = 1;
   EXPECT_EQ(DecodeCode(flagged), absl::StatusCode::kUnimplemented);
 }
@@ -93,7 +93,7 @@ TEST(SnapshotManifest, NamesThatLeadOutOfTheFolderAreRefused) {
 }
 
 TEST(SnapshotManifest, FilesAreNamedOnceInOrder) {
-  SnapshotManifest manifest = Sample();
+  SnapshotManifest manifest = SampleManifest();
   manifest.files = {{"a", 1, 1}, {"a", 1, 1}};
   EXPECT_EQ(DecodeCode(EncodeSnapshotManifest(manifest)), absl::StatusCode::kDataLoss);
   manifest.files = {{"b", 1, 1}, {"a", 1, 1}};
@@ -101,13 +101,13 @@ TEST(SnapshotManifest, FilesAreNamedOnceInOrder) {
 }
 
 TEST(SnapshotManifest, SizesThatDoNotAddUpAreRefused) {
-  SnapshotManifest manifest = Sample();
+  SnapshotManifest manifest = SampleManifest();
   manifest.files = {{"a", UINT64_MAX, 1}, {"b", 1, 1}};
   EXPECT_EQ(DecodeCode(EncodeSnapshotManifest(manifest)), absl::StatusCode::kDataLoss);
 }
 
 TEST(SnapshotManifest, ACountThatTheBytesCannotHoldIsRefused) {
-  SnapshotManifest manifest = Sample();
+  SnapshotManifest manifest = SampleManifest();
   manifest.files.clear();
   std::string bytes = EncodeSnapshotManifest(manifest);
   bytes.resize(bytes.size() - 5);  // the count 0 and the checksum
@@ -120,11 +120,12 @@ TEST(SnapshotManifest, DescribesEveryFileOfAFolder) {
   ASSERT_TRUE(disk.CreateFolder("copy").ok());
   ASSERT_TRUE(ReplaceFileDurably(disk, "copy/b", "123456789").ok());
   ASSERT_TRUE(ReplaceFileDurably(disk, "copy/a", "").ok());
-  SnapshotDescriber describer(disk, "copy", ShardId(300), Sample().meta, Sample().engine_note);
+  SnapshotDescriber describer(disk, "copy", ShardId(300), SampleManifest().meta,
+                              SampleManifest().engine_note);
   EXPECT_EQ(describer.DescribeNext().value(), true);
   EXPECT_EQ(describer.DescribeNext().value(), true);
   EXPECT_EQ(describer.DescribeNext().value(), false);
-  SnapshotManifest expected = Sample();
+  SnapshotManifest expected = SampleManifest();
   expected.files = {{"a", 0, 0}, {"b", 9, 0xe3069283}};
   EXPECT_EQ(describer.manifest(), expected);
 }

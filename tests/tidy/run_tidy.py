@@ -13,6 +13,7 @@ import crowds  # noqa: E402
 import determinism  # noqa: E402
 import house  # noqa: E402
 import layering  # noqa: E402
+import local_names  # noqa: E402
 import prose  # noqa: E402
 import rooms  # noqa: E402
 import sizes  # noqa: E402
@@ -20,7 +21,7 @@ import source_tree  # noqa: E402
 import wording  # noqa: E402
 
 CHECKS = [check for module in (layering, rooms, determinism, sizes, crowds, wording, prose, house)
-          for check in module.CHECKS] + binaries.CHECKS
+          for check in module.CHECKS] + binaries.CHECKS + local_names.CHECKS
 
 
 def report(name, complaints):

@@ -65,7 +65,7 @@ StatusOr<std::string> JsonOf(const Call<Response>& call, const DialTarget& targe
   return json;
 }
 
-std::string TextOf(const google::protobuf::Map<std::string, std::string>& settings) {
+std::string SettingsText(const google::protobuf::Map<std::string, std::string>& settings) {
   std::string text;
   const std::map<std::string, std::string> sorted(settings.begin(), settings.end());
   for (const auto& [name, value] : sorted) text += name + "=" + value + "\n";
@@ -83,7 +83,7 @@ void AddFiles(const Interview& interview, std::vector<BundleFile>& files) {
       files.push_back({folder + name, StatusOfCall(call.status, interview.target)});
     }
   };
-  add("settings.txt", TextOf(call.response.settings()));
+  add("settings.txt", SettingsText(call.response.settings()));
   add("metrics.txt", call.response.metrics());
   add("log.jsonl", call.response.log());
 }

@@ -30,7 +30,7 @@ uint64_t RandomNumber() {
   return number;
 }
 
-Pair Begin(const std::string& name, std::chrono::seconds lifetime) {
+Pair NewCertificate(const std::string& name, std::chrono::seconds lifetime) {
   Pair pair{{X509_new(), X509_free},
             {EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), EVP_PKEY_free}};
   X509* const certificate = pair.certificate.get();
@@ -111,7 +111,8 @@ StatusOr<std::string> AlternativeNames(const std::vector<std::string>& hosts) {
 
 PemPair MakeAuthority(std::chrono::seconds lifetime) {
   // The number keeps an authority apart from its successor.
-  const Pair pair = Begin(absl::StrCat("Flotilla authority ", absl::Hex(RandomNumber())), lifetime);
+  const Pair pair =
+      NewCertificate(absl::StrCat("Flotilla authority ", absl::Hex(RandomNumber())), lifetime);
   Extend(pair, pair, NID_basic_constraints, "critical,CA:TRUE,pathlen:0");
   Extend(pair, pair, NID_key_usage, "critical,keyCertSign,cRLSign");
   return Sign(pair, pair);
@@ -128,7 +129,7 @@ StatusOr<PemPair> Issue(const Subject& subject, const PemPair& authority) {
   if (!names.ok()) return names.status();
   const StatusOr<Pair> issuer = Read(authority);
   if (!issuer.ok()) return issuer.status();
-  const Pair pair = Begin(subject.name, subject.lifetime);
+  const Pair pair = NewCertificate(subject.name, subject.lifetime);
   Extend(pair, *issuer, NID_basic_constraints, "critical,CA:FALSE");
   Extend(pair, *issuer, NID_key_usage, "critical,digitalSignature");
   Extend(pair, *issuer, NID_ext_key_usage, names->empty() ? "clientAuth" : "serverAuth,clientAuth");

@@ -26,7 +26,7 @@ namespace {
 constexpr const char* kRunAgain =
     "mend that, and run the same command again; the nodes refuse to start until it has finished";
 
-ExitCode Report(std::ostream& err, const absl::Status& why, std::string_view what_next) {
+ExitCode ReportFailure(std::ostream& err, const absl::Status& why, std::string_view what_next) {
   const Status status(static_cast<StatusCode>(why.raw_code()), std::string(StdView(why.message())));
   return ReportError(err, "debug recover", status, what_next);
 }
@@ -68,7 +68,7 @@ ExitCode SaveSurvey(Context& context, Disk& disk, const node::OfflineRecovery& r
                     const std::string& file) {
   const absl::Status saved =
       ReplaceFileDurably(disk, file, node::EncodeSurveys(recovery.surveys()));
-  if (!saved.ok()) return Report(context.environment().err, saved, "name another file");
+  if (!saved.ok()) return ReportFailure(context.environment().err, saved, "name another file");
   context.MakePrinter().PrintSingle({{"survey", file, Field::Use::kValue}});
   return kExitOk;
 }
@@ -81,11 +81,11 @@ ExitCode Apply(Context& context, node::OfflineRecovery& recovery,
                             "read the report, which the command prints without --apply");
   }
   if (const absl::Status owned = CheckOwner(arguments.folders); !owned.ok()) {
-    return Report(err, owned, "run it as that user, as with sudo -u flotilla");
+    return ReportFailure(err, owned, "run it as that user, as with sudo -u flotilla");
   }
   const absl::Status applied = recovery.Apply();
   line.Clear();
-  if (!applied.ok()) return Report(err, applied, kRunAgain);
+  if (!applied.ok()) return ReportFailure(err, applied, kRunAgain);
   PrintRecoveryReport(context, recovery, /*applied=*/true);
   return kExitOk;
 }
@@ -102,7 +102,7 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
   // Nothing can be promised after a failed sync, and ending here is as safe as a crash.
   storage::LevelDBEngineSource engines({.open_tables_max = 256}, disk, clock, pool,
                                        [&err](const absl::Status& why) {
-                                         (void)Report(err, why, kRunAgain);
+                                         (void)ReportFailure(err, why, kRunAgain);
                                          std::_Exit(kExitOther);
                                        });
   std::vector<node::FolderPlace> places;
@@ -110,15 +110,16 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
     places.push_back({folder, disk, clock, engines, pool, random});
   }
   auto surveys = ReadSurveys(disk, arguments.surveys);
-  if (!surveys.ok()) return Report(err, surveys.status(), "--save-survey makes such a file");
+  if (!surveys.ok()) return ReportFailure(err, surveys.status(), "--save-survey makes such a file");
   StatusLine line(context.environment());
   auto recovery = node::OfflineRecovery::Prepare(
       places, *std::move(surveys), [&line](const std::string& what) { line.Show(what); });
   line.Clear();
   if (!recovery.ok()) {
-    return Report(err, recovery.status(),
-                  "stop all nodes, and give each survivor's data folder once; a node whose folder "
-                  "is unreadable counts as lost (docs/disaster-recovery.md)");
+    return ReportFailure(
+        err, recovery.status(),
+        "stop all nodes, and give each survivor's data folder once; a node whose folder "
+        "is unreadable counts as lost (docs/disaster-recovery.md)");
   }
   if (!arguments.save_survey.empty()) {
     return SaveSurvey(context, disk, *recovery, arguments.save_survey);

@@ -30,11 +30,11 @@ std::string TimeOf(const ShardPlan& shard) {
                           absl::UTCTimeZone());
 }
 
-std::string NameOf(ShardId shard) {
+std::string ShardName(ShardId shard) {
   return shard == kv::kDirectoryShard ? "the directory" : "shard " + ToString(shard);
 }
 
-std::string Joined(const std::set<NodeId>& nodes) {
+std::string JoinNodes(const std::set<NodeId>& nodes) {
   std::string text;
   for (const NodeId node : nodes) text += (text.empty() ? "" : ",") + ToString(node);
   return text.empty() ? "none" : text;
@@ -57,12 +57,12 @@ std::string WhatMayBeMissing(const ShardPlan& shard) {
 
 void PrintShard(std::ostream& out, const ShardPlan& shard, const RecoveryPlan& plan) {
   const sharding::ShardDescriptor& own = shard.descriptor;
-  out << NameOf(own.shard);
+  out << ShardName(own.shard);
   if (!IsDirectory(shard)) out << ", slots " << own.arc.first.value << "-" << own.arc.last.value;
   if (!shard.voters.empty()) {
-    out << ": voters " << Joined(shard.voters);
-    if (!shard.learners.empty()) out << ", learners " << Joined(shard.learners);
-    out << ", lost " << Joined(LostOf(shard, plan));
+    out << ": voters " << JoinNodes(shard.voters);
+    if (!shard.learners.empty()) out << ", learners " << JoinNodes(shard.learners);
+    out << ", lost " << JoinNodes(LostOf(shard, plan));
   }
   if (shard.fate == Fate::kKept) {
     out << "; it has a majority\n";
@@ -75,7 +75,7 @@ void PrintShard(std::ostream& out, const ShardPlan& shard, const RecoveryPlan& p
   } else {
     out << "  node " << shard.node << " leads it alone";
     if (from.descriptor.shard != own.shard) {
-      out << ", with the rows that " << NameOf(from.descriptor.shard) << " had before the split";
+      out << ", with the rows that " << ShardName(from.descriptor.shard) << " had before the split";
     }
     out << "\n  known committed: up to entry " << from.committed
         << (HasTime(shard) ? ", " + TimeOf(shard) : "") << "\n  kept beyond that: entries "
@@ -98,20 +98,20 @@ void PrintNextStep(std::ostream& out, const node::OfflineRecovery& recovery, boo
   }
   out << "Recovered. The cluster's id is now " << plan.cluster << ".\n";
   if (const std::set<NodeId> elsewhere = recovery.Elsewhere(); !elsewhere.empty()) {
-    out << "Before any node starts, the same command must have run on nodes " << Joined(elsewhere)
-        << ".\n";
+    out << "Before any node starts, the same command must have run on nodes "
+        << JoinNodes(elsewhere) << ".\n";
   }
   out << "Start the survivors, remove the lost nodes, add new ones, and restart the clients.\n";
 }
 
 void PrintText(std::ostream& out, const node::OfflineRecovery& recovery, bool applied) {
   const RecoveryPlan& plan = recovery.plan();
-  out << "surviving nodes: " << Joined(plan.survivors) << "\nlost nodes: " << Joined(plan.lost)
-      << "\n";
+  out << "surviving nodes: " << JoinNodes(plan.survivors)
+      << "\nlost nodes: " << JoinNodes(plan.lost) << "\n";
   for (const node::NodeSurvey& survey : recovery.surveys()) {
     for (const auto& [shard, replica] : survey.replicas) {
       if (replica.damage.empty()) continue;
-      out << "damaged: " << NameOf(shard) << " on node " << survey.node << ": " << replica.damage
+      out << "damaged: " << ShardName(shard) << " on node " << survey.node << ": " << replica.damage
           << "\n";
     }
   }
@@ -124,19 +124,19 @@ void PrintText(std::ostream& out, const node::OfflineRecovery& recovery, bool ap
 // As in the other commands, 0 is the directory.
 uint64_t JsonId(ShardId shard) { return shard == kv::kDirectoryShard ? 0 : shard.value(); }
 
-ordered_json ToJson(const std::set<NodeId>& nodes) {
+ordered_json RecoveryJson(const std::set<NodeId>& nodes) {
   ordered_json ids = ordered_json::array();
   for (const NodeId node : nodes) ids.push_back(node.value());
   return ids;
 }
 
-ordered_json ToJson(const ShardPlan& shard, const RecoveryPlan& plan) {
+ordered_json RecoveryJson(const ShardPlan& shard, const RecoveryPlan& plan) {
   constexpr const char* kFates[] = {"kept", "revived", "emptied"};
   ordered_json object = {{"shard_id", JsonId(shard.descriptor.shard)},
                          {"fate", kFates[static_cast<size_t>(shard.fate)]},
-                         {"voters", ToJson(shard.voters)},
-                         {"learners", ToJson(shard.learners)},
-                         {"lost", ToJson(LostOf(shard, plan))},
+                         {"voters", RecoveryJson(shard.voters)},
+                         {"learners", RecoveryJson(shard.learners)},
+                         {"lost", RecoveryJson(LostOf(shard, plan))},
                          {"may_be_missing", WhatMayBeMissing(shard)}};
   if (!IsDirectory(shard)) {
     object["first_slot"] = shard.descriptor.arc.first.value;
@@ -153,11 +153,12 @@ ordered_json ToJson(const ShardPlan& shard, const RecoveryPlan& plan) {
   return object;
 }
 
-ordered_json ToJson(const node::OfflineRecovery& recovery, bool applied) {
+ordered_json RecoveryJson(const node::OfflineRecovery& recovery, bool applied) {
   const RecoveryPlan& plan = recovery.plan();
-  ordered_json object = {{"needed", plan.ChangesAnything()},    {"applied", applied},
-                         {"survivors", ToJson(plan.survivors)}, {"lost", ToJson(plan.lost)},
-                         {"damaged", ordered_json::array()},    {"shards", ordered_json::array()}};
+  ordered_json object = {
+      {"needed", plan.ChangesAnything()},          {"applied", applied},
+      {"survivors", RecoveryJson(plan.survivors)}, {"lost", RecoveryJson(plan.lost)},
+      {"damaged", ordered_json::array()},          {"shards", ordered_json::array()}};
   for (const node::NodeSurvey& survey : recovery.surveys()) {
     for (const auto& [shard, replica] : survey.replicas) {
       if (replica.damage.empty()) continue;
@@ -165,7 +166,7 @@ ordered_json ToJson(const node::OfflineRecovery& recovery, bool applied) {
           {{"shard_id", JsonId(shard)}, {"node_id", survey.node.value()}, {"why", replica.damage}});
     }
   }
-  for (const ShardPlan& shard : plan.shards) object["shards"].push_back(ToJson(shard, plan));
+  for (const ShardPlan& shard : plan.shards) object["shards"].push_back(RecoveryJson(shard, plan));
   return object;
 }
 
@@ -173,12 +174,12 @@ ordered_json ToJson(const node::OfflineRecovery& recovery, bool applied) {
 
 void PrintRecoveryReport(Context& context, const node::OfflineRecovery& recovery, bool applied) {
   std::ostream& out = context.environment().out;
-  if (context.WantsJson()) return PrintJson(out, ToJson(recovery, applied));
+  if (context.WantsJson()) return PrintJson(out, RecoveryJson(recovery, applied));
   PrintText(out, recovery, applied);
 }
 
 std::string ConfirmationOf(const RecoveryPlan& plan) {
-  return "--apply" + (plan.lost.empty() ? "" : " --lost " + Joined(plan.lost)) +
+  return "--apply" + (plan.lost.empty() ? "" : " --lost " + JoinNodes(plan.lost)) +
          (plan.Count(Fate::kEmptied) > 0 ? " --allow-empty" : "");
 }
 

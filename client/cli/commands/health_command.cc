@@ -25,7 +25,7 @@ std::string Tolerance(const ClusterHealth& health) {
          " may fail, whichever";
 }
 
-ordered_json ToJson(const ClusterHealth& health) {
+ordered_json HealthJson(const ClusterHealth& health) {
   ordered_json object = {{"state", health.state},
                          {"problems", ordered_json::array()},
                          {"failures_tolerated", health.failures_tolerated},
@@ -43,9 +43,9 @@ ordered_json ToJson(const ClusterHealth& health) {
   return object;
 }
 
-void Print(Context& context, const ClusterHealth& health) {
+void PrintHealth(Context& context, const ClusterHealth& health) {
   std::ostream& out = context.environment().out;
-  if (context.WantsJson()) return PrintJson(out, ToJson(health));
+  if (context.WantsJson()) return PrintJson(out, HealthJson(health));
   out << health.state << (health.problems.empty() ? "" : ":") << "\n";
   for (const HealthProblem& problem : health.problems) out << "  " << problem.text << "\n";
   out << Tolerance(health) << "\n";
@@ -88,7 +88,7 @@ ExitCode RunClusterHealth(Context& context, const ClusterHealthArguments& argume
     if (!health.ok()) return context.Report("cluster health", health.status());
     if (!last.has_value() || !IsTheSame(*last, *health)) {
       if (last.has_value() && !context.WantsJson()) context.environment().out << "\n";
-      Print(context, *health);
+      PrintHealth(context, *health);
     }
     last = *health;
     if (!arguments.watch || !context.environment().pause(kBetweenLooks)) break;

@@ -25,7 +25,7 @@ std::optional<Flaw> CheckLimits(const Record& record) {
   return Flaw{record.line, "the record is too large", "a key has at most 4 KiB, and a value 8 MiB"};
 }
 
-Row RowOf(const Record& record) {
+Row RecordRow(const Record& record) {
   Row row = {{"key", record.key, Field::Use::kKey}, {"value", record.value, Field::Use::kValue}};
   if (record.expire_time_ms != 0)
     row.push_back({kExpiryField, record.expire_time_ms, Field::Use::kDetail});
@@ -116,7 +116,7 @@ class Importer {
         return true;
       }
       progress.Add(record.input_bytes);
-      if (rows.size() < kRecordsShown) rows.push_back(RowOf(record));
+      if (rows.size() < kRecordsShown) rows.push_back(RecordRow(record));
       return true;
     });
     progress.Clear();

@@ -27,7 +27,7 @@ std::string StateInWords(const ClusterNode& node) {
   return node.duty == "leave" ? "leaving, " + text : text;
 }
 
-ordered_json ToJson(const ClusterNode& node) {
+ordered_json NodeJson(const ClusterNode& node) {
   ordered_json object = {{"node_id", node.node_id},
                          {"client_address", node.client_address},
                          {"peer_address", node.peer_address},
@@ -122,7 +122,7 @@ ExitCode RunNodeList(Context& context, const NodeListArguments&) {
     return kExitOk;
   }
   ordered_json object = {{"nodes", ordered_json::array()}};
-  for (const ClusterNode& node : cluster->members()) object["nodes"].push_back(ToJson(node));
+  for (const ClusterNode& node : cluster->members()) object["nodes"].push_back(NodeJson(node));
   PrintJson(context.environment().out, object);
   return kExitOk;
 }

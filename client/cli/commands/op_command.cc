@@ -15,7 +15,7 @@ namespace {
 
 using nlohmann::ordered_json;
 
-constexpr std::chrono::milliseconds kBetweenLooks{500};
+constexpr std::chrono::milliseconds kOperationPollInterval{500};
 
 StatusOr<std::vector<StepUnderWay>> Steps(Context& context) {
   const auto cluster = context.DescribeCluster();
@@ -55,7 +55,7 @@ void AddProgress(const TransferProgress& progress, ordered_json& object) {
   if (progress.seconds_left.has_value()) object["seconds_left"] = *progress.seconds_left;
 }
 
-ordered_json ToJson(const StepUnderWay& step) {
+ordered_json OperationJson(const StepUnderWay& step) {
   ordered_json object = {{"operation_id", step.operation_id},
                          {"step", step.what},
                          {"shard_id", step.shard_id},
@@ -64,7 +64,7 @@ ordered_json ToJson(const StepUnderWay& step) {
   return object;
 }
 
-ordered_json ToJson(const ClusterOperation& operation) {
+ordered_json OperationJson(const ClusterOperation& operation) {
   ordered_json object = {{"operation_id", operation.operation_id},
                          {"step", operation.what},
                          {"shard_id", operation.shard_id},
@@ -80,7 +80,7 @@ ordered_json ToJson(const ClusterOperation& operation) {
 void PrintEvent(Context& context, const char* event, const StepUnderWay& step) {
   if (context.WantsJson()) {
     ordered_json object = {{"event", event}};
-    object.update(ToJson(step));
+    object.update(OperationJson(step));
     PrintJson(context.environment().out, object);
     return;
   }
@@ -115,7 +115,7 @@ class Operations {
   Admin* admin_ = nullptr;
 };
 
-Row RowOf(const ClusterOperation& operation) {
+Row OperationRow(const ClusterOperation& operation) {
   return {{"id", operation.operation_id, Field::Use::kKey},
           {"shard", ShardField(operation.shard_id), Field::Use::kKey},
           {"step", operation.what, Field::Use::kKey},
@@ -133,17 +133,18 @@ ExitCode ListAll(Context& context) {
   if (!operations.ok()) return run.Report(operations.status());
   if (context.WantsJson()) {
     ordered_json object = {{"operations", ordered_json::array()}};
-    for (const ClusterOperation& each : *operations) object["operations"].push_back(ToJson(each));
+    for (const ClusterOperation& each : *operations)
+      object["operations"].push_back(OperationJson(each));
     PrintJson(context.environment().out, object);
     return kExitOk;
   }
   Printer printer = context.MakePrinter();
-  for (const ClusterOperation& operation : *operations) printer.Print(RowOf(operation));
+  for (const ClusterOperation& operation : *operations) printer.Print(OperationRow(operation));
   return kExitOk;
 }
 
 void PrintState(Context& context, const ClusterOperation& operation) {
-  if (context.WantsJson()) return PrintJson(context.environment().out, ToJson(operation));
+  if (context.WantsJson()) return PrintJson(context.environment().out, OperationJson(operation));
   std::string state = operation.state;
   state.resize(11, ' ');
   context.environment().out << state << operation.what << ", " << Whole(operation.seconds) << " s"
@@ -167,7 +168,7 @@ ExitCode WatchOne(Context& context, uint64_t id) {
       state = operation->state;
       if (operation->has_ended()) return state == "succeeded" ? kExitOk : kExitOther;
     }
-    if (!context.environment().pause(kBetweenLooks)) return kExitOk;
+    if (!context.environment().pause(kOperationPollInterval)) return kExitOk;
   }
 }
 
@@ -180,10 +181,10 @@ ExitCode RunOperationShow(Context& context, const OperationArguments& arguments)
   run.Finish();
   if (!operation.ok()) return run.Report(operation.status());
   if (context.WantsJson()) {
-    PrintJson(context.environment().out, ToJson(*operation));
+    PrintJson(context.environment().out, OperationJson(*operation));
     return kExitOk;
   }
-  Row row = RowOf(*operation);
+  Row row = OperationRow(*operation);
   row.push_back({"done", Percent(operation->progress), Field::Use::kKey});
   row.push_back({"left", Left(operation->progress), Field::Use::kKey});
   row.push_back({"entries_behind", operation->progress.entries_behind, Field::Use::kKey});
@@ -215,7 +216,7 @@ ExitCode RunOperationList(Context& context, const OperationListArguments& argume
   if (!steps.ok()) return context.Report("op list", steps.status());
   if (context.WantsJson()) {
     ordered_json object = {{"steps", ordered_json::array()}};
-    for (const StepUnderWay& step : *steps) object["steps"].push_back(ToJson(step));
+    for (const StepUnderWay& step : *steps) object["steps"].push_back(OperationJson(step));
     PrintJson(context.environment().out, object);
     return kExitOk;
   }
@@ -254,7 +255,7 @@ ExitCode RunOperationWatch(Context& context, const OperationWatchArguments& argu
       }
       known = std::move(now);
     }
-    if (!context.environment().pause(kBetweenLooks)) return kExitOk;
+    if (!context.environment().pause(kOperationPollInterval)) return kExitOk;
   }
 }
 

@@ -25,7 +25,7 @@ std::string Count(uint64_t count, const std::string& noun) {
 }
 
 // There is only one directory, so it is shown by name.
-std::string NameOf(uint64_t shard) {
+std::string ShardLabel(uint64_t shard) {
   return shard == 0 ? "the directory" : "shard " + std::to_string(shard);
 }
 
@@ -81,7 +81,7 @@ void PrintSteps(Context& context, const ClusterPlan& plan) {
   }
 }
 
-void PrintSummary(std::ostream& out, const ClusterPlan& plan, bool possible) {
+void PrintPlanSummary(std::ostream& out, const ClusterPlan& plan, bool possible) {
   if (plan.steps.empty()) {
     out << (possible ? "nothing to do\n" : "nothing can be done now\n");
   } else {
@@ -97,15 +97,17 @@ void PrintSummary(std::ostream& out, const ClusterPlan& plan, bool possible) {
     out << "more may follow: what comes of the splits must be seen first\n";
   }
   for (const uint64_t shard : plan.unsettled_shards) {
-    out << "more may follow: " << NameOf(shard) << " is being changed, and planned after that\n";
+    out << "more may follow: " << ShardLabel(shard)
+        << " is being changed, and planned after that\n";
   }
   for (const PlanShortfall& shortfall : plan.shortfalls) {
-    out << "undone: " << NameOf(shortfall.shard_id) << ": " << InWords(shortfall.obstacle) << "\n";
+    out << "undone: " << ShardLabel(shortfall.shard_id) << ": " << InWords(shortfall.obstacle)
+        << "\n";
   }
 }
 
-void PrintNodes(std::ostream& out, const ClusterPlan& plan,
-                const std::vector<NodeDutyChange>& changes) {
+void PrintPlannedNodes(std::ostream& out, const ClusterPlan& plan,
+                       const std::vector<NodeDutyChange>& changes) {
   for (const PlannedNode& node : plan.nodes) {
     const bool changed = std::any_of(changes.begin(), changes.end(), [&](const auto& change) {
       return change.node_id == node.node_id;
@@ -116,7 +118,7 @@ void PrintNodes(std::ostream& out, const ClusterPlan& plan,
   }
 }
 
-ordered_json ToJson(const ClusterPlan& plan, const Question& question, bool possible) {
+ordered_json PlanJson(const ClusterPlan& plan, const Question& question, bool possible) {
   ordered_json object = {{"operation", question.name}, {"dry_run", true}, {"possible", possible}};
   object["steps"] = ordered_json::array();
   for (const PlannedStep& step : plan.steps) {
@@ -148,17 +150,17 @@ ordered_json ToJson(const ClusterPlan& plan, const Question& question, bool poss
   return object;
 }
 
-void Print(Context& context, const ClusterPlan& plan, const Question& question, bool possible) {
+void PrintPlan(Context& context, const ClusterPlan& plan, const Question& question, bool possible) {
   std::ostream& out = context.environment().out;
-  if (context.WantsJson()) return PrintJson(out, ToJson(plan, question, possible));
+  if (context.WantsJson()) return PrintJson(out, PlanJson(plan, question, possible));
   PrintSteps(context, plan);
   if (!plan.steps.empty()) out << "\n";
-  PrintSummary(out, plan, possible);
-  PrintNodes(out, plan, question.changes);
+  PrintPlanSummary(out, plan, possible);
+  PrintPlannedNodes(out, plan, question.changes);
   out << std::flush;
 }
 
-ExitCode Run(Context& context, const std::string& title, const Question& question) {
+ExitCode RunPlan(Context& context, const std::string& title, const Question& question) {
   AdminOperation operation(context, title, "flotilla node list shows the nodes");
   Admin* admin = operation.Connect();
   if (admin == nullptr) return kExitUsage;
@@ -166,7 +168,7 @@ ExitCode Run(Context& context, const std::string& title, const Question& questio
   if (!plan.ok()) return operation.Report(plan.status());
   operation.Finish();
   const Status obstacles = Obstacles(*plan, question.changes);
-  Print(context, *plan, question, obstacles.ok());
+  PrintPlan(context, *plan, question, obstacles.ok());
   if (obstacles.ok()) return kExitOk;
   return ReportError(context.environment().err, title, obstacles,
                      plan->balancer_off ? "flotilla shard move moves a replica by hand"
@@ -176,7 +178,7 @@ ExitCode Run(Context& context, const std::string& title, const Question& questio
 }  // namespace
 
 ExitCode RunClusterPlan(Context& context, const ClusterPlanArguments&) {
-  return Run(context, "cluster plan", {.name = "cluster plan", .changes = {}});
+  return RunPlan(context, "cluster plan", {.name = "cluster plan", .changes = {}});
 }
 
 std::string WhatStaysUndone(Context& context, const NodeDutyChange& change) {
@@ -193,8 +195,8 @@ std::string WhatStaysUndone(Context& context, const NodeDutyChange& change) {
 }
 
 ExitCode RunDryRun(Context& context, const std::string& command, const NodeDutyChange& change) {
-  return Run(context, command + " " + std::to_string(change.node_id) + " --dry-run",
-             {.name = command, .changes = {change}});
+  return RunPlan(context, command + " " + std::to_string(change.node_id) + " --dry-run",
+                 {.name = command, .changes = {change}});
 }
 
 }  // namespace flotilla::client::cli

@@ -48,7 +48,7 @@ Field::Value LargestLag(const ShardStatus& shard) {
   return largest;
 }
 
-ordered_json ToJson(const ShardReplica& replica) {
+ordered_json ShardJson(const ShardReplica& replica) {
   ordered_json object = {{"node_id", replica.node_id},
                          {"role", replica.role},
                          {"state", replica.state},
@@ -58,7 +58,7 @@ ordered_json ToJson(const ShardReplica& replica) {
   return object;
 }
 
-ordered_json ToJson(const ShardStatus& shard) {
+ordered_json ShardJson(const ShardStatus& shard) {
   ordered_json object = {{"shard_id", shard.shard_id},
                          {"shard_version", shard.shard_version},
                          {"first_slot", shard.first_slot},
@@ -68,18 +68,19 @@ ordered_json ToJson(const ShardStatus& shard) {
                          {"pending_requests", shard.pending_requests},
                          {"requests_per_second", shard.requests_per_second},
                          {"replicas", ordered_json::array()}};
-  for (const ShardReplica& replica : shard.replicas) object["replicas"].push_back(ToJson(replica));
+  for (const ShardReplica& replica : shard.replicas)
+    object["replicas"].push_back(ShardJson(replica));
   return object;
 }
 
-ordered_json ToJson(const ShardArc& arc) {
+ordered_json ShardJson(const ShardArc& arc) {
   return {{"shard_id", arc.shard_id},
           {"shard_version", arc.shard_version},
           {"first_slot", arc.first_slot},
           {"last_slot", arc.last_slot}};
 }
 
-void PrintTable(Context& context, const std::vector<ShardStatus>& shards) {
+void PrintShardTable(Context& context, const std::vector<ShardStatus>& shards) {
   Printer printer = context.MakePrinter();
   for (const ShardStatus& shard : shards) {
     const auto load = static_cast<uint64_t>(std::llround(shard.requests_per_second));
@@ -95,7 +96,7 @@ void PrintTable(Context& context, const std::vector<ShardStatus>& shards) {
   }
 }
 
-void Print(Context& context, const ShardArc& arc) {
+void PrintArc(Context& context, const ShardArc& arc) {
   context.environment().out << "shard " << arc.shard_id << ": slots "
                             << Slots(arc.first_slot, arc.last_slot) << ", version "
                             << arc.shard_version << "\n";
@@ -135,11 +136,11 @@ ExitCode RunShardList(Context& context, const ShardListArguments&) {
                                  "some slots; flotilla cluster health says more\n";
   }
   if (!context.WantsJson()) {
-    PrintTable(context, shards);
+    PrintShardTable(context, shards);
     return kExitOk;
   }
   ordered_json object = {{"shards", ordered_json::array()}};
-  for (const ShardStatus& shard : shards) object["shards"].push_back(ToJson(shard));
+  for (const ShardStatus& shard : shards) object["shards"].push_back(ShardJson(shard));
   if (!complete) object["complete"] = false;
   PrintJson(context.environment().out, object);
   return kExitOk;
@@ -155,12 +156,12 @@ ExitCode RunShardSplit(Context& context, const ShardSplitArguments& arguments) {
   operation.Finish();
   if (context.WantsJson()) {
     PrintJson(context.environment().out, {{"operation", "split"},
-                                          {"shard", ToJson(split->shard)},
-                                          {"child", ToJson(split->child)},
+                                          {"shard", ShardJson(split->shard)},
+                                          {"child", ShardJson(split->child)},
                                           {"seconds", operation.seconds()}});
   } else {
-    Print(context, split->shard);
-    Print(context, split->child);
+    PrintArc(context, split->shard);
+    PrintArc(context, split->child);
   }
   return kExitOk;
 }

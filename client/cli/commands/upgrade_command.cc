@@ -14,7 +14,7 @@ Field::Value VersionOrNone(uint32_t version) {
   return version == 0 ? Field::Value(nullptr) : uint64_t{version};
 }
 
-void PrintNodes(const Context& context, const VersionReport& report) {
+void PrintNodeVersions(const Context& context, const VersionReport& report) {
   Printer printer = context.MakePrinter();
   for (const NodeVersions& node : report.nodes) {
     printer.Print({{"node", node.node_id, Field::Use::kValue},
@@ -24,7 +24,7 @@ void PrintNodes(const Context& context, const VersionReport& report) {
   }
 }
 
-ExitCode Conclude(std::ostream& err, const VersionReport& report) {
+ExitCode ConcludeUpgrade(std::ostream& err, const VersionReport& report) {
   const bool is_blocked = std::ranges::any_of(
       report.nodes, [](const NodeVersions& node) { return !node.obstacle.empty(); });
   err << "The cluster is at version " << report.cluster_version;
@@ -49,8 +49,8 @@ ExitCode RunClusterUpgrade(Context& context, const ClusterUpgradeArguments& argu
   const StatusOr<VersionReport> report = call(context.options.endpoints, context.ForAnyNode());
   std::ostream& err = context.environment().err;
   if (report.ok()) {
-    PrintNodes(context, *report);
-    return Conclude(err, *report);
+    PrintNodeVersions(context, *report);
+    return ConcludeUpgrade(err, *report);
   }
   const Status& status = report.status();
   if (status.outcome() == Outcome::kUnknown) {

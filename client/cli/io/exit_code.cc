@@ -6,7 +6,7 @@ namespace flotilla::client::cli {
 
 namespace {
 
-std::string_view InWords(Outcome outcome) {
+std::string_view OutcomeText(Outcome outcome) {
   switch (outcome) {
     case Outcome::kNotApplied:
       return "not applied";
@@ -56,8 +56,8 @@ std::string_view NextStepFor(const Status& status) {
   }
 }
 
-ExitCode Report(std::ostream& err, std::string_view what, const Status& status,
-                std::string_view outcome, std::string_view next_step) {
+ExitCode PrintError(std::ostream& err, std::string_view what, const Status& status,
+                    std::string_view outcome, std::string_view next_step) {
   err << "error: " << what << ": " << ToString(status.code());
   if (!status.reason().empty()) err << ", " << status.reason();
   if (!outcome.empty()) err << " (" << outcome << ")";
@@ -90,12 +90,12 @@ ExitCode ExitCodeOf(const Status& status) {
 }
 
 ExitCode ReportError(std::ostream& err, std::string_view what, const Status& status) {
-  return Report(err, what, status, "", NextStepFor(status));
+  return PrintError(err, what, status, "", NextStepFor(status));
 }
 
 ExitCode ReportError(std::ostream& err, std::string_view what, const Status& status,
                      std::string_view what_next) {
-  return Report(err, what, status, "", what_next);
+  return PrintError(err, what, status, "", what_next);
 }
 
 ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status) {
@@ -104,7 +104,7 @@ ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status
 
 ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status,
                           std::string_view what_next) {
-  return Report(err, what, status, InWords(status.outcome()), what_next);
+  return PrintError(err, what, status, OutcomeText(status.outcome()), what_next);
 }
 
 ExitCode ReportUsageError(std::ostream& err, std::string_view why, std::string_view what_next) {

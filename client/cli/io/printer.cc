@@ -15,7 +15,7 @@ constexpr size_t kTableRowsMax = 1000;
 // A longer value is cut in tables only.
 constexpr size_t kCellColumnsMax = 60;
 
-std::string TextOf(const Field::Value& value) {
+std::string FieldText(const Field::Value& value) {
   if (const auto* flag = std::get_if<bool>(&value)) return *flag ? "true" : "false";
   if (const auto* number = std::get_if<int64_t>(&value)) return std::to_string(*number);
   if (const auto* number = std::get_if<uint64_t>(&value)) return std::to_string(*number);
@@ -23,10 +23,10 @@ std::string TextOf(const Field::Value& value) {
   return "";
 }
 
-std::string JsonOf(const Field::Value& value) {
+std::string FieldJson(const Field::Value& value) {
   if (std::holds_alternative<std::nullptr_t>(value)) return "null";
   if (const auto* bytes = std::get_if<std::string>(&value)) return ToJson(*bytes);
-  return TextOf(value);
+  return FieldText(value);
 }
 
 // Columns that the text takes on a terminal, about: one per code point.
@@ -44,7 +44,7 @@ bool HasControls(std::string_view text) {
 
 std::string CellOf(const Field::Value& value) {
   if (std::holds_alternative<std::nullptr_t>(value)) return "-";
-  std::string text = TextOf(value);
+  std::string text = FieldText(value);
   if (!IsUtf8(text) || HasControls(text)) {
     text = "base64:" + ToBase64(std::get<std::string>(value));
   }
@@ -115,7 +115,7 @@ void Printer::PrintSingle(const Row& row) {
   for (const Field& field : row) {
     if (field.use != Field::Use::kValue) continue;
     const auto* bytes = std::get_if<std::string>(&field.value);
-    out_ << (first ? "" : "\t") << (bytes != nullptr ? *bytes : TextOf(field.value));
+    out_ << (first ? "" : "\t") << (bytes != nullptr ? *bytes : FieldText(field.value));
     first = false;
   }
   out_ << "\n";
@@ -125,7 +125,7 @@ void Printer::PrintPlain(const Row& row) {
   bool first = true;
   for (const Field& field : row) {
     if (field.use == Field::Use::kDetail) continue;
-    out_ << (first ? "" : "\t") << TextOf(field.value);
+    out_ << (first ? "" : "\t") << FieldText(field.value);
     first = false;
   }
   out_ << "\n";
@@ -134,7 +134,7 @@ void Printer::PrintPlain(const Row& row) {
 void Printer::PrintJson(const Row& row) {
   char separator = '{';
   for (const Field& field : row) {
-    out_ << separator << ToJson(field.name) << ":" << JsonOf(field.value);
+    out_ << separator << ToJson(field.name) << ":" << FieldJson(field.value);
     separator = ',';
   }
   out_ << "}\n";
@@ -144,7 +144,7 @@ void Printer::PrintRaw(const Row& row) {
   for (const Field& field : row) {
     if (field.use != Field::Use::kValue) continue;
     const auto* bytes = std::get_if<std::string>(&field.value);
-    out_ << (bytes != nullptr ? *bytes : TextOf(field.value));
+    out_ << (bytes != nullptr ? *bytes : FieldText(field.value));
   }
 }
 

@@ -11,9 +11,9 @@
 namespace flotilla::node {
 namespace {
 
-constexpr MonoTime kNow{std::chrono::seconds(5)};
+constexpr MonoTime kGoldenTime{std::chrono::seconds(5)};
 
-NodeAddress AddressOf(uint64_t id) {
+NodeAddress GoldenAddress(uint64_t id) {
   return {NodeId(id), Incarnation(0x1000 + id), "n" + std::to_string(id) + ":6171",
           "n" + std::to_string(id) + ":6170"};
 }
@@ -22,7 +22,7 @@ TEST(GoldenFormats, Identity) {
   const Identity identity{.node = NodeId(2),
                           .incarnation = Incarnation(0x1002),
                           .cluster = ClusterId(0xc1),
-                          .founders = {AddressOf(1), AddressOf(2)},
+                          .founders = {GoldenAddress(1), GoldenAddress(2)},
                           .plan = {.shards = 3}};
   EXPECT_EQ(tests::ToHex(EncodeIdentity(identity)),
             tests::ToHex(tests::ReadGoldenFile("node_identity.hex")));
@@ -34,12 +34,12 @@ TEST(GoldenFormats, Identity) {
 
 TEST(GoldenFormats, Hello) {
   Hello hello;
-  hello.self = AddressOf(2);
+  hello.self = GoldenAddress(2);
   hello.cluster = ClusterId(0xc1);
   hello.initial_nodes = 2;
   hello.plan.shards = 3;
   hello.join = {"n1:6171", "n2:6171"};
-  hello.founders = {AddressOf(1), AddressOf(2)};
+  hello.founders = {GoldenAddress(1), GoldenAddress(2)};
   hello.others = {"n9:6171"};
   EXPECT_EQ(tests::ToHex(EncodeHello(hello)),
             tests::ToHex(tests::ReadGoldenFile("node_hello.hex")));
@@ -55,44 +55,46 @@ TEST(GoldenFormats, Envelope) {
                           .to = {NodeId(2), ReplicaId(2)},
                           .term = Term(5),
                           .body = raft::Heartbeat{.commit = LogIndex(300), .read_counter = 9}};
-  writer.Add(heartbeat, kNow);
+  writer.Add(heartbeat, kGoldenTime);
   heartbeat.body = raft::HeartbeatResponse{.read_counter = 9, .applied = LogIndex(290)};
-  writer.Add(heartbeat, kNow);
+  writer.Add(heartbeat, kGoldenTime);
   WriteRequest write;
   write.context.request_id = MakeBytes("r");
-  write.context.deadline = kNow + std::chrono::milliseconds(1);
+  write.context.deadline = kGoldenTime + std::chrono::milliseconds(1);
   write.target = {.shard = ShardId(7), .version = 1};
   write.command = MakeBytes("cmd");
-  writer.Add(ForwardedWrite{.id = 4, .request = write}, kNow);
+  writer.Add(ForwardedWrite{.id = 4, .request = write}, kGoldenTime);
   WriteReply reply;
   reply.error.code = absl::StatusCode::kUnavailable;
   reply.error.reason = Reason::kNotLeader;
   reply.error.route = Route{ShardId(7), 1, NodeId(3), "n3:6170"};
-  writer.Add(WriteAnswer{.id = 4, .reply = reply}, kNow);
-  writer.Add(SnapshotData{.transfer = 8, .group = ShardId(7), .offset = 1, .data = "bytes"}, kNow);
-  writer.Add(RepairRequest{.group = ShardId(7), .failed = {NodeId(2), ReplicaId(2)}}, kNow);
-  writer.Add(MembershipQuestion{.group = ShardId(7), .member = {NodeId(2), ReplicaId(2)}}, kNow);
+  writer.Add(WriteAnswer{.id = 4, .reply = reply}, kGoldenTime);
+  writer.Add(SnapshotData{.transfer = 8, .group = ShardId(7), .offset = 1, .data = "bytes"},
+             kGoldenTime);
+  writer.Add(RepairRequest{.group = ShardId(7), .failed = {NodeId(2), ReplicaId(2)}}, kGoldenTime);
+  writer.Add(MembershipQuestion{.group = ShardId(7), .member = {NodeId(2), ReplicaId(2)}},
+             kGoldenTime);
   writer.Add(MembershipAnswer{.group = ShardId(7),
                               .member = {NodeId(2), ReplicaId(2)},
                               .incarnation = Incarnation(0x1002)},
-             kNow);
+             kGoldenTime);
   writer.Add(MembershipAnswer{.group = ShardId(7),
                               .member = {NodeId(2), ReplicaId(2)},
                               .incarnation = Incarnation(0x1002),
                               .origin = kv::ShardOrigin{ShardId(5), LogIndex(300)}},
-             kNow);
+             kGoldenTime);
   writer.Add(
       SplitPreparationRequest{
           .group = ShardId(7), .from = {NodeId(1), ReplicaId(1)}, .flush_upto = LogIndex(300)},
-      kNow);
+      kGoldenTime);
   writer.Add(
       SplitPreparationAnswer{
           .group = ShardId(7), .from = {NodeId(2), ReplicaId(2)}, .durable = LogIndex(299)},
-      kNow);
+      kGoldenTime);
   EXPECT_EQ(tests::ToHex(writer.Take()), tests::ToHex(tests::ReadGoldenFile("node_envelope.hex")));
 
   std::vector<PeerItem> items;
-  const absl::Status read = ReadEnvelope(tests::ReadGoldenFile("node_envelope.hex"), kNow,
+  const absl::Status read = ReadEnvelope(tests::ReadGoldenFile("node_envelope.hex"), kGoldenTime,
                                          [&](PeerItem item) { items.push_back(std::move(item)); });
   ASSERT_TRUE(read.ok()) << read;
   ASSERT_EQ(items.size(), 11u);
@@ -111,13 +113,14 @@ TEST(GoldenFormats, RequestsToPrepareASplit) {
                                         .child = ShardId(1000),
                                         .shard_version = 5};
   EnvelopeWriter writer;
-  writer.Add(request, kNow);
+  writer.Add(request, kGoldenTime);
   EXPECT_EQ(tests::ToHex(writer.Take()),
             tests::ToHex(tests::ReadGoldenFile("node_split_preparation.hex")));
 
   std::vector<PeerItem> items;
-  const absl::Status read = ReadEnvelope(tests::ReadGoldenFile("node_split_preparation.hex"), kNow,
-                                         [&](PeerItem item) { items.push_back(std::move(item)); });
+  const absl::Status read =
+      ReadEnvelope(tests::ReadGoldenFile("node_split_preparation.hex"), kGoldenTime,
+                   [&](PeerItem item) { items.push_back(std::move(item)); });
   ASSERT_TRUE(read.ok()) << read;
   ASSERT_EQ(items.size(), 1u);
   const auto& found = std::get<SplitPreparationRequest>(items[0]);
@@ -143,16 +146,17 @@ TEST(GoldenFormats, ReportsToTheDirectory) {
                          .map_version = 12,
                          .shards = {shard, shard}};
   EnvelopeWriter writer;
-  writer.Add(report, kNow);
+  writer.Add(report, kGoldenTime);
   report.shards[1].load_sample = {.picked = 32,
                                   .slots = {{sharding::Slot{5}, 1}, {sharding::Slot{700}, 30}}};
-  writer.Add(report, kNow);
+  writer.Add(report, kGoldenTime);
   EXPECT_EQ(tests::ToHex(writer.Take()),
             tests::ToHex(tests::ReadGoldenFile("node_directory_reports.hex")));
 
   std::vector<PeerItem> items;
-  const absl::Status read = ReadEnvelope(tests::ReadGoldenFile("node_directory_reports.hex"), kNow,
-                                         [&](PeerItem item) { items.push_back(std::move(item)); });
+  const absl::Status read =
+      ReadEnvelope(tests::ReadGoldenFile("node_directory_reports.hex"), kGoldenTime,
+                   [&](PeerItem item) { items.push_back(std::move(item)); });
   ASSERT_TRUE(read.ok()) << read;
   ASSERT_EQ(items.size(), 2u);
   EXPECT_EQ(std::get<DirectoryReport>(items[1]), report);

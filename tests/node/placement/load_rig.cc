@@ -13,7 +13,7 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr uint32_t kReplicas = 3;
+constexpr uint32_t kReplicasPerShard = 3;
 
 }  // namespace
 
@@ -36,7 +36,7 @@ LoadRig::LoadRig(uint64_t nodes, uint64_t shards, sharding::PlannerOptions plann
     claim.configuration.index = LogIndex(1);
     // With each leader in turn, all pairs of other nodes.
     std::set<uint64_t> on{i % nodes};
-    for (uint64_t r = 0; on.size() < kReplicas; ++r) {
+    for (uint64_t r = 0; on.size() < kReplicasPerShard; ++r) {
       on.insert((i + 1 + (i / nodes + r) % (nodes - 1)) % nodes);
     }
     for (const uint64_t node : on) {
@@ -155,7 +155,7 @@ void LoadRig::Run(Duration time) {
                      .now = now_,
                      .directory_shard = std::nullopt,
                      .wall_now = WallTime(now_.time_since_epoch())},
-                    kReplicas);
+                    kReplicasPerShard);
   }
 }
 

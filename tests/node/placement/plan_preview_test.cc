@@ -21,7 +21,7 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
-using Nodes = std::vector<uint64_t>;
+using NodeNumbers = std::vector<uint64_t>;
 using Texts = std::vector<std::string>;
 
 Texts StepsOf(const PlanPreview& preview) {
@@ -76,7 +76,7 @@ TEST(PlanPreview, WhatIsShownIsWhatIsDone) {
   const auto preview = rig.Preview({Leave(1)});
   ASSERT_TRUE(preview.ok()) << preview.status();
   rig.SetDuty(1, NodeDuty::kLeave);
-  for (int i = 0; i < 30 && rig.Voters() != Nodes{2, 3, 4}; ++i) rig.Look();
+  for (int i = 0; i < 30 && rig.Voters() != NodeNumbers{2, 3, 4}; ++i) rig.Look();
   EXPECT_TRUE(rig.Settle());
   Texts done;
   for (const auto& [id, record] : rig.directory().operations()) {

@@ -1,11 +1,10 @@
 #include "node/replica/freshness.h"
 
+#include "tests/node/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {
 namespace {
-
-constexpr MonoTime At(int ms) { return MonoTime(std::chrono::milliseconds(ms)); }
 
 TEST(Freshness, NothingIsKnownAtFirst) {
   EXPECT_LT(Freshness().fresh_as_of(), At(0) - std::chrono::hours(10'000));

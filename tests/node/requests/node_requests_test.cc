@@ -9,12 +9,13 @@
 namespace flotilla::node {
 namespace {
 
-constexpr Duration kLong = std::chrono::seconds(60);
+constexpr Duration kLongTimeout = std::chrono::seconds(60);
 
 // Reads that are asked for, and how often each was answered.
 class ManyReads {
  public:
-  ManyReads(NodeRig& rig, uint64_t id, ReadLevel level, size_t count, Duration timeout = kLong)
+  ManyReads(NodeRig& rig, uint64_t id, ReadLevel level, size_t count,
+            Duration timeout = kLongTimeout)
       : answers_(count), errors_(count) {
     for (size_t i = 0; i < count; ++i) {
       ReadRequest request;
@@ -121,7 +122,7 @@ TEST(NodeRequests, AForwardedWriteIsAnsweredWhenTheNodeCanWaitNoLonger) {
   rig.network().Block(index(leader), index(follower), true);
   std::vector<Error> answers;
   WriteRequest request;
-  request.context.deadline = rig.machine(follower).clock().Now() + kLong;
+  request.context.deadline = rig.machine(follower).clock().Now() + kLongTimeout;
   request.command = MakeBytes(kv::EncodeCommand(PutCommand("k", "v")));
   rig.node(follower)->Write(std::move(request),
                             [&](const WriteReply& reply) { answers.push_back(reply.error); });
@@ -147,7 +148,7 @@ TEST(NodeRequests, ForwardedWritesCountUntilTheyAreAnswered) {
   int answered = 0;
   for (int i = 0; i < 40; ++i) {
     WriteRequest request;
-    request.context.deadline = rig.machine(follower).clock().Now() + kLong;
+    request.context.deadline = rig.machine(follower).clock().Now() + kLongTimeout;
     request.command = MakeBytes(
         kv::EncodeCommand(PutCommand("k" + std::to_string(i), std::string(1 << 19, 'x'))));
     rig.node(follower)->Write(std::move(request), [&](const WriteReply& reply) {
@@ -174,7 +175,7 @@ TEST(NodeRequests, LargeAnswersAreReadAFewAtATime) {
   size_t answers = 0;
   for (size_t i = 0; i < kReads; ++i) {
     ReadRequest request;
-    request.context.deadline = rig.machine(1).clock().Now() + kLong;
+    request.context.deadline = rig.machine(1).clock().Now() + kLongTimeout;
     request.read.operation = kv::Get{.key = "k"};
     rig.node(1)->Read(std::move(request), [&](const ReadReply& reply) {
       EXPECT_EQ(reply.result.rows.at(0)->value.size(), 1u << 20);
@@ -195,7 +196,7 @@ TEST(NodeRequests, TheBytesOfReadsCount) {
   int answered = 0;
   for (int i = 0; i < 10; ++i) {
     ReadRequest request;
-    request.context.deadline = rig.machine(1).clock().Now() + kLong;
+    request.context.deadline = rig.machine(1).clock().Now() + kLongTimeout;
     request.read.operation =
         kv::BatchGet{.keys = std::vector<std::string>(10, std::string(1000, 'k'))};
     rig.node(1)->Read(std::move(request), [&](const ReadReply& reply) {

@@ -3,12 +3,11 @@
 #include <string>
 #include <vector>
 
+#include "tests/node/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {
 namespace {
-
-constexpr MonoTime At(int ms) { return MonoTime(std::chrono::milliseconds(ms)); }
 
 class PendingReadsTest : public testing::Test {
  protected:

@@ -4,12 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "tests/node/shorthand.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {
 namespace {
-
-constexpr MonoTime At(int ms) { return MonoTime(std::chrono::milliseconds(ms)); }
 
 // Collects the answers of writes that are named by a letter.
 class PendingWritesTest : public testing::Test {

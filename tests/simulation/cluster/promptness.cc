@@ -12,7 +12,7 @@ namespace {
 using std::chrono::milliseconds;
 
 // An answer is waited for so long; then another node is asked as well.
-constexpr Duration kPatience = std::chrono::seconds(1);
+constexpr Duration kPromptAnswer = std::chrono::seconds(1);
 // Without a hint of the server.
 constexpr Duration kPause = milliseconds(10);
 
@@ -47,11 +47,11 @@ void Promptness::Ask(uint64_t id) {
   Request& request = waiting_.at(id);
   const uint64_t attempt = ++request.attempt;
   const NodeIndex machine = request.asked = random_.Pick(healthy_());
-  AskLater(id, attempt, kPatience + milliseconds(100));
+  AskLater(id, attempt, kPromptAnswer + milliseconds(100));
   node::Node* const node = host_.node(machine);
   if (node == nullptr) return AskLater(id, attempt, kPause);
   node::RequestContext context;
-  context.deadline = host_.machine(machine).clock().Now() + kPatience;
+  context.deadline = host_.machine(machine).clock().Now() + kPromptAnswer;
   const auto answer = [this, id, attempt](const auto& reply) {
     OnAnswer(id, attempt, reply.error);
   };

@@ -11,7 +11,7 @@ namespace {
 using std::chrono::milliseconds;
 
 // What a node logs in the middle of something, or right after it.
-constexpr std::string_view kLines[] = {
+constexpr std::string_view kChainedLines[] = {
     "cluster_joined",           "log_recovered",      "node_stopping", "replica_removed",
     "replica_started",          "role_changed",       "role_changed",  "snapshot_installed",
     "snapshot_receive_started", "snapshot_installed", "shard_split",   "peer_connected",
@@ -59,7 +59,7 @@ FaultChain::Step FaultChain::DrawStep(Random& random) const {
     step.deed = kOfDisks[random.Below(std::size(kOfDisks))];
   }
   if (options_.whole_nodes && random.Chance(1, 2))
-    step.line = kLines[random.Below(std::size(kLines))];
+    step.line = kChainedLines[random.Below(std::size(kChainedLines))];
   step.delay = random.Exponential(options_.pause_mean);
   step.time = random.Exponential(milliseconds(500));
   step.calls = random.Between(1, 40);

@@ -51,7 +51,7 @@ void CutChain(Cuts& cuts, const std::vector<size_t>& order) {
   }
 }
 
-bool Contains(const std::vector<NodeIndex>& nodes, size_t node) {
+bool HasNode(const std::vector<NodeIndex>& nodes, size_t node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
@@ -67,7 +67,7 @@ void CutLeaders(Cuts& cuts, const PartitionGround& ground, Random& random, bool 
   const std::vector<NodeIndex> leaders = LeadersToCut(ground, random);
   for (const NodeIndex leader : leaders) {
     for (size_t peer = 0; peer < ground.machines; ++peer) {
-      if (Contains(leaders, peer)) continue;
+      if (HasNode(leaders, peer)) continue;
       cuts[leader][peer] = true;
       cuts[peer][leader] = both_ways;
     }
@@ -77,7 +77,7 @@ void CutLeaders(Cuts& cuts, const PartitionGround& ground, Random& random, bool 
 void CutClients(Cuts& cuts, const PartitionGround& ground, bool from_leaders) {
   for (size_t client = ground.machines; client < ground.nodes(); ++client) {
     for (size_t machine = 0; machine < ground.machines; ++machine) {
-      if (Contains(ground.leaders, machine) == from_leaders) CutBothWays(cuts, client, machine);
+      if (HasNode(ground.leaders, machine) == from_leaders) CutBothWays(cuts, client, machine);
     }
   }
 }

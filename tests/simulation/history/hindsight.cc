@@ -9,7 +9,7 @@ namespace {
 constexpr char kMarkBegin = '<';
 constexpr char kMarkEnd = '>';
 
-bool Writes(const Operation& op) {
+bool IsWriting(const Operation& op) {
   return op.kind == OpKind::kWrite || op.kind == OpKind::kCas || op.kind == OpKind::kAppend;
 }
 
@@ -56,7 +56,7 @@ void Hindsight::NoteAuthors(const HistoryCall& call, size_t number) {
     if (!call.MayHaveRun(*side) || call.refusal != Refusal::kNone) continue;
     for (const Operation& op : *side) {
       if (op.kind != OpKind::kRead && op.held && answered) answered_versions_.insert(op.version);
-      if (!Writes(op)) continue;
+      if (!IsWriting(op)) continue;
       if (op.kind == OpKind::kAppend && op.argument.empty() && !answered) {
         with_empty_appends_.insert(op.key);
       }

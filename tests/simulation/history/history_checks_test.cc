@@ -22,7 +22,7 @@ HistoryCall Unknown(HistoryCall call) {
   call.Stamp(OpFate::kInfo, call.invoked, call.completed);
   return call;
 }
-Operation Put(std::string key, std::string value, uint64_t version = 0) {
+Operation PutOf(std::string key, std::string value, uint64_t version = 0) {
   return {.key = std::move(key),
           .kind = OpKind::kWrite,
           .argument = std::move(value),
@@ -35,38 +35,43 @@ Operation Delete(std::string key, bool found = true) {
   return {.key = std::move(key), .kind = OpKind::kDelete, .held = found};
 }
 
-Verdict Judge(const History::Calls& calls, size_t value_bytes_max = 1 << 20) {
+Verdict JudgeHistory(const History::Calls& calls, size_t value_bytes_max = 1 << 20) {
   return CheckLinearizable(calls, {.value_bytes_max = value_bytes_max}).verdict;
 }
 
 TEST(AtomicCalls, AreSeenWholeOrNotAtAll) {
-  const HistoryCall both = Call({Put("{g}a", "x"), Put("{g}b", "x")}, 0, 100);
-  EXPECT_EQ(Judge({both, Call({Read("{g}a", "x"), Read("{g}b", "x")}, 10, 20)}), Verdict::kValid);
-  EXPECT_EQ(Judge({both, Call({Read("{g}a", std::nullopt), Read("{g}b", std::nullopt)}, 10, 20)}),
+  const HistoryCall both = Call({PutOf("{g}a", "x"), PutOf("{g}b", "x")}, 0, 100);
+  EXPECT_EQ(JudgeHistory({both, Call({Read("{g}a", "x"), Read("{g}b", "x")}, 10, 20)}),
             Verdict::kValid);
-  EXPECT_EQ(Judge({both, Call({Read("{g}a", "x"), Read("{g}b", std::nullopt)}, 10, 20)}),
+  EXPECT_EQ(
+      JudgeHistory({both, Call({Read("{g}a", std::nullopt), Read("{g}b", std::nullopt)}, 10, 20)}),
+      Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({both, Call({Read("{g}a", "x"), Read("{g}b", std::nullopt)}, 10, 20)}),
             Verdict::kInvalid);
-  EXPECT_EQ(Judge({Unknown(both), Call({Read("{g}a", "x"), Read("{g}b", std::nullopt)}, 10, 20)}),
-            Verdict::kInvalid);
+  EXPECT_EQ(
+      JudgeHistory({Unknown(both), Call({Read("{g}a", "x"), Read("{g}b", std::nullopt)}, 10, 20)}),
+      Verdict::kInvalid);
 }
 
 TEST(AtomicCalls, HaveVersionsWithoutGaps) {
-  EXPECT_EQ(Judge({Call({Put("{g}a", "x", 4), Put("{g}b", "x", 5)}, 0, 10)}), Verdict::kValid);
-  EXPECT_EQ(Judge({Call({Put("{g}a", "x", 4), Put("{g}b", "x", 6)}, 0, 10)}), Verdict::kInvalid);
+  EXPECT_EQ(JudgeHistory({Call({PutOf("{g}a", "x", 4), PutOf("{g}b", "x", 5)}, 0, 10)}),
+            Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({Call({PutOf("{g}a", "x", 4), PutOf("{g}b", "x", 6)}, 0, 10)}),
+            Verdict::kInvalid);
 }
 
 TEST(AtomicCalls, DoTheirOperationsInOrder) {
   Operation append{.key = "{g}a", .kind = OpKind::kAppend, .argument = "2"};
-  const HistoryCall call = Call({Put("{g}a", "1"), append}, 0, 10);
-  EXPECT_EQ(Judge({call, Call({Read("{g}a", "12")}, 20, 30)}), Verdict::kValid);
-  EXPECT_EQ(Judge({call, Call({Read("{g}a", "1")}, 20, 30)}), Verdict::kInvalid);
+  const HistoryCall call = Call({PutOf("{g}a", "1"), append}, 0, 10);
+  EXPECT_EQ(JudgeHistory({call, Call({Read("{g}a", "12")}, 20, 30)}), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({call, Call({Read("{g}a", "1")}, 20, 30)}), Verdict::kInvalid);
 }
 
 HistoryCall Transaction(std::vector<RowCondition> conditions, bool held) {
-  HistoryCall call = Call({Put("{g}x", "then")}, 20, 30);
+  HistoryCall call = Call({PutOf("{g}x", "then")}, 20, 30);
   call.kind = CallKind::kTransaction;
   call.conditions = std::move(conditions);
-  call.otherwise = {Put("{g}x", "else")};
+  call.otherwise = {PutOf("{g}x", "else")};
   call.held = held;
   call.Stamp(OpFate::kOk, call.invoked, call.completed);
   return call;
@@ -74,7 +79,7 @@ HistoryCall Transaction(std::vector<RowCondition> conditions, bool held) {
 
 TEST(Transactions, TakeTheSideThatTheirConditionsSay) {
   using Kind = RowCondition::Kind;
-  const HistoryCall there = Call({Put("{g}a", "", 7)}, 0, 10);
+  const HistoryCall there = Call({PutOf("{g}a", "", 7)}, 0, 10);
   struct Case {
     std::vector<RowCondition> conditions;
     bool holds;
@@ -92,10 +97,10 @@ TEST(Transactions, TakeTheSideThatTheirConditionsSay) {
   for (size_t i = 0; i < cases.size(); ++i) {
     for (const bool held : {true, false}) {
       const Verdict expected = held == cases[i].holds ? Verdict::kValid : Verdict::kInvalid;
-      EXPECT_EQ(Judge({there, Transaction(cases[i].conditions, held)}), expected) << i;
+      EXPECT_EQ(JudgeHistory({there, Transaction(cases[i].conditions, held)}), expected) << i;
     }
     const HistoryCall read = Call({Read("{g}x", cases[i].holds ? "else" : "then")}, 40, 50);
-    EXPECT_EQ(Judge({there, Transaction(cases[i].conditions, cases[i].holds), read}),
+    EXPECT_EQ(JudgeHistory({there, Transaction(cases[i].conditions, cases[i].holds), read}),
               Verdict::kInvalid)
         << i;
   }
@@ -116,61 +121,63 @@ TEST(Refusals, MustBeDeserved) {
                                    {"-0", Refusal::kNotANumber},
                                    {"", Refusal::kNotANumber},
                                    {"9223372036854775807", Refusal::kOverflow}}) {
-    const HistoryCall before = Call({Put("{g}n", value)}, 0, 10);
+    const HistoryCall before = Call({PutOf("{g}n", value)}, 0, 10);
     for (const Refusal told : {Refusal::kNone, Refusal::kNotANumber, Refusal::kOverflow}) {
-      EXPECT_EQ(Judge({before, refused({Put("{g}a", "x"), add("1")}, told, 1)}),
+      EXPECT_EQ(JudgeHistory({before, refused({PutOf("{g}a", "x"), add("1")}, told, 1)}),
                 told == why ? Verdict::kValid : Verdict::kInvalid)
           << value;
     }
   }
-  const HistoryCall word = Call({Put("{g}n", "word")}, 0, 10);
-  EXPECT_EQ(Judge({word, refused({Put("{g}a", "x"), add("1")}, Refusal::kNotANumber, 0)}),
+  const HistoryCall word = Call({PutOf("{g}n", "word")}, 0, 10);
+  EXPECT_EQ(JudgeHistory({word, refused({PutOf("{g}a", "x"), add("1")}, Refusal::kNotANumber, 0)}),
             Verdict::kInvalid)
       << "another operation";
-  EXPECT_EQ(Judge({word, refused({Put("{g}a", "x"), add("1")}, Refusal::kNotANumber, 1),
-                   Call({Read("{g}a", "x")}, 40, 50)}),
+  EXPECT_EQ(JudgeHistory({word, refused({PutOf("{g}a", "x"), add("1")}, Refusal::kNotANumber, 1),
+                          Call({Read("{g}a", "x")}, 40, 50)}),
             Verdict::kInvalid)
       << "nothing of it happens";
 }
 
 TEST(Refusals, AreForAppendsThatBecomeTooLong) {
-  const HistoryCall before = Call({Put("k", "12345")}, 0, 10);
+  const HistoryCall before = Call({PutOf("k", "12345")}, 0, 10);
   HistoryCall append = Call({{.key = "k", .kind = OpKind::kAppend, .argument = "67"}}, 20, 30);
-  EXPECT_EQ(Judge({before, append}, 7), Verdict::kValid);
-  EXPECT_EQ(Judge({before, append}, 6), Verdict::kInvalid);
+  EXPECT_EQ(JudgeHistory({before, append}, 7), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({before, append}, 6), Verdict::kInvalid);
   append.refusal = Refusal::kTooLarge;
-  EXPECT_EQ(Judge({before, append}, 7), Verdict::kInvalid);
-  EXPECT_EQ(Judge({before, append}, 6), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({before, append}, 7), Verdict::kInvalid);
+  EXPECT_EQ(JudgeHistory({before, append}, 6), Verdict::kValid);
 }
 
 TEST(StaleReads, MayBeAsOldAsTheySay) {
-  const HistoryCall first = Call({Put("k", "x", 1)}, 0, 100);
-  const HistoryCall second = Call({Put("k", "y", 2)}, 1000, 1100);
+  const HistoryCall first = Call({PutOf("k", "x", 1)}, 0, 100);
+  const HistoryCall second = Call({PutOf("k", "y", 2)}, 1000, 1100);
   const auto stale = [](std::optional<std::string> value, uint64_t version, int lag) {
     Operation read = Read("k", std::move(value), version);
     read.stale = true;
     read.lag = nanoseconds(lag);
     return Call({read}, 5000, 5100);
   };
-  EXPECT_EQ(Judge({first, second, stale("x", 1, 5000)}), Verdict::kValid);
-  EXPECT_EQ(Judge({first, second, stale("x", 1, 100)}), Verdict::kInvalid);
-  EXPECT_EQ(Judge({first, second, stale("y", 2, 100)}), Verdict::kValid);
-  EXPECT_EQ(Judge({first, second, stale("z", 2, 5000)}), Verdict::kInvalid) << "nobody wrote it";
-  EXPECT_EQ(Judge({first, second, stale(std::nullopt, 0, 100)}), Verdict::kInvalid);
+  EXPECT_EQ(JudgeHistory({first, second, stale("x", 1, 5000)}), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({first, second, stale("x", 1, 100)}), Verdict::kInvalid);
+  EXPECT_EQ(JudgeHistory({first, second, stale("y", 2, 100)}), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({first, second, stale("z", 2, 5000)}), Verdict::kInvalid)
+      << "nobody wrote it";
+  EXPECT_EQ(JudgeHistory({first, second, stale(std::nullopt, 0, 100)}), Verdict::kInvalid);
 }
 
 TEST(Rows, RememberTheWriteThatMadeThem) {
   Operation read = Read("k", "xy", 2);
   read.created_version = 1;
   const Operation append{.key = "k", .kind = OpKind::kAppend, .argument = "y", .version = 2};
-  const History::Calls calls = {Call({Put("k", "x", 1)}, 0, 10), Call({append}, 20, 30)};
-  EXPECT_EQ(Judge({calls[0], calls[1], Call({read}, 40, 50)}), Verdict::kValid);
+  const History::Calls calls = {Call({PutOf("k", "x", 1)}, 0, 10), Call({append}, 20, 30)};
+  EXPECT_EQ(JudgeHistory({calls[0], calls[1], Call({read}, 40, 50)}), Verdict::kValid);
   read.created_version = 2;
-  EXPECT_EQ(Judge({calls[0], calls[1], Call({read}, 40, 50)}), Verdict::kInvalid);
+  EXPECT_EQ(JudgeHistory({calls[0], calls[1], Call({read}, 40, 50)}), Verdict::kInvalid);
 }
 
 TEST(Ranges, OfOneSlotAreOfOneMoment) {
-  const HistoryCall rows = Call({Put("{g}a", "x"), Put("{g}b", "x"), Put("{g}c", "x")}, 0, 10);
+  const HistoryCall rows =
+      Call({PutOf("{g}a", "x"), PutOf("{g}b", "x"), PutOf("{g}c", "x")}, 0, 10);
   const auto range = [](OpKind kind, std::string value, std::string next = "") {
     return Call({{.key = "{g}a",
                   .kind = kind,
@@ -179,25 +186,25 @@ TEST(Ranges, OfOneSlotAreOfOneMoment) {
                   .next = std::move(next)}},
                 20, 30);
   };
-  EXPECT_EQ(Judge({rows, range(OpKind::kCount, "2")}), Verdict::kValid);
-  EXPECT_EQ(Judge({rows, range(OpKind::kCount, "3")}), Verdict::kInvalid);
-  EXPECT_EQ(Judge({rows, range(OpKind::kDeleteRange, "2")}), Verdict::kValid);
-  EXPECT_EQ(Judge({rows, range(OpKind::kDeleteRange, "1")}), Verdict::kInvalid);
+  EXPECT_EQ(JudgeHistory({rows, range(OpKind::kCount, "2")}), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({rows, range(OpKind::kCount, "3")}), Verdict::kInvalid);
+  EXPECT_EQ(JudgeHistory({rows, range(OpKind::kDeleteRange, "2")}), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({rows, range(OpKind::kDeleteRange, "1")}), Verdict::kInvalid);
   const HistoryCall page = range(OpKind::kDeleteRange, "1", "{g}b");
-  EXPECT_EQ(Judge({rows, page, Call({Read("{g}b", "x")}, 40, 50)}), Verdict::kValid);
-  EXPECT_EQ(Judge({rows, page, Call({Read("{g}a", "x")}, 40, 50)}), Verdict::kInvalid);
+  EXPECT_EQ(JudgeHistory({rows, page, Call({Read("{g}b", "x")}, 40, 50)}), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({rows, page, Call({Read("{g}a", "x")}, 40, 50)}), Verdict::kInvalid);
 }
 
 TEST(UnknownCalls, ThatAreOverHappenNoLater) {
-  const HistoryCall put = Call({Put("k", "x")}, 0, 10);
+  const HistoryCall put = Call({PutOf("k", "x")}, 0, 10);
   HistoryCall perhaps = Call({Delete("k")}, 20, 30);
   perhaps.fate = OpFate::kOver;
   const HistoryCall there = Call({Read("k", "x")}, 40, 50);
   const HistoryCall gone = Call({Read("k", std::nullopt)}, 60, 70);
-  EXPECT_EQ(Judge({put, perhaps, there}), Verdict::kValid);
-  EXPECT_EQ(Judge({put, perhaps, gone}), Verdict::kValid);
-  EXPECT_EQ(Judge({put, perhaps, there, gone}), Verdict::kInvalid);
-  EXPECT_EQ(Judge({put, Unknown(perhaps), there, gone}), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({put, perhaps, there}), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({put, perhaps, gone}), Verdict::kValid);
+  EXPECT_EQ(JudgeHistory({put, perhaps, there, gone}), Verdict::kInvalid);
+  EXPECT_EQ(JudgeHistory({put, Unknown(perhaps), there, gone}), Verdict::kValid);
 }
 
 Verdict Counted(std::vector<HistoryCall> calls, uint64_t count, int from, int to) {
@@ -212,16 +219,16 @@ Verdict Counted(std::vector<HistoryCall> calls, uint64_t count, int from, int to
 }
 
 TEST(CheckCounts, AreOfKeysThatWereThere) {
-  const HistoryCall a = Call({Put("a", "x")}, 0, 10);
-  const HistoryCall b = Call({Put("b", "x")}, 0, 10);
-  const HistoryCall behind = Call({Put("d", "x")}, 0, 10);
+  const HistoryCall a = Call({PutOf("a", "x")}, 0, 10);
+  const HistoryCall b = Call({PutOf("b", "x")}, 0, 10);
+  const HistoryCall behind = Call({PutOf("d", "x")}, 0, 10);
   EXPECT_EQ(Counted({a, b, behind}, 2, 20, 30), Verdict::kValid);
   EXPECT_EQ(Counted({a, b, behind}, 1, 20, 30), Verdict::kInvalid);
   EXPECT_EQ(Counted({a, b, behind}, 3, 20, 30), Verdict::kInvalid);
 }
 
 TEST(CheckCounts, LeaveOpenWhatChangesMeanwhile) {
-  const HistoryCall a = Call({Put("a", "x")}, 0, 10);
+  const HistoryCall a = Call({PutOf("a", "x")}, 0, 10);
   const HistoryCall gone = Call({Delete("a")}, 25, 40);
   EXPECT_EQ(Counted({a, gone}, 0, 20, 30), Verdict::kValid);
   EXPECT_EQ(Counted({a, gone}, 1, 20, 30), Verdict::kValid);

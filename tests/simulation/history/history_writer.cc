@@ -16,19 +16,19 @@ namespace flotilla::simulation {
 
 namespace {
 
-using Json = nlohmann::ordered_json;
+using HistoryJson = nlohmann::ordered_json;
 
-Json TextOrNull(const std::optional<std::string>& text) {
-  return text.has_value() ? Json(EncodeText(*text)) : Json();
+HistoryJson TextOrNull(const std::optional<std::string>& text) {
+  return text.has_value() ? HistoryJson(EncodeText(*text)) : HistoryJson();
 }
 
-Json NumberOrNull(const std::optional<std::string>& text) {
+HistoryJson NumberOrNull(const std::optional<std::string>& text) {
   const std::optional<int64_t> number = TextDigest(text.value_or("")).number();
-  return number.has_value() ? Json(*number) : Json();
+  return number.has_value() ? HistoryJson(*number) : HistoryJson();
 }
 
 // What a condition wants to find.
-Json Expected(const RowCondition& condition) {
+HistoryJson Expected(const RowCondition& condition) {
   switch (condition.kind) {
     case RowCondition::Kind::kAbsent:
       return nullptr;
@@ -42,13 +42,13 @@ Json Expected(const RowCondition& condition) {
   return nullptr;
 }
 
-Json ArgumentOf(const Operation& op) {
+HistoryJson ArgumentOf(const Operation& op) {
   switch (op.kind) {
     case OpKind::kRead:
     case OpKind::kDelete:
       return nullptr;
     case OpKind::kCas:
-      return Json::array({Expected(op.condition), EncodeText(op.argument)});
+      return HistoryJson::array({Expected(op.condition), EncodeText(op.argument)});
     case OpKind::kIncrement:
       return NumberOrNull(op.argument);
     case OpKind::kCount:
@@ -61,7 +61,7 @@ Json ArgumentOf(const Operation& op) {
   return nullptr;
 }
 
-Json ResultOf(const Operation& op) {
+HistoryJson ResultOf(const Operation& op) {
   switch (op.kind) {
     case OpKind::kRead:
       return TextOrNull(op.value);
@@ -70,16 +70,16 @@ Json ResultOf(const Operation& op) {
     case OpKind::kDeleteRange:
       return NumberOrNull(op.value);
     case OpKind::kDelete:
-      return op.blind ? Json() : Json(op.held);
+      return op.blind ? HistoryJson() : HistoryJson(op.held);
     default:
       return ArgumentOf(op);
   }
 }
 
-Json AsAsked(const std::vector<Operation>& operations) {
-  Json asked = Json::array();
+HistoryJson AsAsked(const std::vector<Operation>& operations) {
+  HistoryJson asked = HistoryJson::array();
   for (const Operation& op : operations) {
-    asked.push_back(Json::array({NameOf(op.kind), EncodeText(op.key), ArgumentOf(op)}));
+    asked.push_back(HistoryJson::array({NameOf(op.kind), EncodeText(op.key), ArgumentOf(op)}));
   }
   return asked;
 }
@@ -106,30 +106,30 @@ std::string_view NameOf(const HistoryCall& call) {
   return "";
 }
 
-Json QuestionOf(const HistoryCall& call) {
+HistoryJson QuestionOf(const HistoryCall& call) {
   switch (call.kind) {
     case CallKind::kSingle:
       return ArgumentOf(call.operations.front());
     case CallKind::kBatch:
       return AsAsked(call.operations);
     case CallKind::kTransaction: {
-      Json conditions = Json::array();
+      HistoryJson conditions = HistoryJson::array();
       for (const RowCondition& condition : call.conditions) {
-        conditions.push_back(Json::array({EncodeText(condition.key), Expected(condition)}));
+        conditions.push_back(HistoryJson::array({EncodeText(condition.key), Expected(condition)}));
       }
       return {{"if", conditions},
               {"then", AsAsked(call.operations)},
               {"else", AsAsked(call.otherwise)}};
     }
     case CallKind::kReadMany: {
-      Json keys = Json::array();
+      HistoryJson keys = HistoryJson::array();
       for (const Operation& op : call.operations) keys.push_back(EncodeText(op.key));
       return keys;
     }
     case CallKind::kScan:
       break;
   }
-  Json range = {{"from", EncodeText(call.from)}, {"to", EncodeText(call.to)}};
+  HistoryJson range = {{"from", EncodeText(call.from)}, {"to", EncodeText(call.to)}};
   if (IsCount(call)) return range;
   range["limit"] = nullptr;
   if (call.reverse) range["reverse"] = true;
@@ -138,29 +138,30 @@ Json QuestionOf(const HistoryCall& call) {
   return range;
 }
 
-Json RowsOf(const HistoryCall& call) {
+HistoryJson RowsOf(const HistoryCall& call) {
   const bool keys_only = !call.operations.empty() && call.operations.front().keys_only;
-  Json rows = Json::array();
+  HistoryJson rows = HistoryJson::array();
   for (const auto& [key, value] : call.rows) {
-    rows.push_back(Json::array({EncodeText(key), keys_only ? Json() : Json(EncodeText(value))}));
+    rows.push_back(HistoryJson::array(
+        {EncodeText(key), keys_only ? HistoryJson() : HistoryJson(EncodeText(value))}));
   }
   return rows;
 }
 
 // An object has no key twice, but a question may.
-Json ValuesByKey(const std::vector<Operation>& reads) {
+HistoryJson ValuesByKey(const std::vector<Operation>& reads) {
   std::set<std::string_view> keys;
-  Json pairs = Json::array();
-  Json object = Json::object();
+  HistoryJson pairs = HistoryJson::array();
+  HistoryJson object = HistoryJson::object();
   for (const Operation& op : reads) {
     keys.insert(op.key);
-    pairs.push_back(Json::array({EncodeText(op.key), TextOrNull(op.value)}));
+    pairs.push_back(HistoryJson::array({EncodeText(op.key), TextOrNull(op.value)}));
     object[EncodeText(op.key)] = TextOrNull(op.value);
   }
   return keys.size() == reads.size() ? object : pairs;
 }
 
-Json AnswerOf(const HistoryCall& call) {
+HistoryJson AnswerOf(const HistoryCall& call) {
   switch (call.kind) {
     case CallKind::kSingle:
       return ResultOf(call.operations.front());
@@ -173,7 +174,8 @@ Json AnswerOf(const HistoryCall& call) {
       break;
   }
   if (!IsCount(call)) return RowsOf(call);
-  return call.counts.empty() ? ResultOf(call.operations.front()) : Json(call.counts.front().count);
+  return call.counts.empty() ? ResultOf(call.operations.front())
+                             : HistoryJson(call.counts.front().count);
 }
 
 // The operations that answers in `value` are of, in the same order.
@@ -189,7 +191,7 @@ std::vector<const Operation*> Answered(const HistoryCall& call) {
   return answered;
 }
 
-void AddVersions(const HistoryCall& call, Json& line) {
+void AddVersions(const HistoryCall& call, HistoryJson& line) {
   if (call.kind == CallKind::kSingle) {
     const Operation& op = call.operations.front();
     if (op.version != 0) line["version"] = op.version;
@@ -197,11 +199,11 @@ void AddVersions(const HistoryCall& call, Json& line) {
     return;
   }
   const auto add = [&line, &call](const char* name, uint64_t Operation::*version) {
-    Json versions = Json::array();
+    HistoryJson versions = HistoryJson::array();
     bool any = false;
     for (const Operation* op : Answered(call)) {
       any = any || op->*version != 0;
-      versions.push_back(op->*version != 0 ? Json(op->*version) : Json());
+      versions.push_back(op->*version != 0 ? HistoryJson(op->*version) : HistoryJson());
     }
     if (any) line[name] = versions;
   };
@@ -210,18 +212,18 @@ void AddVersions(const HistoryCall& call, Json& line) {
 }
 
 // Of operations that are answered with more than that they happened.
-void AddResults(const HistoryCall& call, Json& line) {
+void AddResults(const HistoryCall& call, HistoryJson& line) {
   if (call.kind != CallKind::kBatch && call.kind != CallKind::kTransaction) return;
-  Json results = Json::array();
+  HistoryJson results = HistoryJson::array();
   for (const Operation& op : call.ran()) {
     const bool tells = op.kind == OpKind::kIncrement || op.kind == OpKind::kDelete;
-    results.push_back(tells ? ResultOf(op) : Json());
+    results.push_back(tells ? ResultOf(op) : HistoryJson());
   }
   line["results"] = results;
   if (call.kind == CallKind::kTransaction) line["held"] = call.held;
 }
 
-void AddAnswer(const HistoryCall& call, Json& line) {
+void AddAnswer(const HistoryCall& call, HistoryJson& line) {
   line["value"] = AnswerOf(call);
   AddVersions(call, line);
   AddResults(call, line);
@@ -235,7 +237,7 @@ void AddAnswer(const HistoryCall& call, Json& line) {
 }
 
 // What did not happen because of what was there is called a failure. Returns whether this did.
-bool AddObstacle(const HistoryCall& call, Json& line) {
+bool AddObstacle(const HistoryCall& call, HistoryJson& line) {
   if (call.fate != OpFate::kOk) return false;
   if (call.refusal != Refusal::kNone) {
     line["error"] = NameOf(call.refusal);
@@ -256,7 +258,7 @@ bool AddObstacle(const HistoryCall& call, Json& line) {
 }
 
 // `line` says that it is an answer.
-void AddCompletion(const HistoryCall& call, Json& line) {
+void AddCompletion(const HistoryCall& call, HistoryJson& line) {
   if (AddObstacle(call, line)) {
     line["type"] = "fail";
     return;
@@ -289,14 +291,14 @@ struct Event {
   int rank() const { return invoke || call->invoked == call->completed ? 1 : 0; }
 };
 
-Json LineOf(const Event& event, size_t index) {
+HistoryJson LineOf(const Event& event, size_t index) {
   const HistoryCall& call = *event.call;
-  Json line = {{"index", index},
-               {"time", event.time().count()},
-               {"process", event.witness.value_or(call.process)},
-               {"type", "invoke"},
-               {"workload", "register"},
-               {"f", NameOf(call)}};
+  HistoryJson line = {{"index", index},
+                      {"time", event.time().count()},
+                      {"process", event.witness.value_or(call.process)},
+                      {"type", "invoke"},
+                      {"workload", "register"},
+                      {"f", NameOf(call)}};
   const Operation* const first = call.operations.empty() ? nullptr : &call.operations.front();
   const bool of_one_key = call.kind == CallKind::kSingle && first->kind != OpKind::kDeleteRange &&
                           first->kind != OpKind::kCount;
@@ -344,10 +346,10 @@ std::vector<Event> EventsOf(const History& history) {
 }  // namespace
 
 void WriteHistory(const History& history, const HistoryOrigin& origin, std::FILE* out) {
-  const Json header = {{"format", "flotilla-history/1"},
-                       {"seed", origin.seed},
-                       {"target", "simulation"},
-                       {"value_bytes_max", origin.value_bytes_max}};
+  const HistoryJson header = {{"format", "flotilla-history/1"},
+                              {"seed", origin.seed},
+                              {"target", "simulation"},
+                              {"value_bytes_max", origin.value_bytes_max}};
   std::fprintf(out, "%s\n", header.dump().c_str());
   size_t index = 0;
   for (const Event& event : EventsOf(history)) {

@@ -23,7 +23,7 @@ uint64_t Mix(uint64_t value) {
   return value ^ (value >> 31);
 }
 
-uint64_t HashOf(const SlotState& state) {
+uint64_t HashOfState(const SlotState& state) {
   uint64_t hash = 0;
   for (const ModelRow& row : state) {
     hash = Mix(hash ^ row.value.hash());
@@ -324,7 +324,8 @@ class Search {
     // What may follow depends on these as well.
     const uint64_t context =
         Mix(progress.written_since << 32 | progress.idle_count) ^ (optional ? Mix(~call) : 0);
-    if (!visited_.emplace(placed_hash_ ^ Mix(call) ^ context, HashOf(*after)).second) return false;
+    if (!visited_.emplace(placed_hash_ ^ Mix(call) ^ context, HashOfState(*after)).second)
+      return false;
     Place(event, std::exchange(state_, *std::move(after)));
     path_.back().doubts_held = doubts_hold;
     progress_ = progress;

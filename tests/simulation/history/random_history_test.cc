@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kValueBytesMax = 200;
 
-Judgement Judge(const History::Calls& calls) {
+Judgement JudgeCalls(const History::Calls& calls) {
   const JudgeOptions options{.value_bytes_max = kValueBytesMax};
   Judgement judgement = CheckVersions(calls);
   if (judgement.verdict == Verdict::kValid) judgement = CheckLinearizable(calls, options);
@@ -25,7 +25,7 @@ TEST(RandomHistories, OfACorrectStoreAreValid) {
     const RandomHistoryOptions options{.clients = static_cast<uint32_t>(seed % 12 + 1),
                                        .lost_percent = seed % 4 * 5,
                                        .value_bytes_max = kValueBytesMax};
-    const Judgement judgement = Judge(RandomHistory(seed, options).Make());
+    const Judgement judgement = JudgeCalls(RandomHistory(seed, options).Make());
     ASSERT_EQ(judgement.verdict, Verdict::kValid) << "seed " << seed << ": " << judgement.reason;
   }
 }
@@ -34,7 +34,7 @@ TEST(RandomHistories, OfAHundredThousandCallsAreJudged) {
   for (uint64_t slot = 1; slot <= 40; ++slot) {
     const RandomHistoryOptions options{
         .calls = 2'500, .lost_percent = 2, .value_bytes_max = kValueBytesMax};
-    const Judgement judgement = Judge(RandomHistory(slot, options).Make());
+    const Judgement judgement = JudgeCalls(RandomHistory(slot, options).Make());
     ASSERT_EQ(judgement.verdict, Verdict::kValid) << "slot " << slot << ": " << judgement.reason;
   }
 }
@@ -50,7 +50,7 @@ TEST(RandomHistories, WithAFalseAnswerAreInvalid) {
     if (call.refusal != Refusal::kNone || call.ran().empty()) continue;
     if (!Falsify(call.ran().front(), seed)) continue;
     ++falsified;
-    const Judgement judgement = Judge(calls);
+    const Judgement judgement = JudgeCalls(calls);
     ASSERT_NE(judgement.verdict, Verdict::kUnknown) << "seed " << seed;
     found += judgement.verdict == Verdict::kInvalid ? 1 : 0;
   }

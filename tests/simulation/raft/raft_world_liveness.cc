@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kPollInterval = std::chrono::milliseconds(100);
 
 // In election timeouts. Who hears no leader campaigns after at most two.
-constexpr int kStandstill = 6;
+constexpr int kStandstillLimit = 6;
 // Windows of standstill. One may pass by chance between two campaigns.
 constexpr int kStandstillWindows = 5;
 // In a million. So much is lost to a member that hears its leader only now and then.
@@ -217,7 +217,7 @@ void RaftWorld::HideLeader(const std::vector<NodeIndex>& core) {
 void RaftWorld::RequireStandstill(const std::vector<NodeIndex>& core) {
   const Duration end = world_.now() + options_.liveness_limit;
   const Duration window =
-      kStandstill * options_.host.tick * options_.host.replica.raft.election_timeout_ticks;
+      kStandstillLimit * options_.host.tick * options_.host.replica.raft.election_timeout_ticks;
   for (int still = 0; still < kStandstillWindows;) {
     if (world_.now() >= end) record_.Fail("liveness: leaders change for ever");
     if (record_.failed()) return;

@@ -8,7 +8,7 @@ namespace flotilla::simulation {
 
 namespace {
 
-bool IsOfRange(const Operation& op) {
+bool IsRangeOperation(const Operation& op) {
   return op.kind == OpKind::kCount || op.kind == OpKind::kDeleteRange;
 }
 
@@ -46,8 +46,8 @@ void RecordedSlots::Add(const HistoryCall& part) {
   for (const RowCondition& condition : part.conditions) keys.insert(condition.key);
   for (const auto* side : {&part.operations, &part.otherwise}) {
     for (const Operation& op : *side) {
-      slot.bound = slot.bound || IsOfRange(op);
-      if (!IsOfRange(op)) keys.insert(op.key);
+      slot.bound = slot.bound || IsRangeOperation(op);
+      if (!IsRangeOperation(op)) keys.insert(op.key);
     }
   }
   slot.bound = slot.bound || keys.size() > 1 || part.kind == CallKind::kTransaction;

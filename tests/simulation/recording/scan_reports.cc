@@ -15,9 +15,9 @@ namespace {
 using Json = RecordedJson;
 
 // Periods in which some write to a key may happen.
-class Changes {
+class KeyChanges {
  public:
-  Changes(const History::Calls& calls, const std::string& key) {
+  KeyChanges(const History::Calls& calls, const std::string& key) {
     for (const HistoryCall& call : calls) {
       if (call.fate == OpFate::kFail || !MayChange(call, key)) continue;
       const bool ends = call.fate != OpFate::kInfo;
@@ -154,7 +154,7 @@ HistoryCall ScanReport::ReadsOf(const std::set<std::string>& keys) const {
 
 void AddScans(const std::vector<const ScanReport*>& scans, const std::string& key,
               History::Calls& calls) {
-  const Changes changes(calls, key);
+  const KeyChanges changes(calls, key);
   std::set<std::tuple<size_t, std::string, uint64_t>> told;
   for (const ScanReport* scan : scans) {
     if (scan->call().page || !scan->Covers(key)) continue;

@@ -18,7 +18,7 @@ using std::chrono::seconds;
 class MitChallenge : public ScenarioTest {};
 INSTANTIATE_TEST_SUITE_P(Seeds, MitChallenge, ShardedSeeds());
 
-constexpr ShardId kOther{2};
+constexpr ShardId kOtherShard{2};
 constexpr ShardId kChild{100};
 
 uint64_t BytesOf(ShardedScenario& scenario, ShardId shard) {
@@ -85,7 +85,7 @@ void LoseSnapshotsOf(ShardedScenario& scenario, ShardId shard) {
   });
 }
 
-void ExpectServed(ShardedScenario& scenario, ShardId shard) {
+void ExpectShardServed(ShardedScenario& scenario, ShardId shard) {
   const auto write = scenario.clients().WriteOnce(0, scenario.KeyIn(shard));
   scenario.RunFor(seconds(2));
   EXPECT_TRUE(write->succeeded()) << "shard " << shard;
@@ -97,15 +97,15 @@ TEST_P(MitChallenge, Challenge2Unaffected) {
   scenario.Found();
   WriteSome(scenario);
   LoseSnapshotsOf(scenario, kShard);
-  LoseSnapshotsOf(scenario, kOther);
+  LoseSnapshotsOf(scenario, kOtherShard);
   scenario.SetDuty(1, sharding::NodeDuty::kDrain);
   scenario.Restart(3);
   scenario.AwaitDone("the beginning of a snapshot",
                      [&scenario] { return scenario.Seen("snapshot_receive_started") > 0; });
-  ExpectServed(scenario, kShard);
-  ExpectServed(scenario, kOther);
+  ExpectShardServed(scenario, kShard);
+  ExpectShardServed(scenario, kOtherShard);
   EXPECT_TRUE(scenario.Holds(1, kShard));
-  EXPECT_TRUE(scenario.Holds(1, kOther));
+  EXPECT_TRUE(scenario.Holds(1, kOtherShard));
   scenario.traffic().LoseNothing();
   scenario.AwaitDone("the drain", [&scenario] { return !scenario.HoldsAnything(1); });
   scenario.Finish();
@@ -116,16 +116,16 @@ TEST_P(MitChallenge, Challenge2Partial) {
   ShardedScenario scenario(GetParam(), {.spares = 1, .shards = 2, .balance = true});
   scenario.Found();
   WriteSome(scenario);
-  LoseSnapshotsOf(scenario, kOther);
+  LoseSnapshotsOf(scenario, kOtherShard);
   scenario.SetDuty(1, sharding::NodeDuty::kDrain);
   scenario.Restart(3);
   scenario.AwaitDone("the move of the first shard", [&scenario] {
     return scenario.Holds(3, kShard) && !scenario.Holds(1, kShard);
   });
-  EXPECT_TRUE(scenario.Holds(1, kOther));
+  EXPECT_TRUE(scenario.Holds(1, kOtherShard));
   scenario.HandOver(kShard, 3);
-  ExpectServed(scenario, kShard);
-  ExpectServed(scenario, kOther);
+  ExpectShardServed(scenario, kShard);
+  ExpectShardServed(scenario, kOtherShard);
   scenario.traffic().LoseNothing();
   scenario.AwaitDone("the drain", [&scenario] { return !scenario.HoldsAnything(1); });
   scenario.Finish();

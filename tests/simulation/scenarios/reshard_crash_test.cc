@@ -27,9 +27,9 @@ constexpr NodeIndex kDirectoryLeader = 0;
 constexpr NodeIndex kShardLeader = 1;
 constexpr NodeIndex kFollower = 2;
 constexpr NodeIndex kNewcomer = 3;
-constexpr ShardId kChild{100};
+constexpr ShardId kSplitChild{100};
 
-struct Operation {
+struct ReshardOperation {
   ShardedOptions options;
   std::vector<NodeIndex> parties;
   // Until it is done, whoever dies meanwhile.
@@ -48,8 +48,8 @@ ShardedOptions Balanced(NodeIndex nodes, NodeIndex spares) {
 }
 constexpr uint64_t kBalancedCuts = 7;
 
-CutReport Play(const Operation& operation, uint64_t world, NodeIndex victim, CutSite site,
-               uint64_t k) {
+CutReport PlayReshard(const ReshardOperation& operation, uint64_t world, NodeIndex victim,
+                      CutSite site, uint64_t k) {
   ShardedScenario scenario(world, operation.options);
   scenario.Found();
   scenario.StartClients();
@@ -69,15 +69,16 @@ CutReport Play(const Operation& operation, uint64_t world, NodeIndex victim, Cut
 
 class ReshardCrash : public ScenarioTest {
  protected:
-  void Enumerate(const Operation& operation) {
+  void Enumerate(const ReshardOperation& operation) {
     const CutSample sample = {.most = std::max<uint64_t>(1, operation.most_cuts / SampleFactor()),
                               .offset = GetParam() - 1};
     CutCount sum;
     for (const NodeIndex victim : operation.parties) {
       for (const CutSite site : {CutSite::kDiskCall, CutSite::kMessage}) {
         const std::string what = "node " + std::to_string(victim) + " dies at " + ToString(site);
-        const CutCount count = CutEach(
-            what, sample, [&](uint64_t k) { return Play(operation, GetParam(), victim, site, k); });
+        const CutCount count = CutEach(what, sample, [&](uint64_t k) {
+          return PlayReshard(operation, GetParam(), victim, site, k);
+        });
         sum = {.points = sum.points + count.points, .cuts = sum.cuts + count.cuts};
       }
     }
@@ -90,7 +91,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, ReshardCrash, EnumerationSeeds());
 TEST_P(ReshardCrash, Split) {
   Enumerate({.parties = {kDirectoryLeader, kShardLeader, kFollower},
              .carry_out = [](ShardedScenario& scenario) {
-               scenario.Split(kShard, kChild, sharding::Slot{8192});
+               scenario.Split(kShard, kSplitChild, sharding::Slot{8192});
              }});
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 constexpr Duration kAskInterval = std::chrono::milliseconds(100);
 
-bool Contains(const std::vector<raft::Member>& members, NodeIndex node) {
+bool HasMemberOn(const std::vector<raft::Member>& members, NodeIndex node) {
   return std::any_of(members.begin(), members.end(),
                      [node](const raft::Member& member) { return member.node == NodeOf(node); });
 }
@@ -85,7 +85,7 @@ void ShardedScenario::AskToBring(ShardId shard, NodeIndex node,
                                  std::optional<NodeIndex> instead_of) {
   const raft::RaftStatus led = ReplicaOf(*LeaderOf(shard), shard)->raft;
   if (led.configuration.IsJoint() || !led.configuration_committed) return;
-  if (!Contains(led.configuration.AllMembers(), node)) {
+  if (!HasMemberOn(led.configuration.AllMembers(), node)) {
     return AskChange(shard, {.add_learners = {NodeOf(node)}});
   }
   if (!HasCaughtUp(led, node)) return;

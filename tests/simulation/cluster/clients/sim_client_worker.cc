@@ -29,9 +29,9 @@ bool IsDefect(const Status& status) {
 }
 
 // By the numbers of client::Operation.
-constexpr const char* kNames[] = {"get",          "batch_get", "scan",      "put",
-                                  "delete",       "cas",       "increment", "append",
-                                  "delete_range", "batch",     "txn",       ""};
+constexpr const char* kOperationNames[] = {"get",          "batch_get", "scan",      "put",
+                                           "delete",       "cas",       "increment", "append",
+                                           "delete_range", "batch",     "txn",       ""};
 
 }  // namespace
 
@@ -147,7 +147,7 @@ void SimClientWorker::NoteError(const Status& status) {
 }
 
 void SimClientWorker::MarkAnswer() {
-  std::string mark = std::string("client.") + kNames[asked_->operation.index()];
+  std::string mark = std::string("client.") + kOperationNames[asked_->operation.index()];
   if (const auto* scan = std::get_if<client::Scan>(&asked_->operation)) {
     if (scan->count_only) mark += ".count";
     if (scan->keys_only) mark += ".keys";

@@ -16,7 +16,7 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr Duration kPatience = seconds(1);
+constexpr Duration kDirectCallTimeout = seconds(1);
 
 OpFate FateOf(const node::Error& error) {
   if (error.ok()) return OpFate::kOk;
@@ -156,7 +156,7 @@ void DirectCallers::ReadFrom(NodeIndex machine, node::Node& node) {
   std::vector<std::string> keys = run_.options.client.workload.AllKeys();
   keys = {run_.random.Pick(keys), run_.random.Pick(keys)};
   node::ReadRequest request;
-  request.context.deadline = run_.host->machine(machine).clock().Now() + kPatience;
+  request.context.deadline = run_.host->machine(machine).clock().Now() + kDirectCallTimeout;
   request.read.operation = kv::BatchGet{.keys = keys};
   const uint32_t process = run_.next_process++;
   auto done = [this, process, keys, invoked = run_.world.now()](const node::ReadReply& reply) {
@@ -206,7 +206,7 @@ void DirectCallers::WriteTo(NodeIndex machine, node::Node& node) {
     command.operation = kv::Append{.key = write.key, .value = write.argument};
   }
   node::WriteRequest request;
-  request.context.deadline = run_.host->machine(machine).clock().Now() + kPatience;
+  request.context.deadline = run_.host->machine(machine).clock().Now() + kDirectCallTimeout;
   request.command = MakeBytes(kv::EncodeCommand(command));
   auto done = [this, process = write.process](const node::WriteReply& reply) {
     if (Unawait(process, reply.error)) NoteWritten(process, reply);
@@ -249,7 +249,7 @@ Duration DirectCallers::Lateness() const {
   const int64_t error =
       run_.options.nemesis.clock > Duration::zero() ? run_.options.nemesis.clock_error_ppm : 0;
   // At worst a timer is set at the slowest pace and read at the fastest.
-  const Duration other_pace = kPatience * (2 * error) / (1'000'000 - error);
+  const Duration other_pace = kDirectCallTimeout * (2 * error) / (1'000'000 - error);
   return kMoment + other_pace + kTimers * (executor.timer_delay_mean + executor.post_delay_mean);
 }
 
@@ -258,7 +258,7 @@ void DirectCallers::Await(NodeIndex machine, uint32_t process) {
   awaited_.insert(process);
   SimMachine& asked = run_.host->machine(machine);
   asked.executor().Post([this, &asked, process] {
-    LookForAnswer(asked, process, asked.clock().Now() + kPatience + Lateness());
+    LookForAnswer(asked, process, asked.clock().Now() + kDirectCallTimeout + Lateness());
   });
 }
 

@@ -20,7 +20,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::string_view kShardsFolder = "/data/shards/";
-constexpr std::string_view kLogFolder = "/data/log/";
+constexpr std::string_view kLogPrefix = "/data/log/";
 // The spares are the next segment and the files that the log keeps for later segments.
 constexpr size_t kSparesMax = 4;
 
@@ -49,7 +49,7 @@ std::string StrangeSegment(const SimDisk& disk, uint64_t bytes_in_use) {
   uint64_t bytes = 0;
   size_t spares = 0;
   for (const std::string& file : disk.FilesBelow("/data/log")) {
-    const std::string name = FirstPart(file, kLogFolder);
+    const std::string name = FirstPart(file, kLogPrefix);
     if (storage::IsSpareFileName(name)) ++spares;
     if (storage::ParseSegmentFileName(name).has_value()) bytes += disk.Peek(file).size();
     if (name.ends_with(".tmp")) return file;
