@@ -5,6 +5,7 @@
 #define FLOTILLA_BASE_CODING_H_
 
 #include <cstdint>
+#include <limits>
 #include <string>
 #include <string_view>
 
@@ -71,6 +72,13 @@ class Decoder {
   std::string_view rest_;
   bool ok_ = true;
 };
+
+// A varint; one that does not fit fails.
+inline uint32_t TakeUint32(Decoder& in) {
+  const uint64_t value = in.Varint();
+  if (value > std::numeric_limits<uint32_t>::max()) in.Fail();
+  return static_cast<uint32_t>(value);
+}
 
 // Every format begins with these three bytes. Flags are reserved (compression, encryption) and must
 // be 0 until a version gives them a meaning.

@@ -4,7 +4,6 @@
 #define FLOTILLA_KV_FORMATS_H_
 
 #include <cstdint>
-#include <limits>
 #include <string>
 #include <string_view>
 
@@ -37,12 +36,6 @@ inline absl::Status ReadFormat(Decoder& in, Format format, std::string_view what
 }
 
 inline std::string TakeString(Decoder& in) { return std::string(in.String()); }
-
-inline uint32_t TakeUint32(Decoder& in) {
-  const uint64_t value = in.Varint();
-  if (value > std::numeric_limits<uint32_t>::max()) in.Fail();
-  return static_cast<uint32_t>(value);
-}
 
 }  // namespace flotilla::kv
 

@@ -2,7 +2,6 @@
 
 #include <limits>
 
-#include "kv/formats.h"
 
 namespace flotilla::kv {
 
