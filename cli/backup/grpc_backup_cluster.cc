@@ -151,7 +151,7 @@ class OverGrpc final : public GrpcBackupCluster {
   template <typename Request, typename Response>
   using Method = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Response*);
   struct Link {
-    client::DialTarget target;
+    DialTarget target;
     std::shared_ptr<grpc::Channel> channel;
     MonoTime doubted_until;
   };

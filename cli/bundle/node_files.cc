@@ -26,7 +26,7 @@ struct NodeRpc {
 
 struct NodeQuery {
   uint64_t node = 0;
-  client::DialTarget target;
+  DialTarget target;
   std::unique_ptr<v1::ClusterService::Stub> cluster;
   std::unique_ptr<v1::DebugService::Stub> debug;
   NodeRpc<v1::GetClusterStatusResponse> status;
@@ -53,7 +53,7 @@ void Begin(NodeQuery& query, const client::Login& login, std::chrono::millisecon
 }
 
 template <typename Response>
-StatusOr<std::string> JsonOf(const NodeRpc<Response>& call, const client::DialTarget& target) {
+StatusOr<std::string> JsonOf(const NodeRpc<Response>& call, const DialTarget& target) {
   if (!call.status.ok()) return client::StatusOfCall(call.status, target);
   google::protobuf::util::JsonPrintOptions options;
   options.add_whitespace = true;
@@ -102,7 +102,7 @@ std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const cli
     endpoints.push_back(node.endpoint);
   }
   // These nodes have just answered, so their names are resolved already.
-  std::vector<client::DialTarget> targets =
+  std::vector<DialTarget> targets =
       client::AwaitTargets(endpoints, Duration::zero(), Duration::zero());
   grpc::CompletionQueue queue;
   for (size_t i = 0; i < queries.size(); ++i) {
