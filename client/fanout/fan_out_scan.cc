@@ -84,7 +84,7 @@ Status FanOutScan::OnPartDone(size_t part, StatusOr<Result> answer) {
   }
   lag_ = std::max(lag_, page.lag);
   const sharding::Arc arc = *page.arc;
-  merge_.OnPartDone(asked_[part], asked_range_, ToMerge(std::move(page), arc));
+  merge_.Take(asked_[part], asked_range_, ToMerge(std::move(page), arc));
   return Status();
 }
 

@@ -3,16 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "sharding/arc_cover.h"
+
 namespace flotilla::client {
 
 namespace {
 
 bool ByFirstSlot(const ShardRoute& a, const ShardRoute& b) {
   return a.descriptor.arc.first < b.descriptor.arc.first;
-}
-
-bool Overlap(const sharding::Arc& a, const sharding::Arc& b) {
-  return a.first <= b.last && b.first <= a.last;
 }
 
 }  // namespace
@@ -48,7 +46,7 @@ bool RouteTable::Update(const ShardMap& map, OnSplit on_split) {
   for (ShardRoute& known : shards_) {
     const bool replaced =
         std::any_of(disjoint.begin(), disjoint.begin() + told, [&known](const ShardRoute& route) {
-          return Overlap(known.descriptor.arc, route.descriptor.arc) ||
+          return sharding::Overlap(known.descriptor.arc, route.descriptor.arc).has_value() ||
                  known.descriptor.shard == route.descriptor.shard;
         });
     if (!replaced) disjoint.push_back(std::move(known));
