@@ -19,8 +19,11 @@ if(FLOTILLA_CLIENT_ONLY)
   set(flotilla_folders base sharding proto client)
 else()
   enable_testing()
-  set(flotilla_folders base raft storage sharding kv backup proto node server client bench packaging
-      tests)
+  set(flotilla_folders base raft storage sharding kv backup proto node server client bench
+      packaging)
+  if(GTest_FOUND)
+    list(APPEND flotilla_folders tests)
+  endif()
 endif()
 foreach(folder IN LISTS flotilla_folders)
   add_subdirectory(${folder})

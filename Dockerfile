@@ -10,9 +10,7 @@ COPY ${PREBUILT} /source
 WORKDIR /source
 RUN set -e; \
     if [ ! -x bin/flotillad ]; then \
-      scripts/setup; \
-      cmake --preset release; \
-      ninja -C build/release flotillad flotilla; \
+      scripts/build --minimal release flotillad flotilla; \
       cmake --install build/release --component programs --strip --prefix /source; \
     fi; \
     mkdir -p /image/bin /image/data; \

@@ -1,8 +1,8 @@
 # Every target is one script in scripts/, which can be called directly and says what it does.
 
 .DEFAULT_GOAL := help
-targets := setup build demo reshard-demo test test-asan test-tsan lint format sim mutants up down \
-           compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
+targets := setup build demo reshard-demo test test-all test-asan test-tsan lint format sim mutants \
+           up down compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
            console-pictures \
            bench bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
            backup-test security-test upgrade-test clean
@@ -11,7 +11,7 @@ targets := setup build demo reshard-demo test test-asan test-tsan lint format si
 help:
 	@echo 'make demo          three nodes, a real data set, a killed leader: see it work'
 	@echo 'make reshard-demo  nodes come, go and die, shards split and move, all under load'
-	@echo 'make test          build and run all tests'
+	@echo 'make test          unit, simulator and integration tests, and a short chaos run'
 	@echo 'make up, make down start a local cluster of three nodes that stays; stop it'
 	@echo
 	@echo 'make setup         install the packages that everything needs (Debian 12)'
@@ -19,6 +19,7 @@ help:
 	@echo 'make package       build Debian packages into out/packages, and try them (TRY=0: not)'
 	@echo 'make sbom          list what the packages and the image contain, into out/sbom'
 	@echo 'make check-dependencies  look those lists up in Debian security data (FILE=tracker.json)'
+	@echo 'make test-all      make test, then sanitizers, lint, drills and builds of outside projects'
 	@echo 'make test-asan     the tests under AddressSanitizer and UndefinedBehaviorSanitizer'
 	@echo 'make test-tsan     the tests under ThreadSanitizer'
 	@echo 'make lint          clang-tidy and clang-format on all files'

@@ -114,6 +114,10 @@ flotilla_executable(reshard_load
     flotilla::bench_reshard
     nlohmann_json::nlohmann_json)
 
+if(NOT benchmark_FOUND)
+  return()
+endif()
+
 flotilla_executable(apply_bench
   SOURCES
     apply_bench.cc

@@ -1,4 +1,4 @@
-# The libraries the tree is built on. All are packages of Debian 12 (scripts/packages.txt).
+# The libraries the tree is built on. All are packages of Debian 12 (scripts/*packages.txt).
 #
 # Targets to name in DEPS: absl::status absl::statusor absl::strings ..., leveldb::leveldb,
 # isal, csv, protobuf::libprotobuf, gRPC::grpc++, CLI11::CLI11, yaml-cpp,
@@ -21,10 +21,15 @@ find_package(leveldb REQUIRED CONFIG)
 find_package(CLI11 REQUIRED CONFIG)
 find_package(yaml-cpp REQUIRED CONFIG)
 find_package(nlohmann_json REQUIRED CONFIG)
-find_package(GTest REQUIRED CONFIG)
-find_package(benchmark REQUIRED CONFIG)
 
 # These come without a CMake package.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 pkg_check_modules(TCMALLOC REQUIRED IMPORTED_TARGET libtcmalloc_minimal)
+
+# The programs build without these. Then the tests and the microbenchmarks are left out.
+find_package(GTest CONFIG QUIET)
+find_package(benchmark CONFIG QUIET)
+if(NOT GTest_FOUND)
+  message(STATUS "GoogleTest was not found: the tests are left out")
+endif()

@@ -3,7 +3,7 @@
 
 include(GoogleTest)
 
-# What clang needs before it can read the sources without building them (scripts/lint).
+# What clang needs before it can read the sources without building them (tests/suite/sources.py).
 add_custom_target(flotilla_generated_headers)
 
 # flotilla_library(<folder> [SOURCES <.cc>...] [PROGRAM_SOURCES <.cc>...] HEADERS <.h>...
@@ -12,8 +12,6 @@ add_custom_target(flotilla_generated_headers)
 # The library of a folder: target flotilla_<folder>, alias flotilla::<folder>, included as
 # "<folder>/header.h". DEPS are what its headers include, PRIVATE_DEPS what only its sources do.
 # Only the programs need PROGRAM_SOURCES, so a build of the client alone leaves them out.
-# Every header must compile alone. One that belongs to a source does, since that includes it first
-# (as clang-format orders); target all_verify_interface_header_sets checks the others.
 function(flotilla_library folder)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "SOURCES;PROGRAM_SOURCES;HEADERS;DEPS;PRIVATE_DEPS")
   _flotilla_check_arguments(flotilla_library)
@@ -34,15 +32,8 @@ function(flotilla_library folder)
   if(NOT (FLOTILLA_CLIENT_ONLY AND folder STREQUAL "client"))
     add_library(flotilla::${folder} ALIAS ${target})
   endif()
-  set(alone ${arg_HEADERS})
-  foreach(source IN LISTS arg_SOURCES)
-    string(REGEX REPLACE "\\.cc$" ".h" header ${source})
-    list(REMOVE_ITEM alone ${header})
-  endforeach()
   target_sources(${target} ${scope}
-    FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${arg_HEADERS}
-    FILE_SET headers_alone TYPE HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${alone})
-  set_target_properties(${target} PROPERTIES INTERFACE_HEADER_SETS_TO_VERIFY headers_alone)
+    FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${arg_HEADERS})
   target_link_libraries(${target} ${scope} ${arg_DEPS})
   _flotilla_speed_up(${target})
 endfunction()
@@ -64,7 +55,7 @@ function(flotilla_executable name)
   endif()
 endfunction()
 
-# flotilla_test(<folder> SOURCES <.cc>... [DEPS <target>...] [LABEL unit|simulation|integration])
+# flotilla_test(<folder> SOURCES <.cc>... [DEPS <target>...] [LABEL unit|grpc|simulation])
 #
 # All tests of a folder in one binary, <folder>_test, with GoogleTest's main. Each TEST is a ctest
 # case <folder>/Suite.Name with the label (default: unit).
@@ -88,6 +79,8 @@ function(flotilla_test folder)
     add_custom_target(flotilla_${arg_LABEL}_tests)
   endif()
   add_dependencies(flotilla_${arg_LABEL}_tests ${folder}_test)
+  set_property(GLOBAL APPEND_STRING PROPERTY FLOTILLA_TEST_BINARIES
+    "${arg_LABEL} ${CMAKE_CURRENT_BINARY_DIR}/${folder}_test\n")
   gtest_discover_tests(${folder}_test
     TEST_PREFIX ${folder}/
     DISCOVERY_MODE PRE_TEST

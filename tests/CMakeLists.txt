@@ -30,3 +30,7 @@ foreach(folder IN LISTS flotilla_test_folders)
     add_subdirectory(${folder})
   endif()
 endforeach()
+
+# tests/suite plans its jobs from this list before anything is built.
+get_property(test_binaries GLOBAL PROPERTY FLOTILLA_TEST_BINARIES)
+file(WRITE ${PROJECT_BINARY_DIR}/test_binaries.txt "${test_binaries}")

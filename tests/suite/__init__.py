@@ -1,0 +1,1 @@
+"""Runs the checks of `make test` and its relatives (docs/testing.md)."""

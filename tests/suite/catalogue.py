@@ -1,0 +1,133 @@
+"""The jobs of each suite. Within a lane, the earlier job starts first."""
+
+import dataclasses
+import pathlib
+import subprocess
+from collections.abc import Iterator, Sequence
+
+from tests.suite.job import CORES, REPORT, ROOT, Job, Lane, Result
+
+PYTHON = ["/usr/bin/python3", "-B"]
+PYTEST = [*PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"--junitxml={REPORT}"]
+RELEASE = ROOT / "build" / "release"
+INTEGRATION = ROOT / "tests" / "integration"
+# It compiles the client a second time, so it belongs to test-all.
+FETCH_CONTENT = INTEGRATION / "test_dependency.py"
+INTEGRATION_SECONDS_MAX = 300
+
+# The simulator's seeds are fixed, so that a result is about the tree and not about luck.
+SEEDS = {"release": 1000, "asan": 100, "tsan": 20}
+SANITIZER_OPTIONS = {
+    "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1",
+    "UBSAN_OPTIONS": "print_stacktrace=1",
+    "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:"
+                    f"suppressions={ROOT}/tests/tsan_suppressions.txt",
+}
+
+
+def build(preset: str, name: str, *targets: str, needs: Sequence[Job] = ()) -> Job:
+    return Job(f"build {preset}", f"build {name}", ["scripts/build", preset, "-k0", *targets],
+               Result.BUILD, Lane.BACKGROUND, CORES, needs)
+
+
+def configure(preset: str) -> pathlib.Path:
+    """Returns the list of GoogleTest binaries that CMake writes: a label and a path a line."""
+    subprocess.run(["scripts/build", preset, "--configure"], cwd=ROOT, check=True)
+    return ROOT / "build" / preset / "test_binaries.txt"
+
+
+def gtests(preset: str, labels: Sequence[str], built: Job, seeds: str | None) -> Iterator[Job]:
+    """A process for each binary, since starting one for each test costs more than the tests."""
+    environment = {"FLOTILLA_SIM_SEEDS": seeds or str(SEEDS[preset]), **SANITIZER_OPTIONS}
+    suffix = "" if preset == "release" else f" ({preset})"
+    for line in configure(preset).read_text().splitlines():
+        label, path = line.split(" ", 1)
+        if label not in labels:
+            continue
+        binary = pathlib.Path(path)
+        lane, shards = (Lane.BACKGROUND, 2 * CORES) if label == "simulation" else (
+            Lane.FOREGROUND, 1)
+        for shard in range(shards):
+            number = f" {shard + 1}/{shards}" if shards > 1 else ""
+            yield Job(label + suffix, binary.name + number + suffix,
+                      [binary, "--gtest_brief=1", f"--gtest_output=xml:{REPORT}"], Result.JUNIT,
+                      lane, needs=[built], folder=binary.parent,
+                      environment={**environment, "GTEST_TOTAL_SHARDS": str(shards),
+                                   "GTEST_SHARD_INDEX": str(shard)})
+
+
+def integration(file: pathlib.Path, built: Job) -> Job:
+    return Job("integration", file.name, [*PYTEST, file, f"--flotillad={RELEASE}/bin/flotillad"],
+               Result.JUNIT, needs=[built], seconds_max=INTEGRATION_SECONDS_MAX)
+
+
+def python_tests(built: Job) -> Iterator[Job]:
+    folders = {file.relative_to(ROOT).parts[1] for file in (ROOT / "tests").rglob("*_test.py")}
+    for folder in sorted(folders):
+        yield Job("python", f"tests/{folder}/**/*_test.py",
+                  [*PYTEST, "-o", "python_files=*_test.py", f"tests/{folder}"], Result.JUNIT,
+                  needs=[built])
+
+
+@dataclasses.dataclass
+class Catalogue:
+    scratch: pathlib.Path
+    # Overrides the number of seeds of each world.
+    seeds: str | None
+
+    def __post_init__(self) -> None:
+        # The programs come first, so that the integration tests run while the rest compiles.
+        self.programs = build("release", "the programs", "flotilla_integration_tests")
+        self.everything = build("release", "the tests", "all", needs=[self.programs])
+
+    def test(self) -> list[Job]:
+        """What runs on the release build alone."""
+        chaos = Job("chaos", "make chaos", ["scripts/chaos"], Result.ONE_TEST,
+                    needs=[self.everything], may_skip=True,
+                    environment={"MINUTES": "0.7", "SEED": "1", "REPORTS": str(self.scratch),
+                                 "FAULTS": "kill: leader,partition: leader,pause,transfer"})
+        # A larger file tends to take longer, and should not be the last to start.
+        files = sorted(INTEGRATION.rglob("test_*.py"), key=lambda file: -file.stat().st_size)
+        return [
+            self.programs, self.everything,
+            Job("style", "tests/tidy", [*PYTHON, "tests/tidy/run_tidy.py"], Result.LAST_LINE),
+            Job("style", "flake8", ["flake8"], Result.ONE_TEST),
+            Job("style", "mypy", ["mypy"], Result.ONE_TEST),
+            *(integration(file, self.programs) for file in files if file != FETCH_CONTENT),
+            chaos, *python_tests(self.everything),
+            *gtests("release", ["unit", "grpc", "simulation"], self.everything, self.seeds),
+        ]
+
+    def sanitized(self, preset: str, *labels: str) -> list[Job]:
+        built = build(preset, f"the tests ({preset})", *(f"flotilla_{x}_tests" for x in labels))
+        return [built, *gtests(preset, labels, built, self.seeds)]
+
+    def asan(self) -> list[Job]:
+        return self.sanitized("asan", "unit", "grpc", "simulation")
+
+    def tsan(self) -> list[Job]:
+        # gRPC is not built with the sanitizer, which would see none of its synchronisation.
+        return self.sanitized("tsan", "unit", "simulation")
+
+    def rest(self) -> list[Job]:
+        """What needs a second build or a second pass over the sources, and the drills."""
+        def drill(name: str, *needs: Job) -> Job:
+            # The figures are left out, because they need a quiet machine.
+            return Job("drills", f"make {name}", [f"scripts/{name}"], Result.ONE_TEST,
+                       needs=[self.everything, *needs], environment={"MEASURE": "0"}, may_skip=True)
+
+        releases = Job("build releases", "build the releases", ["scripts/upgrade-test", "--build"],
+                       Result.BUILD, Lane.BACKGROUND, CORES, may_skip=True)
+        return [
+            self.programs, self.everything, releases,
+            drill("security-test"), drill("backup-test"), drill("upgrade-test", releases),
+            Job("outside", "the installed package", ["scripts/consumer-test", RELEASE],
+                Result.ONE_TEST, needs=[self.everything]),
+            *self.asan(),
+            dataclasses.replace(integration(FETCH_CONTENT, self.programs), part="outside",
+                                seconds_max=3 * INTEGRATION_SECONDS_MAX),
+            Job("includes", "each file alone", [*PYTHON, "-m", "tests.suite.each_file"],
+                Result.LAST_LINE, Lane.BACKGROUND, CORES),
+            Job("lint", "clang-tidy and clang-format", ["scripts/lint", "--changed"],
+                Result.LAST_LINE, Lane.BACKGROUND, CORES),
+        ]

@@ -1,0 +1,99 @@
+"""clang-tidy and clang-format on all C++ files, or on those whose content has changed.
+
+The last line is "N passed, N failed, N skipped". clang-format counts once, and clang-tidy once for
+each group of sources.
+"""
+
+import argparse
+import collections
+import pathlib
+import re
+import sys
+import tempfile
+from collections.abc import Mapping, Sequence
+
+from tests.suite import sources
+from tests.suite.job import ROOT
+from tests.suite.sources import Source, git
+
+# clang-tidy spends most of its time in the libraries' headers, which a group reads only once.
+GROUP_MAX = 48
+CLANG_TIDY = ["clang-tidy-16", "--config-file=.clang-tidy", "--quiet", "--warnings-as-errors=*"]
+
+
+def changed_files() -> set[str]:
+    """What differs from the upstream branch or, on that branch itself, from the last release.
+
+    A file that has only moved is unchanged. If the history lacks the release, all have changed.
+    """
+    base = git("merge-base", "HEAD", "@{upstream}")
+    if not base or base == git("rev-parse", "HEAD"):
+        base = git("merge-base", "HEAD", (ROOT / "RELEASES").read_text().split()[-1])
+    if not base:
+        return set(sources.cpp_files())
+    changes = [line.split("\t") for line in git("diff", "--name-status", "-M", base[0])]
+    return {change[-1] for change in changes if change[0] != "R100"} | set(
+        git("ls-files", "--others", "--exclude-standard"))
+
+
+def sources_that_cover(files: Sequence[str], compiled: Mapping[str, Source]) -> list[str]:
+    """The sources among `files`, and for each header a source that includes it."""
+    chosen = {path for path in files if path in compiled}
+    for header in (path for path in files if path.endswith(".h")):
+        users = [path for path in compiled if header in sources.includes(path)]
+        if chosen.isdisjoint(users):
+            chosen.update(users[:1])
+    return sorted(chosen)
+
+
+def tidy_commands(paths: Sequence[str], compiled: Mapping[str, Source],
+                  scratch: pathlib.Path) -> dict[str, list[str]]:
+    """Sources of one target with the same flags are joined, as in a unity build."""
+    alike = collections.defaultdict(list)
+    for path in paths:
+        alike[compiled[path]].append(path)
+    commands: dict[str, list[str]] = {}
+    for source, members in sorted(alike.items(), key=lambda item: -len(item[1])):
+        groups = -(-len(members) // GROUP_MAX)
+        for group in (members[i::groups] for i in range(groups)):
+            # Some checks see only the main file, so the texts are copied and not included.
+            joined = scratch / f"{len(commands)}.cc"
+            joined.write_text("".join(f'#line 1 "{path}"\n{(ROOT / path).read_text()}'
+                                      for path in group))
+            commands[f"clang-tidy {group[0]} and {len(group) - 1} more"] = [
+                *CLANG_TIDY, str(joined), "--", *source.flags]
+    return commands
+
+
+def with_source_positions(output: str) -> str:
+    """clang-tidy ignores #line, and names the position in the joined file."""
+    def position(found: re.Match[str]) -> str:
+        lines = pathlib.Path(found[1]).read_text().split("\n")[:int(found[2])]
+        marks = [(i, line) for i, line in enumerate(lines) if line.startswith('#line 1 "')]
+        start, mark = marks[-1]
+        return f"{mark[9:-1]}:{len(lines) - start - 1}"
+
+    return re.sub(r"(\S*flotilla-lint\.\w+/\d+\.cc):(\d+)", position, output)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--changed", action="store_true", help="only the files that changed")
+    parser.add_argument("paths", nargs="*", help="only the files whose path begins like this")
+    arguments = parser.parse_args()
+    files = [path for path in sources.cpp_files() if path.startswith(tuple(arguments.paths) or "")]
+    if arguments.changed:
+        files = sorted(changed_files().intersection(files))
+    compiled = sources.compiled_sources()
+    with tempfile.TemporaryDirectory(prefix="flotilla-lint.") as scratch:
+        commands = tidy_commands(sources_that_cover(files, compiled), compiled,
+                                 pathlib.Path(scratch))
+        if files:
+            commands["clang-format"] = ["clang-format-16", "--dry-run", "-Werror", *files]
+        counts = sources.run_all(commands, with_source_positions)
+    print(counts)
+    return 1 if counts.failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

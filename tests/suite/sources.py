@@ -1,0 +1,73 @@
+"""The C++ files of the tree and their compiler flags, for the checks that clang runs on them."""
+
+import concurrent.futures
+import dataclasses
+import functools
+import json
+import re
+import shlex
+import subprocess
+from collections.abc import Callable, Mapping, Sequence
+
+from tests.suite.counts import Counts
+from tests.suite.job import CORES, ROOT
+
+BUILD = ROOT / "build" / "lint"
+
+
+@dataclasses.dataclass(frozen=True)
+class Source:
+    target: str
+    # What decides how the text reads: include folders, macros and the language.
+    flags: tuple[str, ...]
+
+
+def git(*words: str) -> list[str]:
+    """Returns the lines of the output, or none if the command fails."""
+    done = subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=False)
+    return done.stdout.splitlines() if done.returncode == 0 else []
+
+
+def cpp_files() -> list[str]:
+    listed = git("ls-files", "--cached", "--others", "--exclude-standard", "*.cc", "*.h")
+    return [path for path in listed if (ROOT / path).exists()]
+
+
+@functools.cache
+def includes(path: str) -> frozenset[str]:
+    """All that a file includes, also through our own headers. Those appear by their path."""
+    found: set[str] = set()
+    for name in re.findall(r'^#include ["<](.*)[">]', (ROOT / path).read_text(), re.MULTILINE):
+        ours = [header for header in (name, f"client/include/{name}") if (ROOT / header).is_file()]
+        found |= {ours[0], *includes(ours[0])} if ours else {name}
+    return frozenset(found)
+
+
+def compiled_sources() -> dict[str, Source]:
+    """Generates the headers that clang needs, and returns our own sources by path."""
+    subprocess.run(["scripts/build", "lint", "--quiet", "flotilla_generated_headers"], cwd=ROOT,
+                   stdout=subprocess.DEVNULL, check=True)
+    ours = {str(ROOT / path): path for path in cpp_files()}
+    sources: dict[str, Source] = {}
+    for entry in json.loads((BUILD / "compile_commands.json").read_text()):
+        words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
+        target = words[words.index("-o") + 1].partition(".dir/")[0]
+        flags = tuple(word for word in words if word.startswith(("-I", "-isystem", "-D", "-std="))
+                      and not word.startswith("-D_FORTIFY_SOURCE"))
+        if entry["file"] in ours:
+            sources.setdefault(ours[entry["file"]], Source(target, flags))
+    return sources
+
+
+def run_all(commands: Mapping[str, Sequence[str]], reword: Callable[[str], str] = str) -> Counts:
+    """Runs named commands on all cores, each as one test. `reword` edits what a failure says."""
+    def run(name: str) -> Counts:
+        done = subprocess.run(commands[name], cwd=ROOT, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, check=False)
+        if done.returncode == 0:
+            return Counts(passed=1)
+        print(f"{reword(done.stdout)}FAILED: {name}", flush=True)
+        return Counts(failed=1)
+
+    with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
+        return sum(pool.map(run, commands), Counts())
