@@ -64,6 +64,10 @@ flotilla_executable(shard_load
     flotilla::bench_meters
     nlohmann_json::nlohmann_json)
 
+if(NOT benchmark_FOUND)
+  return()
+endif()
+
 flotilla_executable(apply_bench
   SOURCES
     apply_bench.cc

@@ -84,8 +84,9 @@ class Copy:
             shutil.copymode(original, copied)
 
     def configure(self):
-        result = subprocess.run(["cmake", "--preset", "release"], cwd=self.source,
-                                capture_output=True, text=True, check=False)
+        """Without unity groups, so that a mutant costs one source and not its whole group."""
+        result = subprocess.run(["cmake", "--preset", "release", "-DFLOTILLA_UNITY=OFF"],
+                                cwd=self.source, capture_output=True, text=True, check=False)
         if result.returncode != 0:
             raise Failure(f"cmake fails:\n{result.stdout[-2000:]}{result.stderr[-4000:]}")
 
