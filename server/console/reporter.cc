@@ -14,7 +14,7 @@ namespace flotilla::server {
 
 namespace {
 
-namespace wire = console::v1;
+namespace report_wire = console::v1;
 
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
@@ -22,12 +22,12 @@ using std::chrono::milliseconds;
 constexpr size_t kSlowRequestsShown = 20;
 constexpr size_t kEndedOperationsShown = 5;
 
-void EncodeSlowRequest(const SlowRequest& slow, wire::SlowRequest& out) {
+void EncodeSlowRequest(const SlowRequest& slow, report_wire::SlowRequest& out) {
   out.set_answered_unix_ms(slow.answered.time_since_epoch() / milliseconds(1));
   out.set_op(std::string(ToString(slow.kind)));
   if (slow.reason != node::Reason::kNone) out.set_reason(std::string(ToString(slow.reason)));
   for (const StageTime& stage : slow.stages) {
-    wire::SlowRequest::Stage& one = *out.add_stages();
+    report_wire::SlowRequest::Stage& one = *out.add_stages();
     one.set_name(std::string(stage.name));
     one.set_micros(static_cast<uint64_t>(stage.time / microseconds(1)));
   }
@@ -71,7 +71,7 @@ class ReportService final : public Reporter {
     });
   }
 
-  void Describe(wire::NodeReport& report) override {
+  void Describe(report_wire::NodeReport& report) override {
     status_.Describe(*report.mutable_status());
     report.set_http_address(http_address_);
     if (auto operations = node_.Operations(); operations.ok()) {
@@ -82,16 +82,16 @@ class ReportService final : public Reporter {
     ListSlowRequests(kSlowRequestsShown, report);
   }
 
-  void ListSlowRequests(size_t most, wire::NodeReport& report) const override {
+  void ListSlowRequests(size_t most, report_wire::NodeReport& report) const override {
     const std::deque<SlowRequest>& all = gateway_.slow_requests().newest_first();
     for (size_t i = 0; i < std::min(most, all.size()); ++i)
       EncodeSlowRequest(all[i], *report.add_slow_requests());
   }
 
  private:
-  using Methods = wire::ReportService::AsyncService;
+  using Methods = report_wire::ReportService::AsyncService;
 
-  void CountTraffic(wire::Traffic& traffic) const {
+  void CountTraffic(report_wire::Traffic& traffic) const {
     const RequestMetrics::Totals totals = gateway_.metrics().Sum();
     const Duration uptime = gateway_.clock().Now() - started_;
     traffic.set_uptime_ms(static_cast<uint64_t>(uptime / milliseconds(1)));

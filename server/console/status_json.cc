@@ -13,7 +13,7 @@ namespace flotilla::server {
 
 namespace {
 
-namespace wire = console::v1;
+namespace report_wire = console::v1;
 
 using Json = nlohmann::ordered_json;
 
@@ -61,7 +61,7 @@ Json HealthJson(const ClusterHealth& health) {
           {"failures_tolerated", health.failures_tolerated}};
 }
 
-Json TrafficJson(const wire::Traffic& traffic) {
+Json TrafficJson(const report_wire::Traffic& traffic) {
   const auto count = [](uint64_t requests) { return requests; };
   return {{"uptime_ms", traffic.uptime_ms()},
           {"reads", ListOf(traffic.reads(), count)},
@@ -71,7 +71,8 @@ Json TrafficJson(const wire::Traffic& traffic) {
 
 Json NodeJson(const ClusterNode& node, const std::vector<NodeAnswer>& answers) {
   const auto answer = std::ranges::find(answers, node.node_id, &NodeAnswer::node_id);
-  const wire::NodeReport* const report = answer == answers.end() ? nullptr : answer->report.get();
+  const report_wire::NodeReport* const report =
+      answer == answers.end() ? nullptr : answer->report.get();
   Json json = {{"node_id", node.node_id},
                {"state", node.state},
                {"answers", report != nullptr},
@@ -131,10 +132,10 @@ Json OperationsJson(const std::vector<NodeAnswer>& answers, uint64_t leader) {
   return ListOf(health::DecodeOperations(answer->report->operations()), OperationJson);
 }
 
-Json SlowRequestJson(uint64_t node_id, const wire::SlowRequest& slow) {
+Json SlowRequestJson(uint64_t node_id, const report_wire::SlowRequest& slow) {
   uint64_t micros = 0;
   Json stages = Json::object();
-  for (const wire::SlowRequest::Stage& stage : slow.stages()) {
+  for (const report_wire::SlowRequest::Stage& stage : slow.stages()) {
     micros += stage.micros();
     stages[stage.name()] = static_cast<double>(stage.micros()) / 1000;
   }
@@ -155,7 +156,7 @@ Json AllSlowRequests(const std::vector<NodeAnswer>& answers) {
   Json all = Json::array();
   for (const NodeAnswer& answer : answers) {
     if (answer.report == nullptr) continue;
-    for (const wire::SlowRequest& slow : answer.report->slow_requests())
+    for (const report_wire::SlowRequest& slow : answer.report->slow_requests())
       all.push_back(SlowRequestJson(answer.node_id, slow));
   }
   return all;
@@ -187,8 +188,8 @@ std::string ClusterJson(const std::vector<NodeAnswer>& answers, const Viewer& vi
 }
 
 std::string SlowRequestsJson(uint64_t node_id, double threshold_ms,
-                             const wire::NodeReport& report) {
-  const auto convert = [&](const wire::SlowRequest& slow) {
+                             const report_wire::NodeReport& report) {
+  const auto convert = [&](const report_wire::SlowRequest& slow) {
     return SlowRequestJson(node_id, slow);
   };
   return TextOf({{"node_id", node_id},

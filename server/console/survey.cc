@@ -15,7 +15,7 @@ namespace flotilla::server {
 
 namespace {
 
-namespace wire = console::v1;
+namespace report_wire = console::v1;
 
 constexpr Duration kFreshFor = std::chrono::milliseconds(500);
 constexpr Duration kPatience = std::chrono::seconds(2);
@@ -62,7 +62,7 @@ struct Question {
   Addresses addresses;
   std::shared_ptr<grpc::Channel> channel;
   std::optional<grpc::ClientContext> context;
-  wire::NodeReport report;
+  report_wire::NodeReport report;
   grpc::Status status;
 };
 
@@ -78,7 +78,7 @@ class PeerSurvey final : public Survey {
 
  private:
   void BeginRound() {
-    const auto own = std::make_shared<wire::NodeReport>();
+    const auto own = std::make_shared<report_wire::NodeReport>();
     reporter_.Describe(*own);
     const v1::GetClusterStatusResponse& status = own->status();
     answers_ = {{status.node_id(), status.nodes(0).client_address(), own, ""}};
@@ -103,7 +103,7 @@ class PeerSurvey final : public Survey {
         return AskForStatus(question);
       OnAnswer(*question);
     });
-    wire::ReportService::NewStub(question->channel)
+    report_wire::ReportService::NewStub(question->channel)
         ->AsyncGetReport(question->NewContext(), {}, peers_.queue)
         ->Finish(&question->report, &question->status, answered);
   }
@@ -141,7 +141,7 @@ class PeerSurvey final : public Survey {
   void Settle(Question& question, std::string why_silent) {
     NodeAnswer answer{question.node_id, question.addresses.client, nullptr, std::move(why_silent)};
     if (answer.why_silent.empty()) {
-      answer.report = std::make_shared<wire::NodeReport>(std::move(question.report));
+      answer.report = std::make_shared<report_wire::NodeReport>(std::move(question.report));
     } else {
       // A new channel gets the newest address and certificate.
       channels_.erase(question.node_id);

@@ -14,7 +14,7 @@ namespace flotilla::server {
 
 namespace {
 
-namespace wire = tool::v1;
+namespace backup_wire = tool::v1;
 
 constexpr Duration kNodeTimeout = std::chrono::seconds(5);
 
@@ -55,7 +55,7 @@ class BackupService final : public RpcService {
   }
 
  private:
-  using Methods = wire::BackupService::AsyncService;
+  using Methods = backup_wire::BackupService::AsyncService;
   using Caller = const std::shared_ptr<AuthContext>&;
   // Each Begin either returns an error, or sees to it that this runs.
   using Done = std::function<void(const absl::Status&)>;
@@ -86,11 +86,11 @@ class BackupService final : public RpcService {
             .deadline = guard_.clock().Now() + kNodeTimeout};
   }
 
-  absl::Status Begin(Caller, const wire::GetLayoutRequest&, wire::GetLayoutResponse& response,
-                     const Done& done) {
+  absl::Status Begin(Caller, const backup_wire::GetLayoutRequest&,
+                     backup_wire::GetLayoutResponse& response, const Done& done) {
     response.set_cluster_id(cluster_.value());
     for (const auto& [descriptor, route] : node_.ShardMap()) {
-      wire::GetLayoutResponse::Shard& shard = *response.add_shards();
+      backup_wire::GetLayoutResponse::Shard& shard = *response.add_shards();
       shard.set_shard_id(descriptor.shard.value());
       shard.set_first_slot(descriptor.arc.first.value);
       shard.set_last_slot(descriptor.arc.last.value);
@@ -105,8 +105,8 @@ class BackupService final : public RpcService {
   }
 
   // A linearizable scan of an empty range tells where the shard stands.
-  absl::Status Begin(Caller, const wire::ProbeShardRequest& request,
-                     wire::ProbeShardResponse& response, const Done& done) {
+  absl::Status Begin(Caller, const backup_wire::ProbeShardRequest& request,
+                     backup_wire::ProbeShardResponse& response, const Done& done) {
     node_.Read({.context = NewContext(),
                 .target = {.shard = ShardId(request.target().shard_id())},
                 .read = {.operation = kv::ScanPage{.from = "a", .to = "a"}}},
@@ -122,8 +122,8 @@ class BackupService final : public RpcService {
     return absl::OkStatus();
   }
 
-  absl::Status Begin(Caller caller, const wire::RestorePageRequest& request,
-                     wire::RestorePageResponse& response, const Done& done) {
+  absl::Status Begin(Caller caller, const backup_wire::RestorePageRequest& request,
+                     backup_wire::RestorePageResponse& response, const Done& done) {
     Decoder in(request.page());
     kv::RestorePage page = kv::TakeRestorePage(in);
     if (!in.ok() || !in.done()) return absl::InvalidArgumentError("the page is malformed");
@@ -141,8 +141,8 @@ class BackupService final : public RpcService {
     return absl::OkStatus();
   }
 
-  absl::Status Begin(Caller caller, const wire::RestoreUsersRequest& request,
-                     wire::RestoreUsersResponse& response, const Done& done) {
+  absl::Status Begin(Caller caller, const backup_wire::RestoreUsersRequest& request,
+                     backup_wire::RestoreUsersResponse& response, const Done& done) {
     editor_.Restore(request.policy(),
                     [caller, &response, done](const absl::StatusOr<PolicyEditor::Restored>& how) {
                       if (!how.ok()) return done(how.status());
@@ -154,8 +154,8 @@ class BackupService final : public RpcService {
     return absl::OkStatus();
   }
 
-  absl::Status Begin(Caller caller, const wire::MakeCopyRequest& request,
-                     wire::MakeCopyResponse& response, const Done& done) {
+  absl::Status Begin(Caller caller, const backup_wire::MakeCopyRequest& request,
+                     backup_wire::MakeCopyResponse& response, const Done& done) {
     const ShardId shard(request.target().shard_id());
     FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source, SourceOf(shard));
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<node::BackupSource::Copy> copy,
@@ -170,8 +170,8 @@ class BackupService final : public RpcService {
     return absl::OkStatus();
   }
 
-  absl::Status Begin(Caller, const wire::ReadCopyRequest& request, wire::ReadCopyResponse& response,
-                     const Done& done) {
+  absl::Status Begin(Caller, const backup_wire::ReadCopyRequest& request,
+                     backup_wire::ReadCopyResponse& response, const Done& done) {
     FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source,
                               SourceOf(ShardId(request.target().shard_id())));
     source->ReadCopy(request.target().reader(), request.number(), request.offset(),
@@ -182,8 +182,8 @@ class BackupService final : public RpcService {
     return absl::OkStatus();
   }
 
-  absl::Status Begin(Caller caller, const wire::ReadLogRequest& request,
-                     wire::ReadLogResponse& response, const Done& done) {
+  absl::Status Begin(Caller caller, const backup_wire::ReadLogRequest& request,
+                     backup_wire::ReadLogResponse& response, const Done& done) {
     FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source,
                               SourceOf(ShardId(request.target().shard_id())));
     if (std::exchange(last_reader_, request.target().reader()) != request.target().reader()) {
@@ -197,9 +197,10 @@ class BackupService final : public RpcService {
     return absl::OkStatus();
   }
 
-  static void Encode(const node::BackupSource::Entries& read, wire::ReadLogResponse& response) {
+  static void Encode(const node::BackupSource::Entries& read,
+                     backup_wire::ReadLogResponse& response) {
     for (const raft::Entry& entry : read.entries) {
-      wire::ReadLogResponse::Entry& one = *response.add_entries();
+      backup_wire::ReadLogResponse::Entry& one = *response.add_entries();
       one.set_term(entry.term.value());
       one.set_kind(static_cast<uint32_t>(entry.kind));
       one.set_payload(std::string(View(entry.payload)));

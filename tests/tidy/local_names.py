@@ -15,8 +15,8 @@ from source_tree import Finding, SourceFile, SourceTree
 
 NAMESPACE = re.compile(r"\s*(?:inline\s+)?namespace\b\s*([\w:]*)\s*$")
 ANGLE_BRACKETS = re.compile(r"(?<!operator)<[^<>]*>")
-TYPE = re.compile(r"\s*(?:template\s*)?(?:class|struct|union|enum(?:\s+class)?|using|concept)\s+"
-                  r"(\w+)\s*(?:$|=|final\b|:(?!:))")
+TYPE = re.compile(r"\s*(?:template\s*)?(?:class|struct|union|enum(?:\s+class)?|using|concept"
+                  r"|namespace)\s+(\w+)\s*(?:$|=|final\b|:(?!:))")
 # The last word in front of the parameters, the bounds or the initial value. It follows a type, so
 # it is neither a macro's call nor a member that is defined outside of its class.
 FUNCTION_OR_VARIABLE = re.compile(r"[^=(\[]*[\w*&]\s+[*&]*(\w+)\s*(?:$|[=(\[])")
@@ -57,15 +57,15 @@ class Definition(typing.NamedTuple):
 
     def repeats_alias(self, other: "Definition") -> bool:
         """C++ allows the same alias twice."""
-        return self.head.startswith("using ") and self.head == other.head
+        return self.head.startswith(("using ", "namespace ")) and self.head == other.head
 
 
 def local_names(file: SourceFile) -> dict[str, Definition]:
-    """What anonymous namespaces and `static` define, by qualified name."""
+    """What anonymous namespaces, `static` and namespace aliases define, by qualified name."""
     names: dict[str, Definition] = {}
     for namespaces, offset, head in declarations(without_directives(file.code)):
         name = name_in(head)
-        if name and ("" in namespaces or head.split()[0] == "static"):
+        if name and ("" in namespaces or head.split()[0] in ("static", "namespace")):
             names.setdefault("::".join(filter(None, (*namespaces, name))),
                              Definition(file.path, file.line_of(offset), head.strip()))
     return names
@@ -106,6 +106,7 @@ CHECKS = [
             _target_of(_LOCAL % "constexpr int kMax = 1;", _LOCAL % "const char kMax[] = {1};"),
             _target_of(_LOCAL % "struct Rig : Base {};", _LOCAL % "using Rig = int;"),
             _target_of(_LOCAL % "using Ids = Set<int>;", _LOCAL % "using Ids = Set<long>;"),
+            _target_of("namespace wire = tool::v1;", "namespace wire = peer::v1;"),
             _target_of("static int Size() { return 1; }", "namespace { int Size(int); }"),
         ],
         good=[
