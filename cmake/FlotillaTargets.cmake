@@ -139,7 +139,8 @@ function(flotilla_proto name)
   set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${generated_root}>)
   # Not our code: no warnings, no checks of its arithmetic; -O1 halves the time it takes to compile.
-  target_compile_options(${target} PRIVATE -w $<IF:$<CONFIG:RelWithDebInfo,Release>,-O1,-O0>)
+  target_compile_options(${target} PRIVATE -w
+    $<$<CONFIG:RelWithDebInfo,Release>:-O1> $<$<CONFIG:Sanitize>:-O0>)
   if(FLOTILLA_SANITIZE MATCHES undefined)
     target_compile_options(${target} PRIVATE -fno-sanitize=undefined)
   endif()
