@@ -1,1 +1,1 @@
-"""Clusters that can be broken at will: nodes in network namespaces, or those of docker-compose."""
+"""Starts the clusters of tests, demos, drills, benchmarks and chaos runs (docs/testing.md)."""

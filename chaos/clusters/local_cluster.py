@@ -57,7 +57,7 @@ class LocalCluster:
 
     def start(self, node_id, outlive=False):
         node = self.nodes[node_id]
-        node.folder.mkdir(parents=True, exist_ok=True)
+        node.folder.mkdir(parents=True, exist_ok=True)  # a wrapper may keep files there
         node.join = [other.advertised_peer for other in self.nodes.values()]
         node.flags, node.wrapper = self._flags, self._wrapper(node_id)
         node.start(outlive=outlive)
