@@ -15,7 +15,7 @@ std::string WithoutPrefix(const std::string& name, std::string_view prefix) {
   return name.starts_with(prefix) ? name.substr(prefix.size()) : name;
 }
 
-google::rpc::ErrorInfo InfoOf(const v1::Error& error) {
+google::rpc::ErrorInfo ErrorInfoOf(const v1::Error& error) {
   google::rpc::ErrorInfo info;
   info.set_domain("flotilla");
   info.set_reason(WithoutPrefix(v1::Reason_Name(error.reason()), "REASON_"));
@@ -35,7 +35,7 @@ grpc::Status ToGrpcStatus(const v1::Error& error) {
   google::rpc::Status details;
   details.set_code(error.code());
   details.set_message(error.message());
-  details.add_details()->PackFrom(InfoOf(error));
+  details.add_details()->PackFrom(ErrorInfoOf(error));
   if (error.retry_after_ms() != 0) {
     google::rpc::RetryInfo retry;
     retry.mutable_retry_delay()->set_seconds(error.retry_after_ms() / 1000);
