@@ -96,7 +96,9 @@ flotilla_library(node
     api/options.h
     api/peer_transport.h
     api/plan_preview.h
+    api/reason.h
     api/request.h
+    api/retry_policy.h
     api/stage_observer.h
     api/status.h
     api/transfer_meter.h

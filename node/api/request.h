@@ -16,6 +16,7 @@
 #include "kv/read.h"
 #include "kv/result.h"
 #include "node/api/milestones.h"
+#include "node/api/reason.h"
 
 namespace flotilla::node {
 
@@ -57,29 +58,6 @@ enum class ReadLevel : uint8_t {
 // Whether a failed write took effect, which tells the client if a retry is safe.
 enum class Outcome : uint8_t { kNotApplied = 1, kApplied = 2, kUnknown = 3 };
 std::string_view ToString(Outcome outcome);
-
-// Stable reasons, part of the public API (google.rpc.ErrorInfo.reason).
-enum class Reason : uint8_t {
-  kNone = 0,
-  kInvalidRequest,    // INVALID_ARGUMENT: never worth a retry
-  kNotLeader,         // UNAVAILABLE: go to `route`
-  kNoLeader,          // UNAVAILABLE: an election is going on, or there is no majority
-  kWrongShard,        // FAILED_PRECONDITION: refresh the map, `route` says what this node knows
-  kOverloaded,        // RESOURCE_EXHAUSTED: retry after
-  kDiskFull,          // RESOURCE_EXHAUSTED
-  kDeadlineExceeded,  // DEADLINE_EXCEEDED
-  kLeadershipLost,    // ABORTED: the proposal may or may not survive
-  kSessionUnknown,    // FAILED_PRECONDITION: register a new session
-  kShuttingDown,      // UNAVAILABLE: another node will serve
-  kPermissionDenied,  // PERMISSION_DENIED
-  kReplicaFailed,     // DATA_LOSS or UNAVAILABLE: this node cannot serve the shard, others can
-  kNotReady,          // UNAVAILABLE: the node has not joined a cluster yet
-  kSessionOfParent,   // FAILED_PRECONDITION: register a session here and write again
-  kUnauthenticated,   // UNAUTHENTICATED: credentials are missing or wrong
-  kRateLimited,       // RESOURCE_EXHAUSTED: the user is too fast; retry after
-  kQuotaExceeded,     // RESOURCE_EXHAUSTED: the user has too much data or too many connections
-};
-std::string_view ToString(Reason reason);
 
 // Where the shard's leader is, as far as this node knows.
 struct Route {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/api/errors.h"
+#include "node/api/retry_policy.h"
 
 namespace flotilla::node {
 
@@ -17,22 +18,10 @@ constexpr Duration kPauseForEach = std::chrono::microseconds(20);
 // Wake calls come in bursts; each burst causes one round of retries.
 constexpr Duration kBetweenWakes = std::chrono::milliseconds(5);
 
-bool MayGoBetter(const Target& target, const Error& refusal) {
-  if (refusal.outcome != Outcome::kNotApplied) return false;
-  switch (refusal.reason) {
-    case Reason::kNotLeader:
-    case Reason::kShuttingDown:
-      return true;
-    case Reason::kNoLeader:
-    case Reason::kWrongShard:
-    case Reason::kReplicaFailed:
-    case Reason::kNotReady:
-    // Overwritten in the log before it was committed.
-    case Reason::kLeadershipLost:
-      return !target.IsNamed();
-    default:
-      return false;
-  }
+// A caller that names a shard looks it up itself, so the node only finds that shard's leader. Load,
+// limits and sessions are always left to the caller.
+bool IsRetriedByNode(const Target& target, const Error& refusal) {
+  return MayRetry(refusal, {.leaves_node = true, .reroutes = !target.IsNamed()});
 }
 
 // Translates the error of a request that cannot be retried because it may have taken effect.
@@ -78,7 +67,7 @@ Duration RetryQueue::PauseForAll() const {
 template <typename Request>
 bool RetryQueue::TakeAny(Request& pending, Error& refusal) {
   Target& target = pending.request.target;
-  if (closed_ || !MayGoBetter(target, refusal)) {
+  if (closed_ || !IsRetriedByNode(target, refusal)) {
     if (!target.IsNamed()) refusal = InCallersTerms(std::move(refusal));
     return false;
   }

@@ -8,46 +8,11 @@ namespace flotilla::server {
 namespace {
 
 v1::Reason ReasonOf(const node::Error& error) {
-  switch (error.reason) {
-    case node::Reason::kNone:
-      return v1::REASON_INTERNAL;
-    case node::Reason::kInvalidRequest:
-      return error.code == absl::StatusCode::kUnimplemented ? v1::REASON_UNSUPPORTED
-                                                            : v1::REASON_INVALID_REQUEST;
-    case node::Reason::kNotLeader:
-      return v1::REASON_NOT_LEADER;
-    case node::Reason::kNoLeader:
-      return v1::REASON_NO_LEADER;
-    case node::Reason::kWrongShard:
-      return v1::REASON_WRONG_SHARD;
-    case node::Reason::kOverloaded:
-      return v1::REASON_OVERLOADED;
-    case node::Reason::kDiskFull:
-      return v1::REASON_DISK_FULL;
-    case node::Reason::kDeadlineExceeded:
-      return v1::REASON_DEADLINE_EXCEEDED;
-    case node::Reason::kLeadershipLost:
-      return v1::REASON_LEADERSHIP_LOST;
-    case node::Reason::kSessionUnknown:
-      return v1::REASON_SESSION_UNKNOWN;
-    case node::Reason::kShuttingDown:
-      return v1::REASON_SHUTTING_DOWN;
-    case node::Reason::kPermissionDenied:
-      return v1::REASON_PERMISSION_DENIED;
-    case node::Reason::kReplicaFailed:
-      return v1::REASON_REPLICA_FAILED;
-    case node::Reason::kNotReady:
-      return v1::REASON_NOT_READY;
-    case node::Reason::kSessionOfParent:
-      return v1::REASON_SESSION_OF_PARENT;
-    case node::Reason::kUnauthenticated:
-      return v1::REASON_UNAUTHENTICATED;
-    case node::Reason::kRateLimited:
-      return v1::REASON_RATE_LIMITED;
-    case node::Reason::kQuotaExceeded:
-      return v1::REASON_QUOTA_EXCEEDED;
+  if (error.reason == node::Reason::kInvalidRequest &&
+      error.code == absl::StatusCode::kUnimplemented) {
+    return v1::REASON_UNSUPPORTED;
   }
-  return v1::REASON_INTERNAL;
+  return static_cast<v1::Reason>(node::FactsOf(error.reason).public_number);
 }
 
 v1::Outcome OutcomeOf(node::Outcome outcome) {

@@ -11,7 +11,7 @@ RequestMetrics::RequestMetrics(MetricsRegistry& registry)
         "flotilla_request_seconds", "From an operation's arrival to its answer.",
         {{"op", std::string(ToString(static_cast<OperationKind>(i)))}});
   }
-  for (int i = 0; i < kReasons; ++i) {
+  for (size_t i = 0; i < node::kReasonCount; ++i) {
     failures_[i] = &registry.AddCounter(
         "flotilla_request_failures_total", "Operations that were answered by an error.",
         {{"reason", std::string(node::ToString(static_cast<node::Reason>(i)))}});
@@ -21,7 +21,10 @@ RequestMetrics::RequestMetrics(MetricsRegistry& registry)
 void RequestMetrics::CountAnswer(OperationKind kind, Duration duration, const node::Error& error) {
   Histogram* const seconds = seconds_[static_cast<size_t>(kind)];
   if (seconds != nullptr) seconds->Observe(duration);
-  if (!error.ok()) failures_[static_cast<size_t>(error.reason)]->Add();
+  if (error.ok()) return;
+  // A peer of a newer release may give a reason that has no counter here.
+  const auto reason = static_cast<size_t>(error.reason);
+  failures_[reason < failures_.size() ? reason : 0]->Add();
 }
 
 RequestMetrics::Totals RequestMetrics::Sum() const {

@@ -29,10 +29,8 @@ class RequestMetrics {
   Gauge& streams() { return streams_; }
 
  private:
-  static constexpr int kReasons = static_cast<int>(node::Reason::kQuotaExceeded) + 1;
-
   std::array<Histogram*, kOperationKinds> seconds_{};
-  std::array<Counter*, kReasons> failures_{};
+  std::array<Counter*, node::kReasonCount> failures_{};
   Gauge& streams_;
 };
 

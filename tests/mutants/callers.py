@@ -11,8 +11,8 @@ MUTANTS = [
         name="caller_hears_of_a_moved_shard",
         wrong="What a shard refuses because it does not have the key is not asked of the next.",
         changes=(
-            Change(QUEUE, "    case Reason::kWrongShard:\n    case Reason::kReplicaFailed:\n",
-                   "    case Reason::kReplicaFailed:\n"),
+            Change(QUEUE, ".reroutes = !target.IsNamed()",
+                   ".reroutes = !target.IsNamed() && refusal.reason != Reason::kWrongShard"),
             Change(QUEUE, "  return LeadershipLost(refusal.outcome);\n", "  return refusal;\n"),
         ),
         expected=TOLD),
@@ -46,7 +46,7 @@ MUTANTS = [
         name="unknown_write_tried_again",
         wrong="A write without a session is sent again although it may have happened.",
         changes=(
-            Change(QUEUE, "  if (refusal.outcome != Outcome::kNotApplied) return false;\n", ""),
+            Change(QUEUE, "{.leaves_node = true,", "{.is_idempotent = true, .leaves_node = true,"),
         ),
         expected=("not linearizable", "versions", "growth")),
 ]

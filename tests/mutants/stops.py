@@ -46,9 +46,9 @@ MUTANTS = [
         wrong="A write that a stopping leader may have proposed is sent to the next leader.",
         changes=(
             Change("node/requests/retry_queue.cc",
-                   "  if (refusal.outcome != Outcome::kNotApplied) return false;\n",
+                   "  return MayRetry(refusal, ",
                    "  if (refusal.reason == Reason::kShuttingDown) return true;\n"
-                   "  if (refusal.outcome != Outcome::kNotApplied) return false;\n"),
+                   "  return MayRetry(refusal, "),
         ),
         expected=("not linearizable", "versions", "growth")),
 ]

@@ -14,10 +14,12 @@ flotilla_test(server
     recent_events_test.cc
     reply_codec_test.cc
     request_codec_test.cc
+    retry_policy_test.cc
     stage_log_test.cc
     value_text_test.cc
   DEPS
     PkgConfig::HTTPLIB
+    flotilla::client_core
     flotilla::proto_access_policy
     flotilla::simulation
     flotilla::server
