@@ -33,7 +33,6 @@ flotilla_library(client_core
     calls/operation.cc
     calls/server_error.cc
     calls/session_manager.cc
-    calls/write_session.cc
     fanout/fan_out.cc
     fanout/fan_out_delete.cc
     fanout/fan_out_get.cc
@@ -57,7 +56,6 @@ flotilla_library(client_core
     calls/pending_call.h
     calls/server_error.h
     calls/session_manager.h
-    calls/write_session.h
     fanout/fan_out.h
     fanout/fan_out_delete.h
     fanout/fan_out_get.h

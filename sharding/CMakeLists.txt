@@ -3,6 +3,7 @@ flotilla_library(sharding
     arc_cover.cc
     page_token.cc
     scan_merge.cc
+    session_window.cc
     slot.cc
     slot_ring.cc
   PROGRAM_SOURCES
@@ -33,6 +34,7 @@ flotilla_library(sharding
     plan_step.h
     replica_count.h
     scan_merge.h
+    session_window.h
     shard_claim.h
     shard_descriptor.h
     shard_map.h

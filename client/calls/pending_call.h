@@ -14,13 +14,18 @@
 #include "client/calls/linked_list.h"
 #include "client/calls/node_search.h"
 #include "client/calls/operation.h"
-#include "client/calls/write_session.h"
 #include "flotilla/status.h"
+#include "sharding/session_window.h"
 #include "sharding/slot.h"
 
 namespace flotilla::client {
 
 class NodeLink;
+
+// A session that a shard has opened for this client.
+struct WriteSession : sharding::SessionWindow {
+  std::string token;
+};
 
 // A pending call is always in the deadline wheel and in at most one queue: the calls waiting for
 // the shard map or a session, a link's outbox, or a link's unanswered calls.

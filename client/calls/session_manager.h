@@ -14,7 +14,6 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "client/calls/pending_call.h"
-#include "client/calls/write_session.h"
 
 namespace flotilla::client {
 

@@ -116,7 +116,7 @@ OutgoingOperation NodeLink::Outgoing(PendingCall& call, size_t payload, const Ro
     out.shard_version = route->descriptor.version;
   }
   if (call.session != nullptr) {
-    out.session_token = call.session->token();
+    out.session_token = call.session->token;
     out.sequence = call.sequence;
     out.acknowledged_below = call.session->acknowledged_below();
     out.first_try = !call.ambiguous;

@@ -9,7 +9,6 @@
 #include "client/calls/deadline_wheel.h"
 #include "client/calls/operation.h"
 #include "client/calls/server_error.h"
-#include "client/calls/write_session.h"
 #include "client/routing/circuit_breaker.h"
 #include "client/routing/route_table.h"
 #include <gmock/gmock.h>
@@ -215,37 +214,6 @@ TEST(RouteTable, OfOverlappingClaimsTheNewerHolds) {
   RouteTable routes;
   routes.Update({{Route(1, 0, 99, 4, "a"), Route(2, 50, 99, 5, "b")}, {}});
   EXPECT_EQ(routes.Find(sharding::Slot{70})->descriptor.shard, ShardId(2));
-}
-
-TEST(WriteSession, AcknowledgesUpToTheLowestUnansweredWrite) {
-  WriteSession session("token", 10);
-  EXPECT_EQ(session.acknowledged_below(), 1);
-  const uint64_t first = session.Admit(3);
-  const uint64_t second = session.Admit(7);
-  EXPECT_EQ(session.acknowledged_below(), 3);
-  session.End(second);
-  EXPECT_EQ(session.acknowledged_below(), 3) << "the first is still open";
-  session.End(first);
-  EXPECT_EQ(session.acknowledged_below(), 8);
-}
-
-TEST(WriteSession, ItsWindowCountsAnswersThatAnOlderWriteHoldsBack) {
-  WriteSession session("token", 3);
-  const uint64_t first = session.Admit(1);
-  session.End(session.Admit(2));
-  session.End(session.Admit(3));
-  EXPECT_FALSE(session.HasRoom());
-  session.End(first);
-  EXPECT_TRUE(session.HasRoom());
-}
-
-TEST(WriteSessionDeathTest, AWriteEndsOnce) {
-  WriteSession session("token", 3);
-  (void)session.Admit(1);
-  const uint64_t second = session.Admit(2);
-  session.End(second);
-  EXPECT_DEATH(session.End(second), "ended");
-  EXPECT_DEATH((void)session.Admit(2), "CHECK failed");
 }
 
 TEST(Operation, OfOneSlotNamesAKeyOfIt) {

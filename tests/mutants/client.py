@@ -45,7 +45,7 @@ MUTANTS = [
         name="unanswered_write_acknowledged",
         wrong="The client lets the shard forget the answers to writes that are still under way.",
         changes=(
-            Change("client/calls/write_session.cc",
+            Change("sharding/session_window.cc",
                    "return writes_.empty() ? next_sequence_ : writes_.front().sequence;",
                    "return writes_.empty() ? next_sequence_ : writes_.back().sequence;"),
         ),

@@ -9,6 +9,7 @@ flotilla_test(sharding
     planner_split_test.cc
     planner_test.cc
     scan_merge_test.cc
+    session_window_test.cc
     shard_history.cc
     shard_history.h
     shard_map_codec_test.cc

@@ -1,10 +1,10 @@
-#include "client/calls/write_session.h"
+#include "sharding/session_window.h"
 
 #include "base/check.h"
 
-namespace flotilla::client {
+namespace flotilla::sharding {
 
-uint64_t WriteSession::Admit(uint64_t sequence) {
+uint64_t SessionWindow::Admit(uint64_t sequence) {
   FLOTILLA_CHECK(HasRoom());
   FLOTILLA_CHECK_GE(sequence, next_sequence_);
   next_sequence_ = sequence + 1;
@@ -12,7 +12,7 @@ uint64_t WriteSession::Admit(uint64_t sequence) {
   return first_position_ + writes_.size() - 1;
 }
 
-void WriteSession::End(uint64_t position) {
+void SessionWindow::End(uint64_t position) {
   FLOTILLA_CHECK_GE(position, first_position_);
   Write& write = writes_.at(position - first_position_);
   FLOTILLA_CHECK(!write.ended);
@@ -23,8 +23,8 @@ void WriteSession::End(uint64_t position) {
   }
 }
 
-uint64_t WriteSession::acknowledged_below() const {
+uint64_t SessionWindow::acknowledged_below() const {
   return writes_.empty() ? next_sequence_ : writes_.front().sequence;
 }
 
-}  // namespace flotilla::client
+}  // namespace flotilla::sharding
