@@ -59,7 +59,6 @@ flotilla_library(server_access
     access/policy_editor.cc
     access/policy_watch.cc
     access/secrets.cc
-    access/storage_meter.cc
     access/user_quota.cc
     system/system_rows.cc
   HEADERS
@@ -72,7 +71,6 @@ flotilla_library(server_access
     access/policy_editor.h
     access/policy_watch.h
     access/secrets.h
-    access/storage_meter.h
     access/user_quota.h
     system/system_rows.h
   DEPS
@@ -92,19 +90,33 @@ flotilla_library(server_gateway
   SOURCES
     codec/cluster_codec.cc
     codec/plan_codec.cc
+    gateway/fan_out.cc
     gateway/gateway.cc
-    gateway/merged_scan.cc
+    gateway/key_walk.cc
+    gateway/paged_scan.cc
     gateway/request_metrics.cc
+    gateway/session_pool.cc
+    gateway/shard_caller.cc
+    gateway/shard_ranges.cc
     gateway/slow_requests.cc
+    gateway/storage_meter.cc
+    gateway/unary_call.cc
   HEADERS
     codec/cluster_codec.h
     codec/plan_codec.h
     gateway/answer_budget.h
+    gateway/fan_out.h
     gateway/gateway.h
+    gateway/key_walk.h
     gateway/log_limit.h
-    gateway/merged_scan.h
+    gateway/paged_scan.h
     gateway/request_metrics.h
+    gateway/session_pool.h
+    gateway/shard_caller.h
+    gateway/shard_ranges.h
     gateway/slow_requests.h
+    gateway/storage_meter.h
+    gateway/unary_call.h
   DEPS
     flotilla::base
     flotilla::node
@@ -121,7 +133,6 @@ flotilla_library(server_redis
     redis/cluster_commands.cc
     redis/connection.cc
     redis/connection_commands.cc
-    redis/key_walk.cc
     redis/keyspace_commands.cc
     redis/listing_commands.cc
     redis/login.cc
@@ -129,20 +140,17 @@ flotilla_library(server_redis
     redis/pipeline_batch.cc
     redis/request_parser.cc
     redis/server_commands.cc
-    redis/shard_caller.cc
     redis/slot_routing.cc
     redis/topology.cc
     redis/transaction_commands.cc
   HEADERS
     redis/connection.h
-    redis/key_walk.h
     redis/login.h
     redis/node_commands.h
     redis/pipeline_batch.h
     redis/request_parser.h
     redis/scan_cursors.h
     redis/service.h
-    redis/shard_caller.h
     redis/slot_routing.h
     redis/topology.h
     redis/vocabulary.h
@@ -220,7 +228,6 @@ flotilla_library(server
     grpc/kv_service.cc
     grpc/pipeline_stream.cc
     grpc/scan_stream.cc
-    grpc/unary_call.cc
     grpc/upgrade_service.cc
     http/browser_guard.cc
     http/guarded_pages.cc
@@ -285,7 +292,6 @@ flotilla_library(server
     grpc/kv_service.h
     grpc/pipeline_stream.h
     grpc/scan_stream.h
-    grpc/unary_call.h
     grpc/upgrade_service.h
     http/browser_guard.h
     http/guarded_pages.h

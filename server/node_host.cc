@@ -14,12 +14,13 @@
 #include "base/status_macros.h"
 #include "node/node.h"
 #include "server/access/policy_editor.h"
-#include "server/access/storage_meter.h"
 #include "server/config/settings.h"
 #include "server/console/reporter.h"
 #include "server/console/survey.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/request_metrics.h"
+#include "server/gateway/shard_caller.h"
+#include "server/gateway/storage_meter.h"
 #include "server/grpc/auth_service.h"
 #include "server/grpc/backup_service.h"
 #include "server/grpc/cluster_service.h"
@@ -233,6 +234,7 @@ class Host : public NodeHost {
     Gateway::Options of_gateway = GatewayOptionsOf(options_);
     of_gateway.guard = &guard_;
     gateway_.emplace(*node_, executor_, clock_, logger_, request_metrics_, of_gateway);
+    shard_caller_ = std::make_shared<ShardCaller>(*node_, *gateway_);
     codec_.emplace(RequestOptionsOf(options_));
     kv_service_ = NewKvService(*gateway_, *codec_);
     cluster_service_ =
@@ -251,7 +253,7 @@ class Host : public NodeHost {
   }
 
   void ServeRedis(std::unique_ptr<Listener> listener) {
-    redis_service_.emplace(*node_, *gateway_,
+    redis_service_.emplace(*node_, shard_caller_,
                            redis::ServiceOptions{.address = FormatValue(options_.advertise_redis),
                                                  .version = std::string(Version()),
                                                  .limits = codec_->limits(),
@@ -337,6 +339,7 @@ class Host : public NodeHost {
   std::unique_ptr<GrpcEndpoint> peers_;
   std::unique_ptr<GrpcEndpoint> clients_;
   std::optional<redis::Service> redis_service_;
+  std::shared_ptr<ShardCaller> shard_caller_;  // its calls refer to the ports
   std::optional<RedisEndpoint> redis_;
 };
 

@@ -33,7 +33,8 @@ void SessionManager::Opened(ShardId shard, std::string token, MonoTime now) {
   ShardState& state = shards_[shard];
   FLOTILLA_CHECK(state.opening);
   state.opening = false;
-  state.current = std::make_shared<WriteSession>(WriteSession{sharding::SessionWindow(limits_.window), std::move(token)});
+  state.current = std::make_shared<WriteSession>(
+      WriteSession{sharding::SessionWindow(limits_.window), std::move(token)});
   state.inherited = false;
   state.used_at = now;
 }

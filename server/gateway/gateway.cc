@@ -12,12 +12,6 @@
 namespace flotilla::server {
 namespace {
 
-const node::Error& ErrorOf(const ClientAnswer& answer) {
-  if (const auto* error = std::get_if<node::Error>(&answer.reply)) return *error;
-  if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) return write->error;
-  return std::get<node::ReadReply>(answer.reply).error;
-}
-
 node::Milestones MilestonesOf(const ClientAnswer& answer) {
   if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) return write->milestones;
   const auto* read = std::get_if<node::ReadReply>(&answer.reply);
@@ -48,6 +42,12 @@ void Replace(ClientAnswer& answer, node::Error error) {
 
 }  // namespace
 
+const node::Error& ErrorOf(const ClientAnswer& answer) {
+  if (const auto* error = std::get_if<node::Error>(&answer.reply)) return *error;
+  if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) return write->error;
+  return std::get<node::ReadReply>(answer.reply).error;
+}
+
 Gateway::Gateway(node::Node& node, Executor& executor, Clock& clock, Logger& logger,
                  RequestMetrics& metrics, const Options& options)
     : node_(node),
@@ -75,14 +75,14 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
   auto* const write = std::get_if<node::WriteRequest>(&operation.request);
   auto* const read = std::get_if<node::ReadRequest>(&operation.request);
   const node::RequestContext& of_request = write != nullptr ? write->context : read->context;
-  Trace trace{of_request.request_id, of_request.traceparent};
-  if (guard() != nullptr) trace.quota = guard()->LimitedQuotaOf(of_request.principal);
-  if (trace.quota != nullptr) {
-    if (auto over = Charge(*trace.quota, operation))
-      return RefuseSlowly(context, of_request.deadline, *std::move(over), sink);
+  InFlight request{of_request.request_id, of_request.traceparent};
+  if (guard() != nullptr) request.quota = guard()->LimitedQuotaOf(of_request.principal);
+  if (request.quota != nullptr) {
+    if (auto over = Charge(*request.quota, operation))
+      return RefuseAfterDelay(context, of_request.deadline, *std::move(over), sink);
   }
-  auto done = [this, context, trace = std::move(trace), sink](auto reply) {
-    Finish({context, std::move(reply)}, trace, *sink);
+  auto done = [this, context, request = std::move(request), sink](auto reply) {
+    Finish({context, std::move(reply)}, request, *sink);
   };
   if (write != nullptr) return node_.Write(std::move(*write), std::move(done));
   node_.Read(std::move(*read), std::move(done));
@@ -108,21 +108,21 @@ std::optional<node::Error> Gateway::Charge(UserQuota& quota, const ClientOperati
 }
 
 // A refusal costs the node nearly as much as a read. The pause slows a caller that ignores hints.
-void Gateway::RefuseSlowly(const AnswerContext& context, MonoTime deadline, node::Error why,
-                           const std::shared_ptr<AnswerSink>& sink) {
+void Gateway::RefuseAfterDelay(const AnswerContext& context, MonoTime deadline, node::Error why,
+                               const std::shared_ptr<AnswerSink>& sink) {
   constexpr Duration kPause = std::chrono::milliseconds(40);
-  // Refusals that end on the same beat share a message.
-  const MonoTime beat((context.received.time_since_epoch() / kPause + 2) * kPause);
+  // Delays end at multiples of the pause, so that many refusals share a message.
+  const MonoTime due((context.received.time_since_epoch() / kPause + 2) * kPause);
   ClientAnswer answer{context, node::Error()};
   Replace(answer, std::move(why));
-  ++sink->held_refusals_;
-  executor_.PostAt(std::min(deadline, beat), [this, answer = std::move(answer), sink]() mutable {
-    --sink->held_refusals_;
+  ++sink->delayed_refusals_;
+  executor_.PostAt(std::min(deadline, due), [this, answer = std::move(answer), sink]() mutable {
+    --sink->delayed_refusals_;
     Finish(std::move(answer), {}, *sink);
   });
 }
 
-void Gateway::Fit(ClientAnswer& answer, const AnswerAccount& account) const {
+void Gateway::EnforceSizeLimits(ClientAnswer& answer, const AnswerAccount& account) const {
   // Replacing an answer this small with an error would save nothing.
   constexpr size_t kSmall = 256;
   answer.bytes = EstimateBytes(answer);
@@ -133,7 +133,7 @@ void Gateway::Fit(ClientAnswer& answer, const AnswerAccount& account) const {
   }
 }
 
-void Gateway::LogSlow(const ClientAnswer& answer, Duration duration, const Trace& trace) {
+void Gateway::LogSlow(const ClientAnswer& answer, Duration duration, const InFlight& request) {
   // On a slow node every request is slow, and logging them all would slow it further.
   const std::optional<uint64_t> left_out = slow_lines_.Admit(clock_.Now());
   if (!left_out.has_value()) return;
@@ -144,30 +144,30 @@ void Gateway::LogSlow(const ClientAnswer& answer, Duration duration, const Trace
                    .reason = ErrorOf(answer).reason,
                    .stages = StagesOf(answer.context, milestones, duration),
                    .forwarded_to = milestones.forwarded_to,
-                   .request_id = std::string(View(trace.request_id)),
-                   .traceparent = std::string(View(trace.traceparent))};
+                   .request_id = std::string(View(request.request_id)),
+                   .traceparent = std::string(View(request.traceparent))};
   logger_.Warning("slow_request", {{"op", ToString(answer.context.kind)},
                                    {"duration_ms", millis},
                                    {"stage", LongestOf(slow.stages).name},
                                    {"code", absl::StatusCodeToString(ErrorOf(answer).code)},
-                                   {"request_id", View(trace.request_id)},
-                                   {"traceparent", View(trace.traceparent)},
+                                   {"request_id", View(request.request_id)},
+                                   {"traceparent", View(request.traceparent)},
                                    {"left_out", *left_out}});
   slow_requests_.Add(std::move(slow));
 }
 
-void Gateway::Finish(ClientAnswer answer, const Trace& trace, AnswerSink& sink) {
+void Gateway::Finish(ClientAnswer answer, const InFlight& request, AnswerSink& sink) {
   if (answer.context.kind == OperationKind::kOpenSession && ErrorOf(answer).ok() &&
       sink.auth() != nullptr) {
     std::string& token = std::get<node::WriteReply>(answer.reply).result.session_token;
     token = sink.auth()->Seal(token);
   }
-  Fit(answer, sink.account());
-  if (trace.quota != nullptr) trace.quota->Add(0, answer.bytes, clock_.Now());
+  EnforceSizeLimits(answer, sink.account());
+  if (request.quota != nullptr) request.quota->Add(0, answer.bytes, clock_.Now());
   sink.account().Take(answer.bytes);
   const Duration duration = clock_.Now() - answer.context.received;
   metrics_.CountAnswer(answer.context.kind, duration, ErrorOf(answer));
-  if (duration > options_.slow_request) LogSlow(answer, duration, trace);
+  if (duration > options_.slow_request) LogSlow(answer, duration, request);
   sink.OnAnswer(std::move(answer));
 }
 

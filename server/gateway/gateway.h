@@ -1,8 +1,16 @@
-// The gateway carries operations from the services to the node, and answers back.
+// The gateway is the one way from the ports (gRPC, Redis, HTTP) to the node. It applies the user's
+// limits to each operation, passes it to the node, and measures and counts the answer.
+//
+//   PipelineStream, StartUnaryCall ---.   single operations, as the client sent them
+//   PagedScan ------------------------+-> Gateway --> node::Node
+//   ShardCaller ----------------------'   operations that the server retries in its own sessions
 #ifndef FLOTILLA_SERVER_GATEWAY_GATEWAY_H_
 #define FLOTILLA_SERVER_GATEWAY_GATEWAY_H_
 
+#include <cstddef>
 #include <memory>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -19,32 +27,40 @@
 
 namespace flotilla::server {
 
+// The error of an operation, whether the gateway or the node has given it. It is ok() on success.
+const node::Error& ErrorOf(const ClientAnswer& answer);
+
+// Receives the answers to submitted operations. Each stream or call of a port is one.
 class AnswerSink {
  public:
-  // A sink that serves many callers has no context, and identifies them itself.
+  // With `auth`, the gateway checks the caller's credentials before each batch of operations. A
+  // sink that serves many callers passes none, and checks them itself.
   explicit AnswerSink(AnswerBudget& budget, std::shared_ptr<AuthContext> auth = nullptr)
       : account_(budget), auth_(std::move(auth)) {}
   virtual ~AnswerSink() = default;
-  // On the node's executor; once per submitted operation, in any order.
+
+  // Runs on the node's executor, once per submitted operation, in any order.
   virtual void OnAnswer(ClientAnswer answer) = 0;
 
-  // Holds the bytes of every answer that came, until the sink releases them.
+  // The gateway charges each answer's bytes to this account. The sink releases them once it has
+  // sent the answer.
   AnswerAccount& account() { return account_; }
   const AnswerAccount& account() const { return account_; }
 
   AuthContext* auth() const { return auth_.get(); }
-  // The caller is over a limit, and should not be read from until it has its refusals.
-  bool is_muted() const { return held_refusals_ > 0; }
+  // Whether the gateway is delaying refusals because the caller is over a limit. The sink should
+  // read no new requests meanwhile.
+  bool is_throttled() const { return delayed_refusals_ > 0; }
 
  private:
   friend class Gateway;
 
   AnswerAccount account_;
   const std::shared_ptr<AuthContext> auth_;
-  size_t held_refusals_ = 0;
+  size_t delayed_refusals_ = 0;
 };
 
-// Lives on the node's executor.
+// A process has one gateway, which lives on the node's executor.
 class Gateway {
  public:
   struct Options {
@@ -52,6 +68,7 @@ class Gateway {
     size_t max_answer_bytes = 15 << 20;
     // The limit on the total size of unsent answers.
     size_t max_unsent_bytes = 256 << 20;
+    // A request that takes longer is logged.
     Duration slow_request = std::chrono::seconds(1);
     Guard* guard = nullptr;  // null: there are no users
   };
@@ -59,7 +76,7 @@ class Gateway {
   Gateway(node::Node& node, Executor& executor, Clock& clock, Logger& logger,
           RequestMetrics& metrics, const Options& options);
 
-  // Hands all operations to the node in one task.
+  // Hands all operations to the node in one task. No answer arrives before this returns.
   void Submit(std::vector<ClientOperation> operations, std::shared_ptr<AnswerSink> sink);
 
   Executor& executor() { return executor_; }
@@ -72,21 +89,22 @@ class Gateway {
  private:
   static constexpr uint64_t kSlowLinesPerSecond = 10;
 
-  // The identifiers by which a request's log line can be found.
-  struct Trace {
+  // What the gateway keeps of a request until the node answers it.
+  struct InFlight {
     SharedBytes request_id;
     SharedBytes traceparent;
-    UserQuota* quota = nullptr;  // pays for the answer
+    UserQuota* quota = nullptr;  // is charged for the answer; null if the user has no limits
   };
 
   void Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& sink);
+  // Charges the operation to the user's quota, or returns the refusal.
   std::optional<node::Error> Charge(UserQuota& quota, const ClientOperation& operation);
-  void RefuseSlowly(const AnswerContext& context, MonoTime deadline, node::Error why,
-                    const std::shared_ptr<AnswerSink>& sink);
-  void Finish(ClientAnswer answer, const Trace& trace, AnswerSink& sink);
-  void LogSlow(const ClientAnswer& answer, Duration duration, const Trace& trace);
+  void RefuseAfterDelay(const AnswerContext& context, MonoTime deadline, node::Error why,
+                        const std::shared_ptr<AnswerSink>& sink);
+  void Finish(ClientAnswer answer, const InFlight& request, AnswerSink& sink);
+  void LogSlow(const ClientAnswer& answer, Duration duration, const InFlight& request);
   // Replaces the answer with an error if it is too large to send or to buffer.
-  void Fit(ClientAnswer& answer, const AnswerAccount& account) const;
+  void EnforceSizeLimits(ClientAnswer& answer, const AnswerAccount& account) const;
 
   node::Node& node_;
   Executor& executor_;

@@ -2,10 +2,10 @@
 
 #include "flotilla/v1/kv_service.grpc.pb.h"
 #include "server/codec/grpc_status.h"
+#include "server/gateway/unary_call.h"
 #include "server/grpc/call_info.h"
 #include "server/grpc/pipeline_stream.h"
 #include "server/grpc/scan_stream.h"
-#include "server/grpc/unary_call.h"
 #include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {
@@ -39,7 +39,7 @@ class KvService final : public RpcService {
     Unary(calls, &Methods::RequestKeepSessionAlive, &Operation::mutable_keep_session_alive,
           &Result::mutable_keep_session_alive);
     calls.Serve(methods_, &Methods::RequestScan,
-                [this](const auto& call) { ScanStream::Start(gateway_, codec_, call); });
+                [this](const auto& call) { StartScanStream(gateway_, codec_, call); });
     calls.Serve(methods_, &Methods::RequestPipeline,
                 [this](const auto& call) { PipelineStream::Start(gateway_, codec_, call); });
   }

@@ -50,7 +50,7 @@ void PipelineStream::Advance() {
     if (!reading_ && !writing_) std::exchange(rpc_, nullptr)->Finish(end_);
     return;
   }
-  const bool full = is_muted() || pending_ >= kMaxPendingOperations ||
+  const bool full = is_throttled() || pending_ >= kMaxPendingOperations ||
                     submitted_ < accepted_.size() ||
                     (account().held() > 0 && account().room() == 0);
   if (!half_closed_ && !reading_ && !full) ReadNext();

@@ -2,114 +2,71 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "flotilla/v1/kv.pb.h"
-#include "node/api/errors.h"
-#include "server/codec/error_codec.h"
 #include "server/codec/grpc_status.h"
-#include "server/codec/reply_codec.h"
+#include "server/gateway/paged_scan.h"
 #include "server/grpc/call_info.h"
 
 namespace flotilla::server {
 
-void ScanStream::Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc) {
-  const std::shared_ptr<ScanStream> stream(new ScanStream(gateway, codec, std::move(rpc)));
-  stream->auth()->Identify([stream] { stream->AskForPage(); });
-}
+namespace {
 
-ScanStream::ScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc)
-    : AnswerSink(gateway.budget(),
-                 AuthContextOf(rpc->context, gateway.guard(), CallLength::kStream)),
-      gateway_(gateway),
-      codec_(codec),
-      call_(InfoOf(rpc->context, gateway.clock())),
-      rpc_(std::move(rpc)),
-      request_(std::make_unique<v1::ScanRequest>(rpc_->request)),
-      page_(std::make_unique<v1::ScanResponse>()) {
-  if (const uint32_t timeout = request_->header().timeout_ms(); timeout != 0) {
-    const MonoTime patience = call_.now + std::chrono::milliseconds(timeout);
-    call_.deadline = std::min(call_.deadline, node::AnswerBy(patience, call_.now, kWayToCaller));
+// Lives while a page is read or written.
+class ScanStream final : public PagedScan {
+ public:
+  ScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<ScanRpc> rpc)
+      : PagedScan(gateway, codec,
+                  AuthContextOf(rpc->context, gateway.guard(), CallLength::kStream)),
+        info_(InfoOf(rpc->context, gateway.clock())),
+        rpc_(std::move(rpc)),
+        next_(rpc_->request) {
+    if (const uint32_t timeout = next_.header().timeout_ms(); timeout != 0) {
+      const MonoTime patience = info_.now + std::chrono::milliseconds(timeout);
+      info_.deadline = std::min(info_.deadline, node::AnswerBy(patience, info_.now, kWayToCaller));
+    }
   }
-  if (MergedScan::Serves(*request_)) merged_ = std::make_unique<MergedScan>(codec.limits());
-}
 
-void ScanStream::AskForPage() {
-  admission_ = std::make_shared<JointAdmission>();
-  if (merged_ == nullptr) {
-    std::vector<v1::PipelineOperation> questions(1);
-    *questions.front().mutable_scan() = *request_;
-    return Submit(std::move(questions));
+  void ReadNextPage() {
+    auth()->Identify([this, self = shared_from_this()] { ReadPage(next_, info_); });
   }
-  const absl::Status begun = merged_->BeginPage(*request_);
-  if (!begun.ok()) {
-    v1::Error refusal;
-    EncodeError(node::InvalidRequest(begun), Effect::kRead, &refusal);
-    return Finish(ToGrpcStatus(refusal));
+
+ private:
+  void OnPage(v1::PipelineResult result) override {
+    if (result.has_error()) return EndCall(ToGrpcStatus(result.error()));
+    page_ = std::move(*result.mutable_scan());
+    rpc_->Write(page_, [this, self = shared_from_this()](bool ok) { OnWritten(ok); });
   }
-  AskForMore();
-}
 
-void ScanStream::AskForMore() {
-  std::vector<v1::PipelineOperation> questions = merged_->Questions();
-  if (!questions.empty()) return Submit(std::move(questions));
-  merged_->EndPage(page_.get());
-  WritePage();
-}
-
-void ScanStream::Submit(std::vector<v1::PipelineOperation> questions) {
-  call_.now = gateway_.clock().Now();
-  call_.principal = auth()->user();
-  std::vector<ClientOperation> operations;
-  operations.reserve(questions.size());
-  for (v1::PipelineOperation& question : questions) {
-    operations.emplace_back(codec_.Decode(question, call_)).joint = admission_;
+  void OnWritten(bool ok) {
+    account().Release(account().held());
+    if (ok && PrepareNext()) return ReadNextPage();
+    EndCall(ok ? grpc::Status::OK : grpc::Status::CANCELLED);
   }
-  unanswered_ = operations.size();
-  gateway_.Submit(std::move(operations), shared_from_this());
-}
 
-void ScanStream::OnAnswer(ClientAnswer answer) {
-  const uint64_t id = answer.context.id;
-  v1::PipelineResult result;
-  EncodeAnswer(std::move(answer), &result);
-  --unanswered_;
-  if (rpc_ == nullptr) return;
-  if (result.has_error()) return Finish(ToGrpcStatus(result.error()));
-  if (merged_ != nullptr) return TakePart(id, std::move(result));
-  *page_ = std::move(*result.mutable_scan());
-  WritePage();
-}
-
-void ScanStream::TakePart(uint64_t id, v1::PipelineResult result) {
-  merged_->Take(id, std::move(*result.mutable_scan()));
-  if (unanswered_ == 0) AskForMore();
-}
-
-void ScanStream::WritePage() {
-  rpc_->Write(*page_, [self = shared_from_this()](bool ok) { self->OnWritten(ok); });
-}
-
-void ScanStream::Finish(const grpc::Status& status) {
-  std::exchange(rpc_, nullptr)->Finish(status);
-}
-
-bool ScanStream::PrepareNext() {
-  request_->set_page_token(page_->next_page_token());
-  const uint64_t rows = request_->count_only() ? page_->count() : page_->rows_size();
-  if (request_->limit() != 0) {
-    if (rows >= request_->limit()) return false;
-    request_->set_limit(request_->limit() - rows);
+  // Prepares the request for the next page. Returns false after the last page.
+  bool PrepareNext() {
+    next_.set_page_token(page_.next_page_token());
+    const uint64_t rows = next_.count_only() ? page_.count() : page_.rows_size();
+    if (next_.limit() != 0) {
+      if (rows >= next_.limit()) return false;
+      next_.set_limit(next_.limit() - rows);
+    }
+    return !page_.next_page_token().empty();
   }
-  return !page_->next_page_token().empty();
-}
 
-void ScanStream::OnWritten(bool ok) {
-  account().Release(account().held());
-  if (ok && PrepareNext()) {
-    return auth()->Identify([self = shared_from_this()] { self->AskForPage(); });
-  }
-  Finish(ok ? grpc::Status::OK : grpc::Status::CANCELLED);
+  void EndCall(const grpc::Status& status) { std::exchange(rpc_, nullptr)->Finish(status); }
+
+  CallInfo info_;
+  std::shared_ptr<ScanRpc> rpc_;  // null once finished
+  v1::ScanRequest next_;
+  v1::ScanResponse page_;
+};
+
+}  // namespace
+
+void StartScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<ScanRpc> rpc) {
+  std::make_shared<ScanStream>(gateway, codec, std::move(rpc))->ReadNextPage();
 }
 
 }  // namespace flotilla::server

@@ -12,8 +12,8 @@ Reply PortOf(const Master& master) { return absl::StrCat(":", master.port, "\r\n
 
 std::vector<sharding::Arc> ArcsOf(const Topology& topology, NodeId node) {
   std::vector<sharding::Arc> arcs;
-  for (const SlotRange& range : topology.ranges()) {
-    if (range.master == node) arcs.push_back(range.arc);
+  for (const ShardRange& range : topology.ranges()) {
+    if (topology.MasterOf(range).node == node) arcs.push_back(range.arc);
   }
   return arcs;
 }
@@ -21,8 +21,8 @@ std::vector<sharding::Arc> ArcsOf(const Topology& topology, NodeId node) {
 Reply Slots(Client& client, const Words& /*words*/) {
   const Topology& topology = client.service.topology;
   Reply reply = ArrayHead(topology.ranges().size());
-  for (const SlotRange& range : topology.ranges()) {
-    const Master& master = topology.masters().at(range.master);
+  for (const ShardRange& range : topology.ranges()) {
+    const Master& master = topology.MasterOf(range);
     absl::StrAppend(&reply, ArrayHead(3), Count(range.arc.first.value), Count(range.arc.last.value),
                     ArrayHead(4), Bulk(master.host), PortOf(master), Bulk(master.Name()),
                     MapHead(0, client.resp3));
@@ -65,9 +65,9 @@ Reply ClusterInfo(Client& client, const Words& /*words*/) {
   const Topology& topology = client.service.topology;
   int failing = 0;
   std::set<NodeId> serving;
-  for (const SlotRange& range : topology.ranges()) {
-    if (!range.has_leader) failing += range.arc.last.value - range.arc.first.value + 1;
-    serving.insert(range.master);
+  for (const ShardRange& range : topology.ranges()) {
+    if (range.leader.is_none()) failing += range.arc.last.value - range.arc.first.value + 1;
+    serving.insert(topology.MasterOf(range).node);
   }
   return Verbatim(client, absl::StrCat("cluster_state:", failing == 0 ? "ok" : "fail",
                                        "\r\ncluster_slots_assigned:", sharding::kSlotCount,

@@ -1,9 +1,12 @@
 // Commands on all keys.
 #include <algorithm>
+#include <memory>
+#include <string>
 #include <utility>
 
 #include "node/api/errors.h"
-#include "server/redis/key_walk.h"
+#include "server/access/key_set.h"
+#include "server/gateway/key_walk.h"
 #include "server/redis/node_commands.h"
 
 namespace flotilla::server::redis {
@@ -12,11 +15,61 @@ namespace {
 
 using kv::redis::ScanOptions;
 
-class Listing final : public KeyWalk {
+// All keys, or for a client that follows MOVED, those of this node's slots.
+WalkPosition AllKeysOf(const Client& client) {
+  if (!client.redirect) return WalkPosition(1);
+  const Topology& topology = client.service.topology;
+  WalkPosition position;
+  for (const ShardRange& range : topology.ranges()) {
+    if (topology.MasterOf(range).node == topology.self().node)
+      position.push_back({.slots = range.arc});
+  }
+  return position;
+}
+
+// One command's walk. It lives in a shared_ptr, which the call under way holds.
+class KeyspaceWalk : public KeyWalk, public std::enable_shared_from_this<KeyspaceWalk> {
+ public:
+  KeyspaceWalk(Client& client, ReplyTo done) : client_(client), done_(std::move(done)) {}
+
+  // Leaves out what the literal start of `pattern` rules out.
+  void Begin(WalkPosition position, const std::string& pattern = "*") {
+    form_.from = pattern.substr(0, std::min(pattern.find_first_of("*?[\\\xff"),
+                                            client_.service.options.limits.max_key_bytes));
+    form_.to = EndOfPrefix(form_.from);
+    Walk(std::move(form_), std::move(position));
+  }
+
+ protected:
+  // The reply after the last page.
+  virtual Reply Result() = 0;
+  virtual Reply Failure(const node::Error& error) { return ToReply(error); }
+
+  Caller caller() const { return client_.AsCaller(admission_); }
+  void Respond(Reply reply) { done_(std::move(reply)); }
+
+  Client& client_;
+  kv::ScanPage form_{.keys_only = true};
+
+ private:
+  void Read(kv::ScanPage page) final {
+    client_.service.shards->Read(
+        caller(), {.operation = std::move(page)}, node::ReadLevel::kLinearizable,
+        [self = shared_from_this()](node::ReadReply reply) { self->OnReply(std::move(reply)); });
+  }
+  void OnDone(const node::Error& error) final { Respond(error.ok() ? Result() : Failure(error)); }
+
+  const std::shared_ptr<JointAdmission> admission_ = std::make_shared<JointAdmission>();
+  ReplyTo done_;
+};
+
+class Listing final : public KeyspaceWalk {
  public:
   Listing(Client& client, ReplyTo done, ScanOptions options, bool has_cursor)
-      : KeyWalk(client, std::move(done)), options_(std::move(options)), has_cursor_(has_cursor) {
-    page_.max_rows = std::min<uint64_t>(page_.max_rows, options_.count);
+      : KeyspaceWalk(client, std::move(done)),
+        options_(std::move(options)),
+        has_cursor_(has_cursor) {
+    form_.max_rows = std::min<uint64_t>(form_.max_rows, options_.count);
   }
 
  private:
@@ -30,12 +83,12 @@ class Listing final : public KeyWalk {
     }
     seen_ += page.rows.size();
     if (seen_ < options_.count && keys_.size() < kv::redis::kReplyBytesMax) return Continue();
-    Finish(has_cursor_ ? Result() : Error("ERR the keys exceed 10 MiB; use SCAN"));
+    Respond(has_cursor_ ? Result() : Error("ERR the keys exceed 10 MiB; use SCAN"));
   }
 
   Reply Result() override {
     if (!has_cursor_) return ArrayHead(found_) + keys_;
-    return kv::redis::ScanReply(position_.empty() ? 0 : client_.service.cursors.Add(position_),
+    return kv::redis::ScanReply(position().empty() ? 0 : client_.service.cursors.Add(position()),
                                 found_, keys_);
   }
 
@@ -46,10 +99,10 @@ class Listing final : public KeyWalk {
   size_t seen_ = 0;
 };
 
-class Counting final : public KeyWalk {
+class Counting final : public KeyspaceWalk {
  public:
-  Counting(Client& client, ReplyTo done) : KeyWalk(client, std::move(done)) {
-    page_.count_only = true;
+  Counting(Client& client, ReplyTo done) : KeyspaceWalk(client, std::move(done)) {
+    form_.count_only = true;
   }
 
  private:
@@ -62,21 +115,21 @@ class Counting final : public KeyWalk {
   uint64_t count_ = 0;
 };
 
-class Drawing final : public KeyWalk {
+class Drawing final : public KeyspaceWalk {
  public:
-  using KeyWalk::KeyWalk;
+  using KeyspaceWalk::KeyspaceWalk;
 
  private:
   void OnPage(kv::ReadResult page) override {
     if (page.rows.empty()) return Continue();
-    Finish(Bulk(page.rows[client_.service.random.Below(page.rows.size())]->key));
+    Respond(Bulk(page.rows[client_.service.random.Below(page.rows.size())]->key));
   }
   Reply Result() override { return Null(client_.resp3); }
 };
 
-class Flushing final : public KeyWalk {
+class Flushing final : public KeyspaceWalk {
  public:
-  using KeyWalk::KeyWalk;
+  using KeyspaceWalk::KeyspaceWalk;
 
  private:
   void OnPage(kv::ReadResult page) override {
@@ -91,9 +144,7 @@ class Flushing final : public KeyWalk {
   void OnDeleted(const node::Error& error) {
     has_begun_ |= error.ok() || error.outcome != node::Outcome::kNotApplied;
     if (!error.ok()) error_ = error;
-    if (--deletes_left_ > 0) return;
-    if (error_.ok()) return Continue();
-    Finish(Failure(error_));
+    if (--deletes_left_ == 0) Continue(error_);
   }
   Reply Result() override { return kOk; }
   Reply Failure(const node::Error& error) override {
@@ -109,9 +160,8 @@ class Flushing final : public KeyWalk {
 void Scan(Client& client, const Words& words, ReplyTo done) {
   ScanOptions options;
   if (auto error = ParseScanOptions(std::span(words).subspan(1), options)) return done(*error);
-  std::optional<ScanPosition> position = options.cursor == 0
-                                             ? KeyWalk::Everything(client)
-                                             : client.service.cursors.Find(options.cursor);
+  std::optional<WalkPosition> position =
+      options.cursor == 0 ? AllKeysOf(client) : client.service.cursors.Find(options.cursor);
   if (!position.has_value()) return done(kv::redis::kInvalidCursor);
   std::make_shared<Listing>(client, std::move(done), options, /*has_cursor=*/true)
       ->Begin(*std::move(position), options.pattern);
@@ -121,17 +171,17 @@ void Keys(Client& client, const Words& words, ReplyTo done) {
   if (words[1].size() > kv::redis::kPatternBytesMax) return done(kv::redis::kPatternTooLong);
   const ScanOptions options{.count = UINT64_MAX, .pattern = words[1]};
   std::make_shared<Listing>(client, std::move(done), options, /*has_cursor=*/false)
-      ->Begin(KeyWalk::Everything(client), options.pattern);
+      ->Begin(AllKeysOf(client), options.pattern);
 }
 
 void Size(Client& client, const Words& /*words*/, ReplyTo done) {
-  std::make_shared<Counting>(client, std::move(done))->Begin(KeyWalk::Everything(client));
+  std::make_shared<Counting>(client, std::move(done))->Begin(AllKeysOf(client));
 }
 
 // Draws from the first page of a shard, and tries the shards in a random order.
 void RandomKey(Client& client, const Words& /*words*/, ReplyTo done) {
-  ScanPosition position;
-  for (const SlotRange& range : client.service.topology.ranges()) {
+  WalkPosition position;
+  for (const ShardRange& range : client.service.topology.ranges()) {
     position.push_back({.slots = range.arc});
     std::swap(position.back(), position[client.service.random.Below(position.size())]);
   }
@@ -146,7 +196,7 @@ void Flush(Client& client, const Words& words, ReplyTo done) {
     const absl::Status allowed = guard->Authorize(client.auth->user(), node::Action::kWrite, {});
     if (absl::IsPermissionDenied(allowed)) return done(ToReply(node::NotAuthorized(allowed)));
   }
-  std::make_shared<Flushing>(client, std::move(done))->Begin(KeyWalk::Everything(client));
+  std::make_shared<Flushing>(client, std::move(done))->Begin(AllKeysOf(client));
 }
 
 constexpr NodeCommand kKeyspaceCommands[] = {

@@ -5,6 +5,7 @@
 
 #include "node/api/errors.h"
 #include "server/access/secrets.h"
+#include "server/redis/node_commands.h"
 
 namespace flotilla::server::redis {
 

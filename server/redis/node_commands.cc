@@ -70,4 +70,30 @@ Reply Verbatim(const Client& client, std::string_view text) {
   return reply;
 }
 
+Reply ToReply(const node::Error& error) {
+  if (error.outcome != node::Outcome::kNotApplied)
+    return Error("UNKNOWN the write may have taken effect: " + error.message);
+  switch (error.reason) {
+    case node::Reason::kInvalidRequest:
+      return Error("ERR " + error.message);
+    case node::Reason::kPermissionDenied:
+      return Error("NOPERM " + error.message);
+    case node::Reason::kUnauthenticated:
+      return Error("NOAUTH Authentication required.");
+    case node::Reason::kRateLimited:
+      return Error(
+          "RATELIMIT " + error.message + "; retry after " +
+          std::to_string(std::chrono::ceil<std::chrono::milliseconds>(error.retry_after).count()) +
+          " ms");
+    case node::Reason::kQuotaExceeded:
+      return Error("QUOTA " + error.message);
+    case node::Reason::kDiskFull:
+      return Error("OOM " + error.message);
+    case node::Reason::kOverloaded:
+      return Error("TRYAGAIN " + error.message);
+    default:
+      return Error("CLUSTERDOWN " + error.message);
+  }
+}
+
 }  // namespace flotilla::server::redis

@@ -41,6 +41,9 @@ Lookup LookUp(Words& words);
 // Answers a command that comes between MULTI and EXEC.
 Reply Enqueue(Client& client, const Lookup& found, Words words);
 
+// Clients repeat a command after CLUSTERDOWN and TRYAGAIN, so only one without effect gets those.
+Reply ToReply(const node::Error& error);
+
 Reply Ok(Client& client, const Words& words);
 // Text for people, which RESP3 marks as such.
 Reply Verbatim(const Client& client, std::string_view text);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/api/errors.h"
+#include "server/redis/node_commands.h"
 
 namespace flotilla::server::redis {
 

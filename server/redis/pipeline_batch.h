@@ -37,7 +37,7 @@ class PipelineBatch {
     bool writes = false;
   };
 
-  Caller caller() const { return {*client_.auth, admission_}; }
+  Caller caller() const { return client_.AsCaller(admission_); }
   Words& WordsOf(const Group& group, size_t member);
   void Send(Group& group);
   bool SendNatively(Group& group);

@@ -7,21 +7,11 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <string>
 #include <utility>
-#include <vector>
 
-#include "sharding/slot.h"
+#include "server/gateway/key_walk.h"
 
 namespace flotilla::server::redis {
-
-// The keys of some slots, from one key on.
-struct Stretch {
-  sharding::Arc slots;
-  std::string from;
-};
-// What a scan has yet to read, the next stretch last.
-using ScanPosition = std::vector<Stretch>;
 
 class ScanCursors {
  public:
@@ -29,14 +19,14 @@ class ScanCursors {
   // They stay below 2^53, for clients that keep numbers as doubles.
   explicit ScanCursors(uint64_t random) : first_(1 + (random >> 12)) {}
 
-  uint64_t Add(ScanPosition position) {
+  uint64_t Add(WalkPosition position) {
     bytes_ += BytesOf(positions_.emplace_back(std::move(position)));
     for (; bytes_ > kBytesMax; positions_.pop_front(), ++first_)
       bytes_ -= BytesOf(positions_.front());
     return first_ + positions_.size() - 1;
   }
 
-  std::optional<ScanPosition> Find(uint64_t cursor) const {
+  std::optional<WalkPosition> Find(uint64_t cursor) const {
     if (cursor < first_ || cursor - first_ >= positions_.size()) return std::nullopt;
     return positions_[cursor - first_];
   }
@@ -44,14 +34,14 @@ class ScanCursors {
  private:
   static constexpr size_t kBytesMax = 32 << 20;
 
-  static size_t BytesOf(const ScanPosition& position) {
-    size_t bytes = sizeof(ScanPosition);
-    for (const Stretch& stretch : position) bytes += sizeof(stretch) + stretch.from.size();
+  static size_t BytesOf(const WalkPosition& position) {
+    size_t bytes = sizeof(WalkPosition);
+    for (const SlotSpan& span : position) bytes += sizeof(span) + span.from.size();
     return bytes;
   }
 
   uint64_t first_;
-  std::deque<ScanPosition> positions_;
+  std::deque<WalkPosition> positions_;
   size_t bytes_ = 0;
 };
 

@@ -11,9 +11,10 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/gateway/shard_caller.h"
 #include "server/redis/scan_cursors.h"
-#include "server/redis/shard_caller.h"
 #include "server/redis/topology.h"
+#include "server/redis/vocabulary.h"
 
 namespace flotilla::server::redis {
 
@@ -30,17 +31,21 @@ struct ServiceOptions {
 struct Client;
 
 struct Service {
-  Service(const node::Node& node, Gateway& to_node, ServiceOptions given)
+  Service(const node::Node& node, std::shared_ptr<ShardCaller> shard_caller, ServiceOptions given)
       : options(std::move(given)),
-        gateway(to_node),
-        topology(node, gateway.clock(), options.address) {}
+        gateway(shard_caller->gateway()),
+        shards(std::move(shard_caller)),
+        topology(node, shards->ranges(), gateway.clock(), options.address) {}
 
   const ServiceOptions options;
+  const CallPolicy policy{.read_kind = OperationKind::kRedisRead,
+                          .write_kind = OperationKind::kRedisWrite,
+                          .timeout = options.timeout,
+                          .broken = options.broken};
   Gateway& gateway;
-  Topology topology;
   std::map<uint64_t, const Client*> clients;  // by id; outlives the calls of `shards`
-  const std::shared_ptr<ShardCaller> shards =
-      std::make_shared<ShardCaller>(gateway, topology, options.timeout, options.broken);
+  const std::shared_ptr<ShardCaller> shards;
+  Topology topology;
   const MonoTime started = gateway.clock().Now();
   Random random{options.seed};
   ScanCursors cursors{random.Below(UINT64_MAX)};
@@ -55,7 +60,13 @@ struct Transaction {
   bool has_error = false;
 };
 
+// The state of one connection that commands can read and change.
 struct Client {
+  // `joint` is for a call that is one of several parts of a command.
+  Caller AsCaller(std::shared_ptr<JointAdmission> joint = nullptr) const {
+    return {service.policy, *auth, std::move(joint)};
+  }
+
   Service& service;
   const uint64_t id = ++service.connections;
   const MonoTime connected = service.gateway.clock().Now();
@@ -70,7 +81,7 @@ struct Client {
   bool watch_failed = false;
 };
 
-// Keeps the client alive until it has run.
+// Takes a command's reply. It keeps the connection alive until it has run.
 using ReplyTo = absl::AnyInvocable<void(Reply)>;
 
 }  // namespace flotilla::server::redis

@@ -8,6 +8,7 @@
 #include "base/decimal.h"
 #include "node/api/errors.h"
 #include "node/requests/request_needs.h"
+#include "server/redis/node_commands.h"
 
 namespace flotilla::server::redis {
 
@@ -92,7 +93,7 @@ std::optional<Reply> Redirection(const Client& client, sharding::Slot slot, bool
   if (!client.redirect || (!writes && client.read_level == node::ReadLevel::kStale))
     return std::nullopt;
   const Topology& topology = client.service.topology;
-  const Master& master = topology.masters().at(topology.RangeOf(slot).master);
+  const Master& master = topology.MasterOf(topology.RangeOf(slot));
   if (master.node == topology.self().node) return std::nullopt;
   return Error(absl::StrCat("MOVED ", slot.value, " ", master.host, ":", master.port));
 }

@@ -21,11 +21,16 @@ std::string Master::Name() const {
   return absl::StrCat(std::string(24, '0'), absl::Hex(node.value(), absl::kZeroPad16));
 }
 
-Topology::Topology(const node::Node& node, const Clock& clock, const std::string& own_address)
-    : node_(node), clock_(clock), self_(MasterAt(node.Status().self.node, own_address)) {}
+Topology::Topology(const node::Node& node, ShardRanges& ranges, const Clock& clock,
+                   const std::string& own_address)
+    : node_(node),
+      ranges_(ranges),
+      clock_(clock),
+      self_(MasterAt(node.Status().self.node, own_address)) {}
 
 void Topology::Refresh() {
   const MonoTime now = clock_.Now();
+  ranges_.Refresh(now);
   if (now < fresh_until_) return;
   fresh_until_ = now + std::chrono::milliseconds(100);
   const node::NodeStatus status = node_.Status();
@@ -38,34 +43,11 @@ void Topology::Refresh() {
       continue;
     masters_.emplace(record.node, MasterAt(record.node, record.redis_address));
   }
-  ReadRanges();
 }
 
-// The map may know one half of a split and lack the other, so arcs can overlap or leave gaps.
-void Topology::ReadRanges() {
-  auto shards = node_.ShardMap();
-  std::ranges::sort(shards, {}, [](const auto& shard) { return shard.first.arc.first; });
-  ranges_.clear();
-  uint16_t next = 0;
-  const auto fill_up_to = [&](uint16_t end) {
-    if (next < end)
-      ranges_.push_back({.arc = {{next}, {static_cast<uint16_t>(end - 1)}}, .master = self_.node});
-  };
-  for (const auto& [descriptor, route] : shards) {
-    const uint16_t first = descriptor.arc.first.value;
-    fill_up_to(first);
-    if (next > first) ranges_.back().arc.last.value = first - 1;
-    ranges_.push_back({descriptor.arc, descriptor.shard,
-                       masters_.contains(route.leader) ? route.leader : self_.node,
-                       !route.leader.is_none()});
-    next = descriptor.arc.last.value + 1;
-  }
-  fill_up_to(sharding::kSlotCount);
-}
-
-const SlotRange& Topology::RangeOf(sharding::Slot slot) const {
-  return *std::ranges::lower_bound(ranges_, slot, {},
-                                   [](const SlotRange& range) { return range.arc.last; });
+const Master& Topology::MasterOf(const ShardRange& range) const {
+  const auto found = masters_.find(range.leader);
+  return found == masters_.end() ? self_ : found->second;
 }
 
 }  // namespace flotilla::server::redis

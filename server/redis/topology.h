@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "node/node.h"
+#include "server/gateway/shard_ranges.h"
 
 namespace flotilla::server::redis {
 
@@ -21,37 +22,30 @@ struct Master {
   std::string Name() const;
 };
 
-struct SlotRange {
-  sharding::Arc arc;
-  ShardId shard;  // none: this node has yet to hear of it
-  // This is the node itself if the leader is unknown, unreachable or without a Redis port.
-  NodeId master;
-  bool has_leader = false;
-};
-
 class Topology {
  public:
-  Topology(const node::Node& node, const Clock& clock, const std::string& own_address);
+  Topology(const node::Node& node, ShardRanges& ranges, const Clock& clock,
+           const std::string& own_address);
 
-  // Call this before a series of lookups. It ends the life of all references.
+  // Call this before a series of lookups. It invalidates all references.
   void Refresh();
 
   // The ranges ascend and cover every slot.
-  const std::vector<SlotRange>& ranges() const { return ranges_; }
-  const SlotRange& RangeOf(sharding::Slot slot) const;
+  const std::vector<ShardRange>& ranges() const { return ranges_.all(); }
+  const ShardRange& RangeOf(sharding::Slot slot) const { return ranges_.Find(slot); }
+  // This is the node itself if the leader is unknown, unreachable or without a Redis port.
+  const Master& MasterOf(const ShardRange& range) const;
   const std::map<NodeId, Master>& masters() const { return masters_; }
   const Master& self() const { return self_; }
   uint64_t epoch() const { return epoch_; }
   uint32_t replicas() const { return replicas_; }
 
  private:
-  void ReadRanges();
-
   const node::Node& node_;
+  ShardRanges& ranges_;
   const Clock& clock_;
   const Master self_;
   MonoTime fresh_until_ = MonoTime::min();
-  std::vector<SlotRange> ranges_;
   std::map<NodeId, Master> masters_;
   uint64_t epoch_ = 0;
   uint32_t replicas_ = 1;

@@ -38,7 +38,7 @@ void Watch(Client& client, const Words& words, ReplyTo done) {
     return done(*moved);
   }
   client.service.shards->Read(
-      {*client.auth}, {.operation = kv::BatchGet{keys}}, node::ReadLevel::kLinearizable,
+      client.AsCaller(), {.operation = kv::BatchGet{keys}}, node::ReadLevel::kLinearizable,
       [&client, keys, done = std::move(done)](const node::ReadReply& reply) mutable {
         client.watch_failed |= !reply.error.ok();
         if (!reply.error.ok()) return done(ToReply(reply.error));
@@ -102,7 +102,7 @@ void Exec(Client& client, const Words& /*words*/, ReplyTo done) {
   const absl::Status valid = kv::Validate(command, client.service.options.limits);
   if (!valid.ok()) return done(ToReply(node::InvalidRequest(valid)));
   client.service.shards->Write(
-      {*client.auth}, slot, std::move(command.operation),
+      client.AsCaller(), slot, std::move(command.operation),
       [&client, commands = std::move(transaction.commands),
        done = std::move(done)](const node::WriteReply& reply) mutable {
         done(reply.error.ok() ? Conclude(client, commands, reply.result) : ToReply(reply.error));

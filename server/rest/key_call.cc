@@ -1,14 +1,15 @@
 #include "server/rest/key_call.h"
 
+#include <algorithm>
 #include <memory>
+#include <string>
 #include <utility>
-#include <vector>
 
 #include "flotilla/v1/kv.pb.h"
 #include "node/api/errors.h"
 #include "server/access/key_set.h"
-#include "server/codec/reply_codec.h"
-#include "server/gateway/merged_scan.h"
+#include "server/gateway/paged_scan.h"
+#include "server/gateway/unary_call.h"
 #include "server/rest/json_reply.h"
 #include "server/rest/key_reply.h"
 #include "server/rest/key_request.h"
@@ -79,80 +80,37 @@ void RespondWithError(bool is_write, const node::Error& why, const HttpResponder
   respond([error = ToHttpError(is_write, why)] { return ErrorReply(error); });
 }
 
-// Lives on the node's executor, until its last operation is answered.
-class KeyCall : public AnswerSink, public std::enable_shared_from_this<KeyCall> {
+void RespondWithResult(KeyRequest asked, v1::PipelineResult result, const HttpResponder& respond) {
+  respond([asked = std::move(asked), done = std::move(result)] { return KeyReply(asked, done); });
+}
+
+CallInfo CallInfoOf(const HttpRequest& request, const KeyRequest& asked, MonoTime now) {
+  // A listing takes several rounds, which share this deadline.
+  Duration patience = KeyRequest::kLongestTimeout;
+  if (asked.timeout_ms != 0)
+    patience = std::min<Duration>(patience, std::chrono::milliseconds(asked.timeout_ms));
+  return {.now = now,
+          .deadline = now + patience,
+          .request_id = std::string(request.Header("x-request-id")),
+          .traceparent = std::string(request.Header("traceparent"))};
+}
+
+// One page of keys.
+class KeyListing final : public PagedScan {
  public:
-  KeyCall(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<AuthContext> caller,
-          KeyRequest asked, HttpResponder respond)
-      : AnswerSink(gateway.budget(), std::move(caller)),
-        gateway_(gateway),
-        codec_(codec),
-        asked_(std::move(asked)),
+  KeyListing(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<AuthContext> auth,
+             KeyRequest asked, HttpResponder respond)
+      : PagedScan(gateway, codec, std::move(auth)),
+        listing_(std::move(asked)),
         respond_(std::move(respond)) {}
 
-  void Start(const HttpRequest& request) {
-    // A listing takes several rounds, which share this deadline.
-    Duration patience = KeyRequest::kLongestTimeout;
-    if (asked_.timeout_ms != 0)
-      patience = std::min<Duration>(patience, std::chrono::milliseconds(asked_.timeout_ms));
-    call_.deadline = gateway_.clock().Now() + patience;
-    call_.principal = auth()->user();
-    call_.request_id = request.Header("x-request-id");
-    call_.traceparent = request.Header("traceparent");
-    if (asked_.kind == Kind::kList) return BeginListing();
-    std::vector<v1::PipelineOperation> operations(1);
-    EncodeOperation(asked_, operations.front()).set_timeout_ms(asked_.timeout_ms);
-    Submit(std::move(operations));
-  }
-
-  void OnAnswer(ClientAnswer answer) override {
-    --unanswered_;
-    // Another shard has failed the listing.
-    if (respond_ == nullptr) return;
-    v1::PipelineResult result;
-    EncodeAnswer(std::move(answer), &result);
-    if (!result.has_scan()) return Finish(std::move(result));
-    listing_->Take(result.id(), std::move(*result.mutable_scan()));
-    if (unanswered_ == 0) ContinueListing();
-  }
-
  private:
-  void BeginListing() {
-    const absl::Status begun = listing_.emplace(codec_.limits()).BeginPage(ScanOf(asked_));
-    if (!begun.ok()) return RespondWithError(false, node::InvalidRequest(begun), respond_);
-    ContinueListing();
+  void OnPage(v1::PipelineResult result) override {
+    RespondWithResult(std::move(listing_), std::move(result), std::exchange(respond_, nullptr));
   }
 
-  void ContinueListing() {
-    std::vector<v1::PipelineOperation> questions = listing_->Questions();
-    if (!questions.empty()) return Submit(std::move(questions));
-    v1::PipelineResult result;
-    listing_->EndPage(result.mutable_scan());
-    Finish(std::move(result));
-  }
-
-  void Submit(std::vector<v1::PipelineOperation> messages) {
-    call_.now = gateway_.clock().Now();
-    std::vector<ClientOperation> operations;
-    for (v1::PipelineOperation& message : messages)
-      operations.emplace_back(codec_.Decode(message, call_)).joint = admission_;
-    unanswered_ = operations.size();
-    gateway_.Submit(std::move(operations), shared_from_this());
-  }
-
-  void Finish(v1::PipelineResult result) {
-    std::exchange(respond_, nullptr)(
-        [asked = std::move(asked_), done = std::move(result)] { return KeyReply(asked, done); });
-  }
-
-  Gateway& gateway_;
-  const RequestCodec& codec_;
-  KeyRequest asked_;
-  HttpResponder respond_;  // null once it has been used
-  CallInfo call_;
-  std::optional<MergedScan> listing_;
-  const std::shared_ptr<JointAdmission> admission_ = std::make_shared<JointAdmission>();
-  size_t unanswered_ = 0;
+  KeyRequest listing_;
+  HttpResponder respond_;
 };
 
 }  // namespace
@@ -163,9 +121,21 @@ GuardedHandler KeysHandler(Gateway& gateway, const RequestCodec& codec) {
     absl::StatusOr<KeyRequest> asked = ParseKeyRequest(request);
     if (!asked.ok())
       return RespondWithError(!request.only_reads(), node::InvalidRequest(asked.status()), respond);
-    // The gateway answers and counts a caller's refusal.
-    std::make_shared<KeyCall>(gateway, codec, auth, *std::move(asked), std::move(respond))
-        ->Start(request);
+    // The gateway answers and counts the refusal of a caller with bad credentials.
+    CallInfo call = CallInfoOf(request, *asked, gateway.clock().Now());
+    if (asked->kind == Kind::kList) {
+      const v1::ScanRequest scan = ScanOf(*asked);
+      return std::make_shared<KeyListing>(gateway, codec, auth, *std::move(asked),
+                                          std::move(respond))
+          ->ReadPage(scan, std::move(call));
+    }
+    v1::PipelineOperation operation;
+    EncodeOperation(*asked, operation).set_timeout_ms(asked->timeout_ms);
+    auto reply = [asked = *std::move(asked), respond = std::move(respond)](
+                     v1::PipelineResult& result, const auto& /*sent*/) mutable {
+      RespondWithResult(std::move(asked), std::move(result), respond);
+    };
+    StartUnaryCall(gateway, codec, auth, std::move(call), operation, std::move(reply));
   };
 }
 

@@ -92,7 +92,8 @@ std::string Converse(std::string_view input, server::RequestMetrics& metrics) {
   NullLogger logger;
   OneShardNode node;
   server::Gateway gateway(node, executor, clock, logger, metrics, {});
-  redis::Service service(node, gateway, {.address = "node:6173"});
+  redis::Service service(node, std::make_shared<server::ShardCaller>(node, gateway),
+                         {.address = "node:6173"});
   const auto connection = std::make_shared<redis::RedisConnection>(service, "caller", [] {});
   connection->Receive(input);
   std::string replies;

@@ -9,7 +9,7 @@ WRONG = ("impossible answer", *EARLY, *LATE)
 LEFT = ("leftover",)
 
 REQUESTS = "node/replica/replica_requests.cc"
-CALLER = "server/redis/shard_caller.cc"
+CALLER = "server/gateway/shard_caller.cc"
 
 
 def mutant(name, wrong, file, old, new, expected):
@@ -58,7 +58,7 @@ MUTANTS = [
            ("the states of machines", *WRONG)),
     mutant("redis_retry_takes_a_new_number", "A Redis write of unknown outcome runs again.",
            CALLER, "if (write->may_be_applied) return self->Send(std::move(write));",
-           "self->Leave(*write);", WRONG),
+           "SessionPool::Release(write->ticket);", WRONG),
     mutant("redis_error_tells_of_the_last_try", "A refused retry hides that a write took effect.",
            CALLER, "write->may_be_applied |= ", "write->may_be_applied = ", WRONG),
 ]

@@ -3,9 +3,10 @@ flotilla_test(server
     access_test.cc
     bound_sockets_test.cc
     configuration_test.cc
+    crash_handler_test.cc
     descriptor_budget_test.cc
     fake_node.h
-    crash_handler_test.cc
+    gateway_test.cc
     lasting_names_test.cc
     listener_test.cc
     log_limit_test.cc

@@ -98,7 +98,8 @@ bool HasNativeForm(const ExpiringKey& key, const KeyCommand& command) {
 KeyPort::KeyPort(SimMachine& machine, node::Node& node, Duration timeout)
     : node_(node),
       gateway_(node, machine.executor(), machine.clock(), logger_, metrics_, {}),
-      service_(node, gateway_, {.address = "node:6173", .timeout = timeout}) {}
+      service_(node, std::make_shared<server::ShardCaller>(node, gateway_),
+               {.address = "node:6173", .timeout = timeout}) {}
 
 void KeyPort::SendRedis(size_t caller, const ExpiringKey& key,
                         const std::vector<KeyCommand>& commands, Done done) {

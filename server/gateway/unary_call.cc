@@ -1,4 +1,4 @@
-#include "server/grpc/unary_call.h"
+#include "server/gateway/unary_call.h"
 
 #include <memory>
 #include <utility>

@@ -1,0 +1,43 @@
+#include "server/gateway/key_walk.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace flotilla::server {
+
+void KeyWalk::Walk(kv::ScanPage page, WalkPosition position) {
+  page_ = std::move(page);
+  position_ = std::move(position);
+  Run();
+}
+
+std::vector<sharding::Arc> KeyWalk::MissingSlots() {
+  if (position_.empty()) return {};
+  return {position_.back().slots};
+}
+
+// The walk learns no shards, so the one missing arc arrives uncut.
+void KeyWalk::Send(std::vector<sharding::Arc> arcs) {
+  kv::ScanPage page = page_;
+  page.slots = arcs.front();
+  page.from = std::max(page.from, position_.back().from);
+  if (!page.to.empty()) page.from = std::min(page.from, page.to);
+  Read(std::move(page));
+}
+
+// A page covers only the slots of the shard that has answered. The others stay where they were.
+void KeyWalk::OnReply(node::ReadReply reply) {
+  if (!reply.error.ok()) return Continue(reply.error);
+  const kv::ReadResult& page = reply.result;
+  sharding::Arc read = position_.back().slots;
+  if (page.arc->last < read.last) {
+    position_.back().slots.first.value = page.arc->last.value + 1;
+    read.last = page.arc->last;
+  } else {
+    position_.pop_back();
+  }
+  if (page.resume_key.has_value()) position_.push_back({read, *page.resume_key});
+  OnPage(std::move(reply.result));
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,89 @@
+#include "server/gateway/session_pool.h"
+
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "node/api/errors.h"
+#include "sharding/session_window.h"
+
+namespace flotilla::server {
+
+struct SessionPool::Session {
+  // This stays below kv::SessionLimits, so that the retry of an old write always finds room.
+  static constexpr size_t kWindow = 2048;
+  // The shard forgets a session after twice as long.
+  static constexpr Duration kIdleLimit = std::chrono::minutes(5);
+
+  bool HasRoom() const { return token.has_value() && window.HasRoom(); }
+
+  ShardId shard;
+  std::optional<kv::SessionToken> token;  // nullopt while the session is being opened
+  sharding::SessionWindow window{kWindow};
+  std::deque<Admitted> waiting;  // for the token, or for room
+  MonoTime used_at;
+};
+
+namespace {
+
+SessionPool::Ticket IssueTicket(const std::shared_ptr<SessionPool::Session>& session) {
+  const uint64_t sequence = session->window.next_sequence();
+  return {session, sequence, session->window.Admit(sequence)};
+}
+
+void AdmitWaiting(const std::shared_ptr<SessionPool::Session>& session) {
+  while (!session->waiting.empty() && session->HasRoom()) {
+    SessionPool::Admitted admitted = std::move(session->waiting.front());
+    session->waiting.pop_front();
+    admitted(IssueTicket(session), {});
+  }
+}
+
+}  // namespace
+
+std::shared_ptr<SessionPool::Session> SessionPool::Acquire(ShardId shard, MonoTime now,
+                                                           Admitted admitted) {
+  std::shared_ptr<Session>& session = sessions_[shard];
+  const bool is_new = session == nullptr || now - session->used_at > Session::kIdleLimit;
+  if (is_new) {
+    session = std::make_shared<Session>();
+    session->shard = shard;
+  }
+  session->used_at = now;
+  if (session->waiting.empty() && session->HasRoom()) {
+    admitted(IssueTicket(session), {});
+    return nullptr;
+  }
+  session->waiting.push_back(std::move(admitted));
+  return is_new ? session : nullptr;
+}
+
+void SessionPool::OnOpened(const std::shared_ptr<Session>& session, const node::WriteReply& reply) {
+  if (const auto token = kv::DecodeSessionToken(reply.result.session_token); token.ok()) {
+    session->token = *token;
+    return AdmitWaiting(session);
+  }
+  Discard(*session);
+  const node::Error error = reply.error.ok() ? node::NoLeader() : reply.error;
+  for (Admitted& admitted : std::exchange(session->waiting, {})) admitted({}, error);
+}
+
+kv::WriteIdentity SessionPool::IdentityOf(const Ticket& ticket) {
+  return {.session = ticket.session->token,
+          .sequence = ticket.sequence,
+          .acknowledged_below = ticket.session->window.acknowledged_below()};
+}
+
+void SessionPool::Release(Ticket& ticket) {
+  const std::shared_ptr<Session> session = std::move(ticket.session);
+  if (session == nullptr) return;
+  session->window.End(ticket.position);
+  AdmitWaiting(session);
+}
+
+void SessionPool::Discard(const Session& session) {
+  const auto found = sessions_.find(session.shard);
+  if (found != sessions_.end() && found->second.get() == &session) sessions_.erase(found);
+}
+
+}  // namespace flotilla::server
