@@ -283,16 +283,12 @@ flotilla_library(server
     console/reporter.h
     console/survey.h
     grpc/admission.h
-    grpc/auth_service.h
-    grpc/backup_service.h
     grpc/call_info.h
     grpc/cluster_service.h
-    grpc/debug_service.h
     grpc/health_service.h
-    grpc/kv_service.h
     grpc/pipeline_stream.h
     grpc/scan_stream.h
-    grpc/upgrade_service.h
+    grpc/services.h
     http/browser_guard.h
     http/guarded_pages.h
     http/health_pages.h

@@ -129,7 +129,7 @@ void RedisEndpoint::Read(Connection& connection) {
   if (size == 0) return;
   if (!std::exchange(connection.has_spoken, true)) {
     if (const auto client = connection.socket.Certified()) {
-      connection.protocol->Certify(client->name, client->end);
+      connection.protocol->SetCertifiedUser(client->name, client->end);
     }
   }
   connection.protocol->Receive({buffer_.data(), size});

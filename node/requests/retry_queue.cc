@@ -77,9 +77,9 @@ bool RetryQueue::TakeAny(Request& pending, Error& refusal) {
   pending.retry.misplaced = refusal.reason == Reason::kWrongShard;
   const Duration pause = PauseAfter(pending.retry.tries++);
   const MonoTime next = std::min(clock_.Now() + pause, pending.request.context.deadline);
-  Request kept = std::move(pending);
+  Request taken = std::move(pending);
   pending = {};
-  waiting_.emplace(next, Kept{std::move(kept), std::move(refusal)});
+  waiting_.emplace(next, Waiting{std::move(taken), std::move(refusal)});
   Arm();
   return true;
 }
@@ -113,30 +113,30 @@ void RetryQueue::OnTimer() {
     last_woken_ = now;
   }
   // Requests that are refused again immediately wait for the next round.
-  std::multimap<MonoTime, Kept> due;
+  std::multimap<MonoTime, Waiting> due;
   while (!waiting_.empty() && (all || waiting_.begin()->first <= now)) {
     due.insert(due.end(), waiting_.extract(waiting_.begin()));
   }
-  for (auto& [when, kept] : due) TryAgain(std::move(kept));
+  for (auto& [when, entry] : due) TryAgain(std::move(entry));
   Arm();
 }
 
-void RetryQueue::TryAgain(Kept kept) {
+void RetryQueue::TryAgain(Waiting entry) {
   const auto go_on = [&](auto& pending, const auto& port) {
     if (pending.request.context.deadline > clock_.Now()) return port(std::move(pending));
-    pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied, WhyUnserved(kept.refusal))});
+    pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied, WhyUnserved(entry.refusal))});
   };
-  if (auto* write = std::get_if<PendingWrite>(&kept.request)) {
+  if (auto* write = std::get_if<PendingWrite>(&entry.request)) {
     go_on(*write, port_.write);
   } else {
-    go_on(std::get<PendingRead>(kept.request), port_.read);
+    go_on(std::get<PendingRead>(entry.request), port_.read);
   }
 }
 
 void RetryQueue::Close(const Error& error) {
   closed_ = true;
-  for (auto& [when, kept] : std::exchange(waiting_, {})) {
-    std::visit([&](auto& pending) { pending.Answer({.error = error}); }, kept.request);
+  for (auto& [when, entry] : std::exchange(waiting_, {})) {
+    std::visit([&](auto& pending) { pending.Answer({.error = error}); }, entry.request);
   }
 }
 

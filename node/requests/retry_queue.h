@@ -48,7 +48,7 @@ class RetryQueue {
   size_t size() const { return waiting_.size(); }
 
  private:
-  struct Kept {
+  struct Waiting {
     std::variant<PendingWrite, PendingRead> request;
     Error refusal;
   };
@@ -59,13 +59,13 @@ class RetryQueue {
   Duration PauseForAll() const;
   void Arm();
   void OnTimer();
-  void TryAgain(Kept kept);
+  void TryAgain(Waiting entry);
 
   const Clock& clock_;
   Executor& executor_;
   const Port port_;
   // By the moment of the next try, or the deadline if that comes first.
-  std::multimap<MonoTime, Kept> waiting_;
+  std::multimap<MonoTime, Waiting> waiting_;
   TimerId timer_ = 0;
   MonoTime armed_for_ = MonoTime::max();
   // When to retry all requests. This coalesces a burst of Wake calls.

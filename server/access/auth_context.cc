@@ -14,7 +14,7 @@ namespace {
 
 constexpr char kSealMark = 'Z';
 constexpr size_t kSignatureBytes = 16;
-constexpr size_t kGoodSealsMax = 4096;
+constexpr size_t kVerifiedSealsMax = 4096;
 constexpr size_t kSecretBytesMax = 1024;
 constexpr size_t kNameBytesMax = 64;
 // All failures read alike, so that they do not tell which users exist.
@@ -55,16 +55,16 @@ void AuthContext::Identify(Task then) {
 bool AuthContext::Check() {
   if (guard_ == nullptr) return true;
   const bool has_ended = until_ != WallTime::max() && guard_->clock().WallNow() >= until_;
-  if (judged_by_ == guard_->adoptions() && !has_ended) return true;
-  judged_by_ = guard_->adoptions();
+  if (checked_adoption_ == guard_->adoptions() && !has_ended) return true;
+  checked_adoption_ = guard_->adoptions();
   until_ = WallTime::max();
   refusal_ = {};
-  good_seals_.clear();
-  Leave();
-  return !guard_->policy().has_users() || Judge();
+  verified_seals_.clear();
+  ReleaseConnection();
+  return !guard_->policy().has_users() || Authenticate();
 }
 
-bool AuthContext::Judge() {
+bool AuthContext::Authenticate() {
   const Policy& policy = guard_->policy();
   if (!credentials_.secret.has_value()) {
     if (credentials_.certified_user.empty()) {
@@ -84,7 +84,7 @@ bool AuthContext::Judge() {
       (credentials_.user.empty() || credentials_.user == token->second.user)) {
     Accept(token->second.user, token->second.end);
   } else if (may_be_password && tried_hash_ != PasswordHash()) {
-    Defer(node::Overloaded("too many passwords wait to be checked"));
+    RefuseUntilNextCheck(node::Overloaded("too many passwords wait to be checked"));
     return false;
   } else if (password_is_right_) {
     Accept(credentials_.user, WallTime::max());
@@ -105,7 +105,7 @@ void AuthContext::Accept(const std::string& user, WallTime until) {
         credentials_.secret.has_value() ? kWrong : "the certificate has expired, or names no user");
   }
   if (auto too_many = guard_->QuotaOf(user).Connect(credentials_.address))
-    return Defer(*std::move(too_many));
+    return RefuseUntilNextCheck(*std::move(too_many));
   user_ = user;
   until_ = until;
 }
@@ -120,13 +120,12 @@ void AuthContext::Reject(const char* why) {
       {{"user", named.substr(0, kNameBytesMax)}, {"address", credentials_.address}, {"why", why}});
 }
 
-// Refuses until the next check.
-void AuthContext::Defer(node::Error why) {
+void AuthContext::RefuseUntilNextCheck(node::Error why) {
   refusal_ = std::move(why);
-  judged_by_.reset();
+  checked_adoption_.reset();
 }
 
-void AuthContext::Leave() {
+void AuthContext::ReleaseConnection() {
   if (!user_.empty()) guard_->QuotaOf(std::exchange(user_, {})).Disconnect(credentials_.address);
 }
 
@@ -156,10 +155,11 @@ std::optional<std::string_view> AuthContext::Unseal(const std::string& sealed) {
   const bool has_seal = sealed.size() > kSignatureBytes && sealed[0] == kSealMark;
   const std::string_view token =
       std::string_view(sealed).substr(has_seal ? 1 + kSignatureBytes : 0);
-  if (guard_ == nullptr || !guard_->policy().enabled || good_seals_.contains(sealed)) return token;
+  if (guard_ == nullptr || !guard_->policy().enabled || verified_seals_.contains(sealed))
+    return token;
   if (!has_seal || !AreSameSecret(Seal(token), sealed)) return std::nullopt;
-  if (good_seals_.size() >= kGoodSealsMax) good_seals_.clear();
-  good_seals_.insert(sealed);
+  if (verified_seals_.size() >= kVerifiedSealsMax) verified_seals_.clear();
+  verified_seals_.insert(sealed);
   return token;
 }
 

@@ -1,5 +1,5 @@
-// The caller on one stream or connection. Its credentials are judged anew whenever the policy
-// changes, so a revocation reaches open streams.
+// The identity of the caller on one stream or connection. Its credentials are checked again
+// whenever the policy changes, so a revocation reaches open streams.
 #ifndef FLOTILLA_SERVER_ACCESS_AUTH_CONTEXT_H_
 #define FLOTILLA_SERVER_ACCESS_AUTH_CONTEXT_H_
 
@@ -13,13 +13,13 @@
 
 namespace flotilla::server {
 
-// What a caller shows. A secret comes before a certificate.
+// What a caller presents. A secret takes precedence over a certificate.
 struct CallerCredentials {
   // Takes the value of an HTTP or gRPC "authorization" header.
   void TakeHeader(std::string_view header);
 
   std::string address;                // "host:port"
-  std::string user;                   // may be empty beside a token
+  std::string user;                   // may be empty if the secret is a token
   std::optional<std::string> secret;  // a password or a token
   std::string certified_user;
   WallTime certified_until;
@@ -31,12 +31,12 @@ class AuthContext final : public SessionSeal, public std::enable_shared_from_thi
   // Without a guard, everyone may do everything.
   AuthContext(Guard* guard, CallerCredentials credentials)
       : guard_(guard), credentials_(std::move(credentials)) {}
-  ~AuthContext() override { Leave(); }
+  ~AuthContext() override { ReleaseConnection(); }
 
   // Brings user() and refusal() up to date. `then` runs at once, unless a password must be hashed.
   void Identify(Task then);
-  // Does the same without waiting. If a hash is due, it returns false and refuses for the time
-  // being.
+  // Does the same without waiting. If a password must be hashed first, it returns false and sets a
+  // temporary refusal.
   bool Check();
 
   // Empty if the caller is refused, or is unknown while access control is off.
@@ -45,7 +45,7 @@ class AuthContext final : public SessionSeal, public std::enable_shared_from_thi
   const CallerCredentials& credentials() const { return credentials_; }
   // Returns the refusal, unless the caller may administer the cluster.
   node::Error RefuseAdministration();
-  // Notes a change that the caller has asked for, and how it has ended.
+  // Writes a change that the caller has asked for, and its result, to the audit log.
   void Audit(std::string_view event, std::string_view request, std::string_view result) const;
 
   // A shard's session tokens are easy to guess, and a session holds its user's answers. So a caller
@@ -54,23 +54,23 @@ class AuthContext final : public SessionSeal, public std::enable_shared_from_thi
   std::optional<std::string_view> Unseal(const std::string& sealed) override;
 
  private:
-  bool Judge();
+  bool Authenticate();
   std::string PasswordHash() const;
   void Accept(const std::string& user, WallTime until);
   void Reject(const char* why);
-  void Defer(node::Error why);
-  void Leave();
+  void RefuseUntilNextCheck(node::Error why);
+  void ReleaseConnection();
 
   Guard* const guard_;
   const CallerCredentials credentials_;
   std::string user_;
   node::Error refusal_;
-  // The verdict holds for this one of Guard::adoptions, until this time.
-  std::optional<uint64_t> judged_by_;
+  // user_ and refusal_ are valid while Guard::adoptions has this value, and until this time.
+  std::optional<uint64_t> checked_adoption_;
   WallTime until_ = WallTime::max();
   std::optional<std::string> tried_hash_;
   bool password_is_right_ = false;
-  absl::flat_hash_set<std::string> good_seals_;
+  absl::flat_hash_set<std::string> verified_seals_;
 };
 
 }  // namespace flotilla::server

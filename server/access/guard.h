@@ -1,7 +1,9 @@
-// The guard holds a node's copy of the policy and enforces it (decision 27).
+// The guard holds this node's copy of the access policy and enforces it (decision 27). A request
+// passes three checks:
 //
-//   connection --> AuthContext --> Gateway --> RequestRouter, here and on the leader
-//                  who is it?  its UserQuota?  Authorize: these keys?
+//   AuthContext     who is the caller?            once per connection and policy
+//   Gateway         is the user within limits?    UserQuota, for each operation
+//   RequestRouter   may the user use these keys?  Authorize, here and again on the leader
 #ifndef FLOTILLA_SERVER_ACCESS_GUARD_H_
 #define FLOTILLA_SERVER_ACCESS_GUARD_H_
 
@@ -18,25 +20,30 @@ namespace flotilla::server {
 // Lives on the node's executor.
 class Guard final : public node::Authorizer {
  public:
-  // `audit` takes changes at the level info, and refusals as warnings.
+  // `audit` gets changes at the level info, and refusals as warnings. A policy that has not been
+  // confirmed for `max_age` is too old to serve keys by.
   Guard(const Clock& clock, Executor& executor, BackgroundPool& hashing, Logger& audit,
         Duration max_age)
       : clock_(clock), audit_(audit), max_age_(max_age), passwords_(executor, hashing) {}
 
+  // Replaces the policy.
   void Adopt(Policy policy);
-  // The policy was the cluster's newest at this time.
+  // Records that the policy was the cluster's newest at `when`.
   void Confirm(MonoTime when) { confirmed_ = when; }
 
   const Policy& policy() const { return policy_; }
   bool knows_policy() const { return adoptions_ > 0; }
   // Whether the policy is recent enough to serve keys by.
   bool IsCertain() const;
+  // kUnavailable unless IsCertain().
   absl::Status CheckCertain() const;
-  // Grows with each policy. A revision may come twice, after a recovery of the policy's shard.
+  // Counts the calls of Adopt. The policy's revision cannot serve to detect a change, because it
+  // may repeat after a recovery of the policy's shard.
   uint64_t adoptions() const { return adoptions_; }
-  // Thread-safe.
+  // Whether access control is on. Thread-safe.
   bool is_enabled() const { return is_enabled_; }
 
+  // kPermissionDenied, or kUnavailable if a retry may succeed.
   absl::Status Authorize(std::string_view principal, node::Action action,
                          const node::KeyRange& range) override;
   bool AllowsAllKeys(std::string_view principal) override;

@@ -1,4 +1,4 @@
-// What one user takes of this node, beside that user's limits.
+// One user's limits on this node, and how much of them is in use.
 #ifndef FLOTILLA_SERVER_ACCESS_USER_QUOTA_H_
 #define FLOTILLA_SERVER_ACCESS_USER_QUOTA_H_
 
@@ -19,7 +19,8 @@ class UserQuota {
            limits_.stored_bytes > 0;
   }
 
-  // A request of any size passes while something is left, and the next ones pay its debt.
+  // Charges a request, or returns the refusal. A request of any size passes while the bucket is not
+  // empty, and later requests wait for the excess.
   std::optional<node::Error> Take(uint64_t requests, uint64_t bytes, MonoTime now);
   // Charges for what has passed already: an answer, or a further part of a request.
   void Add(uint64_t requests, uint64_t bytes, MonoTime now);
@@ -29,6 +30,7 @@ class UserQuota {
   void Disconnect(const std::string& address);
 
   void SetStoredBytes(uint64_t bytes) { stored_bytes_ = bytes; }
+  // Returns the refusal for a write that needs space, if the user stores too much.
   std::optional<node::Error> RefuseGrowth() const;
 
  private:

@@ -1,5 +1,3 @@
-#include "server/grpc/backup_service.h"
-
 #include <string>
 #include <utility>
 
@@ -8,6 +6,7 @@
 #include "node/api/backup.h"
 #include "server/codec/grpc_status.h"
 #include "server/grpc/admission.h"
+#include "server/grpc/services.h"
 #include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {

@@ -1,9 +1,8 @@
-#include "server/grpc/debug_service.h"
-
 #include <utility>
 
 #include "flotilla/v1/debug.grpc.pb.h"
 #include "server/grpc/admission.h"
+#include "server/grpc/services.h"
 #include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {

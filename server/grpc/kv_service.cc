@@ -1,11 +1,10 @@
-#include "server/grpc/kv_service.h"
-
 #include "flotilla/v1/kv_service.grpc.pb.h"
 #include "server/codec/grpc_status.h"
 #include "server/gateway/unary_call.h"
 #include "server/grpc/call_info.h"
 #include "server/grpc/pipeline_stream.h"
 #include "server/grpc/scan_stream.h"
+#include "server/grpc/services.h"
 #include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {

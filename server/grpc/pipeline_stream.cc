@@ -46,8 +46,8 @@ void PipelineStream::Advance() {
   if (rpc_ == nullptr) return;
   if (!writing_ && !unsent_.empty()) WriteSome();
   while (const size_t count = Submittable()) Submit(count);
-  if (broken_ || (half_closed_ && pending_ == 0)) {
-    if (!reading_ && !writing_) std::exchange(rpc_, nullptr)->Finish(end_);
+  if (aborted_ || (half_closed_ && pending_ == 0)) {
+    if (!reading_ && !writing_) std::exchange(rpc_, nullptr)->Finish(final_status_);
     return;
   }
   const bool full = is_throttled() || pending_ >= kMaxPendingOperations ||
@@ -71,11 +71,11 @@ void PipelineStream::OnRead(bool ok) {
   if (!ok) {
     half_closed_ = true;
   } else if (const int count = request_->operations_size(); count > kMaxMessageOperations) {
-    end_ = grpc::Status(
+    final_status_ = grpc::Status(
         grpc::StatusCode::INVALID_ARGUMENT,
         absl::StrCat("a message has at most ", kMaxMessageOperations, " operations, not ", count));
-    Break();
-  } else if (!broken_) {
+    Abort();
+  } else if (!aborted_) {
     CallInfo call;
     call.now = gateway_.clock().Now();
     call.principal = auth()->user();
@@ -92,11 +92,11 @@ void PipelineStream::OnRead(bool ok) {
 
 bool PipelineStream::IsShortOfRoom() const {
   const size_t room = account().room() / 2;
-  if ((asked_reads_ + accepted_.size()) * read_bytes_ <= room) return false;
+  if ((reads_in_flight_ + accepted_.size()) * read_bytes_ <= room) return false;
   const auto reads =
       std::count_if(accepted_.begin(), accepted_.end(),
                     [](const ClientOperation& operation) { return IsRead(operation.answer.kind); });
-  return reads > 0 && (asked_reads_ + static_cast<size_t>(reads)) * read_bytes_ > room;
+  return reads > 0 && (reads_in_flight_ + static_cast<size_t>(reads)) * read_bytes_ > room;
 }
 
 void PipelineStream::WatchDeadlines() {
@@ -113,7 +113,7 @@ void PipelineStream::WatchDeadlines() {
   submitted_ = 0;
   watching_ = next != MonoTime::max();
   for (const ClientOperation& operation : late) {
-    if (IsRead(operation.answer.kind)) ++asked_reads_;
+    if (IsRead(operation.answer.kind)) ++reads_in_flight_;
   }
   if (!late.empty()) gateway_.Submit(std::move(late), shared_from_this());
   if (next == MonoTime::max()) return;
@@ -126,9 +126,9 @@ size_t PipelineStream::Submittable() const {
   const size_t end = std::min(accepted_.size(), submitted_ + kMaxTaskOperations);
   // The rest is for answers that are larger than expected, and for other streams.
   const size_t room = account().room() / 2;
-  if ((asked_reads_ + end - submitted_) * read_bytes_ <= room) return end - submitted_;
-  const bool idle = asked_reads_ == 0 && account().held() == 0;
-  size_t reads = asked_reads_;
+  if ((reads_in_flight_ + end - submitted_) * read_bytes_ <= room) return end - submitted_;
+  const bool idle = reads_in_flight_ == 0 && account().held() == 0;
+  size_t reads = reads_in_flight_;
   size_t i = submitted_;
   for (; i < end; ++i) {
     if (!IsRead(accepted_[i].answer.kind)) continue;
@@ -154,14 +154,14 @@ void PipelineStream::Submit(size_t count) {
     }
   }
   for (const ClientOperation& operation : operations) {
-    if (IsRead(operation.answer.kind)) ++asked_reads_;
+    if (IsRead(operation.answer.kind)) ++reads_in_flight_;
   }
   gateway_.Submit(std::move(operations), shared_from_this());
 }
 
 void PipelineStream::OnAnswer(ClientAnswer answer) {
-  if (broken_) return account().Release(answer.bytes);
-  NoteAnswer(answer);
+  if (aborted_) return account().Release(answer.bytes);
+  TrackReadSize(answer);
   unsent_.push_back(std::move(answer));
   if (std::exchange(flushing_, true)) return;
   // The write also takes all answers that the executor produces before it runs this task.
@@ -171,17 +171,17 @@ void PipelineStream::OnAnswer(ClientAnswer answer) {
   });
 }
 
-void PipelineStream::NoteAnswer(const ClientAnswer& answer) {
+void PipelineStream::TrackReadSize(const ClientAnswer& answer) {
   if (!IsRead(answer.context.kind)) return;
-  --asked_reads_;
+  --reads_in_flight_;
   const auto* read = std::get_if<node::ReadReply>(&answer.reply);
   if (read == nullptr || !read->error.ok()) return;
   // A large answer raises the estimate at once; the estimate then decays gradually.
   read_bytes_ = std::max(answer.bytes, read_bytes_ - read_bytes_ / 16);
 }
 
-void PipelineStream::Break() {
-  broken_ = true;
+void PipelineStream::Abort() {
+  aborted_ = true;
   accepted_.clear();
   submitted_ = 0;
   for (const ClientAnswer& answer : unsent_) account().Release(answer.bytes);
@@ -205,14 +205,14 @@ void PipelineStream::WriteSome() {
   rpc_->Write(*response, [this, self = shared_from_this(), written](bool ok) {
     writing_ = false;
     account().Release(written);
-    if (!ok) Break();
+    if (!ok) Abort();
     Advance();
   });
 }
 
 void PipelineStream::OnEnd() {
   gateway_.metrics().streams().Add(-1);
-  Break();
+  Abort();
   Advance();
 }
 

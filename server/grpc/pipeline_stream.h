@@ -1,6 +1,6 @@
-// The server's end of one Pipeline stream: thousands of callers' operations in few messages. A
-// message is handed to the node in one task, and what the node answered
-// within one turn of its executor is written as one message.
+// The server's end of one Pipeline stream, which carries many operations in each message. The
+// stream hands a message's operations to the gateway together, and writes all answers from one turn
+// of the executor as one message.
 //
 // The size of a read's answer is unknown in advance. So a stream submits few reads at first, and
 // more if the answers turn out small, but only as many as the budget for unsent answers allows.
@@ -64,30 +64,31 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
   // Runs while operations wait. Submits those whose deadline has passed, since they
   // no longer need room.
   void WatchDeadlines();
-  void NoteAnswer(const ClientAnswer& answer);
-  void Break();
+  void TrackReadSize(const ClientAnswer& answer);
+  // Drops all waiting operations and unsent answers, because nobody will read them.
+  void Abort();
 
   Gateway& gateway_;
   const RequestCodec& codec_;
   std::shared_ptr<Rpc> rpc_;  // null once finished
 
-  // Used by the one read under way.
+  // The message that is being received.
   google::protobuf::Arena request_arena_;
   v1::PipelineRequest* request_ = nullptr;
 
-  std::vector<ClientOperation> accepted_;  // of the last message
-  size_t submitted_ = 0;                   // how many of accepted_
+  std::vector<ClientOperation> accepted_;  // the operations of the last message
+  size_t submitted_ = 0;                   // the gateway has this many of accepted_
   std::deque<ClientAnswer> unsent_;
   size_t pending_ = 0;                   // operations without an answer in a finished write
-  size_t asked_reads_ = 0;               // submitted and not answered
+  size_t reads_in_flight_ = 0;           // submitted and not answered
   size_t read_bytes_ = kFirstReadBytes;  // expected size of a read's answer
-  grpc::Status end_;
-  bool watching_ = false;  // WatchDeadlines is scheduled
+  grpc::Status final_status_;            // the stream finishes with this status
+  bool watching_ = false;                // WatchDeadlines is scheduled
   bool reading_ = false;
   bool flushing_ = false;  // an Advance is posted for new answers
   bool writing_ = false;
   bool half_closed_ = false;  // the client sends no more
-  bool broken_ = false;       // nobody will read answers
+  bool aborted_ = false;      // nobody will read answers
 };
 
 }  // namespace flotilla::server

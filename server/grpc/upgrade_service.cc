@@ -1,8 +1,7 @@
-#include "server/grpc/upgrade_service.h"
-
 #include "flotilla/v1/upgrade.grpc.pb.h"
 #include "server/codec/grpc_status.h"
 #include "server/grpc/admission.h"
+#include "server/grpc/services.h"
 #include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {

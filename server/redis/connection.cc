@@ -11,12 +11,12 @@ namespace {
 constexpr size_t kInputBytesMax = 128 << 10;
 constexpr size_t kLittleOutput = 16 << 10;
 
-bool SteersTransaction(const std::string& name) {
+bool RunsAtOnceInMulti(const std::string& name) {
   return name == "exec" || name == "discard" || name == "multi" || name == "watch" ||
          name == "quit" || name == "reset";
 }
 
-bool IsForAnyone(const std::string& name) {
+bool NeedsNoLogin(const std::string& name) {
   return name == "auth" || name == "hello" || name == "quit" || name == "reset";
 }
 
@@ -34,7 +34,7 @@ RedisConnection::RedisConnection(Service& service, std::string address, Task on_
 
 RedisConnection::~RedisConnection() { client_.service.clients.erase(client_.id); }
 
-void RedisConnection::Certify(std::string user, WallTime until) {
+void RedisConnection::SetCertifiedUser(std::string user, WallTime until) {
   client_.auth = std::make_shared<AuthContext>(
       client_.service.gateway.guard(),
       CallerCredentials{.address = client_.auth->credentials().address,
@@ -51,7 +51,7 @@ bool RedisConnection::HasRoomForReplies() const {
 
 void RedisConnection::Receive(std::string_view bytes) {
   parser_.Add(bytes);
-  Proceed();
+  ProcessInput();
 }
 
 void RedisConnection::OnSent(size_t bytes) {
@@ -59,32 +59,32 @@ void RedisConnection::OnSent(size_t bytes) {
   sent_ += bytes;
   if (sent_ >= output_.size() / 2) output_.erase(0, std::exchange(sent_, 0));
   if (output_.empty() && output_.capacity() > kLittleOutput) output_.shrink_to_fit();
-  Proceed();
+  ProcessInput();
 }
 
-void RedisConnection::Proceed() {
-  if (busy_ || proceeding_ || (!next_.has_value() && parser_.buffered() == 0)) return;
-  proceeding_ = true;
+void RedisConnection::ProcessInput() {
+  if (busy_ || processing_ || (!next_.has_value() && parser_.buffered() == 0)) return;
+  processing_ = true;
   client_.service.topology.Refresh();
   while (!busy_ && !quits() && (!batch_.empty() || HasRoomForReplies())) {
     if (!next_.has_value()) next_ = parser_.Next();
-    if (next_.has_value() && Take(*next_)) {
+    if (next_.has_value() && Dispatch(*next_)) {
       ++client_.service.commands;
       next_.reset();
     } else if (batch_.empty()) {
       break;
     } else {
-      batch_.Run(Await());
+      batch_.Run(AwaitReply());
     }
   }
-  proceeding_ = false;
+  processing_ = false;
 }
 
-bool RedisConnection::Take(Parsed& parsed) {
+bool RedisConnection::Dispatch(Parsed& parsed) {
   Words& words = parsed.words;
   Lookup found = parsed.error.empty() ? LookUp(words) : Lookup{.error = parsed.error};
-  if (found.error.empty() && (found.on_keys != nullptr || !IsForAnyone(words[0]))) {
-    if (std::optional<Reply> refusal = RefuseStranger(client_))
+  if (found.error.empty() && (found.on_keys != nullptr || !NeedsNoLogin(words[0]))) {
+    if (std::optional<Reply> refusal = RefuseUnauthenticated(client_))
       found = {.error = *std::move(refusal)};
   }
   if (found.on_keys != nullptr && !client_.transaction.has_value()) {
@@ -93,13 +93,13 @@ bool RedisConnection::Take(Parsed& parsed) {
   } else if (!batch_.empty()) {
     return false;
   } else if (!found.error.empty()) {
-    Say(Refuse(parsed, found.error));
-  } else if (client_.transaction.has_value() && !SteersTransaction(words[0])) {
-    Say(Enqueue(client_, found, std::move(words)));
+    AppendReply(Refuse(parsed, found.error));
+  } else if (client_.transaction.has_value() && !RunsAtOnceInMulti(words[0])) {
+    AppendReply(Enqueue(client_, found, std::move(words)));
   } else if (found.on_node->answer != nullptr) {
-    Say(found.on_node->answer(client_, words));
+    AppendReply(found.on_node->answer(client_, words));
   } else {
-    found.on_node->begin(client_, words, Await());
+    found.on_node->begin(client_, words, AwaitReply());
   }
   return true;
 }
@@ -113,17 +113,17 @@ Reply RedisConnection::Refuse(const Parsed& parsed, const Reply& error) {
   return is_http ? "" : error;
 }
 
-ReplyTo RedisConnection::Await() {
+ReplyTo RedisConnection::AwaitReply() {
   busy_ = true;
   return [self = shared_from_this()](const Reply& reply) {
     self->busy_ = false;
-    self->Say(reply);
-    self->Proceed();
+    self->AppendReply(reply);
+    self->ProcessInput();
     self->on_progress_();
   };
 }
 
-void RedisConnection::Say(const Reply& reply) {
+void RedisConnection::AppendReply(const Reply& reply) {
   account_.Take(reply.size());
   output_ += reply;
 }

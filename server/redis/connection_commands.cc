@@ -39,7 +39,7 @@ Reply Greet(Client& client, const Words& words) {
   if (words.size() > 1) version = ParseDecimal(words[1]);
   if (!version.has_value()) return Error("ERR Protocol version is not an integer or out of range");
   if (version != 2 && version != 3) return Error("NOPROTO unsupported protocol version");
-  if (std::optional<Reply> refusal = RefuseStranger(client)) return *refusal;
+  if (std::optional<Reply> refusal = RefuseUnauthenticated(client)) return *refusal;
   for (size_t i = 2; i < words.size(); ++i) {
     if (Is(words[i], "auth") && i + 2 < words.size()) {
       i += 2;

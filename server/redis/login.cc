@@ -52,7 +52,7 @@ void LogOut(Client& client) {
       std::make_shared<AuthContext>(client.service.gateway.guard(), std::move(credentials));
 }
 
-std::optional<Reply> RefuseStranger(const Client& client) {
+std::optional<Reply> RefuseUnauthenticated(const Client& client) {
   // The password has been changed, so the client must log in again.
   if (!client.auth->Check()) return ToReply(node::Unauthenticated(""));
   const node::Error& refusal = client.auth->refusal();

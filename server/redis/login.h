@@ -14,7 +14,7 @@ void LogIn(Client& client, const std::string& user, const std::string& secret, R
 // Forgets a password or token. A certificate stays.
 void LogOut(Client& client);
 // Returns the reply for a connection whose credentials are missing, or have stopped being valid.
-std::optional<Reply> RefuseStranger(const Client& client);
+std::optional<Reply> RefuseUnauthenticated(const Client& client);
 // Redis calls the user of an open server "default".
 std::string UserOf(const Client& client);
 bool MaySee(const Client& client, const Client& other);

@@ -69,7 +69,7 @@ bool PipelineBatch::SendNatively(Group& group) {
     shards.Write(caller(), group.slot, kv::Put{std::move(words[1]), std::move(words[2])},
                  [this, &group](const node::WriteReply& reply) {
                    const node::Error error = ErrorOf(reply);
-                   if (error.ok()) Answer(group, kOk);
+                   if (error.ok()) StoreReply(group, kOk);
                    Continue(group, error);
                  });
     return true;
@@ -78,9 +78,9 @@ bool PipelineBatch::SendNatively(Group& group) {
   shards.Read(caller(), {.operation = kv::Get{std::move(words[1])}}, client_.read_level,
               [this, &group](const node::ReadReply& reply) {
                 for (const std::optional<kv::Row>& row : reply.result.rows)
-                  Answer(group, row->is_hash ? kv::redis::kWrongType : Bulk(row->value));
+                  StoreReply(group, row->is_hash ? kv::redis::kWrongType : Bulk(row->value));
                 if (reply.error.ok() && reply.result.rows.empty())
-                  Answer(group, Null(client_.resp3));
+                  StoreReply(group, Null(client_.resp3));
                 Continue(group, reply.error);
               });
   return true;
@@ -98,7 +98,7 @@ void PipelineBatch::Send(Group& group) {
     return service.shards->Write(caller(), group.slot, std::move(call),
                                  [this, &group](node::WriteReply reply) {
                                    for (kv::CommandResult& one : reply.result.nested)
-                                     Answer(group, *std::move(one.value));
+                                     StoreReply(group, *std::move(one.value));
                                    Continue(group, ErrorOf(reply));
                                  });
   }
@@ -106,12 +106,12 @@ void PipelineBatch::Send(Group& group) {
   service.shards->Read(caller(), {.operation = std::move(call)}, client_.read_level,
                        [this, &group](node::ReadReply reply) {
                          for (std::optional<kv::Row>& row : reply.result.rows)
-                           Answer(group, std::move(row->value));
+                           StoreReply(group, std::move(row->value));
                          Continue(group, reply.error);
                        });
 }
 
-void PipelineBatch::Answer(Group& group, Reply reply) {
+void PipelineBatch::StoreReply(Group& group, Reply reply) {
   account_.Take(reply.size());
   const auto [command, part] = group.members[group.answered++];
   commands_[command].replies[part] = std::move(reply);
@@ -119,7 +119,7 @@ void PipelineBatch::Answer(Group& group, Reply reply) {
 
 void PipelineBatch::Continue(Group& group, const node::Error& error) {
   if (error.ok() && group.answered < group.members.size()) return Send(group);
-  while (group.answered < group.members.size()) Answer(group, ToReply(error));
+  while (group.answered < group.members.size()) StoreReply(group, ToReply(error));
   if (--groups_left_ == 0) Finish();
 }
 

@@ -41,7 +41,7 @@ class PipelineBatch {
   Words& WordsOf(const Group& group, size_t member);
   void Send(Group& group);
   bool SendNatively(Group& group);
-  void Answer(Group& group, Reply reply);
+  void StoreReply(Group& group, Reply reply);
   void Continue(Group& group, const node::Error& error);
   void Finish();
 

@@ -1,6 +1,4 @@
 // KvService over a real connection, in front of a node that does as the test says.
-#include "server/grpc/kv_service.h"
-
 #include <algorithm>
 #include <future>
 #include <map>
@@ -18,6 +16,7 @@
 #include "gtest/gtest.h"
 #include "node/api/errors.h"
 #include "server/grpc/pipeline_stream.h"
+#include "server/grpc/services.h"
 #include "server/net/credentials.h"
 #include "server/net/grpc_endpoint.h"
 #include "server/rpc/grpc_loop.h"

@@ -1,0 +1,43 @@
+// The gRPC services for clients that need no interface beyond RpcService. All arguments outlive the
+// service. cluster_service.h and health_service.h have the other two.
+#ifndef FLOTILLA_SERVER_GRPC_SERVICES_H_
+#define FLOTILLA_SERVER_GRPC_SERVICES_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "node/node.h"
+#include "server/access/guard.h"
+#include "server/access/policy_editor.h"
+#include "server/codec/request_codec.h"
+#include "server/gateway/gateway.h"
+#include "server/rpc/rpc_service.h"
+
+namespace flotilla::server {
+
+// flotilla.v1.KvService.
+std::unique_ptr<RpcService> NewKvService(Gateway& gateway, const RequestCodec& codec);
+
+// flotilla.v1.AuthService.
+std::unique_ptr<RpcService> NewAuthService(Guard& guard, PolicyEditor& editor, Executor& executor);
+
+// flotilla.v1.UpgradeService.
+std::unique_ptr<RpcService> NewUpgradeService(node::Node& node, Guard& guard);
+
+// flotilla.tool.v1.BackupService: lets administrators copy shards, and fill an empty cluster.
+std::unique_ptr<RpcService> NewBackupService(node::Node& node, Guard& guard, PolicyEditor& editor);
+
+// The fields of GetDiagnosticsResponse.
+struct Diagnostics {
+  std::map<std::string, std::string> settings;
+  std::string metrics;
+  std::string log;
+};
+// flotilla.v1.DebugService. `diagnose` runs on the node's executor.
+std::unique_ptr<RpcService> NewDebugService(Guard& guard, std::function<Diagnostics()> diagnose);
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_GRPC_SERVICES_H_
