@@ -90,7 +90,7 @@ flotilla_library(server_gateway
   SOURCES
     codec/cluster_codec.cc
     codec/plan_codec.cc
-    gateway/fan_out.cc
+    gateway/arc_fan_out.cc
     gateway/gateway.cc
     gateway/key_walk.cc
     gateway/paged_scan.cc
@@ -105,7 +105,7 @@ flotilla_library(server_gateway
     codec/cluster_codec.h
     codec/plan_codec.h
     gateway/answer_budget.h
-    gateway/fan_out.h
+    gateway/arc_fan_out.h
     gateway/gateway.h
     gateway/key_walk.h
     gateway/log_limit.h

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "kv/read.h"
-#include "server/gateway/fan_out.h"
+#include "server/gateway/arc_fan_out.h"
 
 namespace flotilla::server {
 
@@ -19,8 +19,8 @@ struct SlotSpan {
 // What a walk has yet to read. It continues with the last span.
 using WalkPosition = std::vector<SlotSpan>;
 
-// A subclass sends the reads, takes the pages, and implements FanOut::OnDone.
-class KeyWalk : private FanOut {
+// A subclass sends the reads, takes the pages, and implements ArcFanOut::OnDone.
+class KeyWalk : private ArcFanOut {
  public:
   // `page` gives the range and the form of every read, except for its slots.
   void Walk(kv::ScanPage page, WalkPosition position);

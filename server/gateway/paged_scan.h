@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "server/codec/request_codec.h"
-#include "server/gateway/fan_out.h"
+#include "server/gateway/arc_fan_out.h"
 #include "server/gateway/gateway.h"
 #include "sharding/scan_merge.h"
 
@@ -27,7 +27,7 @@ namespace flotilla::server {
 // Lives on the node's executor, in a shared_ptr that the requests under way share.
 class PagedScan : public AnswerSink,
                   public std::enable_shared_from_this<PagedScan>,
-                  private FanOut {
+                  private ArcFanOut {
  public:
   // `gateway` and `codec` outlive the scan.
   PagedScan(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<AuthContext> auth);

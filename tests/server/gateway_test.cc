@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "node/api/errors.h"
-#include "server/gateway/fan_out.h"
+#include "server/gateway/arc_fan_out.h"
 #include "server/gateway/session_pool.h"
 #include "sharding/arc_cover.h"
 #include <gtest/gtest.h>
@@ -18,9 +18,9 @@ constexpr Arc kLowSlots = {{0}, {99}};
 constexpr Arc kMiddleSlots = {{100}, {199}};
 constexpr Arc kHighSlots = {{200}, {sharding::kSlotCount - 1}};
 
-class CoveringFanOut final : public FanOut {
+class CoveringFanOut final : public ArcFanOut {
  public:
-  using FanOut::OnAnswered;
+  using ArcFanOut::OnAnswered;
   void Begin() {
     cover_ = {};
     Run();

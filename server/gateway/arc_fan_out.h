@@ -6,8 +6,8 @@
 //
 // A subclass keeps track of the covered slots (sharding::ArcCover does that in the simple case) and
 // sends the requests. PagedScan asks all shards at once, and KeyWalk one after the other.
-#ifndef FLOTILLA_SERVER_GATEWAY_FAN_OUT_H_
-#define FLOTILLA_SERVER_GATEWAY_FAN_OUT_H_
+#ifndef FLOTILLA_SERVER_GATEWAY_ARC_FAN_OUT_H_
+#define FLOTILLA_SERVER_GATEWAY_ARC_FAN_OUT_H_
 
 #include <cstddef>
 #include <vector>
@@ -19,9 +19,9 @@ namespace flotilla::server {
 
 // Lives on the node's executor. The subclass keeps itself alive until all its requests are
 // answered.
-class FanOut {
+class ArcFanOut {
  public:
-  virtual ~FanOut() = default;
+  virtual ~ArcFanOut() = default;
 
  protected:
   // Begins the first round. An object may run again once all requests of the last run are answered.
@@ -53,4 +53,4 @@ class FanOut {
 
 }  // namespace flotilla::server
 
-#endif  // FLOTILLA_SERVER_GATEWAY_FAN_OUT_H_
+#endif  // FLOTILLA_SERVER_GATEWAY_ARC_FAN_OUT_H_

@@ -1,4 +1,4 @@
-#include "server/gateway/fan_out.h"
+#include "server/gateway/arc_fan_out.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,13 +8,13 @@
 
 namespace flotilla::server {
 
-void FanOut::Run() {
+void ArcFanOut::Run() {
   FLOTILLA_CHECK(!is_running_ && unanswered_ == 0);
   is_running_ = true;
   NextRound();
 }
 
-void FanOut::NextRound() {
+void ArcFanOut::NextRound() {
   std::vector<sharding::Arc> arcs = MissingSlots();
   if (!shards_.empty()) arcs = sharding::CutAlong(arcs, shards_);
   if (arcs.empty()) return Finish({});
@@ -22,7 +22,7 @@ void FanOut::NextRound() {
   Send(std::move(arcs));
 }
 
-void FanOut::OnAnswered(const node::Error& error) {
+void ArcFanOut::OnAnswered(const node::Error& error) {
   FLOTILLA_CHECK(unanswered_ > 0);
   --unanswered_;
   if (!is_running_) return;
@@ -30,20 +30,20 @@ void FanOut::OnAnswered(const node::Error& error) {
   if (unanswered_ == 0) NextRound();
 }
 
-void FanOut::Finish(const node::Error& error) {
+void ArcFanOut::Finish(const node::Error& error) {
   is_running_ = false;
   OnDone(error);
 }
 
 // After a split the new arcs replace what they overlap.
-void FanOut::LearnShard(const sharding::Arc& arc) {
+void ArcFanOut::LearnShard(const sharding::Arc& arc) {
   std::erase_if(shards_, [&](const sharding::Arc& known) {
     return sharding::Overlap(known, arc).has_value();
   });
   shards_.insert(std::ranges::upper_bound(shards_, arc.first, {}, &sharding::Arc::first), arc);
 }
 
-size_t FanOut::EstimatedShardCount() const {
+size_t ArcFanOut::EstimatedShardCount() const {
   size_t slots = 0;
   for (const sharding::Arc& arc : shards_) slots += arc.last.value - arc.first.value + 1U;
   return slots == 0 ? 1 : sharding::kSlotCount * shards_.size() / slots;
