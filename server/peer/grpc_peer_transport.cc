@@ -13,7 +13,7 @@
 namespace flotilla::server {
 namespace {
 
-namespace wire = internal::v1;
+namespace peer_wire = internal::v1;
 
 // Lives until its answer.
 struct ExchangeCall {
@@ -21,10 +21,10 @@ struct ExchangeCall {
 
   const Outstanding::Ticket ticket;
   DialTarget target;
-  std::unique_ptr<wire::PeerService::Stub> stub;
+  std::unique_ptr<peer_wire::PeerService::Stub> stub;
   grpc::ClientContext context;
-  wire::ExchangeRequest request;
-  wire::ExchangeResponse response;
+  peer_wire::ExchangeRequest request;
+  peer_wire::ExchangeResponse response;
   grpc::Status status;
   absl::AnyInvocable<void(absl::StatusOr<std::string>)> done;
 };
@@ -109,7 +109,7 @@ void GrpcPeerTransport::Exchange(const std::string& address, std::string hello,
         });
   }
   const auto call = std::make_shared<ExchangeCall>(environment_.outstanding);
-  call->stub = wire::PeerService::NewStub(DialPeer(environment_, target, NodeId()));
+  call->stub = peer_wire::PeerService::NewStub(DialPeer(environment_, target, NodeId()));
   call->context.set_deadline(std::chrono::system_clock::now() +
                              environment_.options.connect_timeout);
   call->request.set_hello(std::move(hello));

@@ -13,7 +13,7 @@
 namespace flotilla::server {
 namespace {
 
-namespace wire = internal::v1;
+namespace peer_wire = internal::v1;
 
 constexpr char kNotThere[] = "this node is only starting";
 
@@ -29,7 +29,7 @@ absl::Status CheckCaller(PeerEnvironment& environment, const grpc::ServerContext
 // One stream from a peer. It lives while a read or write is pending.
 class Receiver : public std::enable_shared_from_this<Receiver> {
  public:
-  using Rpc = BidiRpc<wire::StreamRequest, wire::StreamResponse>;
+  using Rpc = BidiRpc<peer_wire::StreamRequest, peer_wire::StreamResponse>;
 
   Receiver(PeerEnvironment& environment, const ReceivedBytes& received, std::shared_ptr<Rpc> rpc)
       : environment_(environment), received_(received), rpc_(std::move(rpc)) {}
@@ -64,7 +64,7 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
 
   absl::Status Deliver() {
     // Taking the request frees its buffers, which may be large.
-    wire::StreamRequest request = std::exchange(request_, {});
+    peer_wire::StreamRequest request = std::exchange(request_, {});
     pulse_->Beat();
     received_[static_cast<int>(channel_)]->Add(request.ByteSizeLong());
     for (const std::string& message : request.messages()) received_bytes_ += message.size();
@@ -79,7 +79,7 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
 
   // Reassembles a fragmented message and buffers an incomplete one. Returns false if the message
   // grows too large.
-  bool Join(wire::StreamRequest& request) {
+  bool Join(peer_wire::StreamRequest& request) {
     auto& messages = *request.mutable_messages();
     if (messages.empty()) return true;
     if (!partial_.empty()) {
@@ -97,7 +97,7 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
     if (writing_) return;
     if (verdict_.has_value()) return rpc_->Finish(*verdict_);
     if (!std::exchange(answer_due_, false)) return;
-    wire::StreamResponse response;
+    peer_wire::StreamResponse response;
     if (std::exchange(welcomed_, true)) {
       response.set_received_bytes(received_bytes_);
     } else {
@@ -114,7 +114,7 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
   PeerEnvironment& environment_;
   const ReceivedBytes& received_;
   const std::shared_ptr<Rpc> rpc_;
-  wire::StreamRequest request_;  // of the one read under way
+  peer_wire::StreamRequest request_;  // of the one read under way
   // The hello sets these three.
   node::PeerChannel channel_ = node::PeerChannel::kUrgent;
   NodeId from_;
@@ -148,9 +148,9 @@ class PeerService final : public RpcService {
   }
 
  private:
-  using Methods = wire::PeerService::AsyncService;
+  using Methods = peer_wire::PeerService::AsyncService;
 
-  void Exchange(UnaryRpc<wire::ExchangeRequest, wire::ExchangeResponse>& call) {
+  void Exchange(UnaryRpc<peer_wire::ExchangeRequest, peer_wire::ExchangeResponse>& call) {
     const absl::Status genuine = CheckCaller(environment_, call.context, call.request.hello());
     if (!genuine.ok()) return call.Finish(ToGrpcStatus(genuine));
     node::PeerEvents* const events = environment_.events;

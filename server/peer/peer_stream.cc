@@ -12,7 +12,7 @@
 namespace flotilla::server {
 namespace {
 
-namespace wire = internal::v1;
+namespace peer_wire = internal::v1;
 
 class Stream : public PeerStream, public std::enable_shared_from_this<Stream> {
  public:
@@ -23,7 +23,7 @@ class Stream : public PeerStream, public std::enable_shared_from_this<Stream> {
         environment_(environment),
         pulse_(std::move(pulse)),
         events_(std::move(events)),
-        stub_(wire::PeerService::NewStub(DialPeer(environment, target, peer))),
+        stub_(peer_wire::PeerService::NewStub(DialPeer(environment, target, peer))),
         queue_(environment.options.max_queued_bytes[static_cast<int>(channel)]) {
     request_.set_hello(std::move(hello));
     request_.set_channel(static_cast<uint32_t>(channel));
@@ -112,11 +112,13 @@ class Stream : public PeerStream, public std::enable_shared_from_this<Stream> {
   PeerEnvironment& environment_;
   const std::shared_ptr<PeerPulse> pulse_;
   const Events events_;
-  const std::unique_ptr<wire::PeerService::Stub> stub_;
+  const std::unique_ptr<peer_wire::PeerService::Stub> stub_;
   grpc::ClientContext context_;
-  std::unique_ptr<grpc::ClientAsyncReaderWriter<wire::StreamRequest, wire::StreamResponse>> call_;
-  wire::StreamRequest request_;
-  wire::StreamResponse response_;  // of the one read under way
+  std::unique_ptr<
+      grpc::ClientAsyncReaderWriter<peer_wire::StreamRequest, peer_wire::StreamResponse>>
+      call_;
+  peer_wire::StreamRequest request_;
+  peer_wire::StreamResponse response_;  // of the one read under way
   grpc::Status status_;
 
   SendQueue queue_;
