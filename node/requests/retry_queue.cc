@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/api/errors.h"
+#include "node/api/retry_policy.h"
 
 namespace flotilla::node {
 
@@ -17,22 +18,10 @@ constexpr Duration kPauseForEach = std::chrono::microseconds(20);
 // Wake calls come in bursts; each burst causes one round of retries.
 constexpr Duration kBetweenWakes = std::chrono::milliseconds(5);
 
-bool MayGoBetter(const Target& target, const Error& refusal) {
-  if (refusal.outcome != Outcome::kNotApplied) return false;
-  switch (refusal.reason) {
-    case Reason::kNotLeader:
-    case Reason::kShuttingDown:
-      return true;
-    case Reason::kNoLeader:
-    case Reason::kWrongShard:
-    case Reason::kReplicaFailed:
-    case Reason::kNotReady:
-    // Overwritten in the log before it was committed.
-    case Reason::kLeadershipLost:
-      return !target.IsNamed();
-    default:
-      return false;
-  }
+// A caller that names a shard looks it up itself, so the node only finds that shard's leader. Load,
+// limits and sessions are always left to the caller.
+bool IsRetriedByNode(const Target& target, const Error& refusal) {
+  return MayRetry(refusal, {.leaves_node = true, .reroutes = !target.IsNamed()});
 }
 
 // Translates the error of a request that cannot be retried because it may have taken effect.
@@ -78,7 +67,7 @@ Duration RetryQueue::PauseForAll() const {
 template <typename Request>
 bool RetryQueue::TakeAny(Request& pending, Error& refusal) {
   Target& target = pending.request.target;
-  if (closed_ || !MayGoBetter(target, refusal)) {
+  if (closed_ || !IsRetriedByNode(target, refusal)) {
     if (!target.IsNamed()) refusal = InCallersTerms(std::move(refusal));
     return false;
   }
@@ -88,9 +77,9 @@ bool RetryQueue::TakeAny(Request& pending, Error& refusal) {
   pending.retry.misplaced = refusal.reason == Reason::kWrongShard;
   const Duration pause = PauseAfter(pending.retry.tries++);
   const MonoTime next = std::min(clock_.Now() + pause, pending.request.context.deadline);
-  Request kept = std::move(pending);
+  Request taken = std::move(pending);
   pending = {};
-  waiting_.emplace(next, Kept{std::move(kept), std::move(refusal)});
+  waiting_.emplace(next, Waiting{std::move(taken), std::move(refusal)});
   Arm();
   return true;
 }
@@ -124,30 +113,30 @@ void RetryQueue::OnTimer() {
     last_woken_ = now;
   }
   // Requests that are refused again immediately wait for the next round.
-  std::multimap<MonoTime, Kept> due;
+  std::multimap<MonoTime, Waiting> due;
   while (!waiting_.empty() && (all || waiting_.begin()->first <= now)) {
     due.insert(due.end(), waiting_.extract(waiting_.begin()));
   }
-  for (auto& [when, kept] : due) TryAgain(std::move(kept));
+  for (auto& [when, entry] : due) TryAgain(std::move(entry));
   Arm();
 }
 
-void RetryQueue::TryAgain(Kept kept) {
+void RetryQueue::TryAgain(Waiting entry) {
   const auto go_on = [&](auto& pending, const auto& port) {
     if (pending.request.context.deadline > clock_.Now()) return port(std::move(pending));
-    pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied, WhyUnserved(kept.refusal))});
+    pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied, WhyUnserved(entry.refusal))});
   };
-  if (auto* write = std::get_if<PendingWrite>(&kept.request)) {
+  if (auto* write = std::get_if<PendingWrite>(&entry.request)) {
     go_on(*write, port_.write);
   } else {
-    go_on(std::get<PendingRead>(kept.request), port_.read);
+    go_on(std::get<PendingRead>(entry.request), port_.read);
   }
 }
 
 void RetryQueue::Close(const Error& error) {
   closed_ = true;
-  for (auto& [when, kept] : std::exchange(waiting_, {})) {
-    std::visit([&](auto& pending) { pending.Answer({.error = error}); }, kept.request);
+  for (auto& [when, entry] : std::exchange(waiting_, {})) {
+    std::visit([&](auto& pending) { pending.Answer({.error = error}); }, entry.request);
   }
 }
 

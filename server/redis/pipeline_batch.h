@@ -37,11 +37,11 @@ class PipelineBatch {
     bool writes = false;
   };
 
-  Caller caller() const { return {*client_.auth, admission_}; }
+  Caller caller() const { return client_.AsCaller(admission_); }
   Words& WordsOf(const Group& group, size_t member);
   void Send(Group& group);
   bool SendNatively(Group& group);
-  void Answer(Group& group, Reply reply);
+  void StoreReply(Group& group, Reply reply);
   void Continue(Group& group, const node::Error& error);
   void Finish();
 

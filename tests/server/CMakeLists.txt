@@ -3,9 +3,10 @@ flotilla_test(server
     access_test.cc
     bound_sockets_test.cc
     configuration_test.cc
+    crash_handler_test.cc
     descriptor_budget_test.cc
     fake_node.h
-    crash_handler_test.cc
+    gateway_test.cc
     lasting_names_test.cc
     listener_test.cc
     log_limit_test.cc
@@ -14,10 +15,12 @@ flotilla_test(server
     recent_events_test.cc
     reply_codec_test.cc
     request_codec_test.cc
+    retry_policy_test.cc
     stage_log_test.cc
     value_text_test.cc
   DEPS
     PkgConfig::HTTPLIB
+    flotilla::client_core
     flotilla::proto_access_policy
     flotilla::simulation
     flotilla::server
