@@ -6,7 +6,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
-#include "kv/commands/arc_codec.h"
+#include "kv/commands/field_codec.h"
 
 namespace flotilla::backup {
 

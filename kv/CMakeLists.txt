@@ -3,16 +3,18 @@ flotilla_library(kv
     command.cc
     command_codec.cc
     read_codec.cc
+    request_facts.cc
     result.cc
+    validation.cc
     apply/data_operations.cc
     apply/read.cc
     apply/redis_calls.cc
     apply/state_machine.cc
-    apply/validation.cc
-    commands/arc_codec.cc
-    commands/limits_codec.cc
-    commands/redis_call.cc
+    commands/field_codec.cc
+    commands/limits.cc
+    commands/operations.cc
     commands/restore_page.cc
+    commands/validator.cc
     directory/directory.cc
     directory/directory_operations.cc
     directory/operation_record.cc
@@ -40,11 +42,14 @@ flotilla_library(kv
     state_machine.h
     apply/data_operations.h
     apply/redis_calls.h
-    commands/arc_codec.h
+    commands/definition.h
+    commands/field_codec.h
     commands/limits.h
-    commands/limits_codec.h
+    commands/operations.h
+    commands/reads.h
     commands/redis_call.h
     commands/restore_page.h
+    commands/validator.h
     directory/directory.h
     directory/operation_record.h
     redis/arguments.h

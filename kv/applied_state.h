@@ -1,4 +1,4 @@
-// Where a replica's state stands: the rows about the replica itself.
+// How far a replica has applied its log, and the shard's metadata as of that entry.
 #ifndef FLOTILLA_KV_APPLIED_STATE_H_
 #define FLOTILLA_KV_APPLIED_STATE_H_
 
@@ -19,7 +19,7 @@
 
 namespace flotilla::kv {
 
-// A shard that this one was a part of, up to and with the entry at `split` of that shard's log.
+// An ancestor of this shard. They share the ancestor's log up to and including `split`.
 struct ShardOrigin {
   ShardId parent;
   LogIndex split;
@@ -27,7 +27,7 @@ struct ShardOrigin {
   friend bool operator==(const ShardOrigin&, const ShardOrigin&) = default;
 };
 
-// What became of a shard's upper half at one entry of its log.
+// A split of this shard: its entry, and the child that took the upper half.
 struct ShardSplit {
   LogIndex index;
   sharding::ShardDescriptor child;
@@ -52,16 +52,16 @@ struct AppliedState {
   sharding::ShardDescriptor descriptor;
   Limits limits;
   SessionLimits session_limits;
-  // From the nearest on. Sessions that were registered there before the split are known here.
+  // The parent comes first. Sessions that were registered there before the split are known here.
   std::vector<ShardOrigin> origins;
-  // The newest. A replica whose state stands exactly there makes its replica of the child out of
-  // that state before it applies anything more.
+  // A replica that has applied exactly up to this split creates the child's replica from its state
+  // before it applies more.
   std::optional<ShardSplit> last_split;
   // Rows that the shard no longer owns may be there from this row key on; nullopt: nowhere.
   std::optional<std::string> sweep_from;
-  // Of a shard that was split: when all is swept, its data is no more than this. What sweeps have
-  // kept so far, and the bytes of all entries since the split. An engine's own figure still counts
-  // for long what the other half has, and would have the shard split again and again.
+  // After a split, bounds the shard's data once the sweep is done: what sweeps have kept, plus the
+  // bytes of all entries since. The engine's own estimate includes the other half for a long time,
+  // and would cause further splits.
   std::optional<uint64_t> owned_bytes_max;
   RestoreState restore;
 

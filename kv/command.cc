@@ -12,48 +12,7 @@ constexpr std::string_view kTokenName = "session token";
 constexpr std::string_view kPayloadName = "entry payload";
 constexpr uint8_t kPayloadWithElapsed = 2;
 
-const std::string& KeyOf(const SimpleOperation& operation) {
-  return std::visit([](const auto& simple) -> const std::string& { return simple.key; }, operation);
-}
-
-struct FirstKey {
-  const std::string* operator()(const Put& put) const { return &put.key; }
-  const std::string* operator()(const Delete& del) const { return &del.key; }
-  const std::string* operator()(const CompareAndSwap& cas) const { return &cas.condition.key; }
-  const std::string* operator()(const Increment& increment) const { return &increment.key; }
-  const std::string* operator()(const Append& append) const { return &append.key; }
-  const std::string* operator()(const Batch& batch) const {
-    return batch.operations.empty() ? nullptr : &KeyOf(batch.operations.front());
-  }
-  const std::string* operator()(const Txn& txn) const {
-    if (!txn.conditions.empty()) return &txn.conditions.front().key;
-    if (!txn.then.empty()) return &KeyOf(txn.then.front());
-    return txn.otherwise.empty() ? nullptr : &KeyOf(txn.otherwise.front());
-  }
-  const std::string* operator()(const DeleteRange&) const { return nullptr; }
-  const std::string* operator()(const OpenSession&) const { return nullptr; }
-  const std::string* operator()(const CloseSession&) const { return nullptr; }
-  const std::string* operator()(const KeepAlive&) const { return nullptr; }
-  const std::string* operator()(const SplitShard&) const { return nullptr; }
-  const std::string* operator()(const CallOffSplit&) const { return nullptr; }
-  const std::string* operator()(const SweepShard&) const { return nullptr; }
-  const std::string* operator()(const Reap&) const { return nullptr; }
-  const std::string* operator()(const DigestPage&) const { return nullptr; }
-  const std::string* operator()(const RestorePage&) const { return nullptr; }
-  const std::string* operator()(const redis::Call& call) const { return call.FirstKey(); }
-};
-
 }  // namespace
-
-const std::string* FirstKeyOf(const Command& command) {
-  return std::visit(FirstKey{}, command.operation);
-}
-
-std::optional<sharding::Slot> SlotOf(const Command& command) {
-  const std::string* key = FirstKeyOf(command);
-  if (key == nullptr) return std::nullopt;
-  return sharding::SlotOf(*key);
-}
 
 std::string EncodeSessionToken(const SessionToken& token) {
   std::string out;

@@ -1,262 +1,30 @@
 // EncodeCommand and DecodeCommand. Layout: docs/formats.md, "Command".
 #include <algorithm>
-#include <limits>
-#include <utility>
+#include <iterator>
+#include <variant>
 
 #include "base/coding.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "kv/command.h"
+#include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 
 namespace flotilla::kv {
 
 namespace {
 
-constexpr std::string_view kName = "command";
+constexpr std::string_view kCommandName = "command";
 
-enum class OperationKind : uint8_t {
-  kPut = 1,
-  kDelete = 2,
-  kCompareAndSwap = 3,
-  kIncrement = 4,
-  kAppend = 5,
-  kDeleteRange = 6,
-  kBatch = 7,
-  kTxn = 8,
-  kOpenSession = 9,
-  kCloseSession = 10,
-  kKeepAlive = 11,
-  kSplitShard = 12,
-  kSweepShard = 13,  // of SweepShard::rows as they are unless told otherwise; no longer written
-  kSweepRows = 14,
-  kCallOffSplit = 15,
-  kExpiringPut = 16,
-  kExpiringSwap = 17,
-  kReap = 18,
-  kRedisCall = 19,
-  kDigestPage = 20,
-  kRestorePage = 21,
-};
-
-// Each released cluster version has the kinds up to this number. The numbers never change.
-constexpr OperationKind kLastKindOfVersion1{15};
-constexpr OperationKind kLastKindOfVersion2{21};
+// Each released cluster version has the tags up to this number. The numbers never change.
+constexpr uint8_t kLastLogTagOfVersion[] = {15, 21};
+constexpr TagTable<Operation> kLogTags;
+static_assert(!kLogTags.has_duplicates(), "two operations have the same tag");
+static_assert(std::size(kLastLogTagOfVersion) + 1 == kNewestClusterVersion);
+static_assert(kLogTags.FitsReleases(kLastLogTagOfVersion),
+              "a new tag takes a new number and the newest cluster version");
 
 enum class IdentityKind : uint8_t { kNone = 0, kSession = 1 };
-
-struct OperationEncoder {
-  std::string& out;
-
-  void Kind(OperationKind kind) const { PutFixed8(out, static_cast<uint8_t>(kind)); }
-
-  void operator()(const Put& put) const {
-    Kind(put.ttl_ms == 0 ? OperationKind::kPut : OperationKind::kExpiringPut);
-    PutString(out, put.key);
-    PutString(out, put.value);
-    if (put.ttl_ms != 0) PutVarint(out, put.ttl_ms);
-  }
-  void operator()(const Delete& del) const {
-    Kind(OperationKind::kDelete);
-    PutString(out, del.key);
-  }
-  void operator()(const CompareAndSwap& cas) const {
-    Kind(cas.ttl_ms == 0 ? OperationKind::kCompareAndSwap : OperationKind::kExpiringSwap);
-    PutCondition(cas.condition);
-    PutString(out, cas.value);
-    if (cas.ttl_ms != 0) PutVarint(out, cas.ttl_ms);
-  }
-  void operator()(const Increment& increment) const {
-    Kind(OperationKind::kIncrement);
-    PutString(out, increment.key);
-    PutSignedVarint(out, increment.delta);
-  }
-  void operator()(const Append& append) const {
-    Kind(OperationKind::kAppend);
-    PutString(out, append.key);
-    PutString(out, append.value);
-  }
-  void operator()(const DeleteRange& range) const {
-    Kind(OperationKind::kDeleteRange);
-    PutString(out, range.from);
-    PutString(out, range.to);
-    PutVarint(out, range.limit);
-    PutVarint(out, range.shard_version);
-  }
-  void operator()(const Batch& batch) const {
-    Kind(OperationKind::kBatch);
-    PutOperations(batch.operations);
-  }
-  void operator()(const Txn& txn) const {
-    Kind(OperationKind::kTxn);
-    PutVarint(out, txn.conditions.size());
-    for (const Condition& condition : txn.conditions) PutCondition(condition);
-    PutOperations(txn.then);
-    PutOperations(txn.otherwise);
-  }
-  void operator()(const OpenSession&) const { Kind(OperationKind::kOpenSession); }
-  void operator()(const CloseSession&) const { Kind(OperationKind::kCloseSession); }
-  void operator()(const KeepAlive&) const { Kind(OperationKind::kKeepAlive); }
-  void operator()(const SplitShard& split) const {
-    Kind(OperationKind::kSplitShard);
-    PutVarint(out, split.child.value());
-    PutFixed16(out, split.at.value);
-    PutVarint(out, split.shard_version);
-  }
-  void operator()(const CallOffSplit& call_off) const {
-    Kind(OperationKind::kCallOffSplit);
-    PutVarint(out, call_off.shard_version);
-  }
-  void operator()(const SweepShard& sweep) const {
-    Kind(OperationKind::kSweepRows);
-    PutVarint(out, sweep.rows);
-  }
-  void operator()(const Reap& reap) const {
-    Kind(OperationKind::kReap);
-    PutVarint(out, reap.rows);
-  }
-  void operator()(const DigestPage& page) const {
-    Kind(OperationKind::kDigestPage);
-    PutString(out, page.from);
-    PutVarint(out, page.bytes);
-  }
-  void operator()(const redis::Call& call) const {
-    Kind(OperationKind::kRedisCall);
-    redis::PutCall(out, call);
-  }
-  void operator()(const RestorePage& page) const {
-    Kind(OperationKind::kRestorePage);
-    PutRestorePage(out, page);
-  }
-
-  void PutCondition(const Condition& condition) const {
-    PutFixed8(out, static_cast<uint8_t>(condition.kind));
-    PutString(out, condition.key);
-    if (condition.kind == Condition::Kind::kVersion) PutVarint(out, condition.version);
-    if (condition.kind == Condition::Kind::kValue) PutString(out, condition.value);
-  }
-  void PutOperations(const std::vector<SimpleOperation>& operations) const {
-    PutVarint(out, operations.size());
-    for (const SimpleOperation& operation : operations) std::visit(*this, operation);
-  }
-};
-
-// A count of things that take a byte each at least: a damaged one is found before memory is taken.
-uint64_t TakeCount(Decoder& in) {
-  const uint64_t count = in.Varint();
-  if (count > in.rest().size()) in.Fail();
-  return in.ok() ? count : 0;
-}
-
-Condition TakeCondition(Decoder& in) {
-  Condition condition;
-  condition.kind = static_cast<Condition::Kind>(in.Fixed8());
-  condition.key = TakeString(in);
-  switch (condition.kind) {
-    case Condition::Kind::kAbsent:
-    case Condition::Kind::kExists:
-      break;
-    case Condition::Kind::kVersion:
-      condition.version = in.Varint();
-      break;
-    case Condition::Kind::kValue:
-      condition.value = TakeString(in);
-      break;
-    default:
-      in.Fail();
-  }
-  return condition;
-}
-
-SimpleOperation TakeSimple(Decoder& in) {
-  switch (static_cast<OperationKind>(in.Fixed8())) {
-    case OperationKind::kPut:
-      return Put{.key = TakeString(in), .value = TakeString(in)};
-    case OperationKind::kExpiringPut:
-      return Put{.key = TakeString(in), .value = TakeString(in), .ttl_ms = in.Varint()};
-    case OperationKind::kDelete:
-      return Delete{.key = TakeString(in)};
-    case OperationKind::kIncrement:
-      return Increment{.key = TakeString(in), .delta = in.SignedVarint()};
-    case OperationKind::kAppend:
-      return Append{.key = TakeString(in), .value = TakeString(in)};
-    default:
-      in.Fail();
-      return Delete{};
-  }
-}
-
-std::vector<SimpleOperation> TakeOperations(Decoder& in) {
-  std::vector<SimpleOperation> operations;
-  const uint64_t count = TakeCount(in);
-  for (uint64_t i = 0; in.ok() && i < count; ++i) operations.push_back(TakeSimple(in));
-  return operations;
-}
-
-Txn TakeTxn(Decoder& in) {
-  Txn txn;
-  const uint64_t count = TakeCount(in);
-  for (uint64_t i = 0; in.ok() && i < count; ++i) txn.conditions.push_back(TakeCondition(in));
-  txn.then = TakeOperations(in);
-  txn.otherwise = TakeOperations(in);
-  return txn;
-}
-
-Operation TakeOperation(Decoder& in) {
-  switch (static_cast<OperationKind>(in.Fixed8())) {
-    case OperationKind::kPut:
-      return Put{.key = TakeString(in), .value = TakeString(in)};
-    case OperationKind::kExpiringPut:
-      return Put{.key = TakeString(in), .value = TakeString(in), .ttl_ms = in.Varint()};
-    case OperationKind::kDelete:
-      return Delete{.key = TakeString(in)};
-    case OperationKind::kCompareAndSwap:
-      return CompareAndSwap{.condition = TakeCondition(in), .value = TakeString(in)};
-    case OperationKind::kIncrement:
-      return Increment{.key = TakeString(in), .delta = in.SignedVarint()};
-    case OperationKind::kAppend:
-      return Append{.key = TakeString(in), .value = TakeString(in)};
-    case OperationKind::kDeleteRange:
-      return DeleteRange{.from = TakeString(in),
-                         .to = TakeString(in),
-                         .limit = TakeUint32(in),
-                         .shard_version = in.Varint()};
-    case OperationKind::kBatch:
-      return Batch{.operations = TakeOperations(in)};
-    case OperationKind::kTxn:
-      return TakeTxn(in);
-    case OperationKind::kOpenSession:
-      return OpenSession{};
-    case OperationKind::kCloseSession:
-      return CloseSession{};
-    case OperationKind::kKeepAlive:
-      return KeepAlive{};
-    case OperationKind::kSplitShard:
-      return SplitShard{.child = ShardId(in.Varint()),
-                        .at = sharding::Slot{in.Fixed16()},
-                        .shard_version = in.Varint()};
-    case OperationKind::kCallOffSplit:
-      return CallOffSplit{.shard_version = in.Varint()};
-    case OperationKind::kSweepShard:
-      return SweepShard{};
-    case OperationKind::kExpiringSwap:
-      return CompareAndSwap{
-          .condition = TakeCondition(in), .value = TakeString(in), .ttl_ms = in.Varint()};
-    case OperationKind::kReap:
-      return Reap{.rows = TakeUint32(in)};
-    case OperationKind::kDigestPage:
-      return DigestPage{.from = TakeString(in), .bytes = TakeUint32(in)};
-    case OperationKind::kRedisCall:
-      return redis::TakeCall(in);
-    case OperationKind::kRestorePage:
-      return TakeRestorePage(in);
-    case OperationKind::kSweepRows:
-      return SweepShard{.rows = TakeUint32(in)};
-    default:
-      in.Fail();
-      return KeepAlive{};
-  }
-}
 
 void PutIdentity(std::string& out, const WriteIdentity& identity) {
   if (!identity.session.has_value()) {
@@ -283,17 +51,19 @@ WriteIdentity TakeIdentity(Decoder& in) {
   return identity;
 }
 
-bool AnyExpires(const std::vector<SimpleOperation>& operations) {
-  return std::ranges::any_of(operations, [](const SimpleOperation& operation) {
-    const auto* put = std::get_if<Put>(&operation);
-    return put != nullptr && put->ttl_ms != 0;
-  });
-}
+// The part of an encoded command that precedes the operation's fields.
+struct CommandHead {
+  uint64_t keyspace = 0;
+  WriteIdentity identity;
+  uint8_t tag = 0;  // 0 if the command is malformed
+};
 
-bool NestsExpiringPut(const Operation& operation) {
-  if (const auto* batch = std::get_if<Batch>(&operation)) return AnyExpires(batch->operations);
-  const auto* txn = std::get_if<Txn>(&operation);
-  return txn != nullptr && (AnyExpires(txn->then) || AnyExpires(txn->otherwise));
+CommandHead HeadOf(std::string_view command) {
+  Decoder in(command);
+  if (!ReadFormat(in, Format::kCommand, kCommandName).ok()) return {};
+  const uint64_t keyspace = in.Varint();
+  in.Varint();  // reserved
+  return {.keyspace = keyspace, .identity = TakeIdentity(in), .tag = in.Fixed8()};
 }
 
 }  // namespace
@@ -308,13 +78,13 @@ std::string EncodeCommand(const Command& command) {
   PutVarint(out, command.keyspace);
   PutVarint(out, 0);  // reserved
   PutIdentity(out, command.identity);
-  std::visit(OperationEncoder{out}, command.operation);
+  FieldWriter{out}(command.operation);
   return out;
 }
 
 absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   Decoder in(bytes);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kCommand, kName));
+  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kCommand, kCommandName));
   Command command;
   command.keyspace = TakeUint32(in);
   const uint64_t reserved = in.Varint();
@@ -322,33 +92,28 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
     return absl::UnimplementedError("command uses a field that this build does not know");
   }
   command.identity = TakeIdentity(in);
-  command.operation = TakeOperation(in);
-  FLOTILLA_RETURN_IF_ERROR(in.Finish(kName));
+  FieldReader{in}(command.operation);
+  FLOTILLA_RETURN_IF_ERROR(in.Finish(kCommandName));
   return command;
 }
 
 std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
-  Decoder in(bytes);
-  if (!ReadFormat(in, Format::kCommand, kName).ok()) return std::nullopt;
-  in.Varint();  // the keyspace
-  in.Varint();  // reserved
-  const WriteIdentity identity = TakeIdentity(in);
-  const bool is_put = static_cast<OperationKind>(in.Fixed8()) == OperationKind::kPut;
-  return is_put && in.ok() ? std::optional(identity) : std::nullopt;
+  const CommandHead head = HeadOf(bytes);
+  return head.tag == Put::kPlain.number ? std::optional(head.identity) : std::nullopt;
 }
 
 uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
-  Decoder in(command);
-  if (!ReadFormat(in, Format::kCommand, kName).ok()) return kNewestClusterVersion;
-  const uint64_t keyspace = in.Varint();
-  in.Varint();  // reserved
-  TakeIdentity(in);
-  const auto kind = static_cast<OperationKind>(Decoder(in.rest()).Fixed8());
-  if (kind > kLastKindOfVersion2) return kNewestClusterVersion;
-  if (at_least >= 2) return at_least;
-  if (keyspace != 0 || kind > kLastKindOfVersion1) return 2;
-  const bool nests = kind == OperationKind::kBatch || kind == OperationKind::kTxn;
-  return nests && NestsExpiringPut(TakeOperation(in)) ? 2 : 1;
+  constexpr uint32_t kVersionWithSystemRows = 2;
+  const CommandHead head = HeadOf(command);
+  const auto [oldest, newest] = kLogTags[head.tag];
+  if (oldest == 0) return kNewestClusterVersion;
+  const uint32_t needed =
+      std::max({at_least, oldest, head.keyspace == 0 ? 1 : kVersionWithSystemRows});
+  if (needed >= newest) return needed;
+  const absl::StatusOr<Command> decoded = DecodeCommand(command);
+  if (!decoded.ok()) return kNewestClusterVersion;
+  return std::max(needed,
+                  std::visit([](const auto& one) { return VersionOf(one); }, decoded->operation));
 }
 
 bool HoldsOnlyPuts(std::string_view payload) {

@@ -28,7 +28,7 @@ struct Elapsed {
 };
 
 struct Expiry {
-  uint64_t deadline_ms = 0;  // of the shard's clock; 0: the key stays
+  uint64_t deadline_ms = 0;  // of the shard's clock; 0: the key does not expire
   // The same moment by the wall clock of the leader that set it. It is only shown.
   uint64_t unix_ms = 0;
 
@@ -36,7 +36,7 @@ struct Expiry {
   bool HasPassed(uint64_t clock_ms) const { return is_set() && clock_ms > deadline_ms; }
 };
 
-// What a shard knows about the rows that it must remove by itself.
+// A shard's clock, and what it knows about the rows that it must reap.
 struct ExpiryState {
   uint64_t clock_ms = 0;           // it runs only while there is a deadline
   uint64_t first_deadline_ms = 0;  // every deadline is at or behind it; 0: there is none

@@ -35,8 +35,6 @@ inline absl::Status ReadFormat(Decoder& in, Format format, std::string_view what
   return ReadFormatHeader(in, static_cast<uint8_t>(format), kFormatVersion, what);
 }
 
-inline std::string TakeString(Decoder& in) { return std::string(in.String()); }
-
 }  // namespace flotilla::kv
 
 #endif  // FLOTILLA_KV_FORMATS_H_

@@ -5,7 +5,7 @@
 
 #include "base/coding.h"
 #include "base/status_macros.h"
-#include "kv/commands/arc_codec.h"
+#include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 
 namespace flotilla::kv {
@@ -13,6 +13,7 @@ namespace flotilla::kv {
 namespace {
 
 constexpr std::string_view kCommandResultName = "command result";
+constexpr std::string_view kUnknownCode = "unknown";
 
 // Which fields follow, in this order. Most results have none but a version.
 enum Field : uint64_t {
@@ -63,9 +64,8 @@ enum class Level { kTop, kNested };
 
 CommandResult TakeBody(Decoder& in, Level level) {
   CommandResult result;
-  const uint8_t code = in.Fixed8();
-  if (code > static_cast<uint8_t>(ResultCode::kWrongType)) in.Fail();
-  result.code = static_cast<ResultCode>(code);
+  result.code = static_cast<ResultCode>(in.Fixed8());
+  if (ToString(result.code) == kUnknownCode) in.Fail();
   const uint64_t fields = in.Varint();
   // Only operations of a batch nest, and those have no operations of their own.
   if ((fields & ~uint64_t{kAllFields}) != 0) in.Fail();
@@ -129,7 +129,7 @@ std::string_view ToString(ResultCode code) {
     case ResultCode::kWrongType:
       return "wrong type";
   }
-  return "unknown";
+  return kUnknownCode;
 }
 
 bool IsRecorded(ResultCode code) {

@@ -1,5 +1,5 @@
-// What a shard answers to one command or read. Plain values with an encoding of their own, because
-// results are stored with sessions and travel between nodes.
+// A shard's answer to one command. It has an encoding, because sessions store it and it travels
+// between nodes.
 #ifndef FLOTILLA_KV_RESULT_H_
 #define FLOTILLA_KV_RESULT_H_
 
@@ -14,39 +14,38 @@
 
 namespace flotilla::kv {
 
-// Every code but kOk says that this try changed nothing.
+// Every code but kOk means that this attempt changed nothing.
 enum class ResultCode : uint8_t {
   kOk = 0,
-  // Answers: a retry in the same session gets the same one.
+  // Answers. The session records them, so a retry gets the same one.
   kNotFound = 1,       // delete of an absent key
   kCompareFailed = 2,  // the condition did not hold; `value`/`version` are the row's own
-  kNotANumber = 3,     // increment of something else
-  kOverflow = 4,       // beyond 64 bits
-  kTooLarge = 5,       // the result of an append
-  // Refusals: not recorded with the session, so a retry may fare otherwise. Only a client that has
-  // tried once may conclude from one that the write did not happen.
+  kNotANumber = 3,     // increment of a value that is not a number
+  kOverflow = 4,       // the sum exceeds 64 bits
+  kTooLarge = 5,       // the value would exceed the limit
+  // Refusals. They are not recorded, so a retry may succeed. A refusal proves that the write did
+  // not happen only if this was its first attempt.
   kSessionUnknown = 6,     // expired, closed, or never registered here
-  kSequenceForgotten = 7,  // the client said it had seen this answer
+  kSequenceForgotten = 7,  // the client has acknowledged this sequence number
   kWindowFull = 8,         // too many unacknowledged results in the session
   kWrongShard = 9,         // the slot is not in this shard's arc
   kInvalid = 10,           // refused by validation
   kEntryFull = 11,         // the commands before it used up their entry's budget; try again
-  // The session was registered with a parent of this shard after the split, so no write of it can
-  // ever have been applied here, whatever was tried: another session may take it over.
+  // The session was opened in a parent of this shard after the split. None of its writes can have
+  // been applied here, so the client may repeat them in another session.
   kSessionOfParent = 12,
   kShardChanging = 13,  // the shard's members are changing; try again
   kWrongType = 14,      // an answer: append to a hash
 };
 std::string_view ToString(ResultCode code);
-// Whether a session keeps it for retries.
+// Whether a session records a result with this code.
 bool IsRecorded(ResultCode code);
 
 struct CommandResult {
   ResultCode code = ResultCode::kOk;
-  // Of the written row, or of the row that was found. 0: absent.
+  // The version of the row that was written or found. 0: absent.
   uint64_t version = 0;
-  // Present where the operation returns one: increment (the new number), failed compare (what is
-  // there).
+  // Increment: the new number. A failed CompareAndSwap: the current value.
   std::optional<std::string> value;
   // Batch, Txn: one per executed operation, in order; empty when one failed. redis::Call: one per
   // reply, as its value.
@@ -55,15 +54,15 @@ struct CommandResult {
   std::optional<uint32_t> failed_operation;
   // Txn: which side ran. redis::Call: whether the watched keys were unchanged.
   bool conditions_held = false;
-  // DeleteRange: how many went, and where to go on (empty: done).
+  // DeleteRange: the number of deleted keys, and where the next page begins (empty: done).
   uint64_t deleted = 0;
   std::string next_key;
-  // DeleteRange: what the shard owned then, which a later answer to the same write must say, too:
-  // whoever took it for what the shard owns by then would delete the rest a second time.
+  // DeleteRange: the slots that the shard owned when the page ran. A retry after a split must get
+  // the same arc, or the client would delete the other half's page a second time.
   std::optional<sharding::Arc> arc;
   // OpenSession: the encoded token.
   std::string session_token;
-  // The answer of an earlier, identical write of the session; it did not run again.
+  // This is the recorded answer to an earlier attempt; the write did not run again.
   bool replayed = false;
 
   friend bool operator==(const CommandResult&, const CommandResult&) = default;

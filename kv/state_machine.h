@@ -1,7 +1,8 @@
-// What committed entries mean: a pure function of (state, entry). All that it changes, the applied
-// index included, goes into the same WriteBatch (etcd#13766 was not doing so).
+// Applies committed entries to a shard's rows, as a pure function of the state and the entry. All
+// changes, including the applied index, go into one WriteBatch (etcd#13766 came from separating
+// them).
 //
-// One per replica, on the replica's apply sequence; not thread-safe.
+// Each replica has one, on its apply sequence. It is not thread-safe.
 #ifndef FLOTILLA_KV_STATE_MACHINE_H_
 #define FLOTILLA_KV_STATE_MACHINE_H_
 
@@ -21,7 +22,7 @@
 
 namespace flotilla::kv {
 
-// What became of an entry, whatever its kind.
+// The outcome of one entry of any kind.
 struct EntryResult {
   LogIndex index;
   Term term;
@@ -35,21 +36,21 @@ class StateMachine {
   // The rows of a replica that contains nothing yet.
   static storage::WriteBatch InitialRows(const AppliedState& state);
 
-  // Reads the rows about the replica itself and its sessions; the data is not looked at. Errors as
-  // LoadApplied.
+  // Reads the rows about the replica and its sessions, but no data rows. Fails as LoadApplied does.
   static absl::StatusOr<std::unique_ptr<StateMachine>> Load(const storage::StateReader& state,
                                                             ShardId shard);
 
   virtual ~StateMachine() = default;
 
-  // Applies consecutive entries, the first at applied().index + 1, and appends to `batch` and
-  // `results` (one per entry). `state` is what the last call's batch made of it, so the caller
-  // writes the batch before the next call. Stops early, after one entry at least, where the batch
-  // would become too large, and behind an entry whose very state is needed: one that splits the
-  // shard, or asks for a digest. What was applied, the results tell.
+  // Applies consecutive entries from applied().index + 1 on. It appends their changes to `batch`,
+  // and one result for each to `results`. The caller writes the batch to `state` before the next
+  // call.
   //
-  // Any error is fatal to the replica, and nothing of `batch` may be written: kDataLoss (damaged
-  // state or entry), kUnimplemented (an entry of a newer version).
+  // It applies at least one entry, and may leave the rest: it stops when the batch is large, and
+  // after an entry that splits the shard or asks for a digest, since those need that exact state.
+  //
+  // An error is fatal to the replica, and `batch` must then be dropped: kDataLoss for a damaged
+  // state or entry, kUnimplemented for an entry of a newer version.
   virtual absl::Status Apply(const storage::StateReader& state,
                              std::span<const raft::Entry> entries, storage::WriteBatch* batch,
                              std::vector<EntryResult>* results) = 0;
@@ -59,8 +60,8 @@ class StateMachine {
 
   virtual const AppliedState& applied() const = 0;
 
-  // Of the shard that was just split off: what Load would make of this very state, without reading
-  // it. Precondition: applied().StandsAtSplit().
+  // Returns the state machine of the shard that was just split off, as Load would make it, without
+  // reading rows. Precondition: applied().StandsAtSplit().
   virtual std::unique_ptr<StateMachine> MakeChild() const = 0;
 };
 

@@ -60,8 +60,7 @@ flotilla_library(node
     requests/pending_request.cc
     requests/pending_writes.cc
     requests/retry_queue.cc
-    requests/request_keys.cc
-    requests/request_needs.cc
+    requests/permission_check.cc
     scrub/scrub_pass.cc
     scrub/scrubber.cc
     state/applier.cc
@@ -148,8 +147,7 @@ flotilla_library(node
     requests/pending_writes.h
     requests/request_budget.h
     requests/retry_queue.h
-    requests/request_keys.h
-    requests/request_needs.h
+    requests/permission_check.h
     requests/request_rate.h
     scrub/scrub_pass.h
     scrub/scrub_schedule.h

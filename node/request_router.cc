@@ -8,8 +8,7 @@
 #include "kv/command.h"
 #include "kv/directory/directory.h"
 #include "node/api/errors.h"
-#include "node/requests/request_keys.h"
-#include "node/requests/request_needs.h"
+#include "node/requests/permission_check.h"
 
 namespace flotilla::node {
 
@@ -59,7 +58,7 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(request.read);
   std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
-    permit = AcquirePermit(request.context, BytesOf(request.read));
+    permit = AcquirePermit(request.context, kv::BytesOf(request.read));
     if (!permit.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {
@@ -131,7 +130,7 @@ void RequestRouter::Try(PendingRead read) {
       return;
     }
   }
-  TryAt(KeyOf(read.request.read), read);
+  TryAt(kv::RoutingKeyOf(read.request.read), read);
 }
 
 void RequestRouter::TryUnnamed(PendingWrite write, kv::Command command) {
@@ -141,7 +140,7 @@ void RequestRouter::TryUnnamed(PendingWrite write, kv::Command command) {
   if (std::holds_alternative<kv::DeleteRange>(command.operation)) {
     write.request.command = MakeBytes(kv::EncodeCommand(command));
   }
-  TryAt(KeyOf(command), write);
+  TryAt(kv::RoutingKeyOf(command), write);
 }
 
 template <typename Pending>

@@ -360,7 +360,7 @@ flotilla_library(server
     flotilla::proto_upgrade
     flotilla::proto_report
     flotilla::server_console
-    # Whole, because nothing but reflection asks for the descriptors of files without messages.
+    # Whole, because the descriptors of files without messages are only looked up by name.
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_cluster_service>
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_kv_service>
     gRPC::grpc++_reflection

@@ -5,8 +5,10 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/apply/redis_calls.h"
+#include "kv/rows/key_rows.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::kv {
@@ -15,14 +17,15 @@ namespace {
 
 Row ToRow(std::string_view key, const DataRow& row) {
   return {.key = std::string(key),
-          .value = std::string(row.is_hash ? "" : row.value),
+          .value = std::string(row.plain_value()),
           .version = row.version,
           .created_version = row.created_version,
           .expire_unix_ms = row.expiry.unix_ms,
           .is_hash = row.is_hash};
 }
 
-// Fills in the result of one read.
+// Fills in the result of one read. It has an overload for every kind, or this file does not
+// compile. Each checks that the state owns what it reads.
 class Reader {
  public:
   Reader(const storage::StateReader& state, const AppliedState& as_of, uint32_t keyspace,
@@ -58,10 +61,10 @@ class Reader {
     return page.reverse ? ScanDown(page, *rows) : ScanUp(page, *rows);
   }
 
-  absl::Status operator()(const redis::Call& call) {
-    if (!Owns(*call.FirstKey())) return WrongShard();
+  absl::Status operator()(const redis::ReadCall& read) {
+    if (!Owns(*read.FirstKey())) return WrongShard();
     FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> replies,
-                              ReadRedisCall(call, keyspace_, state_, as_of_));
+                              ReadRedisCall(read.call, keyspace_, state_, as_of_));
     for (std::string& reply : replies) result_.rows.emplace_back(Row{.value = std::move(reply)});
     return absl::OkStatus();
   }
@@ -93,9 +96,9 @@ class Reader {
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
                               state_.Get(DataRowKey(keyspace_, key)));
     if (!bytes.has_value()) return std::nullopt;
-    FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
-    if (row.expiry.HasPassed(as_of_.expiry.clock_ms)) return std::nullopt;
-    return ToRow(key, row);
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> row, DecodeLiveRow(*bytes, clock_ms_));
+    if (!row.has_value()) return std::nullopt;
+    return ToRow(key, *row);
   }
 
   absl::Status ScanUp(const ScanPage& page, storage::RowIterator& rows) {
@@ -145,8 +148,9 @@ class Reader {
     ++visited_;
     const std::string_view key = UserKey(rows.key());
     if (!Owns(key) || !IsWanted(page, key)) return absl::OkStatus();
-    FLOTILLA_ASSIGN_OR_RETURN(DataRow row, DecodeDataRow(rows.value()));
-    if (row.expiry.HasPassed(as_of_.expiry.clock_ms)) return absl::OkStatus();
+    FLOTILLA_ASSIGN_OR_RETURN(std::optional<DataRow> live, DecodeLiveRow(rows.value(), clock_ms_));
+    if (!live.has_value()) return absl::OkStatus();
+    DataRow& row = *live;
     if (page.count_only) {
       result_.count +=
           page.counts_bytes ? key.size() + row.value.size() + BytesOfFields(rows.value()) : 1;
@@ -160,6 +164,7 @@ class Reader {
 
   const storage::StateReader& state_;
   const AppliedState& as_of_;
+  const uint64_t clock_ms_ = as_of_.expiry.clock_ms;
   const uint32_t keyspace_;
   ReadResult& result_;
   uint64_t bytes_ = 0;    // in the answer
@@ -176,6 +181,8 @@ absl::StatusOr<ReadResult> ExecuteRead(const storage::StateReader& state, const 
   result.revision = as_of.revision;
   result.shard_version = as_of.descriptor.version;
   FLOTILLA_RETURN_IF_ERROR(std::visit(Reader(state, as_of, read.keyspace, result), read.operation));
+  // Rows that another shard owns by now may be stale.
+  FLOTILLA_CHECK(!result.wrong_shard || result.rows.empty());
   return result;
 }
 

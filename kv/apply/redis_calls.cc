@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
@@ -32,17 +33,18 @@ class ShardStore final : public redis::Store {
  public:
   // The shard's clock may have stood for `stood_ms_max` since its last entry.
   ShardStore(const CommandScope& scope, int64_t stood_ms_max)
-      : scope_(scope), keys_(scope.rows, scope.expiry, scope.budget), stood_ms_max_(stood_ms_max) {}
+      : scope_(scope), keys_(scope), stood_ms_max_(stood_ms_max) {}
 
   const absl::Status& status() const { return status_; }
   // Even one command can handle too much. The store then does nothing more, and the call is void.
   bool IsExhausted() const { return bytes_handled() > (256 << 20); }
 
   std::optional<Item> Find(std::string_view key) override {
-    const std::optional<std::string> bytes = Get(DataRowKey(scope_.keyspace, key));
-    if (!bytes.has_value()) return std::nullopt;
-    const DataRow row = Checked(DecodeDataRow(*bytes));
-    if (row.expiry.HasPassed(scope_.expiry.clock_ms)) return std::nullopt;
+    if (IsExhausted()) return std::nullopt;
+    const std::optional<DataRow> found = Checked(keys_.Find(key));
+    scope_.budget.Spend(keys_.bytes_found());
+    if (!found.has_value()) return std::nullopt;
+    const DataRow& row = *found;
     Item item{.version = row.version, .created_version = row.created_version};
     if (row.expiry.is_set()) item.lifetime = LifetimeOf(row.expiry);
     if (row.is_hash) {
@@ -56,9 +58,7 @@ class ShardStore final : public redis::Store {
   void Write(std::string_view key, const Item& item) override {
     if (IsExhausted()) return;
     const std::string head = item.hash.has_value() ? EncodeHashHead(*item.hash) : "";
-    const uint64_t version = ++scope_.revision;
-    DataRow row{.version = version,
-                .created_version = item.created_version != 0 ? item.created_version : version,
+    DataRow row{.created_version = item.created_version,
                 .value = item.hash.has_value() ? head : item.value,
                 .is_hash = item.hash.has_value()};
     if (item.lifetime.has_value()) {
@@ -66,25 +66,24 @@ class ShardStore final : public redis::Store {
       row.expiry.unix_ms = item.lifetime->end_unix_ms;
     }
     scope_.budget.Spend(row.value.size());
-    status_.Update(keys_.Put(DataRowKey(scope_.keyspace, key), row));
+    status_.Update(keys_.Write(key, row).status());
   }
 
   void Erase(std::string_view key, uint64_t kept_hash) override {
-    ++scope_.revision;
-    status_.Update(keys_.Delete(DataRowKey(scope_.keyspace, key), kept_hash));
+    status_.Update(keys_.Delete(key, kept_hash).status());
   }
 
-  HashHead NewHash() override { return {.id = ++scope_.revision}; }
+  HashHead NewHash() override { return {.id = keys_.NewHashId()}; }
 
   std::optional<std::string> FindField(const HashHead& hash, std::string_view name) override {
-    const std::optional<std::string> row = Get(KeyOfField(hash, name));
+    const std::optional<std::string> row = GetField(KeyOfField(hash, name));
     if (!row.has_value()) return std::nullopt;
     return std::string(DecodeField(*row).value);
   }
 
   void WriteField(HashHead& hash, std::string_view name, std::string_view value) override {
     std::string key = KeyOfField(hash, name);
-    const std::optional<std::string> old = Get(key);
+    const std::optional<std::string> old = GetField(key);
     std::string row;
     PutVarint(row, old.has_value() ? DecodeField(*old).order : hash.added++);
     row += value;
@@ -100,7 +99,7 @@ class ShardStore final : public redis::Store {
 
   void EraseField(HashHead& hash, std::string_view name) override {
     std::string key = KeyOfField(hash, name);
-    const std::optional<std::string> old = Get(key);
+    const std::optional<std::string> old = GetField(key);
     if (!old.has_value()) return;
     --hash.fields;
     hash.bytes -= key.size() + old->size();
@@ -134,7 +133,7 @@ class ShardStore final : public redis::Store {
     return std::move(result).value_or(T());
   }
 
-  std::optional<std::string> Get(const std::string& row_key) {
+  std::optional<std::string> GetField(const std::string& row_key) {
     if (IsExhausted()) return std::nullopt;
     std::optional<std::string> row = Checked(scope_.rows.Get(row_key));
     if (row.has_value()) scope_.budget.Spend(row->size());
@@ -143,13 +142,14 @@ class ShardStore final : public redis::Store {
 
   // The wall clock says how much has passed since the last entry, within what is possible.
   redis::Lifetime LifetimeOf(const Expiry& expiry) const {
+    FLOTILLA_DCHECK(!expiry.HasPassed(scope_.expiry.clock_ms));
     const auto most = static_cast<int64_t>(expiry.deadline_ms - scope_.expiry.clock_ms);
     const auto end = static_cast<int64_t>(expiry.unix_ms);
     return {.left_ms = std::clamp(end - unix_ms(), most - std::min(most, stood_ms_max_), most),
             .end_unix_ms = end};
   }
 
-  const CommandScope scope_;
+  const CommandScope& scope_;
   KeyRows keys_;
   const int64_t stood_ms_max_;
   const uint64_t spent_before_ = scope_.budget.spent();
@@ -159,14 +159,9 @@ class ShardStore final : public redis::Store {
 }  // namespace
 
 absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const CommandScope& scope) {
-  // A call that handles too much is undone, so it runs on a layer of its own.
-  storage::WriteBatch batch;
-  PendingRows rows(scope.rows, batch);
-  uint64_t revision = scope.revision;
-  ExpiryState expiry = scope.expiry;
-  ShardStore store({scope.keyspace, scope.limits, scope.engine, rows, revision, expiry,
-                    scope.budget, scope.unix_ms},
-                   /*stood_ms_max=*/0);
+  // A call that handles too much is undone.
+  NestedScope nested(scope);
+  ShardStore store(nested.scope(), /*stood_ms_max=*/0);
   std::optional<std::vector<redis::Reply>> replies = redis::Run(call, store);
   FLOTILLA_RETURN_IF_ERROR(store.status());
   if (store.IsExhausted()) return CommandResult{.code = ResultCode::kTooLarge};
@@ -174,9 +169,7 @@ absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const Comm
   if (!replies.has_value()) return result;
   if (call.is_transaction && replies->size() < call.commands.size())
     return CommandResult{.code = ResultCode::kTooLarge};
-  scope.revision = revision;
-  scope.expiry = expiry;
-  scope.rows.Append(std::move(batch));
+  nested.Commit();
   scope.budget.SpendOnResults(replies->size());
   result.nested.reserve(replies->size());
   for (redis::Reply& reply : *replies) result.nested.push_back({.value = std::move(reply)});
@@ -192,10 +185,13 @@ absl::StatusOr<std::vector<std::string>> ReadRedisCall(const redis::Call& call, 
   uint64_t revision = as_of.revision;
   ExpiryState expiry = as_of.expiry;
   EntryBudget budget;
-  ShardStore store({keyspace, as_of.limits, state, rows, revision, expiry, budget, call.unix_ms},
-                   kLongestTick.count());
+  const CommandScope scope{keyspace, as_of.limits, as_of.descriptor.arc, state, rows, revision,
+                           expiry,   budget,       call.unix_ms};
+  ShardStore store(scope, kLongestTick.count());
   std::vector<redis::Reply> replies = redis::Run(call, store).value_or(std::vector<redis::Reply>());
   FLOTILLA_RETURN_IF_ERROR(store.status());
+  // Validation lets only commands through that do not write.
+  FLOTILLA_CHECK(stays_empty.empty() && revision == as_of.revision);
   if (store.IsExhausted()) return absl::InvalidArgumentError("the command reads more than 256 MiB");
   return replies;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 #include <string>
-#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -11,7 +10,6 @@
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/apply/data_operations.h"
-#include "kv/apply/redis_calls.h"
 #include "kv/command.h"
 #include "kv/restore/restoring.h"
 #include "kv/rows/entry_budget.h"
@@ -25,16 +23,16 @@ namespace flotilla::kv {
 
 namespace {
 
-// How many steps of session time there are to idle_expiry at least. Part of what an entry means:
-// replicas of one shard must not differ in it.
+// One entry advances session time by at most idle_expiry divided by this. It is part of the log's
+// meaning, so all replicas must agree on it.
 constexpr int kSessionTimeSteps = 10;
 
-// One sweep ends after this many bytes, so that it cannot hold up the shard for long. Part of what
-// the command means, too.
+// One sweep ends after this many bytes, so that it cannot hold up the shard for long. This too is
+// part of the log's meaning.
 constexpr uint64_t kMaxBytesPerSweep = 1 << 20;
 
-// One call of Apply ends after this much, of entries and of what they drew from their budgets. How
-// entries are cut into calls does not change what they do.
+// One call of Apply ends after this many bytes of entries and of spent budget. The division of
+// entries into calls does not change their effect.
 constexpr uint64_t kMaxBytesPerApply = 8 << 20;
 
 class KvStateMachine final : public StateMachine {
@@ -73,16 +71,29 @@ class KvStateMachine final : public StateMachine {
 
   absl::StatusOr<CommandResult> ApplyCommand(const Command& command, uint32_t position,
                                              Scope scope);
-  absl::StatusOr<CommandResult> ApplyInSession(const Command& command, uint32_t position,
+  absl::StatusOr<CommandResult> ApplyInSession(const Command& command, Role role, uint32_t position,
                                                Scope scope);
-  CommandResult OpenNewSession(uint32_t position, Scope scope);
   bool Owns(const Command& command) const;
-  bool AwaitsRestore(const Command& command) const;
   CommandScope ScopeOf(uint32_t keyspace, uint64_t& revision, Scope scope);
-  absl::StatusOr<CommandResult> Execute(const Command& command, Scope scope);
-  CommandResult Split(const SplitShard& split, Scope scope);
-  CommandResult CallOff(const CallOffSplit& split, Scope scope);
-  absl::StatusOr<CommandResult> Sweep(const SweepShard& sweep, Scope scope);
+  absl::StatusOr<CommandResult> ApplyToKeys(const Command& command, Scope scope);
+
+  // The operations of all roles but kData change the shard itself. Each has a Run, or this file
+  // does not compile.
+  struct Context {
+    Scope scope;
+    uint32_t position;           // of the command in its entry
+    Session* session = nullptr;  // for Role::kOnSession
+  };
+  absl::StatusOr<CommandResult> ApplyToShard(const Operation& operation, const Context& context);
+  CommandResult Run(const OpenSession&, const Context& context);
+  CommandResult Run(const CloseSession&, const Context& context);
+  CommandResult Run(const KeepAlive&, const Context&) { return {}; }
+  CommandResult Run(const SplitShard& split, const Context& context);
+  CommandResult Run(const CallOffSplit& call_off, const Context& context);
+  CommandResult Run(const DigestPage& page, const Context&);
+  absl::StatusOr<CommandResult> Run(const SweepShard& sweep, const Context& context);
+  absl::StatusOr<CommandResult> Run(const Reap& reap, const Context& context);
+  absl::StatusOr<CommandResult> Run(const RestorePage& page, const Context& context);
 
   AppliedState applied_;
   Sessions sessions_;
@@ -192,53 +203,28 @@ void KvStateMachine::AdvanceTime(WallTime stamp) {
 absl::StatusOr<CommandResult> KvStateMachine::ApplyCommand(const Command& command,
                                                            uint32_t position, Scope scope) {
   if (!Validate(command, applied_.limits).ok()) return CommandResult{.code = ResultCode::kInvalid};
-  if (AwaitsRestore(command)) return CommandResult{.code = ResultCode::kShardChanging};
-  if (command.identity.session.has_value()) return ApplyInSession(command, position, scope);
-  if (std::holds_alternative<OpenSession>(command.operation)) {
-    return OpenNewSession(position, scope);
+  const Role role = RoleOf(command.operation);
+  // While a restore runs, only internal commands and the system rows get through.
+  if (applied_.restore.running && command.keyspace != kSystemKeyspace && role != Role::kInternal) {
+    return CommandResult{.code = ResultCode::kShardChanging};
   }
-  if (const auto* split = std::get_if<SplitShard>(&command.operation)) return Split(*split, scope);
-  if (const auto* split = std::get_if<CallOffSplit>(&command.operation)) {
-    return CallOff(*split, scope);
-  }
-  if (const auto* page = std::get_if<DigestPage>(&command.operation)) {
-    page_to_digest_ = *page;
-    return CommandResult{.version = applied_.index.value()};
-  }
+  if (command.identity.session.has_value()) return ApplyInSession(command, role, position, scope);
+  if (role != Role::kData) return ApplyToShard(command.operation, {scope, position});
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
-  if (const auto* sweep = std::get_if<SweepShard>(&command.operation)) return Sweep(*sweep, scope);
-  if (const auto* reap = std::get_if<Reap>(&command.operation)) {
-    FLOTILLA_RETURN_IF_ERROR(
-        KeyRows(scope.rows, applied_.expiry, budget_).Reap(scope.engine, reap->rows));
-    return CommandResult{};
-  }
-  if (const auto* page = std::get_if<RestorePage>(&command.operation)) {
-    return ApplyRestorePage(*page, position, ScopeOf(0, applied_.revision, scope), applied_,
-                            sessions_);
-  }
   if (!Owns(command)) return CommandResult{.code = ResultCode::kWrongShard};
-  return Execute(command, scope);
+  return ApplyToKeys(command, scope);
 }
 
-CommandResult KvStateMachine::OpenNewSession(uint32_t position, Scope scope) {
-  const SessionToken token{
-      .shard = applied_.descriptor.shard,
-      .index = applied_.index,
-      .position = uint32_t{applied_.restore.epoch} << SessionToken::kEpochShift | position};
-  sessions_.Open(token, position, scope.rows);
-  return {.session_token = EncodeSessionToken(token)};
-}
-
-absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& command,
+absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& command, Role role,
                                                              uint32_t position, Scope scope) {
+  FLOTILLA_CHECK(role == Role::kData || role == Role::kOnSession);
   const WriteIdentity& identity = command.identity;
   Session* const session =
       sessions_.Use(*identity.session, position, identity.acknowledged_below, scope.rows);
   if (session == nullptr) {
-    const bool is_about_session = std::holds_alternative<KeepAlive>(command.operation) ||
-                                  std::holds_alternative<CloseSession>(command.operation);
-    // Who does not own the key cannot tell whether its owner knows the session.
-    if (!is_about_session && !Owns(command)) return CommandResult{.code = ResultCode::kWrongShard};
+    // Only the key's owner can tell that the session is unknown.
+    if (role == Role::kData && !Owns(command))
+      return CommandResult{.code = ResultCode::kWrongShard};
     const bool of_parent = std::any_of(
         applied_.origins.begin(), applied_.origins.end(), [&](const ShardOrigin& origin) {
           return origin.parent == identity.session->shard && origin.split < identity.session->index;
@@ -248,15 +234,10 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
     return CommandResult{.code = of_parent && !is_restored ? ResultCode::kSessionOfParent
                                                            : ResultCode::kSessionUnknown};
   }
-  if (std::holds_alternative<KeepAlive>(command.operation)) return CommandResult{};
-  if (std::holds_alternative<CloseSession>(command.operation)) {
-    sessions_.Close(session, scope.rows);
-    return CommandResult{};
-  }
-
+  if (role == Role::kOnSession) return ApplyToShard(command.operation, {scope, position, session});
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
 
-  // What was answered once is answered again, also by a shard that has lost the slot since.
+  // A retry gets its recorded answer, even from a shard that has lost the slot since.
   FLOTILLA_ASSIGN_OR_RETURN(std::optional<CommandResult> answer,
                             sessions_.FindAnswer(*session, identity.sequence, scope.rows, budget_));
   if (answer.has_value()) {
@@ -269,8 +250,7 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
   if (!Owns(command)) return CommandResult{.code = ResultCode::kWrongShard};
   if (!sessions_.HasRoom(*session)) return CommandResult{.code = ResultCode::kWindowFull};
 
-  FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, Execute(command, scope));
-  FLOTILLA_CHECK(IsRecorded(result.code));
+  FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, ApplyToKeys(command, scope));
   sessions_.Record(session, identity.sequence, result);
   return result;
 }
@@ -284,44 +264,66 @@ bool KvStateMachine::Owns(const Command& command) const {
   return slot.has_value() && applied_.descriptor.arc.Contains(*slot);
 }
 
-// While a restore runs, only the shard's own commands and the system rows get through.
-bool KvStateMachine::AwaitsRestore(const Command& command) const {
-  if (!applied_.restore.running || command.keyspace == kSystemKeyspace) return false;
-  return command.identity.session.has_value() || FirstKeyOf(command) != nullptr ||
-         std::holds_alternative<OpenSession>(command.operation) ||
-         std::holds_alternative<DeleteRange>(command.operation);
-}
-
 CommandScope KvStateMachine::ScopeOf(uint32_t keyspace, uint64_t& revision, Scope scope) {
-  return {keyspace, applied_.limits, scope.engine, scope.rows,
-          revision, applied_.expiry, budget_,      UnixMillis(stamp_)};
+  return {keyspace,        applied_.limits, applied_.descriptor.arc,
+          scope.engine,    scope.rows,      revision,
+          applied_.expiry, budget_,         UnixMillis(stamp_)};
 }
 
-absl::StatusOr<CommandResult> KvStateMachine::Execute(const Command& command, Scope scope) {
+absl::StatusOr<CommandResult> KvStateMachine::ApplyToKeys(const Command& command, Scope scope) {
   // System rows take their versions from the log, and so leave no gaps in those of users.
   uint64_t of_system = applied_.index.value();
   uint64_t& revision = command.keyspace == kSystemKeyspace ? of_system : applied_.revision;
-  const CommandScope command_scope = ScopeOf(command.keyspace, revision, scope);
-  DataOperations operations(command_scope);
-  return std::visit(
-      [&](const auto& operation) -> absl::StatusOr<CommandResult> {
-        using T = std::decay_t<decltype(operation)>;
-        if constexpr (std::is_invocable_v<DataOperations&, const T&>) {
-          return operations(operation);
-        } else if constexpr (std::is_same_v<T, DeleteRange>) {
-          return operations.Run(operation, applied_.descriptor.arc);
-        } else if constexpr (std::is_same_v<T, redis::Call>) {
-          return ApplyRedisCall(operation, command_scope);
-        } else {
-          // Commands about sessions never get here.
-          return CommandResult{.code = ResultCode::kInvalid};
-        }
-      },
-      command.operation);
+  return ApplyDataOperation(command.operation, ScopeOf(command.keyspace, revision, scope));
 }
 
-// The child is made by the replica, out of the state that this entry leaves behind.
-CommandResult KvStateMachine::Split(const SplitShard& split, Scope scope) {
+absl::StatusOr<CommandResult> KvStateMachine::ApplyToShard(const Operation& operation,
+                                                           const Context& context) {
+  const auto run = [&]<typename T>(const T& one) -> absl::StatusOr<CommandResult> {
+    if constexpr (DataOperation<T>) {
+      FLOTILLA_CHECK_MSG(false, "a data operation goes to ApplyToKeys");
+    } else {
+      FLOTILLA_CHECK_EQ(context.session != nullptr, T::kRole == Role::kOnSession);
+      return Run(one, context);
+    }
+  };
+  return std::visit(run, operation);
+}
+
+CommandResult KvStateMachine::Run(const OpenSession&, const Context& context) {
+  const uint32_t epoch = uint32_t{applied_.restore.epoch} << SessionToken::kEpochShift;
+  const SessionToken token{.shard = applied_.descriptor.shard,
+                           .index = applied_.index,
+                           .position = epoch | context.position};
+  sessions_.Open(token, context.position, context.scope.rows);
+  return {.session_token = EncodeSessionToken(token)};
+}
+
+CommandResult KvStateMachine::Run(const CloseSession&, const Context& context) {
+  sessions_.Close(context.session, context.scope.rows);
+  return {};
+}
+
+CommandResult KvStateMachine::Run(const DigestPage& page, const Context&) {
+  page_to_digest_ = page;
+  return {.version = applied_.index.value()};
+}
+
+absl::StatusOr<CommandResult> KvStateMachine::Run(const Reap& reap, const Context& context) {
+  if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
+  const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
+  FLOTILLA_RETURN_IF_ERROR(KeyRows(scope).Reap(reap.rows));
+  return CommandResult{};
+}
+
+absl::StatusOr<CommandResult> KvStateMachine::Run(const RestorePage& page, const Context& context) {
+  if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
+  return ApplyRestorePage(page, context.position, ScopeOf(0, applied_.revision, context.scope),
+                          applied_, sessions_);
+}
+
+// The replica makes the child out of the state that this entry leaves behind.
+CommandResult KvStateMachine::Run(const SplitShard& split, const Context& context) {
   sharding::ShardDescriptor& own = applied_.descriptor;
   if (split.shard_version != own.version || !own.arc.IsCutBy(split.at)) {
     return CommandResult{.code = ResultCode::kWrongShard};
@@ -339,21 +341,23 @@ CommandResult KvStateMachine::Split(const SplitShard& split, Scope scope) {
   own.arc.last.value = split.at.value - 1;
   applied_.sweep_from = AllDataRowsBegin();
   applied_.owned_bytes_max = 0;
-  scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
+  context.scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
   return CommandResult{.version = own.version};
 }
 
-CommandResult KvStateMachine::CallOff(const CallOffSplit& split, Scope scope) {
+CommandResult KvStateMachine::Run(const CallOffSplit& call_off, const Context& context) {
   uint64_t& version = applied_.descriptor.version;
-  if (split.shard_version != version) return CommandResult{.code = ResultCode::kWrongShard};
+  if (call_off.shard_version != version) return CommandResult{.code = ResultCode::kWrongShard};
   ++version;
-  scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
+  context.scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
   return CommandResult{.version = version};
 }
 
-absl::StatusOr<CommandResult> KvStateMachine::Sweep(const SweepShard& sweep, Scope scope) {
+absl::StatusOr<CommandResult> KvStateMachine::Run(const SweepShard& sweep, const Context& context) {
+  if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
+  const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
   CommandResult result;
-  // In the entry of a split, behind it: the child has yet to be made of what would go.
+  // Behind a split in the same entry, the child has yet to be made of the rows that would go.
   if (!applied_.sweep_from.has_value() || applied_.StandsAtSplit()) return result;
   std::vector<std::string> unowned;
   std::optional<std::string> next;
@@ -378,8 +382,8 @@ absl::StatusOr<CommandResult> KvStateMachine::Sweep(const SweepShard& sweep, Sco
       scope.rows.Walk(scope.engine, *applied_.sweep_from, AllDataRowsEnd(), visit));
   budget_.SpendOnDeletePage(bytes_read);
   result.deleted = unowned.size();
-  KeyRows keys(scope.rows, applied_.expiry, budget_);
-  for (std::string& row_key : unowned) FLOTILLA_RETURN_IF_ERROR(keys.Delete(std::move(row_key)));
+  KeyRows keys(scope);
+  for (std::string& row_key : unowned) FLOTILLA_RETURN_IF_ERROR(keys.Discard(std::move(row_key)));
   applied_.sweep_from = std::move(next);
   scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
   return result;

@@ -1,12 +1,14 @@
-// What a shard accepts. Replicated settings: they are part of the state, the same on every replica
-// at the same index, because what they refuse decides what the state becomes.
+// What a shard accepts. The limits are part of the replicated state, because what they refuse
+// decides what that state becomes.
 #ifndef FLOTILLA_KV_COMMANDS_LIMITS_H_
 #define FLOTILLA_KV_COMMANDS_LIMITS_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "base/clock.h"
+#include "base/coding.h"
 
 namespace flotilla::kv {
 
@@ -40,6 +42,13 @@ struct SessionLimits {
 
   friend bool operator==(const SessionLimits&, const SessionLimits&) = default;
 };
+
+// The encoding is a part of the shard row, of IDENTITY and of the peer protocol.
+void PutLimits(std::string& out, const Limits& limits);
+void PutSessionLimits(std::string& out, const SessionLimits& limits);
+// These fail the decoder when a number does not fit.
+Limits TakeLimits(Decoder& in);
+SessionLimits TakeSessionLimits(Decoder& in);
 
 }  // namespace flotilla::kv
 

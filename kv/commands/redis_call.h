@@ -1,12 +1,16 @@
-// Redis commands on the keys of one slot, as they travel to a shard and into its log.
+// Redis commands on the keys of one slot, as they travel to a shard and into its log. Their facts
+// come from the table of commands, so kv/redis/commands.cc defines the methods.
 #ifndef FLOTILLA_KV_COMMANDS_REDIS_CALL_H_
 #define FLOTILLA_KV_COMMANDS_REDIS_CALL_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "base/coding.h"
+#include "kv/commands/definition.h"
+#include "kv/commands/validator.h"
 
 namespace flotilla::kv::redis {
 
@@ -16,6 +20,8 @@ using Words = std::vector<std::string>;
 struct WatchedKey {
   std::string key;
   uint64_t version = 0;  // 0: it was absent
+
+  static void Fields(auto& self, auto& codec) { codec(self.key, self.version); }
 };
 
 struct Call {
@@ -29,12 +35,33 @@ struct Call {
   // For a read, the wall clock of the node that took it. It refines what TTL shows.
   uint64_t unix_ms = 0;
 
-  // Returns null for a malformed call.
+  static constexpr std::string_view kName = "redis_write";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 19, .since = 2}};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.is_transaction, self.resp3, self.unix_ms, self.watched, self.commands);
+  }
+  void ListKeys(KeyVisitor use) const;
+  bool Grows() const;
+  void Validate(Validator& check) const;
+
+  // Finds the first key without looking up any command. Returns null for a malformed call.
   const std::string* FirstKey() const;
 };
 
-void PutCall(std::string& out, const Call& call);
-Call TakeCall(Decoder& in);
+// A call that neither writes nor watches, and so bypasses the log.
+struct ReadCall {
+  Call call;
+
+  static constexpr std::string_view kName = "redis_read";
+  static constexpr Tag kTags[] = {{.number = 4, .since = 2}};
+  static void Fields(auto& self, auto& codec) { codec(self.call); }
+  void ListKeys(KeyVisitor use) const { call.ListKeys(use); }
+  size_t ByteSize() const;
+  void Validate(Validator& check) const;
+
+  const std::string* FirstKey() const { return call.FirstKey(); }
+};
 
 }  // namespace flotilla::kv::redis
 

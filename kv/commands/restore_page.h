@@ -5,10 +5,13 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/coding.h"
 #include "base/ids.h"
+#include "kv/commands/definition.h"
+#include "kv/commands/validator.h"
 #include "sharding/slot.h"
 
 namespace flotilla::kv {
@@ -40,6 +43,11 @@ struct RestorePage {
     uint64_t created_version = 0;
     uint64_t expire_unix_ms = 0;
     bool is_hash = false;
+
+    static void Fields(auto& self, auto& codec) {
+      codec(self.key, self.value, self.version, self.created_version, self.expire_unix_ms,
+            self.is_hash);
+    }
   };
   // Fields come before their hash's key, so that its expiry finds them all.
   struct Field {
@@ -47,11 +55,17 @@ struct RestorePage {
     uint64_t hash = 0;
     std::string name;
     std::string row;  // as the engine stores it
+
+    static void Fields(auto& self, auto& codec) { codec(self.key, self.hash, self.name, self.row); }
   };
   struct Session {
     std::string token;
     uint64_t acknowledged_below = 0;
     std::string answers;  // as in a SessionRow
+
+    static void Fields(auto& self, auto& codec) {
+      codec(self.token, self.acknowledged_below, self.answers);
+    }
   };
 
   Step step = Step::kCheck;
@@ -63,8 +77,22 @@ struct RestorePage {
   std::vector<Field> fields;
   std::vector<Key> keys;
   std::vector<Session> sessions;
+
+  static constexpr std::string_view kName = "restore_page";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 21, .since = 2}};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.step);
+    codec.Require(self.step >= Step::kCheck && self.step <= Step::kCancel);
+    codec.Fixed64(self.id);
+    codec(self.arc.first, self.arc.last);
+    codec.Fixed64(self.source);
+    codec(self.epoch, self.revision, self.fields, self.keys, self.sessions);
+  }
+  void Validate(Validator& check) const;  // in kv/restore/, because it decodes rows
 };
 
+// The page without a command around it, as the command-line tool sends it.
 void PutRestorePage(std::string& out, const RestorePage& page);
 RestorePage TakeRestorePage(Decoder& in);
 

@@ -1,9 +1,84 @@
 #include "kv/redis/commands.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
+#include "base/check.h"
+#include "kv/redis/arguments.h"
+
 namespace flotilla::kv::redis {
+
+namespace {
+
+// Returns null unless the words are a known command with a fitting number of arguments.
+const Command* WellFormedCommand(const Words& words) {
+  const Command* command = words.empty() ? nullptr : FindCommand(words[0]);
+  return command != nullptr && command->Takes(words.size()) ? command : nullptr;
+}
+
+bool IsSetThatReads(const Words& words) {
+  const auto reads = [](const std::string& option) {
+    return Is(option, "get") || Is(option, "nx") || Is(option, "xx");
+  };
+  return words[0] == "set" && std::any_of(words.begin() + 3, words.end(), reads);
+}
+
+}  // namespace
+
+void Command::ListKeys(const Words& words, KeyVisitor use) const {
+  Access access = Has(kWrites) ? Access::kReadWrite : Access::kRead;
+  if (Has(kBlind) && !IsSetThatReads(words)) access = Access::kWrite;
+  for (size_t i = 1; i < words.size(); ++i) {
+    if (IsKey(i)) use({access, words[i]});
+  }
+}
+
+const std::string* Call::FirstKey() const {
+  if (!watched.empty()) return &watched[0].key;
+  return commands.empty() || commands[0].size() < 2 ? nullptr : &commands[0][1];
+}
+
+void Call::ListKeys(KeyVisitor use) const {
+  for (const WatchedKey& one : watched) use({Access::kRead, one.key});
+  for (const Words& words : commands) {
+    if (const Command* command = WellFormedCommand(words)) {
+      command->ListKeys(words, use);
+    } else {
+      // Its keys are unknown, so it needs the rights to all.
+      const std::string unbounded;
+      use({Access::kReadWrite, unbounded, &unbounded});
+    }
+  }
+}
+
+bool Call::Grows() const { return AnyHas(*this, kGrows); }
+
+void Call::Validate(Validator& check) const {
+  check.Require(FirstKey() != nullptr, "a call without keys");
+  for (const Words& words : commands) {
+    const Command* command = WellFormedCommand(words);
+    if (command == nullptr) return check.Refuse("a malformed Redis command");
+    for (size_t i = 1; i < words.size(); ++i) {
+      if (!command->IsKey(i)) check.Value(words[i]);
+    }
+  }
+  check.Limit("a call, in watched keys,", watched.size(), check.limits().max_batch_get);
+}
+
+size_t ReadCall::ByteSize() const {
+  size_t bytes = 0;
+  for (const Words& words : call.commands) {
+    for (const std::string& word : words) bytes += word.size();
+  }
+  return bytes;
+}
+
+void ReadCall::Validate(Validator& check) const {
+  check.RequireAtomic();
+  call.Validate(check);
+  check.Require(!AnyHas(call, kWrites) && call.watched.empty(), "a read that needs the log");
+}
 
 const Command* FindCommand(std::string_view name) {
   for (const std::span<const Command> table : {StringCommands(), KeyCommands(), HashCommands()}) {
@@ -32,9 +107,10 @@ std::optional<std::vector<Reply>> Run(const Call& call, Store& store) {
   for (const Words& words : call.commands) {
     if (store.bytes_handled() >= kHandledBytesMax) break;
     if (bytes >= kEnoughBytes && !call.is_transaction) break;
-    const Command& command = *FindCommand(words[0]);
-    const bool is_in_vain = bytes > kReplyBytesMax && !command.Has(kWrites);
-    Reply reply = is_in_vain ? kReplyTooLarge : command.run({words, store, call.resp3});
+    const Command* const command = WellFormedCommand(words);
+    FLOTILLA_CHECK_MSG(command != nullptr, "a call runs without validation");
+    const bool is_skipped = bytes > kReplyBytesMax && !command->Has(kWrites);
+    Reply reply = is_skipped ? kReplyTooLarge : command->run({words, store, call.resp3});
     bytes += reply == kReplyTooLarge ? kReplyBytesMax : reply.size();
     // A short reply, such as OK, always has room.
     const bool fits = bytes <= kReplyBytesMax || reply.size() < 100;

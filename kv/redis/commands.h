@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/commands/definition.h"
 #include "kv/commands/redis_call.h"
 #include "kv/redis/reply.h"
 #include "kv/redis/store.h"
@@ -36,6 +37,7 @@ enum Trait : uint8_t {
   kGrows = 1 << 1 | kWrites,  // a full disk refuses it
   kWalks = 1 << 2,            // over the fields of a hash
   kDivides = 1 << 3,          // its keys may lie in several slots
+  kBlind = 1 << 4,            // it needs no right to read its keys
 };
 
 // Counts the name too. A negative arity is a minimum.
@@ -55,6 +57,8 @@ struct Command {
   bool IsKey(size_t word) const {
     return word == 1 || keys == Keys::kAll || (keys == Keys::kPairs && word % 2 == 1);
   }
+  // Precondition: Takes(words.size()).
+  void ListKeys(const Words& words, KeyVisitor use) const;
 };
 
 std::span<const Command> StringCommands();

@@ -182,12 +182,12 @@ Reply HashIncrementFloat(const Request& request) {
 }
 
 constexpr Command kHashCommands[] = {
-    {"hset", -4, HashSet, kGrows},
-    {"hmset", -4, HashSet, kGrows},
+    {"hset", -4, HashSet, kGrows | kBlind},
+    {"hmset", -4, HashSet, kGrows | kBlind},
     {"hsetnx", 4, HashSet, kGrows},
     {"hget", 3, OnHash<HashGet>},
     {"hmget", -3, OnHash<HashGet>},
-    {"hdel", -3, OnHash<HashDelete>, kWrites},
+    {"hdel", -3, OnHash<HashDelete>, kWrites | kBlind},
     {"hexists", 3, OnHash<HashExists>},
     {"hlen", 2, OnHash<Size>},
     {"hstrlen", 3, OnHash<HashLength>},

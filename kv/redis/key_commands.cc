@@ -106,8 +106,8 @@ Reply ShowLifetime(const Request& request) {
 }
 
 constexpr Command kKeyCommands[] = {
-    {"del", -2, Delete, kWrites | kDivides, Keys::kAll},
-    {"unlink", -2, Delete, kWrites | kDivides, Keys::kAll},
+    {"del", -2, Delete, kWrites | kBlind | kDivides, Keys::kAll},
+    {"unlink", -2, Delete, kWrites | kBlind | kDivides, Keys::kAll},
     {"exists", -2, Exists, kDivides, Keys::kAll},
     {"touch", -2, Exists, kDivides, Keys::kAll},
     {"type", 2, Type},

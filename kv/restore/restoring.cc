@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <map>
+#include <vector>
 
+#include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
 #include "kv/rows/key_rows.h"
@@ -40,7 +42,7 @@ absl::Status PutKey(const RestorePage::Key& key, const CommandScope& scope) {
     row.expiry = {.deadline_ms = scope.expiry.clock_ms + std::max<uint64_t>(left, 1),
                   .unix_ms = key.expire_unix_ms};
   }
-  return KeyRows(scope.rows, scope.expiry, scope.budget).Put(DataRowKey(0, key.key), row);
+  return KeyRows(scope).Restore(key.key, row);
 }
 
 absl::Status PutRows(const RestorePage& page, uint32_t position, const CommandScope& scope,
@@ -95,6 +97,34 @@ absl::StatusOr<CommandResult> ApplyRestoreStep(const RestorePage& page, uint32_t
 }
 
 }  // namespace
+
+// A row that cannot be read back would stop every replica, so a page is checked to the last byte.
+void RestorePage::Validate(Validator& check) const {
+  const size_t max_value_bytes = check.limits().max_value_bytes;
+  check.Require(id != 0, "a restore without an id");
+  for (const Key& key : keys) {
+    check.Key(key.key);
+    if (!key.is_hash) check.Limit("a value", key.value.size(), max_value_bytes);
+    check.Require(key.created_version != 0 && key.created_version <= key.version &&
+                      (!key.is_hash || DecodeHashHead(key.value).ok()),
+                  "a malformed key in a restore");
+  }
+  for (const Field& field : fields) {
+    Decoder row(field.row);
+    row.Varint();
+    check.Require(row.ok(), "a malformed field in a restore");
+    check.Limit("a value", row.rest().size(), max_value_bytes);
+  }
+  for (const Session& session : sessions) {
+    const absl::StatusOr<std::vector<StoredAnswer>> answers = ListAnswers(session.answers);
+    const auto is_whole = [&](const StoredAnswer& one) {
+      return DecodeAnswer(session.answers, one).ok();
+    };
+    check.Require(DecodeSessionToken(session.token).ok() && answers.ok() &&
+                      std::ranges::all_of(*answers, is_whole),
+                  "a malformed session in a restore");
+  }
+}
 
 absl::StatusOr<CommandResult> ApplyRestorePage(const RestorePage& page, uint32_t position,
                                                const CommandScope& scope, AppliedState& applied,

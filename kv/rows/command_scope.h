@@ -1,13 +1,16 @@
-// What one command works on.
+// The state that one command works on.
 #ifndef FLOTILLA_KV_ROWS_COMMAND_SCOPE_H_
 #define FLOTILLA_KV_ROWS_COMMAND_SCOPE_H_
 
 #include <cstdint>
+#include <utility>
 
+#include "base/check.h"
 #include "kv/commands/limits.h"
 #include "kv/expiry.h"
 #include "kv/rows/entry_budget.h"
 #include "kv/rows/pending_rows.h"
+#include "sharding/slot.h"
 #include "storage/engine.h"
 
 namespace flotilla::kv {
@@ -15,6 +18,7 @@ namespace flotilla::kv {
 struct CommandScope {
   uint32_t keyspace;
   const Limits& limits;
+  sharding::Arc arc;                   // the slots that the shard owns
   const storage::StateReader& engine;  // the state below `rows`
   PendingRows& rows;
   uint64_t& revision;  // the newest version given out so far
@@ -27,6 +31,37 @@ struct CommandScope {
                ? Expiry()
                : Expiry{.deadline_ms = expiry.clock_ms + ttl_ms, .unix_ms = unix_ms + ttl_ms};
   }
+};
+
+// Holds changes back until Commit, so that a command can fail halfway and leave nothing behind.
+// What it spends of the budget stays spent. The outer scope must not change meanwhile.
+class NestedScope {
+ public:
+  explicit NestedScope(const CommandScope& outer)
+      : outer_(outer),
+        rows_(outer.rows, batch_),
+        revision_(outer.revision),
+        expiry_(outer.expiry),
+        scope_{outer.keyspace, outer.limits, outer.arc,    outer.engine, rows_,
+               revision_,      expiry_,      outer.budget, outer.unix_ms} {}
+
+  const CommandScope& scope() const { return scope_; }
+  // Call it at most once, as the last use.
+  void Commit() {
+    FLOTILLA_CHECK_EQ(outer_.revision, outer_revision_);
+    outer_.revision = revision_;
+    outer_.expiry = expiry_;
+    outer_.rows.Append(std::move(batch_));
+  }
+
+ private:
+  const CommandScope& outer_;
+  const uint64_t outer_revision_ = outer_.revision;
+  storage::WriteBatch batch_;
+  PendingRows rows_;
+  uint64_t revision_;
+  ExpiryState expiry_;
+  const CommandScope scope_;
 };
 
 }  // namespace flotilla::kv

@@ -1,10 +1,10 @@
-// How much the commands of one entry may make of little: a command of thirty bytes can have a value
-// of a megabyte read, written again or answered, and an entry holds tens of thousands of commands.
-// Without a limit such an entry, once committed, would take all memory of every replica, at every
-// restart again.
+// Bounds the read and write amplification of one log entry. A command of thirty bytes can read,
+// rewrite or return a value of a megabyte, and an entry holds tens of thousands of commands.
+// Without a bound, one committed entry could exhaust the memory of every replica, and again at each
+// restart.
 //
-// Part of what an entry means: what is over the budget is refused (ResultCode::kEntryFull), so
-// replicas of one shard must not differ in it, and it counts only what is the same on all of them.
+// Commands beyond the budget are refused with ResultCode::kEntryFull. The budget is therefore part
+// of the log's meaning, and counts only what is the same on all replicas.
 #ifndef FLOTILLA_KV_ROWS_ENTRY_BUDGET_H_
 #define FLOTILLA_KV_ROWS_ENTRY_BUDGET_H_
 
@@ -17,9 +17,9 @@ namespace flotilla::kv {
 
 class EntryBudget {
  public:
-  // A command begins only below this; the last one may go over it.
+  // A command starts only while less than this is spent, so the last one may exceed it.
   static constexpr uint64_t kMaxBytes = 32 << 20;
-  // Of the values that the appends of one Batch or Txn lengthen.
+  // Limits the total size of the values that one Batch or Txn appends to.
   static constexpr uint64_t kMaxLengthenedBytes = 32 << 20;
 
   void Begin() { spent_ = 0; }
@@ -28,7 +28,7 @@ class EntryBudget {
   void SpendOnReplay(const CommandResult& answer) {
     Spend(answer.value.has_value() ? answer.value->size() : 0);
     SpendOnResults(answer.nested.size());
-    // Only a Redis reply is longer than what a result pays anyway.
+    // Only a Redis reply is longer than the flat charge for a result.
     for (const CommandResult& one : answer.nested) {
       if (one.value.has_value() && one.value->size() > kBytesPerResult) Spend(one.value->size());
     }
@@ -42,7 +42,7 @@ class EntryBudget {
   uint64_t spent() const { return spent_; }
 
  private:
-  static constexpr uint64_t kBytesPerResult = 256;  // what it takes in memory, about
+  static constexpr uint64_t kBytesPerResult = 256;  // its approximate size in memory
   static constexpr uint64_t kBytesPerDeletePage = 1 << 20;
   static constexpr uint64_t kBytesPerWalk = 32 << 10;
 

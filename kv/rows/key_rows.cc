@@ -4,11 +4,45 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 
 namespace flotilla::kv {
 
-absl::Status KeyRows::Put(std::string row_key, const DataRow& row) {
+absl::StatusOr<std::optional<DataRow>> DecodeLiveRow(std::string_view bytes, uint64_t clock_ms) {
+  FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(bytes));
+  if (row.expiry.HasPassed(clock_ms)) return std::nullopt;
+  return row;
+}
+
+absl::StatusOr<std::optional<DataRow>> KeyRows::Find(std::string_view key) {
+  found_.clear();
+  FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::string> bytes,
+                            rows_.Get(DataRowKey(scope_.keyspace, key)));
+  if (!bytes.has_value()) return std::nullopt;
+  found_ = *std::move(bytes);
+  return DecodeLiveRow(found_, expiry_.clock_ms);
+}
+
+absl::StatusOr<uint64_t> KeyRows::Write(std::string_view key, DataRow row) {
+  row.version = ++scope_.revision;
+  if (row.created_version == 0) row.created_version = row.version;
+  FLOTILLA_RETURN_IF_ERROR(Store(DataRowKey(scope_.keyspace, key), row));
+  return row.version;
+}
+
+absl::StatusOr<uint64_t> KeyRows::Delete(std::string_view key, uint64_t kept_hash) {
+  FLOTILLA_RETURN_IF_ERROR(Remove(DataRowKey(scope_.keyspace, key), kept_hash));
+  return ++scope_.revision;
+}
+
+absl::Status KeyRows::Restore(std::string_view key, const DataRow& row) {
+  // Validation has refused a page with such a row, which could not be decoded again.
+  FLOTILLA_CHECK(row.created_version != 0 && row.created_version <= row.version);
+  return Store(DataRowKey(scope_.keyspace, key), row);
+}
+
+absl::Status KeyRows::Store(std::string row_key, const DataRow& row) {
   redis::HashHead head;
   if (row.is_hash) {
     FLOTILLA_ASSIGN_OR_RETURN(head, DecodeHashHead(row.value));
@@ -25,7 +59,7 @@ absl::Status KeyRows::Put(std::string row_key, const DataRow& row) {
   return absl::OkStatus();
 }
 
-absl::Status KeyRows::Delete(std::string row_key, uint64_t kept_hash) {
+absl::Status KeyRows::Remove(std::string row_key, uint64_t kept_hash) {
   FLOTILLA_RETURN_IF_ERROR(Release(row_key, kept_hash));
   rows_.Delete(std::move(row_key));
   return absl::OkStatus();
@@ -47,15 +81,15 @@ absl::Status KeyRows::Release(const std::string& row_key, uint64_t kept_hash) {
   return absl::OkStatus();
 }
 
-absl::Status KeyRows::Reap(const storage::StateReader& engine, uint32_t rows) {
-  if (expiry_.HasExpiredRows()) FLOTILLA_RETURN_IF_ERROR(ReapKeys(engine, rows));
+absl::Status KeyRows::Reap(uint32_t rows) {
+  if (expiry_.HasExpiredRows()) FLOTILLA_RETURN_IF_ERROR(ReapKeys(rows));
   while (expiry_.HasDroppedFields() && rows > 0 && !budget_.IsSpent()) {
-    FLOTILLA_RETURN_IF_ERROR(ReapFields(engine, rows));
+    FLOTILLA_RETURN_IF_ERROR(ReapFields(rows));
   }
   return absl::OkStatus();
 }
 
-absl::Status KeyRows::ReapKeys(const storage::StateReader& engine, uint32_t rows) {
+absl::Status KeyRows::ReapKeys(uint32_t rows) {
   std::vector<std::string> expired;
   uint64_t next_deadline = 0;
   const auto visit = [&](std::string_view row_key, std::string_view) {
@@ -68,19 +102,19 @@ absl::Status KeyRows::ReapKeys(const storage::StateReader& engine, uint32_t rows
     return true;
   };
   // Starting at the first deadline passes over the engine's tombstones of earlier pages.
-  FLOTILLA_RETURN_IF_ERROR(rows_.Walk(engine,
+  FLOTILLA_RETURN_IF_ERROR(rows_.Walk(scope_.engine,
                                       DeadlineRowKey({.deadline_ms = expiry_.first_deadline_ms}),
                                       DeadlineRowsEnd(), visit));
   for (std::string& row_key : expired) {
     if (budget_.IsSpent()) return absl::OkStatus();
-    FLOTILLA_RETURN_IF_ERROR(Delete(std::move(row_key)));
+    FLOTILLA_RETURN_IF_ERROR(Discard(std::move(row_key)));
   }
   expiry_.first_deadline_ms = next_deadline;
   return absl::OkStatus();
 }
 
 // Works on the hash that was dropped first.
-absl::Status KeyRows::ReapFields(const storage::StateReader& engine, uint32_t& rows_left) {
+absl::Status KeyRows::ReapFields(uint32_t& rows_left) {
   const std::string dropped_key = DroppedRowKey(expiry_.dropped_begin);
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> from, rows_.Get(dropped_key));
   if (!from.has_value() || from->empty())
@@ -97,8 +131,8 @@ absl::Status KeyRows::ReapFields(const storage::StateReader& engine, uint32_t& r
     fields.emplace_back(row_key);
     return true;
   };
-  FLOTILLA_RETURN_IF_ERROR(
-      rows_.Walk(engine, *from, FieldRowKey({.hash = DecodeFieldRowKey(*from).hash + 1}), visit));
+  FLOTILLA_RETURN_IF_ERROR(rows_.Walk(
+      scope_.engine, *from, FieldRowKey({.hash = DecodeFieldRowKey(*from).hash + 1}), visit));
   budget_.SpendOnWalk();
   for (std::string& row_key : fields) rows_.Delete(std::move(row_key));
   if (next.has_value()) {

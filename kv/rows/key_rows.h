@@ -1,40 +1,65 @@
-// Writes and deletes data rows together with the rows that they own: their place in the index of
-// deadlines, and the fields of a hash. Every change of a data row goes through here.
+// The one layer through which commands read and change keys, whichever API they came by. It decodes
+// rows, hides expired ones, gives out versions, and maintains the rows that a key owns: its entry
+// in the index of deadlines, and the fields of a hash.
 #ifndef FLOTILLA_KV_ROWS_KEY_ROWS_H_
 #define FLOTILLA_KV_ROWS_KEY_ROWS_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
-#include "kv/expiry.h"
-#include "kv/rows/entry_budget.h"
-#include "kv/rows/pending_rows.h"
+#include "absl/status/statusor.h"
+#include "kv/rows/command_scope.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::kv {
 
-// An error means a damaged engine.
+// Returns nullopt if the row has expired by the shard's clock. The row is a view into `bytes`.
+absl::StatusOr<std::optional<DataRow>> DecodeLiveRow(std::string_view bytes, uint64_t clock_ms);
+
+// Lives for one command, within the life of its scope. An error means a damaged engine.
 class KeyRows {
  public:
-  KeyRows(PendingRows& rows, ExpiryState& expiry, EntryBudget& budget)
-      : rows_(rows), expiry_(expiry), budget_(budget) {}
+  explicit KeyRows(const CommandScope& scope) : scope_(scope) {}
 
-  absl::Status Put(std::string row_key, const DataRow& row);
+  // Returns nullopt for an absent or expired key. The row's value is valid until the next Find.
+  absl::StatusOr<std::optional<DataRow>> Find(std::string_view key);
+  // The size of what the last Find has read, even if it had expired.
+  size_t bytes_found() const { return found_.size(); }
+
+  // Each of these takes the next revision and returns it. It becomes the row's version, and also
+  // its created_version if that is 0. Write reads nothing while no key of the shard owns other
+  // rows.
+  absl::StatusOr<uint64_t> Write(std::string_view key, DataRow row);
   // The fields of `kept_hash` stay, because another key takes them over.
-  absl::Status Delete(std::string row_key, uint64_t kept_hash = 0);
-  // Deletes up to `rows` expired keys, and as many fields of dropped hashes. No reader can tell.
-  absl::Status Reap(const storage::StateReader& engine, uint32_t rows);
+  absl::StatusOr<uint64_t> Delete(std::string_view key, uint64_t kept_hash = 0);
+  uint64_t NewHashId() { return ++scope_.revision; }
+
+  // These take no revision. Restore writes a row of a backup with the versions that it has.
+  absl::Status Restore(std::string_view key, const DataRow& row);
+  // Removes a row that has expired or belongs to another shard, in any keyspace.
+  absl::Status Discard(std::string row_key) { return Remove(std::move(row_key), 0); }
+  // Discards up to `rows` expired keys, and as many fields of dropped hashes.
+  absl::Status Reap(uint32_t rows);
 
  private:
+  // Every change of a data row ends in one of these two.
+  absl::Status Store(std::string row_key, const DataRow& row);
+  absl::Status Remove(std::string row_key, uint64_t kept_hash);
   // Gives up what the present row owns.
   absl::Status Release(const std::string& row_key, uint64_t kept_hash);
-  absl::Status ReapKeys(const storage::StateReader& engine, uint32_t rows);
-  absl::Status ReapFields(const storage::StateReader& engine, uint32_t& rows_left);
+  absl::Status ReapKeys(uint32_t rows);
+  absl::Status ReapFields(uint32_t& rows_left);
 
-  PendingRows& rows_;
-  ExpiryState& expiry_;
-  EntryBudget& budget_;
+  const CommandScope& scope_;
+  PendingRows& rows_ = scope_.rows;
+  ExpiryState& expiry_ = scope_.expiry;
+  EntryBudget& budget_ = scope_.budget;
+  std::string found_;
 };
 
 }  // namespace flotilla::kv

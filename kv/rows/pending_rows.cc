@@ -4,6 +4,8 @@
 #include <memory>
 #include <vector>
 
+#include "base/check.h"
+
 namespace flotilla::kv {
 
 using storage::WriteBatch;
@@ -12,8 +14,11 @@ PendingRows::PendingRows(const RowSource& below, WriteBatch& batch)
     : below_(below), batch_(batch), index_(0, Hash{{&batch}}, Equal{{&batch}}) {}
 
 void PendingRows::IndexNewRows() const {
+  // Only this object writes to the batch, and it only appends.
+  FLOTILLA_CHECK_LE(indexed_, batch_.operations().size());
   batch_.Merge(indexed_, [&](size_t position) { return *index_.insert(position).first; });
   indexed_ = batch_.operations().size();
+  FLOTILLA_CHECK_EQ(index_.size(), indexed_);
 }
 
 absl::StatusOr<std::optional<std::string>> PendingRows::Get(const std::string& key) const {

@@ -1,6 +1,5 @@
-// The state as the commands before this one left it: what is on its way into the engine, in front
-// of what is there. Layers stack: an atomic batch runs on a layer of its own, which is kept or
-// dropped as a whole.
+// Overlays the engine's rows with the changes that are not yet written, so that a command sees the
+// effects of earlier ones. Overlays stack: an atomic batch runs on one of its own (NestedScope).
 //
 // A blind write costs nothing but its place in the batch: rows are indexed when one is first read.
 // Then only the last write of each key is kept, so that a thousand appends to one row take the

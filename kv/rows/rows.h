@@ -58,6 +58,9 @@ struct DataRow {
   std::string_view value;  // into the decoded bytes
   Expiry expiry;
   bool is_hash = false;  // the value is then a HashHead
+
+  // Outside the Redis commands, a hash shows as an empty value.
+  std::string_view plain_value() const { return is_hash ? std::string_view() : value; }
 };
 std::string EncodeDataRow(const DataRow& row);
 absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes);

@@ -14,8 +14,8 @@ namespace flotilla::kv {
 
 namespace {
 
-// Rows of expired sessions that one entry deletes, about: after an outage thousands may be due.
-// Part of what an entry means: replicas of one shard must not differ in it.
+// One entry deletes about this many rows of expired sessions; after an outage thousands may be due.
+// The number is part of the log's meaning, so all replicas must agree on it.
 constexpr size_t kExpiredRowsPerEntry = 1000;
 
 template <typename Answers>
@@ -43,6 +43,7 @@ void Sessions::BeginEntry(LogIndex entry, Duration time, PendingRows& rows) {
 void Sessions::EndEntry(PendingRows& rows) {
   for (auto at = by_use_.rbegin(); at != by_use_.rend() && at->used_entry_ == entry_; ++at) {
     Session& session = *at;
+    FLOTILLA_CHECK(!session.rows_.empty() && session.rows_.back().entry == entry_);
     std::string row = EncodeSessionRow({.position = session.used_position_,
                                         .time = session.used_time_,
                                         .acknowledged_below = session.acknowledged_below_,
@@ -104,6 +105,7 @@ bool Sessions::Expired(const Session& session) const {
 }
 
 void Sessions::MarkUsed(ByUse::iterator session, uint32_t position, PendingRows& rows) {
+  FLOTILLA_DCHECK(session->new_answers_.empty());
   session->used_entry_ = entry_;
   session->used_position_ = position;
   session->used_time_ = time_;
@@ -138,6 +140,8 @@ void Sessions::ReleaseAnswer(Session* session, LogIndex entry, PendingRows& rows
 
 void Sessions::DropRow(Session* session, const std::deque<Session::HeldRow>::iterator& row,
                        PendingRows& rows) {
+  FLOTILLA_CHECK_EQ(row->unacknowledged, 0U);
+  FLOTILLA_CHECK(row->bytes <= session->bytes_ && session->bytes_ <= bytes_);
   rows.Delete(SessionRowKey(session->token_, row->entry));
   session->bytes_ -= row->bytes;
   bytes_ -= row->bytes;
@@ -149,9 +153,11 @@ size_t Sessions::Forget(ByUse::iterator session, PendingRows& rows) {
   for (const Session::HeldRow& row : session->rows_) {
     rows.Delete(SessionRowKey(session->token_, row.entry));
   }
+  FLOTILLA_CHECK_LE(session->bytes_, bytes_);
   bytes_ -= session->bytes_;
   by_token_.erase(session->token_);
   by_use_.erase(session);
+  FLOTILLA_CHECK(!by_use_.empty() || bytes_ == 0);
   return count;
 }
 
@@ -198,6 +204,8 @@ bool Sessions::HasRoom(const Session& session) const {
 }
 
 void Sessions::Record(Session* session, uint64_t sequence, const CommandResult& result) {
+  // The answer goes into the row of this entry.
+  FLOTILLA_CHECK_EQ(session->used_entry_, entry_);
   auto& answers = session->answers_;
   const auto at = FindSequence(answers, sequence);
   FLOTILLA_CHECK(at == answers.end() || at->sequence != sequence);

@@ -1,12 +1,12 @@
-// Exactly-once sessions (Raft thesis 6.3, generalised to many writes in flight): which there are,
-// which answers each holds, and which goes when there are too many.
+// Exactly-once sessions (Raft dissertation 6.3, generalized to many writes in flight): their
+// registration, their recorded answers, and their expiry and eviction.
 //
-// What is in memory is an index, derived from the session rows and nothing else: a replica that was
-// restarted decides as one that was not. Answers stay in their rows until a retry asks for one.
+// Memory holds only an index that is derived from the session rows, so a restarted replica decides
+// as the others do. Answers stay in their rows until a retry asks for one.
 //
-// Every entry that uses a session leaves one row, (session, entry), with the answers it gave. The
-// newest row also tells how the session stands (last use, acknowledged_below); an older one is
-// deleted once all its answers are acknowledged.
+// Every entry that uses a session writes one row, keyed by (session, entry), with the answers that
+// it gave. The newest row also holds the session's last use and its acknowledged_below. An older
+// row is deleted once all its answers are acknowledged.
 #ifndef FLOTILLA_KV_SESSIONS_SESSIONS_H_
 #define FLOTILLA_KV_SESSIONS_SESSIONS_H_
 
@@ -69,19 +69,19 @@ class Sessions {
   Sessions(const Sessions&) = delete;
   Sessions& operator=(const Sessions&) = delete;
 
-  // Rebuilds the index. kDataLoss, kUnimplemented.
+  // Rebuilds the index from the rows. Fails with kDataLoss or kUnimplemented.
   absl::Status Load(const storage::StateReader& state);
-  // What Load would make of the rows that `other` stands for, which is between two entries.
+  // Copies the index of `other`, which must be between two entries.
   void CopyFrom(const Sessions& other);
 
   // Every entry with commands is bracketed by these two. `time` is session time and never goes
-  // back. Begin forgets what has been idle for too long, a bounded number of rows at a time; what
-  // is left of that is unknown all the same.
+  // back. BeginEntry deletes a bounded number of rows of expired sessions. An expired session whose
+  // rows remain counts as unknown.
   void BeginEntry(LogIndex entry, Duration time, PendingRows& rows);
   // Writes a row for each session that the entry used.
   void EndEntry(PendingRows& rows);
 
-  // Registers a session, at the cost of the least recently used when there are too many.
+  // Registers a session, and evicts the least recently used one if there are too many.
   void Open(const SessionToken& token, uint32_t position, PendingRows& rows);
   // Registers a session of a backup with its answers, unless it is known. kDataLoss when those are
   // malformed.
@@ -94,14 +94,14 @@ class Sessions {
                PendingRows& rows);
   void Close(Session* session, PendingRows& rows);
 
-  // The answer held for a sequence number. kDataLoss when its row is gone or malformed.
+  // Returns the recorded answer, if any. Fails with kDataLoss if its row is gone or malformed.
   absl::StatusOr<std::optional<CommandResult>> FindAnswer(const Session& session, uint64_t sequence,
                                                           const PendingRows& rows,
                                                           EntryBudget& budget);
-  // Whether a write of this identity is a repeated one, whose answer FindAnswer would read.
+  // Whether a write with this identity is a retry, whose answer FindAnswer would read.
   bool HoldsAnswer(const WriteIdentity& identity) const;
   bool HasRoom(const Session& session) const;
-  // Precondition: none is held for `sequence`, and there is room.
+  // Precondition: this entry has used the session, and no answer is recorded for `sequence`.
   void Record(Session* session, uint64_t sequence, const CommandResult& result);
 
  private:
@@ -111,7 +111,7 @@ class Sessions {
   bool Expired(const Session& session) const;
   void MarkUsed(ByUse::iterator session, uint32_t position, PendingRows& rows);
   void Acknowledge(Session* session, uint64_t below, PendingRows& rows);
-  // One answer of the entry's row is not held any more.
+  // Counts one answer in the entry's row as acknowledged.
   void ReleaseAnswer(Session* session, LogIndex entry, PendingRows& rows);
   void DropRow(Session* session, const std::deque<Session::HeldRow>::iterator& row,
                PendingRows& rows);
@@ -123,14 +123,14 @@ class Sessions {
   absl::Status LoadRow(std::string_view key, std::string_view value);
   void FinishLoad();
 
-  const SessionLimits& limits_;  // the replica's AppliedState has them
+  const SessionLimits& limits_;  // owned by the replica's AppliedState
   ByUse by_use_;
   absl::flat_hash_map<SessionToken, ByUse::iterator> by_token_;
   uint64_t bytes_ = 0;  // of all session rows
 
   LogIndex entry_;
   Duration time_{0};
-  // The row that a retry was last answered from, in this entry: retries come many at a time.
+  // Caches the last row read within this entry, because retries arrive in bursts.
   std::string read_row_key_;
   std::string read_row_;
 };

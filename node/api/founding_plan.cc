@@ -1,6 +1,6 @@
 #include "node/api/founding_plan.h"
 
-#include "kv/commands/limits_codec.h"
+#include "kv/commands/limits.h"
 
 namespace flotilla::node {
 

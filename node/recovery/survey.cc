@@ -5,7 +5,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
-#include "kv/commands/arc_codec.h"
+#include "kv/commands/field_codec.h"
 #include "raft/message_codec.h"
 #include "sharding/shard_map_codec.h"
 

@@ -7,8 +7,6 @@
 #include "kv/cluster_version.h"
 #include "kv/command.h"
 #include "node/api/errors.h"
-#include "node/requests/request_keys.h"
-#include "node/requests/request_needs.h"
 
 namespace flotilla::node {
 
@@ -33,28 +31,6 @@ ReadReply ToReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Dur
   }
   if (result->wrong_shard) return {.error = WrongShard(route), .result = {}, .lag = {}};
   return {.error = {}, .result = *std::move(result), .lag = lag};
-}
-
-// These return the slot of a request that has just one. A request for several slots would reach
-// both halves of a split.
-
-std::optional<sharding::Slot> SlotOf(const SharedBytes& command) {
-  const absl::StatusOr<kv::Command> decoded = kv::DecodeCommand(View(command));
-  return decoded.ok() ? kv::SlotOf(*decoded) : std::nullopt;
-}
-
-std::optional<sharding::Slot> SlotOf(const kv::ReadRequest& read) {
-  if (const auto* page = std::get_if<kv::ScanPage>(&read.operation)) {
-    return sharding::SlotOfRange(page->from, page->to);
-  }
-  if (!std::holds_alternative<kv::BatchGet>(read.operation)) return sharding::SlotOf(KeyOf(read));
-  std::optional<sharding::Slot> shared;
-  for (const std::string& key : std::get<kv::BatchGet>(read.operation).keys) {
-    const sharding::Slot slot = sharding::SlotOf(key);
-    if (shared.value_or(slot) != slot) return std::nullopt;
-    shared = slot;
-  }
-  return shared;
 }
 
 // A new replica, such as the child of a split, has had no outage.
@@ -96,7 +72,7 @@ void ReplicaRequests::Write(PendingWrite write) {
   std::optional<Error> refusal = Refuse(request.context, request.target);
   if (!refusal.has_value() && shared_.IsLeader()) {
     const bool full = context_.log.Status().disk_full || shared_.applier.waits_for_space();
-    if (full || (context_.disk_low && NeedsSpace(request.command))) {
+    if (full || (context_.disk_low && kv::Summarize(View(request.command)).needs_space)) {
       refusal = DiskFull();
     } else if (context_.log.Status().overloaded) {
       refusal = Overloaded("the log's disk is behind");
@@ -107,7 +83,7 @@ void ReplicaRequests::Write(PendingWrite write) {
   if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
   // A follower only forwards the write.
   if (shared_.IsLeader()) {
-    CountServed([&request] { return SlotOf(request.command); });
+    CountServed([&request] { return kv::Summarize(View(request.command)).slot; });
     context_.write_rounds.OnRequest();
   }
   writes_.Add(std::move(write));
@@ -240,7 +216,7 @@ void ReplicaRequests::Read(PendingRead read) {
     return read.Answer({.error = *std::move(refusal), .result = {}, .lag = {}});
   }
   if (read.request.context.principal != kNodePrincipal) {
-    CountServed([&read] { return SlotOf(read.request.read); });
+    CountServed([&read] { return kv::SlotOf(read.request.read); });
   }
   if (read.request.level == ReadLevel::kLinearizable) {
     context_.read_rounds.OnRequest();

@@ -21,11 +21,11 @@ size_t BytesOf(const kv::ReadResult& result) {
 
 bool MayRunInPlace(const kv::ReadRequest& read) {
   constexpr size_t kFewWords = 64;
-  const auto* call = std::get_if<kv::redis::Call>(&read.operation);
-  if (call == nullptr) return std::holds_alternative<kv::Get>(read.operation);
+  const auto* redis = std::get_if<kv::redis::ReadCall>(&read.operation);
+  if (redis == nullptr) return std::holds_alternative<kv::Get>(read.operation);
   size_t words = 0;
-  for (const kv::redis::Words& command : call->commands) words += command.size();
-  return words <= kFewWords && !kv::redis::AnyHas(*call, kv::redis::kWalks);
+  for (const kv::redis::Words& command : redis->call.commands) words += command.size();
+  return words <= kFewWords && !kv::redis::AnyHas(redis->call, kv::redis::kWalks);
 }
 
 // Serves gets only.

@@ -1,50 +1,34 @@
 #include "server/codec/client_operation.h"
 
-namespace flotilla::server {
+#include <array>
 
-std::string_view ToString(OperationKind kind) {
-  switch (kind) {
-    case OperationKind::kNone:
-      return "unknown";
-    case OperationKind::kGet:
-      return "get";
-    case OperationKind::kBatchGet:
-      return "batch_get";
-    case OperationKind::kPut:
-      return "put";
-    case OperationKind::kDelete:
-      return "delete";
-    case OperationKind::kCompareAndSwap:
-      return "compare_and_swap";
-    case OperationKind::kIncrement:
-      return "increment";
-    case OperationKind::kAppend:
-      return "append";
-    case OperationKind::kDeleteRange:
-      return "delete_range";
-    case OperationKind::kBatch:
-      return "batch";
-    case OperationKind::kTxn:
-      return "txn";
-    case OperationKind::kScan:
-      return "scan";
-    case OperationKind::kOpenSession:
-      return "open_session";
-    case OperationKind::kCloseSession:
-      return "close_session";
-    case OperationKind::kKeepSessionAlive:
-      return "keep_session_alive";
-    case OperationKind::kRedisRead:
-      return "redis_read";
-    case OperationKind::kRedisWrite:
-      return "redis_write";
-  }
-  return "unknown";
+namespace flotilla::server {
+namespace {
+
+struct KindFacts {
+  std::string_view name;
+  bool is_read = false;
+  bool is_for_clients = false;
+};
+
+template <typename... Reads, typename... Writes>
+constexpr std::array<KindFacts, kOperationKinds> ListKinds(
+    std::type_identity<std::variant<Reads...>>, std::type_identity<std::variant<Writes...>>) {
+  return {
+      KindFacts{.name = "unknown"},
+      KindFacts{.name = Reads::kName, .is_read = true, .is_for_clients = true}...,
+      KindFacts{.name = Writes::kName, .is_for_clients = Writes::kRole != kv::Role::kInternal}...};
 }
 
-bool IsRead(OperationKind kind) {
-  return kind == OperationKind::kGet || kind == OperationKind::kBatchGet ||
-         kind == OperationKind::kScan || kind == OperationKind::kRedisRead;
+constexpr std::array<KindFacts, kOperationKinds> kKindFacts =
+    ListKinds(std::type_identity<kv::ReadOperation>(), std::type_identity<kv::Operation>());
+
+}  // namespace
+
+std::string_view ToString(OperationKind kind) { return kKindFacts[static_cast<size_t>(kind)].name; }
+bool IsRead(OperationKind kind) { return kKindFacts[static_cast<size_t>(kind)].is_read; }
+bool IsForClients(OperationKind kind) {
+  return kKindFacts[static_cast<size_t>(kind)].is_for_clients;
 }
 
 }  // namespace flotilla::server

@@ -9,38 +9,43 @@
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <type_traits>
 #include <variant>
 
 #include "base/clock.h"
+#include "kv/commands/operations.h"
+#include "kv/commands/reads.h"
 #include "node/api/request.h"
 
 namespace flotilla::server {
 
-// The numbers are those of the fields in PipelineOperation and PipelineResult.
+// Numbers the kinds of reads and then the operations of kv/commands/, from 1. The numbers stay
+// within the process. Name one as kKindOf<kv::Put>.
 enum class OperationKind : uint8_t {
   kNone = 0,  // an operation that this server does not know
-  kGet = 3,
-  kBatchGet = 4,
-  kPut = 5,
-  kDelete = 6,
-  kCompareAndSwap = 7,
-  kIncrement = 8,
-  kAppend = 9,
-  kDeleteRange = 10,
-  kBatch = 11,
-  kTxn = 12,
-  kScan = 13,
-  kOpenSession = 14,
-  kCloseSession = 15,
-  kKeepSessionAlive = 16,
-  // These two come by the Redis port only.
-  kRedisRead = 17,
-  kRedisWrite = 18,
 };
-inline constexpr int kOperationKinds = 19;
+inline constexpr int kOperationKinds =
+    1 + std::variant_size_v<kv::ReadOperation> + std::variant_size_v<kv::Operation>;
+
+template <typename T, typename... Reads, typename... Writes>
+constexpr OperationKind FindKind(std::type_identity<std::variant<Reads...>>,
+                                 std::type_identity<std::variant<Writes...>>) {
+  static_assert((std::is_same_v<T, Reads> || ...) || (std::is_same_v<T, Writes> || ...),
+                "list it in kv::Operation or kv::ReadOperation");
+  constexpr bool kMatches[] = {false, std::is_same_v<T, Reads>..., std::is_same_v<T, Writes>...};
+  uint8_t kind = 0;
+  while (!kMatches[kind]) ++kind;
+  return OperationKind{kind};
+}
+template <typename T>
+inline constexpr OperationKind kKindOf =
+    FindKind<T>(std::type_identity<kv::ReadOperation>(), std::type_identity<kv::Operation>());
+
 // "put": as metrics and logs name it.
 std::string_view ToString(OperationKind kind);
 bool IsRead(OperationKind kind);
+// False for kNone and for internal operations.
+bool IsForClients(OperationKind kind);
 
 // The part of a request that the server keeps until it answers.
 struct AnswerContext {

@@ -37,7 +37,7 @@ void EncodeRoute(const node::Route& route, v1::Route* out) {
 // Whether the outcome of one try of a write in a session holds for all its tries.
 bool HoldsForEveryTry(OperationKind kind, v1::Reason reason) {
   // An earlier try of a range may have gone to another shard, or to the only shard at that time.
-  const bool is_range = kind == OperationKind::kDeleteRange;
+  const bool is_range = kind == kKindOf<kv::DeleteRange>;
   switch (reason) {
     // The session records these results, so a late try gets the same answer.
     case v1::REASON_NOT_A_NUMBER:

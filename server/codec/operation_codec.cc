@@ -1,10 +1,17 @@
+// Each operation has a FromProto for its request and a ToProto for its response, side by side, and
+// a case in DecodeOperation. Without any of the three, this file does not compile.
 #include "server/codec/operation_codec.h"
 
 #include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "base/status_macros.h"
 #include "flotilla/v1/kv.pb.h"
 #include "sharding/page_token.h"
@@ -12,34 +19,28 @@
 namespace flotilla::server {
 namespace {
 
-using sharding::DecodePageToken;
-using sharding::RangeFingerprint;
+struct Decoding {
+  const kv::Limits& limits;
+  uint32_t range_fingerprint = 0;  // set by the operations that have page tokens
+};
 
-using Decoded = absl::StatusOr<DecodedOperation>;
+// The outcome of an operation of type T.
+template <typename T>
+struct Applied {
+  kv::CommandResult& result;
+  uint32_t range_fingerprint;
+};
+template <typename T>
+struct Served {
+  node::ReadReply& reply;
+  uint32_t range_fingerprint;
+};
 
-DecodedOperation Write(kv::Operation operation) {
-  kv::Command command;
-  command.operation = std::move(operation);
-  return {.body = std::move(command)};
-}
+// A second code for which the operation has a response. All others become an Error.
+template <typename T>
+constexpr kv::ResultCode kAlsoSucceeds = kv::ResultCode::kOk;
 
-template <typename Operation>
-Decoded Read(Operation operation, int consistency) {
-  DecodedRead decoded;
-  decoded.read.operation = std::move(operation);
-  switch (consistency) {
-    case v1::READ_CONSISTENCY_UNSPECIFIED:
-    case v1::READ_CONSISTENCY_LINEARIZABLE:
-      break;
-    case v1::READ_CONSISTENCY_STALE:
-      decoded.level = node::ReadLevel::kStale;
-      break;
-    default:
-      // Guessing at an unknown level could give weaker consistency than the client asked for.
-      return absl::InvalidArgumentError("unknown consistency " + std::to_string(consistency));
-  }
-  return DecodedOperation{.body = std::move(decoded)};
-}
+// --- Parts of several messages. -----------------------------------------------------------------
 
 absl::StatusOr<kv::Condition> DecodeCondition(v1::Condition& condition) {
   kv::Condition decoded;
@@ -100,52 +101,6 @@ absl::StatusOr<std::vector<kv::SimpleOperation>> DecodeWriteOperations(Repeated&
   return decoded;
 }
 
-Decoded DecodeBatchGet(v1::BatchGetRequest& request) {
-  kv::BatchGet read;
-  read.keys.reserve(request.keys_size());
-  for (std::string& key : *request.mutable_keys()) read.keys.push_back(std::move(key));
-  return Read(std::move(read), request.consistency());
-}
-
-Decoded DecodeCompareAndSwap(v1::CompareAndSwapRequest& request) {
-  FLOTILLA_ASSIGN_OR_RETURN(kv::Condition condition, DecodeCondition(*request.mutable_condition()));
-  return Write(kv::CompareAndSwap{std::move(condition), std::move(*request.mutable_value()),
-                                  request.ttl_ms()});
-}
-
-Decoded DecodeDeleteRange(v1::DeleteRangeRequest& request, const kv::Limits& limits) {
-  const uint32_t fingerprint = RangeFingerprint(request.start_key(), request.end_key(), false);
-  kv::DeleteRange range;
-  range.from = std::move(*request.mutable_start_key());
-  range.to = std::move(*request.mutable_end_key());
-  const uint32_t most = static_cast<uint32_t>(limits.max_delete_range);
-  range.limit = request.page_size() == 0 ? most : std::min(request.page_size(), most);
-  if (!request.page_token().empty()) {
-    FLOTILLA_ASSIGN_OR_RETURN(range.from, DecodePageToken(request.page_token(), fingerprint));
-  }
-  DecodedOperation decoded = Write(std::move(range));
-  decoded.range_fingerprint = fingerprint;
-  return decoded;
-}
-
-Decoded DecodeBatch(v1::BatchRequest& request) {
-  kv::Batch batch;
-  FLOTILLA_ASSIGN_OR_RETURN(batch.operations, DecodeWriteOperations(*request.mutable_operations()));
-  return Write(std::move(batch));
-}
-
-Decoded DecodeTxn(v1::TxnRequest& request) {
-  kv::Txn txn;
-  txn.conditions.reserve(request.conditions_size());
-  for (v1::Condition& condition : *request.mutable_conditions()) {
-    FLOTILLA_ASSIGN_OR_RETURN(kv::Condition one, DecodeCondition(condition));
-    txn.conditions.push_back(std::move(one));
-  }
-  FLOTILLA_ASSIGN_OR_RETURN(txn.then, DecodeWriteOperations(*request.mutable_then()));
-  FLOTILLA_ASSIGN_OR_RETURN(txn.otherwise, DecodeWriteOperations(*request.mutable_otherwise()));
-  return Write(std::move(txn));
-}
-
 absl::StatusOr<sharding::Arc> DecodeSlots(const v1::SlotRange& slots) {
   if (slots.first_slot() > slots.last_slot() || slots.last_slot() >= sharding::kSlotCount) {
     return absl::InvalidArgumentError("the slots " + std::to_string(slots.first_slot()) + " to " +
@@ -156,9 +111,84 @@ absl::StatusOr<sharding::Arc> DecodeSlots(const v1::SlotRange& slots) {
                        sharding::Slot{static_cast<uint16_t>(slots.last_slot())}};
 }
 
-Decoded DecodeScan(v1::ScanRequest& request, const kv::Limits& limits) {
-  const uint32_t fingerprint =
-      RangeFingerprint(request.start_key(), request.end_key(), request.reverse());
+// Returns nullopt only if the shard's result is malformed.
+std::optional<int64_t> NumberOf(const kv::CommandResult& result) {
+  if (!result.value.has_value()) return std::nullopt;
+  const char* const end = result.value->data() + result.value->size();
+  int64_t number = 0;
+  const auto [stop, error] = std::from_chars(result.value->data(), end, number);
+  return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
+}
+
+template <typename Response>
+Response* Written(const kv::CommandResult& result, Response* response) {
+  response->set_version(result.version);
+  response->set_replayed(result.replayed);
+  return response;
+}
+
+template <typename Response>
+void EncodeNested(const kv::CommandResult& result, Response* response) {
+  response->set_replayed(result.replayed);
+  for (const kv::CommandResult& nested : result.nested) {
+    v1::WriteResult* one = response->add_results();
+    one->set_version(nested.version);
+    one->set_number(NumberOf(nested).value_or(0));
+    one->set_not_found(nested.code == kv::ResultCode::kNotFound);
+  }
+}
+
+void EncodeRow(kv::Row row, v1::KeyValue* out) {
+  out->set_key(std::move(row.key));
+  out->set_value(std::move(row.value));
+  out->set_version(row.version);
+  out->set_created_version(row.created_version);
+  out->set_expire_time_ms(row.expire_unix_ms);
+  out->set_is_hash(row.is_hash);
+}
+
+void EncodeState(const node::ReadReply& reply, v1::ReadState* out) {
+  const auto lag = std::chrono::ceil<std::chrono::milliseconds>(reply.lag);
+  out->set_shard_version(reply.result.shard_version);
+  out->set_revision(reply.result.revision);
+  out->set_applied_index(reply.result.applied.value());
+  out->set_lag_ms(static_cast<uint64_t>(lag.count()));
+  if (reply.result.arc.has_value()) EncodeArc(*reply.result.arc, out->mutable_slots());
+}
+
+// --- Reads. -------------------------------------------------------------------------------------
+
+absl::StatusOr<kv::Get> FromProto(v1::GetRequest& request, Decoding&) {
+  return kv::Get{std::move(*request.mutable_key())};
+}
+void ToProto(Served<kv::Get> get, v1::PipelineResult* out) {
+  v1::GetResponse* const response = out->mutable_get();
+  std::vector<std::optional<kv::Row>>& rows = get.reply.result.rows;
+  if (!rows.empty() && rows.front().has_value()) {
+    EncodeRow(*std::move(rows.front()), response->mutable_row());
+  }
+  EncodeState(get.reply, response->mutable_state());
+}
+
+absl::StatusOr<kv::BatchGet> FromProto(v1::BatchGetRequest& request, Decoding&) {
+  kv::BatchGet read;
+  read.keys.reserve(request.keys_size());
+  for (std::string& key : *request.mutable_keys()) read.keys.push_back(std::move(key));
+  return read;
+}
+void ToProto(Served<kv::BatchGet> get, v1::PipelineResult* out) {
+  v1::BatchGetResponse* const response = out->mutable_batch_get();
+  for (std::optional<kv::Row>& row : get.reply.result.rows) {
+    v1::BatchGetResponse::Item* item = response->add_items();
+    if (row.has_value()) EncodeRow(*std::move(row), item->mutable_row());
+  }
+  EncodeState(get.reply, response->mutable_state());
+}
+
+absl::StatusOr<kv::ScanPage> FromProto(v1::ScanRequest& request, Decoding& decoding) {
+  const kv::Limits& limits = decoding.limits;
+  decoding.range_fingerprint =
+      sharding::RangeFingerprint(request.start_key(), request.end_key(), request.reverse());
   kv::ScanPage page;
   page.from = std::move(*request.mutable_start_key());
   page.to = std::move(*request.mutable_end_key());
@@ -177,61 +207,266 @@ Decoded DecodeScan(v1::ScanRequest& request, const kv::Limits& limits) {
   }
   if (!request.page_token().empty()) {
     std::string& next = page.reverse ? page.to : page.from;
-    FLOTILLA_ASSIGN_OR_RETURN(next, DecodePageToken(request.page_token(), fingerprint));
+    FLOTILLA_ASSIGN_OR_RETURN(
+        next, sharding::DecodePageToken(request.page_token(), decoding.range_fingerprint));
   }
-  Decoded decoded = Read(std::move(page), request.consistency());
-  if (decoded.ok()) decoded->range_fingerprint = fingerprint;
+  return page;
+}
+void ToProto(Served<kv::ScanPage> scan, v1::PipelineResult* out) {
+  v1::ScanResponse* const response = out->mutable_scan();
+  kv::ReadResult& result = scan.reply.result;
+  for (std::optional<kv::Row>& row : result.rows) {
+    if (row.has_value()) EncodeRow(*std::move(row), response->add_rows());
+  }
+  response->set_count(result.count);
+  if (result.resume_key.has_value()) {
+    response->set_next_page_token(
+        sharding::EncodePageToken(scan.range_fingerprint, *result.resume_key));
+    response->set_resume_key(*std::move(result.resume_key));
+  }
+  EncodeState(scan.reply, response->mutable_state());
+}
+
+// --- Writes. ------------------------------------------------------------------------------------
+
+absl::StatusOr<kv::Put> FromProto(v1::PutRequest& request, Decoding&) {
+  return kv::Put{std::move(*request.mutable_key()), std::move(*request.mutable_value()),
+                 request.ttl_ms()};
+}
+void ToProto(Applied<kv::Put> put, v1::PipelineResult* out) {
+  Written(put.result, out->mutable_put());
+}
+
+absl::StatusOr<kv::Delete> FromProto(v1::DeleteRequest& request, Decoding&) {
+  return kv::Delete{std::move(*request.mutable_key())};
+}
+template <>
+constexpr kv::ResultCode kAlsoSucceeds<kv::Delete> = kv::ResultCode::kNotFound;
+void ToProto(Applied<kv::Delete> del, v1::PipelineResult* out) {
+  Written(del.result, out->mutable_delete_())->set_found(del.result.code == kv::ResultCode::kOk);
+}
+
+absl::StatusOr<kv::CompareAndSwap> FromProto(v1::CompareAndSwapRequest& request, Decoding&) {
+  FLOTILLA_ASSIGN_OR_RETURN(kv::Condition condition, DecodeCondition(*request.mutable_condition()));
+  return kv::CompareAndSwap{std::move(condition), std::move(*request.mutable_value()),
+                            request.ttl_ms()};
+}
+template <>
+constexpr kv::ResultCode kAlsoSucceeds<kv::CompareAndSwap> = kv::ResultCode::kCompareFailed;
+void ToProto(Applied<kv::CompareAndSwap> cas, v1::PipelineResult* out) {
+  v1::CompareAndSwapResponse* const response = Written(cas.result, out->mutable_compare_and_swap());
+  response->set_succeeded(cas.result.code == kv::ResultCode::kOk);
+  if (!response->succeeded() && cas.result.value.has_value()) {
+    response->set_current_value(*std::move(cas.result.value));
+  }
+}
+
+absl::StatusOr<kv::Increment> FromProto(v1::IncrementRequest& request, Decoding&) {
+  return kv::Increment{std::move(*request.mutable_key()), request.delta()};
+}
+void ToProto(Applied<kv::Increment> increment, v1::PipelineResult* out) {
+  const std::optional<int64_t> number = NumberOf(increment.result);
+  if (number.has_value()) Written(increment.result, out->mutable_increment())->set_value(*number);
+}
+
+absl::StatusOr<kv::Append> FromProto(v1::AppendRequest& request, Decoding&) {
+  return kv::Append{std::move(*request.mutable_key()), std::move(*request.mutable_value())};
+}
+void ToProto(Applied<kv::Append> append, v1::PipelineResult* out) {
+  Written(append.result, out->mutable_append());
+}
+
+absl::StatusOr<kv::DeleteRange> FromProto(v1::DeleteRangeRequest& request, Decoding& decoding) {
+  decoding.range_fingerprint =
+      sharding::RangeFingerprint(request.start_key(), request.end_key(), false);
+  kv::DeleteRange range;
+  range.from = std::move(*request.mutable_start_key());
+  range.to = std::move(*request.mutable_end_key());
+  const uint32_t most = static_cast<uint32_t>(decoding.limits.max_delete_range);
+  range.limit = request.page_size() == 0 ? most : std::min(request.page_size(), most);
+  if (!request.page_token().empty()) {
+    FLOTILLA_ASSIGN_OR_RETURN(
+        range.from, sharding::DecodePageToken(request.page_token(), decoding.range_fingerprint));
+  }
+  return range;
+}
+void ToProto(Applied<kv::DeleteRange> range, v1::PipelineResult* out) {
+  v1::DeleteRangeResponse* const response = out->mutable_delete_range();
+  const kv::CommandResult& result = range.result;
+  response->set_deleted(result.deleted);
+  if (result.arc.has_value()) EncodeArc(*result.arc, response->mutable_slots());
+  response->set_replayed(result.replayed);
+  if (!result.next_key.empty()) {
+    response->set_next_page_token(
+        sharding::EncodePageToken(range.range_fingerprint, result.next_key));
+    response->set_resume_key(result.next_key);
+  }
+}
+
+absl::StatusOr<kv::Batch> FromProto(v1::BatchRequest& request, Decoding&) {
+  kv::Batch batch;
+  FLOTILLA_ASSIGN_OR_RETURN(batch.operations, DecodeWriteOperations(*request.mutable_operations()));
+  return batch;
+}
+void ToProto(Applied<kv::Batch> batch, v1::PipelineResult* out) {
+  EncodeNested(batch.result, out->mutable_batch());
+}
+
+absl::StatusOr<kv::Txn> FromProto(v1::TxnRequest& request, Decoding&) {
+  kv::Txn txn;
+  txn.conditions.reserve(request.conditions_size());
+  for (v1::Condition& condition : *request.mutable_conditions()) {
+    FLOTILLA_ASSIGN_OR_RETURN(kv::Condition one, DecodeCondition(condition));
+    txn.conditions.push_back(std::move(one));
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(txn.then, DecodeWriteOperations(*request.mutable_then()));
+  FLOTILLA_ASSIGN_OR_RETURN(txn.otherwise, DecodeWriteOperations(*request.mutable_otherwise()));
+  return txn;
+}
+void ToProto(Applied<kv::Txn> txn, v1::PipelineResult* out) {
+  EncodeNested(txn.result, out->mutable_txn());
+  out->mutable_txn()->set_succeeded(txn.result.conditions_held);
+}
+
+absl::StatusOr<kv::OpenSession> FromProto(v1::OpenSessionRequest&, Decoding&) {
+  return kv::OpenSession{};
+}
+void ToProto(Applied<kv::OpenSession> open, v1::PipelineResult* out) {
+  out->mutable_open_session()->set_session_token(std::move(open.result.session_token));
+}
+
+absl::StatusOr<kv::CloseSession> FromProto(v1::CloseSessionRequest&, Decoding&) {
+  return kv::CloseSession{};
+}
+void ToProto(Applied<kv::CloseSession>, v1::PipelineResult* out) { out->mutable_close_session(); }
+
+absl::StatusOr<kv::KeepAlive> FromProto(v1::KeepSessionAliveRequest&, Decoding&) {
+  return kv::KeepAlive{};
+}
+void ToProto(Applied<kv::KeepAlive>, v1::PipelineResult* out) { out->mutable_keep_session_alive(); }
+
+// These two come by the Redis port only, and have no message.
+void ToProto(Served<kv::redis::ReadCall>, v1::PipelineResult*) {}
+void ToProto(Applied<kv::redis::Call>, v1::PipelineResult*) {}
+
+// --- What all operations share. -----------------------------------------------------------------
+
+absl::StatusOr<node::ReadLevel> DecodeConsistency(int consistency) {
+  switch (consistency) {
+    case v1::READ_CONSISTENCY_UNSPECIFIED:
+    case v1::READ_CONSISTENCY_LINEARIZABLE:
+      return node::ReadLevel::kLinearizable;
+    case v1::READ_CONSISTENCY_STALE:
+      return node::ReadLevel::kStale;
+    default:
+      // Guessing at an unknown level could give weaker consistency than the client asked for.
+      return absl::InvalidArgumentError("unknown consistency " + std::to_string(consistency));
+  }
+}
+
+template <typename Request>
+DecodedOperation DecodeRequest(Request* request, const kv::Limits& limits) {
+  Decoding decoding{limits};
+  auto operation = FromProto(*request, decoding);
+  using T = typename decltype(operation)::value_type;
+  DecodedOperation decoded{.kind = kKindOf<T>,
+                           .header = &request->header(),
+                           .range_fingerprint = decoding.range_fingerprint};
+  if (!operation.ok()) {
+    decoded.body = operation.status();
+  } else if constexpr (kv::OperationDefinition<T>) {
+    static_assert(T::kRole != kv::Role::kInternal, "clients must not send internal operations");
+    decoded.body.emplace<kv::Command>().operation = *std::move(operation);
+  } else if (const auto level = DecodeConsistency(request->consistency()); level.ok()) {
+    DecodedRead& read = decoded.body.emplace<DecodedRead>();
+    read.read.operation = *std::move(operation);
+    read.level = *level;
+  } else {
+    decoded.body = level.status();
+  }
   return decoded;
+}
+
+template <typename T>
+void EncodeIfOfKind(const AnswerContext& answer, kv::CommandResult& result,
+                    v1::PipelineResult* out) {
+  if constexpr (T::kRole != kv::Role::kInternal) {
+    if (answer.kind != kKindOf<T>) return;
+    const bool is_failure = result.code != kv::ResultCode::kOk && result.code != kAlsoSucceeds<T>;
+    if (!is_failure) ToProto(Applied<T>{result, answer.range_fingerprint}, out);
+  }
+}
+
+template <typename T>
+void EncodeIfOfKind(const AnswerContext& answer, node::ReadReply& reply, v1::PipelineResult* out) {
+  if (answer.kind == kKindOf<T>) ToProto(Served<T>{reply, answer.range_fingerprint}, out);
+}
+
+template <typename... Ts>
+bool EncodeAsOneOf(std::type_identity<std::variant<Ts...>>, const AnswerContext& answer,
+                   auto& outcome, v1::PipelineResult* out) {
+  (EncodeIfOfKind<Ts>(answer, outcome, out), ...);
+  return out->result_case() != v1::PipelineResult::RESULT_NOT_SET;
 }
 
 }  // namespace
 
-absl::StatusOr<DecodedOperation> DecodeOperation(v1::PipelineOperation& operation,
-                                                 const kv::Limits& limits) {
+// A request of the .proto file that has no case here is an error in every build.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic error "-Wswitch"
+DecodedOperation DecodeOperation(v1::PipelineOperation& operation, const kv::Limits& limits) {
   using Case = v1::PipelineOperation;
   switch (operation.operation_case()) {
-    case Case::kGet: {
-      v1::GetRequest& get = *operation.mutable_get();
-      return Read(kv::Get{std::move(*get.mutable_key())}, get.consistency());
-    }
+    case Case::kGet:
+      return DecodeRequest(operation.mutable_get(), limits);
     case Case::kBatchGet:
-      return DecodeBatchGet(*operation.mutable_batch_get());
-    case Case::kPut: {
-      v1::PutRequest& put = *operation.mutable_put();
-      return Write(
-          kv::Put{std::move(*put.mutable_key()), std::move(*put.mutable_value()), put.ttl_ms()});
-    }
+      return DecodeRequest(operation.mutable_batch_get(), limits);
+    case Case::kPut:
+      return DecodeRequest(operation.mutable_put(), limits);
     case Case::kDelete:
-      return Write(kv::Delete{std::move(*operation.mutable_delete_()->mutable_key())});
+      return DecodeRequest(operation.mutable_delete_(), limits);
     case Case::kCompareAndSwap:
-      return DecodeCompareAndSwap(*operation.mutable_compare_and_swap());
+      return DecodeRequest(operation.mutable_compare_and_swap(), limits);
     case Case::kIncrement:
-      return Write(kv::Increment{std::move(*operation.mutable_increment()->mutable_key()),
-                                 operation.increment().delta()});
-    case Case::kAppend: {
-      v1::AppendRequest& append = *operation.mutable_append();
-      return Write(
-          kv::Append{std::move(*append.mutable_key()), std::move(*append.mutable_value())});
-    }
+      return DecodeRequest(operation.mutable_increment(), limits);
+    case Case::kAppend:
+      return DecodeRequest(operation.mutable_append(), limits);
     case Case::kDeleteRange:
-      return DecodeDeleteRange(*operation.mutable_delete_range(), limits);
+      return DecodeRequest(operation.mutable_delete_range(), limits);
     case Case::kBatch:
-      return DecodeBatch(*operation.mutable_batch());
+      return DecodeRequest(operation.mutable_batch(), limits);
     case Case::kTxn:
-      return DecodeTxn(*operation.mutable_txn());
+      return DecodeRequest(operation.mutable_txn(), limits);
     case Case::kScan:
-      return DecodeScan(*operation.mutable_scan(), limits);
+      return DecodeRequest(operation.mutable_scan(), limits);
     case Case::kOpenSession:
-      return Write(kv::OpenSession{});
+      return DecodeRequest(operation.mutable_open_session(), limits);
     case Case::kCloseSession:
-      return Write(kv::CloseSession{});
+      return DecodeRequest(operation.mutable_close_session(), limits);
     case Case::kKeepSessionAlive:
-      return Write(kv::KeepAlive{});
+      return DecodeRequest(operation.mutable_keep_session_alive(), limits);
     case Case::OPERATION_NOT_SET:
       break;
   }
-  return absl::UnimplementedError(
-      "an operation that this server does not know; it speaks flotilla.v1 as of its release");
+  return {
+      .header = &v1::RequestHeader::default_instance(),
+      .body = absl::UnimplementedError(
+          "an operation that this server does not know; it speaks flotilla.v1 as of its release")};
+}
+#pragma GCC diagnostic pop
+
+bool EncodeResponse(const AnswerContext& answer, kv::CommandResult& result,
+                    v1::PipelineResult* out) {
+  return EncodeAsOneOf(std::type_identity<kv::Operation>(), answer, result, out);
+}
+
+bool EncodeResponse(const AnswerContext& answer, node::ReadReply& reply, v1::PipelineResult* out) {
+  return EncodeAsOneOf(std::type_identity<kv::ReadOperation>(), answer, reply, out);
+}
+
+void EncodeArc(const sharding::Arc& arc, v1::SlotRange* out) {
+  out->set_first_slot(arc.first.value);
+  out->set_last_slot(arc.last.value);
 }
 
 }  // namespace flotilla::server

@@ -5,11 +5,9 @@
 #include <cstddef>
 
 #include "server/codec/client_operation.h"
-#include "sharding/slot.h"
 
 namespace flotilla::v1 {
 class PipelineResult;
-class SlotRange;
 }  // namespace flotilla::v1
 
 namespace flotilla::server {
@@ -17,8 +15,6 @@ namespace flotilla::server {
 // `out` is empty before; afterwards it has the id and one result: the response that belongs to the
 // kind of the operation, or an Error.
 void EncodeAnswer(ClientAnswer answer, v1::PipelineResult* out);
-
-void EncodeArc(const sharding::Arc& arc, v1::SlotRange* out);
 
 // Estimates the answer's size in a message from its keys and values.
 size_t EstimateBytes(const ClientAnswer& answer);

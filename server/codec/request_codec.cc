@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
@@ -46,43 +47,6 @@ class EffectiveHeader {
   const v1::RequestHeader& shared_;
   SessionSeal* const seal_;
 };
-
-const v1::RequestHeader& OwnHeader(const v1::PipelineOperation& operation) {
-  using Case = v1::PipelineOperation;
-  switch (operation.operation_case()) {
-    case Case::kGet:
-      return operation.get().header();
-    case Case::kBatchGet:
-      return operation.batch_get().header();
-    case Case::kPut:
-      return operation.put().header();
-    case Case::kDelete:
-      return operation.delete_().header();
-    case Case::kCompareAndSwap:
-      return operation.compare_and_swap().header();
-    case Case::kIncrement:
-      return operation.increment().header();
-    case Case::kAppend:
-      return operation.append().header();
-    case Case::kDeleteRange:
-      return operation.delete_range().header();
-    case Case::kBatch:
-      return operation.batch().header();
-    case Case::kTxn:
-      return operation.txn().header();
-    case Case::kScan:
-      return operation.scan().header();
-    case Case::kOpenSession:
-      return operation.open_session().header();
-    case Case::kCloseSession:
-      return operation.close_session().header();
-    case Case::kKeepSessionAlive:
-      return operation.keep_session_alive().header();
-    case Case::OPERATION_NOT_SET:
-      break;
-  }
-  return v1::RequestHeader::default_instance();
-}
 
 // The identifiers of a request in logs and traces.
 struct Trace {
@@ -135,17 +99,11 @@ node::Target TargetOf(const EffectiveHeader& header) {
   return target;
 }
 
-// These operations name a session but have no sequence number in it.
-bool IsAboutSession(const kv::Operation& operation) {
-  return std::holds_alternative<kv::CloseSession>(operation) ||
-         std::holds_alternative<kv::KeepAlive>(operation);
-}
-
 absl::StatusOr<kv::WriteIdentity> IdentityOf(const EffectiveHeader& header, uint64_t sequence,
-                                             const kv::Operation& operation) {
+                                             kv::Role role) {
   kv::WriteIdentity identity;
-  const bool opens = std::holds_alternative<kv::OpenSession>(operation);
-  const bool about_session = IsAboutSession(operation);
+  const bool opens = role == kv::Role::kOpenSession;
+  const bool about_session = role == kv::Role::kOnSession;
   if (header.session_token().empty() || opens) {
     if (about_session) return absl::InvalidArgumentError("a session token is needed");
     if (sequence != 0 && !opens) {
@@ -177,10 +135,10 @@ node::Error Refusal(const absl::Status& status) {
 absl::StatusOr<NodeRequest> ToWrite(kv::Command command, const EffectiveHeader& header,
                                     uint64_t sequence, node::RequestContext context,
                                     const RequestOptions& options) {
-  FLOTILLA_ASSIGN_OR_RETURN(
-      command.identity,
-      IdentityOf(header, sequence != 0 ? sequence : header.sequence(), command.operation));
-  if (options.no_sessions && !IsAboutSession(command.operation)) command.identity = {};
+  const kv::Role role = kv::RoleOf(command.operation);
+  FLOTILLA_ASSIGN_OR_RETURN(command.identity,
+                            IdentityOf(header, sequence != 0 ? sequence : header.sequence(), role));
+  if (options.no_sessions && role != kv::Role::kOnSession) command.identity = {};
   if (auto* range = std::get_if<kv::DeleteRange>(&command.operation)) {
     range->shard_version = header.shard_version();
   }
@@ -239,24 +197,25 @@ struct RequestCodec::Shared {
 absl::StatusOr<NodeRequest> RequestCodec::ToRequest(v1::PipelineOperation& operation,
                                                     const Shared& shared,
                                                     AnswerContext* answer) const {
-  const v1::RequestHeader& own = OwnHeader(operation);
+  DecodedOperation decoded = DecodeOperation(operation, options_.limits);
+  answer->kind = decoded.kind;
+  answer->range_fingerprint = decoded.range_fingerprint;
+  const v1::RequestHeader& own = *decoded.header;
   const EffectiveHeader header(own, shared.header, shared.call.seal);
   // OpenSession itself runs outside any session.
   const bool in_session =
-      !header.session_token().empty() && answer->kind != OperationKind::kOpenSession;
+      !header.session_token().empty() && answer->kind != kKindOf<kv::OpenSession>;
   answer->maybe_tried = in_session && !header.first_try();
-  FLOTILLA_ASSIGN_OR_RETURN(DecodedOperation body, DecodeOperation(operation, options_.limits));
-  answer->range_fingerprint = body.range_fingerprint;
+  if (const auto* refusal = std::get_if<absl::Status>(&decoded.body)) return *refusal;
   FLOTILLA_ASSIGN_OR_RETURN(Trace trace,
                             TraceOf(own.request_id(), own.traceparent(), shared.trace));
-  return ToNode(std::move(body), header, operation.sequence(),
+  return ToNode(std::move(decoded), header, operation.sequence(),
                 ContextOf(header, std::move(trace), shared.call, options_), options_);
 }
 
 ClientOperation RequestCodec::Decode(v1::PipelineOperation& operation, const Shared& shared) const {
   ClientOperation decoded;
   decoded.answer.id = operation.id();
-  decoded.answer.kind = static_cast<OperationKind>(operation.operation_case());
   decoded.answer.received = shared.call.now;
   absl::StatusOr<NodeRequest> request = ToRequest(operation, shared, &decoded.answer);
   if (request.ok()) {

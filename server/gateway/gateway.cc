@@ -5,8 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "kv/command.h"
+#include "kv/read.h"
 #include "node/api/errors.h"
-#include "node/requests/request_needs.h"
 #include "server/codec/reply_codec.h"
 
 namespace flotilla::server {
@@ -92,10 +93,10 @@ std::optional<node::Error> Gateway::Charge(UserQuota& quota, const ClientOperati
   size_t bytes = 0;
   if (const auto* write = std::get_if<node::WriteRequest>(&operation.request)) {
     std::optional<node::Error> full = quota.RefuseGrowth();
-    if (full.has_value() && node::NeedsSpace(write->command)) return full;
+    if (full.has_value() && kv::Summarize(View(write->command)).needs_space) return full;
     bytes = View(write->command).size();
   } else {
-    bytes = node::BytesOf(std::get<node::ReadRequest>(operation.request).read);
+    bytes = kv::BytesOf(std::get<node::ReadRequest>(operation.request).read);
   }
   if (operation.joint == nullptr) return quota.Take(operation.weight, bytes, clock_.Now());
   JointAdmission& joint = *operation.joint;
@@ -157,7 +158,7 @@ void Gateway::LogSlow(const ClientAnswer& answer, Duration duration, const InFli
 }
 
 void Gateway::Finish(ClientAnswer answer, const InFlight& request, AnswerSink& sink) {
-  if (answer.context.kind == OperationKind::kOpenSession && ErrorOf(answer).ok() &&
+  if (answer.context.kind == kKindOf<kv::OpenSession> && ErrorOf(answer).ok() &&
       sink.auth() != nullptr) {
     std::string& token = std::get<node::WriteReply>(answer.reply).result.session_token;
     token = sink.auth()->Seal(token);

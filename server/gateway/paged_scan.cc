@@ -8,6 +8,7 @@
 #include "flotilla/v1/kv.pb.h"
 #include "node/api/errors.h"
 #include "server/codec/error_codec.h"
+#include "server/codec/operation_codec.h"
 #include "server/codec/reply_codec.h"
 #include "sharding/page_token.h"
 

@@ -6,10 +6,12 @@ namespace flotilla::server {
 
 RequestMetrics::RequestMetrics(MetricsRegistry& registry)
     : streams_(registry.AddGauge("flotilla_pipeline_streams", "Open Pipeline streams.")) {
-  for (int i = static_cast<int>(OperationKind::kGet); i < kOperationKinds; ++i) {
-    seconds_[i] = &registry.AddHistogram(
-        "flotilla_request_seconds", "From an operation's arrival to its answer.",
-        {{"op", std::string(ToString(static_cast<OperationKind>(i)))}});
+  for (int i = 0; i < kOperationKinds; ++i) {
+    const auto kind = static_cast<OperationKind>(i);
+    if (!IsForClients(kind)) continue;
+    seconds_[i] = &registry.AddHistogram("flotilla_request_seconds",
+                                         "From an operation's arrival to its answer.",
+                                         {{"op", std::string(ToString(kind))}});
   }
   for (size_t i = 0; i < node::kReasonCount; ++i) {
     failures_[i] = &registry.AddCounter(

@@ -19,9 +19,14 @@ const std::string& CurrentUserOf(AuthContext& auth) {
   return auth.user();
 }
 
-size_t CommandsIn(const auto& operation) {
+size_t CommandsIn(const kv::Operation& operation) {
   const auto* call = std::get_if<kv::redis::Call>(&operation);
   return call == nullptr ? 1 : std::max<size_t>(1, call->commands.size());
+}
+
+size_t CommandsIn(const kv::ReadOperation& operation) {
+  const auto* read = std::get_if<kv::redis::ReadCall>(&operation);
+  return read == nullptr ? 1 : std::max<size_t>(1, read->call.commands.size());
 }
 
 }  // namespace
@@ -67,7 +72,7 @@ void ShardCaller::JoinSession(std::unique_ptr<WriteCall> write) {
       .context = {.deadline = now + timeout},
       .target = {.shard = shard},
       .command = MakeBytes(kv::EncodeCommand({.operation = kv::OpenSession()}))};
-  Submit(OperationKind::kOpenSession, {.request = std::move(request)}, std::move(to_open));
+  Submit(kKindOf<kv::OpenSession>, {.request = std::move(request)}, std::move(to_open));
 }
 
 void ShardCaller::Send(std::unique_ptr<WriteCall> write) {

@@ -1,4 +1,10 @@
+#include <memory>
+#include <utility>
+
+#include "base/check.h"
 #include "flotilla/v1/kv_service.grpc.pb.h"
+#include "google/protobuf/descriptor.h"
+#include "google/protobuf/message.h"
 #include "server/codec/grpc_status.h"
 #include "server/gateway/unary_call.h"
 #include "server/grpc/call_info.h"
@@ -10,6 +16,31 @@
 namespace flotilla::server {
 namespace {
 
+// A unary call of any method. Its request is parsed into its field of a Pipeline's operation.
+struct OperationRpc : ServerCall {
+  using ServerCall::ServerCall;
+
+  void Finish(const v1::PipelineResult& result, const google::protobuf::FieldDescriptor* response,
+              Completion sent) {
+    Completion* const tag = KeepUntil(std::move(sent));
+    if (result.has_error()) return responder.FinishWithError(ToGrpcStatus(result.error()), tag);
+    responder.Finish(v1::PipelineResult::GetReflection()->GetMessage(result, response),
+                     grpc::Status::OK, tag);
+  }
+
+  grpc::ServerContext context;
+  grpc::ServerAsyncResponseWriter<google::protobuf::Message> responder{&context};
+  v1::PipelineOperation operation;
+};
+
+const google::protobuf::FieldDescriptor* FieldOfType(const google::protobuf::Descriptor* message,
+                                                     const google::protobuf::Descriptor* type) {
+  for (int i = 0; i < message->field_count(); ++i) {
+    if (message->field(i)->message_type() == type) return message->field(i);
+  }
+  FLOTILLA_CHECK_MSG(false, message->name() + " has no field for " + type->name());
+}
+
 class KvService final : public RpcService {
  public:
   KvService(Gateway& gateway, const RequestCodec& codec) : gateway_(gateway), codec_(codec) {}
@@ -17,26 +48,14 @@ class KvService final : public RpcService {
   grpc::Service& methods() override { return methods_; }
 
   void Serve(CallAcceptor& calls) override {
-    Unary(calls, &Methods::RequestGet, &Operation::mutable_get, &Result::mutable_get);
-    Unary(calls, &Methods::RequestBatchGet, &Operation::mutable_batch_get,
-          &Result::mutable_batch_get);
-    Unary(calls, &Methods::RequestPut, &Operation::mutable_put, &Result::mutable_put);
-    Unary(calls, &Methods::RequestDelete, &Operation::mutable_delete_, &Result::mutable_delete_);
-    Unary(calls, &Methods::RequestCompareAndSwap, &Operation::mutable_compare_and_swap,
-          &Result::mutable_compare_and_swap);
-    Unary(calls, &Methods::RequestIncrement, &Operation::mutable_increment,
-          &Result::mutable_increment);
-    Unary(calls, &Methods::RequestAppend, &Operation::mutable_append, &Result::mutable_append);
-    Unary(calls, &Methods::RequestDeleteRange, &Operation::mutable_delete_range,
-          &Result::mutable_delete_range);
-    Unary(calls, &Methods::RequestBatch, &Operation::mutable_batch, &Result::mutable_batch);
-    Unary(calls, &Methods::RequestTxn, &Operation::mutable_txn, &Result::mutable_txn);
-    Unary(calls, &Methods::RequestOpenSession, &Operation::mutable_open_session,
-          &Result::mutable_open_session);
-    Unary(calls, &Methods::RequestCloseSession, &Operation::mutable_close_session,
-          &Result::mutable_close_session);
-    Unary(calls, &Methods::RequestKeepSessionAlive, &Operation::mutable_keep_session_alive,
-          &Result::mutable_keep_session_alive);
+    const google::protobuf::ServiceDescriptor* const service =
+        google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(
+            v1::KvService::service_full_name());
+    FLOTILLA_CHECK(service != nullptr);
+    for (int i = 0; i < service->method_count(); ++i) {
+      const google::protobuf::MethodDescriptor& method = *service->method(i);
+      if (!method.client_streaming() && !method.server_streaming()) ServeUnary(calls, method);
+    }
     calls.Serve(methods_, &Methods::RequestScan,
                 [this](const auto& call) { StartScanStream(gateway_, codec_, call); });
     calls.Serve(methods_, &Methods::RequestPipeline,
@@ -44,29 +63,32 @@ class KvService final : public RpcService {
   }
 
  private:
-  using Methods = v1::KvService::AsyncService;
-  using Operation = v1::PipelineOperation;
-  using Result = v1::PipelineResult;
+  struct Methods : v1::KvService::AsyncService {
+    using grpc::Service::RequestAsyncUnary;
+  };
 
-  // The last two say where the operation keeps this kind of request, and the result its response.
-  void Unary(CallAcceptor& calls, auto method, auto request_in, auto response_in) {
-    calls.Serve(methods_, method, [this, request_in, response_in](const auto& call) {
+  // Every unary method is an operation of a Pipeline, so a new one needs no code here.
+  void ServeUnary(CallAcceptor& calls, const google::protobuf::MethodDescriptor& method) {
+    const auto* const request =
+        FieldOfType(v1::PipelineOperation::descriptor(), method.input_type());
+    const auto* const response =
+        FieldOfType(v1::PipelineResult::descriptor(), method.output_type());
+    const auto ask = [this, index = method.index(), request](
+                         OperationRpc& call, grpc::ServerCompletionQueue* queue, void* tag) {
+      google::protobuf::Message* const message =
+          v1::PipelineOperation::GetReflection()->MutableMessage(&call.operation, request);
+      methods_.RequestAsyncUnary(index, &call.context, message, &call.responder, queue, queue, tag);
+    };
+    calls.ServeWith<OperationRpc>(ask, [this, response](const std::shared_ptr<OperationRpc>& call) {
       const auto auth = AuthContextOf(call->context, gateway_.guard(), CallLength::kSingle);
-      auth->Identify([this, call, auth, request_in, response_in] {
-        Operation operation;
-        (operation.*request_in)()->Swap(&call->request);
-        StartUnaryCall(gateway_, codec_, auth, InfoOf(call->context, gateway_.clock()), operation,
-                       ReplyTo(call, response_in));
+      auth->Identify([this, call, auth, response] {
+        StartUnaryCall(gateway_, codec_, auth, InfoOf(call->context, gateway_.clock()),
+                       call->operation,
+                       [call, response](v1::PipelineResult& result, Completion sent) {
+                         call->Finish(result, response, std::move(sent));
+                       });
       });
     });
-  }
-
-  static UnaryReply ReplyTo(const auto& call, auto response_in) {
-    return [call, response_in](Result& result, Completion sent) {
-      if (result.has_error()) return call->Finish(ToGrpcStatus(result.error()), std::move(sent));
-      call->response.Swap((result.*response_in)());
-      call->Finish(grpc::Status::OK, std::move(sent));
-    };
   }
 
   Methods methods_;

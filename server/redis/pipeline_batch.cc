@@ -103,8 +103,8 @@ void PipelineBatch::Send(Group& group) {
                                  });
   }
   call.unix_ms = kv::UnixMillis(service.gateway.clock().WallNow());
-  service.shards->Read(caller(), {.operation = std::move(call)}, client_.read_level,
-                       [this, &group](node::ReadReply reply) {
+  service.shards->Read(caller(), {.operation = kv::redis::ReadCall{std::move(call)}},
+                       client_.read_level, [this, &group](node::ReadReply reply) {
                          for (std::optional<kv::Row>& row : reply.result.rows)
                            StoreReply(group, std::move(row->value));
                          Continue(group, reply.error);

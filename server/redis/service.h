@@ -38,8 +38,8 @@ struct Service {
         topology(node, shards->ranges(), gateway.clock(), options.address) {}
 
   const ServiceOptions options;
-  const CallPolicy policy{.read_kind = OperationKind::kRedisRead,
-                          .write_kind = OperationKind::kRedisWrite,
+  const CallPolicy policy{.read_kind = kKindOf<kv::redis::ReadCall>,
+                          .write_kind = kKindOf<kv::redis::Call>,
                           .timeout = options.timeout,
                           .broken = options.broken};
   Gateway& gateway;

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/decimal.h"
 #include "node/api/errors.h"
-#include "node/requests/request_needs.h"
+#include "node/requests/permission_check.h"
 #include "server/redis/node_commands.h"
 
 namespace flotilla::server::redis {

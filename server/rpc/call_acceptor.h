@@ -40,28 +40,37 @@ class CallAcceptor {
     ServeAs<Call, Service>(service, request, std::move(handle));
   }
 
+  // Serves a method that is chosen at run time. `ask(call, queue, tag)` asks gRPC for one call, and
+  // gRPC queues the others until the next is asked for.
+  template <typename Call>
+  void ServeWith(auto ask, auto handle) {
+    const auto call = std::make_shared<Call>(calls_);
+    Completion* const end = WatchEnd(call);
+    Completion* const begin = Then([this, ask, handle, call, end](bool ok) {
+      // The server has shut down, and gRPC reports the end only of calls that have begun.
+      if (!ok) return delete end;
+      // The copy of `call` keeps a shutdown waiting meanwhile.
+      loop_.Admit([this, ask, handle, call] { ServeWith<Call>(ask, handle); });
+      handle(call);
+    });
+    ask(*call, queue_, begin);
+  }
+
   // Call it off the loop, after the server's shutdown.
   void WaitForAllCalls() { calls_.WaitForNone(); }
 
  private:
-  // Asks for one call. gRPC queues the others until the next is asked for.
   template <typename Call, typename Service>
   void ServeAs(Service& service, auto request, auto handle) {
-    const auto call = std::make_shared<Call>(calls_);
-    Completion* const end = WatchEnd(call);
-    Completion* const begin = Then([this, &service, request, handle, call, end](bool ok) {
-      // The server has shut down, and gRPC reports the end only of calls that have begun.
-      if (!ok) return delete end;
-      // The copy of `call` keeps a shutdown waiting meanwhile.
-      loop_.Admit(
-          [this, &service, request, handle, call] { ServeAs<Call>(service, request, handle); });
-      handle(call);
-    });
-    if constexpr (requires { call->request; }) {
-      (service.*request)(&call->context, &call->request, &call->responder, queue_, queue_, begin);
-    } else {
-      (service.*request)(&call->context, &call->responder, queue_, queue_, begin);
-    }
+    const auto ask = [&service, request](auto& call, grpc::ServerCompletionQueue* queue,
+                                         void* tag) {
+      if constexpr (requires { call.request; }) {
+        (service.*request)(&call.context, &call.request, &call.responder, queue, queue, tag);
+      } else {
+        (service.*request)(&call.context, &call.responder, queue, queue, tag);
+      }
+    };
+    ServeWith<Call>(ask, std::move(handle));
   }
 
   template <typename Call>

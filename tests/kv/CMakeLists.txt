@@ -1,6 +1,7 @@
 flotilla_test(kv
   SOURCES
     codec_test.cc
+    definition_test.cc
     directory_test.cc
     entry_budget_test.cc
     expiry_test.cc

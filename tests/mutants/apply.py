@@ -83,10 +83,11 @@ MUTANTS = [
         wrong="A batch that fails leaves behind what its first operations did.",
         changes=(
             Change("kv/apply/data_operations.cc",
-                   "      failure.failed_operation = static_cast<uint32_t>(all.nested.size());\n",
-                   "      failure.failed_operation = static_cast<uint32_t>(all.nested.size());\n"
-                   "      scope_.revision = revision;\n"
-                   "      scope_.rows.Append(std::move(batch));\n"),
+                   "        return failure;\n",
+                   "        nested.Commit();\n        return failure;\n"),
+            Change("kv/apply/data_operations.cc",
+                   "ResultCode::kOk || scope.revision == revision",
+                   "ResultCode::kOk || scope.revision >= revision"),
         ),
         expected=("not linearizable",)),
     Mutant(
@@ -94,16 +95,16 @@ MUTANTS = [
         wrong="A deleted row is still there after the next restart.",
         changes=(
             Change("kv/apply/data_operations.cc",
-                   "keys_.Delete(DataRowKey(scope_.keyspace, del.key))", "absl::OkStatus()"),
+                   "keys_.Delete(del.key)", "absl::StatusOr<uint64_t>(++scope_.revision)"),
         ),
         expected=("not linearizable", "versions")),
     Mutant(
         name="version_given_twice",
         wrong="Two writes of a shard get the same version.",
         changes=(
-            Change("kv/apply/data_operations.cc",
-                   "  const uint64_t version = ++scope_.revision;\n",
-                   "  const uint64_t version = ++scope_.revision / 2 + 1;\n"),
+            Change("kv/rows/key_rows.cc",
+                   "  row.version = ++scope_.revision;\n",
+                   "  row.version = ++scope_.revision / 2 + 1;\n"),
         ),
         expected=("versions",)),
     Mutant(

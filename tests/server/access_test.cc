@@ -3,7 +3,7 @@
 #include "flotilla/internal/v1/access_policy.pb.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/requests/request_needs.h"
+#include "node/requests/permission_check.h"
 #include "server/access/auth_context.h"
 #include "server/access/policy_changes.h"
 #include "server/access/secrets.h"
@@ -137,7 +137,7 @@ TEST_F(AccessTest, AnotherPolicyOfTheSameRevisionReachesOpenConnections) {
 
 TEST(NeedsSpace, SparesBatchesAndTransactionsThatOnlyDelete) {
   const auto needs_space = [](kv::Operation operation) {
-    return node::NeedsSpace(MakeBytes(kv::EncodeCommand({.operation = std::move(operation)})));
+    return kv::Summarize(kv::EncodeCommand({.operation = std::move(operation)})).needs_space;
   };
   EXPECT_FALSE(needs_space(kv::Batch{{kv::Delete{"k"}}}));
   EXPECT_FALSE(needs_space(kv::Txn{.then = {kv::Delete{"k"}}}));

@@ -150,22 +150,21 @@ std::string Stages(OperationKind kind, const node::Milestones& milestones) {
 }
 
 TEST(SlowRequests, TheStagesAddUpToTheDuration) {
-  EXPECT_EQ(Stages(OperationKind::kPut, {.begun = At(5), .synced = At(20), .agreed = At(90)}),
+  EXPECT_EQ(Stages(kKindOf<kv::Put>, {.begun = At(5), .synced = At(20), .agreed = At(90)}),
             "queue=5 log_sync=15 replication=70 apply=10 ");
-  EXPECT_EQ(Stages(OperationKind::kGet, {.begun = At(5), .agreed = At(30)}),
+  EXPECT_EQ(Stages(kKindOf<kv::Get>, {.begun = At(5), .agreed = At(30)}),
             "queue=5 read_index=25 read=70 ");
 }
 
 TEST(SlowRequests, ADiskThatIsSlowerThanTheFollowersGetsTheBlame) {
-  EXPECT_EQ(Stages(OperationKind::kPut, {.begun = At(0), .synced = At(99), .agreed = At(3)}),
+  EXPECT_EQ(Stages(kKindOf<kv::Put>, {.begun = At(0), .synced = At(99), .agreed = At(3)}),
             "queue=0 log_sync=99 replication=0 apply=1 ");
-  EXPECT_EQ(Stages(OperationKind::kPut, {.begun = At(0), .agreed = At(3)}),
-            "queue=0 log_sync=100 ");
+  EXPECT_EQ(Stages(kKindOf<kv::Put>, {.begun = At(0), .agreed = At(3)}), "queue=0 log_sync=100 ");
 }
 
 TEST(SlowRequests, ARequestThatFailsEndsInTheStageThatItHasReached) {
-  EXPECT_EQ(Stages(OperationKind::kPut, {}), "queue=100 ");
-  EXPECT_EQ(Stages(OperationKind::kGet, {.begun = At(1), .forwarded_to = NodeId(2)}),
+  EXPECT_EQ(Stages(kKindOf<kv::Put>, {}), "queue=100 ");
+  EXPECT_EQ(Stages(kKindOf<kv::Get>, {.begun = At(1), .forwarded_to = NodeId(2)}),
             "queue=1 forward=99 ");
 }
 

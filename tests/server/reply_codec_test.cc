@@ -43,26 +43,26 @@ kv::CommandResult ResultOf(kv::ResultCode code, uint64_t version = 0) {
 TEST(ReplyCodec, AnswersWritesInTheirOwnTerms) {
   kv::CommandResult result = ResultOf(kv::ResultCode::kOk, 12);
   result.replayed = true;
-  EXPECT_EQ(Encoded(OperationKind::kPut, result).put().version(), 12u);
-  EXPECT_TRUE(Encoded(OperationKind::kPut, result).put().replayed());
-  EXPECT_EQ(Encoded(OperationKind::kAppend, result).append().version(), 12u);
-  EXPECT_TRUE(Encoded(OperationKind::kDelete, result).delete_().found());
+  EXPECT_EQ(Encoded(kKindOf<kv::Put>, result).put().version(), 12u);
+  EXPECT_TRUE(Encoded(kKindOf<kv::Put>, result).put().replayed());
+  EXPECT_EQ(Encoded(kKindOf<kv::Append>, result).append().version(), 12u);
+  EXPECT_TRUE(Encoded(kKindOf<kv::Delete>, result).delete_().found());
   result.value = "-42";
-  EXPECT_EQ(Encoded(OperationKind::kIncrement, result).increment().value(), -42);
+  EXPECT_EQ(Encoded(kKindOf<kv::Increment>, result).increment().value(), -42);
   result.session_token = "t";
-  EXPECT_EQ(Encoded(OperationKind::kOpenSession, result).open_session().session_token(), "t");
-  EXPECT_TRUE(Encoded(OperationKind::kCloseSession, result).has_close_session());
-  EXPECT_TRUE(Encoded(OperationKind::kKeepSessionAlive, result).has_keep_session_alive());
+  EXPECT_EQ(Encoded(kKindOf<kv::OpenSession>, result).open_session().session_token(), "t");
+  EXPECT_TRUE(Encoded(kKindOf<kv::CloseSession>, result).has_close_session());
+  EXPECT_TRUE(Encoded(kKindOf<kv::KeepAlive>, result).has_keep_session_alive());
 }
 
 TEST(ReplyCodec, SomeRefusalsArePlainAnswers) {
-  const auto absent = Encoded(OperationKind::kDelete, ResultOf(kv::ResultCode::kNotFound));
+  const auto absent = Encoded(kKindOf<kv::Delete>, ResultOf(kv::ResultCode::kNotFound));
   EXPECT_TRUE(absent.has_delete_());
   EXPECT_FALSE(absent.delete_().found());
 
   kv::CommandResult failed = ResultOf(kv::ResultCode::kCompareFailed, 8);
   failed.value = "there";
-  const auto compared = Encoded(OperationKind::kCompareAndSwap, failed).compare_and_swap();
+  const auto compared = Encoded(kKindOf<kv::CompareAndSwap>, failed).compare_and_swap();
   EXPECT_FALSE(compared.succeeded());
   EXPECT_EQ(compared.version(), 8u);
   EXPECT_EQ(compared.current_value(), "there");
@@ -70,11 +70,9 @@ TEST(ReplyCodec, SomeRefusalsArePlainAnswers) {
 
 TEST(ReplyCodec, TellsAnEmptyValueInTheWayFromAnAbsentKey) {
   kv::CommandResult failed = ResultOf(kv::ResultCode::kCompareFailed, 8);
-  EXPECT_FALSE(
-      Encoded(OperationKind::kCompareAndSwap, failed).compare_and_swap().has_current_value());
+  EXPECT_FALSE(Encoded(kKindOf<kv::CompareAndSwap>, failed).compare_and_swap().has_current_value());
   failed.value = "";
-  EXPECT_TRUE(
-      Encoded(OperationKind::kCompareAndSwap, failed).compare_and_swap().has_current_value());
+  EXPECT_TRUE(Encoded(kKindOf<kv::CompareAndSwap>, failed).compare_and_swap().has_current_value());
 }
 
 TEST(ReplyCodec, EveryOtherRefusalIsAnErrorWithAnOutcome) {
@@ -96,7 +94,7 @@ TEST(ReplyCodec, EveryOtherRefusalIsAnErrorWithAnOutcome) {
            Case{ResultCode::kInvalid, v1::REASON_INVALID_REQUEST, v1::OUTCOME_NOT_APPLIED},
            Case{ResultCode::kEntryFull, v1::REASON_OVERLOADED, v1::OUTCOME_NOT_APPLIED},
        }) {
-    const auto out = Encoded(OperationKind::kIncrement, ResultOf(expected.code));
+    const auto out = Encoded(kKindOf<kv::Increment>, ResultOf(expected.code));
     ASSERT_TRUE(out.has_error());
     EXPECT_EQ(out.error().reason(), expected.reason);
     EXPECT_EQ(out.error().outcome(), expected.outcome);
@@ -124,22 +122,21 @@ TEST(ReplyCodec, WhatCameOfOneTryIsNotSaidOfAWriteThatMayHaveBeenTried) {
         Reason::kOverloaded, Reason::kDiskFull, Reason::kDeadlineExceeded, Reason::kLeadershipLost,
         Reason::kSessionUnknown, Reason::kShuttingDown, Reason::kPermissionDenied,
         Reason::kReplicaFailed, Reason::kNotReady}) {
-    EXPECT_EQ(OutcomeAfterEarlierTries(OperationKind::kPut, reason), v1::OUTCOME_UNKNOWN)
+    EXPECT_EQ(OutcomeAfterEarlierTries(kKindOf<kv::Put>, reason), v1::OUTCOME_UNKNOWN)
         << ToString(reason);
   }
-  EXPECT_EQ(OutcomeAfterEarlierTries(OperationKind::kPut, Reason::kInvalidRequest),
+  EXPECT_EQ(OutcomeAfterEarlierTries(kKindOf<kv::Put>, Reason::kInvalidRequest),
             v1::OUTCOME_NOT_APPLIED);
-  EXPECT_EQ(OutcomeAfterEarlierTries(OperationKind::kPut, Reason::kSessionOfParent),
+  EXPECT_EQ(OutcomeAfterEarlierTries(kKindOf<kv::Put>, Reason::kSessionOfParent),
             v1::OUTCOME_NOT_APPLIED);
-  EXPECT_EQ(
-      OutcomeAfterEarlierTries(OperationKind::kPut, Reason::kNoLeader, node::Outcome::kApplied),
-      v1::OUTCOME_APPLIED);
+  EXPECT_EQ(OutcomeAfterEarlierTries(kKindOf<kv::Put>, Reason::kNoLeader, node::Outcome::kApplied),
+            v1::OUTCOME_APPLIED);
 }
 
 // An earlier try may have met another shard, or a cluster of one.
 TEST(ReplyCodec, ARefusedRangeSaysNothingOfEarlierTries) {
   for (const auto reason : {node::Reason::kInvalidRequest, node::Reason::kSessionOfParent}) {
-    EXPECT_EQ(OutcomeAfterEarlierTries(OperationKind::kDeleteRange, reason), v1::OUTCOME_UNKNOWN);
+    EXPECT_EQ(OutcomeAfterEarlierTries(kKindOf<kv::DeleteRange>, reason), v1::OUTCOME_UNKNOWN);
   }
 }
 
@@ -147,7 +144,7 @@ TEST(ReplyCodec, OnlyARecordedAnswerOfTheShardHoldsForEveryTry) {
   using kv::ResultCode;
   const auto outcome = [](ResultCode code) {
     v1::PipelineResult out;
-    EncodeAnswer({.context = {.kind = OperationKind::kIncrement, .maybe_tried = true},
+    EncodeAnswer({.context = {.kind = kKindOf<kv::Increment>, .maybe_tried = true},
                   .reply = node::ToReply(ResultOf(code))},
                  &out);
     return out.error().outcome();
@@ -164,9 +161,9 @@ TEST(ReplyCodec, OnlyARecordedAnswerOfTheShardHoldsForEveryTry) {
 }
 
 TEST(ReplyCodec, NeverPassesOffAnAnswerThatDoesNotFit) {
-  EXPECT_EQ(Encoded(OperationKind::kIncrement, ResultOf(kv::ResultCode::kOk)).error().reason(),
+  EXPECT_EQ(Encoded(kKindOf<kv::Increment>, ResultOf(kv::ResultCode::kOk)).error().reason(),
             v1::REASON_INTERNAL);
-  EXPECT_EQ(Encoded(OperationKind::kPut, ResultOf(kv::ResultCode::kNotFound)).error().reason(),
+  EXPECT_EQ(Encoded(kKindOf<kv::Put>, ResultOf(kv::ResultCode::kNotFound)).error().reason(),
             v1::REASON_INTERNAL);
 }
 
@@ -175,7 +172,7 @@ TEST(ReplyCodec, ListsTheResultsOfATxnAndNamesTheOperationThatFailed) {
   txn.conditions_held = true;
   txn.nested = {ResultOf(kv::ResultCode::kOk, 4), ResultOf(kv::ResultCode::kNotFound)};
   txn.nested[0].value = "17";
-  const v1::TxnResponse response = Encoded(OperationKind::kTxn, txn).txn();
+  const v1::TxnResponse response = Encoded(kKindOf<kv::Txn>, txn).txn();
   EXPECT_TRUE(response.succeeded());
   EXPECT_EQ(response.results(0).number(), 17);
   EXPECT_EQ(response.results(0).version(), 4u);
@@ -183,7 +180,7 @@ TEST(ReplyCodec, ListsTheResultsOfATxnAndNamesTheOperationThatFailed) {
 
   kv::CommandResult failed = ResultOf(kv::ResultCode::kNotANumber);
   failed.failed_operation = 2;
-  EXPECT_EQ(Encoded(OperationKind::kBatch, failed).error().failed_operation(), 2u);
+  EXPECT_EQ(Encoded(kKindOf<kv::Batch>, failed).error().failed_operation(), 2u);
 }
 
 TEST(ReplyCodec, ReportsErrorsWithRouteAndRoundsTheWaitUp) {
@@ -195,7 +192,7 @@ TEST(ReplyCodec, ReportsErrorsWithRouteAndRoundsTheWaitUp) {
   reply.error.route = node::Route{
       .shard = ShardId(1), .version = 2, .leader = NodeId(3), .leader_address = "n3:6170"};
   v1::PipelineResult out;
-  EncodeAnswer({.context = {.kind = OperationKind::kPut}, .reply = reply}, &out);
+  EncodeAnswer({.context = {.kind = kKindOf<kv::Put>}, .reply = reply}, &out);
   EXPECT_EQ(out.error().code(), static_cast<int>(absl::StatusCode::kUnavailable));
   EXPECT_EQ(out.error().reason(), v1::REASON_NOT_LEADER);
   EXPECT_EQ(out.error().outcome(), v1::OUTCOME_UNKNOWN);
@@ -207,19 +204,19 @@ TEST(ReplyCodec, ReportsErrorsWithRouteAndRoundsTheWaitUp) {
 TEST(ReplyCodec, ReadsHaveNoOutcome) {
   node::Error error;
   error.code = absl::StatusCode::kUnavailable;
-  const auto failed = Encoded(OperationKind::kGet, node::ReadReply{.error = error});
+  const auto failed = Encoded(kKindOf<kv::Get>, node::ReadReply{.error = error});
   EXPECT_EQ(failed.error().outcome(), v1::OUTCOME_UNSPECIFIED);
   v1::PipelineResult refused;
-  EncodeAnswer({.context = {.kind = OperationKind::kScan}, .reply = error}, &refused);
+  EncodeAnswer({.context = {.kind = kKindOf<kv::ScanPage>}, .reply = error}, &refused);
   EXPECT_EQ(refused.error().outcome(), v1::OUTCOME_UNSPECIFIED);
-  EncodeAnswer({.context = {.kind = OperationKind::kPut}, .reply = error}, &refused);
+  EncodeAnswer({.context = {.kind = kKindOf<kv::Put>}, .reply = error}, &refused);
   EXPECT_EQ(refused.error().outcome(), v1::OUTCOME_NOT_APPLIED);
 }
 
 TEST(ReplyCodec, ARowShowsItsExpiryTimeAndKind) {
   node::ReadReply reply;
   reply.result.rows = {kv::Row{.key = "k", .version = 5, .expire_unix_ms = 77, .is_hash = true}};
-  const v1::KeyValue row = Encoded(OperationKind::kGet, reply).get().row();
+  const v1::KeyValue row = Encoded(kKindOf<kv::Get>, reply).get().row();
   EXPECT_EQ(row.expire_time_ms(), 77u);
   EXPECT_TRUE(row.is_hash());
 }
@@ -230,7 +227,7 @@ TEST(ReplyCodec, AnswersReadsWithRowsAndTheStateTheySaw) {
   reply.result.revision = 9;
   reply.result.applied = LogIndex(11);
   reply.lag = milliseconds(3);
-  const v1::GetResponse get = Encoded(OperationKind::kGet, reply).get();
+  const v1::GetResponse get = Encoded(kKindOf<kv::Get>, reply).get();
   EXPECT_EQ(get.row().value(), "v");
   EXPECT_EQ(get.row().created_version(), 4u);
   EXPECT_EQ(get.state().revision(), 9u);
@@ -238,14 +235,14 @@ TEST(ReplyCodec, AnswersReadsWithRowsAndTheStateTheySaw) {
   EXPECT_EQ(get.state().lag_ms(), 3u);
 
   reply.result.rows.push_back(std::nullopt);
-  const v1::BatchGetResponse batch = Encoded(OperationKind::kBatchGet, reply).batch_get();
+  const v1::BatchGetResponse batch = Encoded(kKindOf<kv::BatchGet>, reply).batch_get();
   ASSERT_EQ(batch.items_size(), 2);
   EXPECT_TRUE(batch.items(0).has_row());
   EXPECT_FALSE(batch.items(1).has_row());
 }
 
 TEST(ReplyCodec, AnAbsentKeyIsAnAnswerWithoutRow) {
-  const auto out = Encoded(OperationKind::kGet, node::ReadReply{});
+  const auto out = Encoded(kKindOf<kv::Get>, node::ReadReply{});
   EXPECT_TRUE(out.has_get());
   EXPECT_FALSE(out.get().has_row());
 }
@@ -253,9 +250,9 @@ TEST(ReplyCodec, AnAbsentKeyIsAnAnswerWithoutRow) {
 TEST(ReplyCodec, GivesAPageTokenOnlyWhileSomethingIsLeft) {
   node::ReadReply reply;
   reply.result.count = 6;
-  EXPECT_EQ(Encoded(OperationKind::kScan, reply).scan().next_page_token(), "");
+  EXPECT_EQ(Encoded(kKindOf<kv::ScanPage>, reply).scan().next_page_token(), "");
   reply.result.resume_key = "m";
-  const v1::ScanResponse scan = Encoded(OperationKind::kScan, reply).scan();
+  const v1::ScanResponse scan = Encoded(kKindOf<kv::ScanPage>, reply).scan();
   EXPECT_EQ(*DecodePageToken(scan.next_page_token(), 77), "m");
   EXPECT_EQ(scan.count(), 6u);
 }

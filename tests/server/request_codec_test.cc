@@ -10,6 +10,7 @@
 #include "gtest/gtest.h"
 #include "kv/command.h"
 #include "kv/read.h"
+#include "server/codec/reply_codec.h"
 #include "sharding/page_token.h"
 #include "tests/support/golden_file.h"
 
@@ -76,11 +77,28 @@ v1::PipelineOperation GetOf(const std::string& key) {
 TEST(RequestCodec, TurnsAPutIntoItsCommand) {
   const ClientOperation operation = Decode(PutOf("k", std::string("v\0w", 3)));
   EXPECT_EQ(operation.answer.id, 5u);
-  EXPECT_EQ(operation.answer.kind, OperationKind::kPut);
+  EXPECT_EQ(operation.answer.kind, kKindOf<kv::Put>);
   const kv::Command command = CommandOf(operation);
   EXPECT_EQ(std::get<kv::Put>(command.operation).key, "k");
   EXPECT_EQ(std::get<kv::Put>(command.operation).value, std::string("v\0w", 3));
   EXPECT_FALSE(command.identity.session.has_value());
+}
+
+TEST(RequestCodec, EveryRequestOfTheApiHasTheKindAndTheResponseOfItsName) {
+  const auto* const requests = v1::PipelineOperation::descriptor()->FindOneofByName("operation");
+  for (int i = 0; i < requests->field_count(); ++i) {
+    const auto* const field = requests->field(i);
+    v1::PipelineOperation operation;
+    v1::PipelineOperation::GetReflection()->MutableMessage(&operation, field);
+    ClientAnswer answer{.context = Decode(operation).answer,
+                        .reply = node::WriteReply{.result = {.value = "1"}}};
+    EXPECT_EQ(ToString(answer.context.kind), field->name());
+    EXPECT_TRUE(IsForClients(answer.context.kind));
+    if (IsRead(answer.context.kind)) answer.reply = node::ReadReply();
+    v1::PipelineResult result;
+    EncodeAnswer(std::move(answer), &result);
+    EXPECT_EQ(result.result_case(), field->number()) << field->name();
+  }
 }
 
 TEST(RequestCodec, CarriesTheTtlOfEveryKindOfPut) {

@@ -59,7 +59,7 @@ TEST(RetryPolicy, AReasonOfANewerPeerIsCountedAndNotRetried) {
   EXPECT_FALSE(node::MayRetry(error, {.reroutes = true}));
   MetricsRegistry registry;
   RequestMetrics metrics(registry);
-  metrics.CountAnswer(OperationKind::kGet, Duration(1), error);
+  metrics.CountAnswer(kKindOf<kv::Get>, Duration(1), error);
   EXPECT_EQ(metrics.Sum().failures, 1U);
 }
 

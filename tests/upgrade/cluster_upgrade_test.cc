@@ -104,7 +104,7 @@ TEST_F(ClusterUpgradeTest, NewerRequestsAreRefusedWithTheCommandToRun) {
   EXPECT_EQ(write.code, absl::StatusCode::kUnimplemented);
   EXPECT_EQ(write.outcome, Outcome::kNotApplied);
   EXPECT_THAT(write.message, HasSubstr("flotilla cluster upgrade"));
-  const kv::redis::Call get{.commands = {{"get", "k"}}};
+  const kv::redis::ReadCall get{{.commands = {{"get", "k"}}}};
   EXPECT_EQ(rig_.Read(2, {.operation = get}).error.message, write.message);
 }
 

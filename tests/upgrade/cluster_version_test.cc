@@ -62,7 +62,7 @@ TEST(ClusterVersion, RedisReadsAndCountsOfBytesNeedVersion2) {
   EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = BatchGet{}}), 1);
   EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = ScanPage{}}), 1);
   EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = ScanPage{.counts_bytes = true}}), 2);
-  EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = redis::Call{}}), 2);
+  EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = redis::ReadCall{}}), 2);
 }
 
 }  // namespace

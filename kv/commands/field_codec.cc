@@ -1,4 +1,4 @@
-#include "kv/commands/arc_codec.h"
+#include "kv/commands/field_codec.h"
 
 namespace flotilla::kv {
 

@@ -1,7 +1,4 @@
-#include "kv/commands/limits_codec.h"
-
-#include <limits>
-
+#include "kv/commands/limits.h"
 
 namespace flotilla::kv {
 

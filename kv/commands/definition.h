@@ -1,0 +1,167 @@
+// What an operation or a kind of read must declare (CONTRIBUTING.md, "Adding an operation").
+//
+// Each is one struct that holds its arguments and states its facts as members. The codecs,
+// validation, routing, permissions, the version gate and the metrics derive from those members. A
+// struct that lacks one fails its concept below and does not compile.
+#ifndef FLOTILLA_KV_COMMANDS_DEFINITION_H_
+#define FLOTILLA_KV_COMMANDS_DEFINITION_H_
+
+#include <algorithm>
+#include <array>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "absl/functional/function_ref.h"
+#include "kv/commands/validator.h"
+
+namespace flotilla::kv {
+
+// The byte that precedes the fields in the log and between nodes. A number is never reused.
+struct Tag {
+  uint8_t number;
+  uint32_t since;  // the first cluster version that has it (docs/upgrades.md)
+
+  friend bool operator==(Tag, Tag) = default;
+};
+
+enum class Role : uint8_t {
+  kData,         // works on a client's keys; a session records its result
+  kOpenSession,  // runs outside any session
+  kOnSession,    // names a session, but has no sequence number in it
+  kInternal,     // is proposed by a node or an administrator, outside any session
+};
+
+// A write whose result or effect depends on the stored value also reads the key.
+enum class Access : uint8_t { kRead, kWrite, kReadWrite };
+
+// One key, or the range [key, *range_end). An empty end is no bound.
+struct KeyUse {
+  Access access;
+  const std::string& key;
+  const std::string* range_end = nullptr;
+};
+using KeyVisitor = absl::FunctionRef<void(const KeyUse&)>;
+
+class FieldWriter;
+
+template <typename T>
+concept Definition = requires(const T& self, FieldWriter& codec, Validator& check) {
+  // Its name in metrics and logs.
+  { T::kName } -> std::convertible_to<std::string_view>;
+  // All tags under which it is decoded. If there are several, `tag()` picks the one to write.
+  { T::kTags[0] } -> std::convertible_to<Tag>;
+  requires std::size(T::kTags) == 1 || requires { self.tag(); };
+  // Hands its fields to the codec in their order, for encoding and decoding alike (field_codec.h).
+  T::Fields(self, codec);
+  // Checks what needs no state, apart from the keys that `ListKeys` reports.
+  self.Validate(check);
+};
+
+// Reports every key and range that it uses. The first one routes the request.
+template <typename T>
+concept ListsKeys = requires(const T& self, KeyVisitor use) { self.ListKeys(use); };
+
+template <typename T>
+concept DataOperation =
+    Definition<T> && T::kRole == Role::kData && ListsKeys<T> && requires(const T& self) {
+      // Whether it may need more space. A disk or quota that is nearly full then refuses it.
+      { self.Grows() } -> std::same_as<bool>;
+    };
+
+template <typename T>
+concept OperationDefinition = DataOperation<T> || (Definition<T> && T::kRole != Role::kData);
+
+template <typename T>
+concept ReadDefinition = Definition<T> && ListsKeys<T> && requires(const T& self) {
+  // The memory that it holds while it waits.
+  { self.ByteSize() } -> std::same_as<size_t>;
+};
+
+// Optional, for contents that may need a newer cluster version than the tag does: `VersionNeeded`
+// looks at them, and `kNewestVersion` is the most that it returns.
+template <typename T>
+concept HasVersionedContents = requires(const T& self) { self.VersionNeeded(); };
+
+template <OperationDefinition... Ts>
+using OperationVariant = std::variant<Ts...>;
+template <ReadDefinition... Ts>
+using ReadVariant = std::variant<Ts...>;
+
+template <Definition T>
+Tag TagOf(const T& self) {
+  if constexpr (std::size(T::kTags) == 1) {
+    return T::kTags[0];
+  } else {
+    return self.tag();
+  }
+}
+
+template <Definition T>
+uint32_t VersionOf(const T& self) {
+  if constexpr (HasVersionedContents<T>) {
+    return std::max(TagOf(self).since, self.VersionNeeded());
+  } else {
+    return TagOf(self).since;
+  }
+}
+
+// The tags of all alternatives of a variant.
+template <typename Variant>
+class TagTable;
+
+template <Definition... Ts>
+class TagTable<std::variant<Ts...>> {
+ public:
+  // The cluster versions that a request under one tag may need. Both are 0 for an unused number.
+  struct Versions {
+    uint32_t oldest = 0;
+    uint32_t newest = 0;
+  };
+
+  constexpr TagTable() { (Add<Ts>(), ...); }
+
+  constexpr Versions operator[](uint8_t number) const { return versions_[number]; }
+  constexpr uint32_t newest_version() const { return newest_version_; }
+  // Zero counts as taken, because a decoder reads it behind the end of its input.
+  constexpr bool has_duplicates() const { return has_duplicates_; }
+
+  // Whether every tag names the version that its number belongs to. Version 1 has the numbers up to
+  // `last_released[0]`, and so on; the version that is not yet released has all others.
+  template <size_t N>
+  constexpr bool FitsReleases(const uint8_t (&last_released)[N]) const {
+    uint32_t version = 1;
+    for (size_t number = 1; number < versions_.size(); ++number) {
+      while (version <= N && number > last_released[version - 1]) ++version;
+      if (versions_[number].oldest != 0 && versions_[number].oldest != version) return false;
+    }
+    return true;
+  }
+
+ private:
+  template <typename T>
+  constexpr void Add() {
+    for (const Tag tag : T::kTags) {
+      Versions& versions = versions_[tag.number];
+      has_duplicates_ |= tag.number == 0 || versions.oldest != 0;
+      // A tag that leaves out its version must not pass for an unused one.
+      versions.oldest = versions.newest = std::max<uint32_t>(tag.since, 1);
+      if constexpr (HasVersionedContents<T>) {
+        versions.newest = std::max(versions.newest, T::kNewestVersion);
+      }
+      newest_version_ = std::max(newest_version_, versions.newest);
+    }
+  }
+
+  std::array<Versions, 256> versions_{};
+  uint32_t newest_version_ = 0;
+  bool has_duplicates_ = false;
+};
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_COMMANDS_DEFINITION_H_

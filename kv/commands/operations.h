@@ -1,0 +1,293 @@
+// The operations that a shard's log can hold, each with its arguments and its facts (definition.h).
+// Their effects are in kv/apply/, and their layout is described in docs/formats.md, "Command".
+#ifndef FLOTILLA_KV_COMMANDS_OPERATIONS_H_
+#define FLOTILLA_KV_COMMANDS_OPERATIONS_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "base/ids.h"
+#include "kv/commands/definition.h"
+#include "kv/commands/redis_call.h"
+#include "kv/commands/restore_page.h"
+#include "kv/commands/validator.h"
+#include "sharding/slot.h"
+
+namespace flotilla::kv {
+
+// --- Keys. --------------------------------------------------------------------------------------
+
+struct Put {
+  std::string key;
+  std::string value;
+  uint64_t ttl_ms = 0;  // 0: the key does not expire, whatever deadline it had
+
+  static constexpr std::string_view kName = "put";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kPlain{.number = 1, .since = 1};
+  static constexpr Tag kExpiring{.number = 16, .since = 2};
+  static constexpr Tag kTags[] = {kPlain, kExpiring};
+  Tag tag() const { return ttl_ms == 0 ? kPlain : kExpiring; }
+  static void Fields(auto& self, auto& codec) {
+    codec(self.key, self.value);
+    if (codec.Has(kExpiring)) codec(self.ttl_ms);
+  }
+  void ListKeys(KeyVisitor use) const { use({Access::kWrite, key}); }
+  bool Grows() const { return true; }
+  void Validate(Validator& check) const {
+    check.TimeToLive(ttl_ms);
+    check.Value(value);
+  }
+};
+
+struct Delete {
+  std::string key;
+
+  static constexpr std::string_view kName = "delete";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 2, .since = 1}};
+  static void Fields(auto& self, auto& codec) { codec(self.key); }
+  void ListKeys(KeyVisitor use) const { use({Access::kWrite, key}); }
+  bool Grows() const { return false; }
+  void Validate(Validator&) const {}
+};
+
+// What a key must be like for a conditional write to happen.
+struct Condition {
+  enum class Kind : uint8_t { kAbsent = 1, kExists = 2, kVersion = 3, kValue = 4 };
+  Kind kind = Kind::kAbsent;
+  std::string key;
+  uint64_t version = 0;  // kVersion
+  std::string value;     // kValue
+
+  static void Fields(auto& self, auto& codec) {
+    codec(self.kind, self.key);
+    codec.Require(self.kind >= Kind::kAbsent && self.kind <= Kind::kValue);
+    if (self.kind == Kind::kVersion) codec(self.version);
+    if (self.kind == Kind::kValue) codec(self.value);
+  }
+};
+
+struct CompareAndSwap {
+  Condition condition;
+  std::string value;
+  uint64_t ttl_ms = 0;  // as in Put
+
+  static constexpr std::string_view kName = "compare_and_swap";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kPlain{.number = 3, .since = 1};
+  static constexpr Tag kExpiring{.number = 17, .since = 2};
+  static constexpr Tag kTags[] = {kPlain, kExpiring};
+  Tag tag() const { return ttl_ms == 0 ? kPlain : kExpiring; }
+  static void Fields(auto& self, auto& codec) {
+    codec(self.condition, self.value);
+    if (codec.Has(kExpiring)) codec(self.ttl_ms);
+  }
+  void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, condition.key}); }
+  bool Grows() const { return true; }
+  void Validate(Validator& check) const {
+    check.Value(condition.value);
+    check.TimeToLive(ttl_ms);
+    check.Value(value);
+  }
+};
+
+// Adds to a signed 64-bit number in decimal text, as Redis INCR does. A missing key counts as 0.
+struct Increment {
+  std::string key;
+  int64_t delta = 1;
+
+  static constexpr std::string_view kName = "increment";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 4, .since = 1}};
+  static void Fields(auto& self, auto& codec) { codec(self.key, self.delta); }
+  void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, key}); }
+  bool Grows() const { return true; }
+  void Validate(Validator&) const {}
+};
+
+// Concatenates. A missing key counts as empty.
+struct Append {
+  std::string key;
+  std::string value;
+
+  static constexpr std::string_view kName = "append";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 5, .since = 1}};
+  static void Fields(auto& self, auto& codec) { codec(self.key, self.value); }
+  void ListKeys(KeyVisitor use) const { use({Access::kWrite, key}); }
+  bool Grows() const { return true; }
+  void Validate(Validator& check) const { check.Value(value); }
+};
+
+// Deletes one page of the keys in [from, to) that the shard owns. The result says where the next
+// page begins.
+struct DeleteRange {
+  std::string from;
+  std::string to;      // empty: no end
+  uint32_t limit = 0;  // of keys in the page
+  // The descriptor's version by which the caller divided its range; 0: any. At another version the
+  // shard answers kWrongShard, or the caller would believe that a neighbour's keys are gone.
+  uint64_t shard_version = 0;
+
+  static constexpr std::string_view kName = "delete_range";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 6, .since = 1}};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.from, self.to, self.limit, self.shard_version);
+  }
+  // It reads, because its result names a key.
+  void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, from, &to}); }
+  bool Grows() const { return false; }
+  void Validate(Validator& check) const {
+    check.Require(limit > 0, "a delete-range of no keys; the limit must be 1 at least");
+    check.Limit("a delete-range's page", limit, check.limits().max_delete_range);
+  }
+};
+
+// What a Batch or a Txn can contain.
+using SimpleOperation = OperationVariant<Put, Delete, Increment, Append>;
+
+// Runs its operations in order, all or none.
+struct Batch {
+  std::vector<SimpleOperation> operations;
+
+  static constexpr std::string_view kName = "batch";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 7, .since = 1}};
+  static constexpr uint32_t kNewestVersion = TagTable<SimpleOperation>().newest_version();
+  uint32_t VersionNeeded() const;
+  static void Fields(auto& self, auto& codec) { codec(self.operations); }
+  void ListKeys(KeyVisitor use) const;
+  bool Grows() const;
+  void Validate(Validator& check) const;
+};
+
+// Runs `then` as a batch if all conditions hold, and else `otherwise`.
+struct Txn {
+  std::vector<Condition> conditions;
+  std::vector<SimpleOperation> then;
+  std::vector<SimpleOperation> otherwise;
+
+  static constexpr std::string_view kName = "txn";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 8, .since = 1}};
+  static constexpr uint32_t kNewestVersion = Batch::kNewestVersion;
+  uint32_t VersionNeeded() const;
+  static void Fields(auto& self, auto& codec) { codec(self.conditions, self.then, self.otherwise); }
+  void ListKeys(KeyVisitor use) const;
+  bool Grows() const;
+  void Validate(Validator& check) const;
+};
+
+// --- Sessions. ----------------------------------------------------------------------------------
+
+// Registers a session. Its token names the shard, the entry and the position of this command.
+struct OpenSession {
+  static constexpr std::string_view kName = "open_session";
+  static constexpr Role kRole = Role::kOpenSession;
+  static constexpr Tag kTags[] = {{.number = 9, .since = 1}};
+  static void Fields(auto&, auto&) {}
+  void Validate(Validator&) const {}
+};
+
+// Forgets the session. Its later writes are refused.
+struct CloseSession {
+  static constexpr std::string_view kName = "close_session";
+  static constexpr Role kRole = Role::kOnSession;
+  static constexpr Tag kTags[] = {{.number = 10, .since = 1}};
+  static void Fields(auto&, auto&) {}
+  void Validate(Validator&) const {}
+};
+
+// Keeps the session from expiring, and carries its `acknowledged_below`.
+struct KeepAlive {
+  static constexpr std::string_view kName = "keep_session_alive";
+  static constexpr Role kRole = Role::kOnSession;
+  static constexpr Tag kTags[] = {{.number = 11, .since = 1}};
+  static void Fields(auto&, auto&) {}
+  void Validate(Validator&) const {}
+};
+
+// --- The shard's own work. ----------------------------------------------------------------------
+
+// Cuts the shard's arc in two; the slots from `at` on go to the child. Both halves contain the log
+// up to the end of this entry, and both take the next version. It fails with kShardChanging while
+// the configuration is joint, because the child inherits the configuration.
+struct SplitShard {
+  ShardId child;
+  sharding::Slot at;
+  uint64_t shard_version = 0;  // a shard of another version answers kWrongShard
+
+  static constexpr std::string_view kName = "split_shard";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 12, .since = 1}};
+  static void Fields(auto& self, auto& codec) { codec(self.child, self.at, self.shard_version); }
+  void Validate(Validator& check) const;
+};
+
+// Raises the shard's version, so that a split in flight fails with kWrongShard.
+struct CallOffSplit {
+  uint64_t shard_version = 0;  // as in SplitShard
+
+  static constexpr std::string_view kName = "call_off_split";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 15, .since = 1}};
+  static void Fields(auto& self, auto& codec) { codec(self.shard_version); }
+  void Validate(Validator&) const {}
+};
+
+// Deletes a page of the rows that the shard has lost in a split.
+struct SweepShard {
+  uint32_t rows = 2'000;  // the most that it looks at
+
+  static constexpr std::string_view kName = "sweep_shard";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kDefaultRows{.number = 13, .since = 1};  // only in old logs
+  static constexpr Tag kWithRows{.number = 14, .since = 1};
+  static constexpr Tag kTags[] = {kDefaultRows, kWithRows};
+  Tag tag() const { return kWithRows; }
+  static void Fields(auto& self, auto& codec) {
+    if (codec.Has(kWithRows)) codec(self.rows);
+  }
+  void Validate(Validator&) const {}
+};
+
+// Deletes a page of expired keys and of dropped fields. Its entry also moves the shard's clock.
+struct Reap {
+  uint32_t rows = 0;
+
+  static constexpr std::string_view kName = "reap";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 18, .since = 2}};
+  static void Fields(auto& self, auto& codec) { codec(self.rows); }
+  void Validate(Validator&) const {}
+};
+
+// Has every replica digest a page of its rows, as of the end of this entry (kv/rows/digest.h). It
+// changes no row. The result's version is the entry's index.
+struct DigestPage {
+  std::string from;    // a row key; empty: the first row
+  uint32_t bytes = 0;  // the page's approximate size
+
+  static constexpr std::string_view kName = "digest_page";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 20, .since = 2}};
+  static void Fields(auto& self, auto& codec) { codec(self.from, self.bytes); }
+  void Validate(Validator& check) const {
+    constexpr size_t kLargestPage = 16 << 20;
+    check.Limit("a page to digest, in bytes,", bytes, kLargestPage);
+  }
+};
+
+using Operation =
+    OperationVariant<Put, Delete, CompareAndSwap, Increment, Append, DeleteRange, Batch, Txn,
+                     OpenSession, CloseSession, KeepAlive, SplitShard, CallOffSplit, SweepShard,
+                     Reap, redis::Call, DigestPage, RestorePage>;
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_COMMANDS_OPERATIONS_H_

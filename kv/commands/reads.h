@@ -1,0 +1,97 @@
+// The kinds of reads, each with its arguments and its facts (definition.h). kv/apply/read.cc runs
+// them, and their layout is described in docs/formats.md, "Read request".
+#ifndef FLOTILLA_KV_COMMANDS_READS_H_
+#define FLOTILLA_KV_COMMANDS_READS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/commands/definition.h"
+#include "kv/commands/redis_call.h"
+#include "kv/commands/validator.h"
+#include "sharding/slot.h"
+
+namespace flotilla::kv {
+
+struct Get {
+  std::string key;
+
+  static constexpr std::string_view kName = "get";
+  static constexpr Tag kTags[] = {{.number = 1, .since = 1}};
+  static void Fields(auto& self, auto& codec) { codec(self.key); }
+  void ListKeys(KeyVisitor use) const { use({Access::kRead, key}); }
+  size_t ByteSize() const { return key.size(); }
+  void Validate(Validator&) const {}
+};
+
+// Reads keys of one shard from one state. It fails with kInvalidArgument if the rows together
+// exceed Limits::max_command_bytes.
+struct BatchGet {
+  std::vector<std::string> keys;
+
+  static constexpr std::string_view kName = "batch_get";
+  static constexpr Tag kTags[] = {{.number = 2, .since = 1}};
+  static void Fields(auto& self, auto& codec) { codec(self.keys); }
+  void ListKeys(KeyVisitor use) const {
+    for (const std::string& key : keys) use({Access::kRead, key});
+  }
+  size_t ByteSize() const {
+    size_t bytes = 0;
+    for (const std::string& key : keys) bytes += key.size();
+    return bytes;
+  }
+  void Validate(Validator& check) const {
+    check.Limit("a batch of gets, in keys,", keys.size(), check.limits().max_batch_get);
+  }
+};
+
+inline constexpr uint32_t kMaxRowsVisited = 100'000;
+
+// Reads one page of [from, to) in key order, or from the top down with `reverse`.
+//
+// The page ends once it has max_rows rows or max_bytes of keys and values, and at least one row.
+// Limits caps both, and `count_only` ignores them. The page also ends, perhaps empty, after
+// kMaxRowsVisited rows, including those that it skipped.
+struct ScanPage {
+  std::string from;
+  std::string to;  // empty: no end
+  uint32_t max_rows = 1000;
+  uint64_t max_bytes = 1 << 20;
+  bool reverse = false;
+  bool keys_only = false;
+  bool count_only = false;
+  // The descriptor's version by which the caller divided its range; 0: any. A state of another
+  // version answers `wrong_shard`.
+  uint64_t shard_version = 0;
+  // Keys of other slots are left out. A shard that lacks the first slot answers `wrong_shard`, and
+  // ReadResult::arc tells which of the others it has.
+  std::optional<sharding::Arc> slots;
+  // With count_only, the count is of the bytes in keys, values and fields.
+  bool counts_bytes = false;
+
+  static constexpr std::string_view kName = "scan";
+  static constexpr Tag kTags[] = {{.number = 3, .since = 1}};
+  static constexpr uint32_t kNewestVersion = 2;
+  uint32_t VersionNeeded() const { return counts_bytes ? 2 : 1; }
+  static void Fields(auto& self, auto& codec) {
+    codec(self.from, self.to, self.max_rows, self.max_bytes);
+    codec.Flags(self.reverse, self.keys_only, self.count_only, self.slots, self.counts_bytes);
+    codec(self.shard_version);
+    if (self.slots.has_value()) codec(*self.slots);
+  }
+  void ListKeys(KeyVisitor use) const { use({Access::kRead, from, &to}); }
+  size_t ByteSize() const { return from.size() + to.size(); }
+  void Validate(Validator& check) const {
+    check.Require(max_rows > 0, "a page of no rows; max_rows must be 1 at least");
+  }
+};
+
+using ReadOperation = ReadVariant<Get, BatchGet, ScanPage, redis::ReadCall>;
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_COMMANDS_READS_H_

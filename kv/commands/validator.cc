@@ -1,0 +1,61 @@
+#include "kv/commands/validator.h"
+
+#include <string>
+#include <utility>
+
+namespace flotilla::kv {
+
+void Validator::Refuse(std::string_view refusal) {
+  if (ok()) status_ = absl::InvalidArgumentError(std::string(refusal));
+}
+
+void Validator::RefuseSize(std::string_view what, size_t actual, size_t limit) {
+  if (!ok()) return;
+  Refuse(std::string(what) + " is too large: " + std::to_string(actual) + ", the limit is " +
+         std::to_string(limit));
+}
+
+void Validator::Key(std::string_view key) {
+  bytes_ += key.size();
+  Require(!key.empty(), "a key is empty; it must have 1 byte at least");
+  Limit("a key, in bytes,", key.size(), limits_.max_key_bytes);
+  if (is_atomic_ && ok()) CheckSlot(key);
+}
+
+// This applies also while one shard owns all slots: a split must not change what is accepted.
+void Validator::CheckSlot(std::string_view key) {
+  if (first_key_.empty()) {
+    first_key_ = key;
+    return;
+  }
+  if (!slot_.has_value()) slot_ = sharding::SlotOf(first_key_);
+  const sharding::Slot slot = sharding::SlotOf(key);
+  if (*slot_ == slot) return;
+  Refuse("the keys of an atomic command must share a slot, but are in " +
+         std::to_string(slot_->value) + " and " + std::to_string(slot.value) +
+         "; give them a common {hash tag}");
+}
+
+// A bound need not be a key: the successor of the longest key is one byte longer.
+void Validator::Range(std::string_view from, std::string_view to) {
+  Limit("a range's start", from.size(), limits_.max_key_bytes + 1);
+  Limit("a range's end", to.size(), limits_.max_key_bytes + 1);
+  Require(to.empty() || from <= to, "a range ends before it starts");
+}
+
+void Validator::Value(std::string_view value) {
+  bytes_ += value.size();
+  Limit("a value, in bytes,", value.size(), limits_.max_value_bytes);
+}
+
+void Validator::TimeToLive(uint64_t ttl_ms) {
+  constexpr uint64_t kCenturyMs = uint64_t{36'525} * 24 * 60 * 60 * 1000;
+  Limit("a time to live, in milliseconds,", ttl_ms, kCenturyMs);
+}
+
+absl::Status Validator::Finish() {
+  if (is_atomic_) Limit("a command, in bytes,", bytes_, limits_.max_command_bytes);
+  return std::move(status_);
+}
+
+}  // namespace flotilla::kv

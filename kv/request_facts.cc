@@ -1,0 +1,109 @@
+// What follows from the definitions of operations and reads: role, keys, slot and size.
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "kv/command.h"
+#include "kv/read.h"
+
+namespace flotilla::kv {
+
+namespace {
+
+struct FirstUse {
+  const std::string* key = nullptr;
+  bool is_range = false;
+};
+
+template <typename T>
+FirstUse FirstUseOf(const T& request) {
+  FirstUse first;
+  if constexpr (requires { request.FirstKey(); }) {
+    first.key = request.FirstKey();
+  } else if constexpr (ListsKeys<T>) {
+    request.ListKeys([&first](const KeyUse& use) {
+      if (first.key == nullptr) first = {&use.key, use.range_end != nullptr};
+    });
+  }
+  return first;
+}
+
+template <typename... Ts>
+FirstUse FirstUseOf(const std::variant<Ts...>& request) {
+  return std::visit([](const auto& one) { return FirstUseOf(one); }, request);
+}
+
+template <typename T>
+bool NeedsSpace(const T& operation) {
+  if constexpr (DataOperation<T>) {
+    return operation.Grows();
+  } else {
+    return T::kRole == Role::kInternal;
+  }
+}
+
+}  // namespace
+
+Role RoleOf(const Operation& operation) {
+  return std::visit([]<typename T>(const T&) { return T::kRole; }, operation);
+}
+
+void ListKeys(const Command& command, KeyVisitor use) {
+  const auto list = [&]<typename T>(const T& operation) {
+    if constexpr (DataOperation<T>) operation.ListKeys(use);
+  };
+  std::visit(list, command.operation);
+}
+
+void ListKeys(const ReadRequest& read, KeyVisitor use) {
+  std::visit([&](const auto& operation) { operation.ListKeys(use); }, read.operation);
+}
+
+const std::string* FirstKeyOf(const Command& command) {
+  const FirstUse first = FirstUseOf(command.operation);
+  return first.is_range ? nullptr : first.key;
+}
+
+std::string_view RoutingKeyOf(const Command& command) {
+  const std::string* const key = FirstUseOf(command.operation).key;
+  return key == nullptr ? std::string_view() : *key;
+}
+
+std::string_view RoutingKeyOf(const ReadRequest& read) {
+  const std::string* const key = FirstUseOf(read.operation).key;
+  return key == nullptr ? std::string_view() : *key;
+}
+
+std::optional<sharding::Slot> SlotOf(const Command& command) {
+  const std::string* const key = FirstKeyOf(command);
+  if (key == nullptr) return std::nullopt;
+  return sharding::SlotOf(*key);
+}
+
+std::optional<sharding::Slot> SlotOf(const ReadRequest& read) {
+  std::optional<sharding::Slot> shared;
+  bool is_first = true;
+  ListKeys(read, [&](const KeyUse& use) {
+    if (!is_first && !shared.has_value()) return;
+    const std::optional<sharding::Slot> slot = use.range_end == nullptr
+                                                   ? sharding::SlotOf(use.key)
+                                                   : sharding::SlotOfRange(use.key, *use.range_end);
+    shared = is_first || shared == slot ? slot : std::nullopt;
+    is_first = false;
+  });
+  return shared;
+}
+
+size_t BytesOf(const ReadRequest& read) {
+  return std::visit([](const auto& operation) { return operation.ByteSize(); }, read.operation);
+}
+
+CommandSummary Summarize(std::string_view command) {
+  const absl::StatusOr<Command> decoded = DecodeCommand(command);
+  if (!decoded.ok()) return {};
+  const auto needs_space = [](const auto& operation) { return NeedsSpace(operation); };
+  return {.slot = SlotOf(*decoded), .needs_space = std::visit(needs_space, decoded->operation)};
+}
+
+}  // namespace flotilla::kv

@@ -1,0 +1,33 @@
+#include "node/requests/permission_check.h"
+
+namespace flotilla::node {
+
+absl::Status PermissionCheck::Of(const kv::Command& command) {
+  if (kv::RoleOf(command.operation) == kv::Role::kInternal) Need(Action::kAdministrate, KeyRange());
+  kv::ListKeys(command, [this](const kv::KeyUse& use) { Need(use); });
+  return verdict_;
+}
+
+absl::Status PermissionCheck::Of(const kv::ReadRequest& read) {
+  kv::ListKeys(read, [this](const kv::KeyUse& use) { Need(use); });
+  return verdict_;
+}
+
+absl::Status PermissionCheck::Of(const kv::redis::Command& command, const kv::redis::Words& words) {
+  command.ListKeys(words, [this](const kv::KeyUse& use) { Need(use); });
+  return verdict_;
+}
+
+void PermissionCheck::Need(const kv::KeyUse& use) {
+  // The string's terminator makes the key's successor without a copy.
+  const std::string_view successor(use.key.c_str(), use.key.size() + 1);
+  const KeyRange range{use.key, use.range_end == nullptr ? successor : *use.range_end};
+  if (use.access != kv::Access::kRead) Need(Action::kWrite, range);
+  if (use.access != kv::Access::kWrite) Need(Action::kRead, range);
+}
+
+void PermissionCheck::Need(Action action, const KeyRange& range) {
+  if (verdict_.ok()) verdict_ = authorizer_.Authorize(principal_, action, range);
+}
+
+}  // namespace flotilla::node

@@ -1,0 +1,36 @@
+// The permissions that a request needs. They follow from the keys that its definition lists.
+#ifndef FLOTILLA_NODE_REQUESTS_PERMISSION_CHECK_H_
+#define FLOTILLA_NODE_REQUESTS_PERMISSION_CHECK_H_
+
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "kv/command.h"
+#include "kv/read.h"
+#include "kv/redis/commands.h"
+#include "node/api/authorizer.h"
+
+namespace flotilla::node {
+
+// Asks the authorizer about every key of a valid request, and returns the first refusal.
+class PermissionCheck {
+ public:
+  PermissionCheck(Authorizer& authorizer, std::string_view principal)
+      : authorizer_(authorizer), principal_(principal) {}
+
+  absl::Status Of(const kv::Command& command);
+  absl::Status Of(const kv::ReadRequest& read);
+  absl::Status Of(const kv::redis::Command& command, const kv::redis::Words& words);
+
+ private:
+  void Need(const kv::KeyUse& use);
+  void Need(Action action, const KeyRange& range);
+
+  Authorizer& authorizer_;
+  const std::string_view principal_;
+  absl::Status verdict_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_REQUESTS_PERMISSION_CHECK_H_
