@@ -130,6 +130,7 @@ flotilla_library(node
     replica/repairs.h
     replica/replica.h
     replica/replica_context.h
+    replica/replica_host.h
     replica/replica_membership.h
     replica/replica_reopen.h
     replica/replica_requests.h
@@ -164,7 +165,6 @@ flotilla_library(node
     state/shard_clock.h
     state/space_reclaimer.h
     transfer/byte_rate.h
-    transfer/snapshot_limits.h
     transfer/transfer_slots.h
   DEPS
     flotilla::base

@@ -46,7 +46,7 @@ ClusterDirectory::ClusterDirectory(ReplicaContext& context, const ReplicaTable& 
       preview_(preview) {}
 
 void ClusterDirectory::Tick() {
-  if (context_.phase != NodePhase::kServing) return;
+  if (context_.node.phase != NodePhase::kServing) return;
   const Replica* const replica = DirectoryReplica();
   const bool leads = replica != nullptr && replica->IsLeader();
   keeper_.Tick(leads ? std::optional(replica->Status().raft.term) : std::nullopt);
@@ -67,7 +67,7 @@ DirectoryReport ClusterDirectory::MakeReport() const {
                  .client_address = context_.options.advertise_client,
                  .zone = context_.options.zone,
                  .weight = context_.options.weight};
-  if (context_.cluster_version >= kv::kVersionWithRedisAddress) {
+  if (context_.node.cluster_version >= kv::kVersionWithRedisAddress) {
     report.self.redis_address = context_.options.advertise_redis;
   }
   report.disk_low = context_.LacksSpace();

@@ -64,15 +64,14 @@ ClusterJoin::ClusterJoin(Hello hello, DataFolder& folder, Clock& clock, Executor
 ClusterJoin::~ClusterJoin() { executor_.Cancel(timer_); }
 
 void ClusterJoin::Start() {
-  executor_.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  executor_.Post(lifetime_.Guard([this] {
     for (const NodeAddress& founder : folder_.identity().founders) {
       if (founder.node != hello_.self.node) peers_.emplace(founder.node, founder);
     }
     for (const auto& [node, address] : peers_) listener_.OnPeerAddress(address);
     if (joined()) listener_.OnJoined();
     AskAround();
-  });
+  }));
 }
 
 std::string ClusterJoin::Describe() const {
@@ -120,20 +119,18 @@ void ClusterJoin::AskAround() {
       return peer.second.peer_address == address && listener_.IsConnected(peer.first);
     });
     if (address == hello_.self.peer_address || (joined() && known)) continue;
-    transport_.Exchange(address, hello,
-                        [this, alive = std::weak_ptr<bool>(alive_), request,
-                         address](absl::StatusOr<std::string> reply) {
-                          if (!alive.expired()) OnReply(request, address, std::move(reply));
-                        });
+    transport_.Exchange(
+        address, hello,
+        lifetime_.Guard([this, request, address](absl::StatusOr<std::string> reply) {
+          OnReply(request, address, std::move(reply));
+        }));
   }
   MaybeForm();
   // Jitter keeps nodes that started together from asking in step for ever.
   const Duration pause = joined() ? kAskAroundAfterwards : kAskAroundWhileJoining;
   const Duration jitter(random_.Below(static_cast<uint64_t>(pause.count() / 4)));
   timer_ =
-      executor_.PostAt(clock_.Now() + pause + jitter, [this, alive = std::weak_ptr<bool>(alive_)] {
-        if (!alive.expired()) AskAround();
-      });
+      executor_.PostAt(clock_.Now() + pause + jitter, lifetime_.Guard([this] { AskAround(); }));
 }
 
 void ClusterJoin::OnReply(const HelloRequest& request, const std::string& address,
@@ -369,9 +366,7 @@ void ClusterJoin::Save(ClusterId cluster, std::vector<NodeAddress> founders,
     peers_[founder.node] = founder;
     listener_.OnPeerAddress(founder);
   }
-  executor_.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) listener_.OnJoined();
-  });
+  executor_.Post(lifetime_.Guard([this] { listener_.OnJoined(); }));
 }
 
 void ClusterJoin::NoteRefusal(std::string why) {

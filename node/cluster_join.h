@@ -22,6 +22,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/executor.h"
+#include "base/lifetime.h"
 #include "base/logger.h"
 #include "base/random.h"
 #include "node/api/peer_transport.h"
@@ -123,8 +124,7 @@ class ClusterJoin {
   MonoTime next_raise_ = MonoTime::min();
   TimerId timer_ = 0;
   bool failed_ = false;
-  // Guards callbacks that outlive this object.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

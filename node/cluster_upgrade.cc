@@ -77,10 +77,10 @@ void ClusterUpgrade::AskMembers(UpgradeDone done) {
   const std::string hello = EncodeHello(round->own);
   size_t place = 0;
   for (const NodeId member : members) {
-    auto take = [this, alive = std::weak_ptr<bool>(alive_), round,
-                 at = place++](const absl::StatusOr<std::string>& answer) {
-      if (!alive.expired()) OnAnswer(*round, at, answer);
-    };
+    auto take =
+        lifetime_.Guard([this, round, at = place++](const absl::StatusOr<std::string>& answer) {
+          OnAnswer(*round, at, answer);
+        });
     const std::string address = PeerAddressOf(member, status);
     if (member == status.self.node) {
       take(hello);

@@ -12,6 +12,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "node/api/status.h"
 #include "node/api/upgrade_report.h"
 #include "node/cluster_join.h"
@@ -37,8 +38,7 @@ class ClusterUpgrade {
   PeerTransport& transport_;
   const std::function<NodeStatus()> status_;
   int rounds_ = 0;  // under way
-  // Guards callbacks that outlive this object.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

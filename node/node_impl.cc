@@ -56,22 +56,15 @@ NodeImpl::NodeImpl(NodeOptions options, NodeEnvironment env)
       env_(std::move(env)),
       random_(env_.seed),
       metrics_(env_.metrics != nullptr ? *env_.metrics : unseen_metrics_),
-      snapshot_limits_(options_, env_),
+      pacing_(options_, env_, host_),
       budget_(options_.max_pending_requests, options_.max_pending_bytes),
       outbox_(env_.transport, env_.clock),
       forwarder_(outbox_, env_.clock, env_.executor, random_.Next() >> 1),
       retries_(env_.clock, env_.executor,
                {.write = [this](PendingWrite write) { router_->Try(std::move(write)); },
-                .read = [this](PendingRead read) { router_->Try(std::move(read)); }}),
-      write_rounds_(env_.clock, env_.executor, options_.round_spacing,
-                    std::bind_front(&NodeImpl::RequestTurn, this)),
-      read_rounds_(env_.clock, env_.executor, options_.round_spacing,
-                   std::bind_front(&NodeImpl::RequestTurn, this)) {}
+                .read = [this](PendingRead read) { router_->Try(std::move(read)); }}) {}
 
-NodeImpl::~NodeImpl() {
-  *alive_ = false;
-  env_.executor.Cancel(tick_timer_);
-}
+NodeImpl::~NodeImpl() { env_.executor.Cancel(tick_timer_); }
 
 absl::Status NodeImpl::Open() {
   FLOTILLA_ASSIGN_OR_RETURN(
@@ -113,42 +106,28 @@ absl::Status NodeImpl::Open() {
   upgrade_ = std::make_unique<ClusterUpgrade>(*join_, env_.transport, [this] { return Status(); });
   router_ = std::make_unique<RequestRouter>(*context_, *locator_, *join_, budget_);
   // After a restart its replicas take part at once; peers are found meanwhile.
-  phase_ = join_->joined() ? NodePhase::kServing : NodePhase::kJoining;
+  state_.phase = join_->joined() ? NodePhase::kServing : NodePhase::kJoining;
   join_->Start();
   Tick();
   return absl::OkStatus();
 }
 
 ReplicaContext NodeImpl::MakeContext(Generation next_generation) {
-  return {
-      .options = options_,
-      .env = env_,
-      .folder = *folder_,
-      .log = *log_,
-      .outbox = outbox_,
-      .forwarder = forwarder_,
-      .retries = retries_,
-      .write_rounds = write_rounds_,
-      .read_rounds = read_rounds_,
-      .metrics = metrics_,
-      .snapshots = snapshot_limits_,
-      .retired = *retired_,
-      .reclaimer = *reclaimer_,
-      .phase = phase_,
-      .ticks = ticks_,
-      .schedule_turn = [this] { ScheduleTurn(); },
-      .request_turn = [this](ShardId shard) { RequestTurn(shard); },
-      .can_ask = [this](NodeId node) { return peers_->CanAsk(node); },
-      .client_address = [this](NodeId node) { return peers_->ClientAddressOf(node); },
-      .incarnation = [this](NodeId node) { return peers_->IncarnationOf(node); },
-      .removed = Later(&ReplicaTable::Remove),
-      .is_settled = [this](ShardId shard, ReplicaId id) { return replicas_->IsSettled(shard, id); },
-      .run_child = [this](
-                       ReplicaStart start, ShardId parent,
-                       bool campaign) { replicas_->RunChild(std::move(start), parent, campaign); },
-      .failed = Later(&ReplicaTable::OnFailed),
-      .next_transfer = random_.Next() >> 1,
-      .next_generation = next_generation};
+  return {.options = options_,
+          .env = env_,
+          .host = host_,
+          .node = state_,
+          .pacing = pacing_,
+          .metrics = metrics_,
+          .folder = *folder_,
+          .log = *log_,
+          .retired = *retired_,
+          .reclaimer = *reclaimer_,
+          .outbox = outbox_,
+          .forwarder = forwarder_,
+          .retries = retries_,
+          .next_transfer = random_.Next() >> 1,
+          .next_generation = next_generation};
 }
 
 void NodeImpl::MakeParts() {
@@ -166,13 +145,14 @@ void NodeImpl::MakeParts() {
   locator_ = std::make_unique<ShardLocator>(*context_, *replicas_, *peers_, *reporter_);
 }
 
-std::function<void(ShardId, ReplicaId)> NodeImpl::Later(void (ReplicaTable::*handler)(ShardId,
-                                                                                      ReplicaId)) {
-  return [this, handler](ShardId shard, ReplicaId replica) {
-    env_.executor.Post([this, alive = std::weak_ptr<bool>(alive_), handler, shard, replica] {
-      if (!alive.expired()) (*replicas_.*handler)(shard, replica);
-    });
-  };
+void NodeImpl::Host::OnRemoved(ShardId shard, ReplicaId replica) {
+  node_.env_.executor.Post(
+      node_.lifetime_.Guard([this, shard, replica] { node_.replicas_->Remove(shard, replica); }));
+}
+
+void NodeImpl::Host::OnFailed(ShardId shard, ReplicaId replica) {
+  node_.env_.executor.Post(
+      node_.lifetime_.Guard([this, shard, replica] { node_.replicas_->OnFailed(shard, replica); }));
 }
 
 void NodeImpl::RequestTurn(ShardId shard) {
@@ -185,9 +165,7 @@ void NodeImpl::RequestTurn(ShardId shard) {
 void NodeImpl::ScheduleTurn() {
   if (turn_scheduled_ || log_ended_) return;
   turn_scheduled_ = true;
-  env_.executor.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) Turn();
-  });
+  env_.executor.Post(lifetime_.Guard([this] { Turn(); }));
 }
 
 void NodeImpl::Turn() {
@@ -196,14 +174,14 @@ void NodeImpl::Turn() {
   for (const ShardId shard : shards) {
     if (Replica* replica = replicas_->Find(shard)) replica->Turn();
   }
-  write_rounds_.EndTurn();
-  read_rounds_.EndTurn();
+  pacing_.write_rounds.EndTurn();
+  pacing_.read_rounds.EndTurn();
   // The replicas have only queued their records and messages. All of them leave together.
   log_->Submit();
   outbox_.Flush();
   forwarder_.OnUnsent(outbox_.TakeUnsent());
   // The disk and the peers are at work meanwhile.
-  context_->in_place_bytes = options_.in_place_bytes;
+  pacing_.in_place_bytes = options_.in_place_bytes;
   for (const ShardId shard : shards) {
     if (Replica* replica = replicas_->Find(shard)) replica->ApplyAndRead();
   }
@@ -211,7 +189,7 @@ void NodeImpl::Turn() {
 
 void NodeImpl::Tick() {
   if (log_ended_) return;
-  ++ticks_;
+  ++state_.ticks;
   // The loop walks a copy, because a tick may remove a replica.
   const std::map<ShardId, std::shared_ptr<Replica>> replicas = replicas_->running();
   for (const auto& [shard, replica] : replicas) replica->Tick();
@@ -220,40 +198,36 @@ void NodeImpl::Tick() {
   replicas_->ReopenFailed();
   replicas_->KeepMemtableBudget();
   was_ready_ = was_ready_ || Ready();
-  if (ticks_ % kTicksBetweenDiskChecks == 0) CheckDisk();
-  if (ticks_ % kTicksBetweenLogChecks == 0) {
+  if (state_.ticks % kTicksBetweenDiskChecks == 0) CheckDisk();
+  if (state_.ticks % kTicksBetweenLogChecks == 0) {
     for (const ShardId shard : log_->GroupsPinningOldest()) replicas_->ShrinkLogOf(shard);
   }
-  if (ticks_ % kTicksBetweenSavings == 0 && context_->disk_low) replicas_->SaveLogSpace();
-  if (phase_ == NodePhase::kServing && ticks_ % kTicksBetweenFoundings == 0) {
+  if (state_.ticks % kTicksBetweenSavings == 0 && state_.disk_low) replicas_->SaveLogSpace();
+  if (state_.phase == NodePhase::kServing && state_.ticks % kTicksBetweenFoundings == 0) {
     replicas_->FoundMissing();
     replicas_->AskAboutReplicas();
   }
   ScheduleTurn();
   // The next tick counts from now, so one tick follows a pause. A burst of missed ticks would only
   // start elections (compare etcd#9939).
-  tick_timer_ = env_.executor.PostAt(env_.clock.Now() + options_.tick,
-                                     [this, alive = std::weak_ptr<bool>(alive_)] {
-                                       if (!alive.expired()) Tick();
-                                     });
+  tick_timer_ =
+      env_.executor.PostAt(env_.clock.Now() + options_.tick, lifetime_.Guard([this] { Tick(); }));
 }
 
 void NodeImpl::CheckDisk() {
   auto free_bytes = std::make_shared<absl::StatusOr<uint64_t>>();
   disk_check_->Run([disk = &env_.disk, path = options_.data_folder,
                     free_bytes] { *free_bytes = disk->FreeBytes(path); },
-                   [this, alive = std::weak_ptr<bool>(alive_), free_bytes] {
-                     if (!alive.expired()) OnDiskChecked(std::move(*free_bytes));
-                   });
+                   lifetime_.Guard([this, free_bytes] { OnDiskChecked(std::move(*free_bytes)); }));
 }
 
 void NodeImpl::OnDiskChecked(absl::StatusOr<uint64_t> free_bytes) {
   if (!free_bytes.ok()) return;
   // Leaderships move when this changes. The margin keeps them from following every compacted file.
   const uint64_t reserve = options_.disk_reserve_bytes;
-  const bool low = *free_bytes < (context_->disk_low ? reserve + reserve / 8 : reserve);
-  if (low == context_->disk_low) return;
-  context_->disk_low = low;
+  const bool low = *free_bytes < (state_.disk_low ? reserve + reserve / 8 : reserve);
+  if (low == state_.disk_low) return;
+  state_.disk_low = low;
   if (low) {
     env_.logger.Error(
         "disk_low", {{"free_bytes", *free_bytes}, {"reserve_bytes", options_.disk_reserve_bytes}});
@@ -271,7 +245,8 @@ Replica* NodeImpl::FindReplicaOr(ShardId shard,
 }
 
 absl::StatusOr<BackupSource*> NodeImpl::BackupSourceOf(ShardId shard) {
-  if (phase_ != NodePhase::kServing) return absl::UnavailableError("this node is not serving");
+  if (state_.phase != NodePhase::kServing)
+    return absl::UnavailableError("this node is not serving");
   Replica* const replica = replicas_->Find(shard);
   if (replica == nullptr) return NoReplicaOf(shard);
   return &replica->backups();
@@ -308,14 +283,14 @@ void NodeImpl::SplitShard(ShardId shard, const kv::SplitShard& split,
 void NodeImpl::Fatal(absl::Status status) {
   log_ended_ = true;
   if (std::exchange(fatal_, true)) return;
-  phase_ = NodePhase::kFailed;
+  state_.phase = NodePhase::kFailed;
   detail_ = std::string(StdView(status.message()));
   env_.logger.Error("node_failed", {{"error", detail_}});
   env_.on_fatal(std::move(status));
 }
 
 void NodeImpl::Stop(Duration limit, Task done) {
-  phase_ = NodePhase::kStopping;
+  state_.phase = NodePhase::kStopping;
   env_.logger.Info("node_stopping");
   StopWhenIdle(env_.clock.Now() + limit, std::move(done));
 }
@@ -329,10 +304,10 @@ void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
       std::any_of(replicas_->running().begin(), replicas_->running().end(),
                   [](const auto& replica) { return replica.second->membership().IsHandingOver(); });
   if ((handing_over || budget_.requests() > 0) && env_.clock.Now() < limit) {
-    env_.executor.PostAt(env_.clock.Now() + kStopPoll, [this, alive = std::weak_ptr<bool>(alive_),
-                                                        limit, done = std::move(done)]() mutable {
-      if (!alive.expired()) StopWhenIdle(limit, std::move(done));
-    });
+    env_.executor.PostAt(env_.clock.Now() + kStopPoll,
+                         lifetime_.Guard([this, limit, done = std::move(done)]() mutable {
+                           StopWhenIdle(limit, std::move(done));
+                         }));
     return;
   }
   // The retry queue closes first, or it would hold the requests that the others refuse for
@@ -350,8 +325,8 @@ NodeStatus NodeImpl::Status() const {
   NodeStatus status;
   status.self = join_->LocalHello().self;
   status.cluster = folder_->identity().cluster;
-  status.cluster_version = context_->cluster_version;
-  status.phase = phase_;
+  status.cluster_version = state_.cluster_version;
+  status.phase = state_.phase;
   status.detail = detail_.empty() ? join_->Describe() : detail_;
   for (const auto& [node, address] : peers_->addresses()) status.peers.push_back(address);
   for (const auto& [peer, since] : peers_->connected()) status.connected.push_back(peer);
@@ -378,7 +353,8 @@ NodeStatus NodeImpl::Status() const {
 }
 
 bool NodeImpl::Ready() const {
-  if (phase_ != NodePhase::kServing || !replicas_->failed().empty() || replicas_->IsOpeningAny()) {
+  if (state_.phase != NodePhase::kServing || !replicas_->failed().empty() ||
+      replicas_->IsOpeningAny()) {
     return false;
   }
   size_t led = 0;

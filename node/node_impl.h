@@ -3,12 +3,12 @@
 #ifndef FLOTILLA_NODE_NODE_IMPL_H_
 #define FLOTILLA_NODE_NODE_IMPL_H_
 
-#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "node/cluster_directory.h"
 #include "node/cluster_join.h"
 #include "node/cluster_upgrade.h"
@@ -91,10 +91,34 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void OnClusterVersion(uint32_t version) override;
 
  private:
+  class Host final : public ReplicaHost {
+   public:
+    explicit Host(NodeImpl& node) : node_(node) {}
+
+    void ScheduleTurn() override { node_.ScheduleTurn(); }
+    void RequestTurn(ShardId shard) override { node_.RequestTurn(shard); }
+    bool CanAsk(NodeId node) const override { return node_.peers_->CanAsk(node); }
+    std::string ClientAddressOf(NodeId node) const override {
+      return node_.peers_->ClientAddressOf(node);
+    }
+    Incarnation IncarnationOf(NodeId node) const override {
+      return node_.peers_->IncarnationOf(node);
+    }
+    bool IsSettled(ShardId shard, ReplicaId replica) const override {
+      return node_.replicas_->IsSettled(shard, replica);
+    }
+    void RunChild(ReplicaStart start, ShardId parent, bool campaign) override {
+      node_.replicas_->RunChild(std::move(start), parent, campaign);
+    }
+    void OnRemoved(ShardId shard, ReplicaId replica) override;
+    void OnFailed(ShardId shard, ReplicaId replica) override;
+
+   private:
+    NodeImpl& node_;
+  };
+
   ReplicaContext MakeContext(Generation next_generation);
   void MakeParts();
-  // Wraps a handler that may destroy the calling replica, so that it runs in a task of its own.
-  std::function<void(ShardId, ReplicaId)> Later(void (ReplicaTable::*handler)(ShardId, ReplicaId));
 
   void RequestTurn(ShardId shard);
   void ScheduleTurn();
@@ -116,8 +140,9 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   // Takes the counts when the environment has no registry.
   MetricsRegistry unseen_metrics_;
   NodeMetrics metrics_;
-  SnapshotLimits snapshot_limits_;
-  NodePhase phase_ = NodePhase::kStarting;
+  Host host_{*this};
+  NodePacing pacing_;
+  HostState state_;
   // Holds the reason once the node has failed.
   std::string detail_;
 
@@ -130,8 +155,6 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   Outbox outbox_;
   Forwarder forwarder_;
   RetryQueue retries_;
-  RoundPacer write_rounds_;
-  RoundPacer read_rounds_;
   std::unique_ptr<RetiredStates> retired_;
   std::unique_ptr<SpaceReclaimer> reclaimer_;
   std::unique_ptr<ReplicaContext> context_;
@@ -152,14 +175,12 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   std::vector<ShardId> awaiting_turn_;
   bool turn_scheduled_ = false;
   TimerId tick_timer_ = 0;
-  uint64_t ticks_ = 0;
   // The node has been ready at some time since its start.
   bool was_ready_ = false;
   bool fatal_ = false;
   // The log has failed or is closing, and turns have ended.
   bool log_ended_ = false;
-  // Guards callbacks that outlive the node.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

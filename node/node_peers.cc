@@ -9,8 +9,8 @@
 namespace flotilla::node {
 
 void NodeImpl::OnJoined() {
-  if (phase_ == NodePhase::kStopping || phase_ == NodePhase::kFailed) return;
-  phase_ = NodePhase::kServing;
+  if (state_.phase == NodePhase::kStopping || state_.phase == NodePhase::kFailed) return;
+  state_.phase = NodePhase::kServing;
   for (const auto& [node, address] : peers_->addresses()) {
     env_.transport.SetPeer(node, address.peer_address);
   }
@@ -20,7 +20,7 @@ void NodeImpl::OnJoined() {
 void NodeImpl::OnJoinFailed(absl::Status status) { Fatal(std::move(status)); }
 
 void NodeImpl::OnClusterVersion(uint32_t version) {
-  context_->cluster_version = version;
+  state_.cluster_version = version;
   outbox_.SetClusterVersion(version);
   if (version >= kv::kVersionWithCensus) log_->BeginCensuses();
   metrics_.cluster_version.Set(version);
@@ -65,7 +65,7 @@ void NodeImpl::OnPeerLost(NodeId node) {
 }
 
 void NodeImpl::OnPeerMessage(NodeId from, PeerChannel, std::string_view bytes) {
-  if (phase_ == NodePhase::kFailed) return;
+  if (state_.phase == NodePhase::kFailed) return;
   // The folder must shut older releases out before it takes anything that they cannot read.
   absl::Status read = join_->RaiseVersion(ClusterVersionOf(bytes));
   if (read.ok()) {

@@ -50,7 +50,7 @@ void ReplicaTable::Run(ReplicaStart start) {
     // Its record is durable. A mark that fails is made at the next start.
     cleanup_.Run([folder = &context_.folder] { (void)folder->MarkLogInUse(); }, [] {});
   }
-  context_.request_turn(shard);
+  context_.host.RequestTurn(shard);
 }
 
 void ReplicaTable::FoundMissing() {
@@ -71,9 +71,7 @@ void ReplicaTable::Found(const sharding::ShardDescriptor& shard) {
   if (Knows(shard.shard)) return;
   starting_[shard.shard] = FoundReplica(
       shard, context_,
-      [this, alive = std::weak_ptr<bool>(alive_), id = shard.shard,
-       campaign](absl::StatusOr<ReplicaStart> start) {
-        if (alive.expired()) return;
+      lifetime_.Guard([this, id = shard.shard, campaign](absl::StatusOr<ReplicaStart> start) {
         starting_.erase(id);
         if (!start.ok()) {
           context_.env.logger.Error(
@@ -83,22 +81,20 @@ void ReplicaTable::Found(const sharding::ShardDescriptor& shard) {
         }
         Run(*std::move(start));
         if (campaign) running_[id]->Campaign();
-      });
+      }));
 }
 
 // Begins an empty replica, which replaces a failed one if there is one.
 void ReplicaTable::CreateEmpty(ShardId shard, ReplicaId replica) {
   if (!starting_.emplace(shard, nullptr).second) return;
   CreateEmptyReplica(
-      shard, replica, context_,
-      [this, alive = std::weak_ptr<bool>(alive_), shard](absl::StatusOr<ReplicaStart> start) {
-        if (alive.expired()) return;
+      shard, replica, context_, lifetime_.Guard([this, shard](absl::StatusOr<ReplicaStart> start) {
         starting_.erase(shard);
         if (const auto failed = failed_.extract(shard); !failed.empty()) {
           RemoveStates(shard, {failed.mapped().generation, failed.mapped().next_generation});
         }
         if (start.ok()) Run(*std::move(start));
-      });
+      }));
 }
 
 void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
@@ -107,18 +103,16 @@ void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
   if (IsSettled(child, start.raft.self.replica) || !starting_.emplace(child, nullptr).second) {
     context_.retired.Close(start.state.folder, std::move(start.state.engine));
     context_.retired.RemoveFolder(std::move(start.state.folder));
-    context_.request_turn(parent);
+    context_.host.RequestTurn(parent);
     return;
   }
   NameInLog(std::move(start), context_,
-            [this, alive = std::weak_ptr<bool>(alive_), child, parent,
-             campaign](absl::StatusOr<ReplicaStart> named) {
-              if (alive.expired()) return;
+            lifetime_.Guard([this, child, parent, campaign](absl::StatusOr<ReplicaStart> named) {
               starting_.erase(child);
               Run(*std::move(named));
               if (campaign) running_[child]->CampaignAsChild();
-              context_.request_turn(parent);
-            });
+              context_.host.RequestTurn(parent);
+            }));
 }
 
 void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
@@ -141,7 +135,8 @@ void ReplicaTable::Failed(ShardId shard, FailedReplica failed) {
 }
 
 void ReplicaTable::ReopenFailed() {
-  const bool stops = context_.phase == NodePhase::kStopping || context_.phase == NodePhase::kFailed;
+  const bool stops =
+      context_.node.phase == NodePhase::kStopping || context_.node.phase == NodePhase::kFailed;
   if (stops) return;
   for (const auto& [shard, failed] : failed_) {
     if (!IsTransient(failed.why) || context_.env.clock.Now() < failed.retry_at) continue;
@@ -149,21 +144,20 @@ void ReplicaTable::ReopenFailed() {
     if (!starting_.emplace(shard, nullptr).second) continue;
     starting_[shard] = ReopenReplica(
         shard, context_,
-        [this, alive = std::weak_ptr<bool>(alive_), id = shard,
-         again = failed](absl::StatusOr<ReplicaStart> start) mutable {
-          if (alive.expired()) return;
-          starting_.erase(id);
-          if (start.ok()) {
-            failed_.erase(id);
-            Run(*std::move(start));
-            return;
-          }
-          context_.env.logger.Error(
-              "replica_reopen_failed",
-              {{"shard", id}, {"error", std::string(StdView(start.status().message()))}});
-          again.why = start.status();
-          Failed(id, std::move(again));
-        });
+        lifetime_.Guard(
+            [this, id = shard, again = failed](absl::StatusOr<ReplicaStart> start) mutable {
+              starting_.erase(id);
+              if (start.ok()) {
+                failed_.erase(id);
+                Run(*std::move(start));
+                return;
+              }
+              context_.env.logger.Error(
+                  "replica_reopen_failed",
+                  {{"shard", id}, {"error", std::string(StdView(start.status().message()))}});
+              again.why = start.status();
+              Failed(id, std::move(again));
+            }));
   }
 }
 
@@ -193,13 +187,12 @@ void ReplicaTable::Remove(ShardId shard, ReplicaId replica) {
   lowest_allowed_[shard] = lowest;
   // Its state goes only after the tombstone is durable: until then a restart would still run it.
   // Only its own: a successor may be receiving another generation already.
-  context_.log.Enqueue(shard, storage::TombstoneRecord{.lowest_allowed = lowest},
-                       [this, alive = std::weak_ptr<bool>(alive_), shard, generations] {
-                         if (!alive.expired()) RemoveStates(shard, generations);
-                       });
+  context_.log.Enqueue(
+      shard, storage::TombstoneRecord{.lowest_allowed = lowest},
+      lifetime_.Guard([this, shard, generations] { RemoveStates(shard, generations); }));
   // The answers come last, because each may bring the next request.
   if (removed != nullptr) removed->FailAll(port_.elsewhere(shard));
-  context_.schedule_turn();
+  context_.host.ScheduleTurn();
 }
 
 void ReplicaTable::RemoveStates(ShardId shard, const std::vector<Generation>& generations) {

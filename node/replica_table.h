@@ -8,6 +8,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "node/peer_table.h"
 #include "node/replica/replica.h"
 #include "node/replica/replica_reopen.h"
@@ -44,7 +45,7 @@ class ReplicaTable {
   void Open(const storage::Recovery& recovery);
   // Writes those of a founder's first replicas that are still missing.
   void FoundMissing();
-  // See ReplicaContext::run_child.
+  // See ReplicaHost::RunChild.
   void RunChild(ReplicaStart start, ShardId parent, bool campaign);
   // Drops a replica that its group has removed for good.
   void Remove(ShardId shard, ReplicaId replica);
@@ -104,8 +105,7 @@ class ReplicaTable {
   std::map<ShardId, ReplicaId> lowest_allowed_;
   // The first replica of this process has had the data folder note that its log is in use.
   bool log_marked_ = false;
-  // Guards callbacks that outlive the table.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

@@ -30,7 +30,8 @@ void ReplicaTable::DeliverRaft(NodeId from, raft::Message message) {
 
 // Whether a replica under this id could begin its life here.
 bool ReplicaTable::MayBecome(ShardId shard, ReplicaId replica) const {
-  if (context_.phase != NodePhase::kServing || replica.is_none() || starting_.contains(shard)) {
+  if (context_.node.phase != NodePhase::kServing || replica.is_none() ||
+      starting_.contains(shard)) {
     return false;
   }
   // A founder's replica is written by this node itself, not because a message asks for it.

@@ -70,8 +70,8 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
 }
 
 std::optional<Error> RequestRouter::Admit(const Target& target) const {
-  if (context_.phase == NodePhase::kStopping) return ShuttingDown();
-  if (context_.phase != NodePhase::kServing) return NotReady(join_.Describe());
+  if (context_.node.phase == NodePhase::kStopping) return ShuttingDown();
+  if (context_.node.phase != NodePhase::kServing) return NotReady(join_.Describe());
   if (target.shard == kv::kDirectoryShard) {
     return InvalidRequest(absl::InvalidArgumentError("the directory is not for clients"));
   }
@@ -171,7 +171,7 @@ bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingWrite
   if (write.retry.queue == nullptr) return false;
   if (replica.failure().has_value()) return true;
   return !write.request.target.IsNamed() && replica.requests().IsBehind() &&
-         context_.can_ask(write.retry.hint);
+         context_.host.CanAsk(write.retry.hint);
 }
 
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead& read) const {
@@ -179,19 +179,20 @@ bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead&
   if (replica.failure().has_value()) return true;
   if (read.request.level == ReadLevel::kStale || !replica.requests().IsBehind()) return false;
   const NodeId leader = replica.CurrentRoute().leader;
-  if (!context_.can_ask(read.retry.hint) && context_.can_ask(leader)) read.retry.hint = leader;
+  if (!context_.host.CanAsk(read.retry.hint) && context_.host.CanAsk(leader))
+    read.retry.hint = leader;
   return true;
 }
 
 void RequestRouter::SendTo(NodeId node, PendingWrite write) {
   context_.metrics.writes_forwarded.Add();
   context_.forwarder.Write(node, std::move(write));
-  context_.schedule_turn();
+  context_.host.ScheduleTurn();
 }
 
 void RequestRouter::SendTo(NodeId node, PendingRead read) {
   context_.forwarder.Read(node, std::move(read));
-  context_.schedule_turn();
+  context_.host.ScheduleTurn();
 }
 
 std::vector<KeyPlaces> RequestRouter::PartsOf(const kv::BatchGet& batch,

@@ -172,7 +172,7 @@ NodeId ShardLocator::ConnectedMemberOf(const sharding::MappedShard& shard) const
     const bool votes = place.role == sharding::ReplicaRole::kVoter;
     if (votes && peers_.connected().contains(place.node)) members.push_back(place.node);
   }
-  return members.empty() ? NodeId() : members[context_.ticks % members.size()];
+  return members.empty() ? NodeId() : members[context_.node.ticks % members.size()];
 }
 
 std::vector<NodeId> ShardLocator::OthersWith(const Target& target, std::string_view key) const {

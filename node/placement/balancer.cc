@@ -358,9 +358,7 @@ void Balancer::Record(WallTime now) {
   if (recording_ || news_.empty()) return;
   recording_ = true;
   news_.at = now;
-  port_.record(std::exchange(news_, {}), [this, alive = std::weak_ptr<bool>(alive_)](bool ok) {
-    if (!alive.expired()) OnRecorded(ok);
-  });
+  port_.record(std::exchange(news_, {}), lifetime_.Guard([this](bool ok) { OnRecorded(ok); }));
 }
 
 void Balancer::OnRecorded(bool ok) {

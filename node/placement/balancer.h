@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/lifetime.h"
 #include "base/logger.h"
 #include "kv/directory/directory.h"
 #include "node/peer/shard_order.h"
@@ -57,7 +58,6 @@ class Balancer {
 
   Balancer(const BalancerOptions& options, Logger& logger, Port port)
       : options_(options), logger_(logger), port_(std::move(port)), loads_(options.load_span) {}
-  ~Balancer() { *alive_ = false; }
 
   // Call on every tick while this node leads the directory and has loaded it. `replicas` is the
   // replication factor.
@@ -128,7 +128,7 @@ class Balancer {
   // fluctuating load from stalling a shard's writes often. Every pass drops the expired entries.
   std::map<ShardId, MonoTime> settled_;
   MonoTime next_look_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

@@ -40,11 +40,10 @@ bool IsNewToDirectory(const sharding::ShardClaim& claim, const sharding::ShardMa
 
 template <typename Callback>
 auto DirectoryKeeper::InThisEpoch(Callback callback) {
-  return [this, alive = std::weak_ptr<bool>(alive_), epoch = epoch_,
-          callback = std::move(callback)](auto&&... args) mutable {
-    if (alive.expired() || epoch != epoch_) return;
-    callback(std::forward<decltype(args)>(args)...);
-  };
+  return lifetime_.Guard(
+      [this, epoch = epoch_, callback = std::move(callback)](auto&&... args) mutable {
+        if (epoch == epoch_) callback(std::forward<decltype(args)>(args)...);
+      });
 }
 
 void DirectoryKeeper::Tick(std::optional<Term> leads) {

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/lifetime.h"
 #include "base/logger.h"
 #include "kv/directory/directory.h"
 #include "node/api/request.h"
@@ -46,7 +47,6 @@ class DirectoryKeeper {
 
   DirectoryKeeper(NodeId self, Clock& clock, Logger& logger, Port port)
       : self_(self), clock_(clock), logger_(logger), port_(std::move(port)) {}
-  ~DirectoryKeeper() { *alive_ = false; }
 
   // Call on every tick with the term in which this node leads the directory, or nullopt.
   void Tick(std::optional<Term> leads);
@@ -112,7 +112,7 @@ class DirectoryKeeper {
   std::set<NodeId> fresh_;
   // Refusals already logged. A contradiction persists, so each is logged once.
   std::set<std::string> refused_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

@@ -29,18 +29,16 @@ std::string CheckpointMaker::FolderOf(uint64_t transfer) const {
 void CheckpointMaker::Make(std::string folder, std::weak_ptr<void> wanted, Done done) {
   auto job =
       std::make_shared<Job>(Job{std::move(folder), std::move(wanted), std::move(done), nullptr});
-  bulk_.Run([] {},
-            [this, alive = std::weak_ptr<bool>(alive_), job] {
-              if (!alive.expired() && !job->wanted.expired()) Begin(job);
-            });
+  bulk_.Run([] {}, lifetime_.Guard([this, job] {
+    if (!job->wanted.expired()) Begin(job);
+  }));
 }
 
 void CheckpointMaker::Begin(const std::shared_ptr<Job>& job) {
-  applier_.Checkpoint(
-      context_.env.engines, job->folder,
-      [this, alive = std::weak_ptr<bool>(alive_), job](absl::StatusOr<Applier::Copy> checkpoint) {
-        if (!alive.expired()) OnCheckpoint(job, std::move(checkpoint));
-      });
+  applier_.Checkpoint(context_.env.engines, job->folder,
+                      lifetime_.Guard([this, job](absl::StatusOr<Applier::Copy> checkpoint) {
+                        OnCheckpoint(job, std::move(checkpoint));
+                      }));
 }
 
 void CheckpointMaker::OnCheckpoint(const std::shared_ptr<Job>& job,
@@ -64,10 +62,10 @@ void CheckpointMaker::OnCheckpoint(const std::shared_ptr<Job>& job,
 void CheckpointMaker::Describe(const std::shared_ptr<Job>& job) {
   auto more = std::make_shared<absl::StatusOr<bool>>();
   bulk_.Run([job, more] { *more = job->describer->DescribeNext(); },
-            [this, alive = std::weak_ptr<bool>(alive_), job, more] {
+            lifetime_.Guard([this, job, more] {
               // A caller that cancelled has removed the folder itself.
-              if (!alive.expired() && !job->wanted.expired()) OnDescribed(job, *more);
-            });
+              if (!job->wanted.expired()) OnDescribed(job, *more);
+            }));
 }
 
 void CheckpointMaker::OnDescribed(const std::shared_ptr<Job>& job,

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/executor.h"
+#include "base/lifetime.h"
 #include "node/replica/replica_context.h"
 #include "node/state/applier.h"
 #include "node/state/leaving_folders.h"
@@ -46,8 +47,7 @@ class CheckpointMaker {
   ReplicaContext& context_;
   Sequence& bulk_;
   LeavingFolders leaving_;
-  // Guards callbacks that outlive this object.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

@@ -45,7 +45,7 @@ void ChildPreparation::Want(ShardId child, uint64_t shard_version) {
                         if (!Is(generation)) return;
                         draft_->stage = Stage::kFlushing;
                         draft_->flush_upto = applied;
-                        context_.request_turn(shard_);
+                        context_.host.RequestTurn(shard_);
                       });
 }
 
@@ -63,7 +63,7 @@ void ChildPreparation::Flushed() {
   draft_->stage = Stage::kOpening;
   applier_.OpenDraft(
       draft_->generation, context_.env.disk, context_.env.engines,
-      [request_turn = context_.request_turn, shard = shard_] { request_turn(shard); },
+      [&host = context_.host, shard = shard_] { host.RequestTurn(shard); },
       [this, generation = draft_->generation](const absl::Status& opened) {
         OnOpened(generation, opened);
       });
@@ -73,7 +73,7 @@ void ChildPreparation::OnOpened(Generation generation, const absl::Status& opene
   const bool is_wanted = Is(generation);
   if (is_wanted) draft_->stage = opened.ok() ? Stage::kFollowing : Stage::kFailed;
   if (!is_wanted || !opened.ok()) applier_.DropDraft(generation, nullptr, context_.env.disk);
-  context_.request_turn(shard_);
+  context_.host.RequestTurn(shard_);
   // A sync after a failed sync is unreliable, so report damage instead of retrying.
   if (absl::IsDataLoss(opened)) damaged_(opened);
 }

@@ -140,8 +140,8 @@ void LogTrimmer::ReleaseMemoryIfIdle() {
     return;
   if (shared_.Now() < shared_.apply_started + context_.options.rest_after) return;
   if (bytes_since_flush_ >= context_.options.rest_flush_bytes) {
-    if (IsFlushing() || shared_.Now() < context_.next_rest_flush) return;
-    context_.next_rest_flush = shared_.Now() + kBetweenFlushes;
+    if (IsFlushing() || shared_.Now() < context_.pacing.next_idle_flush) return;
+    context_.pacing.next_idle_flush = shared_.Now() + kBetweenFlushes;
     RequestFlush();
   }
   shared_.core.ForgetApplied();
@@ -153,7 +153,7 @@ void LogTrimmer::ReleaseMemoryIfIdle() {
 void LogTrimmer::ReclaimDeleted() {
   constexpr Duration kMoreMayCome = std::chrono::seconds(1);
   constexpr Duration kBetween = std::chrono::seconds(10);
-  if (!context_.disk_low) deleted_rows_ = 0;
+  if (!context_.node.disk_low) deleted_rows_ = 0;
   if (deleted_rows_ == 0 || shared_.applying || !shared_.applier.has_state()) return;
   if (shared_.Now() < std::max(shared_.apply_started + kMoreMayCome, next_reclaim_)) return;
   deleted_rows_ = 0;
@@ -165,7 +165,7 @@ void LogTrimmer::ReclaimDeleted() {
 // and so on for ever. But one old entry holds what all shards have written since: so the whole log
 // counts, and it is kept for a peer while it is smaller than the state that would be sent again.
 bool LogTrimmer::IsLogWorthKeeping() const {
-  return !context_.disk_low && context_.log.Status().bytes < shared_.engine_stats.bytes;
+  return !context_.node.disk_low && context_.log.Status().bytes < shared_.engine_stats.bytes;
 }
 
 void LogTrimmer::ShrinkLog() {

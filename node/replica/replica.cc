@@ -21,7 +21,7 @@ bool MayScrub(const ReplicaShared& shared) {
   // A stalled engine admits few writes, and those are for clients. Only a batch renews the figure.
   const bool is_stalled =
       shared.engine_stats.stalled && shared.Now() < shared.apply_started + std::chrono::seconds(1);
-  return shared.context.cluster_version >= kv::kVersionWithScrubbing && !is_stalled &&
+  return shared.context.node.cluster_version >= kv::kVersionWithScrubbing && !is_stalled &&
          !shared.context.LacksSpace();
 }
 
@@ -36,19 +36,20 @@ void DiscardAsDivergent(ReplicaShared& shared) {
 
 Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaRequests& requests) {
   ReplicaContext& context = shared.context;
-  return {.options = context.options,
-          .env = context.env,
-          .metrics = context.metrics,
-          .core = shared.core,
-          .applier = shared.applier,
-          .may_propose = [&shared] { return MayScrub(shared); },
-          .reserve = [&context](uint64_t bytes) { return context.scrub_rate.Reserve(bytes); },
-          .propose =
-              [&shared, &requests](kv::DigestPage page, WriteDone done) {
-                requests.RunCommand(std::move(page), shared.Alive(std::move(done)));
-              },
-          .send = [&context](NodeId to, const PeerItem& item) { context.Send(to, item); },
-          .discard = [&shared] { DiscardAsDivergent(shared); }};
+  return {
+      .options = context.options,
+      .env = context.env,
+      .metrics = context.metrics,
+      .core = shared.core,
+      .applier = shared.applier,
+      .may_propose = [&shared] { return MayScrub(shared); },
+      .reserve = [&context](uint64_t bytes) { return context.pacing.scrub_rate.Reserve(bytes); },
+      .propose =
+          [&shared, &requests](kv::DigestPage page, WriteDone done) {
+            requests.RunCommand(std::move(page), shared.Alive(std::move(done)));
+          },
+      .send = [&context](NodeId to, const PeerItem& item) { context.Send(to, item); },
+      .discard = [&shared] { DiscardAsDivergent(shared); }};
 }
 
 }  // namespace
@@ -230,7 +231,7 @@ void Replica::ApplyNext() {
                         shared_.Alive([this](absl::StatusOr<Applier::Applied> applied) {
                           OnApplied(std::move(applied));
                         }),
-                        awaited ? &context_.in_place_bytes : nullptr);
+                        awaited ? &context_.pacing.in_place_bytes : nullptr);
 }
 
 // A row costs much less in a large batch. Each tick brings a turn, which looks at the time again.
@@ -259,7 +260,7 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   if (applied->page != nullptr) scrubber_.OnPage(std::move(applied->page));
   trimmer_.OnApplied(*applied);
   splitter_.MaybeReclaimSpace();
-  if (membership_.IsRemoved()) context_.removed(shared_.shard, shared_.self.replica);
+  if (membership_.IsRemoved()) context_.host.OnRemoved(shared_.shard, shared_.self.replica);
   shared_.RequestTurn();
 }
 
@@ -317,7 +318,7 @@ void Replica::Fail(const absl::Status& why) {
   sender_.AbortAll();
   splitter_.DropDraft();
   FailAll(ReplicaFailed(why));
-  context_.failed(shared_.shard, shared_.self.replica);
+  context_.host.OnFailed(shared_.shard, shared_.self.replica);
 }
 
 void Replica::FailAll(const Error& error) {

@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "base/clock.h"
@@ -18,6 +17,7 @@
 #include "node/api/options.h"
 #include "node/api/status.h"
 #include "node/peer/outbox.h"
+#include "node/replica/replica_host.h"
 #include "node/replica/round_pacer.h"
 #include "node/requests/forwarder.h"
 #include "node/requests/retry_queue.h"
@@ -25,82 +25,88 @@
 #include "node/state/retired_states.h"
 #include "node/state/space_reclaimer.h"
 #include "node/transfer/byte_rate.h"
-#include "node/transfer/snapshot_limits.h"
+#include "node/transfer/transfer_slots.h"
 #include "storage/engine.h"
 #include "storage/log.h"
 
 namespace flotilla::node {
 
-struct ReplicaStart;
-
-struct ReplicaContext {
-  const NodeOptions& options;
-  NodeEnvironment& env;
-  const DataFolder& folder;
-  storage::Log& log;
-  Outbox& outbox;
-  Forwarder& forwarder;
-  RetryQueue& retries;
-  RoundPacer& write_rounds;
-  RoundPacer& read_rounds;
-  NodeMetrics& metrics;
-  SnapshotLimits& snapshots;
-  RetiredStates& retired;
-  SpaceReclaimer& reclaimer;
-  const NodePhase& phase;
+// Facts about the whole node. Only NodeImpl changes them.
+struct HostState {
+  NodePhase phase = NodePhase::kStarting;
   // Counts the node's ticks since its start.
-  const uint64_t& ticks;
-  // Makes sure that a turn follows, which submits the log and flushes the outbox.
-  std::function<void()> schedule_turn;
-  // Has the replica's Turn run in the node's next turn.
-  std::function<void(ShardId)> request_turn;
-  // Whether a request to that node, and its answer, have a way to go.
-  std::function<bool(NodeId)> can_ask;
-  // The advertised client address of a node, empty when unknown.
-  std::function<std::string(NodeId)> client_address;
-  // Returns the disk that a node has now, or none while that is uncertain.
-  std::function<Incarnation(NodeId)> incarnation;
-  // Drops a replica that its group has removed, and leaves its tombstone.
-  std::function<void(ShardId, ReplicaId)> removed;
-  // See ReplicaTable::IsSettled: a split makes a child's replica only while this is false.
-  std::function<bool(ShardId, ReplicaId)> is_settled;
-  // Names a child's first state in the log, runs it, and gives the waiting parent a turn. With
-  // `campaign` a leaderless child asks for votes at once. The state is dropped when another replica
-  // of the child is starting.
-  std::function<void(ReplicaStart start, ShardId parent, bool campaign)> run_child;
-  // This replica has stopped itself; it says why. Reported once.
-  std::function<void(ShardId, ReplicaId)> failed;
-  // Drawn at random at start, then counted up: names snapshot transfers.
-  uint64_t next_transfer = 1;
-  // What this turn has left of NodeOptions::in_place_bytes.
-  size_t in_place_bytes = 0;
+  uint64_t ticks = 0;
   // The node may write and send the formats up to this version (docs/upgrades.md). It only rises.
   uint32_t cluster_version = 1;
   // Less than NodeOptions::disk_reserve_bytes is free.
   bool disk_low = false;
+};
+
+// Paces the work of all replicas together, so that none of them crowds out the others.
+struct NodePacing {
+  NodePacing(const NodeOptions& options, const NodeEnvironment& env, ReplicaHost& host)
+      : write_rounds(env.clock, env.executor, options.round_spacing,
+                     std::bind_front(&ReplicaHost::RequestTurn, &host)),
+        read_rounds(env.clock, env.executor, options.round_spacing,
+                    std::bind_front(&ReplicaHost::RequestTurn, &host)),
+        snapshot_sends(options.snapshot_max_sends, env.executor),
+        snapshot_receives(options.snapshot_max_receives, env.executor),
+        snapshot_rate(options.snapshot_bytes_per_second, env.clock),
+        scrub_rate(options.scrub_bytes_per_second, env.clock) {}
+
+  RoundPacer write_rounds;
+  RoundPacer read_rounds;
+  TransferSlots snapshot_sends;
+  TransferSlots snapshot_receives;
+  ByteRate snapshot_rate;
+  ByteRate scrub_rate;
+  // What this turn has left of NodeOptions::in_place_bytes.
+  size_t in_place_bytes = 0;
   // The next idle replica may flush at this time.
-  MonoTime next_rest_flush{};
-  // Counted up over all groups: a folder's name is never used twice in one life of the process.
+  MonoTime next_idle_flush{};
+};
+
+struct ReplicaContext {
+  // The node.
+  const NodeOptions& options;
+  NodeEnvironment& env;
+  ReplicaHost& host;
+  const HostState& node;
+  NodePacing& pacing;
+  NodeMetrics& metrics;
+
+  // Its disk.
+  const DataFolder& folder;
+  storage::Log& log;
+  RetiredStates& retired;
+  SpaceReclaimer& reclaimer;
+
+  // Its peers.
+  Outbox& outbox;
+  Forwarder& forwarder;
+  RetryQueue& retries;
+
+  // Names snapshot transfers. It starts at a random number.
+  uint64_t next_transfer = 1;
+  // Counts over all groups, so that a process never uses a folder's name twice.
   Generation next_generation{1};
-  // The shards that this node leads compare their replicas at this rate, together.
-  ByteRate scrub_rate{options.scrub_bytes_per_second, env.clock};
 
   Generation NewGeneration() { return std::exchange(next_generation, next_generation.next()); }
   // Whether writes are refused for want of space.
-  bool LacksSpace() const { return disk_low || log.Status().disk_full; }
+  bool LacksSpace() const { return node.disk_low || log.Status().disk_full; }
   // Refuses an encoded command or a read that the cluster's version lacks.
   template <typename Request>
   std::optional<Error> RefuseIfTooNew(const Request& request) const {
-    if (cluster_version == kv::kNewestClusterVersion) return std::nullopt;
-    const uint32_t needed = kv::VersionNeededBy(request, cluster_version);
-    if (needed <= cluster_version) return std::nullopt;
-    return NeedsUpgrade(needed, cluster_version);
+    if (node.cluster_version == kv::kNewestClusterVersion) return std::nullopt;
+    const uint32_t needed = kv::VersionNeededBy(request, node.cluster_version);
+    if (needed <= node.cluster_version) return std::nullopt;
+    return NeedsUpgrade(needed, node.cluster_version);
   }
   // Queues an item for a peer. It leaves with the next turn.
   template <typename Item>
   void Send(NodeId to, const Item& item) {
     outbox.Add(to, item);
-    schedule_turn();
+    host.ScheduleTurn();
   }
 };
 

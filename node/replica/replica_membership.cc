@@ -31,7 +31,7 @@ void ReplicaMembership::Change(const raft::ConfigurationChange& change,
 // A new member is tied to the disk that its node has now; a new voter must be able to vote.
 absl::StatusOr<raft::Position> ReplicaMembership::Propose(raft::ConfigurationChange change) {
   for (const NodeId node : change.add_learners) {
-    const Incarnation incarnation = context_.incarnation(node);
+    const Incarnation incarnation = context_.host.IncarnationOf(node);
     if (incarnation.is_none()) {
       return absl::FailedPreconditionError("node " + ToString(node) +
                                            " is not known here: start it first, with this "

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "base/status_macros.h"
 
 namespace flotilla::node {
@@ -19,13 +20,6 @@ constexpr int kMovedMax = 10;
 
 // The caller is the only owner. Destruction waits for the running job and disables all callbacks.
 class Reopening : public std::enable_shared_from_this<Reopening> {
-  template <typename Callback>
-  auto Alive(Callback callback) {
-    return [weak = weak_from_this(), callback = std::move(callback)](auto&&... arguments) mutable {
-      if (const auto self = weak.lock()) callback(std::forward<decltype(arguments)>(arguments)...);
-    };
-  }
-
  public:
   Reopening(ShardId shard, ReplicaContext& context, ReplicaStarted done)
       : shard_(shard),
@@ -37,8 +31,8 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
   // The records that the replica had queued when it stopped must be durable first.
   void Begin() {
     context_.log.Enqueue(shard_, storage::AppendRecord{.must_sync = false},
-                         Alive([this] { Recall(); }));
-    context_.request_turn(shard_);
+                         lifetime_.Guard([this] { Recall(); }));
+    context_.host.RequestTurn(shard_);
   }
 
  private:
@@ -75,10 +69,11 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
       Done(StartFrom(group_, std::move(state_), context_.options.node));
       return;
     }
-    context_.log.ReadEntries(shard_, first, last_, kReplayReadBytes,
-                             Alive([this](absl::StatusOr<std::vector<raft::Entry>> entries) {
-                               OnEntries(std::move(entries));
-                             }));
+    context_.log.ReadEntries(
+        shard_, first, last_, kReplayReadBytes,
+        lifetime_.Guard([this](absl::StatusOr<std::vector<raft::Entry>> entries) {
+          OnEntries(std::move(entries));
+        }));
   }
 
   // The log may at any time relocate entries out of segments that it wants to free. They are
@@ -87,8 +82,8 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
     const LogIndex next =
         group_.entries.empty() ? group_.snapshot.index.next() : group_.entries.back().index.next();
     context_.log.Enqueue(shard_, storage::AppendRecord{.must_sync = true},
-                         Alive([this, next] { ReadEntries(next); }));
-    context_.request_turn(shard_);
+                         lifetime_.Guard([this, next] { ReadEntries(next); }));
+    context_.host.RequestTurn(shard_);
   }
 
   void OnEntries(absl::StatusOr<std::vector<raft::Entry>> entries) {
@@ -128,6 +123,7 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
   LogIndex last_;
   int moved_ = 0;  // how often entries were on the move
   ReplicaState state_;
+  Lifetime lifetime_;
   // Declared last, because its jobs use the other members.
   const std::unique_ptr<Sequence> sequence_;
 };

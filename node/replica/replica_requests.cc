@@ -72,7 +72,7 @@ void ReplicaRequests::Write(PendingWrite write) {
   std::optional<Error> refusal = Refuse(request.context, request.target);
   if (!refusal.has_value() && shared_.IsLeader()) {
     const bool full = context_.log.Status().disk_full || shared_.applier.waits_for_space();
-    if (full || (context_.disk_low && kv::Summarize(View(request.command)).needs_space)) {
+    if (full || (context_.node.disk_low && kv::Summarize(View(request.command)).needs_space)) {
       refusal = DiskFull();
     } else if (context_.log.Status().overloaded) {
       refusal = Overloaded("the log's disk is behind");
@@ -84,7 +84,7 @@ void ReplicaRequests::Write(PendingWrite write) {
   // A follower only forwards the write.
   if (shared_.IsLeader()) {
     CountServed([&request] { return kv::Summarize(View(request.command)).slot; });
-    context_.write_rounds.OnRequest();
+    context_.pacing.write_rounds.OnRequest();
   }
   writes_.Add(std::move(write));
   shared_.RequestTurn();
@@ -130,18 +130,18 @@ void ReplicaRequests::ProposeOrForwardWrites() {
   if (!writes_.has_waiting()) return;
   if (shared_.IsLeader()) {
     ProposeInRound();
-  } else if (context_.can_ask(shared_.core.leader().node)) {
+  } else if (context_.host.CanAsk(shared_.core.leader().node)) {
     ForwardWaitingWrites();
   }
   // Otherwise the writes wait for a reachable leader, or for their deadlines.
 }
 
 void ReplicaRequests::ProposeInRound() {
-  const bool joins = context_.write_rounds.MayJoin(shared_.shard);
+  const bool joins = context_.pacing.write_rounds.MayJoin(shared_.shard);
   const bool full = writes_.waiting_bytes() >= context_.options.max_entry_bytes;
   if (!joins && !full) return;
   ProposeWaiting();
-  if (joins && writes_.in_flight() > 0) context_.write_rounds.Await(shared_.shard);
+  if (joins && writes_.in_flight() > 0) context_.pacing.write_rounds.Await(shared_.shard);
 }
 
 void ReplicaRequests::ProposeWaiting() {
@@ -155,7 +155,7 @@ void ReplicaRequests::ProposeWaiting() {
     const kv::Elapsed elapsed = clock_.ElapsedAt(now);
     // Version 1 has no deadlines, and its entries have no place for the time.
     const kv::Elapsed logged =
-        context_.cluster_version >= kv::kVersionWithElapsedTime ? elapsed : kv::Elapsed();
+        context_.node.cluster_version >= kv::kVersionWithElapsedTime ? elapsed : kv::Elapsed();
     const absl::StatusOr<raft::Position> position =
         shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands, logged)));
     if (!position.ok()) {
@@ -178,7 +178,7 @@ void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
   freshness_.Applied(shared_.applied.index);
   MarkStage(Stage::kApplied, shared_.applied.index);
   for (kv::EntryResult& result : results) writes_.Applied(std::move(result));
-  if (writes_.in_flight() == 0) context_.write_rounds.OnAnswered(shared_.shard);
+  if (writes_.in_flight() == 0) context_.pacing.write_rounds.OnAnswered(shared_.shard);
 }
 
 void ReplicaRequests::OnSnapshotInstalled(LogIndex index) {
@@ -219,7 +219,7 @@ void ReplicaRequests::Read(PendingRead read) {
     CountServed([&read] { return kv::SlotOf(read.request.read); });
   }
   if (read.request.level == ReadLevel::kLinearizable) {
-    context_.read_rounds.OnRequest();
+    context_.pacing.read_rounds.OnRequest();
     reads_.Add(std::move(read));
   } else if (shared_.applier.has_state()) {
     read.milestones.begun = read.milestones.agreed = shared_.Now();
@@ -235,11 +235,11 @@ void ReplicaRequests::Read(PendingRead read) {
 void ReplicaRequests::RegisterReads() {
   const bool idle = !reads_.has_waiting() && shared_.Now() < last_read_round_ + kIdleReadRounds;
   if (idle || reads_wait_for_tick_) return;
-  if (!context_.read_rounds.MayJoin(shared_.shard)) return;
+  if (!context_.pacing.read_rounds.MayJoin(shared_.shard)) return;
   const absl::StatusOr<raft::ReadId> id = shared_.core.ReadIndex();
   if (id.ok()) {
     context_.metrics.read_rounds.Add();
-    if (reads_.has_waiting()) context_.read_rounds.Await(shared_.shard);
+    if (reads_.has_waiting()) context_.pacing.read_rounds.Await(shared_.shard);
     last_read_round_ = shared_.Now();
     reads_.Registered(*id, last_read_round_);
   } else {
@@ -252,7 +252,7 @@ void ReplicaRequests::OnReadReady(const raft::ReadReady& ready) {
   if (const auto registered = reads_.Confirmed(ready, shared_.Now()); registered.has_value()) {
     freshness_.Confirmed(*registered, ready.index, shared_.applied.index);
   }
-  if (!reads_.has_registered()) context_.read_rounds.OnAnswered(shared_.shard);
+  if (!reads_.has_registered()) context_.pacing.read_rounds.OnAnswered(shared_.shard);
 }
 
 void ReplicaRequests::ServeReads() {
@@ -266,7 +266,7 @@ void ReplicaRequests::ServeReads() {
                                          Applier::ReadResults results) {
                          OnReadsExecuted(id, fresh_as_of, std::move(results));
                        }),
-                       &context_.in_place_bytes));
+                       &context_.pacing.in_place_bytes));
   }
 }
 

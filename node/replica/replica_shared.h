@@ -18,7 +18,7 @@ namespace flotilla::node {
 struct ReplicaShared {
   MonoTime Now() const { return context.env.clock.Now(); }
   // Has Replica::Turn run in the node's next turn.
-  void RequestTurn() const { context.request_turn(shard); }
+  void RequestTurn() const { context.host.RequestTurn(shard); }
   // Wraps a callback so that it does nothing once the replica is gone.
   template <typename Callback>
   auto Alive(Callback callback) const {

@@ -288,7 +288,7 @@ void NameInLog(ReplicaStart start, ReplicaContext& context, ReplicaStarted done)
   context.log.Enqueue(
       shard, std::move(record),
       [start = std::move(start), done = std::move(done)]() mutable { done(std::move(start)); });
-  context.request_turn(shard);
+  context.host.RequestTurn(shard);
 }
 
 void CreateEmptyReplica(ShardId shard, ReplicaId replica, ReplicaContext& context,

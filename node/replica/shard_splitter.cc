@@ -185,7 +185,7 @@ void ShardSplitter::OnApplied(std::unique_ptr<ChildDraft> draft) {
 bool ShardSplitter::OwesChild() const {
   return shared_.applied.StandsAtSplit() &&
          shared_.applied.configuration.IsMember(shared_.self.replica) &&
-         !context_.is_settled(shared_.applied.last_split->child.shard, shared_.self.replica);
+         !context_.host.IsSettled(shared_.applied.last_split->child.shard, shared_.self.replica);
 }
 
 bool ShardSplitter::HasPassedSplit(LogIndex index) const {
@@ -281,7 +281,7 @@ void ShardSplitter::OnChildMade(ReplicaStart start, absl::StatusOr<Applier::Chil
                                            {"made_of", std::string(made_of)}});
   start.engine_note = std::move(child->note);
   start.state = std::move(child->state);
-  context_.run_child(std::move(start), shared_.shard, /*campaign=*/shared_.IsLeader());
+  context_.host.RunChild(std::move(start), shared_.shard, /*campaign=*/shared_.IsLeader());
 }
 
 // The leader sweeps at most one page a tick, because clients come first. It pauses while another

@@ -74,7 +74,7 @@ void SnapshotReceiver::OnOffer(const SnapshotOffer& offer,
 }
 
 void SnapshotReceiver::Queue() {
-  transfer_->ticket = context_.snapshots.receives.Join([this] { StartWriting(); });
+  transfer_->ticket = context_.pacing.snapshot_receives.Join([this] { StartWriting(); });
   if (transfer_->ticket.granted()) return StartWriting();
   context_.env.logger.Info("snapshot_receive_queued",
                            {{"shard", group_}, {"from", transfer_->from}});
@@ -98,9 +98,7 @@ void SnapshotReceiver::StartWriting() {
         if (status->ok()) *status = disk->RemoveTree(folder);
         if (status->ok()) *status = writer->Start();
       },
-      [this, alive = std::weak_ptr<bool>(alive_), id = transfer_->id, status] {
-        if (!alive.expired()) OnWritten(id, *status, 0);
-      });
+      lifetime_.Guard([this, id = transfer_->id, status] { OnWritten(id, *status, 0); }));
 }
 
 void SnapshotReceiver::OnData(SnapshotData data) {
@@ -122,9 +120,8 @@ void SnapshotReceiver::OnData(SnapshotData data) {
         *status = writer->Write(*chunk);
         *written = writer->written();
       },
-      [this, alive = std::weak_ptr<bool>(alive_), id = data.transfer, status, written] {
-        if (!alive.expired()) OnWritten(id, *status, *written);
-      });
+      lifetime_.Guard(
+          [this, id = data.transfer, status, written] { OnWritten(id, *status, *written); }));
 }
 
 void SnapshotReceiver::OnWritten(uint64_t id, const absl::Status& status, uint64_t written) {
@@ -148,8 +145,7 @@ void SnapshotReceiver::FinishWriting() {
   transfer_->finishing = true;
   auto status = std::make_shared<absl::Status>();
   bulk_->Run([writer = transfer_->writer, status] { *status = writer->Finish(); },
-             [this, alive = std::weak_ptr<bool>(alive_), status] {
-               if (alive.expired()) return;
+             lifetime_.Guard([this, status] {
                if (!status->ok()) {
                  context_.env.logger.Warning(
                      "snapshot_receive_failed",
@@ -158,7 +154,7 @@ void SnapshotReceiver::FinishWriting() {
                  return;
                }
                received_({transfer_->manifest, transfer_->generation});
-             });
+             }));
 }
 
 void SnapshotReceiver::Answer(SnapshotAnswer::Kind kind) {
@@ -166,7 +162,7 @@ void SnapshotReceiver::Answer(SnapshotAnswer::Kind kind) {
                                                       .group = group_,
                                                       .kind = kind,
                                                       .next_offset = transfer_->written});
-  context_.request_turn(group_);
+  context_.host.RequestTurn(group_);
 }
 
 void SnapshotReceiver::Tick() {

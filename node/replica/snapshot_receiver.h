@@ -13,6 +13,7 @@
 #include <optional>
 
 #include "base/ids.h"
+#include "base/lifetime.h"
 #include "node/peer/envelope.h"
 #include "node/replica/replica_context.h"
 #include "node/state/leaving_folders.h"
@@ -82,7 +83,7 @@ class SnapshotReceiver {
   LeavingFolders leaving_;
   std::unique_ptr<Sequence> bulk_;
   std::optional<Transfer> transfer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

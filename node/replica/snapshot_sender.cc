@@ -71,7 +71,8 @@ SnapshotSender::Transfer* SnapshotSender::FindTo(NodeId node) {
 }
 
 void SnapshotSender::Queue(Transfer& transfer) {
-  transfer.ticket = context_.snapshots.sends.Join([this, id = transfer.id] { Begin(*Find(id)); });
+  transfer.ticket =
+      context_.pacing.snapshot_sends.Join([this, id = transfer.id] { Begin(*Find(id)); });
   if (transfer.ticket.granted()) return Begin(transfer);
   context_.env.logger.Info(
       "snapshot_send_queued",
@@ -112,7 +113,7 @@ void SnapshotSender::Offer(Transfer& transfer) {
                                     .term = transfer.term,
                                     .manifest = EncodeSnapshotManifest(*transfer.manifest),
                                     .group = group_});
-  context_.request_turn(group_);
+  context_.host.RequestTurn(group_);
 }
 
 void SnapshotSender::Pump(Transfer& transfer) {
@@ -125,9 +126,7 @@ void SnapshotSender::Pump(Transfer& transfer) {
   bulk_->Run([reader = transfer.reader, offset = transfer.next,
               size = context_.options.snapshot_chunk_bytes,
               chunk] { *chunk = reader->Read(offset, size); },
-             [this, alive = std::weak_ptr<bool>(alive_), id = transfer.id, chunk] {
-               if (!alive.expired()) OnChunk(id, std::move(*chunk));
-             });
+             lifetime_.Guard([this, id = transfer.id, chunk] { OnChunk(id, std::move(*chunk)); }));
 }
 
 void SnapshotSender::OnChunk(uint64_t id, absl::StatusOr<storage::SnapshotChunk> chunk) {
@@ -140,17 +139,16 @@ void SnapshotSender::OnChunk(uint64_t id, absl::StatusOr<storage::SnapshotChunk>
     GiveUp(id, chunk.status());
     return;
   }
-  const MonoTime leave_at = context_.snapshots.sent_bytes.Reserve(chunk->data.size());
+  const MonoTime leave_at = context_.pacing.snapshot_rate.Reserve(chunk->data.size());
   if (leave_at <= context_.env.clock.Now()) return Send(id, *std::move(chunk));
   if (!std::exchange(transfer->throttled, true)) {
     context_.env.logger.Info(
         "snapshot_send_throttled",
         {{"shard", group_}, {"to", transfer->to.node}, {"transfer", transfer->id}});
   }
-  context_.env.executor.PostAt(leave_at, [this, alive = std::weak_ptr<bool>(alive_), id,
-                                          held = *std::move(chunk)]() mutable {
-    if (!alive.expired()) Send(id, std::move(held));
-  });
+  context_.env.executor.PostAt(
+      leave_at, lifetime_.Guard(
+                    [this, id, held = *std::move(chunk)]() mutable { Send(id, std::move(held)); }));
 }
 
 void SnapshotSender::Send(uint64_t id, storage::SnapshotChunk chunk) {
@@ -168,7 +166,7 @@ void SnapshotSender::Send(uint64_t id, storage::SnapshotChunk chunk) {
                                                       .offset = chunk.offset,
                                                       .crc32c = chunk.crc32c,
                                                       .data = std::move(chunk.data)});
-  context_.request_turn(group_);
+  context_.host.RequestTurn(group_);
   Pump(*transfer);
 }
 
@@ -261,7 +259,7 @@ void SnapshotSender::Pause(uint64_t id) {
                                                     {"transfer", id},
                                                     {"offset", transfer.acknowledged}});
   finished_(transfer.to, transfer.term, /*ok=*/false, index);
-  context_.request_turn(group_);
+  context_.host.RequestTurn(group_);
 }
 
 // A read error may be transient. But a leader whose state stays unreadable would leave its peers
@@ -285,7 +283,7 @@ void SnapshotSender::Finish(uint64_t id, bool ok) {
   if (ok) unreadable_ = 0;
   // The core heard of the pause, and may have asked for the next one since.
   if (!transfer.paused_since.has_value()) finished_(transfer.to, transfer.term, ok, index);
-  context_.request_turn(group_);
+  context_.host.RequestTurn(group_);
 }
 
 void SnapshotSender::PauseAll() {

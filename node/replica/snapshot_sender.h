@@ -22,6 +22,7 @@
 #include <optional>
 #include <string>
 
+#include "base/lifetime.h"
 #include "node/api/transfer_meter.h"
 #include "node/peer/envelope.h"
 #include "node/replica/checkpoint_maker.h"
@@ -121,8 +122,7 @@ class SnapshotSender {
   CheckpointMaker checkpoints_;
   // At most one to each node.
   std::map<uint64_t, Transfer> transfers_;
-  // Guards callbacks that outlive this object.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

@@ -65,20 +65,18 @@ Applier::~Applier() {
 }
 
 std::function<std::shared_ptr<storage::Engine>()> Applier::StateInUse() const {
-  return [this, alive = std::weak_ptr<bool>(alive_)] {
-    return alive.expired() ? nullptr : holder_->engine;
-  };
+  return [this, alive = lifetime_.token()] { return alive.expired() ? nullptr : holder_->engine; };
 }
 
 void Applier::Listen() {
   // The engine may call from any thread. Reports from an engine that has been replaced are ignored.
   storage::Engine* source = holder_->engine.get();
-  source->SetDurableListener([this, &home = home_, alive = std::weak_ptr<bool>(alive_),
-                              source](storage::DurablePoint point) {
-    home.Post([this, alive, source, point = std::move(point)]() mutable {
-      if (!alive.expired() && holder_->engine.get() == source) on_durable_(std::move(point));
-    });
-  });
+  source->SetDurableListener(
+      [this, &home = home_, alive = lifetime_.token(), source](storage::DurablePoint point) {
+        home.Post([this, alive, source, point = std::move(point)]() mutable {
+          if (!alive.expired() && holder_->engine.get() == source) on_durable_(std::move(point));
+        });
+      });
 }
 
 absl::Status Applier::ApplyNow(Holder& holder, std::vector<raft::Entry> entries) {
@@ -130,14 +128,13 @@ void Applier::RunWrite(absl::AnyInvocable<absl::Status(Holder&)> prepare, ApplyD
         const absl::Status prepared = prepare(*holder);
         *result = prepared.ok() ? WriteNow(*holder) : prepared;
       },
-      [this, alive = std::weak_ptr<bool>(alive_), result, done = std::move(done)]() mutable {
-        if (alive.expired()) return;
+      lifetime_.Guard([this, result, done = std::move(done)]() mutable {
         if (absl::IsResourceExhausted(result->status())) {
           retry_ = std::move(done);
         } else {
           done(std::move(*result));
         }
-      });
+      }));
 }
 
 void Applier::Apply(std::vector<raft::Entry> entries, ApplyDone done, size_t* in_place_bytes) {
@@ -164,10 +161,9 @@ void Applier::ApplyInPlace(std::vector<raft::Entry> entries, ApplyDone done) {
   holder.stats.bytes += holder.batch.bytes();
   holder.stats.memtable_bytes += holder.batch.bytes();
   holder.stats.stalled = false;
-  home_.Post([alive = std::weak_ptr<bool>(alive_), applied = TakeApplied(holder),
-              done = std::move(done)]() mutable {
-    if (!alive.expired()) done(std::move(applied));
-  });
+  home_.Post(lifetime_.Guard([applied = TakeApplied(holder), done = std::move(done)]() mutable {
+    done(std::move(applied));
+  }));
 }
 
 void Applier::RetryApply() {
@@ -179,11 +175,10 @@ void Applier::Flush(absl::AnyInvocable<void(absl::Status)> on_error) {
   FLOTILLA_CHECK(has_state());
   auto result = std::make_shared<absl::Status>();
   // On the apply sequence: what was applied before the call is in it.
-  apply_->Run(
-      [holder = holder_, result] { *result = holder->engine->Flush(); },
-      [alive = std::weak_ptr<bool>(alive_), result, on_error = std::move(on_error)]() mutable {
-        if (!alive.expired() && !result->ok()) on_error(*result);
-      });
+  apply_->Run([holder = holder_, result] { *result = holder->engine->Flush(); },
+              lifetime_.Guard([result, on_error = std::move(on_error)]() mutable {
+                if (!result->ok()) on_error(*result);
+              }));
 }
 
 // Reads the applied state from the copy, because the engine advances while the copy is made.
@@ -205,15 +200,13 @@ void Applier::Checkpoint(storage::EngineSource& engines, const std::string& fold
   const std::shared_ptr<void> writing = checkpoints_[folder] = std::make_shared<bool>();
   bulk_->Run(
       [engine = holder_->engine, &engines, folder, shard = shard_, writing,
-       alive = std::weak_ptr<bool>(alive_), result] {
+       alive = lifetime_.token(), result] {
         if (!alive.expired()) *result = CheckpointNow(*engine, engines, folder, shard);
       },
-      [this, folder, alive = std::weak_ptr<bool>(alive_), result,
-       done = std::move(done)]() mutable {
-        if (alive.expired()) return;
+      lifetime_.Guard([this, folder, result, done = std::move(done)]() mutable {
         checkpoints_.erase(folder);
         done(std::move(*result));
-      });
+      }));
 }
 
 void Applier::Replace(std::string folder, Opener open,
@@ -225,8 +218,7 @@ void Applier::Replace(std::string folder, Opener open,
         GiveUpDraft(*holder);
         *opened = open();
       },
-      [this, alive = std::weak_ptr<bool>(alive_), opened, done = std::move(done)]() mutable {
-        if (alive.expired()) return;
+      lifetime_.Guard([this, opened, done = std::move(done)]() mutable {
         next_state_ = {};
         if (!opened->ok()) {
           done(opened->status());
@@ -239,7 +231,7 @@ void Applier::Replace(std::string folder, Opener open,
         holder_->machine = std::move((*opened)->machine);
         Listen();
         done(holder_->machine->applied());
-      });
+      }));
 }
 
 }  // namespace flotilla::node

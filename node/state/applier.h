@@ -22,6 +22,7 @@
 #include "base/disk.h"
 #include "base/executor.h"
 #include "base/ids.h"
+#include "base/lifetime.h"
 #include "kv/read.h"
 #include "kv/rows/digest.h"
 #include "kv/state_machine.h"
@@ -207,8 +208,8 @@ class Applier {
   std::map<std::string, std::shared_ptr<void>> checkpoints_;
   // The state that is being opened in place of this one, with its folder; null: there is none.
   std::pair<std::string, std::shared_ptr<void>> next_state_;
-  // Gone with the applier: its sequences may outlive it.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  // The applier's sequences may outlive it.
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

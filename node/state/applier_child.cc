@@ -27,16 +27,14 @@ void Applier::BeginDraft(Generation generation, uint64_t shard_version, std::str
         if (state.descriptor.version != shard_version) GiveUpDraft(*holder);
         *applied = state.index;
       },
-      [alive = std::weak_ptr<bool>(alive_), applied, done = std::move(done)]() mutable {
-        if (!alive.expired()) done(*applied);
-      });
+      lifetime_.Guard([applied, done = std::move(done)]() mutable { done(*applied); }));
 }
 
 void Applier::OpenDraft(Generation generation, Disk& disk, storage::EngineSource& engines,
                         Task on_durable, absl::AnyInvocable<void(absl::Status)> done) {
   // The engine may call from any thread.
   auto listener = [&home = home_, call = std::make_shared<Task>(std::move(on_durable)),
-                   alive = std::weak_ptr<bool>(alive_)] {
+                   alive = lifetime_.token()] {
     home.Post([call, alive] {
       if (!alive.expired()) (*call)();
     });
@@ -48,9 +46,9 @@ void Applier::OpenDraft(Generation generation, Disk& disk, storage::EngineSource
         drafting->opened =
             ChildDraft::Open(*engine, shard, disk, engines, drafting->folder, std::move(listener));
       },
-      [this, alive = std::weak_ptr<bool>(alive_), generation, done = std::move(done)]() mutable {
-        if (!alive.expired()) AdoptDraft(drafts_.at(generation), std::move(done));
-      });
+      lifetime_.Guard([this, generation, done = std::move(done)]() mutable {
+        AdoptDraft(drafts_.at(generation), std::move(done));
+      }));
 }
 
 void Applier::AdoptDraft(std::shared_ptr<Drafting> drafting,
@@ -58,9 +56,7 @@ void Applier::AdoptDraft(std::shared_ptr<Drafting> drafting,
   auto result = std::make_shared<absl::Status>();
   apply_->Run([holder = holder_, drafting = std::move(drafting),
                result] { *result = AdoptDraftNow(*holder, drafting); },
-              [alive = std::weak_ptr<bool>(alive_), result, done = std::move(done)]() mutable {
-                if (!alive.expired()) done(*result);
-              });
+              lifetime_.Guard([result, done = std::move(done)]() mutable { done(*result); }));
 }
 
 // The draft stays open until DropDraft.
@@ -120,20 +116,16 @@ void Applier::DropDraft(Generation generation, std::unique_ptr<ChildDraft> taken
   CancelDraft(generation);
   if (taken != nullptr) TakeBack(generation, std::move(taken));
   // Runs after the cancellation, and after any job that is opening the draft.
-  apply_->Run([] {},
-              [this, alive = std::weak_ptr<bool>(alive_), generation, &disk] {
-                if (alive.expired()) return;
-                bulk_->Run(
-                    [drafting = drafts_.at(generation), &disk] {
-                      drafting->draft.reset();
-                      drafting->opened = absl::CancelledError();
-                      // The next start removes any leftovers.
-                      (void)disk.RemoveTree(drafting->folder);
-                    },
-                    [this, alive, generation] {
-                      if (!alive.expired()) drafts_.erase(generation);
-                    });
-              });
+  apply_->Run([] {}, lifetime_.Guard([this, generation, &disk] {
+    bulk_->Run(
+        [drafting = drafts_.at(generation), &disk] {
+          drafting->draft.reset();
+          drafting->opened = absl::CancelledError();
+          // The next start removes any leftovers.
+          (void)disk.RemoveTree(drafting->folder);
+        },
+        lifetime_.Guard([this, generation] { drafts_.erase(generation); }));
+  }));
 }
 
 void Applier::TakeBack(Generation generation, std::unique_ptr<ChildDraft> taken) {
@@ -162,9 +154,7 @@ void Applier::MakeChild(Disk& disk, storage::EngineSource& engines,
   auto made = std::make_shared<absl::StatusOr<Child>>();
   apply_->Run(
       [holder = holder_, &disk, &engines, made] { *made = MakeChildNow(*holder, disk, engines); },
-      [alive = std::weak_ptr<bool>(alive_), made, done = std::move(done)]() mutable {
-        if (!alive.expired()) done(std::move(*made));
-      });
+      lifetime_.Guard([made, done = std::move(done)]() mutable { done(std::move(*made)); }));
 }
 
 absl::StatusOr<Applier::Child> Applier::MakeChildNow(Holder& holder, Disk& disk,

@@ -105,13 +105,12 @@ void Applier::RunRead(const std::shared_ptr<Reading>& reading) {
 }
 
 Task Applier::Delivery(std::shared_ptr<Reading> reading) {
-  return [this, alive = std::weak_ptr<bool>(alive_), reading = std::move(reading)] {
-    if (alive.expired()) return;
+  return lifetime_.Guard([this, reading = std::move(reading)] {
     ReadResults results = std::exchange(reading->results, {});
     // Schedule the rest first, because `done` may destroy the applier.
     if (reading->executed < reading->reads.size()) RunRead(reading);
     reading->done(std::move(results));
-  };
+  });
 }
 
 void Applier::Digest(std::unique_ptr<PinnedPage> pinned,
@@ -122,9 +121,7 @@ void Applier::Digest(std::unique_ptr<PinnedPage> pinned,
         const auto& view = pinned->view;
         *digest = view.ok() ? kv::DigestOf(**view, pinned->page) : view.status();
       },
-      [alive = std::weak_ptr<bool>(alive_), digest, done = std::move(done)]() mutable {
-        if (!alive.expired()) done(std::move(*digest));
-      });
+      lifetime_.Guard([digest, done = std::move(done)]() mutable { done(std::move(*digest)); }));
 }
 
 }  // namespace flotilla::node

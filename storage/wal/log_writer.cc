@@ -47,9 +47,7 @@ void LogWriter::AddUnsynced(Task done) {
     if (queue_[i - 1].must_write) return queue_[i - 1].callbacks.push_back(std::move(done));
   }
   if (writing_) return in_flight_callbacks_.push_back(std::move(done));
-  home_.Post([alive = std::weak_ptr(alive_), run = std::move(done)]() mutable {
-    if (!alive.expired()) run();
-  });
+  home_.Post(lifetime_.Guard(std::move(done)));
 }
 
 void LogWriter::Submit() {

@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/disk.h"
 #include "base/executor.h"
+#include "base/lifetime.h"
 #include "base/logger.h"
 #include "base/random.h"
 #include "storage/log.h"
@@ -130,8 +131,7 @@ class LogWriter {
   // Close dropped batches on a full disk. Later batches are forbidden, even if space returns.
   bool closed_short_ = false;
   Task closed_;
-  // Lets posted tasks detect that the writer is destroyed.
-  std::shared_ptr<const bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 
   SegmentPool pool_;
   // Destroyed first, so that its job ends before the members that it uses.

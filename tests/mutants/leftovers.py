@@ -16,8 +16,8 @@ MUTANTS = [
         wrong="The state of a replica that was removed stays on the disk.",
         changes=(
             Change("node/replica_table.cc",
-                   "if (!alive.expired()) RemoveStates(shard, generations);",
-                   "if (alive.expired()) RemoveStates(shard, generations);"),
+                   "RemoveStates(shard, generations);",
+                   "if (generations.empty()) RemoveStates(shard, generations);"),
         ),
         expected=("leftover",)),
     Mutant(

@@ -101,10 +101,10 @@ MUTANTS = [
                    "    return shared_.applied.index >= index;\n"),
             Change("node/replica/shard_splitter.cc",
                    "         "
-                   "!context_.is_settled(shared_.applied.last_split->child.shard, "
+                   "!context_.host.IsSettled(shared_.applied.last_split->child.shard, "
                    "shared_.self.replica);\n",
                    "         (making_child_ || "
-                   "!context_.is_settled(shared_.applied.last_split->child.shard, "
+                   "!context_.host.IsSettled(shared_.applied.last_split->child.shard, "
                    "shared_.self.replica));\n"),
             Change("node/replica_table.cc",
                    "  if (IsSettled(child, start.raft.self.replica) || "
