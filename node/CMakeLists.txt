@@ -43,7 +43,6 @@ flotilla_library(node
     replica/memtable_budget.cc
     replica/repairs.cc
     replica/replica.cc
-    replica/replica_install.cc
     replica/replica_membership.cc
     replica/replica_reopen.cc
     replica/replica_report.cc
@@ -52,6 +51,7 @@ flotilla_library(node
     replica/replica_start.cc
     replica/round_pacer.cc
     replica/shard_splitter.cc
+    replica/snapshot_installer.cc
     replica/snapshot_receiver.cc
     replica/snapshot_sender.cc
     requests/divided_get.cc
@@ -132,12 +132,14 @@ flotilla_library(node
     replica/replica_context.h
     replica/replica_host.h
     replica/replica_membership.h
+    replica/replica_phase.h
     replica/replica_reopen.h
     replica/replica_requests.h
     replica/replica_shared.h
     replica/replica_start.h
     replica/round_pacer.h
     replica/shard_splitter.h
+    replica/snapshot_installer.h
     replica/snapshot_receiver.h
     replica/snapshot_sender.h
     replica/sweep_pace.h

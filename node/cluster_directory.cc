@@ -229,7 +229,7 @@ uint32_t ClusterDirectory::ReplicasWanted() const {
 // A replica that has stopped itself knows nothing of the directory any more.
 Replica* ClusterDirectory::DirectoryReplica() const {
   Replica* const replica = replicas_.Find(kv::kDirectoryShard);
-  return replica == nullptr || replica->failure().has_value() ? nullptr : replica;
+  return replica == nullptr || replica->HasFailed() ? nullptr : replica;
 }
 
 NodeId ClusterDirectory::DirectoryLeader() const {

@@ -360,7 +360,7 @@ bool NodeImpl::Ready() const {
   size_t led = 0;
   size_t leaderless = 0;
   for (const auto& [shard, replica] : replicas_->running()) {
-    if (replica->failure().has_value()) return false;
+    if (replica->HasFailed()) return false;
     if (replica->HasLeader()) {
       ++led;
     } else if (replica->HasState()) {

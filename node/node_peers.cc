@@ -96,10 +96,10 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     locator_->NoteLeader(answered->reply.error);
     forwarder_.OnAnswer(std::move(*answered));
   } else if (auto* offer = std::get_if<SnapshotOffer>(&item)) {
-    if (Replica* replica = replicas_->Find(offer->group)) replica->OnSnapshotOffer(*offer);
+    if (Replica* replica = replicas_->Find(offer->group)) replica->installer().OnOffer(*offer);
   } else if (auto* data = std::get_if<SnapshotData>(&item)) {
     const ShardId group = data->group;
-    if (Replica* replica = replicas_->Find(group)) replica->OnSnapshotData(std::move(*data));
+    if (Replica* replica = replicas_->Find(group)) replica->installer().OnData(std::move(*data));
   } else if (auto* answer = std::get_if<SnapshotAnswer>(&item)) {
     if (Replica* replica = replicas_->Find(answer->group)) replica->OnSnapshotAnswer(*answer);
   } else if (auto* repair = std::get_if<RepairRequest>(&item)) {

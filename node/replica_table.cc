@@ -118,11 +118,11 @@ void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
 void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
   const auto it = running_.find(shard);
   if (it == running_.end() || it->second->self().replica != replica) return;
-  const absl::Status why = it->second->failure().value_or(absl::OkStatus());
+  const absl::Status why = it->second->failure();
   if (!IsTransient(why)) return;
   FailedReplica failed{.replica = replica,
-                       .generation = it->second->generation(),
-                       .next_generation = it->second->next_generation(),
+                       .generation = it->second->installer().generation(),
+                       .next_generation = it->second->installer().next_generation(),
                        .why = why,
                        .retry_at = {}};
   running_.erase(it);
@@ -168,7 +168,7 @@ void ReplicaTable::Remove(ShardId shard, ReplicaId replica) {
   std::vector<Generation> generations;
   if (running != running_.end() && running->second->self().replica == replica) {
     removed = std::move(running->second);
-    generations = {removed->generation(), removed->next_generation()};
+    generations = {removed->installer().generation(), removed->installer().next_generation()};
     running_.erase(running);
   } else if (failed != failed_.end() && failed->second.replica == replica) {
     if (const auto starting = starting_.find(shard); starting != starting_.end()) {

@@ -58,7 +58,7 @@ void ReplicaTable::OnMembershipAnswer(const MembershipAnswer& answer) {
   // The child may depend on this replica's state. The node asks about the membership again later.
   const Replica* const running = Find(answer.group);
   const bool owes_child =
-      running != nullptr && !running->failure().has_value() && running->splitter().OwesChild();
+      running != nullptr && !running->HasFailed() && running->splitter().OwesChild();
   if (owes_child) return;
   if (answer.incarnation.is_none()) {
     Remove(answer.group, replica);
@@ -86,8 +86,7 @@ bool ReplicaTable::IsAwaitedFromParent(const MembershipAnswer& answer) const {
     return failed->second.replica == same && IsTransient(failed->second.why);
   const Replica* replica = Find(parent);
   if (replica == nullptr || replica->self().replica != same) return false;
-  return !replica->splitter().HasPassedSplit(split) &&
-         IsTransient(replica->failure().value_or(absl::OkStatus()));
+  return !replica->splitter().HasPassedSplit(split) && IsTransient(replica->failure());
 }
 
 // Asks the leader to replace unfit replicas, and whether leaderless ones were removed while they
@@ -110,7 +109,7 @@ void ReplicaTable::AskAboutReplicas() {
   }
   for (const auto& [shard, replica] : running_) {
     if (replica->HasLeader()) continue;
-    ask_about(shard, replica->self(), replica->failure().value_or(absl::OkStatus()));
+    ask_about(shard, replica->self(), replica->failure());
   }
 }
 

@@ -155,9 +155,9 @@ void RequestRouter::TryAt(std::string_view key, Pending& pending) {
   }
   const NodeId other = locator_.NextToAsk(target, key, pending.retry);
   if (!other.is_none()) return SendTo(other, std::move(pending));
-  const bool failed = replica != nullptr && replica->failure().has_value();
+  const bool failed = replica != nullptr && replica->HasFailed();
   if (replica != nullptr && !failed) return HandTo(*replica, std::move(pending));
-  Error refusal = failed ? ReplicaFailed(*replica->failure()) : locator_.NoReplica(target, key);
+  Error refusal = failed ? ReplicaFailed(replica->failure()) : locator_.NoReplica(target, key);
   // The refusal is final when this node has the only replica.
   const bool alone = locator_.OthersWith(target, key).empty();
   if (refusal.reason == Reason::kReplicaFailed && alone) pending.retry.queue = nullptr;
@@ -169,14 +169,14 @@ void RequestRouter::TryAt(std::string_view key, Pending& pending) {
 // comes before its own leader.
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingWrite& write) const {
   if (write.retry.queue == nullptr) return false;
-  if (replica.failure().has_value()) return true;
+  if (replica.HasFailed()) return true;
   return !write.request.target.IsNamed() && replica.requests().IsBehind() &&
          context_.host.CanAsk(write.retry.hint);
 }
 
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead& read) const {
   if (read.retry.queue == nullptr) return false;
-  if (replica.failure().has_value()) return true;
+  if (replica.HasFailed()) return true;
   if (read.request.level == ReadLevel::kStale || !replica.requests().IsBehind()) return false;
   const NodeId leader = replica.CurrentRoute().leader;
   if (!context_.host.CanAsk(read.retry.hint) && context_.host.CanAsk(leader))

@@ -27,7 +27,7 @@ BackupReaders::~BackupReaders() {
 }
 
 absl::StatusOr<BackupReaders::Reader*> BackupReaders::Greet(uint64_t id) {
-  if (shared_.failure.has_value() || shared_.install.has_value() || !shared_.applier.has_state()) {
+  if (!shared_.phase.is_running() || !shared_.applier.has_state()) {
     return absl::UnavailableError("this node's replica has no usable state now");
   }
   // Such a state would give a point that cannot be restored.

@@ -39,10 +39,14 @@ void LogTrimmer::OnApplied(const Applier::Applied& applied) {
   MaybeFlush();
 }
 
-void LogTrimmer::OnDurable(storage::DurablePoint point) {
+bool LogTrimmer::OnDurable(storage::DurablePoint point) {
+  if (shared_.phase.has_failed() || shared_.phase.is_installing() || point.index < durable_.index) {
+    return false;
+  }
   durable_ = std::move(point);
   flush_failed_ = false;
   MaybeCompact();
+  return true;
 }
 
 void LogTrimmer::OnSnapshotInstalled(LogIndex index) {
@@ -62,7 +66,7 @@ uint64_t LogTrimmer::FlushableBytes() const {
   // An engine with so many is behind with its compactions, and more tables would stall it.
   constexpr int kManyLevel0Files = 5;
   if (shared_.engine_stats.level0_files >= kManyLevel0Files) return 0;
-  if (IsFlushing() || shared_.failure.has_value() || shared_.install.has_value()) return 0;
+  if (IsFlushing() || !shared_.phase.is_running()) return 0;
   // The first misses the engine's own flushes, and the second is as old as the last batch.
   return std::min(bytes_since_flush_, shared_.engine_stats.memtable_bytes);
 }
@@ -72,7 +76,7 @@ void LogTrimmer::RequestFlush() {
   flush_requested_at_ = shared_.applied.index;
   flush_requested_time_ = shared_.Now();
   shared_.applier.Flush(shared_.Alive([this](const absl::Status& error) {
-    if (!absl::IsResourceExhausted(error) && !shared_.installing) {
+    if (!absl::IsResourceExhausted(error) && !shared_.phase.is_installing()) {
       shared_.fail(Annotate(error, "cannot flush"));
       return;
     }
@@ -91,7 +95,7 @@ void LogTrimmer::RequestFlush() {
 bool LogTrimmer::EnsureFlushed(LogIndex upto) {
   constexpr Duration kAskAgain = std::chrono::seconds(1);
   if (durable_.index >= upto) return true;
-  if (shared_.installing) return false;  // the engine is being replaced
+  if (shared_.phase.is_installing()) return false;  // the engine is being replaced
   if (!IsFlushing() || shared_.Now() >= flush_requested_time_ + kAskAgain) RequestFlush();
   return false;
 }
@@ -108,13 +112,13 @@ void LogTrimmer::MaybeCompact() {
 
 void LogTrimmer::Compact(LogIndex upto) {
   upto = std::min(upto, shared_.core.applied());
-  if (compacting_ || shared_.install.has_value() || upto <= compacted_) return;
+  if (compacting_ || shared_.phase.holds_snapshot() || upto <= compacted_) return;
   compacting_ = true;
   storage::CompactRecord record{.meta = shared_.core.MetaAt(upto), .engine_note = durable_.note};
   context_.log.Enqueue(shared_.shard, std::move(record), shared_.Alive([this, upto] {
     compacting_ = false;
     // A snapshot may have gone further meanwhile.
-    if (shared_.installing || upto <= compacted_) return;
+    if (shared_.phase.is_installing() || upto <= compacted_) return;
     compacted_ = upto;
     shared_.core.Compacted(upto);
     shared_.RequestTurn();
@@ -124,7 +128,7 @@ void LogTrimmer::Compact(LogIndex upto) {
 // Only a lagging peer needs the cache of entries. Memory that is used again soon spares page
 // faults.
 void LogTrimmer::ForgetDelivered() {
-  if (shared_.install.has_value()) return;
+  if (shared_.phase.holds_snapshot()) return;
   // The hint overlooks a peer in the tick that begins a new check of the quorum.
   const LogIndex hint = shared_.core.CompactionHint();
   shared_.core.ForgetApplied(std::min(hint, std::exchange(last_hint_, hint)));
@@ -135,7 +139,7 @@ void LogTrimmer::ForgetDelivered() {
 void LogTrimmer::ReleaseMemoryIfIdle() {
   // A load leaves many replicas at the same moment; they flush one after the other.
   constexpr Duration kBetweenFlushes = std::chrono::milliseconds(200);
-  if (memory_released_ || shared_.applying || shared_.install.has_value() ||
+  if (memory_released_ || shared_.phase.is_applying() || shared_.phase.holds_snapshot() ||
       !shared_.applier.has_state())
     return;
   if (shared_.Now() < shared_.apply_started + context_.options.rest_after) return;
@@ -154,7 +158,7 @@ void LogTrimmer::ReclaimDeleted() {
   constexpr Duration kMoreMayCome = std::chrono::seconds(1);
   constexpr Duration kBetween = std::chrono::seconds(10);
   if (!context_.node.disk_low) deleted_rows_ = 0;
-  if (deleted_rows_ == 0 || shared_.applying || !shared_.applier.has_state()) return;
+  if (deleted_rows_ == 0 || shared_.phase.is_applying() || !shared_.applier.has_state()) return;
   if (shared_.Now() < std::max(shared_.apply_started + kMoreMayCome, next_reclaim_)) return;
   deleted_rows_ = 0;
   next_reclaim_ = shared_.Now() + kBetween;
@@ -169,9 +173,9 @@ bool LogTrimmer::IsLogWorthKeeping() const {
 }
 
 void LogTrimmer::ShrinkLog() {
-  if (shared_.install.has_value()) return;
+  if (shared_.phase.holds_snapshot()) return;
   // Such a replica has nothing to flush, so its few records move to a new segment.
-  if (shared_.failure.has_value() || !shared_.applier.has_state()) {
+  if (shared_.phase.has_failed() || !shared_.applier.has_state()) {
     return context_.log.Rewrite(shared_.shard, [] {});
   }
   const LogIndex spareable = IsLogWorthKeeping() ? SpareableByPeers() : shared_.applied.index;

@@ -32,7 +32,8 @@ class LogTrimmer {
 
   void Tick();
   void OnApplied(const Applier::Applied& applied);
-  void OnDurable(storage::DurablePoint point);
+  // Returns false if it ignores the report, which may be late or about a state that is leaving.
+  bool OnDurable(storage::DurablePoint point);
   // A snapshot first replaces the engine, and then the log up to `index`.
   void OnStateReplaced() { durable_ = shared_.applier.durable(); }
   void OnSnapshotInstalled(LogIndex index);

@@ -27,7 +27,7 @@ bool MayScrub(const ReplicaShared& shared) {
 
 void DiscardAsDivergent(ReplicaShared& shared) {
   // A snapshot is about to replace the rows that were judged.
-  if (shared.failure.has_value() || shared.install.has_value()) return;
+  if (!shared.phase.is_running()) return;
   // The replica must stay stopped after a restart, too.
   shared.context.log.Enqueue(shared.shard, storage::SuspectRecord(), [] {});
   shared.RequestTurn();
@@ -81,53 +81,52 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
           [this](const absl::Status& why) {
             Fail(Annotate(why, "cannot read the state for a snapshot"));
           }),
-      receiver_(shared_.shard, context,
-                [this](ReceivedSnapshot snapshot) {
-                  shared_.install = std::move(snapshot);
-                  shared_.RequestTurn();
-                }),
       trimmer_(shared_, sender_, start.raft.snapshot.index),
       splitter_(shared_, requests_, membership_, trimmer_),
       scrubber_(shared_.shard, shared_.self, ScrubberPort(shared_, requests_)),
-      generation_(start.generation) {
+      installer_(shared_, requests_, membership_, trimmer_, splitter_, start.generation) {
   if (HasState()) shared_.applied = shared_.applier.state();
 }
 
 void Replica::Receive(raft::Message message) {
-  if (shared_.failure.has_value() || shared_.install.has_value()) return;
+  if (!shared_.phase.is_running()) return;
   shared_.core.Receive(std::move(message));
   shared_.RequestTurn();
 }
 
+void Replica::OnSnapshotAnswer(const SnapshotAnswer& answer) {
+  if (!shared_.phase.has_failed()) sender_.OnAnswer(answer);
+}
+
 void Replica::OnPeerLost(NodeId node) {
-  if (shared_.failure.has_value() || shared_.install.has_value()) return;
+  if (!shared_.phase.is_running()) return;
   shared_.core.PeerLost(node);
   shared_.RequestTurn();
 }
 
 void Replica::OnPeerConnected(NodeId node) {
-  if (shared_.failure.has_value() || shared_.install.has_value()) return;
+  if (!shared_.phase.is_running()) return;
   shared_.core.PeerConnected(node);
   if (shared_.core.HasOutputs()) shared_.RequestTurn();
 }
 
 void Replica::Tick() {
-  receiver_.Tick();
+  installer_.Tick();
   backups_.Tick();
-  if (shared_.failure.has_value()) return;
+  if (shared_.phase.has_failed()) return;
   requests_.Tick();
   sender_.Tick(shared_.core.configuration());
   if (shared_.applier.waits_for_space()) shared_.applier.RetryApply();
-  if (!shared_.install.has_value()) shared_.core.Tick();
+  if (!shared_.phase.holds_snapshot()) shared_.core.Tick();
   trimmer_.Tick();
   membership_.ContinueRepairs();
   splitter_.Tick();
-  if (!shared_.failure.has_value()) scrubber_.Tick();
+  if (!shared_.phase.has_failed()) scrubber_.Tick();
   shared_.RequestTurn();
 }
 
 void Replica::Obey(const ShardOrder& order) {
-  if (shared_.failure.has_value() || shared_.install.has_value() || !IsLeader()) return;
+  if (!shared_.phase.is_running() || !IsLeader()) return;
   if (const auto* members = std::get_if<ChangeMembers>(&order.what)) {
     membership_.Obey(*members);
   } else if (const auto* hand_over = std::get_if<HandOver>(&order.what)) {
@@ -146,7 +145,7 @@ void Replica::Campaign() {
 
 void Replica::CampaignAsChild(int attempts) {
   constexpr Duration kPause = std::chrono::milliseconds(5);
-  if (shared_.failure.has_value() || HasLeader() || attempts == 0) return;
+  if (shared_.phase.has_failed() || HasLeader() || attempts == 0) return;
   const raft::Role role = shared_.core.role();
   if (role == raft::Role::kFollower || role == raft::Role::kPreCandidate) Campaign();
   context_.env.executor.PostAt(shared_.Now() + kPause,
@@ -154,14 +153,14 @@ void Replica::CampaignAsChild(int attempts) {
 }
 
 void Replica::Turn() {
-  if (shared_.failure.has_value()) return;
+  if (shared_.phase.has_failed()) return;
   if (shared_.core.leader().node.is_none()) requests_.RefuseRetriedByForwarder();
-  if (!shared_.install.has_value()) {
+  if (!shared_.phase.holds_snapshot()) {
     requests_.ReapWhenDue();
     requests_.ProposeOrForwardWrites();
     requests_.RegisterReads();
   }
-  while (!shared_.installing && shared_.core.HasOutputs()) {
+  while (!shared_.phase.is_installing() && shared_.core.HasOutputs()) {
     raft::Outputs outputs = shared_.core.TakeOutputs();
     if (!outputs.data_loss.empty()) {
       // A restart must not make it a voter again.
@@ -170,17 +169,18 @@ void Replica::Turn() {
     }
     CarryOut(std::move(outputs));
   }
-  owes_child_ = splitter_.ContinueChild();
+  splitter_.ContinueChild();
   // A snapshot waits until the child is made of the state that it replaces.
-  const bool quiet = outstanding_persists_ == 0 && outstanding_fetches_ == 0 && !shared_.applying &&
-                     !trimmer_.compacting() && !owes_child_ && apply_queue_.empty();
-  if (shared_.install.has_value() && !shared_.installing && quiet) BeginInstall();
+  const bool quiet = outstanding_persists_ == 0 && outstanding_fetches_ == 0 &&
+                     !shared_.phase.is_applying() && !trimmer_.compacting() &&
+                     !splitter_.blocks_apply() && apply_queue_.empty();
+  if (shared_.phase.is_draining() && quiet) installer_.Install();
   requests_.ArmDeadlineTimer();
 }
 
 void Replica::ApplyAndRead() {
-  if (shared_.failure.has_value()) return;
-  if (!owes_child_) ApplyNext();
+  if (shared_.phase.has_failed()) return;
+  if (!splitter_.blocks_apply()) ApplyNext();
   requests_.ServeReads();
 }
 
@@ -221,11 +221,11 @@ void Replica::Persist(raft::PersistRequest request) {
 }
 
 void Replica::ApplyNext() {
-  if (shared_.applying || shared_.installing || apply_queue_.empty()) return;
+  if (shared_.phase.is_applying() || shared_.phase.is_installing() || apply_queue_.empty()) return;
   FLOTILLA_CHECK(shared_.applier.has_state());
   const bool awaited = IsLeader() || requests_.pending_reads() > 0;
   if (!awaited && ShouldDelayApply()) return;
-  shared_.applying = true;
+  shared_.phase.BeginApply();
   shared_.apply_started = shared_.Now();
   shared_.applier.Apply(apply_queue_.TakeAll(),
                         shared_.Alive([this](absl::StatusOr<Applier::Applied> applied) {
@@ -236,14 +236,14 @@ void Replica::ApplyNext() {
 
 // A row costs much less in a large batch. Each tick brings a turn, which looks at the time again.
 bool Replica::ShouldDelayApply() {
-  return HasLeader() && !shared_.install.has_value() &&
+  return HasLeader() && !shared_.phase.holds_snapshot() &&
          apply_queue_.bytes() < context_.options.gather_bytes &&
          shared_.Now() < shared_.apply_started + context_.options.gather_for &&
          apply_queue_.HoldsOnlyPuts();
 }
 
 void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
-  shared_.applying = false;
+  shared_.phase.EndApply();
   context_.metrics.apply.Observe(shared_.Now() - shared_.apply_started);
   if (!applied.ok()) {
     Fail(Annotate(applied.status(), "cannot apply"));
@@ -265,11 +265,7 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
 }
 
 void Replica::OnDurable(storage::DurablePoint point) {
-  if (shared_.failure.has_value() || shared_.installing || point.index < trimmer_.durable().index) {
-    return;
-  }
-  trimmer_.OnDurable(std::move(point));
-  if (splitter_.AwaitsFlush()) shared_.RequestTurn();
+  if (trimmer_.OnDurable(std::move(point)) && splitter_.AwaitsFlush()) shared_.RequestTurn();
 }
 
 void Replica::OnRoleChange(const raft::RoleChange& change) {
@@ -311,8 +307,8 @@ void Replica::Fetch(const raft::FetchRequest& request, int attempt) {
 }
 
 void Replica::Fail(const absl::Status& why) {
-  if (shared_.failure.has_value()) return;
-  shared_.failure = why;
+  if (shared_.phase.has_failed()) return;
+  shared_.phase.Fail(why);
   context_.env.logger.Error(
       "replica_failed", {{"shard", shared_.shard}, {"error", std::string(StdView(why.message()))}});
   sender_.AbortAll();

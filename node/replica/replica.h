@@ -10,7 +10,6 @@
 #define FLOTILLA_NODE_REPLICA_REPLICA_H_
 
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "node/api/status.h"
@@ -24,7 +23,7 @@
 #include "node/replica/replica_shared.h"
 #include "node/replica/replica_start.h"
 #include "node/replica/shard_splitter.h"
-#include "node/replica/snapshot_receiver.h"
+#include "node/replica/snapshot_installer.h"
 #include "node/replica/snapshot_sender.h"
 #include "node/scrub/scrubber.h"
 
@@ -43,11 +42,10 @@ class Replica {
   const ShardSplitter& splitter() const { return splitter_; }
   LogTrimmer& trimmer() { return trimmer_; }
   Scrubber& scrubber() { return scrubber_; }
+  SnapshotInstaller& installer() { return installer_; }
   BackupSource& backups() { return backups_; }
 
   void Receive(raft::Message message);
-  void OnSnapshotOffer(const SnapshotOffer& offer);
-  void OnSnapshotData(SnapshotData data);
   void OnSnapshotAnswer(const SnapshotAnswer& answer);
   void OnPeerLost(NodeId node);
   void OnPeerConnected(NodeId node);
@@ -67,16 +65,15 @@ class Replica {
   void FailAll(const Error& error);
 
   raft::Member self() const { return shared_.self; }
-  Generation generation() const { return generation_; }
-  // Names the folder of a snapshot while that is being installed.
-  Generation next_generation() const { return receiver_.finishing(); }
   // False while the replica waits for its first snapshot.
   bool HasState() const { return shared_.applier.has_state(); }
   bool IsLeader() const { return shared_.IsLeader(); }
   bool HasLeader() const { return shared_.HasLeader(); }
   Route CurrentRoute() const { return shared_.CurrentRoute(); }
   const sharding::ShardDescriptor& descriptor() const { return shared_.applied.descriptor; }
-  const std::optional<absl::Status>& failure() const { return shared_.failure; }
+  bool HasFailed() const { return shared_.phase.has_failed(); }
+  // OK unless the replica has failed.
+  const absl::Status& failure() const { return shared_.phase.failure(); }
   ReplicaStatus Status() const;
   // A leader tells the directory of its shard and of its latest child. A follower returns nothing.
   std::vector<ShardReport> Report() const;
@@ -94,30 +91,18 @@ class Replica {
   void OnDurable(storage::DurablePoint point);
   void Fail(const absl::Status& why);
 
-  // A received snapshot becomes live (replica_install.cc).
-  void BeginInstall();
-  void OnStateReplaced(absl::StatusOr<kv::AppliedState> applied);
-  void OnSnapshotDurable(Generation replaced);
-  void DiscardInstall(SnapshotAnswer::Kind kind);
-
-  LearnerProgress ProgressOf(const raft::RaftStatus& status, const raft::Member& learner) const;
-
   ReplicaContext& context_;
   ReplicaShared shared_;
   ReplicaRequests requests_;
   ReplicaMembership membership_;
   SnapshotSender sender_;
-  SnapshotReceiver receiver_;
   LogTrimmer trimmer_;
   ShardSplitter splitter_;
   Scrubber scrubber_;
+  SnapshotInstaller installer_;
   BackupReaders backups_{shared_, trimmer_};
 
-  // The log names this folder as the replica's state. It is none before the first snapshot.
-  Generation generation_;
   ApplyQueue apply_queue_;
-  // Applying waits until the child of a split is made. Each turn finds that out anew.
-  bool owes_child_ = false;
   raft::Member last_leader_;
   // The core waits for so many writes and reads of the log.
   size_t outstanding_persists_ = 0;

@@ -11,8 +11,8 @@ namespace flotilla::node {
 
 void ReplicaMembership::Change(const raft::ConfigurationChange& change,
                                absl::AnyInvocable<void(absl::Status)> done) {
-  if (shared_.failure.has_value()) {
-    done(Annotate(*shared_.failure, "the replica failed"));
+  if (shared_.phase.has_failed()) {
+    done(Annotate(shared_.phase.failure(), "the replica failed"));
     return;
   }
   if (!shared_.IsLeader()) {
@@ -54,8 +54,8 @@ absl::StatusOr<raft::Position> ReplicaMembership::Propose(raft::ConfigurationCha
 
 void ReplicaMembership::TransferLeadership(NodeId target,
                                            absl::AnyInvocable<void(absl::Status)> done) {
-  if (shared_.failure.has_value()) {
-    done(Annotate(*shared_.failure, "the replica failed"));
+  if (shared_.phase.has_failed()) {
+    done(Annotate(shared_.phase.failure(), "the replica failed"));
   } else {
     done(shared_.IsLeader() ? shared_.core.TransferLeadership(target) : shared_.NotTheLeader());
   }
@@ -63,7 +63,7 @@ void ReplicaMembership::TransferLeadership(NodeId target,
 }
 
 void ReplicaMembership::GiveUpLeadership() {
-  if (shared_.failure.has_value() || !shared_.IsLeader() || IsHandingOver()) return;
+  if (shared_.phase.has_failed() || !shared_.IsLeader() || IsHandingOver()) return;
   const raft::RaftStatus status = shared_.core.Status();
   const raft::PeerProgress* best = nullptr;
   for (const raft::PeerProgress& peer : status.peers) {
@@ -175,7 +175,7 @@ bool ReplicaMembership::IsRemoved() const {
 }
 
 void ReplicaMembership::OnRepairRequest(const RepairRequest& request) {
-  if (shared_.failure.has_value() || !shared_.IsLeader()) return;
+  if (shared_.phase.has_failed() || !shared_.IsLeader()) return;
   const std::optional<MembershipAnswer> known = Of(request.failed);
   const bool removed = known.has_value() && known->incarnation.is_none();
   if (!removed) {
@@ -187,7 +187,7 @@ void ReplicaMembership::OnRepairRequest(const RepairRequest& request) {
 }
 
 void ReplicaMembership::ContinueRepairs() {
-  if (shared_.install.has_value() || !shared_.IsLeader()) return;
+  if (shared_.phase.holds_snapshot() || !shared_.IsLeader()) return;
   if (repairs_.empty() && shared_.core.configuration().returning.empty()) return;
   const std::optional<raft::ConfigurationChange> step =
       repairs_.NextStep(shared_.core.Status(), shared_.Now());

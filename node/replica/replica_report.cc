@@ -30,6 +30,17 @@ sharding::ConfigurationClaim ClaimOf(const raft::Configuration& configuration, L
   return claim;
 }
 
+LearnerProgress ProgressOf(const SnapshotSender& sender, const raft::RaftStatus& status,
+                           const raft::Member& learner) {
+  LearnerProgress progress = sender.ProgressTo(learner);
+  progress.node = learner.node;
+  progress.entries_behind = status.last_index.value();
+  for (const raft::PeerProgress& peer : status.peers) {
+    if (peer.member == learner) progress.entries_behind = status.last_index - peer.match;
+  }
+  return progress;
+}
+
 }  // namespace
 
 ReplicaStatus Replica::Status() const {
@@ -43,26 +54,15 @@ ReplicaStatus Replica::Status() const {
   status.pending_writes = requests_.pending_writes();
   status.pending_reads = requests_.pending_reads();
   status.requests_per_second = requests_.per_second();
-  status.failed = shared_.failure.has_value();
+  status.failed = shared_.phase.has_failed();
   status.divergent = !status.failed && scrubber_.ReportsDivergence();
-  status.failure = std::string(StdView(shared_.failure.value_or(absl::OkStatus()).message()));
+  status.failure = std::string(StdView(failure().message()));
   if (!shared_.applied.restore.running) status.restored_from = shared_.applied.restore.source;
   return status;
 }
 
-LearnerProgress Replica::ProgressOf(const raft::RaftStatus& status,
-                                    const raft::Member& learner) const {
-  LearnerProgress progress = sender_.ProgressTo(learner);
-  progress.node = learner.node;
-  progress.entries_behind = status.last_index.value();
-  for (const raft::PeerProgress& peer : status.peers) {
-    if (peer.member == learner) progress.entries_behind = status.last_index - peer.match;
-  }
-  return progress;
-}
-
 std::vector<ShardReport> Replica::Report() const {
-  if (shared_.failure.has_value() || !IsLeader() || !shared_.applier.has_state()) return {};
+  if (shared_.phase.has_failed() || !IsLeader() || !shared_.applier.has_state()) return {};
   const raft::RaftStatus status = shared_.core.Status();
   ShardReport report;
   report.claim.descriptor = shared_.applied.descriptor;
@@ -83,7 +83,7 @@ std::vector<ShardReport> Replica::Report() const {
   }
   for (const raft::Member& learner : status.configuration.learners) {
     if (HasCaughtUp(status, learner)) report.caught_up.push_back(learner.node);
-    report.learners.push_back(ProgressOf(status, learner));
+    report.learners.push_back(ProgressOf(sender_, status, learner));
   }
   std::vector<ShardReport> reports{std::move(report)};
   // A child may have no leader yet; its slots change hands now.

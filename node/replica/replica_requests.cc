@@ -57,7 +57,7 @@ ReplicaRequests::~ReplicaRequests() {
 // These checks need only local knowledge. The state machine checks ownership again, per command.
 std::optional<Error> ReplicaRequests::Refuse(const RequestContext& context,
                                              const Target& target) const {
-  if (shared_.failure.has_value()) return ReplicaFailed(*shared_.failure);
+  if (shared_.phase.has_failed()) return ReplicaFailed(shared_.phase.failure());
   if (context.deadline <= shared_.Now()) return DeadlineExceeded(Outcome::kNotApplied);
   if (shared_.applied.restore.running && context.principal != kNodePrincipal) return Restoring();
   const uint64_t version = shared_.applied.descriptor.version;

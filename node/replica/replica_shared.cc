@@ -5,7 +5,7 @@
 namespace flotilla::node {
 
 bool ReplicaShared::HasLeader() const {
-  return !failure.has_value() && applier.has_state() && !core.leader().node.is_none();
+  return !phase.has_failed() && applier.has_state() && !core.leader().node.is_none();
 }
 
 Route ReplicaShared::CurrentRoute() const {

@@ -1,15 +1,14 @@
-// What all parts of one replica look at: its consensus core and its applied state. Replica owns it
-// and alone assigns to its fields.
+// What all parts of one replica look at: its consensus core and its applied state. Replica owns it.
+// Only Replica and SnapshotInstaller assign to its fields.
 #ifndef FLOTILLA_NODE_REPLICA_REPLICA_SHARED_H_
 #define FLOTILLA_NODE_REPLICA_REPLICA_SHARED_H_
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include "node/replica/replica_context.h"
-#include "node/replica/snapshot_receiver.h"
+#include "node/replica/replica_phase.h"
 #include "node/state/applier.h"
 #include "raft/raft_core.h"
 
@@ -19,7 +18,8 @@ struct ReplicaShared {
   MonoTime Now() const { return context.env.clock.Now(); }
   // Has Replica::Turn run in the node's next turn.
   void RequestTurn() const { context.host.RequestTurn(shard); }
-  // Wraps a callback so that it does nothing once the replica is gone.
+  // Wraps a callback so that it does nothing once the replica is gone. Unlike Lifetime::Guard, it
+  // keeps the replica alive while the callback runs.
   template <typename Callback>
   auto Alive(Callback callback) const {
     return [weak = lifetime, callback = std::move(callback)](auto&&... arguments) mutable {
@@ -42,28 +42,18 @@ struct ReplicaShared {
   ReplicaContext& context;
   raft::RaftCore core;
   Applier applier;
-  // Stops the whole replica, and sets `failure`.
+  // Stops the whole replica.
   const std::function<void(const absl::Status& why)> fail;
   // Expires with the replica. It is set right after construction.
   std::weak_ptr<void> lifetime;
+  ReplicaPhase phase;
 
   // These describe the state after the last batch that the applier has reported.
   // applied.index equals core.applied(), except while a snapshot is being installed.
   kv::AppliedState applied;
   storage::EngineStats engine_stats;
-  // The applier works on a batch.
-  bool applying = false;
   // The latest batch began at this time.
   MonoTime apply_started;
-
-  // Holds a received snapshot until it is live. Meanwhile the core gets completions only.
-  std::optional<ReceivedSnapshot> install;
-  // The last completion has come and the state is being replaced. The core is frozen, so that the
-  // snapshot's mark is the next record of this shard in the log.
-  bool installing = false;
-
-  // Holds the reason once the replica has stopped itself. From then on it refuses every request.
-  std::optional<absl::Status> failure;
 };
 
 }  // namespace flotilla::node

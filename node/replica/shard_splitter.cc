@@ -55,7 +55,8 @@ void ShardSplitter::Tick() {
 
 void ShardSplitter::Split(const kv::SplitShard& split,
                           absl::AnyInvocable<void(absl::Status)> done) {
-  if (shared_.failure.has_value()) return done(Annotate(*shared_.failure, "the replica failed"));
+  if (shared_.phase.has_failed())
+    return done(Annotate(shared_.phase.failure(), "the replica failed"));
   if (!shared_.IsLeader()) return done(shared_.NotTheLeader());
   if (shared_.shard == kv::kDirectoryShard) {
     return done(absl::InvalidArgumentError("the directory is one shard for ever"));
@@ -144,9 +145,7 @@ void ShardSplitter::ContinuePreparingChild() {
 }
 
 void ShardSplitter::OnPreparationRequest(const SplitPreparationRequest& request) {
-  if (shared_.failure.has_value() || !shared_.applier.has_state() || shared_.install.has_value()) {
-    return;
-  }
+  if (!shared_.phase.is_running() || !shared_.applier.has_state()) return;
   context_.outbox.Add(request.from.node, SplitPreparationAnswer{.group = shared_.shard,
                                                                 .from = shared_.self,
                                                                 .durable = PrepareSplit(request)});
@@ -197,21 +196,21 @@ bool ShardSplitter::AwaitsFlush() const {
          child_.AwaitsFlush().has_value();
 }
 
-bool ShardSplitter::ContinueChild() {
+void ShardSplitter::ContinueChild() {
   ContinuePreparingChild();
   if (OwesChild()) {
     if (!split_at_.has_value()) split_at_ = shared_.Now();
     MakeChild();
-    return true;
+    return;
   }
   split_at_.reset();
   making_child_ = false;
   child_generation_.reset();
-  return false;
 }
 
 void ShardSplitter::MakeChild() {
-  if (making_child_ || shared_.applying || shared_.installing || shared_.Now() < copy_again_at_) {
+  if (making_child_ || shared_.phase.is_applying() || shared_.phase.is_installing() ||
+      shared_.Now() < copy_again_at_) {
     return;
   }
   const ShardId child = shared_.applied.last_split->child.shard;

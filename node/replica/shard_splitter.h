@@ -39,8 +39,10 @@ class ShardSplitter {
   void OnPreparationAnswer(const SplitPreparationAnswer& answer);
 
   void Tick();
-  // Goes on with the child, once a turn. Returns whether applying has to wait for it.
-  bool ContinueChild();
+  // Goes on with the child, once a turn.
+  void ContinueChild();
+  // Whether applying has to wait for the child, as of the last ContinueChild.
+  bool blocks_apply() const { return split_at_.has_value(); }
   // `draft` is null unless the batch has ended at a split that was drafted.
   void OnApplied(std::unique_ptr<ChildDraft> draft);
   void MaybeReclaimSpace();

@@ -7,7 +7,7 @@ MUTANTS = [
         name="replaced_state_left",
         wrong="The state that a snapshot has replaced stays on the disk.",
         changes=(
-            Change("node/replica/replica_install.cc",
+            Change("node/replica/snapshot_installer.cc",
                    "  if (!replaced.is_none()) {\n", "  if (replaced > generation_) {\n"),
         ),
         expected=("leftover",)),

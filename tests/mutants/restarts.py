@@ -7,7 +7,7 @@ MUTANTS = [
         name="vote_forgotten_by_a_snapshot",
         wrong="A restart after a snapshot was installed has forgotten the vote in this term.",
         changes=(
-            Change("node/replica/replica_install.cc",
+            Change("node/replica/snapshot_installer.cc",
                    "{status.term, status.vote, std::max(status.commit, meta.index)}",
                    "{status.term, ReplicaId(), std::max(status.commit, meta.index)}"),
         ),

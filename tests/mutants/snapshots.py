@@ -32,7 +32,7 @@ MUTANTS = [
         name="snapshot_live_before_durable",
         wrong="A snapshot is live, and the old state gone, before the log names it.",
         changes=(
-            Change("node/replica/replica_install.cc",
+            Change("node/replica/snapshot_installer.cc",
                    "  context_.log.Enqueue(\n"
                    "      shared_.shard, std::move(record),\n"
                    "      shared_.Alive([this, replaced = generation_] { "
@@ -79,10 +79,9 @@ MUTANTS = [
         wrong="A snapshot becomes live while entries are still being written and applied.",
         changes=(
             Change("node/replica/replica.cc",
-                   "  if (shared_.install.has_value() && !shared_.installing && quiet) "
-                   "BeginInstall();",
+                   "  if (shared_.phase.is_draining() && quiet) installer_.Install();",
                    "  (void)quiet;\n"
-                   "  if (shared_.install.has_value() && !shared_.installing) BeginInstall();"),
+                   "  if (shared_.phase.is_draining()) installer_.Install();"),
         ),
         expected=("CHECK failed", "goes back", "the states of machines")),
     Mutant(

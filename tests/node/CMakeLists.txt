@@ -30,6 +30,7 @@ flotilla_test(node
     replica/memtable_budget_test.cc
     replica/node_freshness_test.cc
     replica/repairs_test.cc
+    replica/replica_phase_test.cc
     replica/replica_reopen_test.cc
     replica/rest_test.cc
     replica/round_pacer_test.cc

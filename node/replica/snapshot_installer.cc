@@ -1,11 +1,10 @@
-// How a received snapshot becomes live: the new state is opened, then one log record names its
-// generation and discards the log, and only then does the core hear of it.
+#include "node/replica/snapshot_installer.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "node/replica/replica.h"
 
 namespace flotilla::node {
 
@@ -23,8 +22,24 @@ absl::StatusOr<ReplicaState> OpenReceived(storage::EngineSource& engines, const 
 
 }  // namespace
 
-void Replica::OnSnapshotOffer(const SnapshotOffer& offer) {
-  if (shared_.failure.has_value()) return;
+SnapshotInstaller::SnapshotInstaller(ReplicaShared& shared, ReplicaRequests& requests,
+                                     ReplicaMembership& membership, LogTrimmer& trimmer,
+                                     ShardSplitter& splitter, Generation generation)
+    : shared_(shared),
+      context_(shared.context),
+      requests_(requests),
+      membership_(membership),
+      trimmer_(trimmer),
+      splitter_(splitter),
+      receiver_(shared.shard, shared.context,
+                [this](ReceivedSnapshot snapshot) {
+                  shared_.phase.HoldSnapshot(std::move(snapshot));
+                  shared_.RequestTurn();
+                }),
+      generation_(generation) {}
+
+void SnapshotInstaller::OnOffer(const SnapshotOffer& offer) {
+  if (shared_.phase.has_failed()) return;
   const absl::StatusOr<storage::SnapshotManifest> manifest =
       storage::DecodeSnapshotManifest(offer.manifest);
   SnapshotAnswer answer{.transfer = offer.transfer, .group = shared_.shard};
@@ -33,7 +48,7 @@ void Replica::OnSnapshotOffer(const SnapshotOffer& offer) {
   const bool too_early = offer.term > shared_.core.term();
   if (!manifest.ok() || offer.to != shared_.self || manifest->group != shared_.shard || too_early) {
     answer.kind = SnapshotAnswer::Kind::kRefused;
-  } else if (!shared_.install.has_value() && !shared_.core.WouldInstall(manifest->meta)) {
+  } else if (!shared_.phase.holds_snapshot() && !shared_.core.WouldInstall(manifest->meta)) {
     // Everything in it is here already.
     answer.kind = SnapshotAnswer::Kind::kInstalled;
   } else {
@@ -44,27 +59,23 @@ void Replica::OnSnapshotOffer(const SnapshotOffer& offer) {
   shared_.RequestTurn();
 }
 
-void Replica::OnSnapshotData(SnapshotData data) {
-  if (!shared_.failure.has_value()) receiver_.OnData(std::move(data));
+void SnapshotInstaller::OnData(SnapshotData data) {
+  if (!shared_.phase.has_failed()) receiver_.OnData(std::move(data));
 }
 
-void Replica::OnSnapshotAnswer(const SnapshotAnswer& answer) {
-  if (!shared_.failure.has_value()) sender_.OnAnswer(answer);
-}
-
-void Replica::BeginInstall() {
-  if (!shared_.core.WouldInstall(shared_.install->manifest.meta)) {
+void SnapshotInstaller::Install() {
+  if (!shared_.core.WouldInstall(shared_.phase.snapshot().manifest.meta)) {
     // Appends overtook it while it was on its way.
-    DiscardInstall(SnapshotAnswer::Kind::kInstalled);
+    Discard(SnapshotAnswer::Kind::kInstalled);
     return;
   }
-  shared_.installing = true;
+  shared_.phase.BeginInstall();
   splitter_.DropDraft();
   const std::string folder =
-      context_.folder.GenerationPath(shared_.shard, shared_.install->generation);
+      context_.folder.GenerationPath(shared_.shard, shared_.phase.snapshot().generation);
   shared_.applier.Replace(
       folder,
-      [engines = &context_.env.engines, manifest = shared_.install->manifest, folder] {
+      [engines = &context_.env.engines, manifest = shared_.phase.snapshot().manifest, folder] {
         return OpenReceived(*engines, folder, manifest);
       },
       shared_.Alive([this](absl::StatusOr<kv::AppliedState> applied) {
@@ -72,26 +83,26 @@ void Replica::BeginInstall() {
       }));
 }
 
-void Replica::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied) {
+void SnapshotInstaller::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied) {
   if (!applied.ok()) {
     context_.env.logger.Error(
         "snapshot_install_failed",
         {{"shard", shared_.shard}, {"error", std::string(StdView(applied.status().message()))}});
-    shared_.installing = false;
+    shared_.phase.EndInstall();
     // The old engine's reports were ignored during the attempt.
-    if (shared_.applier.has_state()) OnDurable(shared_.applier.durable());
-    DiscardInstall(SnapshotAnswer::Kind::kRefused);
+    if (shared_.applier.has_state()) trimmer_.OnDurable(shared_.applier.durable());
+    Discard(SnapshotAnswer::Kind::kRefused);
     return;
   }
   shared_.applied = *std::move(applied);
   splitter_.OnStateReplaced();
   trimmer_.OnStateReplaced();
-  const raft::SnapshotMeta& meta = shared_.install->manifest.meta;
+  const raft::SnapshotMeta& meta = shared_.phase.snapshot().manifest.meta;
   const raft::RaftStatus status = shared_.core.Status();
   storage::SnapshotRecord record{
       .replica = shared_.self.replica,
       .meta = meta,
-      .generation = shared_.install->generation,
+      .generation = shared_.phase.snapshot().generation,
       .hard_state = {status.term, status.vote, std::max(status.commit, meta.index)},
       .engine_note = trimmer_.durable().note};
   context_.log.Enqueue(
@@ -100,19 +111,19 @@ void Replica::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied) {
   shared_.RequestTurn();
 }
 
-void Replica::OnSnapshotDurable(Generation replaced) {
-  const raft::SnapshotMeta meta = shared_.install->manifest.meta;
-  generation_ = shared_.install->generation;
+void SnapshotInstaller::OnSnapshotDurable(Generation replaced) {
+  const raft::SnapshotMeta meta = shared_.phase.snapshot().manifest.meta;
+  generation_ = shared_.phase.snapshot().generation;
   const absl::Status installed = shared_.core.SnapshotInstalled({meta});
   // Nothing reached the core since it said that it would install this.
   FLOTILLA_CHECK_MSG(installed.ok(), std::string(StdView(installed.message())));
   trimmer_.OnSnapshotInstalled(meta.index);
-  shared_.installing = false;
+  shared_.phase.EndInstall();
   context_.metrics.snapshots_installed.Add();
   context_.env.logger.Info("snapshot_installed", {{"shard", shared_.shard}, {"index", meta.index}});
   requests_.OnSnapshotInstalled(meta.index);
   membership_.SettleWaiters();
-  shared_.install.reset();
+  shared_.phase.ReleaseSnapshot();
   receiver_.Installed();
   shared_.RequestTurn();
   if (!replaced.is_none()) {
@@ -120,8 +131,8 @@ void Replica::OnSnapshotDurable(Generation replaced) {
   }
 }
 
-void Replica::DiscardInstall(SnapshotAnswer::Kind kind) {
-  shared_.install.reset();
+void SnapshotInstaller::Discard(SnapshotAnswer::Kind kind) {
+  shared_.phase.ReleaseSnapshot();
   receiver_.Discard(kind);
   shared_.RequestTurn();
 }

@@ -1,0 +1,53 @@
+// Takes the snapshots that are sent to one replica and makes them live. It opens the new state,
+// writes one log record that names its generation and discards the log, and only then tells the
+// consensus core. That record is the only commit point.
+//
+//   OnOffer, OnData --> SnapshotReceiver --> draining --Install--> installing --> running
+#ifndef FLOTILLA_NODE_REPLICA_SNAPSHOT_INSTALLER_H_
+#define FLOTILLA_NODE_REPLICA_SNAPSHOT_INSTALLER_H_
+
+#include "node/peer/envelope.h"
+#include "node/replica/log_trimmer.h"
+#include "node/replica/replica_membership.h"
+#include "node/replica/replica_requests.h"
+#include "node/replica/replica_shared.h"
+#include "node/replica/shard_splitter.h"
+#include "node/replica/snapshot_receiver.h"
+
+namespace flotilla::node {
+
+class SnapshotInstaller {
+ public:
+  SnapshotInstaller(ReplicaShared& shared, ReplicaRequests& requests, ReplicaMembership& membership,
+                    LogTrimmer& trimmer, ShardSplitter& splitter, Generation generation);
+
+  void OnOffer(const SnapshotOffer& offer);
+  void OnData(SnapshotData data);
+  void Tick() { receiver_.Tick(); }
+  // Precondition: the replica is draining, and has no work in flight.
+  void Install();
+
+  // The folder that the log names as the replica's state. It is none before the first snapshot.
+  Generation generation() const { return generation_; }
+  // The folder of the snapshot that is being installed, or none.
+  Generation next_generation() const { return receiver_.finishing(); }
+
+ private:
+  void OnStateReplaced(absl::StatusOr<kv::AppliedState> applied);
+  void OnSnapshotDurable(Generation replaced);
+  void Discard(SnapshotAnswer::Kind kind);
+
+  ReplicaShared& shared_;
+  ReplicaContext& context_;
+  ReplicaRequests& requests_;
+  ReplicaMembership& membership_;
+  LogTrimmer& trimmer_;
+  ShardSplitter& splitter_;
+
+  SnapshotReceiver receiver_;
+  Generation generation_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_REPLICA_SNAPSHOT_INSTALLER_H_
