@@ -90,7 +90,6 @@ flotilla_library(node
     api/errors.h
     api/founding_plan.h
     api/members.h
-    api/milestones.h
     api/node_metrics.h
     api/options.h
     api/peer_transport.h
@@ -142,7 +141,6 @@ flotilla_library(node
     replica/snapshot_installer.h
     replica/snapshot_receiver.h
     replica/snapshot_sender.h
-    replica/sweep_pace.h
     requests/divided_get.h
     requests/forwarder.h
     requests/pending_reads.h
@@ -157,10 +155,8 @@ flotilla_library(node
     scrub/scrubber.h
     state/applier.h
     state/child_draft.h
-    state/counted_sequence.h
     state/data_folder.h
     state/leaving_folders.h
-    state/pinned_page.h
     state/recovery_marks.h
     state/replica_state.h
     state/retired_states.h

@@ -118,7 +118,7 @@ void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
 void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
   const auto it = running_.find(shard);
   if (it == running_.end() || it->second->self().replica != replica) return;
-  const absl::Status why = it->second->failure();
+  const absl::Status& why = it->second->failure();
   if (!IsTransient(why)) return;
   FailedReplica failed{.replica = replica,
                        .generation = it->second->installer().generation(),

@@ -15,7 +15,6 @@
 #include "base/ids.h"
 #include "kv/read.h"
 #include "kv/result.h"
-#include "node/api/milestones.h"
 #include "node/api/reason.h"
 
 namespace flotilla::node {
@@ -76,6 +75,16 @@ struct Error {
   std::optional<Route> route;
 
   bool ok() const { return code == absl::StatusCode::kOk; }
+};
+
+// When a request passed each step on this node, which tells why a slow one was slow. Requests that
+// travel together share one reading of the clock.
+// These describe the last try. A time that was never reached keeps its default.
+struct Milestones {
+  MonoTime begun;       // it was proposed or forwarded, or its read index was asked for
+  MonoTime synced;      // a write is on the leader's own disk
+  MonoTime agreed;      // a write is committed, or a read has its index
+  NodeId forwarded_to;  // the later steps were that node's
 };
 
 struct WriteRequest {

@@ -177,16 +177,14 @@ class Planner {
   // Takes the newest state that has all of the shard's slots. Versions grow along a slot's history.
   void ChooseState(ShardPlan& shard, const auto& candidates) const {
     const ShardDescriptor& own = shard.descriptor;
-    // Of one shard's replicas, the one that would win an election counts (Survivors).
-    std::tuple<bool, uint64_t, Term, LogIndex, bool> best_rank;
+    std::tuple<bool, uint64_t, Survivors::Rank> best_rank;
     for (const auto& [source, best] : candidates) {
       if ((source == kv::kDirectoryShard) != (own.shard == kv::kDirectoryShard)) continue;
       for (const ReachableState& state : best.survey->states) {
         const Arc& held = state.descriptor.arc;
         if (!held.Contains(own.arc.first) || !held.Contains(own.arc.last)) continue;
-        const auto rank =
-            std::tuple(source == own.shard, state.descriptor.version, best.survey->last_term,
-                       state.last, best.survey->damage.empty());
+        const auto rank = std::tuple(source == own.shard, state.descriptor.version,
+                                     Survivors::RankOf(*best.survey, state.last));
         if (rank < best_rank) continue;
         best_rank = rank;
         shard.fate = Fate::kRevived;

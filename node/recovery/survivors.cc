@@ -15,10 +15,9 @@ Survivors::Survivors(std::span<const NodeSurvey> surveys) {
       if (replica.states.empty()) continue;
       readable_.emplace(shard, SurvivingReplica{node, &replica});
       SurvivingReplica& best = most_advanced_[shard];
-      // Among equal logs a sound replica goes first, since a damaged one may have wrong rows. Then
-      // the one that knows most to be committed leaves the least in doubt.
+      // Among equals, the one that knows most to be committed leaves the least in doubt.
       const auto rank = [](const ReplicaSurvey& one) {
-        return std::tuple(EndOf(one), one.damage.empty(), one.states.back().committed);
+        return std::tuple(RankOf(one, one.last), one.states.back().committed);
       };
       if (best.survey == nullptr || rank(replica) > rank(*best.survey)) best = {node, &replica};
     }

@@ -9,19 +9,44 @@
 #ifndef FLOTILLA_NODE_REPLICA_SHARD_SPLITTER_H_
 #define FLOTILLA_NODE_REPLICA_SHARD_SPLITTER_H_
 
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string_view>
 
+#include "base/clock.h"
+#include "kv/command.h"
 #include "node/replica/child_preparation.h"
 #include "node/replica/log_trimmer.h"
 #include "node/replica/replica_membership.h"
 #include "node/replica/replica_requests.h"
 #include "node/replica/replica_shared.h"
-#include "node/replica/sweep_pace.h"
 
 namespace flotilla::node {
+
+// Chooses how many rows a sweep examines. If earlier splits left many deleted rows uncompacted
+// (space_reclaimer.h), the engine skips a hundred of them per live row, and other entries wait to
+// be applied meanwhile. So pages are sized to take a few milliseconds.
+class SweepPace {
+ public:
+  uint32_t rows() const { return rows_; }
+  // What the last sweep took to be applied.
+  void Took(Duration time) {
+    constexpr Duration kLong = std::chrono::milliseconds(5);
+    if (time > kLong) {
+      rows_ = std::max(rows_ / 2, kFewest);
+    } else if (time < kLong / 2) {
+      rows_ = std::min(rows_ * 2, kv::SweepShard().rows);
+    }
+  }
+
+ private:
+  static constexpr uint32_t kFewest = 128;
+  uint32_t rows_ = 256;
+};
 
 class ShardSplitter {
  public:

@@ -73,9 +73,8 @@ std::optional<Divergence> ScrubPass::Judge(const raft::Configuration& configurat
 }
 
 bool ScrubPass::AllAgree(const raft::Configuration& configuration) const {
-  const std::vector<raft::Member> members = configuration.AllMembers();
-  return std::all_of(members.begin(), members.end(), [this](const raft::Member& member) {
-    return witnesses_.contains(member.replica);
+  return std::ranges::all_of(configuration.AllMembers(), [this](const raft::Member& member) {
+    return VouchesFor(member.replica);
   });
 }
 

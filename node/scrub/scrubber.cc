@@ -88,14 +88,14 @@ void Scrubber::OnVerdict(NodeId from, const ScrubVerdict& verdict) {
     resume_from_.clear();
     return EndAlarm();
   }
-  is_divergent_ = true;
-  is_undecidable_ |= verdict.kind == ScrubVerdict::Kind::kUndecidable;
+  const bool is_undecidable = verdict.kind == ScrubVerdict::Kind::kUndecidable;
+  alarm_ = std::max(alarm_, is_undecidable ? Alarm::kUndecidable : Alarm::kDivergent);
   // A new leader may have missed what this member has heard from the last one.
-  if (verdict.kind == ScrubVerdict::Kind::kOutvoted && !is_undecidable_) port_.discard();
+  if (verdict.kind == ScrubVerdict::Kind::kOutvoted && alarm_ == Alarm::kDivergent) port_.discard();
 }
 
 void Scrubber::EndAlarm() {
-  is_divergent_ = is_undecidable_ = false;
+  alarm_ = Alarm::kNone;
   schedule_.OnResolved();
 }
 
@@ -103,8 +103,8 @@ void Scrubber::EndAlarm() {
 
 void Scrubber::Tick() {
   if (!IsLeader() || !schedule_.is_on()) return leader_.reset();
-  if (!leader_.has_value() || leader_->term != port_.core.term()) BeginTerm();
-  if (is_divergent_ && Now() >= leader_->remind_at) Announce();
+  EnsureLeaderState();
+  if (is_divergent() && Now() >= leader_->remind_at) Announce();
   if (leader_->pending_page.has_value()) JudgeWhenAnswered();
   if (!leader_->pass.has_value()) {
     if (schedule_.IsDue()) BeginPass();
@@ -115,9 +115,10 @@ void Scrubber::Tick() {
   }
 }
 
-void Scrubber::BeginTerm() {
-  leader_ = LeaderState{.term = port_.core.term(), .doubts_own_rows = is_divergent_};
-  if (is_divergent_) {
+void Scrubber::EnsureLeaderState() {
+  if (HasLeaderStateFor(port_.core.term())) return;
+  leader_ = LeaderState{.term = port_.core.term(), .doubts_own_rows = is_divergent()};
+  if (is_divergent()) {
     BeginPass();
   } else if (!resume_from_.empty()) {
     leader_->pass.emplace(resume_from_);
@@ -125,10 +126,11 @@ void Scrubber::BeginTerm() {
 }
 
 void Scrubber::OnSnapshotBegun() {
-  if (!is_divergent_ || is_undecidable_ || !IsLeader()) return;
-  if (!leader_.has_value() || leader_->term != port_.core.term()) BeginTerm();
-  if (!leader_->doubts_own_rows) return;
-  is_undecidable_ = true;
+  if (alarm_ != Alarm::kDivergent || !IsLeader()) return;
+  EnsureLeaderState();
+  // The first pass of a term ends the alarm if only one replica is left.
+  if (!is_divergent() || !leader_->doubts_own_rows) return;
+  alarm_ = Alarm::kUndecidable;
   Announce();
 }
 
@@ -137,7 +139,7 @@ void Scrubber::BeginPass() {
   const raft::Configuration& configuration = port_.core.configuration();
   // A single replica has nobody to differ from.
   if (configuration.AllMembers().size() == 1) {
-    is_divergent_ = is_undecidable_ = false;
+    alarm_ = Alarm::kNone;
     return;
   }
   leader_->pass.emplace(configuration);
@@ -155,7 +157,7 @@ void Scrubber::ProposePageWhenDue() {
   port_.propose({.from = leader_->pass->from(), .bytes = bytes},
                 [this, term = leader_->term](const WriteReply& reply) {
                   is_proposing_ = false;
-                  if (!reply.error.ok() || !leader_.has_value() || leader_->term != term) return;
+                  if (!reply.error.ok() || !HasLeaderStateFor(term)) return;
                   leader_->pending_page = PendingPage{.index = LogIndex(reply.result.version),
                                                       .deadline = Now() + kDigestTimeout};
                 });
@@ -203,7 +205,10 @@ void Scrubber::JudgeWhenAnswered() {
 
 void Scrubber::RaiseAlarm(const Divergence& divergence) {
   port_.metrics.divergences.Add();
-  if (!std::exchange(is_divergent_, true)) Announce();
+  if (!is_divergent()) {
+    alarm_ = Alarm::kDivergent;
+    Announce();
+  }
   if (leader_->pass->divergent_pages() > kLoggedPagesMax) return;
   port_.env.logger.Error(
       "replica_diverged",
@@ -222,14 +227,14 @@ void Scrubber::EndPass() {
   port_.env.logger.Info(
       "scrub_finished",
       {{"shard", shard_}, {"pages", pass.pages()}, {"divergent_pages", pass.divergent_pages()}});
-  if (is_divergent_ && pass.AllAgree(configuration)) {
+  if (is_divergent() && pass.AllAgree(configuration)) {
     EndAlarm();
     port_.env.logger.Info("divergence_resolved", {{"shard", shard_}});
   }
-  if (is_divergent_) schedule_.Repeat();
+  if (is_divergent()) schedule_.Repeat();
   if (pass.VouchesFor(self_.replica)) leader_->doubts_own_rows = false;
   std::set<raft::Member> outvoted = pass.Outvoted(configuration);
-  if (is_undecidable_ && !outvoted.empty()) {
+  if (alarm_ == Alarm::kUndecidable && !outvoted.empty()) {
     port_.env.logger.Error("divergence_undecidable", {{"shard", shard_}});
     outvoted.clear();
   }
@@ -241,8 +246,8 @@ void Scrubber::EndPass() {
 void Scrubber::Announce(const std::set<raft::Member>& outvoted) {
   using Kind = ScrubVerdict::Kind;
   leader_->remind_at = Now() + kBetweenReminders;
-  Kind of_shard = is_divergent_ ? Kind::kDivergent : Kind::kAgreed;
-  if (is_undecidable_) of_shard = Kind::kUndecidable;
+  Kind of_shard = is_divergent() ? Kind::kDivergent : Kind::kAgreed;
+  if (alarm_ == Alarm::kUndecidable) of_shard = Kind::kUndecidable;
   for (const raft::Member& member : port_.core.configuration().AllMembers()) {
     if (member == self_) continue;
     port_.send(member.node,

@@ -9,6 +9,7 @@
 #ifndef FLOTILLA_NODE_SCRUB_SCRUBBER_H_
 #define FLOTILLA_NODE_SCRUB_SCRUBBER_H_
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -61,9 +62,17 @@ class Scrubber {
   void OnSnapshotBegun();
 
   // Whether this replica leads and knows of a difference that is unresolved.
-  bool ReportsDivergence() const { return is_divergent_ && IsLeader() && schedule_.is_on(); }
+  bool ReportsDivergence() const { return is_divergent() && IsLeader() && schedule_.is_on(); }
 
  private:
+  // What is known of differences between the replicas, in ascending order of severity.
+  enum class Alarm : uint8_t {
+    kNone,
+    kDivergent,
+    // A leader in doubt has been copied. Its copy would side with it, right or wrong, so nobody is
+    // outvoted until all replicas agree again.
+    kUndecidable,
+  };
   // The page whose digests the leader collects.
   struct PendingPage {
     LogIndex index;
@@ -86,6 +95,8 @@ class Scrubber {
   };
 
   bool IsLeader() const { return port_.core.role() == raft::Role::kLeader; }
+  bool HasLeaderStateFor(Term term) const { return leader_.has_value() && leader_->term == term; }
+  bool is_divergent() const { return alarm_ != Alarm::kNone; }
   MonoTime Now() const { return port_.env.clock.Now(); }
 
   void DigestNext();
@@ -93,7 +104,8 @@ class Scrubber {
 
   void EndAlarm();
 
-  void BeginTerm();
+  // Starts afresh in a new term of leadership.
+  void EnsureLeaderState();
   void BeginPass();
   void ProposePageWhenDue();
   void JudgeWhenAnswered();
@@ -111,10 +123,7 @@ class Scrubber {
   std::unique_ptr<PinnedPage> waiting_;
   // The pass under way goes on at this row key. Empty: none is known.
   std::string resume_from_;
-  bool is_divergent_ = false;
-  // A leader in doubt has been copied. Its copy would side with it, right or wrong, so nobody is
-  // outvoted until all replicas agree again.
-  bool is_undecidable_ = false;
+  Alarm alarm_ = Alarm::kNone;
 
   std::optional<LeaderState> leader_;
   // A proposal awaits its outcome, maybe from an earlier term.

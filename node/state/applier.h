@@ -23,18 +23,46 @@
 #include "base/executor.h"
 #include "base/ids.h"
 #include "base/lifetime.h"
+#include "kv/command.h"
 #include "kv/read.h"
 #include "kv/rows/digest.h"
 #include "kv/state_machine.h"
 #include "node/state/child_draft.h"
-#include "node/state/counted_sequence.h"
-#include "node/state/pinned_page.h"
 #include "node/state/replica_state.h"
 #include "node/state/retired_states.h"
 #include "raft/types.h"
 #include "storage/engine.h"
 
 namespace flotilla::node {
+
+// A sequence that knows when it has no jobs. Its home executor may then touch what the jobs own.
+class CountedSequence final : public Sequence {
+ public:
+  explicit CountedSequence(std::unique_ptr<Sequence> sequence) : sequence_(std::move(sequence)) {}
+
+  void Run(Task work, Task done) override {
+    ++jobs_;
+    sequence_->Run(std::move(work), [this, done = std::move(done)]() mutable {
+      --jobs_;
+      done();
+    });
+  }
+  bool idle() const { return jobs_ == 0; }
+
+ private:
+  size_t jobs_ = 0;
+  const std::unique_ptr<Sequence> sequence_;
+};
+
+// A replica's rows as of an entry with a kv::DigestPage, held while later entries are applied.
+struct PinnedPage {
+  LogIndex index;
+  Term term;
+  kv::DigestPage page;
+  // Declared before the view, which must go first. A snapshot may replace the state meanwhile.
+  std::shared_ptr<storage::Engine> engine;
+  absl::StatusOr<std::unique_ptr<storage::StateReader>> view;
+};
 
 class Applier {
  public:

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "node/node.h"
-#include "node/replica/sweep_pace.h"
+#include "node/replica/shard_splitter.h"
 #include "tests/node/failing_engine.h"
 #include "tests/node/replica/snapshot_rig.h"
 #include "tests/support/map_engine.h"
