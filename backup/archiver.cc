@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "backup/files.h"
+#include "base/check.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
 
@@ -62,6 +63,7 @@ absl::StatusOr<bool> Archiver::TryPoint() {
   for (const ShardId shard : shards) {
     FLOTILLA_RETURN_IF_ERROR(Follow(shard));
     ++progress_.shards_done;
+    FLOTILLA_CHECK_LE(progress_.shards_done, progress_.shards);
     options_.on_progress(progress_);
   }
 
@@ -167,6 +169,10 @@ absl::StatusOr<std::optional<std::vector<Mark>>> Archiver::TakeMarks(
 
 absl::Status Archiver::Commit(std::vector<Mark> marks) {
   FLOTILLA_RETURN_IF_ERROR(WriteLogFile());
+  // A point is written after all files that it names, and under the next number.
+  FLOTILLA_CHECK(log_file_.empty());
+  FLOTILLA_CHECK_EQ(next_.number, catalog_.points().size() + 1);
+  FLOTILLA_DCHECK(std::ranges::all_of(marks, [](const Mark& one) { return one.floor <= one.end; }));
   next_.marks = std::move(marks);
   FLOTILLA_RETURN_IF_ERROR(store_.Put(NameOfPoint(next_.number), EncodePoint(next_)));
   catalog_.Close(std::exchange(next_, {.cluster = next_.cluster, .number = next_.number + 1}));
@@ -261,6 +267,7 @@ absl::Status Archiver::CopyLog(ShardId shard, LogIndex needed) {
 }
 
 absl::Status Archiver::AddPiece(ShardId shard, const std::vector<raft::Entry>& entries) {
+  FLOTILLA_CHECK(!entries.empty());
   const std::string bytes = EncodeEntries(entries);
   LogPiece piece{shard,        entries.front().index, entries.back().index,
                  next_.number, log_file_number_,      log_file_.size(),
@@ -287,6 +294,10 @@ absl::Status Archiver::KeepUpWithLogs() {
 
 absl::Status Archiver::WriteLogFile() {
   if (log_file_.empty()) return absl::OkStatus();
+  // The last piece names the file, and ends it.
+  FLOTILLA_CHECK(!next_.pieces.empty());
+  FLOTILLA_CHECK_EQ(next_.pieces.back().file, log_file_number_);
+  FLOTILLA_CHECK_EQ(next_.pieces.back().offset + next_.pieces.back().size, log_file_.size());
   FLOTILLA_RETURN_IF_ERROR(store_.Put(NameOf(next_.pieces.back()), log_file_));
   log_file_.clear();
   ++log_file_number_;

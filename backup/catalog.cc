@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 
 namespace flotilla::backup {
@@ -95,6 +96,9 @@ absl::StatusOr<std::vector<Recipe>> Catalog::RecipesFor(WallTime time) const {
   for (const Mark& mark : after->marks) {
     Recipe& recipe = recipes.emplace_back(Recipe{mark, time});
     if (!Complete(recipe, mark.shard, mark.end, floors)) return lacking;
+    FLOTILLA_CHECK(!recipe.legs.empty());
+    FLOTILLA_CHECK_EQ(recipe.legs.back().shard, mark.shard);
+    FLOTILLA_CHECK(recipe.checkpoint.parent.is_none());
   }
   return recipes;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 
 namespace flotilla::backup {
@@ -27,6 +28,8 @@ PageSender::PageSender(Cluster& cluster, Cluster::Layout layout, uint64_t restor
 }
 
 absl::Status PageSender::TellAll(const RestorePage& step) {
+  // A step must not overtake rows.
+  FLOTILLA_CHECK_EQ(buffered_bytes_, size_t{0});
   absl::Status told =
       ForEachShard(sharding::Arc(), [&](const auto& shard) { return Send(shard, step); });
   // A shard that has yet to begin proves that no row has left. So the others may serve again.
@@ -64,8 +67,12 @@ absl::Status PageSender::Add(RestorePage::Field field) {
 }
 
 PageSender::Buffer& PageSender::BufferOf(std::string_view key) {
-  return *std::ranges::lower_bound(buffers_, sharding::SlotOf(key), {},
-                                   [](const Buffer& buffer) { return buffer.page.arc.last; });
+  const sharding::Slot slot = sharding::SlotOf(key);
+  const auto buffer = std::ranges::lower_bound(buffers_, slot, {},
+                                               [](const Buffer& one) { return one.page.arc.last; });
+  // Cluster::GetLayout returns only arcs that cover the ring.
+  FLOTILLA_CHECK(buffer != buffers_.end());
+  return *buffer;
 }
 
 absl::Status PageSender::Count(Buffer& buffer, size_t bytes) {
@@ -79,6 +86,7 @@ absl::Status PageSender::Flush() {
   for (Buffer& buffer : buffers_) {
     if (buffer.bytes > 0) FLOTILLA_RETURN_IF_ERROR(Flush(buffer));
   }
+  FLOTILLA_CHECK_EQ(buffered_bytes_, size_t{0});
   return absl::OkStatus();
 }
 
@@ -94,11 +102,13 @@ absl::Status PageSender::Flush(Buffer& buffer) {
   }));
   buffer.page.keys.clear();
   buffer.page.fields.clear();
+  FLOTILLA_CHECK_LE(buffer.bytes, buffered_bytes_);
   buffered_bytes_ -= std::exchange(buffer.bytes, 0);
   return absl::OkStatus();
 }
 
 absl::Status PageSender::Send(const SessionMerge& sessions) {
+  FLOTILLA_CHECK_EQ(buffered_bytes_, size_t{0});
   return ForEachShard(sharding::Arc(), [&](const auto& shard) -> absl::Status {
     RestorePage page{.step = RestorePage::Step::kRows};
     size_t bytes = 0;

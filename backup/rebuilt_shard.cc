@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "backup/files.h"
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/command.h"
 
@@ -82,6 +83,8 @@ absl::Status RebuiltShard::Apply(std::span<const raft::Entry> entries) {
     std::vector<kv::EntryResult> results;
     FLOTILLA_RETURN_IF_ERROR(machine_->Apply(*engine_, entries, &batch, &results));
     FLOTILLA_RETURN_IF_ERROR(engine_->Write(batch, applied().index));
+    FLOTILLA_CHECK(!results.empty());
+    FLOTILLA_CHECK_LE(results.size(), entries.size());
     entries = entries.subspan(results.size());
   }
   return absl::OkStatus();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/rows/rows.h"
 #include "sharding/arc_cover.h"
@@ -24,6 +25,7 @@ bool MayHaveKnown(const kv::AppliedState& shard, const kv::SessionToken& token) 
 }  // namespace
 
 absl::Status SessionMerge::AddRow(std::string_view key, std::string_view value) {
+  FLOTILLA_CHECK(!shards_.empty());
   FLOTILLA_ASSIGN_OR_RETURN(const kv::SessionRowId id, kv::DecodeSessionRowKey(key));
   FLOTILLA_ASSIGN_OR_RETURN(const kv::SessionRow row, kv::DecodeSessionRow(value));
   kv::RestorePage::Session& copy = sessions_[id.token][shards_.size() - 1];

@@ -3,6 +3,7 @@
 #include <set>
 #include <string>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "node/api/members.h"
 #include "node/peer/address_codec.h"
@@ -96,7 +97,9 @@ void ClusterUpgrade::OnAnswer(Round& round, size_t place,
                               const absl::StatusOr<std::string>& answer) {
   NodeVersions& versions = round.report.nodes[place];
   versions = Judge(versions.node, answer.ok() ? DecodeHello(*answer) : answer.status(), round.own);
+  FLOTILLA_CHECK_GT(round.unanswered, size_t{0});
   if (--round.unanswered > 0) return;
+  FLOTILLA_CHECK_GT(rounds_, 0);
   --rounds_;
   round.report.cluster_version = round.own.protocol_oldest;
   round.report.supported_version = round.own.protocol_newest;

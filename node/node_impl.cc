@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "node/api/errors.h"
@@ -169,6 +170,7 @@ void NodeImpl::ScheduleTurn() {
 }
 
 void NodeImpl::Turn() {
+  FLOTILLA_CHECK(turn_scheduled_);
   turn_scheduled_ = false;
   const std::vector<ShardId> shards = std::exchange(awaiting_turn_, {});
   for (const ShardId shard : shards) {

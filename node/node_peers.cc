@@ -1,6 +1,7 @@
 // What a node hears from its peers: handshakes, connections and messages.
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "node/node_impl.h"
@@ -20,6 +21,7 @@ void NodeImpl::OnJoined() {
 void NodeImpl::OnJoinFailed(absl::Status status) { Fatal(std::move(status)); }
 
 void NodeImpl::OnClusterVersion(uint32_t version) {
+  FLOTILLA_CHECK_GE(version, state_.cluster_version);
   state_.cluster_version = version;
   outbox_.SetClusterVersion(version);
   if (version >= kv::kVersionWithCensus) log_->BeginCensuses();

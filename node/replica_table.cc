@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/directory/directory.h"
 #include "node/replica/memtable_budget.h"
@@ -41,6 +42,9 @@ void ReplicaTable::Open(const storage::Recovery& recovery) {
 void ReplicaTable::Run(ReplicaStart start) {
   start.seed = random_.Next();
   const ShardId shard = start.raft.group;
+  // Two replicas of one shard would share its records in the log.
+  FLOTILLA_CHECK(!running_.contains(shard));
+  FLOTILLA_CHECK(!failed_.contains(shard));
   context_.env.logger.Info(
       "replica_started",
       {{"shard", shard}, {"replica", start.raft.self.replica}, {"applied", start.raft.applied}});
@@ -130,6 +134,7 @@ void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
 }
 
 void ReplicaTable::Failed(ShardId shard, FailedReplica failed) {
+  FLOTILLA_CHECK(!running_.contains(shard));
   failed.retry_at = reopen_backoffs_[shard].Failed(context_.env.clock.Now());
   failed_[shard] = std::move(failed);
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/command.h"
 
@@ -73,6 +74,8 @@ void DirectoryKeeper::Forget(const absl::Status& why) {
 }
 
 void DirectoryKeeper::Load() {
+  FLOTILLA_CHECK(term_.has_value());
+  FLOTILLA_CHECK(!committing_.has_value());
   ++epoch_;
   loading_ = true;
   kv::ScanPage version;
@@ -249,6 +252,9 @@ absl::StatusOr<kv::DirectoryChange> DirectoryKeeper::ClaimFirst(
 }
 
 void DirectoryKeeper::Commit(kv::DirectoryChange change, Done done) {
+  // Each change is made against the directory as the one before has left it.
+  FLOTILLA_CHECK(directory_.has_value());
+  FLOTILLA_CHECK(!committing_.has_value());
   committing_ = std::move(done);
   kv::Operation operation = directory_->CommandFor(change).operation;
   port_.write(std::move(operation),
@@ -258,6 +264,7 @@ void DirectoryKeeper::Commit(kv::DirectoryChange change, Done done) {
 }
 
 void DirectoryKeeper::OnCommitted(const kv::DirectoryChange& change, const WriteReply& reply) {
+  FLOTILLA_CHECK(committing_.has_value());
   const bool held =
       reply.error.ok() && reply.result.code == kv::ResultCode::kOk && reply.result.conditions_held;
   if (!held || !directory_->Apply(change).ok()) {

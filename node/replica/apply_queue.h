@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "kv/command.h"
 #include "raft/types.h"
 
@@ -13,6 +14,7 @@ namespace flotilla::node {
 class ApplyQueue {
  public:
   void Add(raft::Entry entry) {
+    if (!empty()) FLOTILLA_CHECK_EQ(entry.index, entries_.back().index.next());
     bytes_ += entry.ByteSize();
     entries_.push_back(std::move(entry));
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 
 namespace flotilla::node {
@@ -40,6 +41,7 @@ absl::StatusOr<BackupReaders::Reader*> BackupReaders::Greet(uint64_t id) {
     readers_.erase(oldest);
   }
   Reader& reader = readers_[id];
+  FLOTILLA_CHECK_LE(readers_.size(), kReadersMax);
   reader.heard = shared_.Now();
   return &reader;
 }

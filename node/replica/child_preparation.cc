@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "base/check.h"
+
 namespace flotilla::node {
 
 namespace {
@@ -43,6 +45,7 @@ void ChildPreparation::Want(ShardId child, uint64_t shard_version) {
   applier_.BeginDraft(generation, shard_version, context_.folder.GenerationPath(child, generation),
                       context_.options.child_draft_bytes, [this, generation](LogIndex applied) {
                         if (!Is(generation)) return;
+                        FLOTILLA_CHECK(draft_->stage == Stage::kBeginning);
                         draft_->stage = Stage::kFlushing;
                         draft_->flush_upto = applied;
                         context_.host.RequestTurn(shard_);
@@ -60,6 +63,7 @@ std::optional<LogIndex> ChildPreparation::AwaitsFlush() const {
 }
 
 void ChildPreparation::Flushed() {
+  FLOTILLA_CHECK(AwaitsFlush().has_value());
   draft_->stage = Stage::kOpening;
   applier_.OpenDraft(
       draft_->generation, context_.env.disk, context_.env.engines,
@@ -71,6 +75,7 @@ void ChildPreparation::Flushed() {
 
 void ChildPreparation::OnOpened(Generation generation, const absl::Status& opened) {
   const bool is_wanted = Is(generation);
+  if (is_wanted) FLOTILLA_CHECK(draft_->stage == Stage::kOpening);
   if (is_wanted) draft_->stage = opened.ok() ? Stage::kFollowing : Stage::kFailed;
   if (!is_wanted || !opened.ok()) applier_.DropDraft(generation, nullptr, context_.env.disk);
   context_.host.RequestTurn(shard_);

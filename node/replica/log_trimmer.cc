@@ -50,6 +50,8 @@ bool LogTrimmer::OnDurable(storage::DurablePoint point) {
 }
 
 void LogTrimmer::OnSnapshotInstalled(LogIndex index) {
+  FLOTILLA_CHECK(!compacting_);
+  FLOTILLA_CHECK_GT(index, compacted_);
   compacted_ = index;
   flush_requested_at_ = index;
   bytes_since_flush_ = 0;
@@ -113,12 +115,15 @@ void LogTrimmer::MaybeCompact() {
 void LogTrimmer::Compact(LogIndex upto) {
   upto = std::min(upto, shared_.core.applied());
   if (compacting_ || shared_.phase.holds_snapshot() || upto <= compacted_) return;
+  // The log is the only copy of what the engine has yet to make durable.
+  FLOTILLA_CHECK_LE(upto, durable_.index);
   compacting_ = true;
   storage::CompactRecord record{.meta = shared_.core.MetaAt(upto), .engine_note = durable_.note};
   context_.log.Enqueue(shared_.shard, std::move(record), shared_.Alive([this, upto] {
+    // A snapshot is installed only after this record.
+    FLOTILLA_CHECK(!shared_.phase.is_installing());
+    FLOTILLA_CHECK_GT(upto, compacted_);
     compacting_ = false;
-    // A snapshot may have gone further meanwhile.
-    if (shared_.phase.is_installing() || upto <= compacted_) return;
     compacted_ = upto;
     shared_.core.Compacted(upto);
     shared_.RequestTurn();

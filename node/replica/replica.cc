@@ -154,6 +154,7 @@ void Replica::CampaignAsChild(int attempts) {
 
 void Replica::Turn() {
   if (shared_.phase.has_failed()) return;
+  CheckInvariants();
   if (shared_.core.leader().node.is_none()) requests_.RefuseRetriedByForwarder();
   if (!shared_.phase.holds_snapshot()) {
     requests_.ReapWhenDue();
@@ -176,6 +177,19 @@ void Replica::Turn() {
                      !splitter_.blocks_apply() && apply_queue_.empty();
   if (shared_.phase.is_draining() && quiet) installer_.Install();
   requests_.ArmDeadlineTimer();
+}
+
+void Replica::CheckInvariants() const {
+  if (shared_.phase.is_installing()) {
+    // Nothing that refers to the old state or the old log is left.
+    FLOTILLA_CHECK_EQ(outstanding_persists_, size_t{0});
+    FLOTILLA_CHECK_EQ(outstanding_fetches_, size_t{0});
+    FLOTILLA_CHECK(apply_queue_.empty());
+    FLOTILLA_CHECK(!trimmer_.compacting());
+  } else if (HasState()) {
+    FLOTILLA_CHECK_EQ(shared_.applied.index, shared_.core.applied());
+    FLOTILLA_CHECK_LE(shared_.applied.index, shared_.core.commit());
+  }
 }
 
 void Replica::ApplyAndRead() {
@@ -201,6 +215,8 @@ void Replica::CarryOut(raft::Outputs outputs) {
 }
 
 void Replica::Persist(raft::PersistRequest request) {
+  // The record of a snapshot must be the shard's next one.
+  FLOTILLA_CHECK(!shared_.phase.is_installing());
   ++outstanding_persists_;
   requests_.OnAppended(request.entries);
   const LogIndex last = request.entries.empty() ? LogIndex() : request.entries.back().index;
@@ -211,6 +227,7 @@ void Replica::Persist(raft::PersistRequest request) {
       shared_.shard, std::move(record),
       shared_.Alive([this, last, ticket = request.ticket,
                      messages = std::move(request.messages_after), queued = shared_.Now()] {
+        FLOTILLA_CHECK_GT(outstanding_persists_, size_t{0});
         --outstanding_persists_;
         context_.metrics.log_append.Observe(shared_.Now() - queued);
         for (const raft::Message& message : messages) context_.outbox.Add(message);
@@ -249,6 +266,9 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
     Fail(Annotate(applied.status(), "cannot apply"));
     return;
   }
+  // The state advances entry by entry, and only over committed ones.
+  FLOTILLA_CHECK_EQ(applied->state.index, shared_.applied.index + applied->results.size());
+  FLOTILLA_CHECK_LE(applied->state.index, shared_.core.commit());
   shared_.applied = std::move(applied->state);
   shared_.engine_stats = applied->stats;
   context_.metrics.entries_applied.Add(applied->results.size());
@@ -288,6 +308,7 @@ void Replica::Fetch(const raft::FetchRequest& request, int attempt) {
   context_.log.ReadEntries(
       shared_.shard, request.first, request.last, request.max_bytes,
       shared_.Alive([this, request, attempt](absl::StatusOr<std::vector<raft::Entry>> entries) {
+        FLOTILLA_CHECK_GT(outstanding_fetches_, size_t{0});
         --outstanding_fetches_;
         if (absl::IsDataLoss(entries.status())) {
           // A disk may fail one read and not the next; entries that stay unreadable are lost.

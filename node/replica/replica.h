@@ -81,6 +81,7 @@ class Replica {
  private:
   Replica(ReplicaStart start, ReplicaContext& context);
 
+  void CheckInvariants() const;
   void CarryOut(raft::Outputs outputs);
   void OnRoleChange(const raft::RoleChange& change);
   void Persist(raft::PersistRequest request);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "kv/command.h"
@@ -145,6 +146,8 @@ void ReplicaRequests::ProposeInRound() {
 }
 
 void ReplicaRequests::ProposeWaiting() {
+  FLOTILLA_CHECK(shared_.IsLeader());
+  FLOTILLA_CHECK(!shared_.phase.holds_snapshot());
   const MonoTime now = shared_.Now();
   const WallTime log_time = context_.env.clock.WallNow();
   while (writes_.has_waiting()) {
@@ -233,6 +236,7 @@ void ReplicaRequests::Read(PendingRead read) {
 
 // An idle replica also asks now and then, so that stale reads can report their age.
 void ReplicaRequests::RegisterReads() {
+  FLOTILLA_CHECK(!shared_.phase.holds_snapshot());
   const bool idle = !reads_.has_waiting() && shared_.Now() < last_read_round_ + kIdleReadRounds;
   if (idle || reads_wait_for_tick_) return;
   if (!context_.pacing.read_rounds.MayJoin(shared_.shard)) return;

@@ -248,6 +248,7 @@ std::vector<sharding::ShardDescriptor> FoundingShards(uint32_t count) {
   for (uint32_t i = 0; i < count; ++i) {
     const uint32_t first = sharding::kSlotCount * i / count;
     const uint32_t end = sharding::kSlotCount * (i + 1) / count;
+    FLOTILLA_CHECK_LT(first, end);
     shards.push_back({.shard = ShardId(i + 1),
                       .arc = {sharding::Slot{static_cast<uint16_t>(first)},
                               sharding::Slot{static_cast<uint16_t>(end - 1)}}});

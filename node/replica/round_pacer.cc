@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace flotilla::node {
 
 namespace {
@@ -36,6 +38,7 @@ bool RoundPacer::MayJoin(ShardId shard) {
 }
 
 void RoundPacer::Await(ShardId shard) {
+  FLOTILLA_CHECK(state_ == State::kOpen);
   if (longest_wait_ > Duration::zero()) unanswered_.push_back(shard);
 }
 
@@ -67,6 +70,7 @@ void RoundPacer::EndTurn() {
 }
 
 void RoundPacer::Linger() {
+  FLOTILLA_CHECK(state_ == State::kUnderWay);
   const auto callers = static_cast<double>(carried_ + waiting_);
   usual_callers_ += (callers - usual_callers_) / kRoundsAveraged;
   expected_ = static_cast<size_t>(kExpectedShare * std::min(callers, usual_callers_));

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/command.h"
 #include "kv/directory/directory.h"
@@ -158,6 +159,7 @@ void ShardSplitter::OnPreparationAnswer(const SplitPreparationAnswer& answer) {
 }
 
 void ShardSplitter::ProposeSplit() {
+  FLOTILLA_CHECK(preparing_split_.has_value());
   const raft::RaftStatus status = shared_.core.Status();
   // The child begins with the configuration as it is: not in the middle of a change.
   if (status.configuration.IsJoint() || !status.configuration_committed) return;
@@ -239,6 +241,9 @@ void ShardSplitter::MakeChild() {
 }
 
 ReplicaStart ShardSplitter::StartOfChild(Generation generation) const {
+  // The child begins as a copy of the state at exactly the split.
+  FLOTILLA_CHECK(shared_.applied.StandsAtSplit());
+  FLOTILLA_CHECK(!shared_.phase.is_applying());
   ReplicaStart start;
   start.generation = generation;
   start.split_at = split_at_;

@@ -64,6 +64,7 @@ void SnapshotInstaller::OnData(SnapshotData data) {
 }
 
 void SnapshotInstaller::Install() {
+  FLOTILLA_CHECK(shared_.phase.is_draining());
   if (!shared_.core.WouldInstall(shared_.phase.snapshot().manifest.meta)) {
     // Appends overtook it while it was on its way.
     Discard(SnapshotAnswer::Kind::kInstalled);
@@ -117,6 +118,9 @@ void SnapshotInstaller::OnSnapshotDurable(Generation replaced) {
   const absl::Status installed = shared_.core.SnapshotInstalled({meta});
   // Nothing reached the core since it said that it would install this.
   FLOTILLA_CHECK_MSG(installed.ok(), std::string(StdView(installed.message())));
+  FLOTILLA_CHECK_EQ(shared_.applied.index, meta.index);
+  // The replaced folder is removed below.
+  FLOTILLA_CHECK_NE(generation_, replaced);
   trimmer_.OnSnapshotInstalled(meta.index);
   shared_.phase.EndInstall();
   context_.metrics.snapshots_installed.Add();

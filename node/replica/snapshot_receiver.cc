@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 
 namespace flotilla::node {
@@ -82,6 +83,7 @@ void SnapshotReceiver::Queue() {
 }
 
 void SnapshotReceiver::StartWriting() {
+  FLOTILLA_CHECK(transfer_->ticket.granted());
   if (transfer_->writer != nullptr) {
     // The transfer resumes after it lost its slot in a timeout.
     Answer(SnapshotAnswer::Kind::kContinue);
@@ -142,6 +144,7 @@ void SnapshotReceiver::OnWritten(uint64_t id, const absl::Status& status, uint64
 }
 
 void SnapshotReceiver::FinishWriting() {
+  FLOTILLA_CHECK(!transfer_->finishing);
   transfer_->finishing = true;
   auto status = std::make_shared<absl::Status>();
   bulk_->Run([writer = transfer_->writer, status] { *status = writer->Finish(); },
@@ -176,11 +179,14 @@ void SnapshotReceiver::Tick() {
 }
 
 void SnapshotReceiver::Installed() {
+  FLOTILLA_CHECK(transfer_.has_value());
+  FLOTILLA_CHECK(transfer_->finishing);
   Answer(SnapshotAnswer::Kind::kInstalled);
   transfer_.reset();
 }
 
 void SnapshotReceiver::Discard(SnapshotAnswer::Kind kind) {
+  FLOTILLA_CHECK(transfer_.has_value());
   Answer(kind);
   RemoveFolder();
   transfer_.reset();

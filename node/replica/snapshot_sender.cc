@@ -46,6 +46,7 @@ void SnapshotSender::Start(const raft::SnapshotRequest& request) {
     if (same_peer && reaches) return Resume(*known, request.term);
     Finish(known->id, /*ok=*/false);
   }
+  FLOTILLA_DCHECK(FindTo(request.to.node) == nullptr);
   const uint64_t id = context_.next_transfer++;
   Transfer& transfer = transfers_[id];
   transfer.id = id;
@@ -80,6 +81,7 @@ void SnapshotSender::Queue(Transfer& transfer) {
 }
 
 void SnapshotSender::Begin(Transfer& transfer) {
+  FLOTILLA_CHECK(transfer.ticket.granted());
   if (transfer.manifest.has_value()) {
     transfer.silent_since = context_.env.clock.Now();
     Offer(transfer);
@@ -94,6 +96,8 @@ void SnapshotSender::Begin(Transfer& transfer) {
 
 void SnapshotSender::OnMade(uint64_t id, absl::StatusOr<storage::SnapshotManifest> manifest) {
   Transfer* transfer = Find(id);
+  // The maker skips this call for a transfer that has ended.
+  FLOTILLA_CHECK(transfer != nullptr);
   if (!manifest.ok()) {
     GiveUp(id, manifest.status());
     return;
@@ -105,6 +109,7 @@ void SnapshotSender::OnMade(uint64_t id, absl::StatusOr<storage::SnapshotManifes
 }
 
 void SnapshotSender::Offer(Transfer& transfer) {
+  FLOTILLA_CHECK(transfer.running());
   transfer.last_sent = context_.env.clock.Now();
   context_.outbox.Add(transfer.to.node,
                       SnapshotOffer{.transfer = transfer.id,
@@ -117,6 +122,8 @@ void SnapshotSender::Offer(Transfer& transfer) {
 }
 
 void SnapshotSender::Pump(Transfer& transfer) {
+  FLOTILLA_CHECK(transfer.running());
+  FLOTILLA_CHECK_LE(transfer.acknowledged, transfer.next);
   const uint64_t window =
       context_.options.snapshot_chunk_bytes * context_.options.snapshot_window_chunks;
   const uint64_t total = transfer.manifest->TotalBytes();

@@ -23,6 +23,10 @@ void FailRead(std::vector<PendingRead>& reads, const Error& error) {
   }
 }
 
+size_t CountUnanswered(const std::vector<PendingRead>& reads) {
+  return static_cast<size_t>(std::ranges::count(reads, false, &PendingRead::answered));
+}
+
 std::vector<PendingRead>::iterator At(std::vector<PendingRead>& reads, size_t i) {
   return reads.begin() + static_cast<ptrdiff_t>(i);
 }
@@ -108,8 +112,9 @@ std::vector<PendingRead> PendingReads::Executed(uint64_t batch, size_t count) {
     reads.assign(first, std::make_move_iterator(At(all, executed)));
     if (executed == all.size()) executing_.erase(found);
   }
-  size_ -= static_cast<size_t>(std::count_if(
-      reads.begin(), reads.end(), [](const PendingRead& read) { return !read.answered(); }));
+  const size_t unanswered = CountUnanswered(reads);
+  FLOTILLA_CHECK_LE(unanswered, size_);
+  size_ -= unanswered;
   return reads;
 }
 
@@ -120,6 +125,7 @@ std::vector<PendingRead> PendingReads::TakeRetriedByForwarder() {
   std::vector<PendingRead> taken(std::make_move_iterator(retried),
                                  std::make_move_iterator(waiting_.end()));
   waiting_.erase(retried, waiting_.end());
+  FLOTILLA_CHECK_LE(taken.size(), size_);
   size_ -= taken.size();
   return taken;
 }
@@ -155,6 +161,7 @@ void PendingReads::Expire(MonoTime now, std::string_view why) {
       }
     }
   }
+  FLOTILLA_CHECK_LE(expired.size(), size_);
   size_ -= expired.size();
   FailRead(expired, DeadlineExceeded(Outcome::kNotApplied, why));
 }
@@ -175,6 +182,7 @@ void PendingReads::FailAll(const Error& error) {
   registered_.clear();
   confirmed_.clear();
   executing_.clear();
+  FLOTILLA_DCHECK(size_ == CountUnanswered(all));
   size_ = 0;
   FailRead(all, error);
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "node/requests/retry_queue.h"
 
 namespace flotilla::node {
@@ -10,6 +11,7 @@ namespace {
 
 template <typename Pending, typename Reply>
 void AnswerOrKeep(Pending& pending, Reply reply) {
+  FLOTILLA_CHECK(!pending.answered());
   RetryQueue* const queue = pending.retry.queue;
   // A request that is kept for another try waits anew.
   reply.milestones = std::exchange(pending.milestones, {});

@@ -35,7 +35,9 @@ std::vector<PendingWrite> PendingWrites::TakeBatch(size_t max_bytes) {
     batch.push_back(std::move(waiting_.front()));
     waiting_.pop_front();
   }
+  FLOTILLA_CHECK_LE(bytes, waiting_bytes_);
   waiting_bytes_ -= bytes;
+  if (waiting_.empty()) FLOTILLA_CHECK_EQ(waiting_bytes_, size_t{0});
   return batch;
 }
 
@@ -72,6 +74,7 @@ void PendingWrites::Proposed(raft::Position position, std::vector<PendingWrite> 
 }
 
 void PendingWrites::FailBatch(Batch& batch, const Error& error) {
+  FLOTILLA_CHECK_LE(batch.writes.size(), in_flight_);
   in_flight_ -= batch.writes.size();
   for (PendingWrite& write : batch.writes) {
     write.milestones = batch.milestones;
@@ -89,6 +92,7 @@ void PendingWrites::Applied(kv::EntryResult result) {
       continue;
     }
     FLOTILLA_CHECK_EQ(batch.writes.size(), result.results.size());
+    FLOTILLA_CHECK_LE(batch.writes.size(), in_flight_);
     in_flight_ -= batch.writes.size();
     for (size_t i = 0; i < batch.writes.size(); ++i) {
       PendingWrite& write = batch.writes[i];
@@ -125,6 +129,7 @@ void PendingWrites::Mark(StageObserver& observer, Stage stage, LogIndex index, M
 void PendingWrites::FailProposed(const Error& error) {
   for (Batch& batch : proposed_) FailBatch(batch, error);
   proposed_.clear();
+  FLOTILLA_CHECK_EQ(in_flight_, size_t{0});
 }
 
 void PendingWrites::FailWaiting(const Error& error) {

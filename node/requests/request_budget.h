@@ -7,12 +7,15 @@
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
+
 namespace flotilla::node {
 
 class RequestBudget {
  public:
   RequestBudget(size_t max_requests, size_t max_bytes)
       : max_requests_(max_requests), max_bytes_(max_bytes) {}
+  ~RequestBudget() { FLOTILLA_DCHECK(requests_ == 0 && bytes_ == 0); }
   RequestBudget(const RequestBudget&) = delete;
   RequestBudget& operator=(const RequestBudget&) = delete;
 
@@ -33,6 +36,8 @@ class RequestBudget {
 
     void Release() {
       if (budget_ == nullptr) return;
+      FLOTILLA_CHECK_GT(budget_->requests_, size_t{0});
+      FLOTILLA_CHECK_GE(budget_->bytes_, bytes_);
       --budget_->requests_;
       budget_->bytes_ -= bytes_;
       budget_ = nullptr;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "raft/quorum.h"
 
 namespace flotilla::node {
@@ -54,6 +55,8 @@ ScrubPass::ScrubPass(const raft::Configuration& configuration) {
 
 std::optional<Divergence> ScrubPass::Judge(const raft::Configuration& configuration,
                                            const PageDigests& digests) {
+  FLOTILLA_CHECK(!has_ended_);
+  FLOTILLA_CHECK(!digests.empty());
   const std::set<ReplicaId> majority = FindMajority(configuration, digests);
   std::erase_if(witnesses_, [&](ReplicaId id) { return !majority.contains(id); });
   const std::vector<std::string> ends = EndsOf(digests);

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "raft/quorum.h"
 
@@ -116,6 +117,7 @@ void Scrubber::Tick() {
 }
 
 void Scrubber::EnsureLeaderState() {
+  FLOTILLA_CHECK(IsLeader());
   if (HasLeaderStateFor(port_.core.term())) return;
   leader_ = LeaderState{.term = port_.core.term(), .doubts_own_rows = is_divergent()};
   if (is_divergent()) {
@@ -172,6 +174,7 @@ void Scrubber::OnReport(const DigestReport& report) {
 }
 
 void Scrubber::JudgeWhenAnswered() {
+  FLOTILLA_CHECK(leader_->pass.has_value());
   const raft::Configuration& configuration = port_.core.configuration();
   PageDigests digests;
   std::set<ReplicaId> answered;
@@ -220,6 +223,7 @@ void Scrubber::RaiseAlarm(const Divergence& divergence) {
 }
 
 void Scrubber::EndPass() {
+  FLOTILLA_CHECK(!leader_->pending_page.has_value());
   const ScrubPass pass = *std::exchange(leader_->pass, std::nullopt);
   const raft::Configuration& configuration = port_.core.configuration();
   resume_from_.clear();

@@ -88,6 +88,8 @@ absl::Status Applier::ApplyNow(Holder& holder, std::vector<raft::Entry> entries)
   // The state machine stopped half-way, so this error must not look like a retryable write.
   if (absl::IsResourceExhausted(done)) return absl::UnavailableError(done.message());
   FLOTILLA_RETURN_IF_ERROR(done);
+  FLOTILLA_CHECK(!applied.results.empty());
+  FLOTILLA_CHECK_LE(applied.results.size(), entries.size());
   FollowWithDraft(holder, std::span(entries).first(applied.results.size()));
   const auto rest = entries.begin() + static_cast<std::ptrdiff_t>(applied.results.size());
   for (auto entry = entries.begin(); entry != rest; ++entry) applied.log_bytes += entry->ByteSize();
@@ -139,6 +141,9 @@ void Applier::RunWrite(absl::AnyInvocable<absl::Status(Holder&)> prepare, ApplyD
 
 void Applier::Apply(std::vector<raft::Entry> entries, ApplyDone done, size_t* in_place_bytes) {
   FLOTILLA_CHECK(has_state());
+  FLOTILLA_CHECK(!entries.empty());
+  FLOTILLA_CHECK(!waits_for_space());
+  FLOTILLA_CHECK(next_state_.second == nullptr);
   size_t bytes = 0;
   for (const raft::Entry& entry : entries) bytes += entry.ByteSize();
   if (in_place_bytes != nullptr && bytes <= *in_place_bytes && IsIdle() &&
@@ -152,6 +157,8 @@ void Applier::Apply(std::vector<raft::Entry> entries, ApplyDone done, size_t* in
 }
 
 void Applier::ApplyInPlace(std::vector<raft::Entry> entries, ApplyDone done) {
+  // Otherwise a job on the apply sequence owns the engine and the state machine.
+  FLOTILLA_CHECK(IsIdle());
   Holder& holder = *holder_;
   absl::Status prepared = ApplyNow(holder, std::move(entries));
   if (!prepared.ok() || !holder.engine->WriteToMemory(holder.batch, state().index)) {
@@ -197,6 +204,7 @@ void Applier::Checkpoint(storage::EngineSource& engines, const std::string& fold
                          absl::AnyInvocable<void(absl::StatusOr<Copy>)> done) {
   FLOTILLA_CHECK(has_state());
   auto result = std::make_shared<absl::StatusOr<Copy>>();
+  FLOTILLA_CHECK(!checkpoints_.contains(folder));
   const std::shared_ptr<void> writing = checkpoints_[folder] = std::make_shared<bool>();
   bulk_->Run(
       [engine = holder_->engine, &engines, folder, shard = shard_, writing,
@@ -211,6 +219,8 @@ void Applier::Checkpoint(storage::EngineSource& engines, const std::string& fold
 
 void Applier::Replace(std::string folder, Opener open,
                       absl::AnyInvocable<void(absl::StatusOr<kv::AppliedState>)> done) {
+  FLOTILLA_CHECK(!waits_for_space());
+  FLOTILLA_CHECK(next_state_.second == nullptr);
   auto opened = std::make_shared<absl::StatusOr<ReplicaState>>();
   next_state_ = {std::move(folder), opened};
   apply_->Run(

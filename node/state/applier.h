@@ -19,6 +19,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "base/check.h"
 #include "base/disk.h"
 #include "base/executor.h"
 #include "base/ids.h"
@@ -43,6 +44,7 @@ class CountedSequence final : public Sequence {
   void Run(Task work, Task done) override {
     ++jobs_;
     sequence_->Run(std::move(work), [this, done = std::move(done)]() mutable {
+      FLOTILLA_CHECK_GT(jobs_, size_t{0});
       --jobs_;
       done();
     });

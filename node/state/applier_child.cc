@@ -17,6 +17,7 @@ void Applier::BeginDraft(Generation generation, uint64_t shard_version, std::str
   auto drafting = std::make_shared<Drafting>();
   drafting->folder = std::move(folder);
   drafting->kept_bytes_left = kept_bytes_max;
+  FLOTILLA_CHECK(!drafts_.contains(generation));
   drafts_[generation] = drafting;
   auto applied = std::make_shared<LogIndex>();
   apply_->Run(

@@ -106,6 +106,8 @@ void Applier::RunRead(const std::shared_ptr<Reading>& reading) {
 
 Task Applier::Delivery(std::shared_ptr<Reading> reading) {
   return lifetime_.Guard([this, reading = std::move(reading)] {
+    FLOTILLA_CHECK_LE(reading->results.size(), reading->executed);
+    FLOTILLA_CHECK_LE(reading->executed, reading->reads.size());
     ReadResults results = std::exchange(reading->results, {});
     // Schedule the rest first, because `done` may destroy the applier.
     if (reading->executed < reading->reads.size()) RunRead(reading);

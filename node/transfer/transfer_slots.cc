@@ -42,6 +42,8 @@ TransferSlots::Ticket TransferSlots::Join(Task granted) {
   claim->granted = state_->HasFree();
   if (claim->granted) {
     ++state_->taken;
+    // A free slot goes to the queue first.
+    FLOTILLA_CHECK(state_->waiting.empty());
   } else {
     claim->on_granted = std::move(granted);
     state_->waiting.push_back(claim);

@@ -59,6 +59,8 @@ MUTANTS = [
             Change("node/replica/log_trimmer.cc",
                    "LogIndex upto = std::min(durable_.index, SpareableByPeers());",
                    "LogIndex upto = std::min(shared_.applied.index, SpareableByPeers());"),
+            Change("node/replica/log_trimmer.cc",
+                   "  FLOTILLA_CHECK_LE(upto, durable_.index);\n", ""),
         ),
         expected=("the replica stopped itself", "liveness")),
     Mutant(
@@ -133,6 +135,8 @@ MUTANTS = [
             Change("node/transfer/transfer_slots.cc",
                    "    --state_->taken;\n    state_->GrantNext();\n",
                    "    --state_->taken;\n"),
+            Change("node/transfer/transfer_slots.cc",
+                   "    FLOTILLA_CHECK(state_->waiting.empty());\n", ""),
         ),
         expected=("liveness",)),
 ]
