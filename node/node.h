@@ -1,9 +1,8 @@
-// What a node *is*: it hosts any number of Raft groups over one log, one transport and one tick,
-// joins or forms a cluster, and serves reads and writes. Every dependency is injected, so that the
-// server hosts it on threads, gRPC and a real disk, and the simulator hosts the same code on a
-// seed.
+// A node hosts any number of Raft groups over one log, one transport and one tick. It joins or
+// forms a cluster, and serves reads and writes. All its dependencies are injected, so the server
+// runs it on threads, gRPC and a real disk, and the simulator runs the same code from a seed.
 //
-// Everything happens on one executor. All methods are to be called on it; all callbacks run on it.
+// A node lives on one executor. Call all methods there; all callbacks run there too.
 #ifndef FLOTILLA_NODE_NODE_H_
 #define FLOTILLA_NODE_NODE_H_
 
@@ -29,11 +28,12 @@ class BackupSource;
 
 class Node : public PeerEvents {
  public:
-  // Locks and reads the data folder (blocking), then forms, joins or serves by itself. An error
-  // leaves the folder unchanged: kFailedPrecondition (another node's folder, or one in use),
-  // kUnimplemented (a newer format), kDataLoss, or the disk's own.
+  // Locks and reads the data folder, which blocks. The node then forms or joins its cluster and
+  // begins to serve. An error leaves the folder unchanged: kFailedPrecondition (the folder is in
+  // use, or is another node's), kUnimplemented (a newer format), kDataLoss, or an error of the
+  // disk.
   static absl::StatusOr<std::unique_ptr<Node>> Start(NodeOptions options, NodeEnvironment env);
-  // Forgets everything at once, as a crash would; see Stop.
+  // Drops all state in memory at once, as a crash would. Call Stop first for a graceful shutdown.
   ~Node() override = default;
 
   // `done` runs exactly once, unless the node dies first. It runs by the deadline, or one tick
@@ -48,38 +48,37 @@ class Node : public PeerEvents {
   virtual void TransferLeadership(ShardId shard, NodeId target,
                                   absl::AnyInvocable<void(absl::Status)> done) = 0;
 
-  // Cuts a shard's arc in two without a record in the directory; see kv::SplitShard. The caller
-  // chooses an unused id, and only the shard's leader accepts. `done` runs once the split is
-  // applied here, or with an error. kFailedPrecondition, kInvalidArgument and kUnavailable mean
-  // that the shard is unchanged; kAborted leaves the outcome open.
+  // Splits a shard without recording an operation in the directory; see kv::SplitShard. The caller
+  // chooses an unused id for the child, and only the shard's leader accepts the call. `done` runs
+  // once the split is applied here, or with an error. After kFailedPrecondition, kInvalidArgument
+  // or kUnavailable the shard is unchanged; after kAborted the outcome is unknown.
   virtual void SplitShard(ShardId shard, const kv::SplitShard& split,
                           absl::AnyInvocable<void(absl::Status)> done) = 0;
 
-  // The result is for one call. kNotFound: this node has no replica of the shard.
+  // Use the result at once, and do not keep it. kNotFound: this node has no replica of the shard.
   virtual absl::StatusOr<BackupSource*> BackupSourceOf(ShardId shard) = 0;
 
   // Only the directory's leader accepts the next five calls. Another node answers
   // kFailedPrecondition and names the leader.
 
-  // Says whether a node is to serve, to be emptied, or to be emptied and leave. `done` runs once
-  // the duty is durable, or with kNotFound or kUnavailable.
+  // Sets whether a node serves, is drained, or is drained and then leaves. `done` runs once the
+  // duty is durable, or with kNotFound or kUnavailable.
   virtual void SetNodeDuty(NodeId node, sharding::NodeDuty duty,
                            absl::AnyInvocable<void(absl::Status)> done) = 0;
 
   // Returns the running operations and the last ended ones, ordered by id.
   virtual absl::StatusOr<std::vector<OperationStatus>> Operations() const = 0;
 
-  // Has a shard split or its replica moved, added or removed, even while the balancer is off.
-  // `done` gets the operation's id once it is durable; from then on it survives any crash. A step
-  // that runs already gets its existing id. The errors are those of CheckRequestedStep, and
-  // kUnavailable while the shard is being changed otherwise or this node has only just begun to
-  // lead.
+  // Begins to split a shard or to move, add or remove a replica, even while the balancer is off.
+  // `done` gets the operation's id once its record is durable. If the same step is already running,
+  // `done` gets that id. The errors are those of CheckRequestedStep, and kUnavailable while another
+  // change of the shard runs or this node has only just become the leader.
   virtual void BeginOperation(const sharding::Step& step,
                               absl::AnyInvocable<void(absl::StatusOr<kv::OperationId>)> done) = 0;
 
-  // Has an operation undone. `done` runs once the cancellation is durable; the undoing follows. The
-  // errors are kNotFound, kUnavailable, and kFailedPrecondition when the operation has ended or has
-  // taken effect.
+  // Cancels an operation. `done` runs once the cancellation is durable, and the rollback follows.
+  // The errors are kNotFound, kUnavailable, and kFailedPrecondition if the operation has ended or
+  // has taken effect.
   virtual void CancelOperation(kv::OperationId operation,
                                absl::AnyInvocable<void(absl::Status)> done) = 0;
 
@@ -92,18 +91,18 @@ class Node : public PeerEvents {
 
   // Asks all members for their versions. With kRaise it then raises the cluster version to the
   // newest that this node supports, and reports the state afterwards. Any node accepts the call,
-  // and `done` runs within seconds. kFailedPrecondition: a member is in the way of kRaise.
+  // and `done` runs within seconds. kFailedPrecondition: a member prevents the raise.
   // kUnavailable: the members are unknown. kResourceExhausted: too many such calls are running.
   virtual void UpgradeCluster(UpgradeMode mode, UpgradeDone done) = 0;
 
-  // Stops in order: refuses new requests, hands leadership over, answers pending requests, closes
-  // the log, then runs `done`. It waits at most `limit` for the hand-overs and requests.
+  // Shuts down gracefully: refuses new requests, transfers leaderships, answers pending requests,
+  // closes the log, and then runs `done`. It waits at most `limit` for the transfers and requests.
   virtual void Stop(Duration limit, Task done) = 0;
 
   virtual NodeStatus Status() const = 0;
-  // Which shard and leader this node would route a key to.
+  // The shard and the leader to which this node would route a key.
   virtual Route RouteOf(std::string_view key) const = 0;
-  // All shards this node knows of, for clients' maps.
+  // All shards that this node knows, for the shard maps of clients.
   virtual std::vector<std::pair<sharding::ShardDescriptor, Route>> ShardMap() const = 0;
   // Whether a linearizable read would be served here or by a reachable leader, for /readyz.
   virtual bool Ready() const = 0;

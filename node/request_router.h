@@ -1,5 +1,9 @@
-// Admits reads and writes, and hands each try to a replica here or to another node. After a
-// refusal, requests/retry_queue.h decides whether another try follows.
+// The entry point of reads and writes on a node. It authorizes a request, charges it to the node's
+// budget, and hands each attempt to a local replica or to another node. After a refusal,
+// node/requests/retry_queue.h decides whether another attempt follows.
+//
+// NodeImpl owns the router and calls it on the node's executor. Errors go to the request's
+// callback.
 #ifndef FLOTILLA_NODE_REQUEST_ROUTER_H_
 #define FLOTILLA_NODE_REQUEST_ROUTER_H_
 
@@ -24,7 +28,7 @@ class RequestRouter {
   void Write(WriteRequest request, WriteDone done);
   void Read(ReadRequest request, ReadDone done);
 
-  // Makes one try of an admitted request.
+  // Makes one attempt at a request that was admitted before.
   void Try(PendingWrite write);
   void Try(PendingRead read);
 

@@ -1,7 +1,7 @@
-// One member of one Raft group, as a pure state machine (in the manner of etcd-raft and ScyllaDB's
-// raft::fsm): inputs come through the methods, everything to be done about them comes out of
-// TakeOutputs. No clock, I/O, thread, lock, callback or global randomness; deterministic given its
-// inputs and its seed. Not thread-safe: one executor owns it.
+// One member of one Raft group, as a pure state machine like etcd-raft or ScyllaDB's raft::fsm. The
+// methods take inputs, and TakeOutputs returns the work that they cause. The core has no clock,
+// I/O, thread, lock or callback, so its inputs and its seed determine what it does. It is not
+// thread-safe: one executor owns it.
 //
 // The host (node/) must
 //   1. feed Tick at a steady rate and Receive with every message addressed to this member;
@@ -9,7 +9,7 @@
 //      what may go now, hand over the committed entries and report ApplyDone;
 //   3. never send the messages of a PersistRequest before it is durable.
 // Appends are asynchronous: the leader replicates in parallel with its own disk write and counts
-// itself only after AppendDone (etcd#14370). Entries are given out for application only up to
+// itself only after AppendDone (etcd#14370). The core hands out entries to apply only up to
 // min(commit, locally durable).
 #ifndef FLOTILLA_RAFT_RAFT_CORE_H_
 #define FLOTILLA_RAFT_RAFT_CORE_H_
@@ -29,7 +29,7 @@
 namespace flotilla::raft {
 
 struct RaftOptions {
-  // A follower campaigns after between one and two of these without word from a leader.
+  // A follower campaigns when it has not heard from a leader for one to two of these timeouts.
   int election_timeout_ticks = 10;
   int heartbeat_ticks = 1;
   bool pre_vote = true;
@@ -45,23 +45,23 @@ struct RaftOptions {
   size_t entry_cache_bytes = 32 << 20;      // applied payloads kept for slow peers
   size_t max_waiting_reads = 1 << 16;       // ReadIndex refuses beyond this
 
-  // Voters change only where a majority of the new ones lacks no more entries than this.
+  // A change of voters needs a majority of new voters that each lag by at most this many entries.
   uint64_t max_voter_lag = 1000;
-  // Leadership is not handed to a voter that lacks more entries than this.
+  // The target of a leadership transfer may lag by at most this many entries.
   uint64_t max_transfer_lag = 128;
-  // Nor to one that has more committed entries to apply, as after a restart: it would be elected at
-  // once and serve nothing until then. Heartbeats tell, so it covers what is written between two.
+  // The target may have at most this many committed entries left to apply. Otherwise, as after a
+  // restart, it would be elected and then serve nothing. The figure comes from heartbeats, so the
+  // limit must allow for what is written between two of them.
   uint64_t max_transfer_unapplied = 2048;
 
-  // Compare the state before and after every input (raft/core/invariants.h). Cheap, but not free.
+  // Checks invariants before and after every input (raft/core/invariants.h), at a small cost.
   bool check_invariants = true;
 
-  // Broken on purpose, for tests that are to notice it: a leader takes what it has itself for what
-  // every voter has, and so for committed.
+  // The leader commits without a quorum. Only for tests, which must notice the bug.
   bool quorum_of_one = false;
 };
 
-// What the member knew when it stopped; read from the log and the applied state.
+// The state from which a member starts, read from the log and the applied state.
 struct InitialState {
   Member self;
   ShardId group;
@@ -71,26 +71,26 @@ struct InitialState {
   // to `applied`; configuration entries always carry theirs.
   std::vector<Entry> entries;
   LogIndex applied;  // what the state machine already contains; at least snapshot.index
-  // Who has won the election of hard_state.term before the group was there: one that is split off
-  // inherits its parent's (node/replica/shard_splitter.h). The vote is for that member, which takes
-  // office at once; the others tell it that they have come. Only in the first life of a replica,
-  // for afterwards nobody knows what it did in that term. None: as usual.
+  // The winner of the election of hard_state.term, if the group inherits that election from its
+  // parent in a split (node/replica/shard_splitter.h); otherwise none. The vote must be for this
+  // member. It leads at once, and the others announce themselves to it. Set this only at a
+  // replica's first start: after a restart, nobody knows what the replica did in that term.
   Member elected;
 };
 
-// Identifies a read through its confirmation. Given out by ReadIndex, never reused.
+// Identifies a read until it is confirmed. ReadIndex never reuses an id.
 using ReadId = uint64_t;
 // Identifies a PersistRequest until AppendDone.
 using Ticket = uint64_t;
 
-// Make durable, in this order of meaning: entries replace everything from entries.front().index on.
-// One ticket covers all; tickets are issued in increasing order and must become durable in order. A
-// request with nothing to write is a barrier: it is done when all before it are.
+// What the host must make durable. The entries replace the log from entries.front().index on.
+// Tickets are issued in increasing order and must become durable in that order. A request with
+// nothing to write is a barrier, which is done when all earlier requests are.
 struct PersistRequest {
   Ticket ticket = 0;
   std::optional<HardState> hard_state;
   std::vector<Entry> entries;
-  // Only to be sent when the ticket is durable.
+  // The host sends these only once the request is durable.
   std::vector<Message> messages_after;
   // False for a barrier, which adds nothing to the log.
   bool must_sync = true;
@@ -98,8 +98,8 @@ struct PersistRequest {
 
 struct ReadReady {
   ReadId id = 0;
-  // Serve once the state machine has applied this. None: the read failed (leadership was lost or
-  // never confirmed); nothing may be served for it.
+  // The host serves the read once it has applied this index. None means that leadership was lost or
+  // never confirmed, and the read must not be served.
   LogIndex index;
 };
 
@@ -110,8 +110,8 @@ struct FetchRequest {
   size_t max_bytes = 0;
 };
 
-// A peer needs what the log no longer has: send it a snapshot at or after `at_least`, then report
-// SnapshotFinished. At most one per peer is under way; another request for the same peer and a
+// A peer needs entries that the log has dropped. The host sends it a snapshot at or after
+// `at_least`, then calls SnapshotFinished. Each peer has at most one transfer; a request with a
 // later `at_least` replaces it.
 struct SnapshotRequest {
   Member to;
@@ -127,7 +127,7 @@ struct RoleChange {
   friend bool operator==(const RoleChange&, const RoleChange&) = default;
 };
 
-// All that one batch of inputs caused.
+// The work that one batch of inputs has caused.
 struct Outputs {
   std::optional<PersistRequest> persist;
   std::vector<Message> messages;  // may be sent at once
@@ -136,8 +136,8 @@ struct Outputs {
   std::vector<FetchRequest> fetches;
   std::vector<SnapshotRequest> snapshots;
   std::optional<RoleChange> role_change;
-  // How it shows that a disk, this one's or another one's, has lost what it had acknowledged;
-  // empty: it does not. The replica must go, and come back empty under another id.
+  // Non-empty if a disk, here or on a peer, lost acknowledged entries; describes the evidence. The
+  // host must stop this replica, which may return only empty and under a new id.
   std::string_view data_loss;
 
   bool empty() const;
@@ -148,8 +148,8 @@ struct InstalledSnapshot {
   SnapshotMeta meta;
 };
 
-// Where a proposal was put. It took effect if and only if the entry committed at `index` has
-// `term`.
+// The place of a proposal in the log. The proposal takes effect if and only if the entry that is
+// committed at `index` has `term`.
 struct Position {
   LogIndex index;
   Term term;
@@ -163,7 +163,7 @@ struct PeerProgress {
   bool snapshot_pending = false;
 };
 
-// A copy of what there is to see; for the host, metrics and tests.
+// A copy of the member's state, for the host, metrics and tests.
 struct RaftStatus {
   Member self;
   Role role = Role::kFollower;
@@ -184,8 +184,8 @@ struct RaftStatus {
 
 class RaftCore {
  public:
-  // `seed` drives election jitter and the choice of read contexts; it must differ between the lives
-  // of a replica (an answer to a question of an earlier life must not be taken for a new one).
+  // `seed` determines election jitter and read contexts. It must differ at each start of a replica,
+  // so that a late reply to an earlier process is not mistaken for a current one.
   RaftCore(const RaftOptions& options, const InitialState& initial, uint64_t seed);
   ~RaftCore();
   RaftCore(RaftCore&&) noexcept;
@@ -194,77 +194,77 @@ class RaftCore {
   // One unit of time has passed.
   void Tick();
 
-  // A message from a peer. Messages for another replica id, or from one that this group never knew
-  // or has removed, are handled as the protocol demands or ignored; never trusted.
+  // Handles a peer's message. The core validates it first. A message for another replica id, or
+  // from an unknown or removed member, is ignored unless the protocol demands a reply.
   void Receive(Message message);
 
-  // The connection to that node broke. A hint only: voters pre-campaign in a rank order computed
-  // from (group, configuration), the first at once, each next a vote round later.
+  // Hints that the connection to a node broke. If that node led, the voters pre-campaign one vote
+  // round apart, in an order computed from the group and its configuration.
   void PeerLost(NodeId node);
 
-  // That node can be reached from now on. A hint only: what a candidate asked it before was lost.
+  // Hints that a node has become reachable, so that a candidate repeats its lost vote request.
   void PeerConnected(NodeId node);
 
-  // Appends a command to the log. Errors, nothing done: kFailedPrecondition when not leader or
-  // when leadership is being transferred, kResourceExhausted beyond max_uncommitted_bytes.
+  // Appends a command to the log. An error leaves the log unchanged: kFailedPrecondition if this
+  // member does not lead or is transferring leadership, kResourceExhausted beyond
+  // max_uncommitted_bytes.
   absl::StatusOr<Position> Propose(SharedBytes payload);
 
-  // Starts a joint configuration change and leaves it by itself once committed (Raft thesis 4.3).
-  // Errors: kFailedPrecondition when not leader, when a change is pending, or when no entry of this
-  // term is committed yet (the single-server bug, raft-dev 2015); kInvalidArgument when the change
-  // makes no sense (says why); kUnavailable when too few of the new voters answer this leader, or
-  // have caught up, for a majority: the group could not even change back (says who, try later).
+  // Enters a joint configuration, and leaves it once that is committed (Raft thesis 4.3). Errors:
+  //   kFailedPrecondition  this member does not lead, a change is pending, or no entry of this
+  //                        term is committed yet (the single-server bug, raft-dev 2015);
+  //   kInvalidArgument     the change is invalid;
+  //   kUnavailable         too few of the new voters respond and are caught up to form a majority,
+  //                        so the group could not even undo the change. Try again later.
   absl::StatusOr<Position> ProposeConfiguration(const ConfigurationChange& change);
 
-  // Registers a linearizable read; on a follower it is forwarded to the leader. The outcome comes
-  // as ReadReady. kUnavailable when there is no leader to ask.
+  // Registers a linearizable read, whose outcome arrives as a ReadReady. A follower forwards the
+  // request to its leader. kUnavailable: no leader is known.
   absl::StatusOr<ReadId> ReadIndex();
 
-  // Tells the followers at once what is committed. Otherwise they learn it with the next append,
-  // the next heartbeat, or when they ask for a read index: soon enough to apply it, and one message
-  // and its answer per peer and commit cheaper. For entries that followers should act on promptly.
+  // Sends the commit index to the followers now, for entries that they should act on promptly.
+  // Otherwise they learn it with the next append, heartbeat or read index, which saves a round trip
+  // per peer and commit.
   void AnnounceCommit();
 
-  // Hands leadership to a voter (thesis 3.10). kFailedPrecondition when not leader,
-  // kInvalidArgument when the target is not another voter, kUnavailable when it has not answered
-  // this leader lately or is too far behind. Meanwhile no proposal is taken.
+  // Transfers leadership to a voter (thesis 3.10), and refuses proposals meanwhile.
+  // kFailedPrecondition: this member does not lead. kInvalidArgument: the target is not another
+  // voter. kUnavailable: the target has not responded lately, or lags too far.
   absl::Status TransferLeadership(NodeId target);
 
   // Campaigns now, with PreVote as configured. For a fresh single group and for tests.
   void Campaign();
 
-  // The ticket, and all before it, are durable.
+  // Reports that this request and all earlier ones are durable.
   void AppendDone(Ticket ticket);
 
   // The state machine contains everything up to `index`.
   void ApplyDone(LogIndex index);
 
-  // The answer to a FetchRequest: a prefix of what was asked, or empty when it is gone.
+  // Answers a FetchRequest with a prefix of the entries, or with none if the log has dropped them.
   void EntriesFetched(std::vector<Entry> entries);
 
-  // A snapshot transfer ended. With `ok` the peer has installed it at `meta_index`, or holds all
-  // that is in it already.
+  // Reports the end of a snapshot transfer. With `ok`, the peer has everything up to `meta_index`.
   void SnapshotFinished(Member to, Term term, bool ok, LogIndex meta_index);
 
-  // The host has made a received snapshot live *and durable*: the log before it, and any suffix
-  // that does not match it, are gone from the host's log in the same atomic write. That write comes
-  // after all PersistRequests taken so far, and no input may come between it and this call: what
-  // would be appended meanwhile belongs to a log that is about to go.
-  // kFailedPrecondition when it is older than what is committed here (nothing done): check
-  // WouldInstall first.
+  // Reports that a received snapshot is live and durable. One atomic write must have installed it
+  // and dropped the host's log up to it, with any suffix that conflicts. That write must follow all
+  // PersistRequests taken so far. The core must get no input between the write and this call,
+  // because it would append to a log that is being discarded. kFailedPrecondition, without effect:
+  // the snapshot is older than the commit index. Ask WouldInstall first.
   absl::Status SnapshotInstalled(const InstalledSnapshot& snapshot);
-  // Whether a snapshot with this meta is news to this member. If not, the log has it all or will
-  // get it, and the sender may be told that the transfer is finished.
+  // Whether this member needs the snapshot. If not, its log has or will get those entries, and the
+  // host may tell the sender that the transfer is finished.
   bool WouldInstall(const SnapshotMeta& meta) const;
 
-  // Frees the memory of the applied entries up to `upto`. A peer that lacks some makes
-  // the core fetch them.
+  // Frees the payloads of the applied entries up to `upto`. If a peer needs them later, the core
+  // issues a FetchRequest.
   void ForgetApplied(LogIndex upto = LogIndex(UINT64_MAX));
   // Forgets entries up to `index`, which the state machine durably contains. The host calls it
   // after its log holds the compaction. Precondition: index <= applied.
   void Compacted(LogIndex index);
-  // The highest index that may be compacted so that no peer that is keeping up needs a snapshot;
-  // the host may go beyond it when the log's budget demands it.
+  // The highest index that can be compacted without forcing a snapshot on a peer that keeps up. The
+  // host may go further when the log exceeds its budget.
   LogIndex CompactionHint() const;
 
   Outputs TakeOutputs();

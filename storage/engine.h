@@ -1,15 +1,16 @@
-// The ordered key-value engine that holds one replica's applied state. Two implementations under
-// one contract: LevelDB (storage/leveldb/leveldb_engine.h) and an ordered map for the simulator
-// (tests/support/map_engine.h), held to it by one model test, crashes included.
+// The ordered key-value engine that holds one replica's applied state. It has two implementations:
+// LevelDB (storage/leveldb/leveldb_engine.h), and an ordered map for the simulator
+// (tests/support/map_engine.h). One model test, which includes crashes, holds both to this
+// contract.
 //
-// The Raft log is the engine's only write-ahead log: a write is *not* durable when Write returns.
-// After a crash the engine holds the state after some prefix of the batches, not older than the
-// last reported durable point; the owner replays the rest. Because the applied index is part of
-// every batch, the state itself says where it stands: Durable() right after opening.
+// The Raft log is the engine's only write-ahead log, so a write is *not* durable when Write
+// returns. After a crash the engine holds a prefix of the batches that reaches at least the last
+// reported durable point, and the owner replays the rest. Every batch includes the applied index,
+// which Durable() returns right after opening.
 //
-// Calls block and belong on a Sequence, unless their name ends in Memory. Those two, Write and
-// Flush belong to one writer; everything else may run in parallel with it, on other sequences.
-// Views and iterators go before their engine.
+// Calls block and belong on a Sequence, except WriteToMemory and GetFromMemory. Only the single
+// writer may call those two, Write and Flush. All other methods may run beside the writer, on other
+// sequences. Destroy views and iterators before their engine.
 #ifndef FLOTILLA_STORAGE_ENGINE_H_
 #define FLOTILLA_STORAGE_ENGINE_H_
 
@@ -28,8 +29,8 @@
 
 namespace flotilla::storage {
 
-// Walks rows in key order (bytewise). Views are valid until the next move. After an error Valid()
-// is false and status() says why.
+// Iterates over rows in bytewise key order. key() and value() stay valid until the next move. After
+// an error Valid() is false and status() says why.
 class RowIterator {
  public:
   virtual ~RowIterator() = default;
@@ -47,15 +48,16 @@ class RowIterator {
 class StateReader {
  public:
   virtual ~StateReader() = default;
-  // nullopt when the row does not exist. kDataLoss on corruption: the replica must be dropped.
-  // Other errors are the disk's and may pass.
+  // Returns nullopt if the row does not exist. kDataLoss means corruption, and the replica must be
+  // dropped. Other errors come from the disk and may be transient.
   virtual absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const = 0;
   virtual std::unique_ptr<RowIterator> NewIterator() const = 0;
-  // For a walk in the background, which should leave the cache to the rows that clients read.
+  // For background scans, which should not evict the rows that clients read.
   virtual std::unique_ptr<RowIterator> NewUncachedIterator() const { return NewIterator(); }
 };
 
-// Rows to put and delete, atomically; later operations on a key win. The empty key is the engine's.
+// An atomic set of puts and deletes. The last operation on a key wins. The empty key is reserved
+// for the engine.
 class WriteBatch {
  public:
   struct Operation {
@@ -71,13 +73,13 @@ class WriteBatch {
     bytes_ += key.size();
     operations_.push_back({std::move(key), std::nullopt});
   }
-  // Everything of `later`, after what is here.
+  // Appends the operations of `later`.
   void Append(WriteBatch later) {
     bytes_ += later.bytes_;
     for (Operation& operation : later.operations_) operations_.push_back(std::move(operation));
   }
-  // Leaves one operation per key among those from `first` on. `place` is told a position and tells
-  // where the first operation on the same key stands: there, or before.
+  // Keeps one operation per key among those from position `first` on. `place(i)` returns the
+  // position of the first operation with the same key as the one at i, which may be i itself.
   template <typename Place>
   void Merge(size_t first, Place place) {
     size_t end = first;
@@ -110,23 +112,23 @@ class WriteBatch {
 // How far the state is proven durable.
 struct DurablePoint {
   LogIndex index;
-  // What must be remembered durably outside (in the log's CompactRecord) *before* anything relies
-  // on `index`, and given back at the next open: for LevelDB the synced length of its MANIFEST.
+  // The owner must store this durably (in the log's CompactRecord) *before* it relies on `index`,
+  // and pass it to the next Open. For LevelDB it is the synced length of the MANIFEST.
   std::string note;
 };
 
 struct EngineStats {
-  uint64_t bytes = 0;           // of all rows, about
+  uint64_t bytes = 0;           // the approximate size of all rows
   uint64_t memtable_bytes = 0;  // written and not yet durable
   int level0_files = 0;
-  bool stalled = false;  // a Write now would wait for compaction: admit less
+  bool stalled = false;  // a Write would wait for compaction, so the owner should admit less
 };
 
 class Engine : public StateReader {
  public:
-  // Applies the batch; visible to readers on return. `applied` is the index that it brings the
-  // state to, remembered by the engine together with the batch. Indices never decrease; of several
-  // batches with one index, the later ones may be missing where that index is reported durable.
+  // Applies the batch, which readers see on return. The engine stores the log index `applied`
+  // atomically with it. Indexes never decrease. If several batches have the same index, a durable
+  // point at that index may lack the later ones.
   //
   // May wait for compaction. On an error nothing was applied:
   //   kResourceExhausted  the disk is full; the same batch may be tried again later;
@@ -135,8 +137,8 @@ class Engine : public StateReader {
   //                       opened again (and the log replayed). Reads go on.
   virtual absl::Status Write(const WriteBatch& batch, LogIndex applied) = 0;
 
-  // These two spare the writer a hand-over to another thread. They give up where the disk or a
-  // compaction is needed, or anything is amiss. The caller then turns to Write or Get.
+  // These two never block, so the writer can call them without a switch of threads. They fail if
+  // they would need the disk or a compaction, or on any error. The caller then uses Write or Get.
   //
   // Returns whether the batch was applied.
   virtual bool WriteToMemory(const WriteBatch& /*batch*/, LogIndex /*applied*/) { return false; }
@@ -147,30 +149,29 @@ class Engine : public StateReader {
   // A consistent view of the state as of now, unaffected by later writes. Thread-safe.
   virtual absl::StatusOr<std::unique_ptr<StateReader>> OpenView() const = 0;
 
-  // Asks that everything written so far becomes durable soon; only the durable listener tells that
-  // it has. May wait for compaction, as Write. Does nothing when all is durable. Errors: as
-  // Write's.
+  // Starts to make all earlier writes durable; the durable listener reports when they are. Does
+  // nothing if they are already. It may wait for compaction and fail as Write does.
   virtual absl::Status Flush() = 0;
 
-  // Called when more has been proven durable. From any thread, also from inside Write. Set before
-  // the first Write. A later one takes its place, for what is proven from then on.
+  // The listener runs whenever the durable point advances, on any thread and possibly inside Write.
+  // Set it before the first Write. A later call replaces it.
   virtual void SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listener) = 0;
-  // The point known at open (read from the database), or reported last.
+  // The last reported durable point, or else the one found at opening.
   virtual DurablePoint Durable() const = 0;
 
-  // Copies a durable state, not older than Durable() at the time of the call, into `folder`, which
-  // is created unless it is there and empty. What is not flushed is not in it: Flush and wait for
-  // the listener before, while writes go on. Returns the note to open it with: through
-  // EngineSource::OpenReadOnly, or as an engine of its own. A copy that was never opened as one is
-  // gone after a crash, for snapshots need no more; once it is, all but the names of the folder and
-  // of its parents is durable. After an error other than kAlreadyExists, what there is of the
-  // folder is garbage.
+  // Copies a durable state, at least as new as Durable(), into `folder`, which must be absent or
+  // empty. Writes may go on meanwhile. To include unflushed writes, call Flush and wait for the
+  // listener first. Returns the note with which EngineSource opens the copy.
+  //
+  // A copy may be lost in a crash until it is opened as an engine, which is enough for snapshots.
+  // From then on its contents are durable, but the caller must sync the folder's name and its
+  // parents. After an error other than kAlreadyExists, the folder holds garbage.
   virtual absl::StatusOr<std::string> Checkpoint(const std::string& folder) = 0;
 
-  // Rewrites a part of what is stored, from the row key `from` on, without what was deleted or
-  // replaced. Returns where the next part begins, nullopt behind the last one; `from` itself when
-  // this is no time for it. Takes a while, and may run beside everything else. What fails is left
-  // as it is. Nothing to do where nothing is kept.
+  // Compacts one range of rows, beginning at key `from`, to free the space of deleted and replaced
+  // rows. Returns the key at which the next range begins, nullopt after the last range, or `from`
+  // if the caller should try again later. It is slow, and may run beside all other calls. A range
+  // that fails stays as it is.
   virtual std::optional<std::string> ReclaimSpace(const std::string& /*from*/) {
     return std::nullopt;
   }
@@ -182,21 +183,20 @@ class Engine : public StateReader {
 class EngineSource {
  public:
   virtual ~EngineSource() = default;
-  // `note` is the DurablePoint::note that the log holds for this folder, empty when none.
-  // A missing folder is created empty when `create`, else kNotFound. kDataLoss when damaged: the
-  // caller drops the replica, nobody repairs it. kUnimplemented when of a newer format. A folder
-  // may be open once.
+  // `note` is the DurablePoint::note that the log holds for this folder, or empty. A missing folder
+  // is created if `create` is set, and is kNotFound otherwise. kDataLoss: the folder is damaged,
+  // and the caller must drop the replica. kUnimplemented: its format is newer. Only one engine at a
+  // time may have a folder open.
   virtual absl::StatusOr<std::unique_ptr<Engine>> Open(const std::string& folder,
                                                        std::string_view note, bool create) = 0;
-  // The same for what an engine of this source has just made by Checkpoint, which returned the
-  // note: a shard waits for it while it is split. What was known of the files when they were copied
-  // may be believed.
+  // Like Open, for a checkpoint that an engine of this source has just made. A split waits for this
+  // call, so it may skip checks of files that were known to be sound when they were copied.
   virtual absl::StatusOr<std::unique_ptr<Engine>> OpenCopy(const std::string& folder,
                                                            std::string_view note) {
     return Open(folder, note, /*create=*/false);
   }
 
-  // Reads a folder that is open nowhere (a checkpoint) without changing anything in it.
+  // Opens a folder that no engine has open, such as a checkpoint, and changes nothing in it.
   virtual absl::StatusOr<std::unique_ptr<StateReader>> OpenReadOnly(const std::string& folder,
                                                                     std::string_view note) = 0;
 };

@@ -1,9 +1,9 @@
-// The node's write-ahead log: one append stream shared by every group on the node. Whatever queued
-// while the disk was busy goes out as one batch with one sync, then all its callbacks run (group
-// commit across groups). Format and recovery rules: docs/formats.md.
+// The node's write-ahead log: one append stream that all groups on the node share. Records that
+// queue while the disk is busy are written as one batch with one sync, and then their callbacks run
+// (group commit across groups). docs/formats.md has the format and the rules of recovery.
 //
-// Lives on the node's executor and is destroyed there, or when that has stopped; blocking work is
-// done on sequences of its own. Not thread-safe.
+// The log is not thread-safe. Use it on the node's executor, and destroy it there or after the
+// executor has stopped. It does its blocking work on sequences of its own.
 #ifndef FLOTILLA_STORAGE_LOG_H_
 #define FLOTILLA_STORAGE_LOG_H_
 
@@ -29,28 +29,28 @@ namespace flotilla::storage {
 
 // --- What can be made durable. Every record belongs to one group. -------------------------------
 
-// Entries replace everything of the group from entries.front().index on. Preconditions: a replica
-// of the group was created and is not suspect; the entries are consecutive, leave no gap behind the
-// log's last one and begin behind the snapshot.
+// The entries replace the group's log from entries.front().index on. Preconditions: the group has a
+// replica that is not suspect; the entries are consecutive, begin after the snapshot, and leave no
+// gap after the log's last entry.
 struct AppendRecord {
   std::optional<raft::HardState> hard_state;
   std::vector<raft::Entry> entries;
-  // False when only HardState::commit changed: rides along with the next batch, causes none. True
-  // whenever there are entries.
+  // False if only HardState::commit changed. Such a record is written with the next batch and does
+  // not start one. Must be true if there are entries.
   bool must_sync = true;
 };
 
-// Everything up to meta.index is durably in the group's engine; the log may forget it.
-// Preconditions: as for AppendRecord; meta.index is not before the last compaction nor behind the
-// last entry.
+// The group's engine has everything up to meta.index durably, so the log may drop it.
+// Preconditions: as for AppendRecord; meta.index lies between the last compaction and the last
+// entry.
 struct CompactRecord {
   raft::SnapshotMeta meta;
   std::string engine_note;  // opaque to the log; given back at recovery (DurablePoint::note)
 };
 
-// The group's state is now the folder named by `generation`; the log before, and all entries, are
-// discarded. The only commit point of a snapshot installation, and of a replica's creation.
-// Preconditions: `replica` is not below the lowest allowed, and not a suspect one's.
+// Makes the folder named by `generation` the group's state, and discards all its entries. This
+// record is the only commit point for installing a snapshot and for creating a replica.
+// Preconditions: `replica` is neither below the lowest allowed id nor suspect.
 struct SnapshotRecord {
   ReplicaId replica;
   raft::SnapshotMeta meta;
@@ -59,14 +59,15 @@ struct SnapshotRecord {
   std::string engine_note;
 };
 
-// This node may never again run a replica of the group with an id below `lowest_allowed`. Drops all
-// that the log holds of the group: an older replica at most. A lower number changes nothing.
+// Forbids this node to run a replica of the group with an id below `lowest_allowed`, and drops the
+// group's records, which must be those of such a replica. An id below the current limit has no
+// effect.
 struct TombstoneRecord {
   ReplicaId lowest_allowed;
 };
 
-// The replica lacks what it has acknowledged, as its leader has found out: it is suspect (see
-// RecoveredGroup) from now on. Drops its entries. Preconditions: as for AppendRecord.
+// Marks the replica as suspect (see RecoveredGroup) and drops its entries, because it has lost data
+// that it acknowledged. Preconditions: as for AppendRecord.
 struct SuspectRecord {};
 
 using LogRecord =
@@ -84,24 +85,24 @@ struct RecoveredGroup {
   // All of the log after snapshot.index, without gaps. Commands have no payload (see LoadEntries),
   // configuration entries have theirs. Empty for a suspect group.
   std::vector<raft::Entry> entries;
-  // Records of this group may be missing (corruption of acknowledged data): this replica must never
-  // vote or acknowledge again under its replica id. The log remembers it until a SnapshotRecord of
-  // another replica id or a tombstone. Its state may be older than what was acknowledged, and is
-  // unknown (generation none) when the only record of it was lost.
+  // Acknowledged records of this group may be missing, so the replica must never vote or
+  // acknowledge again under its id. The mark stays until a tombstone, or a SnapshotRecord with
+  // another replica id. The state may be older than what was acknowledged; `generation` is none if
+  // its only record was lost.
   bool suspect = false;
 };
 
-// Also of groups that live again, with a higher replica id.
+// A group may have both a tombstone and a newer replica with a higher id.
 struct RecoveredTombstone {
   ShardId group;
   ReplicaId lowest_allowed;
 };
 
-// What the log knows of a living group without looking at the disk.
+// What the log holds in memory about a group that has a replica here.
 struct RecalledGroup {
   RecoveredGroup group;  // without entries
-  LogIndex last_index;   // of the entries, which begin behind group.snapshot
-  uint64_t entry_bytes;  // of all of them
+  LogIndex last_index;   // the entries begin after group.snapshot
+  uint64_t entry_bytes;  // the size of all entries
 };
 
 struct Recovery {
@@ -115,26 +116,26 @@ struct LogOptions {
   NodeId node;
   Incarnation incarnation;
   uint64_t segment_bytes = 64ull << 20;
-  // Above this the groups that pin the oldest segments are named by GroupsPinningOldest.
+  // Above this size, GroupsPinningOldest names the groups that keep the oldest segments in use.
   uint64_t budget_bytes = 1ull << 30;
   uint64_t max_batch_bytes = 16ull << 20;
-  // Bytes of records waiting for the disk; beyond it LogStatus::overloaded is set.
+  // LogStatus::overloaded is set while more bytes than this wait for the disk.
   uint64_t max_queued_bytes = 128ull << 20;
-  // A marker that vouches for the last batch is written this long after it.
+  // A marker, which proves to recovery that the last batch was synced, follows it after this delay.
   Duration marker_delay = std::chrono::milliseconds(10);
-  // The least time between the starts of two writes while more than one entry or other record
-  // waits, so that batches grow with the load; a lone caller never waits. 0 writes as soon as the
-  // disk is free.
+  // The minimum time between the starts of two writes while several entries or records wait. It
+  // makes batches grow with the load, and never delays a lone caller. With 0, the log writes as
+  // soon as the disk is free.
   Duration round_spacing = Duration(0);
   // Whether the log writes censuses from the start, which needs cluster version 2.
   bool census = true;
 };
 
 struct LogStatus {
-  // No space for another segment: what fits into the current one is still written, then appends
-  // wait. Refuse new proposals. Ends by itself when space returns.
+  // The disk has no space for another segment. Appends wait once the current segment is full, so
+  // the owner should refuse new proposals. The flag clears when space returns.
   bool disk_full = false;
-  // More waits for the disk than LogOptions::max_queued_bytes: take in nothing that can be refused.
+  // More than LogOptions::max_queued_bytes wait for the disk. The owner should refuse new work.
   bool overloaded = false;
   uint64_t bytes = 0;  // of live segments
   uint64_t queued_bytes = 0;
@@ -143,14 +144,14 @@ struct LogStatus {
 
 class Log {
  public:
-  // Opens or formats the log in options.folder, recovers it into `recovery`, and closes what needs
-  // closing, all blocking. `on_fatal` is called once, on the home executor, when the log can never
-  // again promise durability (a failed sync, write or close); the owner must stop the process or
-  // the node, and may not destroy the log within the call.
+  // Opens or formats the log in options.folder and recovers it into `recovery`. Blocks. `on_fatal`
+  // runs once, on the home executor, if a sync, write or close fails and the log can no longer
+  // promise durability. The owner must then stop the node, but must not destroy the log within that
+  // call.
   //
-  // Errors, all before anything is changed: kDataLoss where recovery cannot tell which groups are
-  // affected; kFailedPrecondition for a folder of another node or incarnation; kUnimplemented for
-  // another format; as of the disk.
+  // An error leaves the folder unchanged: kDataLoss if recovery cannot tell which groups are
+  // damaged, kFailedPrecondition for the folder of another node or incarnation, kUnimplemented for
+  // an unknown format, or an error of the disk.
   static absl::StatusOr<std::unique_ptr<Log>> Open(const LogOptions& options, Disk& disk,
                                                    Clock& clock, Executor& home,
                                                    SequenceSource& sequences, Random random,
@@ -159,42 +160,42 @@ class Log {
                                                    Recovery* recovery);
   virtual ~Log() = default;
 
-  // Queues a record; `durable` runs on the home executor, never within the call, once it and all
-  // before it are synced (for must_sync == false: once those before it are). Callbacks run in the
-  // order of the calls. After a fatal error none runs any more. Never refuses: see LogStatus.
+  // Queues a record, and never refuses one (see LogStatus). `durable` runs once this record and all
+  // earlier ones are synced; with must_sync == false, once the earlier ones are. Callbacks run in
+  // order on the home executor, never within this call. None runs after a fatal error.
   virtual void Enqueue(ShardId group, LogRecord record, Task durable) = 0;
 
   // Starts writing what is queued, when the disk is free. Called once per turn of the node's loop.
   virtual void Submit() = 0;
 
   using ReadDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<raft::Entry>>)>;
-  // Reads [first, last] of a group back, stopping after max_bytes but not before one entry, and
-  // before what is not durable yet. `done` runs on the home executor, never within the call, and
-  // gets kNotFound when `first` is not in the log (any more) or entries were overwritten meanwhile,
-  // kDataLoss when what was acknowledged cannot be read: the replica must stop.
+  // Reads a group's entries [first, last]. It returns at least one entry, and stops at max_bytes or
+  // at the first entry that is not yet durable. `done` runs on the home executor, never within this
+  // call. kNotFound: `first` is not in the log, or entries were overwritten meanwhile. kDataLoss:
+  // acknowledged entries are unreadable, and the replica must stop.
   virtual void ReadEntries(ShardId group, LogIndex first, LogIndex last, size_t max_bytes,
                            ReadDone done) = 0;
-  // The same, blocking, without a limit: for start-up, before the first Enqueue.
+  // Like ReadEntries, but blocks and has no limit. Call it at start-up, before the first Enqueue.
   virtual absl::StatusOr<std::vector<raft::Entry>> LoadEntries(ShardId group, LogIndex first,
                                                                LogIndex last) = 0;
 
-  // What a restart would recover once all that was appended is durable; nullopt when no replica of
-  // the group lives here.
+  // What a restart would recover once all queued records are durable; nullopt if the group has no
+  // replica here.
   virtual std::optional<RecalledGroup> Recall(ShardId group) const = 0;
 
-  // Those whose oldest live record is in a segment that must go (budget, damage), worst first.
+  // The groups with live records in a segment that is damaged or beyond the budget, worst first.
   virtual std::vector<ShardId> GroupsPinningOldest() const = 0;
-  // Writes the group's whole live state again as one atomic record, so that old segments can go.
-  // For groups with little left: their entries are held in memory meanwhile. Also runs `durable`
-  // when nothing was left to rewrite, or when it failed (too much, or unreadable): then the group
-  // still pins what it pinned.
+  // Writes the group's live records again as one atomic record, so that old segments can be freed.
+  // It holds the entries in memory meanwhile, so use it for groups with few of them. `durable` also
+  // runs if there was nothing to rewrite, or if the entries were too large or unreadable. In the
+  // latter cases the group still pins its segments.
   virtual void Rewrite(ShardId group, Task durable) = 0;
 
   // Sets LogOptions::census.
   virtual void BeginCensuses() = 0;
 
-  // Writes what is queued and a final marker, then runs `done`. What is appended afterwards is
-  // ignored. What cannot be written because the disk is full stays unacknowledged.
+  // Writes the queued records and a final marker, then runs `done`. Later records are ignored.
+  // Records that a full disk has no room for stay unacknowledged.
   virtual void Close(Task done) = 0;
 
   virtual LogStatus Status() const = 0;

@@ -13,7 +13,7 @@ inline constexpr std::string_view kNodePrincipal = "(node)";
 
 enum class Action { kRead, kWrite, kAdministrate };
 
-// Keys in [from, to); `to` empty: no end. One key k is [k, k + '\0').
+// The keys in [from, to). An empty `to` means no upper bound. The single key k is [k, k + '\0').
 struct KeyRange {
   std::string_view from;
   std::string_view to;
@@ -26,7 +26,8 @@ class Authorizer {
   // kPermissionDenied, or kUnavailable while the rules are uncertain.
   virtual absl::Status Authorize(std::string_view principal, Action action,
                                  const KeyRange& range) = 0;
-  // Whether the principal may read and write every key, which spares a look at the request.
+  // Whether the principal may read and write every key. If so, the node need not decode the
+  // request.
   virtual bool AllowsAllKeys(std::string_view principal) = 0;
 };
 

@@ -1,4 +1,5 @@
-// What a backup reads from a replica: a checkpoint of its state, and the committed entries behind.
+// What a backup reads from a replica: a checkpoint of its state, and the committed entries after
+// it.
 #ifndef FLOTILLA_NODE_API_BACKUP_H_
 #define FLOTILLA_NODE_API_BACKUP_H_
 
@@ -17,7 +18,7 @@ namespace flotilla::node {
 // A reader names itself by a random number. The replica keeps a reader's copy, and the entries that
 // it needs next, until the reader has been silent for half a minute.
 //
-// Callbacks run on the executor. They are dropped if the replica goes first.
+// Callbacks run on the executor. They are dropped if the replica is destroyed first.
 class BackupSource {
  public:
   struct Copy {
@@ -32,13 +33,13 @@ class BackupSource {
 
   virtual ~BackupSource() = default;
 
-  // The reader calls this until it gets a copy. A new `number` drops its earlier copy, and 0 does
-  // only that.
+  // The reader polls this until it gets a copy. A new `number` drops its earlier copy; 0 drops it
+  // without making another.
   virtual absl::StatusOr<std::optional<Copy>> MakeCopy(uint64_t reader, uint64_t number) = 0;
   // Reads a piece of one file, as SnapshotReader does. kAborted: the copy is gone.
   virtual void ReadCopy(uint64_t reader, uint64_t number, uint64_t offset,
                         std::function<void(absl::StatusOr<storage::SnapshotChunk>)> done) = 0;
-  // Reads some applied entries behind `after`. kOutOfRange: the log has dropped them.
+  // Reads some of the applied entries after `after`. kOutOfRange: the log has dropped them.
   virtual void ReadLog(uint64_t reader, LogIndex after,
                        std::function<void(absl::StatusOr<Entries>)> done) = 0;
 };

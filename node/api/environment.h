@@ -29,10 +29,10 @@ struct NodeEnvironment {
   Logger& logger;
   Authorizer& authorizer;
   StageObserver* stages = nullptr;     // null: nothing is measured
-  MetricsRegistry* metrics = nullptr;  // null: nobody will look
+  MetricsRegistry* metrics = nullptr;  // null: metrics are not exported
   uint64_t seed = 0;                   // for jitter, and for drawing cluster and incarnation ids
-  // The node can no longer keep its promises (a failed sync, a full stop): the server logs it and
-  // aborts the process, the simulator kills the node. Called at most once.
+  // Runs at most once, when the node cannot go on safely, as after a failed sync. The server then
+  // logs the error and aborts; the simulator kills the node.
   absl::AnyInvocable<void(absl::Status)> on_fatal;
 };
 

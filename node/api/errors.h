@@ -1,5 +1,5 @@
-// The errors that a node answers with: one function per reason, so that code, outcome and words are
-// chosen in one place.
+// The errors that a node returns. Each reason has one function, which chooses its code, outcome and
+// message.
 #ifndef FLOTILLA_NODE_API_ERRORS_H_
 #define FLOTILLA_NODE_API_ERRORS_H_
 

@@ -1,4 +1,4 @@
-// Which nodes must agree before a switch that concerns them all.
+// The nodes that must agree to a change of the whole cluster, such as a new cluster version.
 #ifndef FLOTILLA_NODE_API_MEMBERS_H_
 #define FLOTILLA_NODE_API_MEMBERS_H_
 

@@ -1,5 +1,5 @@
-// What a node counts about itself. The rest of what /metrics shows is read off Node::Status when
-// somebody asks (docs/operations.md).
+// The counters that a node updates as it works. The other figures of /metrics are computed from
+// Node::Status at each scrape (docs/operations.md).
 #ifndef FLOTILLA_NODE_API_NODE_METRICS_H_
 #define FLOTILLA_NODE_API_NODE_METRICS_H_
 
@@ -23,9 +23,9 @@ struct NodeMetrics {
   Counter& scrub_pages;
   Counter& scrub_passes;
   Counter& divergences;
-  // From handing a record to the log until it is synced, queueing included.
+  // The time from queueing a record in the log until it is synced.
   Histogram& log_append;
-  // From handing entries to the applier until its answer is here.
+  // The time from handing entries to the applier until its result arrives.
   Histogram& apply;
   Gauge& cluster_version;
   Gauge& supported_version;

@@ -26,13 +26,13 @@ struct NodeOptions {
   std::string advertise_redis;  // empty: the node has no such port
   // Nodes of one zone fail together. Empty: a zone of its own.
   std::string zone;
-  // Capacity, relative to other nodes; with 0 it is given no replicas.
+  // The node's capacity relative to others. With 0 it gets no replicas.
   uint32_t weight = 1;
 
   // Tests lower this to stand in for an older release.
   uint32_t supported_version = kv::kNewestClusterVersion;
 
-  // Groups of a new cluster; each owns an equal arc.
+  // The number of shards in a new cluster. Each owns an equal arc.
   uint32_t initial_shards = 1;
 
   raft::RaftOptions raft;
@@ -43,9 +43,9 @@ struct NodeOptions {
   uint32_t replicas = 0;
   // Whether this node, when it leads the directory, moves replicas and leaders and splits shards.
   bool balance = false;
-  // A node's replicas are replaced when it has been silent for so long.
+  // A node's replicas are replaced once it has been silent for this long.
   Duration dead_after = std::chrono::minutes(10);
-  // A node that left, holds nothing and has been silent for so long is forgotten.
+  // The directory forgets a node that has left, holds no replica and has been silent for this long.
   Duration gone_after = std::chrono::seconds(15);
   // A replica keeps this many bytes of applied entries while it drafts a split's child. Beyond
   // that, and always with 0, it makes the child at the split.
@@ -63,50 +63,50 @@ struct NodeOptions {
   kv::Limits limits;
   kv::SessionLimits session_limits;
 
-  // Requests accepted and not yet answered, all shards and forwarded ones together. The bytes are
-  // of commands and keys.
+  // Limits on unanswered requests, counted over all shards and including forwarded ones. The bytes
+  // are those of commands and keys.
   size_t max_pending_requests = 100'000;
   size_t max_pending_bytes = 256 << 20;
-  // Client commands in one log entry.
+  // The most bytes of client commands in one log entry.
   size_t max_entry_bytes = 1 << 20;
   // A round of writes or reads waits at most this long for the answers to the last one
   // (node/replica/round_pacer.h). With 0 every turn is a round.
   Duration round_spacing = std::chrono::milliseconds(8);
-  // One turn applies and reads at most so much on the node's own thread: about a millisecond's
-  // work.
+  // One turn applies and reads at most this many bytes on the node's own thread, which takes about
+  // a millisecond.
   size_t in_place_bytes = 128 << 10;
   // A follower gathers committed puts up to either limit, and applies them as one batch.
   Duration gather_for = std::chrono::milliseconds(200);
-  // After a restart, a leader trusts its wall clock for this much of the time that keys have lived.
-  Duration expiry_outage_max = std::chrono::minutes(1);
   size_t gather_bytes = 128 << 10;
-  // A flush of the engine is asked for when the log beyond its durable index holds more than this.
+  // After a restart, a leader counts at most this much downtime towards the expiry of keys.
+  Duration expiry_outage_max = std::chrono::minutes(1);
+  // A replica flushes its engine when the log after the durable index exceeds either limit.
   uint64_t flush_log_bytes = 64 << 20;
   uint64_t flush_log_entries = 200'000;
-  // All replicas together keep about so much unflushed (node/replica/memtable_budget.h).
+  // The approximate limit on unflushed writes of all replicas (node/replica/memtable_budget.h).
   uint64_t memtable_budget_bytes = 32 << 20;
-  // A replica to which nothing was written for so long gives the memory back that its entries took:
-  // those in the log's cache, and those in its engine if they are worth a flush.
+  // A replica that has had no writes for this long frees its cached log entries. It also flushes
+  // its engine if at least `rest_flush_bytes` are unflushed.
   Duration rest_after = std::chrono::seconds(10);
   uint64_t rest_flush_bytes = 1 << 20;
-  // The log of a group is compacted when at least this many entries can go at once.
+  // A group's log is compacted once at least this many entries can be dropped.
   uint64_t compact_log_entries = 10'000;
-  // With less free than this, writes that need space are refused, and the balancer gives this
-  // node's leaderships to others that have some: what is committed, and what the engines have in
-  // memory, must still find room. Writes go on by themselves when space returns.
+  // With less free space than this, the node refuses writes that need space, and the balancer moves
+  // its leaderships to other nodes. The reserve is for committed entries and unflushed writes.
+  // Writes resume when space returns.
   uint64_t disk_reserve_bytes = 64 << 20;
   size_t snapshot_chunk_bytes = 256 << 10;
   size_t snapshot_window_chunks = 8;
   // All snapshots that this node sends share this rate. 0: no limit.
   uint64_t snapshot_bytes_per_second = 128 << 20;
-  // Snapshots under way at once; others wait for them. 0: no limit.
+  // The most snapshots that are sent, and received, at once. Others wait. 0: no limit.
   size_t snapshot_max_sends = 2;
   size_t snapshot_max_receives = 2;
   // Both sides keep an interrupted snapshot this long, so that it can be resumed.
   Duration snapshot_keep = std::chrono::minutes(1);
   // The replicas of each shard that this node leads are compared once in this time. 0: never.
   Duration scrub_interval{0};
-  // These shards share this rate, in pages of this size. 0: no limit.
+  // The comparisons of all shards share this rate (0: no limit), and read pages of this size.
   uint64_t scrub_bytes_per_second = 4 << 20;
   uint32_t scrub_page_bytes = 512 << 10;
 };

@@ -1,6 +1,6 @@
-// How nodes reach each other, as a port: gRPC streams in the server, links with faults in the
-// simulator. Messages are bytes; delivery is best effort, in order per channel while a connection
-// lasts, never twice on one connection.
+// The port through which nodes reach each other: gRPC streams in the server, faulty links in the
+// simulator. Messages are bytes, and delivery is best effort. Within one connection, the messages
+// of a channel arrive in order and at most once.
 #ifndef FLOTILLA_NODE_API_PEER_TRANSPORT_H_
 #define FLOTILLA_NODE_API_PEER_TRANSPORT_H_
 
@@ -16,7 +16,7 @@
 
 namespace flotilla::node {
 
-// Each has its own connection, so that bulk never delays heartbeats (tikv#442).
+// Each channel has its own connection, so that bulk data never delays heartbeats (tikv#442).
 enum class PeerChannel : uint8_t { kUrgent = 0, kAppend = 1, kBulk = 2 };
 inline constexpr int kPeerChannelCount = 3;
 
@@ -38,7 +38,7 @@ struct Hello {
   NodeAddress self;
   ClusterId cluster;  // none: this node's folder is empty
   uint32_t initial_nodes = 0;
-  FoundingPlan plan;  // of a cluster to be founded, or the one that this node's was founded with
+  FoundingPlan plan;  // the plan with which the sender's cluster was, or will be, founded
   std::vector<std::string> join;  // sorted
   // The founding members, in the order of their ids; empty while none is formed.
   std::vector<NodeAddress> founders;
@@ -51,15 +51,15 @@ class PeerTransport {
  public:
   virtual ~PeerTransport() = default;
 
-  // Where to dial that node. A changed address replaces the connections.
+  // Sets the address of a node. A new address replaces its connections.
   virtual void SetPeer(NodeId node, const std::string& address) = 0;
 
   // Queues bytes for a peer. If the peer is disconnected or its queue is full, drops all of them,
   // as a network may always do, and returns false. Never blocks.
   virtual bool Send(NodeId to, PeerChannel channel, std::string bytes) = 0;
 
-  // Asks whoever listens at `address` for its Hello, telling it ours; `done` runs on the node's
-  // executor, within about a second.
+  // Sends our Hello to `address` and asks for the peer's. `done` runs on the node's executor within
+  // about a second.
   virtual void Exchange(const std::string& address, std::string hello,
                         absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) = 0;
 };
@@ -68,16 +68,17 @@ class PeerTransport {
 class PeerEvents {
  public:
   virtual ~PeerEvents() = default;
-  // The other end of Exchange: the reply to its Hello, or why it is refused.
+  // Answers a peer's Exchange with our Hello, or with the reason for refusing it.
   virtual absl::StatusOr<std::string> OnExchange(std::string_view hello) = 0;
-  // The first message of every incoming stream: whether the peer may talk to us at all
-  // (kFailedPrecondition: another cluster, a wiped disk under a known id, no common version).
+  // Checks the first message of an incoming stream, and returns the peer's id. kFailedPrecondition:
+  // the peer is of another cluster, has a wiped disk under a known id, or shares no version with
+  // us.
   virtual absl::StatusOr<NodeId> OnHandshake(std::string_view hello) = 0;
   // Our Hello for the streams that the transport opens.
   virtual std::string LocalHello() = 0;
 
   virtual void OnPeerMessage(NodeId from, PeerChannel channel, std::string_view bytes) = 0;
-  // The urgent connection to that node is up, or broke: a hint that it may have died.
+  // The urgent connection to a node came up, or broke. A break hints that the node may have died.
   virtual void OnPeerConnected(NodeId node) = 0;
   virtual void OnPeerLost(NodeId node) = 0;
 };

@@ -1,5 +1,4 @@
-// What the balancer would do, shown before it does any of it: all steps in their order, what they
-// cost, and what stays undone.
+// A dry run of the balancer: its steps in order, their cost, and the goals that they leave unmet.
 #ifndef FLOTILLA_NODE_API_PLAN_PREVIEW_H_
 #define FLOTILLA_NODE_API_PLAN_PREVIEW_H_
 

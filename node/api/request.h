@@ -1,5 +1,5 @@
-// What the node is asked and what it answers: the same values for a gRPC call, a request forwarded
-// by another node, and a simulated client.
+// The requests that a node takes and its replies. A gRPC call, a forwarded request and a simulated
+// client all use these types.
 #ifndef FLOTILLA_NODE_API_REQUEST_H_
 #define FLOTILLA_NODE_API_REQUEST_H_
 
@@ -19,12 +19,12 @@
 
 namespace flotilla::node {
 
-// Travels with a request through forward, peer envelope and log line.
+// Accompanies a request when it is forwarded, and identifies it in the log.
 struct RequestContext {
   // Shared by all operations of one message; null when the caller sent none.
   SharedBytes request_id;
   SharedBytes traceparent;  // W3C
-  std::string principal;    // who asks; empty is anonymous
+  std::string principal;    // the caller; empty if anonymous
   MonoTime deadline;        // of this node's clock
   // Stage time stamps are reported for this request when a StageObserver is installed.
   bool sampled = false;
@@ -58,7 +58,7 @@ enum class ReadLevel : uint8_t {
 enum class Outcome : uint8_t { kNotApplied = 1, kApplied = 2, kUnknown = 3 };
 std::string_view ToString(Outcome outcome);
 
-// Where the shard's leader is, as far as this node knows.
+// The shard's leader, as far as this node knows.
 struct Route {
   ShardId shard;
   uint64_t version = 0;
@@ -77,14 +77,14 @@ struct Error {
   bool ok() const { return code == absl::StatusCode::kOk; }
 };
 
-// When a request passed each step on this node, which tells why a slow one was slow. Requests that
-// travel together share one reading of the clock.
-// These describe the last try. A time that was never reached keeps its default.
+// The times at which a request passed each step on this node, which explain a slow request.
+// Requests of one batch share a reading of the clock. The times describe the last attempt; a step
+// that was never reached keeps its default.
 struct Milestones {
-  MonoTime begun;       // it was proposed or forwarded, or its read index was asked for
+  MonoTime begun;       // proposed or forwarded, or its read index was requested
   MonoTime synced;      // a write is on the leader's own disk
   MonoTime agreed;      // a write is committed, or a read has its index
-  NodeId forwarded_to;  // the later steps were that node's
+  NodeId forwarded_to;  // this node did the later steps
 };
 
 struct WriteRequest {

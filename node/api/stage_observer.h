@@ -20,7 +20,7 @@ enum class Stage {
 class StageObserver {
  public:
   virtual ~StageObserver() = default;
-  // On the node's executor. A stage may be reported again, later; the first time counts.
+  // Runs on the node's executor. A stage may be reported more than once; the first report counts.
   virtual void OnStage(std::string_view traceparent, Stage stage, MonoTime when) = 0;
 };
 

@@ -1,4 +1,4 @@
-// What a node says of itself, its replicas and the directory.
+// The status of a node, its replicas and the directory.
 #ifndef FLOTILLA_NODE_API_STATUS_H_
 #define FLOTILLA_NODE_API_STATUS_H_
 
@@ -45,7 +45,7 @@ struct ReplicaStatus {
 };
 // The directory of nodes and shards, as this node knows it.
 struct DirectoryStatus {
-  // Its replica here, where there is one.
+  // This node's replica of the directory, if it has one.
   std::optional<ReplicaStatus> replica;
   NodeId leader;  // none when unknown
   uint64_t map_version = 0;
@@ -62,12 +62,12 @@ struct DirectoryStatus {
     std::string step;  // "move shard 3 from node 1 to node 4"
     ShardId shard;
     Duration since{0};
-    kv::OperationId operation;  // none: it leaves no record
+    kv::OperationId operation;  // none if the directory does not record the step
     TransferMeter::Reading progress;
   };
   std::vector<StepUnderWay> under_way;
 };
-// A piece of long work on the cluster, and while it runs how far it is.
+// A long-running operation on the cluster, with its progress.
 struct OperationStatus {
   kv::OperationRecord record;
   Duration since{0};  // how long it has run, or ran
@@ -78,7 +78,7 @@ struct NodeStatus {
   ClusterId cluster;
   uint32_t cluster_version = 1;
   NodePhase phase = NodePhase::kStarting;
-  std::string detail;  // what it waits for, in words
+  std::string detail;  // what the node is waiting for, or why it has failed
   std::vector<NodeAddress> peers;
   std::vector<NodeId> connected;
   std::vector<ReplicaStatus> replicas;  // of shards

@@ -1,4 +1,4 @@
-// What the nodes of a cluster say of their versions (docs/upgrades.md).
+// The versions that the nodes of a cluster report (docs/upgrades.md).
 #ifndef FLOTILLA_NODE_API_UPGRADE_REPORT_H_
 #define FLOTILLA_NODE_API_UPGRADE_REPORT_H_
 
@@ -19,7 +19,7 @@ struct NodeVersions {
   // Both are 0 if the node gave no answer.
   uint32_t cluster_version = 0;
   uint32_t supported_version = 0;
-  // Says what keeps the node from the reporting node's supported version, or is empty.
+  // Why the node cannot move to the reporting node's supported version; empty if it can.
   std::string obstacle;
 };
 

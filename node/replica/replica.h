@@ -5,7 +5,12 @@
 //                          |--messages--> outbox
 //                          '--committed--> applier --ApplyDone--> answers
 //
-// Five parts do the rest: ReplicaRequests, ReplicaMembership, LogTrimmer, ShardSplitter, Scrubber.
+// The replica delegates the rest to its parts: ReplicaRequests, ReplicaMembership, LogTrimmer,
+// ShardSplitter, Scrubber, SnapshotSender, SnapshotInstaller and BackupReaders. They share its
+// ReplicaShared, which holds the ReplicaPhase, and reach the node through ReplicaHost.
+//
+// ReplicaTable owns the replica, and calls it on the node's executor. After an error that it cannot
+// handle, the replica enters the failed phase and tells its host.
 #ifndef FLOTILLA_NODE_REPLICA_REPLICA_H_
 #define FLOTILLA_NODE_REPLICA_REPLICA_H_
 
@@ -50,18 +55,19 @@ class Replica {
   void OnPeerLost(NodeId node);
   void OnPeerConnected(NodeId node);
   void Tick();
-  // Carries out an order of the directory, if this replica leads and the shard is still as it was.
+  // Carries out an order of the directory, if this replica leads and the shard has not changed.
   void Obey(const ShardOrder& order);
   // Campaigns at once, as the first leader of a new group does.
   void Campaign();
-  // Campaigns again and again for a while: the other members of a child are still being made.
+  // Campaigns repeatedly for a while, because the other members of a child may not exist yet.
   void CampaignAsChild(int attempts = 100);
 
-  // Does all that the inputs since the last turn have asked for.
+  // Does the work that the inputs since the last turn have caused.
   void Turn();
-  // Ends the turn, after its records and messages have left.
+  // Applies entries and serves reads. The node calls it once the turn's records and messages have
+  // left.
   void ApplyAndRead();
-  // Answers every caller that waits here.
+  // Fails all requests that wait at this replica.
   void FailAll(const Error& error);
 
   raft::Member self() const { return shared_.self; }
@@ -75,7 +81,7 @@ class Replica {
   // OK unless the replica has failed.
   const absl::Status& failure() const { return shared_.phase.failure(); }
   ReplicaStatus Status() const;
-  // A leader tells the directory of its shard and of its latest child. A follower returns nothing.
+  // What the leader reports to the directory: its shard and its latest child. Empty on a follower.
   std::vector<ShardReport> Report() const;
 
  private:
@@ -105,7 +111,7 @@ class Replica {
 
   ApplyQueue apply_queue_;
   raft::Member last_leader_;
-  // The core waits for so many writes and reads of the log.
+  // The numbers of log writes and log reads that the core is waiting for.
   size_t outstanding_persists_ = 0;
   size_t outstanding_fetches_ = 0;
 };

@@ -1,5 +1,6 @@
-// The requests that wait at one replica. Writes go to the consensus core or on to the leader, reads
-// go through a read index, and each is answered by its deadline.
+// The requests that wait at one replica. A leader proposes writes to the consensus core, and a
+// follower forwards them to the leader. Reads wait for a read index. Every request is answered by
+// its deadline. The replica owns this object and calls it on the node's executor.
 //
 //   Write --> waits for the turn --Propose--> core --> ... --> OnApplied --> answer
 //   Read  --> waits for the turn --ReadIndex--> core --> OnReadReady --> applier --> answer
@@ -22,14 +23,14 @@ namespace flotilla::node {
 
 class ReplicaRequests {
  public:
-  // Only a child that has just been made has a `split_at` (ReplicaStart).
+  // `split_at` is set only for a child that a split has just made (see ReplicaStart).
   ReplicaRequests(ReplicaShared& shared, uint64_t seed, std::optional<MonoTime> split_at);
   ~ReplicaRequests();
 
   // These refuse a request at once, or queue it for the next turn.
   void Write(PendingWrite write);
   void Read(PendingRead read);
-  // Queues a command of the shard's own. It fails unless this replica leads.
+  // Queues an internal command, such as a split. It fails unless this replica leads.
   void RunCommand(kv::Operation operation, WriteDone done);
 
   // A turn calls these, in this order.
@@ -48,12 +49,12 @@ class ReplicaRequests {
   // Answers the writes of these entries.
   void OnApplied(std::vector<kv::EntryResult> results);
   void OnSnapshotInstalled(LogIndex index);
-  // Notes that the writes up to this entry have come so far, and tells the stage observer.
+  // Records that the writes up to this entry have reached a stage, and tells the stage observer.
   void MarkStage(Stage stage, LogIndex upto);
   // Answers every request. The outcome of a proposed write is unknown.
   void FailAll(const Error& error);
 
-  // Whether this replica lags so far that another member serves reads better.
+  // Whether this replica lags so far that another member should serve its reads.
   bool IsBehind() const;
   size_t pending_writes() const { return writes_.size(); }
   size_t pending_reads() const { return reads_.size(); }
@@ -77,7 +78,7 @@ class ReplicaRequests {
   PendingWrites writes_;
 
   PendingReads reads_;
-  // The last read index has failed. Asking again before the next tick or leader would spin.
+  // Set when a read index has failed. A retry before the next tick or the next leader would spin.
   bool reads_wait_for_tick_ = false;
   MonoTime last_read_round_;
   Freshness freshness_;

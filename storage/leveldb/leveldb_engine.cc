@@ -18,7 +18,7 @@ namespace {
 // Where LevelDB begins to slow writes down (db/dbformat.h, kL0_SlowdownWritesTrigger).
 constexpr int kLevel0SlowdownFiles = 8;
 
-// Above every key that an owner can make, for keys are bounded.
+// Sorts after every row key, because row keys have a bounded length.
 const std::string& TopKey() {
   static const std::string kKey(64, '\xff');
   return kKey;
