@@ -1,4 +1,7 @@
 #include <memory>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "flotilla/internal/v1/access_policy.pb.h"
 #include "gmock/gmock.h"
@@ -7,6 +10,8 @@
 #include "server/access/auth_context.h"
 #include "server/access/policy_changes.h"
 #include "server/access/secrets.h"
+#include "server/gateway/storage_meter.h"
+#include "tests/server/fake_node.h"
 
 namespace flotilla::server {
 
@@ -185,6 +190,29 @@ TEST_F(AccessTest, ACutOrChangedPolicyIsRefused) {
     EXPECT_FALSE(DecodePolicy(changed, stored_).ok()) << i;
     EXPECT_FALSE(DecodePolicy(bytes.substr(0, i), stored_).ok()) << i;
   }
+}
+
+TEST_F(AccessTest, TheStorageMeterAddsUpEveryPageOfEveryShard) {
+  Policy policy = guard_.policy();
+  policy.accounts.at("ada").limits.stored_bytes = 40;
+  guard_.Adopt(std::move(policy));
+  // Two shards with two pages each.
+  std::vector<std::pair<int, std::string>> reads;
+  FakeNode node;
+  node.on_read = [&](const node::ReadRequest& request, node::ReadDone done) {
+    const auto& page = std::get<kv::ScanPage>(request.read.operation);
+    reads.emplace_back(page.slots->first.value, page.from);
+    node::ReadReply reply;
+    reply.result.count = 10;
+    reply.result.arc = page.slots->first.value < 100 ? sharding::Arc{{0}, {99}}
+                                                     : sharding::Arc{{100}, sharding::Arc().last};
+    if (page.from == "shop/") reply.result.resume_key = "shop/m";
+    done(std::move(reply));
+  };
+  StorageMeter meter(guard_, node, *this);
+  meter.Start();
+  EXPECT_EQ(reads, (decltype(reads){{0, "shop/"}, {0, "shop/m"}, {100, "shop/"}, {100, "shop/m"}}));
+  EXPECT_TRUE(guard_.QuotaOf("ada").RefuseGrowth().has_value());
 }
 
 TEST_F(AccessTest, AQuotaGrantsItsBurstAndThenItsRate) {
