@@ -1,10 +1,6 @@
-# The command-line tool, apart from its main so that tests can run it.
-flotilla_library(cli
+# What the commands of the tool do.
+flotilla_library(cli_commands
   SOURCES
-    backup_options.cc
-    command_line.cc
-    security_options.cc
-    transfer_options.cc
     backup/backup_commands.cc
     backup/grpc_backup_cluster.cc
     backup/opened_backup.cc
@@ -53,8 +49,6 @@ flotilla_library(cli
     records/table_reader.cc
     records/text_reader.cc
   HEADERS
-    command_tree.h
-    option_kinds.h
     backup/backup_commands.h
     backup/grpc_backup_cluster.h
     backup/opened_backup.h
@@ -117,10 +111,21 @@ flotilla_library(cli
     flotilla::proto_debug
     flotilla::storage
     OpenSSL::Crypto)
-# These run once, and CLI11's templates take three times as long to compile with optimisation.
-set_source_files_properties(
-  backup_options.cc command_line.cc security_options.cc transfer_options.cc PROPERTIES
-  COMPILE_OPTIONS -O0 SKIP_PRECOMPILE_HEADERS ON)
-set_source_files_properties(command_line.cc PROPERTIES
-  COMPILE_DEFINITIONS FLOTILLA_VERSION="${PROJECT_VERSION}")
+
+# The parser of the command line, apart from main so that tests can run it.
+flotilla_library(cli
+  SOURCES
+    backup_options.cc
+    command_line.cc
+    security_options.cc
+    transfer_options.cc
+  HEADERS
+    command_tree.h
+    option_kinds.h
+  DEPS
+    flotilla::cli_commands)
+# It runs once, and CLI11's templates take three times as long to compile with optimisation.
+target_compile_options(flotilla_cli PRIVATE -O0)
+target_compile_definitions(flotilla_cli PRIVATE FLOTILLA_VERSION="${PROJECT_VERSION}")
+
 flotilla_executable(flotilla SOURCES main.cc DEPS flotilla::cli INSTALL)

@@ -2,6 +2,7 @@ flotilla_test(kv
   SOURCES
     codec_test.cc
     definition_test.cc
+    digest_test.cc
     directory_test.cc
     entry_budget_test.cc
     expiry_test.cc
@@ -20,13 +21,6 @@ flotilla_test(kv
     validation_test.cc
     ../sharding/shard_history.cc
     ../sharding/shard_history.h
-  DEPS
-    flotilla::kv
-)
-
-flotilla_test(kv_digest
-  SOURCES
-    digest_test.cc
   DEPS
     absl::strings
     flotilla::kv

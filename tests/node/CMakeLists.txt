@@ -24,6 +24,8 @@ flotilla_test(node
     placement/load_watch_test.cc
     placement/operations_test.cc
     placement/plan_preview_test.cc
+    recovery/offline_recovery_test.cc
+    recovery/recovery_plan_test.cc
     replica/freshness_test.cc
     replica/load_meter_test.cc
     replica/membership_test.cc
@@ -47,8 +49,10 @@ flotilla_test(node
     requests/pending_reads_test.cc
     requests/pending_writes_test.cc
     requests/request_budget_test.cc
-    requests/retry_queue_test.cc
     requests/request_rate_test.cc
+    requests/retry_queue_test.cc
+    scrub/scrub_pass_test.cc
+    scrub/scrubber_test.cc
     state/applier_test.cc
     state/data_folder_test.cc
     state/retired_states_test.cc
@@ -56,31 +60,6 @@ flotilla_test(node
   DEPS
     flotilla::map_engine
     flotilla::node
-    flotilla::simulation
-    flotilla::simulation_transport
-)
-
-flotilla_test(node_scrub
-  SOURCES
-    held_sequences.cc
-    node_rig.cc
-    scrub/scrub_pass_test.cc
-    scrub/scrubber_test.cc
-  DEPS
-    flotilla::map_engine
-    flotilla::node
-    flotilla::simulation
-    flotilla::simulation_transport
-)
-
-flotilla_test(node_recovery
-  SOURCES
-    held_sequences.cc
-    node_rig.cc
-    recovery/offline_recovery_test.cc
-    recovery/recovery_plan_test.cc
-  DEPS
-    flotilla::map_engine
     flotilla::node_recovery
     flotilla::simulation
     flotilla::simulation_transport

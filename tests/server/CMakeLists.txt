@@ -7,6 +7,7 @@ flotilla_test(server
     descriptor_budget_test.cc
     fake_node.h
     gateway_test.cc
+    http_api_test.cc
     lasting_names_test.cc
     listener_test.cc
     log_limit_test.cc
@@ -22,14 +23,12 @@ flotilla_test(server
     PkgConfig::HTTPLIB
     flotilla::client_core
     flotilla::proto_access_policy
-    flotilla::simulation
     flotilla::server
     flotilla::server_codec
     flotilla::server_config
+    flotilla::simulation
     nlohmann_json::nlohmann_json
 )
-
-flotilla_test(server_http SOURCES http_api_test.cc DEPS flotilla::server)
 
 # What goes through gRPC.
 flotilla_test(server_grpc

@@ -14,7 +14,7 @@ using node::Stage;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-MonoTime At(int64_t micros) { return MonoTime(std::chrono::microseconds(micros)); }
+MonoTime AtTime(int64_t micros) { return MonoTime(std::chrono::microseconds(micros)); }
 
 class StageLogTest : public testing::Test, protected Logger {
  protected:
@@ -34,23 +34,23 @@ class StageLogTest : public testing::Test, protected Logger {
 };
 
 TEST_F(StageLogTest, SaysHowLongAWriteTookToEachStage) {
-  stages_.OnStage("t", Stage::kReceived, At(1000));
-  stages_.OnStage("t", Stage::kProposed, At(1005));
-  stages_.OnStage("t", Stage::kCommitted, At(1200));
-  stages_.OnStage("t", Stage::kDurable, At(1300));
-  stages_.OnStage("t", Stage::kDurable, At(1400));  // with a later entry
+  stages_.OnStage("t", Stage::kReceived, AtTime(1000));
+  stages_.OnStage("t", Stage::kProposed, AtTime(1005));
+  stages_.OnStage("t", Stage::kCommitted, AtTime(1200));
+  stages_.OnStage("t", Stage::kDurable, AtTime(1300));
+  stages_.OnStage("t", Stage::kDurable, AtTime(1400));  // with a later entry
   EXPECT_THAT(lines_, IsEmpty());
-  stages_.OnStage("t", Stage::kApplied, At(1500));
+  stages_.OnStage("t", Stage::kApplied, AtTime(1500));
   EXPECT_THAT(lines_, ElementsAre("request_stages t 5 300 200 500"));
 }
 
 TEST_F(StageLogTest, TheOldestIsGivenUpWhenTooManyAreOpen) {
   for (size_t i = 0; i <= StageLog::kOpenMax; ++i) {
-    stages_.OnStage(std::to_string(i), Stage::kReceived, At(1));
+    stages_.OnStage(std::to_string(i), Stage::kReceived, AtTime(1));
   }
-  stages_.OnStage("0", Stage::kApplied, At(3));
+  stages_.OnStage("0", Stage::kApplied, AtTime(3));
   EXPECT_THAT(lines_, IsEmpty());
-  stages_.OnStage("1", Stage::kApplied, At(3));
+  stages_.OnStage("1", Stage::kApplied, AtTime(3));
   EXPECT_THAT(lines_, ElementsAre("request_stages 1 -1 -1 -1 2"));
 }
 

@@ -12,22 +12,6 @@ flotilla_test(storage
     leveldb_manifest_test.cc
     leveldb_memory_test.cc
     leveldb_recovery_test.cc
-    map_engine_test.cc
-    map_rows_test.cc
-    open_files_test.cc
-    reserved_disk_test.cc
-    shorthand.h
-    snapshot_files_test.cc
-    snapshot_manifest_test.cc
-  DEPS
-    flotilla::base
-    flotilla::map_engine
-    flotilla::simulation
-    flotilla::storage
-)
-
-flotilla_test(storage_log
-  SOURCES
     log_crash_test.cc
     log_damage_test.cc
     log_dump_test.cc
@@ -40,7 +24,16 @@ flotilla_test(storage_log
     log_rig.h
     log_segments_test.cc
     log_test.cc
+    map_engine_test.cc
+    map_rows_test.cc
+    open_files_test.cc
+    reserved_disk_test.cc
+    shorthand.h
+    snapshot_files_test.cc
+    snapshot_manifest_test.cc
   DEPS
+    flotilla::base
+    flotilla::map_engine
     flotilla::simulation
     flotilla::storage
 )

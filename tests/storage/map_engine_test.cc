@@ -146,15 +146,15 @@ TEST(MapEngine, OneSeedIsOneLife) {
 
 // --- Its files.
 
-MapState SampleState() { return {.applied = LogIndex(7), .rows = {{"a", "1"}, {"b", ""}}}; }
+MapState SampleMapState() { return {.applied = LogIndex(7), .rows = {{"a", "1"}, {"b", ""}}}; }
 
 TEST(MapState, TheFormatIsTheGoldenOne) {
   const std::string golden = tests::ReadGoldenFile("map_state.hex");
-  EXPECT_EQ(tests::ToHex(EncodeMapState(SampleState())), tests::ToHex(golden));
+  EXPECT_EQ(tests::ToHex(EncodeMapState(SampleMapState())), tests::ToHex(golden));
   const auto decoded = DecodeMapState(golden);
   ASSERT_TRUE(decoded.ok()) << decoded.status();
   EXPECT_EQ(decoded->applied, LogIndex(7));
-  EXPECT_EQ(decoded->rows, SampleState().rows);
+  EXPECT_EQ(decoded->rows, SampleMapState().rows);
 }
 
 TEST(MapState, WhatAFailedSyncLeftInMemoryIsNotReliedOn) {
@@ -178,7 +178,7 @@ TEST(MapState, WhatAFailedSyncLeftInMemoryIsNotReliedOn) {
 }
 
 TEST(MapState, EveryCutAndEveryFlippedBitIsDataLoss) {
-  const std::string bytes = EncodeMapState(SampleState());
+  const std::string bytes = EncodeMapState(SampleMapState());
   for (size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_EQ(DecodeMapState(bytes.substr(0, size)).status().code(), absl::StatusCode::kDataLoss);
   }

@@ -24,7 +24,7 @@ using std::chrono::seconds;
 using tests::Lower;
 using tests::Upper;
 
-constexpr ShardId kShard(1);
+constexpr ShardId kLostShard(1);
 
 // One run of the tool on the disks of stopped machines.
 class Tool {
@@ -87,7 +87,7 @@ uint64_t LoseMajorityAtASplit(NodeRig& rig) {
   EXPECT_TRUE(rig.Put(leader, Lower(), "low").error.ok());
   EXPECT_TRUE(rig.Put(leader, Upper(), "high").error.ok());
   const LogIndex before = RaftOf(rig, leader).last_index;
-  rig.node(leader)->SplitShard(kShard,
+  rig.node(leader)->SplitShard(kLostShard,
                                {.child = ShardId(100), .at = tests::kMiddle, .shard_version = 1},
                                [](const absl::Status&) {});
   EXPECT_TRUE(rig.RunUntil([&] { return RaftOf(rig, leader).last_index > before; }));
@@ -194,7 +194,7 @@ TEST(OfflineRecovery, SurvivorsOnSeveralMachinesFollowOnePlan) {
                                            Tool(rig, {2})->surveys()[0]};
   EXPECT_TRUE(absl::IsInvalidArgument(Tool(rig, {3}, surveys).Apply()));
   std::vector<NodeSurvey> stale = surveys;
-  stale[1].replicas[kShard].last = LogIndex(1);
+  stale[1].replicas[kLostShard].last = LogIndex(1);
   EXPECT_TRUE(absl::IsFailedPrecondition(Tool(rig, {2}, stale).Apply()));
   for (const uint64_t id : {2, 1, 2}) ASSERT_EQ(Tool(rig, {id}, surveys).Apply(), absl::OkStatus());
   rig.Start(1);

@@ -14,7 +14,7 @@ using std::chrono::hours;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-constexpr ShardId kShard{1};
+constexpr ShardId kScrubbedShard{1};
 constexpr int kKeys = 40;
 
 std::string Key(int number) { return "k" + std::to_string(100 + number); }
@@ -66,7 +66,7 @@ class Scrub : public ::testing::Test {
     } else {
       batch.Delete(kv::DataRowKey(0, key));
     }
-    rig_->WriteBehindNode(id, kShard, batch);
+    rig_->WriteBehindNode(id, kScrubbedShard, batch);
   }
 
   void ExpectOnlyReplaced(uint64_t damaged) {
@@ -91,7 +91,8 @@ class Scrub : public ::testing::Test {
 
   void HandOver(uint64_t to) {
     ASSERT_TRUE(rig_->RunUntil([&] { return rig_->Converged(); }));
-    rig_->node(Leader())->TransferLeadership(kShard, NodeId(to), [](const absl::Status&) {});
+    rig_->node(Leader())->TransferLeadership(kScrubbedShard, NodeId(to),
+                                             [](const absl::Status&) {});
     ASSERT_TRUE(rig_->RunUntil([&] { return Leader() == to; }));
   }
 
@@ -245,7 +246,7 @@ TEST_F(Scrub, OnlyTheVerdictOfTheCurrentLeaderCounts) {
   const raft::RaftStatus raft = ReplicaOn(id).raft;
   const auto is_stopped_by = [&](uint64_t from, raft::Member to, Term term) {
     EnvelopeWriter writer;
-    writer.Add(ScrubVerdict{kShard, to, term, ScrubVerdict::Kind::kOutvoted}, MonoTime());
+    writer.Add(ScrubVerdict{kScrubbedShard, to, term, ScrubVerdict::Kind::kOutvoted}, MonoTime());
     rig_->node(id)->OnPeerMessage(NodeId(from), PeerChannel::kAppend, writer.Take());
     return ReplicaOn(id).failed;
   };
