@@ -40,7 +40,7 @@ enum class Recovery : uint8_t {
   kReroute,         // the shard or its leader is looked up again
   kBackOff,         // the cluster's load drops
   kAwaitRateLimit,  // the user's rate limit admits requests again
-  kSessionOfChild,  // the write moves to a session of the shard that now owns its key
+  kSessionOfChild,  // after a split, the write moves to a session of the new shard
   kReplaceSession,  // the write moves to a new session, because the shard has lost the old one
 };
 

@@ -13,7 +13,7 @@
 
 namespace flotilla::node {
 
-// All fields but the first allow one kind of Recovery. Every policy follows a named leader.
+// Each flag after `is_idempotent` enables one Recovery. Every policy follows a named leader.
 struct RetryPolicy {
   // A second attempt cannot take effect twice: the request is a read, or a write in a session.
   bool is_idempotent = false;

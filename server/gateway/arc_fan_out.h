@@ -1,6 +1,6 @@
 // Sends a request that concerns many slots to all the shards that own them.
 //
-// No shard map is certain, so the answers decide: each names the arc that its shard owned, and the
+// The shard map may be stale, so each answer names the arc that its shard owned, and the
 // slots outside that arc are asked for again. The fan-out goes on in rounds until the answers cover
 // every slot, and so it follows shards that split or move meanwhile.
 //

@@ -16,7 +16,7 @@ std::vector<sharding::Arc> KeyWalk::MissingSlots() {
   return {position_.back().slots};
 }
 
-// The walk learns no shards, so the one missing arc arrives uncut.
+// KeyWalk never calls LearnShard, so `arcs` has one element.
 void KeyWalk::Send(std::vector<sharding::Arc> arcs) {
   kv::ScanPage page = page_;
   page.slots = arcs.front();

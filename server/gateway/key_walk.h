@@ -22,7 +22,7 @@ using WalkPosition = std::vector<SlotSpan>;
 // A subclass sends the reads, takes the pages, and implements ArcFanOut::OnDone.
 class KeyWalk : private ArcFanOut {
  public:
-  // `page` gives the range and the form of every read, except for its slots.
+  // `page` is the template for every read; the walk sets its slots.
   void Walk(kv::ScanPage page, WalkPosition position);
 
  protected:

@@ -33,7 +33,7 @@ struct CallPolicy {
   Duration timeout;  // for all attempts of a call together
   // A stale read is repeated as a linearizable one if the replica lags by more.
   Duration max_lag = std::chrono::seconds(1);
-  // By default a call reports the user's rate limit, and that this node is shutting down.
+  // By default, RATE_LIMITED and SHUTTING_DOWN are returned without a retry.
   node::RetryPolicy retry = {.is_idempotent = true,
                              .reroutes = true,
                              .backs_off = true,
@@ -60,7 +60,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   void Read(Caller caller, kv::ReadRequest read, node::ReadLevel level, node::ReadDone done);
 
   Gateway& gateway() { return gateway_; }
-  // Write refreshes them.
+  // Write may refresh the ranges, which invalidates references into them.
   ShardRanges& ranges() { return ranges_; }
 
  private:
