@@ -1,14 +1,20 @@
 // What the compiler demands of a new operation or read, and what follows from its definition.
 #include "kv/commands/definition.h"
 
+#include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
+#include "base/coding.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kv/command.h"
+#include "kv/commands/field_codec.h"
 #include "kv/read.h"
 
 namespace flotilla::kv {
@@ -53,6 +59,36 @@ static_assert(kTagsWith<16, 2>.has_duplicates() && kTagsWith<0, 3>.has_duplicate
 static_assert(!kTagsWith<22, 2>.FitsReleases(kReleasedTags));
 static_assert(!kTagsWith<22, 0>.FitsReleases(kReleasedTags));
 static_assert(!kTagsWith<21, 3>.FitsReleases(kReleasedTags));
+
+// CONTRIBUTING.md quotes this example.
+// Cuts a value to a length.
+struct Truncate {
+  std::string key;
+  uint64_t size = 0;
+
+  static constexpr std::string_view kName = "truncate";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 22, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.key, self.size); }
+  void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, key}); }
+  bool Grows() const { return false; }
+  void Validate(Validator& check) const {
+    check.Limit("a size", size, check.limits().max_value_bytes);
+  }
+};
+
+TEST(Definition, OneListOfFieldsEncodesAndDecodes) {
+  using Extended = OperationVariant<Put, Truncate>;
+  std::string bytes;
+  FieldWriter{bytes}(Extended(Truncate{"k", 5}));
+  EXPECT_EQ(bytes, "\x16\x01k\x05");
+  Decoder in(bytes);
+  Extended decoded;
+  FieldReader{in}(decoded);
+  ASSERT_TRUE(in.Finish("operation").ok());
+  EXPECT_EQ(std::get<Truncate>(decoded).key, "k");
+  EXPECT_EQ(std::get<Truncate>(decoded).size, 5U);
+}
 
 // "r a", "w a", "rw a..b"
 template <typename Request>
