@@ -22,7 +22,7 @@ enum class ResultCode : uint8_t {
   kCompareFailed = 2,  // the condition did not hold; `value`/`version` are the row's own
   kNotANumber = 3,     // increment of a value that is not a number
   kOverflow = 4,       // the sum exceeds 64 bits
-  kTooLarge = 5,       // the value would exceed the limit
+  kTooLarge = 5,       // a value, or the work of the command, would exceed its limit
   // Refusals. They are not recorded, so a retry may succeed. A refusal proves that the write did
   // not happen only if this was its first attempt.
   kSessionUnknown = 6,     // expired, closed, or never registered here

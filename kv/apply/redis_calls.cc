@@ -190,7 +190,7 @@ absl::StatusOr<std::vector<std::string>> ReadRedisCall(const redis::Call& call, 
   ShardStore store(scope, kLongestTick.count());
   std::vector<redis::Reply> replies = redis::Run(call, store).value_or(std::vector<redis::Reply>());
   FLOTILLA_RETURN_IF_ERROR(store.status());
-  // Validation lets only commands through that do not write.
+  // Validation admits only read-only commands.
   FLOTILLA_CHECK(stays_empty.empty() && revision == as_of.revision);
   if (store.IsExhausted()) return absl::InvalidArgumentError("the command reads more than 256 MiB");
   return replies;

@@ -357,7 +357,7 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const SweepShard& sweep, const
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
   CommandResult result;
-  // Behind a split in the same entry, the child has yet to be made of the rows that would go.
+  // After a split in this entry, the child still needs the rows that a sweep would delete.
   if (!applied_.sweep_from.has_value() || applied_.StandsAtSplit()) return result;
   std::vector<std::string> unowned;
   std::optional<std::string> next;

@@ -36,7 +36,8 @@ enum class Role : uint8_t {
   kInternal,     // is proposed by a node or an administrator, outside any session
 };
 
-// A write whose result or effect depends on the stored value also reads the key.
+// A write that tests the stored value or returns it also reads the key. Append and Delete, which
+// reveal only a length or whether the key existed, count as plain writes.
 enum class Access : uint8_t { kRead, kWrite, kReadWrite };
 
 // One key, or the range [key, *range_end). An empty end is no bound.
@@ -127,7 +128,7 @@ class TagTable<std::variant<Ts...>> {
 
   constexpr Versions operator[](uint8_t number) const { return versions_[number]; }
   constexpr uint32_t newest_version() const { return newest_version_; }
-  // Zero counts as taken, because a decoder reads it behind the end of its input.
+  // Tag 0 is reserved, because a decoder returns 0 past the end of its input.
   constexpr bool has_duplicates() const { return has_duplicates_; }
 
   // Whether every tag names the version that its number belongs to. Version 1 has the numbers up to

@@ -1,4 +1,4 @@
-// The one layer through which commands read and change keys, whichever API they came by. It decodes
+// The one layer through which commands change keys, whichever API they came by. It decodes
 // rows, hides expired ones, gives out versions, and maintains the rows that a key owns: its entry
 // in the index of deadlines, and the fields of a hash.
 #ifndef FLOTILLA_KV_ROWS_KEY_ROWS_H_
@@ -31,9 +31,9 @@ class KeyRows {
   // The size of what the last Find has read, even if it had expired.
   size_t bytes_found() const { return found_.size(); }
 
-  // Each of these takes the next revision and returns it. It becomes the row's version, and also
-  // its created_version if that is 0. Write reads nothing while no key of the shard owns other
-  // rows.
+  // Each of these takes the next revision and returns it. Write makes it the row's version, and
+  // also its created_version if that is 0. Write reads nothing while no key of the shard owns
+  // other rows.
   absl::StatusOr<uint64_t> Write(std::string_view key, DataRow row);
   // The fields of `kept_hash` stay, because another key takes them over.
   absl::StatusOr<uint64_t> Delete(std::string_view key, uint64_t kept_hash = 0);

@@ -82,8 +82,9 @@ class KvService final : public RpcService {
     calls.ServeWith<OperationRpc>(ask, [this, response](const std::shared_ptr<OperationRpc>& call) {
       const auto auth = AuthContextOf(call->context, gateway_.guard(), CallLength::kSingle);
       auth->Identify([this, call, auth, response] {
-        StartUnaryCall(gateway_, codec_, auth, InfoOf(call->context, gateway_.clock()),
-                       call->operation,
+        // The request is freed once it is decoded, because no budget counts it while it waits.
+        v1::PipelineOperation operation = std::move(call->operation);
+        StartUnaryCall(gateway_, codec_, auth, InfoOf(call->context, gateway_.clock()), operation,
                        [call, response](v1::PipelineResult& result, Completion sent) {
                          call->Finish(result, response, std::move(sent));
                        });
