@@ -19,7 +19,7 @@ inline constexpr uint32_t kVersionWithElapsedTime = 2;
 inline constexpr uint32_t kVersionWithRedisAddress = 2;
 inline constexpr uint32_t kVersionWithScrubbing = 2;
 
-// Return the oldest version from `at_least` on that has the encoded command, or the read. A kind
+// Return the lowest version, not below `at_least`, that supports the command or the read. A kind
 // that no release has had needs the newest version. A command is decoded beyond its head only if
 // its contents could raise the answer.
 uint32_t VersionNeededBy(std::string_view command, uint32_t at_least = 1);

@@ -19,8 +19,7 @@ struct SurvivingReplica {
 class Survivors {
  public:
   // Orders the states of one shard's replicas: by the end of the log, as an election does. Among
-  // equal
-  // logs a sound replica goes first, since a damaged one may have wrong rows.
+  // equal logs a sound replica goes first, since a damaged one may have wrong rows.
   using Rank = std::tuple<Term, LogIndex, bool>;
   static Rank RankOf(const ReplicaSurvey& replica, LogIndex last) {
     return {replica.last_term, last, replica.damage.empty()};

@@ -120,7 +120,7 @@ void LogTrimmer::Compact(LogIndex upto) {
   compacting_ = true;
   storage::CompactRecord record{.meta = shared_.core.MetaAt(upto), .engine_note = durable_.note};
   context_.log.Enqueue(shared_.shard, std::move(record), shared_.Alive([this, upto] {
-    // A snapshot is installed only after this record.
+    // The installation of a snapshot waits for this record.
     FLOTILLA_CHECK(!shared_.phase.is_installing());
     FLOTILLA_CHECK_GT(upto, compacted_);
     compacting_ = false;

@@ -8,11 +8,12 @@
 //   any phase --Fail--> failed
 //
 // - Running: the consensus core takes all inputs.
-// - Draining: a received snapshot waits for the work in flight. The core gets only completions.
+// - Draining: a received snapshot waits for the work in flight. Messages, ticks and proposals do
+//   not reach the core.
 // - Installing: the state is being replaced. The core is frozen, so that the snapshot's record is
 //   the shard's next record in the log.
-// - Failed: the replica refuses every request. This phase is final. Work in flight still completes
-//   and makes its transitions, which then leave the phase as it is.
+// - Failed: the replica refuses every request. This phase is final. Work in flight still completes,
+//   but the phase stays failed.
 #ifndef FLOTILLA_NODE_REPLICA_REPLICA_PHASE_H_
 #define FLOTILLA_NODE_REPLICA_REPLICA_PHASE_H_
 

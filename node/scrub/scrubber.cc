@@ -130,7 +130,7 @@ void Scrubber::EnsureLeaderState() {
 void Scrubber::OnSnapshotBegun() {
   if (alarm_ != Alarm::kDivergent || !IsLeader()) return;
   EnsureLeaderState();
-  // The first pass of a term ends the alarm if only one replica is left.
+  // EnsureLeaderState has cleared the alarm if this is the only replica.
   if (!is_divergent() || !leader_->doubts_own_rows) return;
   alarm_ = Alarm::kUndecidable;
   Announce();
