@@ -1,5 +1,6 @@
 #include "flotilla/upgrade.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "client/shell/any_node.h"
@@ -10,7 +11,7 @@ inline namespace client_v1 {
 
 namespace {
 
-// A node of the release before lacks the service, and the next endpoint may have it.
+// A node of an older release ends in UNIMPLEMENTED, and the next endpoint may run the new one.
 client::AnyNode::Try PassingOlderNodes(size_t endpoints, client::AnyNode::Try call) {
   return [endpoints, call = std::move(call), in_a_row = size_t{0}](
              const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) mutable {
@@ -22,6 +23,15 @@ client::AnyNode::Try PassingOlderNodes(size_t endpoints, client::AnyNode::Try ca
                              : grpc::StatusCode::FAILED_PRECONDITION,
         "the nodes that answer run an older release; restart them with the new one");
   };
+}
+
+// A node knows no version above its own. In a mixed cluster an older one would report that the
+// upgrade is complete, so it counts like one that lacks the service.
+grpc::Status UnlessFromOlderNode(const grpc::Status& answer, const v1::VersionReport& report) {
+  const bool is_older = std::ranges::any_of(report.nodes(), [&](const v1::NodeVersions& node) {
+    return node.supported_version() > report.supported_version();
+  });
+  return answer.ok() && is_older ? grpc::Status(grpc::StatusCode::UNIMPLEMENTED, "") : answer;
 }
 
 VersionReport DecodeVersionReport(const v1::VersionReport& report) {
@@ -40,7 +50,9 @@ StatusOr<VersionReport> CheckUpgrade(std::string_view endpoints, const AdminOpti
   if (!nodes.ok()) return nodes.status();
   v1::CheckUpgradeResponse response;
   const auto call = [&](const auto& channel, grpc::ClientContext* context) {
-    return v1::UpgradeService::Stub(channel).CheckUpgrade(context, {}, &response);
+    const grpc::Status answer =
+        v1::UpgradeService::Stub(channel).CheckUpgrade(context, {}, &response);
+    return UnlessFromOlderNode(answer, response.report());
   };
   Status status = nodes->Call(PassingOlderNodes(nodes->endpoints.size(), call));
   if (!status.ok()) return status;
@@ -52,7 +64,9 @@ StatusOr<VersionReport> UpgradeCluster(std::string_view endpoints, const AdminOp
   if (!nodes.ok()) return nodes.status();
   v1::UpgradeClusterResponse response;
   const auto call = [&](const auto& channel, grpc::ClientContext* context) {
-    return v1::UpgradeService::Stub(channel).UpgradeCluster(context, {}, &response);
+    const grpc::Status answer =
+        v1::UpgradeService::Stub(channel).UpgradeCluster(context, {}, &response);
+    return UnlessFromOlderNode(answer, response.report());
   };
   Status status = nodes->Change(PassingOlderNodes(nodes->endpoints.size(), call));
   if (!status.ok()) return status;

@@ -1,7 +1,8 @@
 // The cluster version, which ends a rolling upgrade (docs/upgrades.md).
 //
 // Both calls are for administrators. They block, retry until the timeout, and are thread-safe. They
-// fail with FAILED_PRECONDITION if all the endpoints run a release without cluster versions.
+// fail with FAILED_PRECONDITION if all the endpoints run an older release than another node, or one
+// without cluster versions.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_UPGRADE_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_UPGRADE_H_
 
