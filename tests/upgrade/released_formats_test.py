@@ -16,7 +16,7 @@ def git(*words: str) -> str:
 
 
 def golden_files_of(release: str) -> list[str]:
-    files = git("ls-tree", "--name-only", release, "tests/golden/").split()
+    files = git("ls-tree", "-r", "--name-only", release, "tests/golden/").split()
     if not files:
         pytest.skip(f"the git history here lacks the release {release}")
     return [file for file in files if file.endswith(".hex")]
@@ -37,4 +37,18 @@ def test_the_golden_files_of_a_release_keep_their_bytes(release: str) -> None:
 def test_a_test_still_reads_each_golden_file_of_a_release(release: str) -> None:
     tests = "".join(path.read_text() for path in (ROOT / "tests").rglob("*_test.cc"))
     names = [pathlib.Path(file).stem for file in golden_files_of(release)]
-    assert [name for name in names if not re.search(rf'"{name}(\.hex)?"', tests)] == []
+    read = set(re.findall(r'["/](\w+)(?:\.hex)?"', tests))
+    # tests/kv/codec_test.cc adds the prefix to the names of its codecs.
+    read.update(f"kv_{name}" for name in re.findall(r'\.name = "(\w+)"', tests))
+    assert [name for name in names if name not in read] == []
+
+
+# The first release had no backups. The upgrade drill opens its data folders.
+@pytest.mark.parametrize("release", RELEASES[1:])
+def test_the_recording_of_a_release_is_as_it_was_first_committed(release: str) -> None:
+    """tests/integration/test_released_data.py reads every folder of recordings."""
+    for name in ("answers.json", "backup.tar.xz.base64", "data.tar.xz.base64"):
+        file = f"tests/golden/releases/{release[:7]}/{name}"
+        text = (ROOT / file).read_text()
+        if commits := git("log", "--diff-filter=A", "--format=%H", "--", file).split():
+            assert text == git("show", f"{commits[-1]}:{file}"), file

@@ -1,0 +1,191 @@
+"""This build opens the data folder and restores the backup that each release has written.
+
+A folder of tests/golden/releases holds both, and the answers that the release gave about them.
+docs/upgrades.md says how to record one.
+"""
+
+import base64
+import io
+import json
+import pathlib
+import tarfile
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import SOURCE, api
+from resp import Wire, add_redis_ports
+from shell import Shell
+
+RECORDINGS = sorted((SOURCE / "tests/golden/releases").iterdir())
+FLAGS = ("--shards=2", "--log.segment-size=1MiB", "--log.flush-after=1MiB", "--log.budget=4MiB")
+# A restored key expires at its old wall time, which must be far ahead whenever the test runs.
+TTL_DAYS = 30_000
+ADMINISTRATOR = "FLOTILLA_USER=root FLOTILLA_PASSWORD=password-of-root"
+LOGIN = [("authorization", "Basic " + base64.b64encode(b"root:password-of-root").decode())]
+
+
+class Store(Shell):
+    """One node, and a shell in the folder of its cluster."""
+
+    def __init__(self, program: pathlib.Path, cluster: GrpcCluster) -> None:
+        self.node = cluster.nodes[0]
+        (self.redis_port,) = add_redis_ports(cluster)
+        cluster.start()
+        super().__init__(program, self.node, self.node.folder.parent)
+        self.environment["TMPDIR"] = str(self.folder)
+
+    def wait_until_listed(self) -> None:
+        """A recorded folder names the ports of the recording, which the tool must never dial."""
+        def is_listed() -> bool:
+            status = retry(lambda: self.node.admin.GetClusterStatus(
+                api.cluster.GetClusterStatusRequest(), timeout=5, metadata=LOGIN))
+            return [node.client_address for node in status.directory.nodes] == [self.node.client]
+
+        wait_until(is_listed, "the directory has the node's new address")
+
+    def administer(self, words: str) -> str:
+        return self.run(f"{ADMINISTRATOR} flotilla {words}").stdout
+
+    def redis(self, user: str = "root") -> Wire:
+        wire = Wire(self.redis_port)
+        assert wire("AUTH", user, f"password-of-{user}") == b"+OK\r\n"
+        return wire
+
+    def increment(self, token: str, age: str) -> Any:
+        header = api.kv.RequestHeader(session_token=bytes.fromhex(token), sequence=1)
+        request = api.kv.IncrementRequest(header=header, key=f"{{n}}{age}".encode(), delta=1)
+        return retry(lambda: self.node.kv.Increment(request, timeout=5, metadata=LOGIN))
+
+
+MakeStore = Callable[..., Store]
+
+
+@pytest.fixture
+def make_store(program: pathlib.Path, make_cluster: Callable[..., GrpcCluster]) -> MakeStore:
+    return lambda folder: Store(program, make_cluster(1, FLAGS, folder))
+
+
+def pack(folder: pathlib.Path, file: pathlib.Path) -> None:
+    def without_owner(member: tarfile.TarInfo) -> tarfile.TarInfo | None:
+        member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+        # These two only hold disk space.
+        return None if member.name.endswith("RESERVE") or "spare-" in member.name else member
+
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w:xz") as archive:
+        archive.add(folder, ".", filter=without_owner)
+    file.write_bytes(base64.encodebytes(packed.getvalue()))
+
+
+def unpack(file: pathlib.Path, folder: pathlib.Path) -> None:
+    with tarfile.open(fileobj=io.BytesIO(base64.decodebytes(file.read_bytes()))) as archive:
+        archive.extractall(folder)
+
+
+def write_rows(store: Store, age: str) -> str:
+    """Returns the token of a session that has made one write."""
+    for words in (f"put {age}/plain {age}-value", f"append {age}/plain +", f"incr {age}/number",
+                  f"put {age}/expiring v --ttl {TTL_DAYS}d", f"put {age}/reaped v --ttl 1ms",
+                  f"cas {age}/swapped v --if-absent --ttl {TTL_DAYS}d", f"put {age}/deleted v",
+                  f"del {age}/deleted", f"role add {age} --read {age}/",
+                  f"user add {age} --role {age} <<< password-of-{age}"):
+        store.administer(words)
+    redis = store.redis()
+    for key in ("hash", "expiring-hash", "dropped-hash"):
+        assert redis("HSET", f"{age}/{key}", "z", 1, "a", "", "gone", 3) == b":3\r\n"
+        assert redis("HDEL", f"{age}/{key}", "gone") == b":1\r\n"
+    assert redis("EXPIRE", f"{age}/expiring-hash", TTL_DAYS * 86_400) == b":1\r\n"
+    assert redis("DEL", f"{age}/dropped-hash") == b":1\r\n"
+    wait_until(lambda: redis("EXISTS", f"{age}/reaped") == b":0\r\n", "the key has expired")
+    request = api.kv.OpenSessionRequest(header={"shard_id": 1})
+    token: str = store.node.kv.OpenSession(request, timeout=5, metadata=LOGIN).session_token.hex()
+    assert not store.increment(token, age).replayed
+    return token
+
+
+def answers_of(store: Store, sessions: dict[str, str]) -> dict[str, Any]:
+    rows = [json.loads(line) for line in store.administer("scan -o json").splitlines()]
+    answers = {"sessions": sessions, "rows": rows,
+               "users": store.administer("user list").splitlines(),
+               "roles": store.administer("role list").splitlines()}
+    for age, token in sessions.items():
+        again, redis = store.increment(token, age), store.redis(user=age)
+        answers[age] = {
+            "retry": {"replayed": again.replayed, "value": again.value, "version": again.version},
+            "hashes": [redis("HGETALL", f"{age}/{key}").decode().split("\r\n")[2::2]
+                       for key in ("hash", "expiring-hash", "dropped-hash")],
+            "write without the right": redis("SET", f"{age}/plain", "x").decode().split()[0]}
+    store.run("flotilla get early/plain", code=5)
+    return answers
+
+
+def record(store: Store, recording: pathlib.Path) -> None:
+    """The early rows end up only in tables, and the late ones only in the log."""
+    def is_logged(text: bytes) -> bool:
+        return any(text in file.read_bytes() for file in store.node.data.glob("log/segment-*"))
+
+    store.run("flotilla user add root --role admin <<< password-of-root")
+    store.administer("auth enable")
+    sessions = {"early": write_rows(store, "early")}
+    redis = store.redis()
+
+    def push_out_of_log() -> bool:
+        for key in ("{n}ballast", "{a}ballast"):  # one in each shard
+            assert redis("SET", key, "x" * 300_000) == b"+OK\r\n"
+            assert redis("DEL", key) == b":1\r\n"
+        return not is_logged(b"early-value")
+
+    wait_until(push_out_of_log, "the log has dropped the early rows")
+    store.administer("backup create backup")
+    store.administer("shard split 2")
+    sessions["late"] = write_rows(store, "late")
+    store.administer("backup create backup")
+    answers = answers_of(store, sessions)
+    store.node.kill()
+    assert is_logged(b"late-value")
+    recording.mkdir()
+    (recording / "answers.json").write_text(json.dumps(answers, indent=1) + "\n")
+    pack(store.node.data, recording / "data.tar.xz.base64")
+    pack(store.folder / "backup", recording / "backup.tar.xz.base64")
+
+
+def check_data_folder(recording: pathlib.Path, make_store: MakeStore, folder: pathlib.Path) -> None:
+    unpack(recording / "data.tar.xz.base64", folder / "node1/data")
+    store = make_store(folder)
+    store.wait_until_listed()
+    recorded = json.loads((recording / "answers.json").read_text())
+    assert answers_of(store, recorded["sessions"]) == recorded
+    # Only a minute of an outage counts against a time to live.
+    for row in recorded["rows"]:
+        if "expire_time_ms" in row:
+            assert 0 <= TTL_DAYS * 86_400 - int(store.redis()("TTL", row["key"])[1:]) < 3600
+    store.administer("cluster upgrade")
+    store.administer("put after-the-upgrade v")
+
+
+def check_backup(recording: pathlib.Path, make_store: MakeStore, folder: pathlib.Path) -> None:
+    unpack(recording / "backup.tar.xz.base64", folder / "backup")
+    store = make_store(folder)
+    store.administer("backup restore backup")
+    recorded = json.loads((recording / "answers.json").read_text())
+    assert answers_of(store, recorded["sessions"]) == recorded
+
+
+@pytest.mark.parametrize("check", [check_data_folder, check_backup])
+@pytest.mark.parametrize("recording", RECORDINGS, ids=lambda path: path.name)
+def test_what_a_release_wrote_reads_the_same(
+        check: Callable[..., None], recording: pathlib.Path, make_store: MakeStore,
+        tmp_path: pathlib.Path) -> None:
+    check(recording, make_store, tmp_path)
+
+
+def test_recording(make_store: MakeStore, tmp_path: pathlib.Path) -> None:
+    """With the programs of a release, this makes its folder for tests/golden/releases."""
+    recording = tmp_path / "recording"
+    record(make_store(tmp_path / "recorded"), recording)
+    check_data_folder(recording, make_store, tmp_path / "opened")
+    check_backup(recording, make_store, tmp_path / "restored")
