@@ -35,7 +35,7 @@ help:
 	@echo 'make compose-test  the docker-compose cluster under faults'
 	@echo 'make security-test TLS, users and limits: try every door, and measure what they cost'
 	@echo 'make backup-test   back up under load, destroy the cluster, restore it into five nodes'
-	@echo 'make upgrade-test  from the last release to this build and back, under load'
+	@echo 'make upgrade-test  from each release to this build and back, under load'
 	@echo 'make recovery      leaders killed, cut off and connected again: how long clients wait'
 	@echo 'make bench-smoke   a short benchmark beside etcd'
 	@echo 'make bench         the headline figures beside etcd (ROUNDS=3)'

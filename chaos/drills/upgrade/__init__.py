@@ -1,1 +1,1 @@
-"""Upgrades a cluster from the last release under load, and takes it back."""
+"""Upgrades a cluster from each release under load, and takes it back."""

@@ -1,5 +1,8 @@
 """What a cluster must do while its nodes run different builds."""
 
+import collections
+
+from chaos.clusters import processes
 from chaos.drills.stage import require
 from chaos.drills.upgrade.fleet import Fleet
 
@@ -15,6 +18,31 @@ def forward_through_all(fleet: Fleet) -> None:
             require(answer.row.value == value, f"node {number}: {answer}")
         pages = fleet.call(number, "Scan", start_key=b"mixed/", end_key=b"mixed0")
         require([row.key for page in pages for row in page.rows] == sorted(keys), pages)
+        if fleet.released.version >= 2:
+            forward_redis_commands(fleet, number)
+
+
+def forward_redis_commands(fleet: Fleet, number: int) -> None:
+    """Both builds apply these writes, and later reap the keys."""
+    for key in (f"brief/{i}" for i in range(8)):
+        for command, reply in ((f"SET {key} v PX 500", "+OK"), (f"HSET hash/{key} n 1", ":1"),
+                               (f"HINCRBY hash/{key} n 2", ":3"), (f"HLEN hash/{key}", ":1"),
+                               (f"DEL hash/{key}", ":1")):
+            answer = fleet.redis(number, command)
+            require(answer.strip() == reply, f"node {number}, {command}: {answer}")
+
+
+def compare_replicas(fleet: Fleet, shards: int) -> None:
+    """Waits for a pass over so many shards. Both builds must have made the same rows of a log."""
+    def passes() -> collections.Counter[int]:
+        return collections.Counter(line["shard"] for number in fleet.nodes
+                                   for line in fleet.events(number)
+                                   if line["event"] == "scrub_finished")
+
+    data_shards, before = fleet.holders().keys(), passes()
+    processes.wait_until(lambda: len(data_shards & (passes() - before).keys()) >= shards,
+                         "the replicas are compared", 60, 0.2)
+    fleet.say(f"the replicas of {shards} of {len(data_shards)} shards are compared")
 
 
 def snapshot_and_split(fleet: Fleet, from_new: bool) -> None:
@@ -36,7 +64,8 @@ def snapshot_and_split(fleet: Fleet, from_new: bool) -> None:
 def require_no_misunderstanding(fleet: Fleet) -> None:
     """A cluster repairs much by itself, which would hide a format that one build cannot read."""
     signs = ("peer_message_refused", "replica_failed", "directory_unreadable", "log_group_suspect",
-             "directory_update_refused", "snapshot_install_failed", "shard_split_failed")
+             "directory_update_refused", "snapshot_install_failed", "shard_split_failed",
+             "replica_diverged")
     for number in fleet.nodes:
         found = [line for line in fleet.events(number) if line["event"] in signs]
         require(not found, found[:3])

@@ -9,12 +9,18 @@ from chaos.drills.stage import require
 from chaos.drills.upgrade.fleet import SHARDS, Fleet
 
 COUNTER = b"old/counter"
+KEYS_IN_ALL_SHARDS = range(8)
 
 
 class OldData:
     def __init__(self, fleet: Fleet) -> None:
         self._fleet = fleet
         self._write_rows()
+        if fleet.released.version >= 2:
+            self._write_rows_of_version_2()
+        else:
+            expiring = fleet.attempt("put", "old/expiring", "v", "--ttl", "1h")
+            require("without times to live" in expiring.stderr, expiring)
         self._header = self._open_session()
         self._answer = self._count_once()
         self._token = fleet.call(1, "Scan", start_key=b"old/", end_key=b"old0",
@@ -23,8 +29,6 @@ class OldData:
         fleet.run("shard", "split", 1)
         holders = fleet.holders()[2]
         fleet.run("shard", "move", 2, min(holders), min(fleet.nodes.keys() - holders))
-        expiring = fleet.attempt("put", "old/expiring", "v", "--ttl", "1h")
-        require("without times to live" in expiring.stderr, expiring)
         self._contents = self._read()
 
     def verify(self) -> None:
@@ -47,6 +51,26 @@ class OldData:
                                "then": [{"put": "old/{t}a", "value": "1"},
                                         {"increment": "old/{t}b", "by": 2}]}))
 
+    def _write_rows_of_version_2(self) -> None:
+        fleet = self._fleet
+        for key in KEYS_IN_ALL_SHARDS:
+            fleet.run("put", f"expiring-{key}", "v", "--ttl", "1h")
+            require(fleet.redis(1, f"HSET hash-{key} b 1 a {key}") == ":2\r\n", "HSET has failed")
+        fleet.run("role", "add", "shop", "--read", "old/")
+        fleet.run("user", "add", "bob", "--role", "shop", stdin="password-of-bob\n")
+
+    def _read_rows_of_version_2(self) -> list[object]:
+        fleet = self._fleet
+        for key in KEYS_IN_ALL_SHARDS:
+            left = fleet.redis(2, f"TTL expiring-{key}")
+            require(1800 < int(left[1:]) <= 3600, f"the time to live is now {left}")
+            fields = fleet.redis(3, f"HGETALL hash-{key}")
+            require(fields.split()[2::2] == ["b", "1", "a", str(key)], fields)
+        # The drill adds another user after the raise.
+        users = [line for line in fleet.run("user", "list", "--json").splitlines() if "bob" in line]
+        require(users, "the release's user is gone")
+        return [users, fleet.run("role", "list", "--json")]
+
     def _open_session(self) -> dict[str, object]:
         shard = 1 + binascii.crc_hqx(COUNTER, 0) % RING_SLOTS * SHARDS // RING_SLOTS
         node = min(self._fleet.holders()[shard])
@@ -62,4 +86,5 @@ class OldData:
         rows = fleet.run("-o", "json", "scan", "old/").splitlines()
         require(len(rows) == 2902, f"{len(rows)} of the release's rows are there")
         return [rows, [row.key for page in pages for row in page.rows],
-                fleet.run("op", "show", 1, "--json")]
+                fleet.run("op", "show", 1, "--json"),
+                self._read_rows_of_version_2() if fleet.released.version >= 2 else []]

@@ -1,36 +1,49 @@
 """What holds before and after the cluster version rises."""
 
 import json
-import socket
 
 from chaos.clusters import addresses, processes
 from chaos.clusters.node import loopback_node
 from chaos.drills.stage import require
 from chaos.drills.upgrade.fleet import FLAGS, Fleet
+from chaos.drills.upgrade.release import NEWEST_VERSION
 
 COMMAND = "flotilla cluster upgrade"
 IN_THE_WAY = 3
 
 
-def try_newer_requests(fleet: Fleet, number: int) -> list[str]:
+def try_requests_of_version_2(fleet: Fleet, number: int) -> list[str]:
     """Returns the complaints about a time to live, a Redis command and a user."""
     everywhere, fleet.endpoints = fleet.endpoints, fleet.nodes[number].client
     tries = [fleet.attempt("put", "expiring", "v", "--ttl", "1h"),
              fleet.attempt("user", "add", "ada", "--no-password")]
     fleet.endpoints = everywhere
-    with socket.create_connection((fleet.host, fleet.redis_ports[number]), timeout=20) as redis:
-        redis.sendall(b"HSET hash field v\r\n")
-        reply = redis.makefile().readline()
+    reply = fleet.redis(number, "HSET hash field v")
     return [done.stderr for done in tries if done.returncode] + [reply] * reply.startswith("-")
 
 
-def require_gate_closed(fleet: Fleet) -> None:
-    complaints = try_newer_requests(fleet, min(fleet.upgraded))
+def require_version_kept(fleet: Fleet) -> None:
+    require_gauges(fleet, fleet.released.version)
+    if fleet.released.version == 1:
+        require_version_2_refused(fleet)
+
+
+def require_version_2_refused(fleet: Fleet) -> None:
+    complaints = try_requests_of_version_2(fleet, min(fleet.upgraded))
     require([COMMAND in text for text in complaints] == [True] * 3, complaints)
     # The library calls the key's leader, which may be of either build.
     for key in range(4):
         done = fleet.attempt("put", f"expiring/{key}", "v", "--ttl", "1h")
         require(COMMAND in done.stderr, done)
+
+
+def require_no_newer_version_offered(fleet: Fleet) -> None:
+    """All nodes run the release."""
+    if fleet.released.version == 1:
+        require_older_nodes_in_the_way(fleet)
+    else:
+        done = fleet.attempt("cluster", "upgrade")
+        require(f"version {fleet.released.version}, the newest" in done.stderr, done)
 
 
 def require_older_nodes_in_the_way(fleet: Fleet) -> None:
@@ -44,25 +57,26 @@ def require_older_nodes_in_the_way(fleet: Fleet) -> None:
 
 
 def require_gauges(fleet: Fleet, version: int) -> None:
-    for node in fleet.nodes.values():
-        lines = addresses.http_get(node.http, "/metrics").splitlines()
-        require({f"flotilla_cluster_version {version}", "flotilla_cluster_version_supported 3"}
-                <= set(lines), f"node {node.number} is not at version {version}")
+    gauges = {f"flotilla_cluster_version {version}",
+              f"flotilla_cluster_version_supported {NEWEST_VERSION}"}
+    for number in fleet.upgraded:
+        lines = addresses.http_get(fleet.nodes[number].http, "/metrics").splitlines()
+        require(gauges <= set(lines), f"node {number} is not at version {version}")
 
 
 def raise_version(fleet: Fleet) -> None:
     fleet.run("cluster", "upgrade", "--check")
-    require_gauges(fleet, 1)
+    require_gauges(fleet, fleet.released.version)
     fleet.run("cluster", "upgrade")
-    require_gauges(fleet, 3)
+    require_gauges(fleet, NEWEST_VERSION)
     fleet.run("cluster", "upgrade")
-    complaints = try_newer_requests(fleet, 3)
+    complaints = try_requests_of_version_2(fleet, 3)
     require(not complaints, complaints)
     processes.wait_until(
         lambda: any("UpgradeCluster" in line.get("request", "") and line["result"] == "ok"
                     for number in fleet.nodes for line in fleet.events(number, "data/audit.jsonl")),
         "the audit log tells of the upgrade", 20)
-    fleet.say("the cluster is at version 3")
+    fleet.say(f"the cluster is at version {NEWEST_VERSION}")
 
 
 def require_folder_refused(fleet: Fleet, number: int) -> None:
@@ -72,19 +86,19 @@ def require_folder_refused(fleet: Fleet, number: int) -> None:
 
     require(fleet.nodes[number].terminate() == 0, fleet.last_words(number))
     before = contents()
-    fleet.start(number, *FLAGS, programs=fleet.released)
+    fleet.start_build(number, new=False)
     process = fleet.nodes[number].process
     require(process and process.wait(60) != 0, fleet.last_words(number))
     require("start the newer version" in fleet.last_words(number), fleet.last_words(number))
     require(contents() == before, "the release has changed a folder that it cannot read")
-    fleet.start(number, *FLAGS)
+    fleet.start_build(number, new=True)
     fleet.wait_healthy()
     fleet.say(f"the release refuses the folder of node {number}")
 
 
 def require_newcomer_refused(fleet: Fleet) -> None:
     fleet.nodes[5] = loopback_node(fleet.folder, 5, fleet.host)
-    fleet.start(5, *FLAGS, programs=fleet.released)
+    fleet.start(5, *FLAGS, programs=fleet.released.programs)
     processes.wait_until(lambda: "start it with a newer release" in fleet.nodes[5].log.read_text(),
                          "the cluster refuses a new node that runs the release", 60)
     fleet.kill(5)
