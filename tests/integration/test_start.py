@@ -210,7 +210,7 @@ def test_a_stop_during_start_is_clean_at_any_moment(make_cluster):
     delays = (0, 1, 2, 5, 10, 20, 40, 80, 160, 320)
     moments = [("starting", 0), ("cluster_formed", 0), *(("starting", delay) for delay in delays)]
     for event, delay_ms in moments:
-        node.log.write_text("")
+        node.log.unlink(missing_ok=True)
         node.start()
         wait_until(lambda event=event: node.has_logged(event), "it runs")
         time.sleep(delay_ms / 1000)
