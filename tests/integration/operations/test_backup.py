@@ -181,18 +181,20 @@ def test_a_gap_in_the_log_costs_only_the_new_tables(site: MakeSite) -> None:
     old.run("flotilla put one more")
     within = now()
     old.run("flotilla put two more")
-    # The restarted node has forgotten that a backup wants its log, and has no room for it.
     node = old.cluster.nodes[0]
     last = node.status().replicas[0].applied_index
-    node.terminate()
-    node.flags.append("--log.budget=4MiB")
-    wait_until(node.start().is_ready, "the node is back")
+    # The log is filled before it has a budget. Afterwards each check of the budget would flush a
+    # table, and four tables make LevelDB rewrite the large one.
     redis = Wire(old.redis_port)
     for _ in range(10):
         assert redis("SETNX", "one", "fills only the log" * 50_000) == b":0\r\n"
+    # The restarted node has forgotten that a backup wants its log, and has no room for it.
+    node.terminate()
+    node.flags.append("--log.budget=4MiB")
+    wait_until(node.start().is_ready, "the node is back")
     wait_until(lambda: node.status().replicas[0].first_log_index > last, "the log is trimmed")
     # A checkpoint's last entry is copied with it if the log still has that, so it must be small.
-    assert redis("SETNX", "one", "small") == b":0\r\n"
+    assert Wire(old.redis_port)("SETNX", "one", "small") == b":0\r\n"
     second = old.backup("create b")
     assert second["copied_bytes"] < 100_000 < 6_000_000 < second["reused_bytes"]
     assert old.backup("verify b")["keys"] == 2002
