@@ -6,8 +6,8 @@
 //                          '--committed--> applier --ApplyDone--> answers
 //
 // The replica delegates the rest to its parts: ReplicaRequests, ReplicaMembership, LogTrimmer,
-// ShardSplitter, Scrubber, SnapshotSender, SnapshotInstaller and BackupReaders. They share its
-// ReplicaShared, which holds the ReplicaPhase, and reach the node through ReplicaHost.
+// ShardSplitter, Scrubber, SnapshotSender, SnapshotInstaller and BackupReaders. ReplicaShared holds
+// their common state, including the ReplicaPhase. They all reach the node through ReplicaHost.
 //
 // ReplicaTable owns the replica, and calls it on the node's executor. After an error that it cannot
 // handle, the replica enters the failed phase and tells its host.
