@@ -63,17 +63,17 @@ TEST(Snapshot, ALeaderThatCannotReadItsStateForASnapshotIsRepairedByAnother) {
 
 // Found by the simulator: the sender went on from where the receiver had been before.
 TEST(Snapshot, ASnapshotBeginsAgainWhenItsReceiverIsRestarted) {
-  for (const int milliseconds : {5, 20, 50, 100, 200}) {
+  for (const int ms : {5, 20, 50, 100, 200}) {
     NodeRig rig(8, 3, 3, TinyLog);
     const uint64_t follower = LeaveAFollowerBehind(rig);
     rig.network().SetAllLinks({.delay_mean = std::chrono::milliseconds(5)});
     const size_t generations = ShardFolders(rig, follower).size();
     rig.Start(follower);
     ASSERT_TRUE(rig.RunUntil([&] { return ShardFolders(rig, follower).size() > generations; }));
-    rig.world().RunFor(std::chrono::milliseconds(milliseconds));
+    rig.world().RunFor(std::chrono::milliseconds(ms));
     rig.Kill(follower);
     rig.Start(follower);
-    EXPECT_TRUE(rig.RunUntil([&] { return rig.Converged(); })) << milliseconds;
+    EXPECT_TRUE(rig.RunUntil([&] { return rig.Converged(); })) << ms;
   }
 }
 
