@@ -1,75 +1,47 @@
-# Loads on whole clusters (scripts/bench, bench-shards, demo, reshard-demo, compose-test).
+# Benchmarks: loads on whole clusters (scripts/bench, bench-shards), and microbenchmarks.
 
-flotilla_library(bench_history
-  SOURCES
-    history_log.cc
-    recorded_writer.cc
-  HEADERS
-    history_log.h
-    recorded_writer.h
-  DEPS
-    absl::statusor
-    flotilla::base
-    flotilla::client
-    nlohmann_json::nlohmann_json)
-
-flotilla_executable(history_recorder
-  SOURCES
-    history_recorder.cc
-  DEPS
-    CLI11::CLI11
-    flotilla::bench_history)
-
-flotilla_library(bench_chaos
-  SOURCES
-    answer_writer.cc
-    chaos_calls.cc
-  HEADERS
-    answer_writer.h
-    chaos_calls.h
-  DEPS
-    flotilla::base
-    flotilla::client
-    nlohmann_json::nlohmann_json)
-
-flotilla_executable(chaos_client
-  SOURCES
-    chaos_client.cc
-  DEPS
-    CLI11::CLI11
-    flotilla::bench_chaos)
-
-flotilla_proto(unary_requests
-  PROTOS bench/load/unary_requests.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
-
-flotilla_library(bench_load
+flotilla_library(bench_meters
   SOURCES
     latency_histogram.cc
-    load/flotilla_store.cc
-    load/load.cc
-    load/store.cc
-    load/unary_calls.cc
-    load/unary_stores.cc
-    load/workload.cc
     machine_halts.cc
     process_cpu.cc
   HEADERS
     ack_gaps.h
     call_window.h
     latency_histogram.h
+    machine_halts.h
+    process_cpu.h
+  DEPS
+    absl::statusor
+    flotilla::base
+    flotilla::client
+  PRIVATE_DEPS
+    absl::strings)
+
+flotilla_proto(unary_requests
+  PROTOS bench/load/unary_requests.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
+
+flotilla_library(bench_load
+  SOURCES
+    load/flotilla_store.cc
+    load/load.cc
+    load/store.cc
+    load/unary_calls.cc
+    load/unary_stores.cc
+    load/workload.cc
+  HEADERS
     load/flotilla_store.h
     load/load.h
     load/store.h
     load/unary_calls.h
     load/unary_stores.h
     load/workload.h
-    machine_halts.h
-    process_cpu.h
   DEPS
     absl::any_invocable
     absl::status
     absl::statusor
     flotilla::base
+    flotilla::bench_meters
     flotilla::client
   PRIVATE_DEPS
     absl::strings
@@ -89,29 +61,7 @@ flotilla_executable(shard_load
     shard_load.cc
   DEPS
     CLI11::CLI11
-    flotilla::bench_load
-    nlohmann_json::nlohmann_json)
-
-flotilla_library(bench_reshard
-  SOURCES
-    scan_check.cc
-    service_log.cc
-    write_record.cc
-  HEADERS
-    scan_check.h
-    service_log.h
-    write_record.h
-  DEPS
-    flotilla::base
-    flotilla::bench_load
-    flotilla::client)
-
-flotilla_executable(reshard_load
-  SOURCES
-    reshard_load.cc
-  DEPS
-    CLI11::CLI11
-    flotilla::bench_reshard
+    flotilla::bench_meters
     nlohmann_json::nlohmann_json)
 
 if(NOT benchmark_FOUND)

@@ -23,33 +23,25 @@ flotilla_library(client_core
     endpoints.cc
     kv_client.cc
     scan.cc
-    status.cc
     types.cc
     admin/cluster_admin.cc
     admin/cluster_admin_nodes.cc
     admin/cluster_admin_replicas.cc
-    admin/cluster_health.cc
-    admin/cluster_members.cc
-    admin/cluster_status.cc
-    admin/shard_status.cc
     calls/backoff.cc
     calls/call_status.cc
     calls/deadline_wheel.cc
     calls/operation.cc
     calls/server_error.cc
-    calls/session_keeper.cc
-    calls/write_session.cc
-    routing/circuit_breaker.cc
+    calls/session_manager.cc
+    fanout/fan_out.cc
+    fanout/fan_out_delete.cc
+    fanout/fan_out_get.cc
+    fanout/fan_out_runner.cc
+    fanout/fan_out_scan.cc
     routing/node_link.cc
     routing/node_set.cc
     routing/route_table.cc
     shell/future.cc
-    spread/page_position.cc
-    spread/spread_call.cc
-    spread/spread_calls.cc
-    spread/spread_delete.cc
-    spread/spread_get.cc
-    spread/spread_scan.cc
   HEADERS
     client_core.h
     endpoints.h
@@ -63,8 +55,12 @@ flotilla_library(client_core
     calls/operation.h
     calls/pending_call.h
     calls/server_error.h
-    calls/session_keeper.h
-    calls/write_session.h
+    calls/session_manager.h
+    fanout/fan_out.h
+    fanout/fan_out_delete.h
+    fanout/fan_out_get.h
+    fanout/fan_out_runner.h
+    fanout/fan_out_scan.h
     routing/circuit_breaker.h
     routing/kv_channel.h
     routing/node_link.h
@@ -72,16 +68,11 @@ flotilla_library(client_core
     routing/route_table.h
     shell/blocking.h
     shell/ttl_checks.h
-    spread/page_position.h
-    spread/spread_call.h
-    spread/spread_calls.h
-    spread/spread_delete.h
-    spread/spread_get.h
-    spread/spread_scan.h
   DEPS
     absl::any_invocable
     absl::flat_hash_map
     flotilla::base
+    flotilla::health
     flotilla::sharding)
 target_sources(flotilla_client_core PUBLIC
   FILE_SET public_headers TYPE HEADERS BASE_DIRS include FILES ${public_headers})
@@ -90,7 +81,6 @@ target_sources(flotilla_client_core PUBLIC
 # the core speaks real bytes there too.
 flotilla_library(client_codec
   SOURCES
-    wire/wire_cluster_codec.cc
     wire/wire_codec.cc
     wire/wire_plan_codec.cc
     wire/wire_reply_codec.cc
@@ -117,7 +107,6 @@ flotilla_library(client
     shell/upgrade.cc
   HEADERS
     shell/any_node.h
-    shell/grpc_admin_channel.h
     shell/grpc_cluster.h
     shell/grpc_connection.h
     shell/grpc_event_loop.h
@@ -143,7 +132,8 @@ set_target_properties(flotilla_client flotilla_client_codec flotilla_client_core
 add_library(flotilla_client_shared SHARED
   $<TARGET_OBJECTS:flotilla_client>
   $<TARGET_OBJECTS:flotilla_client_codec>
-  $<TARGET_OBJECTS:flotilla_client_core>)
+  $<TARGET_OBJECTS:flotilla_client_core>
+  $<TARGET_OBJECTS:flotilla_health>)
 set_target_properties(flotilla_client_shared PROPERTIES
   OUTPUT_NAME flotilla_client
   EXPORT_NAME client
@@ -189,8 +179,6 @@ endif()
 target_link_libraries(flotilla_testing
   PUBLIC $<BUILD_INTERFACE:flotilla::client_core> $<INSTALL_INTERFACE:flotilla_client_shared>
   PRIVATE $<BUILD_INTERFACE:flotilla::base>)
-
-add_subdirectory(cli)
 
 # The example of docs/client.md, compiled with the tree; scripts/consumer-test compiles it outside.
 flotilla_executable(quickstart SOURCES examples/quickstart.cc DEPS flotilla::client)

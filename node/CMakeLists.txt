@@ -43,7 +43,6 @@ flotilla_library(node
     replica/memtable_budget.cc
     replica/repairs.cc
     replica/replica.cc
-    replica/replica_install.cc
     replica/replica_membership.cc
     replica/replica_reopen.cc
     replica/replica_report.cc
@@ -52,6 +51,7 @@ flotilla_library(node
     replica/replica_start.cc
     replica/round_pacer.cc
     replica/shard_splitter.cc
+    replica/snapshot_installer.cc
     replica/snapshot_receiver.cc
     replica/snapshot_sender.cc
     requests/divided_get.cc
@@ -59,9 +59,8 @@ flotilla_library(node
     requests/pending_reads.cc
     requests/pending_request.cc
     requests/pending_writes.cc
-    requests/request_keeper.cc
-    requests/request_keys.cc
-    requests/request_needs.cc
+    requests/retry_queue.cc
+    requests/permission_check.cc
     scrub/scrub_pass.cc
     scrub/scrubber.cc
     state/applier.cc
@@ -91,12 +90,13 @@ flotilla_library(node
     api/errors.h
     api/founding_plan.h
     api/members.h
-    api/milestones.h
     api/node_metrics.h
     api/options.h
     api/peer_transport.h
     api/plan_preview.h
+    api/reason.h
     api/request.h
+    api/retry_policy.h
     api/stage_observer.h
     api/status.h
     api/transfer_meter.h
@@ -129,42 +129,40 @@ flotilla_library(node
     replica/repairs.h
     replica/replica.h
     replica/replica_context.h
+    replica/replica_host.h
     replica/replica_membership.h
+    replica/replica_phase.h
     replica/replica_reopen.h
     replica/replica_requests.h
     replica/replica_shared.h
     replica/replica_start.h
     replica/round_pacer.h
     replica/shard_splitter.h
+    replica/snapshot_installer.h
     replica/snapshot_receiver.h
     replica/snapshot_sender.h
-    replica/sweep_pace.h
     requests/divided_get.h
     requests/forwarder.h
     requests/pending_reads.h
     requests/pending_request.h
     requests/pending_writes.h
     requests/request_budget.h
-    requests/request_keeper.h
-    requests/request_keys.h
-    requests/request_needs.h
+    requests/retry_queue.h
+    requests/permission_check.h
     requests/request_rate.h
     scrub/scrub_pass.h
     scrub/scrub_schedule.h
     scrub/scrubber.h
     state/applier.h
     state/child_draft.h
-    state/counted_sequence.h
     state/data_folder.h
     state/leaving_folders.h
-    state/pinned_page.h
     state/recovery_marks.h
     state/replica_state.h
     state/retired_states.h
     state/shard_clock.h
     state/space_reclaimer.h
     transfer/byte_rate.h
-    transfer/snapshot_limits.h
     transfer/transfer_slots.h
   DEPS
     flotilla::base

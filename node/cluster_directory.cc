@@ -46,7 +46,7 @@ ClusterDirectory::ClusterDirectory(ReplicaContext& context, const ReplicaTable& 
       preview_(preview) {}
 
 void ClusterDirectory::Tick() {
-  if (context_.phase != NodePhase::kServing) return;
+  if (context_.node.phase != NodePhase::kServing) return;
   const Replica* const replica = DirectoryReplica();
   const bool leads = replica != nullptr && replica->IsLeader();
   keeper_.Tick(leads ? std::optional(replica->Status().raft.term) : std::nullopt);
@@ -67,7 +67,7 @@ DirectoryReport ClusterDirectory::MakeReport() const {
                  .client_address = context_.options.advertise_client,
                  .zone = context_.options.zone,
                  .weight = context_.options.weight};
-  if (context_.cluster_version >= kv::kVersionWithRedisAddress) {
+  if (context_.node.cluster_version >= kv::kVersionWithRedisAddress) {
     report.self.redis_address = context_.options.advertise_redis;
   }
   report.disk_low = context_.LacksSpace();
@@ -100,7 +100,7 @@ void ClusterDirectory::OnUpdate(NodeId from, const DirectoryUpdate& update) {
   const bool news = update.news.has_value() && update.leader == from;
   const bool hint = !update.news.has_value() && peers_.connected().contains(update.leader);
   if (news || hint) reporter_.OnUpdate(update);
-  if (news) context_.keeper.Wake();
+  if (news) context_.retries.Wake();
 }
 
 void ClusterDirectory::ReadDirectory(kv::ScanPage page, ReadDone done) {
@@ -229,7 +229,7 @@ uint32_t ClusterDirectory::ReplicasWanted() const {
 // A replica that has stopped itself knows nothing of the directory any more.
 Replica* ClusterDirectory::DirectoryReplica() const {
   Replica* const replica = replicas_.Find(kv::kDirectoryShard);
-  return replica == nullptr || replica->failure().has_value() ? nullptr : replica;
+  return replica == nullptr || replica->HasFailed() ? nullptr : replica;
 }
 
 NodeId ClusterDirectory::DirectoryLeader() const {

@@ -64,15 +64,14 @@ ClusterJoin::ClusterJoin(Hello hello, DataFolder& folder, Clock& clock, Executor
 ClusterJoin::~ClusterJoin() { executor_.Cancel(timer_); }
 
 void ClusterJoin::Start() {
-  executor_.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  executor_.Post(lifetime_.Guard([this] {
     for (const NodeAddress& founder : folder_.identity().founders) {
       if (founder.node != hello_.self.node) peers_.emplace(founder.node, founder);
     }
     for (const auto& [node, address] : peers_) listener_.OnPeerAddress(address);
     if (joined()) listener_.OnJoined();
     AskAround();
-  });
+  }));
 }
 
 std::string ClusterJoin::Describe() const {
@@ -101,9 +100,9 @@ void ClusterJoin::AskAround() {
   JudgeRefusals();
   if (failed_) return;
   ++round_;
-  const Question question{.round = round_, .asked_at = clock_.Now()};
+  const HelloRequest request{.round = round_, .asked_at = clock_.Now()};
   std::erase_if(answers_, [&](const auto& answer) {
-    return question.asked_at - answer.second.asked_at > kAnswerCounts;
+    return request.asked_at - answer.second.asked_at > kAnswerCounts;
   });
   const std::string hello = EncodeHello(LocalHello());
   std::vector<std::string> addresses = hello_.join;
@@ -120,27 +119,25 @@ void ClusterJoin::AskAround() {
       return peer.second.peer_address == address && listener_.IsConnected(peer.first);
     });
     if (address == hello_.self.peer_address || (joined() && known)) continue;
-    transport_.Exchange(address, hello,
-                        [this, alive = std::weak_ptr<bool>(alive_), question,
-                         address](absl::StatusOr<std::string> reply) {
-                          if (!alive.expired()) OnReply(question, address, std::move(reply));
-                        });
+    transport_.Exchange(
+        address, hello,
+        lifetime_.Guard([this, request, address](absl::StatusOr<std::string> reply) {
+          OnReply(request, address, std::move(reply));
+        }));
   }
   MaybeForm();
   // Jitter keeps nodes that started together from asking in step for ever.
   const Duration pause = joined() ? kAskAroundAfterwards : kAskAroundWhileJoining;
   const Duration jitter(random_.Below(static_cast<uint64_t>(pause.count() / 4)));
   timer_ =
-      executor_.PostAt(clock_.Now() + pause + jitter, [this, alive = std::weak_ptr<bool>(alive_)] {
-        if (!alive.expired()) AskAround();
-      });
+      executor_.PostAt(clock_.Now() + pause + jitter, lifetime_.Guard([this] { AskAround(); }));
 }
 
-void ClusterJoin::OnReply(const Question& question, const std::string& address,
+void ClusterJoin::OnReply(const HelloRequest& request, const std::string& address,
                           absl::StatusOr<std::string> reply) {
   if (failed_) return;
   if (!reply.ok()) {
-    if (question.round == round_ && absl::IsFailedPrecondition(reply.status())) {
+    if (request.round == round_ && absl::IsFailedPrecondition(reply.status())) {
       refusals_.insert(address);
       NoteRefusal(address +
                   " refuses this node: " + std::string(StdView(reply.status().message())));
@@ -153,9 +150,9 @@ void ClusterJoin::OnReply(const Question& question, const std::string& address,
     return;
   }
   Learn(*hello);
-  if (failed_ || clock_.Now() - question.asked_at > kAnswerCounts) return;
-  Answer& answer = answers_[address];
-  if (answer.asked_at <= question.asked_at) answer = {*hello, question.asked_at};
+  if (failed_ || clock_.Now() - request.asked_at > kAnswerCounts) return;
+  HelloReply& answer = answers_[address];
+  if (answer.asked_at <= request.asked_at) answer = {*hello, request.asked_at};
   MaybeForm();
 }
 
@@ -369,9 +366,7 @@ void ClusterJoin::Save(ClusterId cluster, std::vector<NodeAddress> founders,
     peers_[founder.node] = founder;
     listener_.OnPeerAddress(founder);
   }
-  executor_.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) listener_.OnJoined();
-  });
+  executor_.Post(lifetime_.Guard([this] { listener_.OnJoined(); }));
 }
 
 void ClusterJoin::NoteRefusal(std::string why) {

@@ -1,6 +1,7 @@
 // What a node hears from its peers: handshakes, connections and messages.
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "node/node_impl.h"
@@ -9,8 +10,8 @@
 namespace flotilla::node {
 
 void NodeImpl::OnJoined() {
-  if (phase_ == NodePhase::kStopping || phase_ == NodePhase::kFailed) return;
-  phase_ = NodePhase::kServing;
+  if (state_.phase == NodePhase::kStopping || state_.phase == NodePhase::kFailed) return;
+  state_.phase = NodePhase::kServing;
   for (const auto& [node, address] : peers_->addresses()) {
     env_.transport.SetPeer(node, address.peer_address);
   }
@@ -20,7 +21,8 @@ void NodeImpl::OnJoined() {
 void NodeImpl::OnJoinFailed(absl::Status status) { Fatal(std::move(status)); }
 
 void NodeImpl::OnClusterVersion(uint32_t version) {
-  context_->cluster_version = version;
+  FLOTILLA_CHECK_GE(version, state_.cluster_version);
+  state_.cluster_version = version;
   outbox_.SetClusterVersion(version);
   if (version >= kv::kVersionWithCensus) log_->BeginCensuses();
   metrics_.cluster_version.Set(version);
@@ -44,7 +46,7 @@ absl::StatusOr<NodeId> NodeImpl::OnHandshake(std::string_view bytes) {
   if (!join_->joined() || hello.cluster != folder_->identity().cluster) {
     return absl::FailedPreconditionError("the two nodes are not of one cluster yet");
   }
-  if (peers_->OnCalledBy(hello.self.node)) kept_.Wake();
+  if (peers_->OnCalledBy(hello.self.node)) retries_.Wake();
   return hello.self.node;
 }
 
@@ -54,7 +56,7 @@ void NodeImpl::OnPeerConnected(NodeId node) {
   peers_->OnConnected(node, env_.clock.Now());
   env_.logger.Info("peer_connected", {{"peer", node}});
   for (const auto& [shard, replica] : replicas_->running()) replica->OnPeerConnected(node);
-  kept_.Wake();
+  retries_.Wake();
 }
 
 void NodeImpl::OnPeerLost(NodeId node) {
@@ -65,7 +67,7 @@ void NodeImpl::OnPeerLost(NodeId node) {
 }
 
 void NodeImpl::OnPeerMessage(NodeId from, PeerChannel, std::string_view bytes) {
-  if (phase_ == NodePhase::kFailed) return;
+  if (state_.phase == NodePhase::kFailed) return;
   // The folder must shut older releases out before it takes anything that they cannot read.
   absl::Status read = join_->RaiseVersion(ClusterVersionOf(bytes));
   if (read.ok()) {
@@ -96,10 +98,10 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     locator_->NoteLeader(answered->reply.error);
     forwarder_.OnAnswer(std::move(*answered));
   } else if (auto* offer = std::get_if<SnapshotOffer>(&item)) {
-    if (Replica* replica = replicas_->Find(offer->group)) replica->OnSnapshotOffer(*offer);
+    if (Replica* replica = replicas_->Find(offer->group)) replica->installer().OnOffer(*offer);
   } else if (auto* data = std::get_if<SnapshotData>(&item)) {
     const ShardId group = data->group;
-    if (Replica* replica = replicas_->Find(group)) replica->OnSnapshotData(std::move(*data));
+    if (Replica* replica = replicas_->Find(group)) replica->installer().OnData(std::move(*data));
   } else if (auto* answer = std::get_if<SnapshotAnswer>(&item)) {
     if (Replica* replica = replicas_->Find(answer->group)) replica->OnSnapshotAnswer(*answer);
   } else if (auto* repair = std::get_if<RepairRequest>(&item)) {

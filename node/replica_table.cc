@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/replica/memtable_budget.h"
 
 namespace flotilla::node {
@@ -41,16 +42,19 @@ void ReplicaTable::Open(const storage::Recovery& recovery) {
 void ReplicaTable::Run(ReplicaStart start) {
   start.seed = random_.Next();
   const ShardId shard = start.raft.group;
+  // Two replicas of one shard would share its records in the log.
+  FLOTILLA_CHECK(!running_.contains(shard));
+  FLOTILLA_CHECK(!failed_.contains(shard));
   context_.env.logger.Info(
       "replica_started",
       {{"shard", shard}, {"replica", start.raft.self.replica}, {"applied", start.raft.applied}});
   running_[shard] = Replica::Create(std::move(start), context_);
-  context_.keeper.Wake();
+  context_.retries.Wake();
   if (!std::exchange(log_marked_, true)) {
     // Its record is durable. A mark that fails is made at the next start.
     cleanup_.Run([folder = &context_.folder] { (void)folder->MarkLogInUse(); }, [] {});
   }
-  context_.request_turn(shard);
+  context_.host.RequestTurn(shard);
 }
 
 void ReplicaTable::FoundMissing() {
@@ -71,9 +75,7 @@ void ReplicaTable::Found(const sharding::ShardDescriptor& shard) {
   if (Knows(shard.shard)) return;
   starting_[shard.shard] = FoundReplica(
       shard, context_,
-      [this, alive = std::weak_ptr<bool>(alive_), id = shard.shard,
-       campaign](absl::StatusOr<ReplicaStart> start) {
-        if (alive.expired()) return;
+      lifetime_.Guard([this, id = shard.shard, campaign](absl::StatusOr<ReplicaStart> start) {
         starting_.erase(id);
         if (!start.ok()) {
           context_.env.logger.Error(
@@ -83,22 +85,20 @@ void ReplicaTable::Found(const sharding::ShardDescriptor& shard) {
         }
         Run(*std::move(start));
         if (campaign) running_[id]->Campaign();
-      });
+      }));
 }
 
 // Begins an empty replica, which replaces a failed one if there is one.
 void ReplicaTable::CreateEmpty(ShardId shard, ReplicaId replica) {
   if (!starting_.emplace(shard, nullptr).second) return;
   CreateEmptyReplica(
-      shard, replica, context_,
-      [this, alive = std::weak_ptr<bool>(alive_), shard](absl::StatusOr<ReplicaStart> start) {
-        if (alive.expired()) return;
+      shard, replica, context_, lifetime_.Guard([this, shard](absl::StatusOr<ReplicaStart> start) {
         starting_.erase(shard);
         if (const auto failed = failed_.extract(shard); !failed.empty()) {
           RemoveStates(shard, {failed.mapped().generation, failed.mapped().next_generation});
         }
         if (start.ok()) Run(*std::move(start));
-      });
+      }));
 }
 
 void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
@@ -107,28 +107,26 @@ void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
   if (IsSettled(child, start.raft.self.replica) || !starting_.emplace(child, nullptr).second) {
     context_.retired.Close(start.state.folder, std::move(start.state.engine));
     context_.retired.RemoveFolder(std::move(start.state.folder));
-    context_.request_turn(parent);
+    context_.host.RequestTurn(parent);
     return;
   }
   NameInLog(std::move(start), context_,
-            [this, alive = std::weak_ptr<bool>(alive_), child, parent,
-             campaign](absl::StatusOr<ReplicaStart> named) {
-              if (alive.expired()) return;
+            lifetime_.Guard([this, child, parent, campaign](absl::StatusOr<ReplicaStart> named) {
               starting_.erase(child);
               Run(*std::move(named));
               if (campaign) running_[child]->CampaignAsChild();
-              context_.request_turn(parent);
-            });
+              context_.host.RequestTurn(parent);
+            }));
 }
 
 void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
   const auto it = running_.find(shard);
   if (it == running_.end() || it->second->self().replica != replica) return;
-  const absl::Status why = it->second->failure().value_or(absl::OkStatus());
-  if (!MayPass(why)) return;
+  const absl::Status& why = it->second->failure();
+  if (!IsTransient(why)) return;
   FailedReplica failed{.replica = replica,
-                       .generation = it->second->generation(),
-                       .next_generation = it->second->next_generation(),
+                       .generation = it->second->installer().generation(),
+                       .next_generation = it->second->installer().next_generation(),
                        .why = why,
                        .retry_at = {}};
   running_.erase(it);
@@ -136,34 +134,35 @@ void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
 }
 
 void ReplicaTable::Failed(ShardId shard, FailedReplica failed) {
+  FLOTILLA_CHECK(!running_.contains(shard));
   failed.retry_at = reopen_backoffs_[shard].Failed(context_.env.clock.Now());
   failed_[shard] = std::move(failed);
 }
 
 void ReplicaTable::ReopenFailed() {
-  const bool stops = context_.phase == NodePhase::kStopping || context_.phase == NodePhase::kFailed;
+  const bool stops =
+      context_.node.phase == NodePhase::kStopping || context_.node.phase == NodePhase::kFailed;
   if (stops) return;
   for (const auto& [shard, failed] : failed_) {
-    if (!MayPass(failed.why) || context_.env.clock.Now() < failed.retry_at) continue;
+    if (!IsTransient(failed.why) || context_.env.clock.Now() < failed.retry_at) continue;
     if (context_.retired.IsOpen(context_.folder.ShardPath(shard))) continue;
     if (!starting_.emplace(shard, nullptr).second) continue;
     starting_[shard] = ReopenReplica(
         shard, context_,
-        [this, alive = std::weak_ptr<bool>(alive_), id = shard,
-         again = failed](absl::StatusOr<ReplicaStart> start) mutable {
-          if (alive.expired()) return;
-          starting_.erase(id);
-          if (start.ok()) {
-            failed_.erase(id);
-            Run(*std::move(start));
-            return;
-          }
-          context_.env.logger.Error(
-              "replica_reopen_failed",
-              {{"shard", id}, {"error", std::string(StdView(start.status().message()))}});
-          again.why = start.status();
-          Failed(id, std::move(again));
-        });
+        lifetime_.Guard(
+            [this, id = shard, again = failed](absl::StatusOr<ReplicaStart> start) mutable {
+              starting_.erase(id);
+              if (start.ok()) {
+                failed_.erase(id);
+                Run(*std::move(start));
+                return;
+              }
+              context_.env.logger.Error(
+                  "replica_reopen_failed",
+                  {{"shard", id}, {"error", std::string(StdView(start.status().message()))}});
+              again.why = start.status();
+              Failed(id, std::move(again));
+            }));
   }
 }
 
@@ -174,7 +173,7 @@ void ReplicaTable::Remove(ShardId shard, ReplicaId replica) {
   std::vector<Generation> generations;
   if (running != running_.end() && running->second->self().replica == replica) {
     removed = std::move(running->second);
-    generations = {removed->generation(), removed->next_generation()};
+    generations = {removed->installer().generation(), removed->installer().next_generation()};
     running_.erase(running);
   } else if (failed != failed_.end() && failed->second.replica == replica) {
     if (const auto starting = starting_.find(shard); starting != starting_.end()) {
@@ -193,13 +192,12 @@ void ReplicaTable::Remove(ShardId shard, ReplicaId replica) {
   lowest_allowed_[shard] = lowest;
   // Its state goes only after the tombstone is durable: until then a restart would still run it.
   // Only its own: a successor may be receiving another generation already.
-  context_.log.Enqueue(shard, storage::TombstoneRecord{.lowest_allowed = lowest},
-                       [this, alive = std::weak_ptr<bool>(alive_), shard, generations] {
-                         if (!alive.expired()) RemoveStates(shard, generations);
-                       });
+  context_.log.Enqueue(
+      shard, storage::TombstoneRecord{.lowest_allowed = lowest},
+      lifetime_.Guard([this, shard, generations] { RemoveStates(shard, generations); }));
   // The answers come last, because each may bring the next request.
   if (removed != nullptr) removed->FailAll(port_.elsewhere(shard));
-  context_.schedule_turn();
+  context_.host.ScheduleTurn();
 }
 
 void ReplicaTable::RemoveStates(ShardId shard, const std::vector<Generation>& generations) {

@@ -30,7 +30,8 @@ void ReplicaTable::DeliverRaft(NodeId from, raft::Message message) {
 
 // Whether a replica under this id could begin its life here.
 bool ReplicaTable::MayBecome(ShardId shard, ReplicaId replica) const {
-  if (context_.phase != NodePhase::kServing || replica.is_none() || starting_.contains(shard)) {
+  if (context_.node.phase != NodePhase::kServing || replica.is_none() ||
+      starting_.contains(shard)) {
     return false;
   }
   // A founder's replica is written by this node itself, not because a message asks for it.
@@ -57,7 +58,7 @@ void ReplicaTable::OnMembershipAnswer(const MembershipAnswer& answer) {
   // The child may depend on this replica's state. The node asks about the membership again later.
   const Replica* const running = Find(answer.group);
   const bool owes_child =
-      running != nullptr && !running->failure().has_value() && running->splitter().OwesChild();
+      running != nullptr && !running->HasFailed() && running->splitter().OwesChild();
   if (owes_child) return;
   if (answer.incarnation.is_none()) {
     Remove(answer.group, replica);
@@ -81,11 +82,11 @@ bool ReplicaTable::IsAwaitedFromParent(const MembershipAnswer& answer) const {
   if (starting_.contains(parent)) return true;
   const ReplicaId same = answer.member.replica;
   const auto failed = failed_.find(parent);
-  if (failed != failed_.end()) return failed->second.replica == same && MayPass(failed->second.why);
+  if (failed != failed_.end())
+    return failed->second.replica == same && IsTransient(failed->second.why);
   const Replica* replica = Find(parent);
   if (replica == nullptr || replica->self().replica != same) return false;
-  return !replica->splitter().HasPassedSplit(split) &&
-         MayPass(replica->failure().value_or(absl::OkStatus()));
+  return !replica->splitter().HasPassedSplit(split) && IsTransient(replica->failure());
 }
 
 // Asks the leader to replace unfit replicas, and whether leaderless ones were removed while they
@@ -108,7 +109,7 @@ void ReplicaTable::AskAboutReplicas() {
   }
   for (const auto& [shard, replica] : running_) {
     if (replica->HasLeader()) continue;
-    ask_about(shard, replica->self(), replica->failure().value_or(absl::OkStatus()));
+    ask_about(shard, replica->self(), replica->failure());
   }
 }
 

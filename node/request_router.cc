@@ -6,10 +6,9 @@
 
 #include "base/check.h"
 #include "kv/command.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/errors.h"
-#include "node/requests/request_keys.h"
-#include "node/requests/request_needs.h"
+#include "node/requests/permission_check.h"
 
 namespace flotilla::node {
 
@@ -32,10 +31,10 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
       command.ok() ? Admit(request.target) : InvalidRequest(command.status());
   if (!refusal.has_value() && restricted) refusal = Authorize(request.context, *command);
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(View(request.command));
-  std::optional<RequestBudget::Share> share;
+  std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
-    share = TakeShare(request.context, View(request.command).size());
-    if (!share.has_value()) refusal = TooManyPending();
+    permit = AcquirePermit(request.context, View(request.command).size());
+    if (!permit.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {
     done({.error = *std::move(refusal), .result = {}});
@@ -45,8 +44,8 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
     context_.env.stages->OnStage(View(request.context.traceparent), Stage::kReceived,
                                  context_.env.clock.Now());
   }
-  const Pursuit pursuit = PursuitOf(request.target);
-  PendingWrite write{std::move(request), std::move(done), *std::move(share), pursuit};
+  const RetryState retry = RetryStateOf(request.target);
+  PendingWrite write{std::move(request), std::move(done), *std::move(permit), retry};
   if (!unnamed) return Try(std::move(write));
   TryUnnamed(std::move(write), *std::move(command));
 }
@@ -57,22 +56,22 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
     refusal = Authorize(request.context, request.read);
   }
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(request.read);
-  std::optional<RequestBudget::Share> share;
+  std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
-    share = TakeShare(request.context, BytesOf(request.read));
-    if (!share.has_value()) refusal = TooManyPending();
+    permit = AcquirePermit(request.context, kv::BytesOf(request.read));
+    if (!permit.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {
     done({.error = *std::move(refusal), .result = {}, .lag = {}});
     return;
   }
-  const Pursuit pursuit = PursuitOf(request.target);
-  Try(PendingRead{std::move(request), std::move(done), *std::move(share), pursuit});
+  const RetryState retry = RetryStateOf(request.target);
+  Try(PendingRead{std::move(request), std::move(done), *std::move(permit), retry});
 }
 
 std::optional<Error> RequestRouter::Admit(const Target& target) const {
-  if (context_.phase == NodePhase::kStopping) return ShuttingDown();
-  if (context_.phase != NodePhase::kServing) return NotReady(join_.Describe());
+  if (context_.node.phase == NodePhase::kStopping) return ShuttingDown();
+  if (context_.node.phase != NodePhase::kServing) return NotReady(join_.Describe());
   if (target.shard == kv::kDirectoryShard) {
     return InvalidRequest(absl::InvalidArgumentError("the directory is not for clients"));
   }
@@ -93,16 +92,16 @@ std::optional<Error> RequestRouter::Authorize(const RequestContext& context,
 }
 
 // A node's own requests are few, and must get through while clients overload it.
-std::optional<RequestBudget::Share> RequestRouter::TakeShare(const RequestContext& context,
-                                                             size_t bytes) {
-  return context.principal == kNodePrincipal ? RequestBudget::Share() : budget_.Take(bytes);
+std::optional<RequestBudget::Permit> RequestRouter::AcquirePermit(const RequestContext& context,
+                                                                  size_t bytes) {
+  return context.principal == kNodePrincipal ? RequestBudget::Permit() : budget_.Take(bytes);
 }
 
 // A caller that names a shard does its own routing and gets every refusal. So does a node that
 // forwards.
-Pursuit RequestRouter::PursuitOf(const Target& target) {
+RetryState RequestRouter::RetryStateOf(const Target& target) {
   const bool is_left_to_us = target.shard.is_none() && !target.forwarded;
-  return {.keeper = is_left_to_us ? &context_.keeper : nullptr};
+  return {.queue = is_left_to_us ? &context_.retries : nullptr};
 }
 
 void RequestRouter::Try(PendingWrite write) {
@@ -123,15 +122,15 @@ void RequestRouter::Try(PendingRead read) {
     return TryAt("", read);
   }
   if (auto* batch = std::get_if<kv::BatchGet>(&read.request.read.operation);
-      batch != nullptr && read.pursuit.keeper != nullptr && !batch->keys.empty()) {
-    const std::vector<KeyPlaces> parts = PartsOf(*batch, read.pursuit);
+      batch != nullptr && read.retry.queue != nullptr && !batch->keys.empty()) {
+    const std::vector<KeyPlaces> parts = PartsOf(*batch, read.retry);
     if (parts.size() > 1) {
       const uint64_t max_bytes = context_.options.limits.max_command_bytes;
       for (PendingRead& part : DivideGet(std::move(read), parts, max_bytes)) Try(std::move(part));
       return;
     }
   }
-  TryAt(KeyOf(read.request.read), read);
+  TryAt(kv::RoutingKeyOf(read.request.read), read);
 }
 
 void RequestRouter::TryUnnamed(PendingWrite write, kv::Command command) {
@@ -141,7 +140,7 @@ void RequestRouter::TryUnnamed(PendingWrite write, kv::Command command) {
   if (std::holds_alternative<kv::DeleteRange>(command.operation)) {
     write.request.command = MakeBytes(kv::EncodeCommand(command));
   }
-  TryAt(KeyOf(command), write);
+  TryAt(kv::RoutingKeyOf(command), write);
 }
 
 template <typename Pending>
@@ -154,14 +153,14 @@ void RequestRouter::TryAt(std::string_view key, Pending& pending) {
   if (pending.request.context.deadline <= context_.env.clock.Now()) {
     return pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied), .result = {}});
   }
-  const NodeId other = locator_.NextToAsk(target, key, pending.pursuit);
+  const NodeId other = locator_.NextToAsk(target, key, pending.retry);
   if (!other.is_none()) return SendTo(other, std::move(pending));
-  const bool failed = replica != nullptr && replica->failure().has_value();
+  const bool failed = replica != nullptr && replica->HasFailed();
   if (replica != nullptr && !failed) return HandTo(*replica, std::move(pending));
-  Error refusal = failed ? ReplicaFailed(*replica->failure()) : locator_.NoReplica(target, key);
+  Error refusal = failed ? ReplicaFailed(replica->failure()) : locator_.NoReplica(target, key);
   // The refusal is final when this node has the only replica.
   const bool alone = locator_.OthersWith(target, key).empty();
-  if (refusal.reason == Reason::kReplicaFailed && alone) pending.pursuit.keeper = nullptr;
+  if (refusal.reason == Reason::kReplicaFailed && alone) pending.retry.queue = nullptr;
   pending.Answer({.error = std::move(refusal), .result = {}});
 }
 
@@ -169,41 +168,42 @@ void RequestRouter::TryAt(std::string_view key, Pending& pending) {
 // rely on this node to find them. It may have missed a split, so the node that a refusal has named
 // comes before its own leader.
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingWrite& write) const {
-  if (write.pursuit.keeper == nullptr) return false;
-  if (replica.failure().has_value()) return true;
+  if (write.retry.queue == nullptr) return false;
+  if (replica.HasFailed()) return true;
   return !write.request.target.IsNamed() && replica.requests().IsBehind() &&
-         context_.can_ask(write.pursuit.hint);
+         context_.host.CanAsk(write.retry.hint);
 }
 
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead& read) const {
-  if (read.pursuit.keeper == nullptr) return false;
-  if (replica.failure().has_value()) return true;
+  if (read.retry.queue == nullptr) return false;
+  if (replica.HasFailed()) return true;
   if (read.request.level == ReadLevel::kStale || !replica.requests().IsBehind()) return false;
   const NodeId leader = replica.CurrentRoute().leader;
-  if (!context_.can_ask(read.pursuit.hint) && context_.can_ask(leader)) read.pursuit.hint = leader;
+  if (!context_.host.CanAsk(read.retry.hint) && context_.host.CanAsk(leader))
+    read.retry.hint = leader;
   return true;
 }
 
 void RequestRouter::SendTo(NodeId node, PendingWrite write) {
   context_.metrics.writes_forwarded.Add();
   context_.forwarder.Write(node, std::move(write));
-  context_.schedule_turn();
+  context_.host.ScheduleTurn();
 }
 
 void RequestRouter::SendTo(NodeId node, PendingRead read) {
   context_.forwarder.Read(node, std::move(read));
-  context_.schedule_turn();
+  context_.host.ScheduleTurn();
 }
 
 std::vector<KeyPlaces> RequestRouter::PartsOf(const kv::BatchGet& batch,
-                                              const Pursuit& pursuit) const {
+                                              const RetryState& retry) const {
   // One shard is the common case, and costs no memory.
   const sharding::Arc* const first = locator_.ArcWith(sharding::SlotOf(batch.keys.front()));
   const bool one = std::all_of(batch.keys.begin(), batch.keys.end(), [&](const std::string& key) {
     return first == nullptr || first->Contains(sharding::SlotOf(key));
   });
   // A misplaced batch was refused by a node that knows of a newer split.
-  if (one) return pursuit.misplaced ? HalvesBySlot(batch.keys) : std::vector<KeyPlaces>();
+  if (one) return retry.misplaced ? HalvesBySlot(batch.keys) : std::vector<KeyPlaces>();
   std::map<std::optional<sharding::Slot>, KeyPlaces> places;  // by the first slot of their shard
   for (size_t i = 0; i < batch.keys.size(); ++i) {
     const sharding::Arc* const arc = locator_.ArcWith(sharding::SlotOf(batch.keys[i]));

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -136,15 +136,15 @@ Replica* ShardLocator::ReplicaFor(const Target& target, std::string_view key) co
 }
 
 NodeId ShardLocator::NextToAsk(const Target& target, std::string_view key,
-                               const Pursuit& pursuit) const {
+                               const RetryState& retry) const {
   NodeId leader = RemoteLeader(target, key);
-  if (pursuit.keeper == nullptr) return leader;
+  if (retry.queue == nullptr) return leader;
   if (!peers_.CanAsk(leader)) leader = NodeId();
   // Every fourth try ignores the hint: two stale nodes would point at each other.
-  if (peers_.CanAsk(pursuit.hint) && pursuit.tries % 4 != 3) return pursuit.hint;
+  if (peers_.CanAsk(retry.hint) && retry.tries % 4 != 3) return retry.hint;
   // The known leader may be stale, so every second try asks another node: a known member of the
   // shard, or else any peer.
-  if (!leader.is_none() && pursuit.tries % 2 == 0) return leader;
+  if (!leader.is_none() && retry.tries % 2 == 0) return leader;
   std::vector<NodeId> others = OthersWith(target, key);
   std::erase_if(others, [this](NodeId node) { return !peers_.CanAsk(node); });
   if (others.empty()) {
@@ -152,7 +152,7 @@ NodeId ShardLocator::NextToAsk(const Target& target, std::string_view key,
       if (peers_.CanAsk(node)) others.push_back(node);
     }
   }
-  const size_t turn = leader.is_none() ? pursuit.tries : pursuit.tries / 2;
+  const size_t turn = leader.is_none() ? retry.tries : retry.tries / 2;
   return others.empty() ? NodeId() : others[turn % others.size()];
 }
 
@@ -172,7 +172,7 @@ NodeId ShardLocator::ConnectedMemberOf(const sharding::MappedShard& shard) const
     const bool votes = place.role == sharding::ReplicaRole::kVoter;
     if (votes && peers_.connected().contains(place.node)) members.push_back(place.node);
   }
-  return members.empty() ? NodeId() : members[context_.ticks % members.size()];
+  return members.empty() ? NodeId() : members[context_.node.ticks % members.size()];
 }
 
 std::vector<NodeId> ShardLocator::OthersWith(const Target& target, std::string_view key) const {

@@ -7,26 +7,23 @@
 #include <string>
 #include <utility>
 
-#include "base/posix_background_pool.h"
-#include "base/posix_executor.h"
-#include "base/posix_name_resolver.h"
-#include "base/posix_sequence.h"
+#include "base/posix/posix_background_pool.h"
+#include "base/posix/posix_executor.h"
+#include "base/posix/posix_name_resolver.h"
+#include "base/posix/posix_sequence.h"
 #include "base/status_macros.h"
 #include "node/node.h"
 #include "server/access/policy_editor.h"
-#include "server/access/storage_meter.h"
-#include "server/api/auth_service.h"
-#include "server/api/backup_service.h"
-#include "server/api/cluster_service.h"
-#include "server/api/debug_service.h"
-#include "server/api/gateway.h"
-#include "server/api/health_service.h"
-#include "server/api/kv_service.h"
-#include "server/api/request_metrics.h"
-#include "server/api/upgrade_service.h"
 #include "server/config/settings.h"
 #include "server/console/reporter.h"
 #include "server/console/survey.h"
+#include "server/gateway/gateway.h"
+#include "server/gateway/request_metrics.h"
+#include "server/gateway/shard_caller.h"
+#include "server/gateway/storage_meter.h"
+#include "server/grpc/cluster_service.h"
+#include "server/grpc/health_service.h"
+#include "server/grpc/services.h"
 #include "server/http/health_pages.h"
 #include "server/http/metrics_page.h"
 #include "server/http/status_board.h"
@@ -233,6 +230,7 @@ class Host : public NodeHost {
     Gateway::Options of_gateway = GatewayOptionsOf(options_);
     of_gateway.guard = &guard_;
     gateway_.emplace(*node_, executor_, clock_, logger_, request_metrics_, of_gateway);
+    shard_caller_ = std::make_shared<ShardCaller>(*node_, *gateway_);
     codec_.emplace(RequestOptionsOf(options_));
     kv_service_ = NewKvService(*gateway_, *codec_);
     cluster_service_ =
@@ -251,7 +249,7 @@ class Host : public NodeHost {
   }
 
   void ServeRedis(std::unique_ptr<Listener> listener) {
-    redis_service_.emplace(*node_, *gateway_,
+    redis_service_.emplace(*node_, shard_caller_,
                            redis::ServiceOptions{.address = FormatValue(options_.advertise_redis),
                                                  .version = std::string(Version()),
                                                  .limits = codec_->limits(),
@@ -337,6 +335,7 @@ class Host : public NodeHost {
   std::unique_ptr<GrpcEndpoint> peers_;
   std::unique_ptr<GrpcEndpoint> clients_;
   std::optional<redis::Service> redis_service_;
+  std::shared_ptr<ShardCaller> shard_caller_;  // its calls refer to the ports
   std::optional<RedisEndpoint> redis_;
 };
 

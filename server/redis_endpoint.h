@@ -11,7 +11,7 @@
 #include "absl/container/node_hash_map.h"
 #include "server/net/client_socket.h"
 #include "server/net/listener.h"
-#include "server/redis/conversation.h"
+#include "server/redis/connection.h"
 
 namespace flotilla::server {
 
@@ -25,7 +25,7 @@ class RedisEndpoint {
  private:
   struct Connection {
     ClientSocket socket;
-    std::shared_ptr<redis::Conversation> conversation;
+    std::shared_ptr<redis::RedisConnection> protocol;
     bool has_spoken = false;
     bool may_read = false;
     bool peer_has_closed = false;

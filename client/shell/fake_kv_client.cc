@@ -1,13 +1,13 @@
 #include "flotilla/testing/fake_kv_client.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <deque>
 #include <map>
 #include <optional>
 #include <utility>
 
+#include "base/decimal.h"
 #include "base/mutex.h"
 #include "client/shell/ttl_checks.h"
 
@@ -72,15 +72,8 @@ class AtomicCheck {
   size_t operations_ = 0;
 };
 
-std::optional<int64_t> ParseNumber(const std::string& text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 template <typename T>
-using Answer = Future<StatusOr<T>>;
+using AsyncResult = Future<StatusOr<T>>;
 
 }  // namespace
 
@@ -112,7 +105,7 @@ class FakeKvClient::Store {
 
   // Runs `call` on the rows, unless it is to fail.
   template <typename T, typename F>
-  Answer<T> Run(bool is_write, F call) {
+  AsyncResult<T> Run(bool is_write, F call) {
     MutexLock lock(mu_);
     if (failures_.empty()) return MakeReadyFuture(StatusOr<T>(call(*this)));
     const Status error = std::move(failures_.front());
@@ -205,16 +198,16 @@ class FakeKvClient::Store {
   }
   StatusOr<MutationResult> Increment(const std::string& key, int64_t delta) {
     const Row* row = Find(key);
-    const std::optional<int64_t> before = ParseNumber(row == nullptr ? "0" : row->value);
+    const std::optional<int64_t> before = ParseDecimal(row == nullptr ? "0" : row->value);
     if (!before.has_value()) {
       return Status(StatusCode::kFailedPrecondition, "the value is not a number",
                     reason::kNotANumber);
     }
-    int64_t after = 0;
-    if (__builtin_add_overflow(*before, delta, &after)) {
+    const std::optional<int64_t> after = AddExactly(*before, delta);
+    if (!after.has_value()) {
       return Status(StatusCode::kOutOfRange, "the number would leave 64 bits", "NUMBER_OVERFLOW");
     }
-    return MutationResult{Update(key, std::to_string(after)), after, false};
+    return MutationResult{Update(key, std::to_string(*after)), *after, false};
   }
   StatusOr<MutationResult> Append(const std::string& key, const std::string& value) {
     const Row* row = Find(key);
@@ -243,7 +236,7 @@ FakeKvClient::~FakeKvClient() = default;
 void FakeKvClient::FailNext(Status error) { store_->FailNext(std::move(error)); }
 void FakeKvClient::AdvanceTime(std::chrono::milliseconds time) { store_->AdvanceTime(time); }
 
-Answer<GetResult> FakeKvClient::DoGet(std::string key, ReadOptions) {
+AsyncResult<GetResult> FakeKvClient::DoGet(std::string key, ReadOptions) {
   return store_->Run<GetResult>(false, [&](Store& store) -> StatusOr<GetResult> {
     if (Status bad = CheckKey(key); !bad.ok()) return bad;
     std::optional<Entry> entry = store.EntryOf(key);
@@ -254,7 +247,7 @@ Answer<GetResult> FakeKvClient::DoGet(std::string key, ReadOptions) {
   });
 }
 
-Answer<BatchGetResult> FakeKvClient::DoBatchGet(std::vector<std::string> keys, ReadOptions) {
+AsyncResult<BatchGetResult> FakeKvClient::DoBatchGet(std::vector<std::string> keys, ReadOptions) {
   return store_->Run<BatchGetResult>(false, [&](Store& store) -> StatusOr<BatchGetResult> {
     if (keys.empty() || keys.size() > kMaxBatchGetKeys) {
       return Invalid("1 to 1000 keys, not " + std::to_string(keys.size()));
@@ -268,7 +261,8 @@ Answer<BatchGetResult> FakeKvClient::DoBatchGet(std::vector<std::string> keys, R
   });
 }
 
-Answer<ScanPage> FakeKvClient::DoScanPage(KeyRange range, ScanOptions options, bool count_only) {
+AsyncResult<ScanPage> FakeKvClient::DoScanPage(KeyRange range, ScanOptions options,
+                                               bool count_only) {
   return store_->Run<ScanPage>(false, [&](Store& store) -> StatusOr<ScanPage> {
     std::vector<std::string> keys;
     for (const auto& [key, row] : store.rows()) {
@@ -296,7 +290,8 @@ Answer<ScanPage> FakeKvClient::DoScanPage(KeyRange range, ScanOptions options, b
   });
 }
 
-Answer<PutResult> FakeKvClient::DoPut(std::string key, std::string value, WriteOptions options) {
+AsyncResult<PutResult> FakeKvClient::DoPut(std::string key, std::string value,
+                                           WriteOptions options) {
   return store_->Run<PutResult>(true, [&](Store& store) -> StatusOr<PutResult> {
     if (Status bad = client::CheckTtl(options.ttl); !bad.ok()) return bad;
     AtomicCheck check;
@@ -306,7 +301,7 @@ Answer<PutResult> FakeKvClient::DoPut(std::string key, std::string value, WriteO
   });
 }
 
-Answer<DeleteResult> FakeKvClient::DoDelete(std::string key, WriteOptions options) {
+AsyncResult<DeleteResult> FakeKvClient::DoDelete(std::string key, WriteOptions options) {
   return store_->Run<DeleteResult>(true, [&](Store& store) -> StatusOr<DeleteResult> {
     if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return bad;
     if (Status bad = CheckKey(key); !bad.ok()) return bad;
@@ -315,8 +310,8 @@ Answer<DeleteResult> FakeKvClient::DoDelete(std::string key, WriteOptions option
   });
 }
 
-Answer<CasResult> FakeKvClient::DoCompareAndSwap(Condition condition, std::string value,
-                                                 WriteOptions options) {
+AsyncResult<CasResult> FakeKvClient::DoCompareAndSwap(Condition condition, std::string value,
+                                                      WriteOptions options) {
   return store_->Run<CasResult>(true, [&](Store& store) -> StatusOr<CasResult> {
     if (Status bad = client::CheckTtl(options.ttl); !bad.ok()) return bad;
     AtomicCheck check;
@@ -332,8 +327,8 @@ Answer<CasResult> FakeKvClient::DoCompareAndSwap(Condition condition, std::strin
   });
 }
 
-Answer<IncrementResult> FakeKvClient::DoIncrement(std::string key, int64_t delta,
-                                                  WriteOptions options) {
+AsyncResult<IncrementResult> FakeKvClient::DoIncrement(std::string key, int64_t delta,
+                                                       WriteOptions options) {
   return store_->Run<IncrementResult>(true, [&](Store& store) -> StatusOr<IncrementResult> {
     if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return bad;
     if (Status bad = CheckKey(key); !bad.ok()) return bad;
@@ -343,8 +338,8 @@ Answer<IncrementResult> FakeKvClient::DoIncrement(std::string key, int64_t delta
   });
 }
 
-Answer<AppendResult> FakeKvClient::DoAppend(std::string key, std::string value,
-                                            WriteOptions options) {
+AsyncResult<AppendResult> FakeKvClient::DoAppend(std::string key, std::string value,
+                                                 WriteOptions options) {
   return store_->Run<AppendResult>(true, [&](Store& store) -> StatusOr<AppendResult> {
     if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return bad;
     AtomicCheck check;
@@ -356,8 +351,8 @@ Answer<AppendResult> FakeKvClient::DoAppend(std::string key, std::string value,
   });
 }
 
-Answer<DeleteRangeResult> FakeKvClient::DoDeleteRangePage(KeyRange range,
-                                                          DeleteRangeOptions options) {
+AsyncResult<DeleteRangeResult> FakeKvClient::DoDeleteRangePage(KeyRange range,
+                                                               DeleteRangeOptions options) {
   return store_->Run<DeleteRangeResult>(true, [&](Store& store) -> StatusOr<DeleteRangeResult> {
     const uint32_t limit = options.page_size == 0 ? kMaxPageSize : options.page_size;
     const std::string from = std::max(range.from, options.page_token);
@@ -377,7 +372,8 @@ Answer<DeleteRangeResult> FakeKvClient::DoDeleteRangePage(KeyRange range,
   });
 }
 
-Answer<BatchResult> FakeKvClient::DoBatch(std::vector<Mutation> mutations, WriteOptions options) {
+AsyncResult<BatchResult> FakeKvClient::DoBatch(std::vector<Mutation> mutations,
+                                               WriteOptions options) {
   return store_->Run<BatchResult>(true, [&](Store& store) -> StatusOr<BatchResult> {
     if (Status bad = client::CheckTtls(mutations, options); !bad.ok()) return bad;
     AtomicCheck check;
@@ -389,7 +385,7 @@ Answer<BatchResult> FakeKvClient::DoBatch(std::vector<Mutation> mutations, Write
   });
 }
 
-Answer<TxnResult> FakeKvClient::DoTxn(Transaction transaction, WriteOptions options) {
+AsyncResult<TxnResult> FakeKvClient::DoTxn(Transaction transaction, WriteOptions options) {
   return store_->Run<TxnResult>(true, [&](Store& store) -> StatusOr<TxnResult> {
     if (Status bad = client::CheckTtls(transaction, options); !bad.ok()) return bad;
     AtomicCheck check;

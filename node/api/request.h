@@ -1,5 +1,5 @@
-// What the node is asked and what it answers: the same values for a gRPC call, a request forwarded
-// by another node, and a simulated client.
+// The requests that a node takes and its replies. A gRPC call, a forwarded request and a simulated
+// client all use these types.
 #ifndef FLOTILLA_NODE_API_REQUEST_H_
 #define FLOTILLA_NODE_API_REQUEST_H_
 
@@ -15,16 +15,16 @@
 #include "base/ids.h"
 #include "kv/read.h"
 #include "kv/result.h"
-#include "node/api/milestones.h"
+#include "node/api/reason.h"
 
 namespace flotilla::node {
 
-// Travels with a request through forward, peer envelope and log line.
+// Accompanies a request when it is forwarded, and identifies it in the log.
 struct RequestContext {
   // Shared by all operations of one message; null when the caller sent none.
   SharedBytes request_id;
   SharedBytes traceparent;  // W3C
-  std::string principal;    // who asks; empty is anonymous
+  std::string principal;    // the caller; empty if anonymous
   MonoTime deadline;        // of this node's clock
   // Stage time stamps are reported for this request when a StageObserver is installed.
   bool sampled = false;
@@ -46,7 +46,7 @@ struct Target {
   bool IsNamed() const { return !shard.is_none() && !found; }
   // Whether the forwarding node retries for the caller. That node may know a better route, so the
   // request does not wait here for a leader.
-  bool IsPursuedElsewhere() const { return forwarded && !IsNamed(); }
+  bool IsRetriedByForwarder() const { return forwarded && !IsNamed(); }
 };
 
 enum class ReadLevel : uint8_t {
@@ -58,30 +58,7 @@ enum class ReadLevel : uint8_t {
 enum class Outcome : uint8_t { kNotApplied = 1, kApplied = 2, kUnknown = 3 };
 std::string_view ToString(Outcome outcome);
 
-// Stable reasons, part of the public API (google.rpc.ErrorInfo.reason).
-enum class Reason : uint8_t {
-  kNone = 0,
-  kInvalidRequest,    // INVALID_ARGUMENT: never worth a retry
-  kNotLeader,         // UNAVAILABLE: go to `route`
-  kNoLeader,          // UNAVAILABLE: an election is going on, or there is no majority
-  kWrongShard,        // FAILED_PRECONDITION: refresh the map, `route` says what this node knows
-  kOverloaded,        // RESOURCE_EXHAUSTED: retry after
-  kDiskFull,          // RESOURCE_EXHAUSTED
-  kDeadlineExceeded,  // DEADLINE_EXCEEDED
-  kLeadershipLost,    // ABORTED: the proposal may or may not survive
-  kSessionUnknown,    // FAILED_PRECONDITION: register a new session
-  kShuttingDown,      // UNAVAILABLE: another node will serve
-  kPermissionDenied,  // PERMISSION_DENIED
-  kReplicaFailed,     // DATA_LOSS or UNAVAILABLE: this node cannot serve the shard, others can
-  kNotReady,          // UNAVAILABLE: the node has not joined a cluster yet
-  kSessionOfParent,   // FAILED_PRECONDITION: register a session here and write again
-  kUnauthenticated,   // UNAUTHENTICATED: credentials are missing or wrong
-  kRateLimited,       // RESOURCE_EXHAUSTED: the user is too fast; retry after
-  kQuotaExceeded,     // RESOURCE_EXHAUSTED: the user has too much data or too many connections
-};
-std::string_view ToString(Reason reason);
-
-// Where the shard's leader is, as far as this node knows.
+// The shard's leader, as far as this node knows.
 struct Route {
   ShardId shard;
   uint64_t version = 0;
@@ -98,6 +75,16 @@ struct Error {
   std::optional<Route> route;
 
   bool ok() const { return code == absl::StatusCode::kOk; }
+};
+
+// The times at which a request passed each step on this node, which explain a slow request.
+// Requests of one batch share a reading of the clock. The times describe the last attempt; a step
+// that was never reached keeps its default.
+struct Milestones {
+  MonoTime begun;       // proposed or forwarded, or its read index was requested
+  MonoTime synced;      // a write is on the leader's own disk
+  MonoTime agreed;      // a write is committed, or a read has its index
+  NodeId forwarded_to;  // this node did the later steps
 };
 
 struct WriteRequest {

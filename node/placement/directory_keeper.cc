@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/command.h"
 
@@ -40,11 +41,10 @@ bool IsNewToDirectory(const sharding::ShardClaim& claim, const sharding::ShardMa
 
 template <typename Callback>
 auto DirectoryKeeper::InThisEpoch(Callback callback) {
-  return [this, alive = std::weak_ptr<bool>(alive_), epoch = epoch_,
-          callback = std::move(callback)](auto&&... args) mutable {
-    if (alive.expired() || epoch != epoch_) return;
-    callback(std::forward<decltype(args)>(args)...);
-  };
+  return lifetime_.Guard(
+      [this, epoch = epoch_, callback = std::move(callback)](auto&&... args) mutable {
+        if (epoch == epoch_) callback(std::forward<decltype(args)>(args)...);
+      });
 }
 
 void DirectoryKeeper::Tick(std::optional<Term> leads) {
@@ -74,6 +74,8 @@ void DirectoryKeeper::Forget(const absl::Status& why) {
 }
 
 void DirectoryKeeper::Load() {
+  FLOTILLA_CHECK(term_.has_value());
+  FLOTILLA_CHECK(!committing_.has_value());
   ++epoch_;
   loading_ = true;
   kv::ScanPage version;
@@ -250,6 +252,9 @@ absl::StatusOr<kv::DirectoryChange> DirectoryKeeper::ClaimFirst(
 }
 
 void DirectoryKeeper::Commit(kv::DirectoryChange change, Done done) {
+  // Each change is made against the directory as the one before has left it.
+  FLOTILLA_CHECK(directory_.has_value());
+  FLOTILLA_CHECK(!committing_.has_value());
   committing_ = std::move(done);
   kv::Operation operation = directory_->CommandFor(change).operation;
   port_.write(std::move(operation),
@@ -259,6 +264,7 @@ void DirectoryKeeper::Commit(kv::DirectoryChange change, Done done) {
 }
 
 void DirectoryKeeper::OnCommitted(const kv::DirectoryChange& change, const WriteReply& reply) {
+  FLOTILLA_CHECK(committing_.has_value());
   const bool held =
       reply.error.ok() && reply.result.code == kv::ResultCode::kOk && reply.result.conditions_held;
   if (!held || !directory_->Apply(change).ok()) {

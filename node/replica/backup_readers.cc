@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 
 namespace flotilla::node {
@@ -27,7 +28,7 @@ BackupReaders::~BackupReaders() {
 }
 
 absl::StatusOr<BackupReaders::Reader*> BackupReaders::Greet(uint64_t id) {
-  if (shared_.failure.has_value() || shared_.install.has_value() || !shared_.applier.has_state()) {
+  if (!shared_.phase.is_running() || !shared_.applier.has_state()) {
     return absl::UnavailableError("this node's replica has no usable state now");
   }
   // Such a state would give a point that cannot be restored.
@@ -40,6 +41,7 @@ absl::StatusOr<BackupReaders::Reader*> BackupReaders::Greet(uint64_t id) {
     readers_.erase(oldest);
   }
   Reader& reader = readers_[id];
+  FLOTILLA_CHECK_LE(readers_.size(), kReadersMax);
   reader.heard = shared_.Now();
   return &reader;
 }

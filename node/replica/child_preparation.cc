@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "base/check.h"
+
 namespace flotilla::node {
 
 namespace {
@@ -43,9 +45,10 @@ void ChildPreparation::Want(ShardId child, uint64_t shard_version) {
   applier_.BeginDraft(generation, shard_version, context_.folder.GenerationPath(child, generation),
                       context_.options.child_draft_bytes, [this, generation](LogIndex applied) {
                         if (!Is(generation)) return;
+                        FLOTILLA_CHECK(draft_->stage == Stage::kBeginning);
                         draft_->stage = Stage::kFlushing;
                         draft_->flush_upto = applied;
-                        context_.request_turn(shard_);
+                        context_.host.RequestTurn(shard_);
                       });
 }
 
@@ -60,10 +63,11 @@ std::optional<LogIndex> ChildPreparation::AwaitsFlush() const {
 }
 
 void ChildPreparation::Flushed() {
+  FLOTILLA_CHECK(AwaitsFlush().has_value());
   draft_->stage = Stage::kOpening;
   applier_.OpenDraft(
       draft_->generation, context_.env.disk, context_.env.engines,
-      [request_turn = context_.request_turn, shard = shard_] { request_turn(shard); },
+      [&host = context_.host, shard = shard_] { host.RequestTurn(shard); },
       [this, generation = draft_->generation](const absl::Status& opened) {
         OnOpened(generation, opened);
       });
@@ -71,9 +75,10 @@ void ChildPreparation::Flushed() {
 
 void ChildPreparation::OnOpened(Generation generation, const absl::Status& opened) {
   const bool is_wanted = Is(generation);
+  if (is_wanted) FLOTILLA_CHECK(draft_->stage == Stage::kOpening);
   if (is_wanted) draft_->stage = opened.ok() ? Stage::kFollowing : Stage::kFailed;
   if (!is_wanted || !opened.ok()) applier_.DropDraft(generation, nullptr, context_.env.disk);
-  context_.request_turn(shard_);
+  context_.host.RequestTurn(shard_);
   // A sync after a failed sync is unreliable, so report damage instead of retrying.
   if (absl::IsDataLoss(opened)) damaged_(opened);
 }

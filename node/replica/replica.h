@@ -5,12 +5,16 @@
 //                          |--messages--> outbox
 //                          '--committed--> applier --ApplyDone--> answers
 //
-// Five parts do the rest: ReplicaRequests, ReplicaMembership, LogTrimmer, ShardSplitter, Scrubber.
+// The replica delegates the rest to its parts: ReplicaRequests, ReplicaMembership, LogTrimmer,
+// ShardSplitter, Scrubber, SnapshotSender, SnapshotInstaller and BackupReaders. ReplicaShared holds
+// their common state, including the ReplicaPhase. They all reach the node through ReplicaHost.
+//
+// ReplicaTable owns the replica, and calls it on the node's executor. After an error that it cannot
+// handle, the replica enters the failed phase and tells its host.
 #ifndef FLOTILLA_NODE_REPLICA_REPLICA_H_
 #define FLOTILLA_NODE_REPLICA_REPLICA_H_
 
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "node/api/status.h"
@@ -24,7 +28,7 @@
 #include "node/replica/replica_shared.h"
 #include "node/replica/replica_start.h"
 #include "node/replica/shard_splitter.h"
-#include "node/replica/snapshot_receiver.h"
+#include "node/replica/snapshot_installer.h"
 #include "node/replica/snapshot_sender.h"
 #include "node/scrub/scrubber.h"
 
@@ -43,83 +47,71 @@ class Replica {
   const ShardSplitter& splitter() const { return splitter_; }
   LogTrimmer& trimmer() { return trimmer_; }
   Scrubber& scrubber() { return scrubber_; }
+  SnapshotInstaller& installer() { return installer_; }
   BackupSource& backups() { return backups_; }
 
   void Receive(raft::Message message);
-  void OnSnapshotOffer(const SnapshotOffer& offer);
-  void OnSnapshotData(SnapshotData data);
   void OnSnapshotAnswer(const SnapshotAnswer& answer);
   void OnPeerLost(NodeId node);
   void OnPeerConnected(NodeId node);
   void Tick();
-  // Carries out an order of the directory, if this replica leads and the shard is still as it was.
+  // Carries out an order of the directory, if this replica leads and the shard has not changed.
   void Obey(const ShardOrder& order);
   // Campaigns at once, as the first leader of a new group does.
   void Campaign();
-  // Campaigns again and again for a while: the other members of a child are still being made.
+  // Campaigns repeatedly for a while, because the other members of a child may not exist yet.
   void CampaignAsChild(int attempts = 100);
 
-  // Does all that the inputs since the last turn have asked for.
+  // Does the work that the inputs since the last turn have caused.
   void Turn();
-  // Ends the turn, after its records and messages have left.
+  // Applies entries and serves reads. The node calls it once the turn's records and messages have
+  // left.
   void ApplyAndRead();
-  // Answers every caller that waits here.
+  // Fails all requests that wait at this replica.
   void FailAll(const Error& error);
 
   raft::Member self() const { return shared_.self; }
-  Generation generation() const { return generation_; }
-  // Names the folder of a snapshot while that is being installed.
-  Generation next_generation() const { return receiver_.finishing(); }
   // False while the replica waits for its first snapshot.
   bool HasState() const { return shared_.applier.has_state(); }
   bool IsLeader() const { return shared_.IsLeader(); }
   bool HasLeader() const { return shared_.HasLeader(); }
   Route CurrentRoute() const { return shared_.CurrentRoute(); }
   const sharding::ShardDescriptor& descriptor() const { return shared_.applied.descriptor; }
-  const std::optional<absl::Status>& failure() const { return shared_.failure; }
+  bool HasFailed() const { return shared_.phase.has_failed(); }
+  // OK unless the replica has failed.
+  const absl::Status& failure() const { return shared_.phase.failure(); }
   ReplicaStatus Status() const;
-  // A leader tells the directory of its shard and of its latest child. A follower returns nothing.
+  // What the leader reports to the directory: its shard and its latest child. Empty on a follower.
   std::vector<ShardReport> Report() const;
 
  private:
   Replica(ReplicaStart start, ReplicaContext& context);
 
+  void CheckInvariants() const;
   void CarryOut(raft::Outputs outputs);
   void OnRoleChange(const raft::RoleChange& change);
   void Persist(raft::PersistRequest request);
   void Fetch(const raft::FetchRequest& request, int attempt = 1);
   void ApplyNext();
-  bool MayGather();
+  bool ShouldDelayApply();
   void OnApplied(absl::StatusOr<Applier::Applied> applied);
   void OnDurable(storage::DurablePoint point);
   void Fail(const absl::Status& why);
-
-  // A received snapshot becomes live (replica_install.cc).
-  void BeginInstall();
-  void OnStateReplaced(absl::StatusOr<kv::AppliedState> applied);
-  void OnSnapshotDurable(Generation replaced);
-  void DiscardInstall(SnapshotAnswer::Kind kind);
-
-  LearnerProgress ProgressOf(const raft::RaftStatus& status, const raft::Member& learner) const;
 
   ReplicaContext& context_;
   ReplicaShared shared_;
   ReplicaRequests requests_;
   ReplicaMembership membership_;
   SnapshotSender sender_;
-  SnapshotReceiver receiver_;
   LogTrimmer trimmer_;
   ShardSplitter splitter_;
   Scrubber scrubber_;
+  SnapshotInstaller installer_;
   BackupReaders backups_{shared_, trimmer_};
 
-  // The log names this folder as the replica's state. It is none before the first snapshot.
-  Generation generation_;
   ApplyQueue apply_queue_;
-  // Applying waits until the child of a split is made. Each turn finds that out anew.
-  bool owes_child_ = false;
   raft::Member last_leader_;
-  // The core waits for so many writes and reads of the log.
+  // The numbers of log writes and log reads that the core is waiting for.
   size_t outstanding_persists_ = 0;
   size_t outstanding_fetches_ = 0;
 };

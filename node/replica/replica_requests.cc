@@ -3,12 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "kv/command.h"
 #include "node/api/errors.h"
-#include "node/requests/request_keys.h"
-#include "node/requests/request_needs.h"
 
 namespace flotilla::node {
 
@@ -35,28 +34,6 @@ ReadReply ToReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Dur
   return {.error = {}, .result = *std::move(result), .lag = lag};
 }
 
-// These return the slot of a request that has just one. A request for several slots would reach
-// both halves of a split.
-
-std::optional<sharding::Slot> SlotOf(const SharedBytes& command) {
-  const absl::StatusOr<kv::Command> decoded = kv::DecodeCommand(View(command));
-  return decoded.ok() ? kv::SlotOf(*decoded) : std::nullopt;
-}
-
-std::optional<sharding::Slot> SlotOf(const kv::ReadRequest& read) {
-  if (const auto* page = std::get_if<kv::ScanPage>(&read.operation)) {
-    return sharding::SlotOfRange(page->from, page->to);
-  }
-  if (!std::holds_alternative<kv::BatchGet>(read.operation)) return sharding::SlotOf(KeyOf(read));
-  std::optional<sharding::Slot> shared;
-  for (const std::string& key : std::get<kv::BatchGet>(read.operation).keys) {
-    const sharding::Slot slot = sharding::SlotOf(key);
-    if (shared.value_or(slot) != slot) return std::nullopt;
-    shared = slot;
-  }
-  return shared;
-}
-
 // A new replica, such as the child of a split, has had no outage.
 Duration OutageMax(const ReplicaShared& shared, bool is_new_child) {
   const bool is_new = !shared.applier.has_state() || is_new_child;
@@ -81,7 +58,7 @@ ReplicaRequests::~ReplicaRequests() {
 // These checks need only local knowledge. The state machine checks ownership again, per command.
 std::optional<Error> ReplicaRequests::Refuse(const RequestContext& context,
                                              const Target& target) const {
-  if (shared_.failure.has_value()) return ReplicaFailed(*shared_.failure);
+  if (shared_.phase.has_failed()) return ReplicaFailed(shared_.phase.failure());
   if (context.deadline <= shared_.Now()) return DeadlineExceeded(Outcome::kNotApplied);
   if (shared_.applied.restore.running && context.principal != kNodePrincipal) return Restoring();
   const uint64_t version = shared_.applied.descriptor.version;
@@ -96,7 +73,7 @@ void ReplicaRequests::Write(PendingWrite write) {
   std::optional<Error> refusal = Refuse(request.context, request.target);
   if (!refusal.has_value() && shared_.IsLeader()) {
     const bool full = context_.log.Status().disk_full || shared_.applier.waits_for_space();
-    if (full || (context_.disk_low && NeedsSpace(request.command))) {
+    if (full || (context_.node.disk_low && kv::Summarize(View(request.command)).needs_space)) {
       refusal = DiskFull();
     } else if (context_.log.Status().overloaded) {
       refusal = Overloaded("the log's disk is behind");
@@ -107,8 +84,8 @@ void ReplicaRequests::Write(PendingWrite write) {
   if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
   // A follower only forwards the write.
   if (shared_.IsLeader()) {
-    CountServed([&request] { return SlotOf(request.command); });
-    context_.write_rounds.OnRequest();
+    CountServed([&request] { return kv::Summarize(View(request.command)).slot; });
+    context_.pacing.write_rounds.OnRequest();
   }
   writes_.Add(std::move(write));
   shared_.RequestTurn();
@@ -128,7 +105,7 @@ void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
 }
 
 void ReplicaRequests::ReapWhenDue() {
-  const std::optional<MonoTime> due = clock_.NextReapAt(shared_.applied.upkeep);
+  const std::optional<MonoTime> due = clock_.NextReapAt(shared_.applied.expiry);
   if (!due.has_value() || reaping_ || !shared_.IsLeader()) return;
   const MonoTime now = shared_.Now();
   if (*due <= now) {
@@ -154,21 +131,23 @@ void ReplicaRequests::ProposeOrForwardWrites() {
   if (!writes_.has_waiting()) return;
   if (shared_.IsLeader()) {
     ProposeInRound();
-  } else if (context_.can_ask(shared_.core.leader().node)) {
+  } else if (context_.host.CanAsk(shared_.core.leader().node)) {
     ForwardWaitingWrites();
   }
   // Otherwise the writes wait for a reachable leader, or for their deadlines.
 }
 
 void ReplicaRequests::ProposeInRound() {
-  const bool joins = context_.write_rounds.MayJoin(shared_.shard);
+  const bool joins = context_.pacing.write_rounds.MayJoin(shared_.shard);
   const bool full = writes_.waiting_bytes() >= context_.options.max_entry_bytes;
   if (!joins && !full) return;
   ProposeWaiting();
-  if (joins && writes_.in_flight() > 0) context_.write_rounds.Await(shared_.shard);
+  if (joins && writes_.in_flight() > 0) context_.pacing.write_rounds.Await(shared_.shard);
 }
 
 void ReplicaRequests::ProposeWaiting() {
+  FLOTILLA_CHECK(shared_.IsLeader());
+  FLOTILLA_CHECK(!shared_.phase.holds_snapshot());
   const MonoTime now = shared_.Now();
   const WallTime log_time = context_.env.clock.WallNow();
   while (writes_.has_waiting()) {
@@ -179,7 +158,7 @@ void ReplicaRequests::ProposeWaiting() {
     const kv::Elapsed elapsed = clock_.ElapsedAt(now);
     // Version 1 has no deadlines, and its entries have no place for the time.
     const kv::Elapsed logged =
-        context_.cluster_version >= kv::kVersionWithElapsedTime ? elapsed : kv::Elapsed();
+        context_.node.cluster_version >= kv::kVersionWithElapsedTime ? elapsed : kv::Elapsed();
     const absl::StatusOr<raft::Position> position =
         shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands, logged)));
     if (!position.ok()) {
@@ -202,7 +181,7 @@ void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
   freshness_.Applied(shared_.applied.index);
   MarkStage(Stage::kApplied, shared_.applied.index);
   for (kv::EntryResult& result : results) writes_.Applied(std::move(result));
-  if (writes_.in_flight() == 0) context_.write_rounds.OnAnswered(shared_.shard);
+  if (writes_.in_flight() == 0) context_.pacing.write_rounds.OnAnswered(shared_.shard);
 }
 
 void ReplicaRequests::OnSnapshotInstalled(LogIndex index) {
@@ -220,7 +199,7 @@ void ReplicaRequests::MarkStage(Stage stage, LogIndex upto) {
   }
 }
 
-// The keeper retries a write that a former leader has refused. Any other answer goes to the caller,
+// The queue retries a write that a former leader has refused. Any other answer goes to the caller,
 // because the write may have happened.
 void ReplicaRequests::ForwardWaitingWrites() {
   const NodeId leader = shared_.core.leader().node;
@@ -230,7 +209,7 @@ void ReplicaRequests::ForwardWaitingWrites() {
       continue;
     }
     context_.metrics.writes_forwarded.Add();
-    write.pursuit.keeper = &context_.keeper;
+    write.retry.queue = &context_.retries;
     context_.forwarder.Write(leader, std::move(write));
   }
 }
@@ -240,10 +219,10 @@ void ReplicaRequests::Read(PendingRead read) {
     return read.Answer({.error = *std::move(refusal), .result = {}, .lag = {}});
   }
   if (read.request.context.principal != kNodePrincipal) {
-    CountServed([&read] { return SlotOf(read.request.read); });
+    CountServed([&read] { return kv::SlotOf(read.request.read); });
   }
   if (read.request.level == ReadLevel::kLinearizable) {
-    context_.read_rounds.OnRequest();
+    context_.pacing.read_rounds.OnRequest();
     reads_.Add(std::move(read));
   } else if (shared_.applier.has_state()) {
     read.milestones.begun = read.milestones.agreed = shared_.Now();
@@ -257,13 +236,14 @@ void ReplicaRequests::Read(PendingRead read) {
 
 // An idle replica also asks now and then, so that stale reads can report their age.
 void ReplicaRequests::RegisterReads() {
+  FLOTILLA_CHECK(!shared_.phase.holds_snapshot());
   const bool idle = !reads_.has_waiting() && shared_.Now() < last_read_round_ + kIdleReadRounds;
   if (idle || reads_wait_for_tick_) return;
-  if (!context_.read_rounds.MayJoin(shared_.shard)) return;
+  if (!context_.pacing.read_rounds.MayJoin(shared_.shard)) return;
   const absl::StatusOr<raft::ReadId> id = shared_.core.ReadIndex();
   if (id.ok()) {
     context_.metrics.read_rounds.Add();
-    if (reads_.has_waiting()) context_.read_rounds.Await(shared_.shard);
+    if (reads_.has_waiting()) context_.pacing.read_rounds.Await(shared_.shard);
     last_read_round_ = shared_.Now();
     reads_.Registered(*id, last_read_round_);
   } else {
@@ -276,7 +256,7 @@ void ReplicaRequests::OnReadReady(const raft::ReadReady& ready) {
   if (const auto registered = reads_.Confirmed(ready, shared_.Now()); registered.has_value()) {
     freshness_.Confirmed(*registered, ready.index, shared_.applied.index);
   }
-  if (!reads_.has_registered()) context_.read_rounds.OnAnswered(shared_.shard);
+  if (!reads_.has_registered()) context_.pacing.read_rounds.OnAnswered(shared_.shard);
 }
 
 void ReplicaRequests::ServeReads() {
@@ -290,7 +270,7 @@ void ReplicaRequests::ServeReads() {
                                          Applier::ReadResults results) {
                          OnReadsExecuted(id, fresh_as_of, std::move(results));
                        }),
-                       &context_.in_place_bytes));
+                       &context_.pacing.in_place_bytes));
   }
 }
 
@@ -319,7 +299,7 @@ bool ReplicaRequests::IsBehind() const {
 
 void ReplicaRequests::Tick() {
   load_.Tick(shared_.Now());
-  meter_.Tick(shared_.Now(), CurrentOffice());
+  meter_.Tick(shared_.Now(), CurrentLeaderTerm());
   reads_wait_for_tick_ = false;
 }
 
@@ -341,11 +321,11 @@ void ReplicaRequests::FailAll(const Error& error) {
   reads_.FailAll(error);
 }
 
-void ReplicaRequests::RefusePursuedElsewhere() {
-  for (PendingWrite& write : writes_.TakePursuedElsewhere()) {
+void ReplicaRequests::RefuseRetriedByForwarder() {
+  for (PendingWrite& write : writes_.TakeRetriedByForwarder()) {
     write.Answer({.error = NoLeader(), .result = {}});
   }
-  for (PendingRead& read : reads_.TakePursuedElsewhere()) {
+  for (PendingRead& read : reads_.TakeRetriedByForwarder()) {
     read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
   }
 }
@@ -387,7 +367,7 @@ void ReplicaRequests::CountServed(LoadMeter::SlotOf slot_of) {
   });
 }
 
-Office ReplicaRequests::CurrentOffice() const {
+LeaderTerm ReplicaRequests::CurrentLeaderTerm() const {
   return {.term = shared_.IsLeader() ? shared_.core.term() : Term(),
           .shard_version = shared_.applied.descriptor.version};
 }

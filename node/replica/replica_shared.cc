@@ -5,13 +5,13 @@
 namespace flotilla::node {
 
 bool ReplicaShared::HasLeader() const {
-  return !failure.has_value() && applier.has_state() && !core.leader().node.is_none();
+  return !phase.has_failed() && applier.has_state() && !core.leader().node.is_none();
 }
 
 Route ReplicaShared::CurrentRoute() const {
   Route route{.shard = shard, .version = applied.descriptor.version};
   route.leader = core.leader().node;
-  if (!route.leader.is_none()) route.leader_address = context.client_address(route.leader);
+  if (!route.leader.is_none()) route.leader_address = context.host.ClientAddressOf(route.leader);
   return route;
 }
 

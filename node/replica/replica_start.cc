@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 
 namespace flotilla::node {
 
@@ -179,7 +179,7 @@ class Founding : public std::enable_shared_from_this<Founding> {
 
 }  // namespace
 
-bool MayPass(const absl::Status& why) {
+bool IsTransient(const absl::Status& why) {
   return !absl::IsDataLoss(why) && !absl::IsUnimplemented(why);
 }
 
@@ -248,6 +248,7 @@ std::vector<sharding::ShardDescriptor> FoundingShards(uint32_t count) {
   for (uint32_t i = 0; i < count; ++i) {
     const uint32_t first = sharding::kSlotCount * i / count;
     const uint32_t end = sharding::kSlotCount * (i + 1) / count;
+    FLOTILLA_CHECK_LT(first, end);
     shards.push_back({.shard = ShardId(i + 1),
                       .arc = {sharding::Slot{static_cast<uint16_t>(first)},
                               sharding::Slot{static_cast<uint16_t>(end - 1)}}});
@@ -288,7 +289,7 @@ void NameInLog(ReplicaStart start, ReplicaContext& context, ReplicaStarted done)
   context.log.Enqueue(
       shard, std::move(record),
       [start = std::move(start), done = std::move(done)]() mutable { done(std::move(start)); });
-  context.request_turn(shard);
+  context.host.RequestTurn(shard);
 }
 
 void CreateEmptyReplica(ShardId shard, ReplicaId replica, ReplicaContext& context,

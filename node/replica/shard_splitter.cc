@@ -5,9 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/command.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/errors.h"
 #include "node/replica/replica_start.h"
 #include "raft/quorum.h"
@@ -55,7 +56,8 @@ void ShardSplitter::Tick() {
 
 void ShardSplitter::Split(const kv::SplitShard& split,
                           absl::AnyInvocable<void(absl::Status)> done) {
-  if (shared_.failure.has_value()) return done(Annotate(*shared_.failure, "the replica failed"));
+  if (shared_.phase.has_failed())
+    return done(Annotate(shared_.phase.failure(), "the replica failed"));
   if (!shared_.IsLeader()) return done(shared_.NotTheLeader());
   if (shared_.shard == kv::kDirectoryShard) {
     return done(absl::InvalidArgumentError("the directory is one shard for ever"));
@@ -144,9 +146,7 @@ void ShardSplitter::ContinuePreparingChild() {
 }
 
 void ShardSplitter::OnPreparationRequest(const SplitPreparationRequest& request) {
-  if (shared_.failure.has_value() || !shared_.applier.has_state() || shared_.install.has_value()) {
-    return;
-  }
+  if (!shared_.phase.is_running() || !shared_.applier.has_state()) return;
   context_.outbox.Add(request.from.node, SplitPreparationAnswer{.group = shared_.shard,
                                                                 .from = shared_.self,
                                                                 .durable = PrepareSplit(request)});
@@ -159,6 +159,7 @@ void ShardSplitter::OnPreparationAnswer(const SplitPreparationAnswer& answer) {
 }
 
 void ShardSplitter::ProposeSplit() {
+  FLOTILLA_CHECK(preparing_split_.has_value());
   const raft::RaftStatus status = shared_.core.Status();
   // The child begins with the configuration as it is: not in the middle of a change.
   if (status.configuration.IsJoint() || !status.configuration_committed) return;
@@ -185,7 +186,7 @@ void ShardSplitter::OnApplied(std::unique_ptr<ChildDraft> draft) {
 bool ShardSplitter::OwesChild() const {
   return shared_.applied.StandsAtSplit() &&
          shared_.applied.configuration.IsMember(shared_.self.replica) &&
-         !context_.is_settled(shared_.applied.last_split->child.shard, shared_.self.replica);
+         !context_.host.IsSettled(shared_.applied.last_split->child.shard, shared_.self.replica);
 }
 
 bool ShardSplitter::HasPassedSplit(LogIndex index) const {
@@ -197,21 +198,21 @@ bool ShardSplitter::AwaitsFlush() const {
          child_.AwaitsFlush().has_value();
 }
 
-bool ShardSplitter::ContinueChild() {
+void ShardSplitter::ContinueChild() {
   ContinuePreparingChild();
   if (OwesChild()) {
     if (!split_at_.has_value()) split_at_ = shared_.Now();
     MakeChild();
-    return true;
+    return;
   }
   split_at_.reset();
   making_child_ = false;
   child_generation_.reset();
-  return false;
 }
 
 void ShardSplitter::MakeChild() {
-  if (making_child_ || shared_.applying || shared_.installing || shared_.Now() < copy_again_at_) {
+  if (making_child_ || shared_.phase.is_applying() || shared_.phase.is_installing() ||
+      shared_.Now() < copy_again_at_) {
     return;
   }
   const ShardId child = shared_.applied.last_split->child.shard;
@@ -240,6 +241,9 @@ void ShardSplitter::MakeChild() {
 }
 
 ReplicaStart ShardSplitter::StartOfChild(Generation generation) const {
+  // The child begins as a copy of the state at exactly the split.
+  FLOTILLA_CHECK(shared_.applied.StandsAtSplit());
+  FLOTILLA_CHECK(!shared_.phase.is_applying());
   ReplicaStart start;
   start.generation = generation;
   start.split_at = split_at_;
@@ -281,7 +285,7 @@ void ShardSplitter::OnChildMade(ReplicaStart start, absl::StatusOr<Applier::Chil
                                            {"made_of", std::string(made_of)}});
   start.engine_note = std::move(child->note);
   start.state = std::move(child->state);
-  context_.run_child(std::move(start), shared_.shard, /*campaign=*/shared_.IsLeader());
+  context_.host.RunChild(std::move(start), shared_.shard, /*campaign=*/shared_.IsLeader());
 }
 
 // The leader sweeps at most one page a tick, because clients come first. It pauses while another

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 
 namespace flotilla::node {
@@ -74,7 +75,7 @@ void SnapshotReceiver::OnOffer(const SnapshotOffer& offer,
 }
 
 void SnapshotReceiver::Queue() {
-  transfer_->ticket = context_.snapshots.receives.Join([this] { StartWriting(); });
+  transfer_->ticket = context_.pacing.snapshot_receives.Join([this] { StartWriting(); });
   if (transfer_->ticket.granted()) return StartWriting();
   context_.env.logger.Info("snapshot_receive_queued",
                            {{"shard", group_}, {"from", transfer_->from}});
@@ -82,6 +83,7 @@ void SnapshotReceiver::Queue() {
 }
 
 void SnapshotReceiver::StartWriting() {
+  FLOTILLA_CHECK(transfer_->ticket.granted());
   if (transfer_->writer != nullptr) {
     // The transfer resumes after it lost its slot in a timeout.
     Answer(SnapshotAnswer::Kind::kContinue);
@@ -98,9 +100,7 @@ void SnapshotReceiver::StartWriting() {
         if (status->ok()) *status = disk->RemoveTree(folder);
         if (status->ok()) *status = writer->Start();
       },
-      [this, alive = std::weak_ptr<bool>(alive_), id = transfer_->id, status] {
-        if (!alive.expired()) OnWritten(id, *status, 0);
-      });
+      lifetime_.Guard([this, id = transfer_->id, status] { OnWritten(id, *status, 0); }));
 }
 
 void SnapshotReceiver::OnData(SnapshotData data) {
@@ -122,9 +122,8 @@ void SnapshotReceiver::OnData(SnapshotData data) {
         *status = writer->Write(*chunk);
         *written = writer->written();
       },
-      [this, alive = std::weak_ptr<bool>(alive_), id = data.transfer, status, written] {
-        if (!alive.expired()) OnWritten(id, *status, *written);
-      });
+      lifetime_.Guard(
+          [this, id = data.transfer, status, written] { OnWritten(id, *status, *written); }));
 }
 
 void SnapshotReceiver::OnWritten(uint64_t id, const absl::Status& status, uint64_t written) {
@@ -145,11 +144,11 @@ void SnapshotReceiver::OnWritten(uint64_t id, const absl::Status& status, uint64
 }
 
 void SnapshotReceiver::FinishWriting() {
+  FLOTILLA_CHECK(!transfer_->finishing);
   transfer_->finishing = true;
   auto status = std::make_shared<absl::Status>();
   bulk_->Run([writer = transfer_->writer, status] { *status = writer->Finish(); },
-             [this, alive = std::weak_ptr<bool>(alive_), status] {
-               if (alive.expired()) return;
+             lifetime_.Guard([this, status] {
                if (!status->ok()) {
                  context_.env.logger.Warning(
                      "snapshot_receive_failed",
@@ -158,7 +157,7 @@ void SnapshotReceiver::FinishWriting() {
                  return;
                }
                received_({transfer_->manifest, transfer_->generation});
-             });
+             }));
 }
 
 void SnapshotReceiver::Answer(SnapshotAnswer::Kind kind) {
@@ -166,13 +165,13 @@ void SnapshotReceiver::Answer(SnapshotAnswer::Kind kind) {
                                                       .group = group_,
                                                       .kind = kind,
                                                       .next_offset = transfer_->written});
-  context_.request_turn(group_);
+  context_.host.RequestTurn(group_);
 }
 
 void SnapshotReceiver::Tick() {
   if (!transfer_.has_value()) return;
   const Duration silence = context_.env.clock.Now() - transfer_->heard;
-  if (silence > kSlotKept) transfer_->ticket.GiveBack();
+  if (silence > kSlotKept) transfer_->ticket.Release();
   // Keep the data as long as the sender keeps its checkpoint, and always if it may become live.
   if (silence <= kSlotKept + context_.options.snapshot_keep || transfer_->finishing) return;
   RemoveFolder();
@@ -180,11 +179,14 @@ void SnapshotReceiver::Tick() {
 }
 
 void SnapshotReceiver::Installed() {
+  FLOTILLA_CHECK(transfer_.has_value());
+  FLOTILLA_CHECK(transfer_->finishing);
   Answer(SnapshotAnswer::Kind::kInstalled);
   transfer_.reset();
 }
 
 void SnapshotReceiver::Discard(SnapshotAnswer::Kind kind) {
+  FLOTILLA_CHECK(transfer_.has_value());
   Answer(kind);
   RemoveFolder();
   transfer_.reset();

@@ -46,6 +46,7 @@ void SnapshotSender::Start(const raft::SnapshotRequest& request) {
     if (same_peer && reaches) return Resume(*known, request.term);
     Finish(known->id, /*ok=*/false);
   }
+  FLOTILLA_DCHECK(FindTo(request.to.node) == nullptr);
   const uint64_t id = context_.next_transfer++;
   Transfer& transfer = transfers_[id];
   transfer.id = id;
@@ -71,7 +72,8 @@ SnapshotSender::Transfer* SnapshotSender::FindTo(NodeId node) {
 }
 
 void SnapshotSender::Queue(Transfer& transfer) {
-  transfer.ticket = context_.snapshots.sends.Join([this, id = transfer.id] { Begin(*Find(id)); });
+  transfer.ticket =
+      context_.pacing.snapshot_sends.Join([this, id = transfer.id] { Begin(*Find(id)); });
   if (transfer.ticket.granted()) return Begin(transfer);
   context_.env.logger.Info(
       "snapshot_send_queued",
@@ -79,6 +81,7 @@ void SnapshotSender::Queue(Transfer& transfer) {
 }
 
 void SnapshotSender::Begin(Transfer& transfer) {
+  FLOTILLA_CHECK(transfer.ticket.granted());
   if (transfer.manifest.has_value()) {
     transfer.silent_since = context_.env.clock.Now();
     Offer(transfer);
@@ -93,6 +96,8 @@ void SnapshotSender::Begin(Transfer& transfer) {
 
 void SnapshotSender::OnMade(uint64_t id, absl::StatusOr<storage::SnapshotManifest> manifest) {
   Transfer* transfer = Find(id);
+  // The maker skips this call for a transfer that has ended.
+  FLOTILLA_CHECK(transfer != nullptr);
   if (!manifest.ok()) {
     GiveUp(id, manifest.status());
     return;
@@ -104,6 +109,7 @@ void SnapshotSender::OnMade(uint64_t id, absl::StatusOr<storage::SnapshotManifes
 }
 
 void SnapshotSender::Offer(Transfer& transfer) {
+  FLOTILLA_CHECK(transfer.running());
   transfer.last_sent = context_.env.clock.Now();
   context_.outbox.Add(transfer.to.node,
                       SnapshotOffer{.transfer = transfer.id,
@@ -112,10 +118,12 @@ void SnapshotSender::Offer(Transfer& transfer) {
                                     .term = transfer.term,
                                     .manifest = EncodeSnapshotManifest(*transfer.manifest),
                                     .group = group_});
-  context_.request_turn(group_);
+  context_.host.RequestTurn(group_);
 }
 
 void SnapshotSender::Pump(Transfer& transfer) {
+  FLOTILLA_CHECK(transfer.running());
+  FLOTILLA_CHECK_LE(transfer.acknowledged, transfer.next);
   const uint64_t window =
       context_.options.snapshot_chunk_bytes * context_.options.snapshot_window_chunks;
   const uint64_t total = transfer.manifest->TotalBytes();
@@ -125,9 +133,7 @@ void SnapshotSender::Pump(Transfer& transfer) {
   bulk_->Run([reader = transfer.reader, offset = transfer.next,
               size = context_.options.snapshot_chunk_bytes,
               chunk] { *chunk = reader->Read(offset, size); },
-             [this, alive = std::weak_ptr<bool>(alive_), id = transfer.id, chunk] {
-               if (!alive.expired()) OnChunk(id, std::move(*chunk));
-             });
+             lifetime_.Guard([this, id = transfer.id, chunk] { OnChunk(id, std::move(*chunk)); }));
 }
 
 void SnapshotSender::OnChunk(uint64_t id, absl::StatusOr<storage::SnapshotChunk> chunk) {
@@ -140,17 +146,16 @@ void SnapshotSender::OnChunk(uint64_t id, absl::StatusOr<storage::SnapshotChunk>
     GiveUp(id, chunk.status());
     return;
   }
-  const MonoTime leave_at = context_.snapshots.sent_bytes.Reserve(chunk->data.size());
+  const MonoTime leave_at = context_.pacing.snapshot_rate.Reserve(chunk->data.size());
   if (leave_at <= context_.env.clock.Now()) return Send(id, *std::move(chunk));
   if (!std::exchange(transfer->throttled, true)) {
     context_.env.logger.Info(
         "snapshot_send_throttled",
         {{"shard", group_}, {"to", transfer->to.node}, {"transfer", transfer->id}});
   }
-  context_.env.executor.PostAt(leave_at, [this, alive = std::weak_ptr<bool>(alive_), id,
-                                          held = *std::move(chunk)]() mutable {
-    if (!alive.expired()) Send(id, std::move(held));
-  });
+  context_.env.executor.PostAt(
+      leave_at, lifetime_.Guard(
+                    [this, id, held = *std::move(chunk)]() mutable { Send(id, std::move(held)); }));
 }
 
 void SnapshotSender::Send(uint64_t id, storage::SnapshotChunk chunk) {
@@ -168,7 +173,7 @@ void SnapshotSender::Send(uint64_t id, storage::SnapshotChunk chunk) {
                                                       .offset = chunk.offset,
                                                       .crc32c = chunk.crc32c,
                                                       .data = std::move(chunk.data)});
-  context_.request_turn(group_);
+  context_.host.RequestTurn(group_);
   Pump(*transfer);
 }
 
@@ -252,7 +257,7 @@ void SnapshotSender::Pause(uint64_t id) {
   if (!transfer.manifest.has_value() || context_.options.snapshot_keep == Duration::zero()) {
     return Finish(id, /*ok=*/false);
   }
-  transfer.ticket.GiveBack();
+  transfer.ticket.Release();
   transfer.paused_since = context_.env.clock.Now();
   transfer.next = transfer.acknowledged;
   const LogIndex index = transfer.manifest->meta.index;
@@ -261,7 +266,7 @@ void SnapshotSender::Pause(uint64_t id) {
                                                     {"transfer", id},
                                                     {"offset", transfer.acknowledged}});
   finished_(transfer.to, transfer.term, /*ok=*/false, index);
-  context_.request_turn(group_);
+  context_.host.RequestTurn(group_);
 }
 
 // A read error may be transient. But a leader whose state stays unreadable would leave its peers
@@ -285,7 +290,7 @@ void SnapshotSender::Finish(uint64_t id, bool ok) {
   if (ok) unreadable_ = 0;
   // The core heard of the pause, and may have asked for the next one since.
   if (!transfer.paused_since.has_value()) finished_(transfer.to, transfer.term, ok, index);
-  context_.request_turn(group_);
+  context_.host.RequestTurn(group_);
 }
 
 void SnapshotSender::PauseAll() {

@@ -2,7 +2,8 @@
 
 #include <utility>
 
-#include "node/requests/request_keeper.h"
+#include "base/check.h"
+#include "node/requests/retry_queue.h"
 
 namespace flotilla::node {
 
@@ -10,11 +11,12 @@ namespace {
 
 template <typename Pending, typename Reply>
 void AnswerOrKeep(Pending& pending, Reply reply) {
-  RequestKeeper* const keeper = pending.pursuit.keeper;
+  FLOTILLA_CHECK(!pending.answered());
+  RetryQueue* const queue = pending.retry.queue;
   // A request that is kept for another try waits anew.
   reply.milestones = std::exchange(pending.milestones, {});
-  if (keeper != nullptr && !reply.error.ok() && keeper->Take(pending, reply.error)) return;
-  pending.share.GiveBack();
+  if (queue != nullptr && !reply.error.ok() && queue->Take(pending, reply.error)) return;
+  pending.permit.Release();
   std::exchange(pending.done, nullptr)(std::move(reply));
 }
 

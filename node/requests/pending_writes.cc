@@ -35,7 +35,9 @@ std::vector<PendingWrite> PendingWrites::TakeBatch(size_t max_bytes) {
     batch.push_back(std::move(waiting_.front()));
     waiting_.pop_front();
   }
+  FLOTILLA_CHECK_LE(bytes, waiting_bytes_);
   waiting_bytes_ -= bytes;
+  if (waiting_.empty()) FLOTILLA_CHECK_EQ(waiting_bytes_, size_t{0});
   return batch;
 }
 
@@ -47,13 +49,13 @@ std::vector<PendingWrite> PendingWrites::TakeWaiting() {
   return all;
 }
 
-std::vector<PendingWrite> PendingWrites::TakePursuedElsewhere() {
-  const auto pursued = std::stable_partition(
+std::vector<PendingWrite> PendingWrites::TakeRetriedByForwarder() {
+  const auto retried = std::stable_partition(
       waiting_.begin(), waiting_.end(),
-      [](const PendingWrite& write) { return !write.request.target.IsPursuedElsewhere(); });
-  std::vector<PendingWrite> taken(std::make_move_iterator(pursued),
+      [](const PendingWrite& write) { return !write.request.target.IsRetriedByForwarder(); });
+  std::vector<PendingWrite> taken(std::make_move_iterator(retried),
                                   std::make_move_iterator(waiting_.end()));
-  waiting_.erase(pursued, waiting_.end());
+  waiting_.erase(retried, waiting_.end());
   for (const PendingWrite& write : taken) waiting_bytes_ -= View(write.request.command).size();
   return taken;
 }
@@ -72,6 +74,7 @@ void PendingWrites::Proposed(raft::Position position, std::vector<PendingWrite> 
 }
 
 void PendingWrites::FailBatch(Batch& batch, const Error& error) {
+  FLOTILLA_CHECK_LE(batch.writes.size(), in_flight_);
   in_flight_ -= batch.writes.size();
   for (PendingWrite& write : batch.writes) {
     write.milestones = batch.milestones;
@@ -89,6 +92,7 @@ void PendingWrites::Applied(kv::EntryResult result) {
       continue;
     }
     FLOTILLA_CHECK_EQ(batch.writes.size(), result.results.size());
+    FLOTILLA_CHECK_LE(batch.writes.size(), in_flight_);
     in_flight_ -= batch.writes.size();
     for (size_t i = 0; i < batch.writes.size(); ++i) {
       PendingWrite& write = batch.writes[i];
@@ -125,6 +129,7 @@ void PendingWrites::Mark(StageObserver& observer, Stage stage, LogIndex index, M
 void PendingWrites::FailProposed(const Error& error) {
   for (Batch& batch : proposed_) FailBatch(batch, error);
   proposed_.clear();
+  FLOTILLA_CHECK_EQ(in_flight_, size_t{0});
 }
 
 void PendingWrites::FailWaiting(const Error& error) {
@@ -157,7 +162,7 @@ void PendingWrites::Expire(MonoTime now, std::string_view why) {
     for (PendingWrite& write : batch.writes) {
       if (write.answered()) continue;
       if (write.request.context.deadline <= now) {
-        unknown.push_back({{}, std::exchange(write.done, nullptr), std::move(write.share)});
+        unknown.push_back({{}, std::exchange(write.done, nullptr), std::move(write.permit)});
         unknown.back().milestones = batch.milestones;
       } else {
         note(write);

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "raft/quorum.h"
 
@@ -88,47 +89,50 @@ void Scrubber::OnVerdict(NodeId from, const ScrubVerdict& verdict) {
     resume_from_.clear();
     return EndAlarm();
   }
-  is_divergent_ = true;
-  is_undecidable_ |= verdict.kind == ScrubVerdict::Kind::kUndecidable;
+  const bool is_undecidable = verdict.kind == ScrubVerdict::Kind::kUndecidable;
+  alarm_ = std::max(alarm_, is_undecidable ? Alarm::kUndecidable : Alarm::kDivergent);
   // A new leader may have missed what this member has heard from the last one.
-  if (verdict.kind == ScrubVerdict::Kind::kOutvoted && !is_undecidable_) port_.discard();
+  if (verdict.kind == ScrubVerdict::Kind::kOutvoted && alarm_ == Alarm::kDivergent) port_.discard();
 }
 
 void Scrubber::EndAlarm() {
-  is_divergent_ = is_undecidable_ = false;
+  alarm_ = Alarm::kNone;
   schedule_.OnResolved();
 }
 
 // --- The leader.
 
 void Scrubber::Tick() {
-  if (!IsLeader() || !schedule_.is_on()) return office_.reset();
-  if (!office_.has_value() || office_->term != port_.core.term()) TakeOffice();
-  if (is_divergent_ && Now() >= office_->remind_at) Announce();
-  if (office_->question.has_value()) JudgeWhenAnswered();
-  if (!office_->pass.has_value()) {
+  if (!IsLeader() || !schedule_.is_on()) return leader_.reset();
+  EnsureLeaderState();
+  if (is_divergent() && Now() >= leader_->remind_at) Announce();
+  if (leader_->pending_page.has_value()) JudgeWhenAnswered();
+  if (!leader_->pass.has_value()) {
     if (schedule_.IsDue()) BeginPass();
-  } else if (office_->pass->has_ended()) {
+  } else if (leader_->pass->has_ended()) {
     EndPass();
-  } else if (!office_->question.has_value()) {
-    AskWhenDue();
+  } else if (!leader_->pending_page.has_value()) {
+    ProposePageWhenDue();
   }
 }
 
-void Scrubber::TakeOffice() {
-  office_ = Office{.term = port_.core.term(), .doubts_own_rows = is_divergent_};
-  if (is_divergent_) {
+void Scrubber::EnsureLeaderState() {
+  FLOTILLA_CHECK(IsLeader());
+  if (HasLeaderStateFor(port_.core.term())) return;
+  leader_ = LeaderState{.term = port_.core.term(), .doubts_own_rows = is_divergent()};
+  if (is_divergent()) {
     BeginPass();
   } else if (!resume_from_.empty()) {
-    office_->pass.emplace(resume_from_);
+    leader_->pass.emplace(resume_from_);
   }
 }
 
 void Scrubber::OnSnapshotBegun() {
-  if (!is_divergent_ || is_undecidable_ || !IsLeader()) return;
-  if (!office_.has_value() || office_->term != port_.core.term()) TakeOffice();
-  if (!office_->doubts_own_rows) return;
-  is_undecidable_ = true;
+  if (alarm_ != Alarm::kDivergent || !IsLeader()) return;
+  EnsureLeaderState();
+  // EnsureLeaderState has cleared the alarm if this is the only replica.
+  if (!is_divergent() || !leader_->doubts_own_rows) return;
+  alarm_ = Alarm::kUndecidable;
   Announce();
 }
 
@@ -137,46 +141,47 @@ void Scrubber::BeginPass() {
   const raft::Configuration& configuration = port_.core.configuration();
   // A single replica has nobody to differ from.
   if (configuration.AllMembers().size() == 1) {
-    is_divergent_ = is_undecidable_ = false;
+    alarm_ = Alarm::kNone;
     return;
   }
-  office_->pass.emplace(configuration);
-  office_->reports.clear();
-  office_->silent.clear();
+  leader_->pass.emplace(configuration);
+  leader_->reports.clear();
+  leader_->silent.clear();
 }
 
-void Scrubber::AskWhenDue() {
+void Scrubber::ProposePageWhenDue() {
   if (is_proposing_ || !port_.may_propose()) return;
   const uint32_t bytes = port_.options.scrub_page_bytes;
-  if (!office_->propose_at.has_value()) office_->propose_at = port_.reserve(bytes);
-  if (Now() < *office_->propose_at) return;
-  office_->propose_at.reset();
+  if (!leader_->propose_at.has_value()) leader_->propose_at = port_.reserve(bytes);
+  if (Now() < *leader_->propose_at) return;
+  leader_->propose_at.reset();
   is_proposing_ = true;
-  port_.propose({.from = office_->pass->from(), .bytes = bytes},
-                [this, term = office_->term](const WriteReply& reply) {
+  port_.propose({.from = leader_->pass->from(), .bytes = bytes},
+                [this, term = leader_->term](const WriteReply& reply) {
                   is_proposing_ = false;
-                  if (!reply.error.ok() || !office_.has_value() || office_->term != term) return;
-                  office_->question = Question{.index = LogIndex(reply.result.version),
-                                               .patient_until = Now() + kDigestTimeout};
+                  if (!reply.error.ok() || !HasLeaderStateFor(term)) return;
+                  leader_->pending_page = PendingPage{.index = LogIndex(reply.result.version),
+                                                      .deadline = Now() + kDigestTimeout};
                 });
 }
 
 void Scrubber::OnReport(const DigestReport& report) {
-  if (!office_.has_value() || !port_.core.configuration().IsMember(report.from.replica)) return;
-  DigestReport& newest = office_->reports[report.from];
+  if (!leader_.has_value() || !port_.core.configuration().IsMember(report.from.replica)) return;
+  DigestReport& newest = leader_->reports[report.from];
   if (report.index <= newest.index) return;
   newest = report;
-  office_->silent.erase(report.from);
+  leader_->silent.erase(report.from);
 }
 
 void Scrubber::JudgeWhenAnswered() {
+  FLOTILLA_CHECK(leader_->pass.has_value());
   const raft::Configuration& configuration = port_.core.configuration();
   PageDigests digests;
   std::set<ReplicaId> answered;
   std::set<raft::Member> missing;
   for (const raft::Member& member : configuration.AllMembers()) {
-    const auto report = office_->reports.find(member);
-    if (report != office_->reports.end() && report->second.index == office_->question->index) {
+    const auto report = leader_->reports.find(member);
+    if (report != leader_->reports.end() && report->second.index == leader_->pending_page->index) {
       digests[member] = report->second.digest;
       answered.insert(member.replica);
     } else {
@@ -187,24 +192,27 @@ void Scrubber::JudgeWhenAnswered() {
   const bool are_enough =
       digests.contains(self_) &&
       raft::IsQuorum(configuration, [&](ReplicaId id) { return answered.contains(id); });
-  const bool are_all = std::ranges::includes(office_->silent, missing);
-  if (!(are_enough && are_all) && Now() < office_->question->patient_until) return;
-  office_->silent = std::move(missing);
-  office_->question.reset();
+  const bool are_all = std::ranges::includes(leader_->silent, missing);
+  if (!(are_enough && are_all) && Now() < leader_->pending_page->deadline) return;
+  leader_->silent = std::move(missing);
+  leader_->pending_page.reset();
   // The leader then asks for the same page again.
   if (!are_enough) return;
   port_.metrics.scrub_pages.Add();
-  const std::optional<Divergence> divergence = office_->pass->Judge(configuration, digests);
+  const std::optional<Divergence> divergence = leader_->pass->Judge(configuration, digests);
   if (!divergence.has_value()) return;
   const bool is_outside_a_majority = std::ranges::count(divergence->nodes, self_.node) > 0;
-  office_->doubts_own_rows |= is_outside_a_majority && IsContested(digests[self_], digests);
+  leader_->doubts_own_rows |= is_outside_a_majority && IsContested(digests[self_], digests);
   RaiseAlarm(*divergence);
 }
 
 void Scrubber::RaiseAlarm(const Divergence& divergence) {
   port_.metrics.divergences.Add();
-  if (!std::exchange(is_divergent_, true)) Announce();
-  if (office_->pass->divergent_pages() > kLoggedPagesMax) return;
+  if (!is_divergent()) {
+    alarm_ = Alarm::kDivergent;
+    Announce();
+  }
+  if (leader_->pass->divergent_pages() > kLoggedPagesMax) return;
   port_.env.logger.Error(
       "replica_diverged",
       {{"shard", shard_},
@@ -215,21 +223,22 @@ void Scrubber::RaiseAlarm(const Divergence& divergence) {
 }
 
 void Scrubber::EndPass() {
-  const ScrubPass pass = *std::exchange(office_->pass, std::nullopt);
+  FLOTILLA_CHECK(!leader_->pending_page.has_value());
+  const ScrubPass pass = *std::exchange(leader_->pass, std::nullopt);
   const raft::Configuration& configuration = port_.core.configuration();
   resume_from_.clear();
   port_.metrics.scrub_passes.Add();
   port_.env.logger.Info(
       "scrub_finished",
       {{"shard", shard_}, {"pages", pass.pages()}, {"divergent_pages", pass.divergent_pages()}});
-  if (is_divergent_ && pass.AllAgree(configuration)) {
+  if (is_divergent() && pass.AllAgree(configuration)) {
     EndAlarm();
     port_.env.logger.Info("divergence_resolved", {{"shard", shard_}});
   }
-  if (is_divergent_) schedule_.Repeat();
-  if (pass.VouchesFor(self_.replica)) office_->doubts_own_rows = false;
+  if (is_divergent()) schedule_.Repeat();
+  if (pass.VouchesFor(self_.replica)) leader_->doubts_own_rows = false;
   std::set<raft::Member> outvoted = pass.Outvoted(configuration);
-  if (is_undecidable_ && !outvoted.empty()) {
+  if (alarm_ == Alarm::kUndecidable && !outvoted.empty()) {
     port_.env.logger.Error("divergence_undecidable", {{"shard", shard_}});
     outvoted.clear();
   }
@@ -240,15 +249,15 @@ void Scrubber::EndPass() {
 // A lost verdict costs time only: the alarm stands, so another pass follows.
 void Scrubber::Announce(const std::set<raft::Member>& outvoted) {
   using Kind = ScrubVerdict::Kind;
-  office_->remind_at = Now() + kBetweenReminders;
-  Kind of_shard = is_divergent_ ? Kind::kDivergent : Kind::kAgreed;
-  if (is_undecidable_) of_shard = Kind::kUndecidable;
+  leader_->remind_at = Now() + kBetweenReminders;
+  Kind of_shard = is_divergent() ? Kind::kDivergent : Kind::kAgreed;
+  if (alarm_ == Alarm::kUndecidable) of_shard = Kind::kUndecidable;
   for (const raft::Member& member : port_.core.configuration().AllMembers()) {
     if (member == self_) continue;
     port_.send(member.node,
                ScrubVerdict{.group = shard_,
                             .to = member,
-                            .term = office_->term,
+                            .term = leader_->term,
                             .kind = outvoted.contains(member) ? Kind::kOutvoted : of_shard});
   }
 }

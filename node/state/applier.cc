@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 
 namespace flotilla::node {
 
@@ -65,20 +65,18 @@ Applier::~Applier() {
 }
 
 std::function<std::shared_ptr<storage::Engine>()> Applier::StateInUse() const {
-  return [this, alive = std::weak_ptr<bool>(alive_)] {
-    return alive.expired() ? nullptr : holder_->engine;
-  };
+  return [this, alive = lifetime_.token()] { return alive.expired() ? nullptr : holder_->engine; };
 }
 
 void Applier::Listen() {
   // The engine may call from any thread. Reports from an engine that has been replaced are ignored.
   storage::Engine* source = holder_->engine.get();
-  source->SetDurableListener([this, &home = home_, alive = std::weak_ptr<bool>(alive_),
-                              source](storage::DurablePoint point) {
-    home.Post([this, alive, source, point = std::move(point)]() mutable {
-      if (!alive.expired() && holder_->engine.get() == source) on_durable_(std::move(point));
-    });
-  });
+  source->SetDurableListener(
+      [this, &home = home_, alive = lifetime_.token(), source](storage::DurablePoint point) {
+        home.Post([this, alive, source, point = std::move(point)]() mutable {
+          if (!alive.expired() && holder_->engine.get() == source) on_durable_(std::move(point));
+        });
+      });
 }
 
 absl::Status Applier::ApplyNow(Holder& holder, std::vector<raft::Entry> entries) {
@@ -90,6 +88,8 @@ absl::Status Applier::ApplyNow(Holder& holder, std::vector<raft::Entry> entries)
   // The state machine stopped half-way, so this error must not look like a retryable write.
   if (absl::IsResourceExhausted(done)) return absl::UnavailableError(done.message());
   FLOTILLA_RETURN_IF_ERROR(done);
+  FLOTILLA_CHECK(!applied.results.empty());
+  FLOTILLA_CHECK_LE(applied.results.size(), entries.size());
   FollowWithDraft(holder, std::span(entries).first(applied.results.size()));
   const auto rest = entries.begin() + static_cast<std::ptrdiff_t>(applied.results.size());
   for (auto entry = entries.begin(); entry != rest; ++entry) applied.log_bytes += entry->ByteSize();
@@ -130,21 +130,23 @@ void Applier::RunWrite(absl::AnyInvocable<absl::Status(Holder&)> prepare, ApplyD
         const absl::Status prepared = prepare(*holder);
         *result = prepared.ok() ? WriteNow(*holder) : prepared;
       },
-      [this, alive = std::weak_ptr<bool>(alive_), result, done = std::move(done)]() mutable {
-        if (alive.expired()) return;
+      lifetime_.Guard([this, result, done = std::move(done)]() mutable {
         if (absl::IsResourceExhausted(result->status())) {
           retry_ = std::move(done);
         } else {
           done(std::move(*result));
         }
-      });
+      }));
 }
 
 void Applier::Apply(std::vector<raft::Entry> entries, ApplyDone done, size_t* in_place_bytes) {
   FLOTILLA_CHECK(has_state());
+  FLOTILLA_CHECK(!entries.empty());
+  FLOTILLA_CHECK(!waits_for_space());
+  FLOTILLA_CHECK(next_state_.second == nullptr);
   size_t bytes = 0;
   for (const raft::Entry& entry : entries) bytes += entry.ByteSize();
-  if (in_place_bytes != nullptr && bytes <= *in_place_bytes && IsAtRest() &&
+  if (in_place_bytes != nullptr && bytes <= *in_place_bytes && IsIdle() &&
       holder_->drafting == nullptr && holder_->machine->AreBlind(entries)) {
     *in_place_bytes -= bytes;
     return ApplyInPlace(std::move(entries), std::move(done));
@@ -155,6 +157,8 @@ void Applier::Apply(std::vector<raft::Entry> entries, ApplyDone done, size_t* in
 }
 
 void Applier::ApplyInPlace(std::vector<raft::Entry> entries, ApplyDone done) {
+  // Otherwise a job on the apply sequence owns the engine and the state machine.
+  FLOTILLA_CHECK(IsIdle());
   Holder& holder = *holder_;
   absl::Status prepared = ApplyNow(holder, std::move(entries));
   if (!prepared.ok() || !holder.engine->WriteToMemory(holder.batch, state().index)) {
@@ -164,10 +168,9 @@ void Applier::ApplyInPlace(std::vector<raft::Entry> entries, ApplyDone done) {
   holder.stats.bytes += holder.batch.bytes();
   holder.stats.memtable_bytes += holder.batch.bytes();
   holder.stats.stalled = false;
-  home_.Post([alive = std::weak_ptr<bool>(alive_), applied = TakeApplied(holder),
-              done = std::move(done)]() mutable {
-    if (!alive.expired()) done(std::move(applied));
-  });
+  home_.Post(lifetime_.Guard([applied = TakeApplied(holder), done = std::move(done)]() mutable {
+    done(std::move(applied));
+  }));
 }
 
 void Applier::RetryApply() {
@@ -179,11 +182,10 @@ void Applier::Flush(absl::AnyInvocable<void(absl::Status)> on_error) {
   FLOTILLA_CHECK(has_state());
   auto result = std::make_shared<absl::Status>();
   // On the apply sequence: what was applied before the call is in it.
-  apply_->Run(
-      [holder = holder_, result] { *result = holder->engine->Flush(); },
-      [alive = std::weak_ptr<bool>(alive_), result, on_error = std::move(on_error)]() mutable {
-        if (!alive.expired() && !result->ok()) on_error(*result);
-      });
+  apply_->Run([holder = holder_, result] { *result = holder->engine->Flush(); },
+              lifetime_.Guard([result, on_error = std::move(on_error)]() mutable {
+                if (!result->ok()) on_error(*result);
+              }));
 }
 
 // Reads the applied state from the copy, because the engine advances while the copy is made.
@@ -202,22 +204,23 @@ void Applier::Checkpoint(storage::EngineSource& engines, const std::string& fold
                          absl::AnyInvocable<void(absl::StatusOr<Copy>)> done) {
   FLOTILLA_CHECK(has_state());
   auto result = std::make_shared<absl::StatusOr<Copy>>();
+  FLOTILLA_CHECK(!checkpoints_.contains(folder));
   const std::shared_ptr<void> writing = checkpoints_[folder] = std::make_shared<bool>();
   bulk_->Run(
       [engine = holder_->engine, &engines, folder, shard = shard_, writing,
-       alive = std::weak_ptr<bool>(alive_), result] {
+       alive = lifetime_.token(), result] {
         if (!alive.expired()) *result = CheckpointNow(*engine, engines, folder, shard);
       },
-      [this, folder, alive = std::weak_ptr<bool>(alive_), result,
-       done = std::move(done)]() mutable {
-        if (alive.expired()) return;
+      lifetime_.Guard([this, folder, result, done = std::move(done)]() mutable {
         checkpoints_.erase(folder);
         done(std::move(*result));
-      });
+      }));
 }
 
 void Applier::Replace(std::string folder, Opener open,
                       absl::AnyInvocable<void(absl::StatusOr<kv::AppliedState>)> done) {
+  FLOTILLA_CHECK(!waits_for_space());
+  FLOTILLA_CHECK(next_state_.second == nullptr);
   auto opened = std::make_shared<absl::StatusOr<ReplicaState>>();
   next_state_ = {std::move(folder), opened};
   apply_->Run(
@@ -225,8 +228,7 @@ void Applier::Replace(std::string folder, Opener open,
         GiveUpDraft(*holder);
         *opened = open();
       },
-      [this, alive = std::weak_ptr<bool>(alive_), opened, done = std::move(done)]() mutable {
-        if (alive.expired()) return;
+      lifetime_.Guard([this, opened, done = std::move(done)]() mutable {
         next_state_ = {};
         if (!opened->ok()) {
           done(opened->status());
@@ -239,7 +241,7 @@ void Applier::Replace(std::string folder, Opener open,
         holder_->machine = std::move((*opened)->machine);
         Listen();
         done(holder_->machine->applied());
-      });
+      }));
 }
 
 }  // namespace flotilla::node

@@ -19,21 +19,52 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "base/check.h"
 #include "base/disk.h"
 #include "base/executor.h"
 #include "base/ids.h"
-#include "kv/digest.h"
+#include "base/lifetime.h"
+#include "kv/command.h"
 #include "kv/read.h"
+#include "kv/rows/digest.h"
 #include "kv/state_machine.h"
 #include "node/state/child_draft.h"
-#include "node/state/counted_sequence.h"
-#include "node/state/pinned_page.h"
 #include "node/state/replica_state.h"
 #include "node/state/retired_states.h"
 #include "raft/types.h"
 #include "storage/engine.h"
 
 namespace flotilla::node {
+
+// A sequence that knows when it has no jobs. Its home executor may then touch what the jobs own.
+class CountedSequence final : public Sequence {
+ public:
+  explicit CountedSequence(std::unique_ptr<Sequence> sequence) : sequence_(std::move(sequence)) {}
+
+  void Run(Task work, Task done) override {
+    ++jobs_;
+    sequence_->Run(std::move(work), [this, done = std::move(done)]() mutable {
+      FLOTILLA_CHECK_GT(jobs_, size_t{0});
+      --jobs_;
+      done();
+    });
+  }
+  bool idle() const { return jobs_ == 0; }
+
+ private:
+  size_t jobs_ = 0;
+  const std::unique_ptr<Sequence> sequence_;
+};
+
+// A replica's rows as of an entry with a kv::DigestPage, held while later entries are applied.
+struct PinnedPage {
+  LogIndex index;
+  Term term;
+  kv::DigestPage page;
+  // Declared before the view, which must go first. A snapshot may replace the state meanwhile.
+  std::shared_ptr<storage::Engine> engine;
+  absl::StatusOr<std::unique_ptr<storage::StateReader>> view;
+};
 
 class Applier {
  public:
@@ -180,7 +211,7 @@ class Applier {
   static absl::StatusOr<Applied> WriteNow(Holder& holder);
   void RunWrite(absl::AnyInvocable<absl::Status(Holder&)> prepare, ApplyDone done);
   // Whether the executor may use the engine and the state machine, which then stand at one index.
-  bool IsAtRest() const { return apply_->idle() && !waits_for_space(); }
+  bool IsIdle() const { return apply_->idle() && !waits_for_space(); }
   void ApplyInPlace(std::vector<raft::Entry> entries, ApplyDone done);
   static Applied TakeApplied(Holder& holder);
   struct Reading;
@@ -207,8 +238,8 @@ class Applier {
   std::map<std::string, std::shared_ptr<void>> checkpoints_;
   // The state that is being opened in place of this one, with its folder; null: there is none.
   std::pair<std::string, std::shared_ptr<void>> next_state_;
-  // Gone with the applier: its sequences may outlive it.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  // The applier's sequences may outlive it.
+  Lifetime lifetime_;
 };
 
 }  // namespace flotilla::node

@@ -21,11 +21,11 @@ size_t BytesOf(const kv::ReadResult& result) {
 
 bool MayRunInPlace(const kv::ReadRequest& read) {
   constexpr size_t kFewWords = 64;
-  const auto* call = std::get_if<kv::redis::Call>(&read.operation);
-  if (call == nullptr) return std::holds_alternative<kv::Get>(read.operation);
+  const auto* redis = std::get_if<kv::redis::ReadCall>(&read.operation);
+  if (redis == nullptr) return std::holds_alternative<kv::Get>(read.operation);
   size_t words = 0;
-  for (const kv::redis::Words& command : call->commands) words += command.size();
-  return words <= kFewWords && !kv::redis::AnyHas(*call, kv::redis::kWalks);
+  for (const kv::redis::Words& command : redis->call.commands) words += command.size();
+  return words <= kFewWords && !kv::redis::AnyHas(redis->call, kv::redis::kWalks);
 }
 
 // Serves gets only.
@@ -62,7 +62,7 @@ std::shared_ptr<const std::vector<kv::ReadRequest>> Applier::Read(
   reading->engine = holder_->engine;
   reading->reads = std::move(reads);
   reading->done = std::move(done);
-  if (in_place_bytes != nullptr && IsAtRest()) ReadInPlace(*reading, *in_place_bytes);
+  if (in_place_bytes != nullptr && IsIdle()) ReadInPlace(*reading, *in_place_bytes);
   if (reading->executed < reading->reads.size()) {
     RunRead(reading);
   } else {
@@ -105,13 +105,14 @@ void Applier::RunRead(const std::shared_ptr<Reading>& reading) {
 }
 
 Task Applier::Delivery(std::shared_ptr<Reading> reading) {
-  return [this, alive = std::weak_ptr<bool>(alive_), reading = std::move(reading)] {
-    if (alive.expired()) return;
+  return lifetime_.Guard([this, reading = std::move(reading)] {
+    FLOTILLA_CHECK_LE(reading->results.size(), reading->executed);
+    FLOTILLA_CHECK_LE(reading->executed, reading->reads.size());
     ReadResults results = std::exchange(reading->results, {});
     // Schedule the rest first, because `done` may destroy the applier.
     if (reading->executed < reading->reads.size()) RunRead(reading);
     reading->done(std::move(results));
-  };
+  });
 }
 
 void Applier::Digest(std::unique_ptr<PinnedPage> pinned,
@@ -122,9 +123,7 @@ void Applier::Digest(std::unique_ptr<PinnedPage> pinned,
         const auto& view = pinned->view;
         *digest = view.ok() ? kv::DigestOf(**view, pinned->page) : view.status();
       },
-      [alive = std::weak_ptr<bool>(alive_), digest, done = std::move(done)]() mutable {
-        if (!alive.expired()) done(std::move(*digest));
-      });
+      lifetime_.Guard([digest, done = std::move(done)]() mutable { done(std::move(*digest)); }));
 }
 
 }  // namespace flotilla::node

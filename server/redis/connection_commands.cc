@@ -39,7 +39,7 @@ Reply Greet(Client& client, const Words& words) {
   if (words.size() > 1) version = ParseDecimal(words[1]);
   if (!version.has_value()) return Error("ERR Protocol version is not an integer or out of range");
   if (version != 2 && version != 3) return Error("NOPROTO unsupported protocol version");
-  if (std::optional<Reply> refusal = RefuseStranger(client)) return *refusal;
+  if (std::optional<Reply> refusal = RefuseUnauthenticated(client)) return *refusal;
   for (size_t i = 2; i < words.size(); ++i) {
     if (Is(words[i], "auth") && i + 2 < words.size()) {
       i += 2;
@@ -111,7 +111,7 @@ Reply GetName(Client& client, const Words& /*words*/) {
 // Libraries expect the fields that are always 0 here.
 std::string Describe(const Client& client) {
   return absl::StrCat(
-      "id=", client.id, " addr=", client.visitor->claim().address, " name=", client.name,
+      "id=", client.id, " addr=", client.auth->credentials().address, " name=", client.name,
       " age=", (client.service.gateway.clock().Now() - client.connected) / std::chrono::seconds(1),
       " idle=0 flags=", client.transaction.has_value() ? "x" : "N", " db=0 sub=0 psub=0 multi=",
       client.transaction.has_value() ? std::ssize(client.transaction->commands) : -1,

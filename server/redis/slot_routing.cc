@@ -7,7 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/decimal.h"
 #include "node/api/errors.h"
-#include "node/requests/request_needs.h"
+#include "node/requests/permission_check.h"
+#include "server/redis/node_commands.h"
 
 namespace flotilla::server::redis {
 
@@ -41,7 +42,7 @@ std::optional<Reply> RefuseForbidden(const Client& client, const Command& comman
   Guard* const guard = client.service.gateway.guard();
   if (guard == nullptr || !guard->is_enabled()) return std::nullopt;
   const absl::Status allowed =
-      node::PermissionCheck(*guard, client.visitor->user()).Of(command, words);
+      node::PermissionCheck(*guard, client.auth->user()).Of(command, words);
   if (!absl::IsPermissionDenied(allowed)) return std::nullopt;
   return ToReply(node::PermissionDenied(allowed));
 }
@@ -92,7 +93,7 @@ std::optional<Reply> Redirection(const Client& client, sharding::Slot slot, bool
   if (!client.redirect || (!writes && client.read_level == node::ReadLevel::kStale))
     return std::nullopt;
   const Topology& topology = client.service.topology;
-  const Master& master = topology.masters().at(topology.RangeOf(slot).master);
+  const Master& master = topology.MasterOf(topology.RangeOf(slot));
   if (master.node == topology.self().node) return std::nullopt;
   return Error(absl::StrCat("MOVED ", slot.value, " ", master.host, ":", master.port));
 }

@@ -5,12 +5,13 @@
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster.pb.h"
 #include "flotilla/v1/kv.pb.h"
+#include "health/status_codec.h"
 #include "kv/redis/arguments.h"
 #include "node/api/errors.h"
 #include "server/codec/cluster_codec.h"
 #include "server/codec/plan_codec.h"
 #include "server/codec/request_codec.h"
-#include "server/redis/conversation.h"
+#include "server/redis/connection.h"
 #include "server/redis/node_commands.h"
 #include "server/redis/request_parser.h"
 #include "tests/fuzz/driver.h"
@@ -91,15 +92,16 @@ std::string Converse(std::string_view input, server::RequestMetrics& metrics) {
   NullLogger logger;
   OneShardNode node;
   server::Gateway gateway(node, executor, clock, logger, metrics, {});
-  redis::Service service(node, gateway, {.address = "node:6173"});
-  const auto conversation = std::make_shared<redis::Conversation>(service, "caller", [] {});
-  conversation->Receive(input);
+  redis::Service service(node, std::make_shared<server::ShardCaller>(node, gateway),
+                         {.address = "node:6173"});
+  const auto connection = std::make_shared<redis::RedisConnection>(service, "caller", [] {});
+  connection->Receive(input);
   std::string replies;
   do {
     world.RunFor(std::chrono::minutes(1));
-    replies += conversation->output();
-    conversation->OnSent(conversation->output().size());
-  } while (!conversation->IsIdle());
+    replies += connection->output();
+    connection->OnSent(connection->output().size());
+  } while (!connection->IsIdle());
   executor.Stop();
   return replies;
 }
@@ -240,8 +242,8 @@ TEST(Fuzz, KvReply) { FuzzMessage<v1::PipelineResult>(client::DecodeReply); }
 
 TEST(Fuzz, AdminReplies) {
   FuzzMessage<v1::GetShardMapResponse>(client::DecodeShardMap);
-  FuzzMessage<v1::GetClusterStatusResponse>(client::DecodeNodeStatus);
-  FuzzMessage<v1::ListOperationsResponse>(client::DecodeOperations);
+  FuzzMessage<v1::GetClusterStatusResponse>(health::DecodeNodeStatus);
+  FuzzMessage<v1::ListOperationsResponse>(health::DecodeOperations);
   FuzzMessage<v1::PlanChangesResponse>(client::DecodePlan);
 }
 

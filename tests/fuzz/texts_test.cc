@@ -5,13 +5,13 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/status_macros.h"
-#include "client/cli/commands/txn_command.h"
-#include "client/cli/io/duration_text.h"
-#include "client/cli/io/text_encoding.h"
-#include "client/cli/records/input_form.h"
-#include "client/cli/records/record_writer.h"
+#include "cli/commands/txn_command.h"
+#include "cli/io/duration_text.h"
+#include "cli/io/text_encoding.h"
+#include "cli/records/input_form.h"
+#include "cli/records/record_writer.h"
 #include "client/endpoints.h"
-#include "server/access/visitor.h"
+#include "server/access/auth_context.h"
 #include "server/config/configuration.h"
 #include "server/config/settings.h"
 #include "server/config/value_text.h"
@@ -23,8 +23,6 @@
 namespace flotilla::fuzz {
 namespace {
 
-namespace cli = client::cli;
-
 TEST(FuzzDriver, NamesTheInputThatEndedTheParser) {
   const Parser dies_of_nothing = [](std::string_view input) {
     return !input.empty() || std::raise(SIGKILL) == 0;
@@ -34,11 +32,11 @@ TEST(FuzzDriver, NamesTheInputThatEndedTheParser) {
 
 TEST(Fuzz, AuthorizationHeader) {
   Fuzz({"Basic YWRhOnNlY3JldA==", "Bearer flt_abc"}, [](std::string_view input) {
-    server::Claim claim;
-    claim.TakeHeader(input);
+    server::CallerCredentials credentials;
+    credentials.TakeHeader(input);
     // A malformed header must not fall back to the certificate's user.
-    EXPECT_EQ(claim.secret.has_value(), !input.empty());
-    return !claim.secret.value_or("").empty();
+    EXPECT_EQ(credentials.secret.has_value(), !input.empty());
+    return !credentials.secret.value_or("").empty();
   });
 }
 

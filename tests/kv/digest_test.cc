@@ -1,11 +1,11 @@
 // What the digest of a page covers, and what it must overlook.
-#include "kv/digest.h"
+#include "kv/rows/digest.h"
 
 #include <string>
 #include <vector>
 
 #include "absl/strings/escaping.h"
-#include "kv/rows.h"
+#include "kv/rows/rows.h"
 #include "tests/kv/shard_fixture.h"
 #include "tests/support/golden_file.h"
 #include <gmock/gmock.h>
@@ -93,7 +93,7 @@ TEST(Digest, TheRowsAboutTheReplicaCountButForTheSizeEstimate) {
   };
   const std::vector<PageDigest> sound = AllPages(shard.state());
   EXPECT_NE(with([](AppliedState& applied) { ++applied.revision; }), sound);
-  EXPECT_NE(with([](AppliedState& applied) { ++applied.upkeep.clock_ms; }), sound);
+  EXPECT_NE(with([](AppliedState& applied) { ++applied.expiry.clock_ms; }), sound);
   EXPECT_NE(with([](AppliedState& applied) { ++applied.descriptor.version; }), sound);
   EXPECT_EQ(with([](AppliedState& applied) { applied.owned_bytes_max = 1000; }), sound);
 }

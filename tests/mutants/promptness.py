@@ -17,22 +17,22 @@ MUTANTS = [
         wrong="A read that came before its leader could confirm it waits until another one leads.",
         changes=(
             Change("node/replica/replica_requests.cc",
-                   "  meter_.Tick(shared_.Now(), CurrentOffice());\n"
+                   "  meter_.Tick(shared_.Now(), CurrentLeaderTerm());\n"
                    "  reads_wait_for_tick_ = false;\n",
-                   "  meter_.Tick(shared_.Now(), CurrentOffice());\n"),
+                   "  meter_.Tick(shared_.Now(), CurrentLeaderTerm());\n"),
         ),
         expected=("promptness", "liveness")),
     Mutant(
         name="next_try_comes_late",
         wrong="A node that goes on asking for a caller does so every few seconds, whatever is new.",
         changes=(
-            Change("node/requests/request_keeper.cc",
+            Change("node/requests/retry_queue.cc",
                    "constexpr Duration kFirstPause = std::chrono::milliseconds(1);",
                    "constexpr Duration kFirstPause = std::chrono::seconds(5);"),
-            Change("node/requests/request_keeper.cc",
+            Change("node/requests/retry_queue.cc",
                    "constexpr Duration kLongestPause = std::chrono::milliseconds(100);",
                    "constexpr Duration kLongestPause = std::chrono::seconds(5);"),
-            Change("node/requests/request_keeper.cc",
+            Change("node/requests/retry_queue.cc",
                    "  if (waiting_.empty() || woken_at_ != MonoTime::max()) return;\n",
                    "  if (woken_at_ == MonoTime::max()) return;\n"),
         ),

@@ -45,10 +45,10 @@ MUTANTS = [
         name="write_repeated_after_a_stop",
         wrong="A write that a stopping leader may have proposed is sent to the next leader.",
         changes=(
-            Change("node/requests/request_keeper.cc",
-                   "  if (refusal.outcome != Outcome::kNotApplied) return false;\n",
+            Change("node/requests/retry_queue.cc",
+                   "  return MayRetry(refusal, ",
                    "  if (refusal.reason == Reason::kShuttingDown) return true;\n"
-                   "  if (refusal.outcome != Outcome::kNotApplied) return false;\n"),
+                   "  return MayRetry(refusal, "),
         ),
         expected=("not linearizable", "versions", "growth")),
 ]

@@ -3,9 +3,11 @@ flotilla_test(server
     access_test.cc
     bound_sockets_test.cc
     configuration_test.cc
+    crash_handler_test.cc
     descriptor_budget_test.cc
     fake_node.h
-    last_words_test.cc
+    gateway_test.cc
+    http_api_test.cc
     lasting_names_test.cc
     listener_test.cc
     log_limit_test.cc
@@ -14,19 +16,19 @@ flotilla_test(server
     recent_events_test.cc
     reply_codec_test.cc
     request_codec_test.cc
+    retry_policy_test.cc
     stage_log_test.cc
     value_text_test.cc
   DEPS
     PkgConfig::HTTPLIB
+    flotilla::client_core
     flotilla::proto_access_policy
-    flotilla::simulation
     flotilla::server
     flotilla::server_codec
     flotilla::server_config
+    flotilla::simulation
     nlohmann_json::nlohmann_json
 )
-
-flotilla_test(server_http SOURCES http_api_test.cc DEPS flotilla::server)
 
 # What goes through gRPC.
 flotilla_test(server_grpc

@@ -1,12 +1,17 @@
 #include <memory>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "flotilla/internal/v1/access_policy.pb.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/requests/request_needs.h"
+#include "node/requests/permission_check.h"
+#include "server/access/auth_context.h"
 #include "server/access/policy_changes.h"
 #include "server/access/secrets.h"
-#include "server/access/visitor.h"
+#include "server/gateway/storage_meter.h"
+#include "tests/server/fake_node.h"
 
 namespace flotilla::server {
 
@@ -110,14 +115,14 @@ TEST_F(AccessTest, AnOldPolicyServesOperatorsButNoKeys) {
 
 TEST_F(AccessTest, TokensAndCertificatesEndOnOpenConnections) {
   ASSERT_TRUE(Change(Request(v1::ACCESS_CHANGE_CREATE_TOKEN, "ada")).ok());
-  Visitor by_token(&guard_, {.secret = response_.token_secret()});
-  Visitor by_certificate(&guard_,
-                         {.certified_user = "ada", .certified_until = WallNow() + seconds(5)});
+  AuthContext by_token(&guard_, {.secret = response_.token_secret()});
+  AuthContext by_certificate(&guard_,
+                             {.certified_user = "ada", .certified_until = WallNow() + seconds(5)});
   for (const char* user : {"ada", ""}) {
-    for (Visitor* visitor : {&by_token, &by_certificate}) {
-      visitor->Check();
-      EXPECT_EQ(visitor->user(), user);
-      EXPECT_EQ(visitor->refusal().ok(), !visitor->user().empty());
+    for (AuthContext* auth : {&by_token, &by_certificate}) {
+      auth->Check();
+      EXPECT_EQ(auth->user(), user);
+      EXPECT_EQ(auth->refusal().ok(), !auth->user().empty());
     }
     time_ += seconds(5);
   }
@@ -126,7 +131,7 @@ TEST_F(AccessTest, TokensAndCertificatesEndOnOpenConnections) {
 TEST_F(AccessTest, AnotherPolicyOfTheSameRevisionReachesOpenConnections) {
   const StoredPolicy before = stored_;
   ASSERT_TRUE(Change(Request(v1::ACCESS_CHANGE_ADD_USER, "bob")).ok());
-  Visitor ada(&guard_, {.certified_user = "ada", .certified_until = WallTime::max()});
+  AuthContext ada(&guard_, {.certified_user = "ada", .certified_until = WallTime::max()});
   ada.Check();
   ASSERT_EQ(ada.user(), "ada");
   stored_ = before;  // as a recovery leaves it
@@ -137,7 +142,7 @@ TEST_F(AccessTest, AnotherPolicyOfTheSameRevisionReachesOpenConnections) {
 
 TEST(NeedsSpace, SparesBatchesAndTransactionsThatOnlyDelete) {
   const auto needs_space = [](kv::Operation operation) {
-    return node::NeedsSpace(MakeBytes(kv::EncodeCommand({.operation = std::move(operation)})));
+    return kv::Summarize(kv::EncodeCommand({.operation = std::move(operation)})).needs_space;
   };
   EXPECT_FALSE(needs_space(kv::Batch{{kv::Delete{"k"}}}));
   EXPECT_FALSE(needs_space(kv::Txn{.then = {kv::Delete{"k"}}}));
@@ -187,12 +192,35 @@ TEST_F(AccessTest, ACutOrChangedPolicyIsRefused) {
   }
 }
 
-TEST_F(AccessTest, AShareGrantsItsBurstAndThenItsRate) {
-  Share share;
-  share.SetLimits({.requests_per_second = 100, .burst = seconds(2)});
+TEST_F(AccessTest, TheStorageMeterAddsUpEveryPageOfEveryShard) {
+  Policy policy = guard_.policy();
+  policy.accounts.at("ada").limits.stored_bytes = 40;
+  guard_.Adopt(std::move(policy));
+  // Two shards with two pages each.
+  std::vector<std::pair<int, std::string>> reads;
+  FakeNode node;
+  node.on_read = [&](const node::ReadRequest& request, node::ReadDone done) {
+    const auto& page = std::get<kv::ScanPage>(request.read.operation);
+    reads.emplace_back(page.slots->first.value, page.from);
+    node::ReadReply reply;
+    reply.result.count = 10;
+    reply.result.arc = page.slots->first.value < 100 ? sharding::Arc{{0}, {99}}
+                                                     : sharding::Arc{{100}, sharding::Arc().last};
+    if (page.from == "shop/") reply.result.resume_key = "shop/m";
+    done(std::move(reply));
+  };
+  StorageMeter meter(guard_, node, *this);
+  meter.Start();
+  EXPECT_EQ(reads, (decltype(reads){{0, "shop/"}, {0, "shop/m"}, {100, "shop/"}, {100, "shop/m"}}));
+  EXPECT_TRUE(guard_.QuotaOf("ada").RefuseGrowth().has_value());
+}
+
+TEST_F(AccessTest, AQuotaGrantsItsBurstAndThenItsRate) {
+  UserQuota quota;
+  quota.SetLimits({.requests_per_second = 100, .burst = seconds(2)});
   int passed = 0;
   for (int i = 0; i < 10'000; ++i)
-    passed += share.Take(1, 0, Now() + milliseconds(i)).has_value() ? 0 : 1;
+    passed += quota.Take(1, 0, Now() + milliseconds(i)).has_value() ? 0 : 1;
   EXPECT_NEAR(passed, 200 + 1000, 1);
 }
 

@@ -1,18 +1,18 @@
 // ClusterService over a real connection, in front of a node that does as the test says.
-#include "server/api/cluster_service.h"
+#include "server/grpc/cluster_service.h"
 
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "gmock/gmock.h"
 #include "google/rpc/status.pb.h"
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
-#include "kv/directory.h"
+#include "kv/directory/directory.h"
 #include "node/api/errors.h"
 #include "server/net/credentials.h"
 #include "server/net/grpc_endpoint.h"

@@ -1,6 +1,4 @@
 // KvService over a real connection, in front of a node that does as the test says.
-#include "server/api/kv_service.h"
-
 #include <algorithm>
 #include <future>
 #include <map>
@@ -11,13 +9,14 @@
 #include <thread>
 #include <vector>
 
-#include "base/posix_clock.h"
+#include "base/posix/posix_clock.h"
 #include "flotilla/v1/kv_service.grpc.pb.h"
 #include "gmock/gmock.h"
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
 #include "node/api/errors.h"
-#include "server/api/pipeline_stream.h"
+#include "server/grpc/pipeline_stream.h"
+#include "server/grpc/services.h"
 #include "server/net/credentials.h"
 #include "server/net/grpc_endpoint.h"
 #include "server/rpc/grpc_loop.h"

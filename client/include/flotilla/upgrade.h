@@ -1,7 +1,8 @@
 // The cluster version, which ends a rolling upgrade (docs/upgrades.md).
 //
 // Both calls are for administrators. They block, retry until the timeout, and are thread-safe. They
-// fail with FAILED_PRECONDITION if all the endpoints run a release without cluster versions.
+// fail with FAILED_PRECONDITION if all the endpoints run an older release than another node, or one
+// without cluster versions.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_UPGRADE_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_UPGRADE_H_
 
@@ -20,12 +21,12 @@ struct NodeVersions {
   // Both are 0 if the node gave no answer.
   uint32_t cluster_version = 0;
   uint32_t supported_version = 0;
-  // Says what keeps the node from the report's supported version, or is empty.
+  // Why the node cannot move to the report's supported version; empty if it can.
   std::string obstacle;
 };
 
 struct VersionReport {
-  // These two are the answering node's.
+  // The versions of the node that answered.
   uint32_t cluster_version = 0;
   uint32_t supported_version = 0;
   std::vector<NodeVersions> nodes;
@@ -35,7 +36,7 @@ struct VersionReport {
 FLOTILLA_EXPORT StatusOr<VersionReport> CheckUpgrade(std::string_view endpoints,
                                                      const AdminOptions& options = {});
 
-// Raises the cluster version for good, and reports the state afterwards. It fails with
+// Raises the cluster version irreversibly, and reports the state afterwards. It fails with
 // FAILED_PRECONDITION while a node has an obstacle.
 FLOTILLA_EXPORT StatusOr<VersionReport> UpgradeCluster(std::string_view endpoints,
                                                        const AdminOptions& options = {});

@@ -10,7 +10,7 @@
 
 #include "base/logger.h"
 #include "base/metrics.h"
-#include "server/redis/conversation.h"
+#include "server/redis/connection.h"
 #include "tests/simulation/expiry/key_judge.h"
 #include "tests/simulation/machine/sim_machine.h"
 
@@ -39,10 +39,10 @@ class KeyPort {
 
  private:
   struct Connection {
-    std::unique_ptr<server::redis::Conversation> conversation;
-    // Work under way shares this pointer. It owns nothing, so a death ends the conversation at
+    std::unique_ptr<server::redis::RedisConnection> protocol;
+    // Work under way shares this pointer. It owns nothing, so a death ends the connection at
     // once.
-    std::shared_ptr<server::redis::Conversation> shared;
+    std::shared_ptr<server::redis::RedisConnection> shared;
     size_t awaited = 0;
     Done done;
   };

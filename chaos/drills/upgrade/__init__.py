@@ -1,0 +1,1 @@
+"""Upgrades a cluster from each release under load, and takes it back."""

@@ -1,0 +1,19 @@
+// What each data operation does to the keys of a shard, and what it answers.
+#ifndef FLOTILLA_KV_APPLY_DATA_OPERATIONS_H_
+#define FLOTILLA_KV_APPLY_DATA_OPERATIONS_H_
+
+#include "absl/status/statusor.h"
+#include "kv/commands/operations.h"
+#include "kv/result.h"
+#include "kv/rows/command_scope.h"
+
+namespace flotilla::kv {
+
+// Takes a valid operation of Role::kData whose slot the shard owns. The result has a code that a
+// session records (IsRecorded). An error means a damaged engine.
+absl::StatusOr<CommandResult> ApplyDataOperation(const Operation& operation,
+                                                 const CommandScope& scope);
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_APPLY_DATA_OPERATIONS_H_

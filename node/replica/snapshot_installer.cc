@@ -1,0 +1,144 @@
+#include "node/replica/snapshot_installer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/status_macros.h"
+
+namespace flotilla::node {
+
+namespace {
+
+absl::StatusOr<ReplicaState> OpenReceived(storage::EngineSource& engines, const std::string& folder,
+                                          const storage::SnapshotManifest& manifest) {
+  FLOTILLA_ASSIGN_OR_RETURN(
+      ReplicaState state, OpenReplicaState(engines, folder, manifest.engine_note, manifest.group));
+  if (state.machine->applied().Meta() != manifest.meta) {
+    return absl::DataLossError("the snapshot's state is not what its manifest says");
+  }
+  return state;
+}
+
+}  // namespace
+
+SnapshotInstaller::SnapshotInstaller(ReplicaShared& shared, ReplicaRequests& requests,
+                                     ReplicaMembership& membership, LogTrimmer& trimmer,
+                                     ShardSplitter& splitter, Generation generation)
+    : shared_(shared),
+      context_(shared.context),
+      requests_(requests),
+      membership_(membership),
+      trimmer_(trimmer),
+      splitter_(splitter),
+      receiver_(shared.shard, shared.context,
+                [this](ReceivedSnapshot snapshot) {
+                  shared_.phase.HoldSnapshot(std::move(snapshot));
+                  shared_.RequestTurn();
+                }),
+      generation_(generation) {}
+
+void SnapshotInstaller::OnOffer(const SnapshotOffer& offer) {
+  if (shared_.phase.has_failed()) return;
+  const absl::StatusOr<storage::SnapshotManifest> manifest =
+      storage::DecodeSnapshotManifest(offer.manifest);
+  SnapshotAnswer answer{.transfer = offer.transfer, .group = shared_.shard};
+  // The core has yet to hear of this leader. The leader that it knows may lack the snapshot's
+  // entries, and would take them for acknowledged.
+  const bool too_early = offer.term > shared_.core.term();
+  if (!manifest.ok() || offer.to != shared_.self || manifest->group != shared_.shard || too_early) {
+    answer.kind = SnapshotAnswer::Kind::kRefused;
+  } else if (!shared_.phase.holds_snapshot() && !shared_.core.WouldInstall(manifest->meta)) {
+    // Everything in it is here already.
+    answer.kind = SnapshotAnswer::Kind::kInstalled;
+  } else {
+    receiver_.OnOffer(offer, *manifest);
+    return;
+  }
+  context_.outbox.Add(offer.from.node, answer);
+  shared_.RequestTurn();
+}
+
+void SnapshotInstaller::OnData(SnapshotData data) {
+  if (!shared_.phase.has_failed()) receiver_.OnData(std::move(data));
+}
+
+void SnapshotInstaller::Install() {
+  FLOTILLA_CHECK(shared_.phase.is_draining());
+  if (!shared_.core.WouldInstall(shared_.phase.snapshot().manifest.meta)) {
+    // Appends overtook it while it was on its way.
+    Discard(SnapshotAnswer::Kind::kInstalled);
+    return;
+  }
+  shared_.phase.BeginInstall();
+  splitter_.DropDraft();
+  const std::string folder =
+      context_.folder.GenerationPath(shared_.shard, shared_.phase.snapshot().generation);
+  shared_.applier.Replace(
+      folder,
+      [engines = &context_.env.engines, manifest = shared_.phase.snapshot().manifest, folder] {
+        return OpenReceived(*engines, folder, manifest);
+      },
+      shared_.Alive([this](absl::StatusOr<kv::AppliedState> applied) {
+        OnStateReplaced(std::move(applied));
+      }));
+}
+
+void SnapshotInstaller::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied) {
+  if (!applied.ok()) {
+    context_.env.logger.Error(
+        "snapshot_install_failed",
+        {{"shard", shared_.shard}, {"error", std::string(StdView(applied.status().message()))}});
+    shared_.phase.EndInstall();
+    // The old engine's reports were ignored during the attempt.
+    if (shared_.applier.has_state()) trimmer_.OnDurable(shared_.applier.durable());
+    Discard(SnapshotAnswer::Kind::kRefused);
+    return;
+  }
+  shared_.applied = *std::move(applied);
+  splitter_.OnStateReplaced();
+  trimmer_.OnStateReplaced();
+  const raft::SnapshotMeta& meta = shared_.phase.snapshot().manifest.meta;
+  const raft::RaftStatus status = shared_.core.Status();
+  storage::SnapshotRecord record{
+      .replica = shared_.self.replica,
+      .meta = meta,
+      .generation = shared_.phase.snapshot().generation,
+      .hard_state = {status.term, status.vote, std::max(status.commit, meta.index)},
+      .engine_note = trimmer_.durable().note};
+  context_.log.Enqueue(
+      shared_.shard, std::move(record),
+      shared_.Alive([this, replaced = generation_] { OnSnapshotDurable(replaced); }));
+  shared_.RequestTurn();
+}
+
+void SnapshotInstaller::OnSnapshotDurable(Generation replaced) {
+  const raft::SnapshotMeta meta = shared_.phase.snapshot().manifest.meta;
+  generation_ = shared_.phase.snapshot().generation;
+  const absl::Status installed = shared_.core.SnapshotInstalled({meta});
+  // Nothing reached the core since it said that it would install this.
+  FLOTILLA_CHECK_MSG(installed.ok(), std::string(StdView(installed.message())));
+  FLOTILLA_CHECK_EQ(shared_.applied.index, meta.index);
+  // The replaced folder is removed below.
+  FLOTILLA_CHECK_NE(generation_, replaced);
+  trimmer_.OnSnapshotInstalled(meta.index);
+  shared_.phase.EndInstall();
+  context_.metrics.snapshots_installed.Add();
+  context_.env.logger.Info("snapshot_installed", {{"shard", shared_.shard}, {"index", meta.index}});
+  requests_.OnSnapshotInstalled(meta.index);
+  membership_.SettleWaiters();
+  shared_.phase.ReleaseSnapshot();
+  receiver_.Installed();
+  shared_.RequestTurn();
+  if (!replaced.is_none()) {
+    context_.retired.RemoveFolder(context_.folder.GenerationPath(shared_.shard, replaced));
+  }
+}
+
+void SnapshotInstaller::Discard(SnapshotAnswer::Kind kind) {
+  shared_.phase.ReleaseSnapshot();
+  receiver_.Discard(kind);
+  shared_.RequestTurn();
+}
+
+}  // namespace flotilla::node

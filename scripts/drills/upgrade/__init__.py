@@ -1,1 +1,0 @@
-"""Upgrades a cluster from the last release under load, and takes it back."""

@@ -1,0 +1,26 @@
+// The server's end of one Scan. The stream requests each page after it has sent the previous one,
+// so a slow reader holds only one page. The caller's deadline covers all pages together. Without a
+// deadline, a scan may take as long as its reader likes.
+#ifndef FLOTILLA_SERVER_GRPC_SCAN_STREAM_H_
+#define FLOTILLA_SERVER_GRPC_SCAN_STREAM_H_
+
+#include <memory>
+
+#include "server/codec/request_codec.h"
+#include "server/gateway/gateway.h"
+#include "server/rpc/server_calls.h"
+
+namespace flotilla::v1 {
+class ScanRequest;
+class ScanResponse;
+}  // namespace flotilla::v1
+
+namespace flotilla::server {
+
+using ScanRpc = WriterRpc<v1::ScanRequest, v1::ScanResponse>;
+
+void StartScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<ScanRpc> rpc);
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_GRPC_SCAN_STREAM_H_
