@@ -128,4 +128,5 @@ flotilla_library(cli
 target_compile_options(flotilla_cli PRIVATE -O0)
 target_compile_definitions(flotilla_cli PRIVATE FLOTILLA_VERSION="${PROJECT_VERSION}")
 
-flotilla_executable(flotilla SOURCES main.cc DEPS flotilla::cli INSTALL)
+# The optimised library comes first, because the linker keeps the first copy of each template.
+flotilla_executable(flotilla SOURCES main.cc DEPS flotilla::cli_commands flotilla::cli INSTALL)

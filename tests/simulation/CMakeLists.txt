@@ -297,6 +297,11 @@ flotilla_test(history
 set_source_files_properties(recording/recorded_run.cc PROPERTIES
   COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
 
+# A run allocates all the time and frees on the same thread: this one takes a tenth off its time.
+if(NOT FLOTILLA_SANITIZE)
+  set(allocator PkgConfig::TCMALLOC)
+endif()
+
 flotilla_test(flotilla_simulation
   SOURCES
     regression_seeds.h
@@ -306,6 +311,7 @@ flotilla_test(flotilla_simulation
     scrub/scrub_sweep_test.cc
     scrub/scrub_world.h
   DEPS
+    ${allocator}
     flotilla::simulation_expiry
     flotilla::simulation_worlds
   LABEL simulation
@@ -357,14 +363,10 @@ flotilla_test(scenarios
     scenarios/traffic.cc
     scenarios/traffic.h
   DEPS
+    ${allocator}
     flotilla::simulation_worlds
   LABEL simulation
 )
-
-# A run allocates all the time and frees on the same thread: this one takes a tenth off its time.
-if(NOT FLOTILLA_SANITIZE)
-  set(allocator PkgConfig::TCMALLOC)
-endif()
 
 flotilla_executable(simulate
   SOURCES

@@ -45,7 +45,7 @@ def gtests(preset: str, labels: Sequence[str], built: Job, seeds: str | None) ->
         if label not in labels:
             continue
         binary = pathlib.Path(path)
-        lane, shards = (Lane.BACKGROUND, 2 * CORES) if label == "simulation" else (
+        lane, shards = (Lane.BACKGROUND, 4 * CORES) if label == "simulation" else (
             Lane.FOREGROUND, 1)
         for shard in range(shards):
             number = f" {shard + 1}/{shards}" if shards > 1 else ""
