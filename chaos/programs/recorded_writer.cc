@@ -6,6 +6,12 @@
 
 namespace flotilla::chaos {
 
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+}  // namespace
+
 void RecordedWriter::Run() {
   while (!run_.stopped.load(std::memory_order_relaxed)) WriteOnce();
 }
@@ -25,7 +31,6 @@ void RecordedWriter::BeginProcess() {
 }
 
 void RecordedWriter::WriteNext() {
-  using Json = nlohmann::ordered_json;
   const bool increment = record_->NextIsIncrement();
   const std::string key = record_->NextKey();
   const Json argument = increment ? Json(1) : Json(record_->NextValue());

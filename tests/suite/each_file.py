@@ -1,8 +1,8 @@
-"""Has clang read each C++ file alone, with its thread-safety analysis.
+"""Compiles alone each C++ file that a change can affect, with clang's thread-safety analysis.
 
 A unity build hides a missing include, because an earlier source of the group may have it. A header
 with a source of its own needs no pass, since that source includes it first. The last line is
-"N passed, N failed, N skipped", counting files. Arguments limit it to the paths that begin so.
+"N passed, N failed, N skipped", counting files.
 """
 
 import collections
@@ -61,8 +61,10 @@ def precompile(sets: Iterable[frozenset[str]], scratch: str) -> dict[frozenset[s
 
 def main() -> int:
     compiled = sources.compiled_sources()
-    files = [path for path in sources.cpp_files() if path.startswith(tuple(sys.argv[1:]) or "")
-             and (path in compiled or path.endswith(".h") and f"{path[:-2]}.cc" not in compiled)]
+    changed = sources.changed_files()
+    files = [path for path in sources.cpp_files()
+             if (path in compiled or path.endswith(".h") and f"{path[:-2]}.cc" not in compiled)
+             and not changed.isdisjoint([path, *sources.includes(path)])]
     large = {path: sources.includes(path) & LARGE_HEADERS for path in files}
     with tempfile.TemporaryDirectory(prefix="flotilla-includes.") as scratch:
         precompiled = precompile(large.values(), scratch)

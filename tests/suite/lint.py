@@ -14,26 +14,11 @@ from collections.abc import Mapping, Sequence
 
 from tests.suite import sources
 from tests.suite.job import ROOT
-from tests.suite.sources import Source, git
+from tests.suite.sources import Source
 
 # clang-tidy spends most of its time in the libraries' headers, which a group reads only once.
 GROUP_MAX = 48
 CLANG_TIDY = ["clang-tidy-16", "--config-file=.clang-tidy", "--quiet", "--warnings-as-errors=*"]
-
-
-def changed_files() -> set[str]:
-    """What differs from the upstream branch or, on that branch itself, from the last release.
-
-    A file that has only moved is unchanged. If the history lacks the release, all have changed.
-    """
-    base = git("merge-base", "HEAD", "@{upstream}")
-    if not base or base == git("rev-parse", "HEAD"):
-        base = git("merge-base", "HEAD", (ROOT / "RELEASES").read_text().split()[-1])
-    if not base:
-        return set(sources.cpp_files())
-    changes = [line.split("\t") for line in git("diff", "--name-status", "-M", base[0])]
-    return {change[-1] for change in changes if change[0] != "R100"} | set(
-        git("ls-files", "--others", "--exclude-standard"))
 
 
 def sources_that_cover(files: Sequence[str], compiled: Mapping[str, Source]) -> list[str]:
@@ -83,7 +68,7 @@ def main() -> int:
     arguments = parser.parse_args()
     files = [path for path in sources.cpp_files() if path.startswith(tuple(arguments.paths) or "")]
     if arguments.changed:
-        files = sorted(changed_files().intersection(files))
+        files = sorted(sources.changed_files().intersection(files))
     compiled = sources.compiled_sources()
     with tempfile.TemporaryDirectory(prefix="flotilla-lint.") as scratch:
         commands = tidy_commands(sources_that_cover(files, compiled), compiled,

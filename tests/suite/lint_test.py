@@ -45,12 +45,12 @@ def test_an_edit_or_a_new_file_is_a_change_and_a_move_is_none(tree: pathlib.Path
     git("mv", "kv/moved.cc", "kv/there.cc")
     (tree / "kv/clean.cc").write_text("int Clean() { return 3; }\n")
     (tree / "kv/new.cc").touch()
-    assert lint.changed_files() & set(sources.cpp_files()) == {"kv/clean.cc", "kv/new.cc"}
+    assert sources.changed_files() & set(sources.cpp_files()) == {"kv/clean.cc", "kv/new.cc"}
 
 
 def test_all_files_have_changed_if_the_history_lacks_the_release(tree: pathlib.Path) -> None:
     (tree / "RELEASES").write_text("0" * 40)
-    assert lint.changed_files() == set(FILES)
+    assert sources.changed_files() == set(FILES)
 
 
 def test_a_header_is_checked_through_a_source_that_reaches_it(tree: pathlib.Path) -> None:

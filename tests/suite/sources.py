@@ -4,6 +4,7 @@ import concurrent.futures
 import dataclasses
 import functools
 import json
+import os
 import re
 import shlex
 import subprocess
@@ -13,6 +14,8 @@ from tests.suite.counts import Counts
 from tests.suite.job import CORES, ROOT
 
 BUILD = ROOT / "build" / "lint"
+# Fewer page faults save clang a fifth of its time.
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,6 +34,21 @@ def git(*words: str) -> list[str]:
 def cpp_files() -> list[str]:
     listed = git("ls-files", "--cached", "--others", "--exclude-standard", "*.cc", "*.h")
     return [path for path in listed if (ROOT / path).exists()]
+
+
+def changed_files() -> set[str]:
+    """What differs from the upstream branch or, on that branch itself, from the last release.
+
+    A file that has only moved is unchanged. If the history lacks the release, all have changed.
+    """
+    base = git("merge-base", "HEAD", "@{upstream}")
+    if not base or base == git("rev-parse", "HEAD"):
+        base = git("merge-base", "HEAD", (ROOT / "RELEASES").read_text().split()[-1])
+    if not base:
+        return set(cpp_files())
+    changes = [line.split("\t") for line in git("diff", "--name-status", "-M", base[0])]
+    return {change[-1] for change in changes if change[0] != "R100"} | set(
+        git("ls-files", "--others", "--exclude-standard"))
 
 
 @functools.cache
@@ -63,7 +81,8 @@ def run_all(commands: Mapping[str, Sequence[str]], reword: Callable[[str], str] 
     """Runs named commands on all cores, each as one test. `reword` edits what a failure says."""
     def run(name: str) -> Counts:
         done = subprocess.run(commands[name], cwd=ROOT, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, check=False)
+                              stderr=subprocess.STDOUT, text=True, check=False,
+                              env={**os.environ, **HUGE_PAGES})
         if done.returncode == 0:
             return Counts(passed=1)
         print(f"{reword(done.stdout)}FAILED: {name}", flush=True)
