@@ -16,8 +16,6 @@ from tests.suite import sources
 from tests.suite.job import ROOT
 from tests.suite.sources import Source
 
-# clang-tidy spends most of its time in the libraries' headers, which a group reads only once.
-GROUP_MAX = 48
 CLANG_TIDY = ["clang-tidy-16", "--config-file=.clang-tidy", "--quiet", "--warnings-as-errors=*"]
 
 
@@ -28,25 +26,26 @@ def sources_that_cover(files: Sequence[str], compiled: Mapping[str, Source]) -> 
         users = [path for path in compiled if header in sources.includes(path)]
         if chosen.isdisjoint(users):
             chosen.update(users[:1])
-    return sorted(chosen)
+    return [path for path in compiled if path in chosen]
 
 
 def tidy_commands(paths: Sequence[str], compiled: Mapping[str, Source],
                   scratch: pathlib.Path) -> dict[str, list[str]]:
-    """Sources of one target with the same flags are joined, as in a unity build."""
-    alike = collections.defaultdict(list)
+    """clang-tidy spends most of its time in the libraries' headers, which a group reads only once.
+
+    Sources keep the groups and the order of the unity build, where they are known to compile.
+    """
+    groups = collections.defaultdict(list)
     for path in paths:
-        alike[compiled[path]].append(path)
+        groups[compiled[path]].append(path)
     commands: dict[str, list[str]] = {}
-    for source, members in sorted(alike.items(), key=lambda item: -len(item[1])):
-        groups = -(-len(members) // GROUP_MAX)
-        for group in (members[i::groups] for i in range(groups)):
-            # Some checks see only the main file, so the texts are copied and not included.
-            joined = scratch / f"{len(commands)}.cc"
-            joined.write_text("".join(f'#line 1 "{path}"\n{(ROOT / path).read_text()}'
-                                      for path in group))
-            commands[f"clang-tidy {group[0]} and {len(group) - 1} more"] = [
-                *CLANG_TIDY, str(joined), "--", *source.flags]
+    for source, members in sorted(groups.items(), key=lambda item: -len(item[1])):
+        # Some checks see only the main file, so the texts are copied and not included.
+        joined = scratch / f"{len(commands)}.cc"
+        joined.write_text("".join(f'#line 1 "{path}"\n{(ROOT / path).read_text()}'
+                                  for path in members))
+        commands[f"clang-tidy {members[0]} and {len(members) - 1} more"] = [
+            *CLANG_TIDY, str(joined), "--", *source.flags]
     return commands
 
 

@@ -5,6 +5,7 @@ import dataclasses
 import functools
 import json
 import os
+import pathlib
 import re
 import shlex
 import subprocess
@@ -13,14 +14,15 @@ from collections.abc import Callable, Mapping, Sequence
 from tests.suite.counts import Counts
 from tests.suite.job import CORES, ROOT
 
-BUILD = ROOT / "build" / "lint"
+BUILD = ROOT / "build" / "release"
 # Fewer page faults save clang a fifth of its time.
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
 
 
 @dataclasses.dataclass(frozen=True)
 class Source:
-    target: str
+    # The file that the compiler is given: a unity group, or the source itself.
+    group: str
     # What decides how the text reads: include folders, macros and the language.
     flags: tuple[str, ...]
 
@@ -62,18 +64,21 @@ def includes(path: str) -> frozenset[str]:
 
 
 def compiled_sources() -> dict[str, Source]:
-    """Generates the headers that clang needs, and returns our own sources by path."""
-    subprocess.run(["scripts/build", "lint", "--quiet", "flotilla_generated_headers"], cwd=ROOT,
+    """Generates the headers that clang needs, and returns our sources in the build's order."""
+    subprocess.run(["scripts/build", "release", "flotilla_generated_headers"], cwd=ROOT,
                    stdout=subprocess.DEVNULL, check=True)
     ours = {str(ROOT / path): path for path in cpp_files()}
     sources: dict[str, Source] = {}
     for entry in json.loads((BUILD / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
-        target = words[words.index("-o") + 1].partition(".dir/")[0]
         flags = tuple(word for word in words if word.startswith(("-I", "-isystem", "-D", "-std="))
                       and not word.startswith("-D_FORTIFY_SOURCE"))
-        if entry["file"] in ours:
-            sources.setdefault(ours[entry["file"]], Source(target, flags))
+        group = entry["file"]
+        members = (re.findall(r'#include "(.*)"', pathlib.Path(group).read_text())
+                   if "/Unity/" in group else [group])
+        for member in members:
+            if path := ours.get(os.path.normpath(member)):
+                sources.setdefault(path, Source(group, flags))
     return sources
 
 
