@@ -8,7 +8,7 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 add_compile_options(-fno-semantic-interposition)
 
 option(FLOTILLA_UNITY "Compile sources in groups: faster for a whole tree, slower for one edit" ON)
-# A group of this size takes about 1.5 GB of memory to compile.
+# A group of this size takes up to 1.6 GB of memory to compile.
 set(FLOTILLA_UNITY_GROUP_MAX 32)
 
 # Another project chooses its own build type and tools. Its warnings are meant for its own code.

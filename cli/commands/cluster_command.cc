@@ -79,7 +79,7 @@ void PrintReplicas(Context& context, const ClusterStatus& status) {
   }
 }
 
-json ToJson(const ReplicaStatus& replica) {
+json StatusJson(const ReplicaStatus& replica) {
   return {{"shard_id", replica.shard_id},
           {"replica_id", replica.replica_id},
           {"role", replica.role},
@@ -94,7 +94,7 @@ json ToJson(const ReplicaStatus& replica) {
           {"failure", replica.failure}};
 }
 
-json ToJson(const NodeStatus& node) {
+json StatusJson(const NodeStatus& node) {
   json object = {{"endpoint", node.endpoint}, {"reachable", node.status.ok()}};
   if (!node.status.ok()) {
     object["error"] = node.status.message();
@@ -112,7 +112,8 @@ json ToJson(const NodeStatus& node) {
   object["log_bytes"] = node.log_bytes;
   object["connected"] = node.connected;
   object["replicas"] = json::array();
-  for (const ReplicaStatus& replica : node.replicas) object["replicas"].push_back(ToJson(replica));
+  for (const ReplicaStatus& replica : node.replicas)
+    object["replicas"].push_back(StatusJson(replica));
   return object;
 }
 
@@ -121,7 +122,7 @@ void Print(Context& context, const ClusterStatus& status) {
   const std::vector<std::string> problems = status.problems();
   if (context.options.output == OutputFormat::kJson) {
     json object = {{"healthy", problems.empty()}, {"problems", problems}, {"nodes", json::array()}};
-    for (const NodeStatus& node : status.nodes) object["nodes"].push_back(ToJson(node));
+    for (const NodeStatus& node : status.nodes) object["nodes"].push_back(StatusJson(node));
     environment.out << object.dump(-1, ' ', false, json::error_handler_t::replace) << "\n";
     return;
   }

@@ -81,7 +81,7 @@ StatusOr<Condition> ParseCondition(const json& object) {
   return Malformed("absent and exists are true, version is a number from 0");
 }
 
-StatusOr<std::chrono::milliseconds> TtlOf(const json& write) {
+StatusOr<std::chrono::milliseconds> TtlOfWrite(const json& write) {
   const auto found = write.find("ttl");
   if (found == write.end()) return std::chrono::milliseconds(0);
   if (!write.contains("put")) return Malformed(R"(only a put takes a "ttl")");
@@ -99,7 +99,7 @@ StatusOr<Mutation> ParseMutation(const json& object) {
   const int verbs = static_cast<int>(object.contains("put")) + object.contains("delete") +
                     object.contains("increment") + object.contains("append");
   if (verbs != 1) return Malformed("a write has one of put, delete, increment, append");
-  const auto ttl = TtlOf(object);
+  const auto ttl = TtlOfWrite(object);
   if (!ttl.ok()) return ttl.status();
   if (object.contains("delete")) {
     auto key = BytesField(object, "delete");

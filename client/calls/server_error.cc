@@ -17,7 +17,7 @@ constexpr std::array<std::string_view, 25> kReasonNames = {
     "QUOTA_EXCEEDED",
 };
 
-Remedy RemedyFor(StatusCode code) {
+Remedy RemedyForCode(StatusCode code) {
   switch (code) {
     case StatusCode::kUnavailable:
       return Remedy::kTryElsewhere;
@@ -75,7 +75,7 @@ Remedy RemedyFor(const ServerError& error) {
     case Reason::kNone:
       break;
   }
-  return RemedyFor(error.code);
+  return RemedyForCode(error.code);
 }
 
 bool IsAnswer(Reason reason) {

@@ -188,8 +188,10 @@ class Client::Impl {
   std::vector<client::Call> inbox_ ABSL_GUARDED_BY(mu_);
 };
 
+// NOLINTBEGIN(performance-unnecessary-value-param): the signature is released.
 StatusOr<std::unique_ptr<Client>> Client::Connect(std::string_view endpoints,
                                                   ClientOptions options) {
+  // NOLINTEND(performance-unnecessary-value-param)
   if (Status refused = CheckOptions(options); !refused.ok()) return refused;
   auto parsed = client::ParseEndpoints(endpoints);
   if (!parsed.ok()) return parsed.status();

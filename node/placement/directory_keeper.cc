@@ -153,9 +153,9 @@ void DirectoryKeeper::OnReport(NodeId from, DirectoryReport report) {
 }
 
 void DirectoryKeeper::Refuse(const absl::Status& why) {
-  std::string message(StdView(why.message()));
+  const std::string message(StdView(why.message()));
   if (!refused_.insert(message).second) return;
-  logger_.Error("directory_report_refused", {{"error", std::move(message)}});
+  logger_.Error("directory_report_refused", {{"error", message}});
 }
 
 void DirectoryKeeper::ForgetNode(NodeId node) {

@@ -23,7 +23,7 @@ Standing StandingOf(NodeId node, const ShardClaim& shard) {
   return place->role == ReplicaRole::kVoter ? Standing::kVoter : Standing::kLearner;
 }
 
-bool HasCaughtUp(NodeId node, const ShardReport& shard) {
+bool IsReportedCaughtUp(NodeId node, const ShardReport& shard) {
   return std::find(shard.caught_up.begin(), shard.caught_up.end(), node) != shard.caught_up.end();
 }
 
@@ -38,7 +38,7 @@ std::optional<What> Bring(NodeId to, NodeId instead_of, const ShardReport& shard
   if (StandingOf(to, shard.claim) == Standing::kNone) {
     return ChangeMembers{.configuration = configuration, .add_learner = to};
   }
-  if (!HasCaughtUp(to, shard)) return std::nullopt;
+  if (!IsReportedCaughtUp(to, shard)) return std::nullopt;
   return ChangeMembers{.configuration = configuration, .promote = to, .remove = instead_of};
 }
 
@@ -168,7 +168,7 @@ bool KeepsUp(NodeId voter, const ShardReport& shard) {
   const auto is_voter = [&](NodeId node) {
     return StandingOf(node, shard.claim) == Standing::kVoter;
   };
-  if (voter == shard.claim.leader.node || HasCaughtUp(voter, shard)) return true;
+  if (voter == shard.claim.leader.node || IsReportedCaughtUp(voter, shard)) return true;
   return std::none_of(shard.caught_up.begin(), shard.caught_up.end(), is_voter);
 }
 

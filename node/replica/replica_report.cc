@@ -30,8 +30,8 @@ sharding::ConfigurationClaim ClaimOf(const raft::Configuration& configuration, L
   return claim;
 }
 
-LearnerProgress ProgressOf(const SnapshotSender& sender, const raft::RaftStatus& status,
-                           const raft::Member& learner) {
+LearnerProgress ProgressOfLearner(const SnapshotSender& sender, const raft::RaftStatus& status,
+                                  const raft::Member& learner) {
   LearnerProgress progress = sender.ProgressTo(learner);
   progress.node = learner.node;
   progress.entries_behind = status.last_index.value();
@@ -83,7 +83,7 @@ std::vector<ShardReport> Replica::Report() const {
   }
   for (const raft::Member& learner : status.configuration.learners) {
     if (HasCaughtUp(status, learner)) report.caught_up.push_back(learner.node);
-    report.learners.push_back(ProgressOf(sender_, status, learner));
+    report.learners.push_back(ProgressOfLearner(sender_, status, learner));
   }
   std::vector<ShardReport> reports{std::move(report)};
   // A child may have no leader yet; its slots change hands now.

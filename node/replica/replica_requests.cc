@@ -23,7 +23,7 @@ constexpr Duration kLongBehind = std::chrono::seconds(1);
 // A command of the shard's own has this long to be committed and applied.
 constexpr Duration kCommandLimit = std::chrono::seconds(10);
 
-ReadReply ToReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Duration lag) {
+ReadReply ToReadReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Duration lag) {
   if (!result.ok()) {
     const bool caller = result.status().code() == absl::StatusCode::kInvalidArgument;
     return {.error = caller ? InvalidRequest(result.status()) : ReplicaFailed(result.status()),
@@ -287,7 +287,7 @@ void ReplicaRequests::OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of,
   for (size_t i = 0; i < reads.size(); ++i) {
     if (reads[i].answered()) continue;
     const bool stale = reads[i].request.level == ReadLevel::kStale;
-    reads[i].Answer(ToReply(std::move(results[i]), route, stale ? lag : Duration(0)));
+    reads[i].Answer(ToReadReply(std::move(results[i]), route, stale ? lag : Duration(0)));
   }
   if (!lost.ok()) shared_.fail(lost);
   shared_.RequestTurn();

@@ -10,7 +10,7 @@ namespace flotilla::raft {
 
 namespace {
 
-bool IsWellFormed(const Entry& entry) {
+bool IsValidEntry(const Entry& entry) {
   switch (entry.kind) {
     case EntryKind::kNoop:
       return true;
@@ -24,12 +24,12 @@ bool IsWellFormed(const Entry& entry) {
   return false;
 }
 
-bool IsWellFormed(const AppendRequest& request, Term term) {
+bool IsValidAppend(const AppendRequest& request, Term term) {
   LogIndex index = request.prev_index;
   Term previous = request.prev_term;
   for (const Entry& entry : request.entries) {
     if (entry.index != ++index || entry.term < previous || entry.term > term) return false;
-    if (!IsWellFormed(entry)) return false;
+    if (!IsValidEntry(entry)) return false;
     previous = entry.term;
   }
   return true;
@@ -40,7 +40,7 @@ bool IsWellFormed(const AppendRequest& request, Term term) {
 bool IsWellFormed(const Message& message) {
   if (message.term.is_none()) return false;
   const auto* append = std::get_if<AppendRequest>(&message.body);
-  return append == nullptr || IsWellFormed(*append, message.term);
+  return append == nullptr || IsValidAppend(*append, message.term);
 }
 
 }  // namespace flotilla::raft

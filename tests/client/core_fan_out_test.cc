@@ -14,7 +14,6 @@ using sharding::Slot;
 using std::chrono::milliseconds;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
 Slot At(uint64_t slot) { return Slot{static_cast<uint16_t>(slot)}; }

@@ -38,7 +38,7 @@ class CoreTest : public ::testing::Test {
     return *core_;
   }
 
-  Call MakeCall(std::shared_ptr<Ended> ended, Operation operation, Duration timeout) {
+  Call MakeCall(const std::shared_ptr<Ended>& ended, Operation operation, Duration timeout) {
     Call call;
     call.operation = std::move(operation);
     call.deadline = time_.Now() + timeout;

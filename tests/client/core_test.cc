@@ -492,7 +492,7 @@ TEST_F(CoreTest, ACallbackMayMakeTheNextCall) {
   Call first;
   first.operation = Increment{"n", 1};
   first.deadline = time_.Now() + seconds(5);
-  first.done = [&](StatusOr<Result>) {
+  first.done = [&](const StatusOr<Result>&) {
     core().Execute(MakeCall(second, Increment{"n", 1}, seconds(5)));
   };
   core().Execute(std::move(first));

@@ -251,7 +251,9 @@ TEST(Read, BoundsTheWorkOfAPageThatOwnsNothing) {
 
 TEST(Read, RefusesMalformedRequests) {
   TestShard shard;
-  const auto code = [&](ReadRequest request) { return shard.TryRead(request).status().code(); };
+  const auto code = [&](const ReadRequest& request) {
+    return shard.TryRead(request).status().code();
+  };
   const size_t max_key = shard.applied().limits.max_key_bytes;
   constexpr auto kInvalid = absl::StatusCode::kInvalidArgument;
   EXPECT_EQ(code({.operation = Get{""}}), kInvalid);

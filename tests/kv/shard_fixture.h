@@ -92,7 +92,7 @@ class TestShard {
     if (!as_of.ok()) return as_of.status();
     return ExecuteRead(state_, *as_of, request);
   }
-  ReadResult Read(ReadRequest request) const {
+  ReadResult Read(const ReadRequest& request) const {
     auto result = TryRead(request);
     EXPECT_TRUE(result.ok()) << result.status();
     return result.value_or(ReadResult{});

@@ -69,7 +69,7 @@ class Recorder : public node::PeerEvents {
 
 class Peer {
  public:
-  explicit Peer(uint64_t id, Address address = {"127.0.0.1", 0}, uint64_t says_it_is = 0)
+  explicit Peer(uint64_t id, const Address& address = {"127.0.0.1", 0}, uint64_t says_it_is = 0)
       : events(NodeId(id)) {
     PeerOptions options;
     options.self = NodeId(says_it_is == 0 ? id : says_it_is);

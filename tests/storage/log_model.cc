@@ -10,7 +10,7 @@ namespace flotilla::storage {
 
 namespace {
 
-void ApplyTo(ModelGroup& group, const AppendRecord& record) {
+void ApplyRecord(ModelGroup& group, const AppendRecord& record) {
   if (record.hard_state.has_value()) group.hard_state = *record.hard_state;
   if (record.entries.empty()) return;
   const uint64_t keep = record.entries.front().index - group.snapshot.index.next();
@@ -19,7 +19,7 @@ void ApplyTo(ModelGroup& group, const AppendRecord& record) {
   group.entries.insert(group.entries.end(), record.entries.begin(), record.entries.end());
 }
 
-void ApplyTo(ModelGroup& group, const CompactRecord& record) {
+void ApplyRecord(ModelGroup& group, const CompactRecord& record) {
   const uint64_t drop = record.meta.index - group.snapshot.index;
   FLOTILLA_CHECK_LE(drop, group.entries.size());
   group.entries.erase(group.entries.begin(), group.entries.begin() + static_cast<ptrdiff_t>(drop));
@@ -27,7 +27,7 @@ void ApplyTo(ModelGroup& group, const CompactRecord& record) {
   group.engine_note = record.engine_note;
 }
 
-void ApplyTo(ModelGroup& group, const SnapshotRecord& record) {
+void ApplyRecord(ModelGroup& group, const SnapshotRecord& record) {
   group.replica = record.replica;
   group.generation = record.generation;
   group.hard_state = record.hard_state;
@@ -37,11 +37,11 @@ void ApplyTo(ModelGroup& group, const SnapshotRecord& record) {
   group.suspect = false;
 }
 
-void ApplyTo(ModelGroup& group, const TombstoneRecord& record) {
+void ApplyRecord(ModelGroup& group, const TombstoneRecord& record) {
   group = {.lowest_allowed = std::max(group.lowest_allowed, record.lowest_allowed)};
 }
 
-void ApplyTo(ModelGroup& group, const SuspectRecord& /*record*/) {
+void ApplyRecord(ModelGroup& group, const SuspectRecord& /*record*/) {
   group.entries.clear();
   group.suspect = true;
 }
@@ -64,7 +64,7 @@ void DescribeTombstone(std::ostream& os, ShardId id, ReplicaId lowest_allowed) {
 }  // namespace
 
 void LogModel::Apply(ShardId group, const LogRecord& record) {
-  std::visit([&](const auto& r) { ApplyTo(groups_[group], r); }, record);
+  std::visit([&](const auto& r) { ApplyRecord(groups_[group], r); }, record);
 }
 
 std::string LogModel::Describe() const {

@@ -32,7 +32,7 @@ class MapEngineTest : public ::testing::Test {
         sim_.Stream("engine"));
     engine_ = *source_->Open("shards/1/7", "", true);
     engine_->SetDurableListener(
-        [this](DurablePoint point) { reports_.emplace_back(sim_.now(), point.index); });
+        [this](const DurablePoint& point) { reports_.emplace_back(sim_.now(), point.index); });
   }
   void Write() {
     WriteBatch batch;

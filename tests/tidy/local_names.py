@@ -4,6 +4,7 @@ Two variables or classes of one name do not compile there. Two functions may bec
 each other, and a call would then change its meaning without any error.
 """
 
+import collections
 import posixpath
 import re
 import typing
@@ -90,12 +91,34 @@ def find_shared_names(tree: SourceTree) -> Iterator[Finding]:
                     yield file.finding(definition.line, f"{first.path} also defines {name}")
 
 
+def find_hidden_functions(tree: SourceTree) -> Iterator[Finding]:
+    """A local function hides one of a header from the later sources of its group."""
+    declared = collections.defaultdict(set)
+    for header in (file for file in tree.cpp if file.is_header):
+        for namespaces, _, head in declarations(without_directives(header.code)):
+            if "(" in head and (name := name_in(head)):
+                declared[name].add("::".join((*namespaces, "")))
+    for sources in targets(tree):
+        for file in sources:
+            for qualified, definition in local_names(file).items():
+                name = qualified.rpartition("::")[2]
+                if not any(map(qualified.startswith, declared[name])):
+                    continue
+                call = re.compile(rf"(?<![\w.:>]){name}\(")
+                for other in sources:
+                    if other is not file and call.search(other.code):
+                        yield file.finding(definition.line, f"{name} is also declared in a header, "
+                                           f"and may hide that one from {other.path}")
+                        break
+
+
 def _target_of(first: str, second: str) -> dict[str, str]:
     return {"kv/CMakeLists.txt": "flotilla_library(kv\n  SOURCES a.cc\n  b.cc)\n",
             "kv/a.cc": first, "kv/b.cc": second}
 
 
 _LOCAL = "namespace kv {\nnamespace {\n%s\n}\n}\n"
+_HEADER = {"kv/size.h": "namespace kv {\nint Size(int a);\n}\n"}
 
 CHECKS = [
     Check(
@@ -118,5 +141,13 @@ CHECKS = [
             {"kv/CMakeLists.txt": "flotilla_library(a SOURCES a.cc)\nflotilla_test(b b.cc)\n",
              "kv/a.cc": _LOCAL % "int Size();", "kv/b.cc": _LOCAL % "int Size();"},
         ],
+    ),
+    Check(
+        "local names hide no function that another source of the target calls",
+        find_hidden_functions,
+        bad=[{**_target_of(_LOCAL % "int Size(long a) {}", _LOCAL % "int b = Size(1);"),
+              **_HEADER}],
+        good=[{**_target_of(_LOCAL % "int Size(long a) {}", _LOCAL % "int b = c.Size();"),
+               **_HEADER}],
     ),
 ]

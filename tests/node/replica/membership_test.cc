@@ -24,7 +24,7 @@ TEST(Membership, AJoinedNodeBecomesAMemberAndTheOldOneLeaves) {
   ASSERT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().phase == NodePhase::kServing; }));
   const auto change = [&](const raft::ConfigurationChange& wanted) {
     std::optional<absl::Status> done;
-    rig.node(rig.LeaderOf())->ChangeMembership(ShardId(1), wanted, [&](absl::Status status) {
+    rig.node(rig.LeaderOf())->ChangeMembership(ShardId(1), wanted, [&](const absl::Status& status) {
       done = status;
     });
     EXPECT_TRUE(rig.RunUntil([&] { return done.has_value(); }));
@@ -93,7 +93,7 @@ TEST(Membership, NoReplicaIsMadeForADiskThatIsNotTheNodes) {
     std::optional<absl::Status> done;
     rig.node(rig.LeaderOf())
         ->ChangeMembership(ShardId(1), {.add_learners = {NodeId(4)}},
-                           [&](absl::Status status) { done = std::move(status); });
+                           [&](const absl::Status& status) { done = std::move(status); });
     EXPECT_TRUE(rig.RunUntil([&] { return done.has_value(); }));
     return done.value_or(absl::UnknownError("never"));
   };
@@ -122,7 +122,7 @@ TEST(Membership, AMemberThatIsNewerThanItsSnapshotIsNotRemoved) {
     std::optional<absl::Status> done;
     rig.node(rig.LeaderOf())
         ->ChangeMembership(ShardId(1), {.add_learners = {NodeId(4)}},
-                           [&](absl::Status status) { done = status; });
+                           [&](const absl::Status& status) { done = status; });
     ASSERT_TRUE(rig.RunUntil([&] { return done.has_value(); }));
     const auto caught_up = [&] {
       const NodeStatus status = rig.node(4)->Status();
@@ -236,9 +236,9 @@ void MoveToFour(NodeRig& rig, uint64_t old) {
     EXPECT_TRUE(rig.RunUntil([&] {
       if (changed.ok()) return true;
       if (rig.LeaderOf() != 0) {
-        rig.node(rig.LeaderOf())->ChangeMembership(ShardId(1), change, [&](absl::Status status) {
-          changed = status;
-        });
+        rig.node(rig.LeaderOf())
+            ->ChangeMembership(ShardId(1), change,
+                               [&](const absl::Status& status) { changed = status; });
         rig.RunUntil([&] { return changed.ok(); }, std::chrono::seconds(1));
       }
       return changed.ok();
@@ -308,7 +308,8 @@ TEST(Membership, ALearnerThatDoesNotAnswerIsNotMadeAVoter) {
   absl::Status changed = absl::UnknownError("not yet");
   const auto change = [&](const raft::ConfigurationChange& step) {
     changed = absl::UnknownError("not yet");
-    rig.node(1)->ChangeMembership(ShardId(1), step, [&](absl::Status status) { changed = status; });
+    rig.node(1)->ChangeMembership(ShardId(1), step,
+                                  [&](const absl::Status& status) { changed = status; });
     rig.RunUntil([&] { return !absl::IsUnknown(changed); });
     return changed.ok();
   };
@@ -340,7 +341,7 @@ TEST(Membership, NoHealthyReplicaIsRemovedBesideOneThatHasFailed) {
   std::optional<absl::Status> changed;
   rig.node(rig.LeaderOf())
       ->ChangeMembership(ShardId(1), {.remove = {NodeId(healthy)}},
-                         [&](absl::Status status) { changed = std::move(status); });
+                         [&](const absl::Status& status) { changed = std::move(status); });
   ASSERT_TRUE(rig.RunUntil([&] { return changed.has_value(); }));
   EXPECT_TRUE(absl::IsUnavailable(*changed)) << *changed;
   const auto ask = [&](uint64_t node) {
@@ -401,7 +402,7 @@ TEST(Membership, ANodeThatNobodyKnowsIsNotAdded) {
   absl::Status added;
   rig.node(rig.LeaderOf())
       ->ChangeMembership(ShardId(1), {.add_learners = {NodeId(9)}},
-                         [&](absl::Status status) { added = status; });
+                         [&](const absl::Status& status) { added = status; });
   EXPECT_TRUE(absl::IsFailedPrecondition(added)) << added;
 }
 
@@ -414,7 +415,7 @@ TEST(Membership, OnlyTheLeaderTakesMembershipChangesAndNamesItself) {
   ASSERT_TRUE(rig.RunUntil([&] { return follower.RouteOf("key").leader == NodeId(leader); }));
   absl::Status answer;
   follower.ChangeMembership(ShardId(1), {.remove = {NodeId(leader)}},
-                            [&](absl::Status status) { answer = std::move(status); });
+                            [&](const absl::Status& status) { answer = std::move(status); });
   EXPECT_EQ(answer.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_NE(answer.message().find("node " + std::to_string(leader)), absl::string_view::npos);
 }

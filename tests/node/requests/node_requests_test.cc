@@ -22,7 +22,7 @@ class ManyReads {
       request.context.deadline = rig.machine(id).clock().Now() + timeout;
       request.level = level;
       request.read.operation = kv::Get{.key = "k"};
-      rig.node(id)->Read(std::move(request), [this, i](ReadReply reply) {
+      rig.node(id)->Read(std::move(request), [this, i](const ReadReply& reply) {
         ++answers_[i];
         errors_[i] = reply.error.reason;
       });
@@ -315,8 +315,8 @@ TEST(NodeRequests, AMembershipChangeIsAnsweredWhenItsLeaderIsDeposed) {
   // It would go on alone, so it needs nobody's answer to propose that.
   const raft::ConfigurationChange alone{
       .remove = {NodeId(leader % 3 + 1), NodeId((leader + 1) % 3 + 1)}};
-  rig.node(leader)->ChangeMembership(ShardId(1), alone,
-                                     [&](absl::Status status) { answers.push_back(status); });
+  rig.node(leader)->ChangeMembership(
+      ShardId(1), alone, [&](const absl::Status& status) { answers.push_back(status); });
   ASSERT_TRUE(rig.RunUntil([&] { return rig.LeaderOf() != leader; }));
   rig.network().UnblockAll();
   EXPECT_TRUE(rig.RunUntil([&] { return !answers.empty(); }));
@@ -354,8 +354,9 @@ TEST(NodeRequests, ALeaderThatRemovesItselfStillSaysThatItSucceeded) {
   ASSERT_TRUE(rig.Put(leader, "k", "v").error.ok());
   ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
   std::vector<absl::Status> answers;
-  rig.node(leader)->ChangeMembership(ShardId(1), {.remove = {NodeId(leader)}},
-                                     [&](absl::Status status) { answers.push_back(status); });
+  rig.node(leader)->ChangeMembership(
+      ShardId(1), {.remove = {NodeId(leader)}},
+      [&](const absl::Status& status) { answers.push_back(status); });
   EXPECT_TRUE(rig.RunUntil([&] { return !answers.empty(); }));
   rig.world().RunFor(std::chrono::seconds(5));
   ASSERT_EQ(answers.size(), 1u);

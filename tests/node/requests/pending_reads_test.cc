@@ -11,7 +11,7 @@ namespace {
 
 class PendingReadsTest : public testing::Test {
  protected:
-  void Add(std::string key, int deadline_ms = 1000) {
+  void Add(const std::string& key, int deadline_ms = 1000) {
     ReadRequest request;
     request.context.deadline = At(deadline_ms);
     request.read.operation = kv::Get{.key = key};

@@ -15,7 +15,7 @@ constexpr std::string_view kFolder = "/data";
 constexpr std::string_view kLogFolder = "/data/log/";
 constexpr std::string_view kStateFolder = "/data/shards/";
 
-std::string_view ToString(bool crash) { return crash ? ", which is off" : ""; }
+std::string_view PowerNote(bool crash) { return crash ? ", which is off" : ""; }
 
 }  // namespace
 
@@ -81,7 +81,7 @@ void FaultAtlas::Damage(Random& random) {
   // A write goes astray only where somebody writes; what lies on the disk also goes bad at night.
   const bool crash = random.Chance(1, 2) && kind != Kind::kMisdirect;
   const std::string what = std::string(kNames[static_cast<size_t>(kind)]) + std::to_string(node);
-  if (!world_.faults.Begin(what + std::string(ToString(crash)))) return;
+  if (!world_.faults.Begin(what + std::string(PowerNote(crash)))) return;
   if (wiped_.contains(node)) return;
   if (!options_.beyond && !world_.can_spare(node)) return;
   if (crash) world_.nemesis.Crash(node, true);

@@ -90,7 +90,7 @@ bool IsCount(const HistoryCall& call) {
   return !call.counts.empty() || (!parts.empty() && parts.front().kind == OpKind::kCount);
 }
 
-std::string_view NameOf(const HistoryCall& call) {
+std::string_view CallName(const HistoryCall& call) {
   switch (call.kind) {
     case CallKind::kSingle:
       return NameOf(call.operations.front().kind);
@@ -298,7 +298,7 @@ HistoryJson LineOf(const Event& event, size_t index) {
                       {"process", event.witness.value_or(call.process)},
                       {"type", "invoke"},
                       {"workload", "register"},
-                      {"f", NameOf(call)}};
+                      {"f", CallName(call)}};
   const Operation* const first = call.operations.empty() ? nullptr : &call.operations.front();
   const bool of_one_key = call.kind == CallKind::kSingle && first->kind != OpKind::kDeleteRange &&
                           first->kind != OpKind::kCount;

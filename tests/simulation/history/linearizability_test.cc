@@ -32,7 +32,8 @@ Operation Write(std::string value, int from, int to, uint64_t version = 0) {
   op.version = version;
   return op;
 }
-Operation Cas(std::optional<std::string> expected, std::string value, bool held, int from, int to) {
+Operation Cas(const std::optional<std::string>& expected, std::string value, bool held, int from,
+              int to) {
   Operation op = Ok(OpKind::kCas, from, to);
   op.condition = RowCondition::Unchanged("k", expected);
   op.argument = std::move(value);

@@ -24,7 +24,7 @@ OpFate FateOf(const node::Error& error) {
 }
 
 // Maps the result codes with which a shard refuses a write.
-Refusal RefusalOf(kv::ResultCode code) {
+Refusal RefusalOfCode(kv::ResultCode code) {
   switch (code) {
     case kv::ResultCode::kNotANumber:
       return Refusal::kNotANumber;
@@ -227,7 +227,7 @@ void DirectCallers::NoteWritten(uint32_t process, const node::WriteReply& reply)
     write.version = reply.result.version;
     if (write.kind == OpKind::kIncrement) write.value = reply.result.value;
   }
-  AddSingle(std::move(write), RefusalOf(reply.result.code));
+  AddSingle(std::move(write), RefusalOfCode(reply.result.code));
 }
 
 void DirectCallers::AddSingle(Operation operation, Refusal refusal) {
