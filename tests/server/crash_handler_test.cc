@@ -8,6 +8,7 @@
 #include <string>
 #include <thread>
 
+#include "absl/base/config.h"
 #include "base/check.h"
 #include "base/posix/posix_clock.h"
 #include "gtest/gtest.h"
@@ -50,7 +51,7 @@ TEST(CrashHandlerDeathTest, WhatWasSaidBeforeACrashComesOut) {
     logger.Info("the_last_one");
     std::raise(signal);
   };
-#ifdef __SANITIZE_ADDRESS__
+#ifdef ABSL_HAVE_ADDRESS_SANITIZER
   // It takes SIGSEGV for itself, and exits.
   const auto signals = {SIGABRT, SIGQUIT};
 #else
