@@ -93,7 +93,7 @@ TEST(Membership, NoReplicaIsMadeForADiskThatIsNotTheNodes) {
     std::optional<absl::Status> done;
     rig.node(rig.LeaderOf())
         ->ChangeMembership(ShardId(1), {.add_learners = {NodeId(4)}},
-                           [&](const absl::Status& status) { done = std::move(status); });
+                           [&](const absl::Status& status) { done = status; });
     EXPECT_TRUE(rig.RunUntil([&] { return done.has_value(); }));
     return done.value_or(absl::UnknownError("never"));
   };
@@ -341,7 +341,7 @@ TEST(Membership, NoHealthyReplicaIsRemovedBesideOneThatHasFailed) {
   std::optional<absl::Status> changed;
   rig.node(rig.LeaderOf())
       ->ChangeMembership(ShardId(1), {.remove = {NodeId(healthy)}},
-                         [&](const absl::Status& status) { changed = std::move(status); });
+                         [&](const absl::Status& status) { changed = status; });
   ASSERT_TRUE(rig.RunUntil([&] { return changed.has_value(); }));
   EXPECT_TRUE(absl::IsUnavailable(*changed)) << *changed;
   const auto ask = [&](uint64_t node) {
@@ -415,7 +415,7 @@ TEST(Membership, OnlyTheLeaderTakesMembershipChangesAndNamesItself) {
   ASSERT_TRUE(rig.RunUntil([&] { return follower.RouteOf("key").leader == NodeId(leader); }));
   absl::Status answer;
   follower.ChangeMembership(ShardId(1), {.remove = {NodeId(leader)}},
-                            [&](const absl::Status& status) { answer = std::move(status); });
+                            [&](const absl::Status& status) { answer = status; });
   EXPECT_EQ(answer.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_NE(answer.message().find("node " + std::to_string(leader)), absl::string_view::npos);
 }
