@@ -73,6 +73,11 @@ GroupCommitLog::GroupCommitLog(const LogOptions& options, Disk& disk, Clock& clo
     const bool only_in_a_census = group.state_lsn().is_none();
     if (group.suspect() || only_in_a_census) WriteRewrite(id, {}, group, writer_.queue());
   }
+  // A crash may have come between the record that superseded a segment and the batch that declares
+  // it unneeded. An idle node writes no other batch, so one leaves with the first Submit.
+  if (!segments_.empty() && FirstInUse(writer_.durable_lsn().next()) > segments_.oldest().number) {
+    writer_.queue().Open().must_write = true;
+  }
 }
 
 void GroupCommitLog::Enqueue(ShardId group, LogRecord record, Task durable) {
@@ -148,7 +153,11 @@ void GroupCommitLog::OnDurable() {
 
 SegmentNumber GroupCommitLog::FirstNeeded() {
   if (!std::exchange(superseded_, false)) return writer_.first_needed();
-  Lsn oldest = writer_.queue().front().lsn;
+  return FirstInUse(writer_.queue().front().lsn);
+}
+
+SegmentNumber GroupCommitLog::FirstInUse(Lsn next_batch) const {
+  Lsn oldest = next_batch;
   for (const auto& [id, group] : groups_) {
     const Lsn lsn = group.OldestLsn();
     if (!lsn.is_none()) oldest = std::min(oldest, lsn);

@@ -53,6 +53,8 @@ class GroupCommitLog : public Log {
   void WantCensus();
   void TakeCensus();
   SegmentNumber FirstNeeded();
+  // The oldest segment that holds a live record, or else the newest.
+  SegmentNumber FirstInUse(Lsn next_batch) const;
   void ReleaseSegments();
 
   absl::StatusOr<std::vector<EntryRun>> Plan(ShardId id, LogIndex first, LogIndex last,

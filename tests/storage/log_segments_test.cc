@@ -209,6 +209,32 @@ TEST_F(LogSegmentsTest, ASegmentStaysUntilWhatSupersedesItIsDurable) {  // click
   EXPECT_LT(rig_.Segments().size(), before);
 }
 
+// Only the last of several queued batches declares segments unneeded.
+TEST(LogStart, AnIdleLogReleasesSegmentsThatWereSupersededBeforeAPowerCut) {
+  LogOptions options = SmallLog();
+  options.max_batch_bytes = kLogBlockBytes;
+  int cuts_after_compaction = 0;
+  for (uint64_t call = 1;; ++call) {
+    LogRig rig(call, options);
+    ASSERT_TRUE(rig.Open().ok());
+    ASSERT_TRUE(rig.Append(kGroup, Create()));
+    for (uint64_t i = 1; i <= 30; ++i) ASSERT_TRUE(rig.Append(kGroup, Append(i, i)));
+    const std::string oldest = rig.Segments().front();
+    rig.Queue(kGroup, Compact(29));
+    rig.Queue(kGroup, Append(31, 31, 1, kLogBlockBytes));
+    rig.disk().DieAtCall(call);
+    if (rig.Append(kGroup, Append(32, 32))) break;
+    rig.PowerCut(CrashModel::LoseAllUnsynced());
+    ASSERT_TRUE(rig.Open().ok()) << call;
+    if (rig.recovered(kGroup).entries.size() >= 30) continue;
+    ++cuts_after_compaction;
+    rig.Submit();
+    rig.RunFor(options.marker_delay * 3);
+    EXPECT_NE(rig.Segments().front(), oldest) << call;
+  }
+  EXPECT_GT(cuts_after_compaction, 0);
+}
+
 TEST_F(LogSegmentsTest, SupersededSegmentsAreUsedAgain) {
   Fill(kGroup, 12);
   uint64_t index = 12;
