@@ -178,7 +178,8 @@ bool LogTrimmer::IsLogWorthKeeping() const {
 }
 
 void LogTrimmer::ShrinkLog() {
-  if (shared_.phase.holds_snapshot()) return;
+  // The snapshot will replace the log, unless the replica has failed.
+  if (shared_.phase.holds_snapshot() && !shared_.phase.has_failed()) return;
   // Such a replica has nothing to flush, so its few records move to a new segment.
   if (shared_.phase.has_failed() || !shared_.applier.has_state()) {
     return context_.log.Rewrite(shared_.shard, [] {});
