@@ -194,7 +194,7 @@ class Performer {
   }
 
   template <typename AnswerOf>
-  Future<Json> ReadRows(std::vector<std::string> keys, AnswerOf answer_of) {
+  Future<Json> ReadRows(std::vector<std::string> keys, const AnswerOf& answer_of) {
     if (is_bad()) return Refused();
     const bool stale = question_.level == ReadLevel::kStale;
     const size_t asked = keys.size();

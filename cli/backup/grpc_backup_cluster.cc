@@ -114,7 +114,7 @@ class OverGrpc final : public GrpcBackupCluster {
     request.set_after_index(after.value());
     Entries read;
     std::set<std::string> dropped;
-    const absl::Status found = Search(shard, [&](const std::string& address) -> absl::Status {
+    absl::Status found = Search(shard, [&](const std::string& address) -> absl::Status {
       // Its second turn has come, so all others have had theirs.
       if (dropped.contains(address)) return absl::OutOfRangeError("the log is gone");
       absl::StatusOr<wire::ReadLogResponse> response = Call(address, &Stub::ReadLog, request);

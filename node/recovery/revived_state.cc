@@ -39,8 +39,8 @@ absl::StatusOr<Draft> CopyAndReplay(StoppedFolder& folder, const ReachableState&
                                     const std::string& path) {
   const ShardId shard = from.descriptor.shard;
   const storage::RecoveredGroup* const group = folder.Find(shard);
-  const absl::Status changed = absl::FailedPreconditionError(
-      "the replica of shard " + ToString(shard) + " has changed since its survey");
+  absl::Status changed = absl::FailedPreconditionError("the replica of shard " + ToString(shard) +
+                                                       " has changed since its survey");
   if (group == nullptr || group->snapshot.index > from.last) return changed;
   storage::EngineSource& engines = folder.place().engines;
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<storage::Engine> source,

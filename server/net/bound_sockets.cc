@@ -124,7 +124,7 @@ absl::StatusOr<BoundSockets> BindAll(const Address& address, std::vector<Place> 
       continue;
     }
     const int error = errno;
-    const absl::Status failure = BindError(error, address, place);
+    absl::Status failure = BindError(error, address, place);
     // Skipping a busy address would send some clients to the process that holds the port there.
     if (!absl::IsNotFound(failure)) return failure;
     bound.missing.push_back({place.ToString(), std::strerror(error)});

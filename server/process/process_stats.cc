@@ -48,10 +48,10 @@ double AgeSeconds() {
 // The value is computed once, so that it survives clock changes: a different value signals a
 // restart.
 double StartTimeSeconds() {
-  static const double start =
+  static const double kStart =
       std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count() -
       AgeSeconds();
-  return start;
+  return kStart;
 }
 
 }  // namespace

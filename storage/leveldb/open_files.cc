@@ -52,7 +52,7 @@ absl::StatusOr<std::shared_ptr<File>> OpenFiles::OpenNow(const SometimesOpenFile
     opened = disk_.Open(file.path_, OpenMode::kReadOnly);
   }
   std::shared_ptr<File> mine;  // closed after the locks are free, when another thread was faster
-  if (opened.ok()) mine = *std::move(opened);
+  if (opened.ok()) mine = std::move(*opened);
   MutexLock lock(mu_);
   --opening_;
   FLOTILLA_RETURN_IF_ERROR(opened.status());

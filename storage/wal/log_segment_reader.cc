@@ -92,7 +92,7 @@ absl::StatusOr<std::string> SegmentReader::ReadBlock(uint64_t offset) {
     if (!other.has_value()) return block;
     // From the disk, not from memory.
     FLOTILLA_RETURN_IF_ERROR(file_->DropCache());
-    const absl::Status read = file_->Read(*other, kLogBlockBytes).status();
+    absl::Status read = file_->Read(*other, kLogBlockBytes).status();
     if (read.ok()) continue;
     bad.insert(*other);
     if (!absl::IsDataLoss(read) || bad.size() > 1 + kOthersBad) return read;

@@ -80,7 +80,7 @@ TEST(Client, DestructionIsBoundedAndEndsTheCallsUnderWay) {
   server.HoldAnswers();
   auto put = client->PutAsync("k", "v");
   auto chained = client->GetAsync("k").then(
-      [](StatusOr<GetResult> result) { return result.status().reason(); });
+      [](const StatusOr<GetResult>& result) { return result.status().reason(); });
   const auto start = steady_clock::now();
   client.reset();
   EXPECT_LT(steady_clock::now() - start, seconds(1));
@@ -95,7 +95,7 @@ TEST(Client, AContinuationThatCallsAgainWhileTheClientClosesIsAnswered) {
   server.HoldAnswers();
   Client* raw = client.get();
   auto second = client->PutAsync("k", "v").then(
-      [raw](StatusOr<PutResult>) { return raw->PutAsync("again", "v"); });
+      [raw](const StatusOr<PutResult>&) { return raw->PutAsync("again", "v"); });
   client.reset();
   EXPECT_EQ(second.get().status().reason(), reason::kClientClosed);
 }
@@ -172,7 +172,7 @@ TEST(ClientDeathTest, WaitingInAContinuationIsReported) {
         FakeServer server;
         auto client = *Client::Connect(server.endpoint());
         client->PutAsync("k", "v")
-            .then([&](StatusOr<PutResult>) { return client->Get("k").ok(); })
+            .then([&](const StatusOr<PutResult>&) { return client->Get("k").ok(); })
             .get();
       },
       "a continuation waits");

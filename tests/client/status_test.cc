@@ -26,7 +26,7 @@ TEST(Status, CarriesAllThatIsKnown) {
   fields.retry_after = std::chrono::milliseconds(20);
   fields.details = {{"tries", "3"}};
   const Status status(fields);
-  const Status copy = status;
+  const Status copy = status;  // NOLINT(performance-unnecessary-copy-initialization)
   EXPECT_FALSE(copy.ok());
   EXPECT_EQ(copy.retry_after(), std::chrono::milliseconds(20));
   EXPECT_EQ(copy.ToString(),

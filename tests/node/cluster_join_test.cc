@@ -83,7 +83,7 @@ class ClusterJoinTest : public testing::Test {
     }
     return *disk;
   }
-  Joiner& Start(uint64_t id, std::vector<uint64_t> join = {1, 2, 3}, uint32_t initial = 3,
+  Joiner& Start(uint64_t id, const std::vector<uint64_t>& join = {1, 2, 3}, uint32_t initial = 3,
                 const kv::Limits& limits = {}) {
     std::vector<std::string> addresses;
     for (const uint64_t other : join) addresses.push_back(AddressOf(other));
@@ -145,7 +145,7 @@ class ClusterJoinTest : public testing::Test {
     }
     exchange.done(std::move(reply));
   }
-  bool OneClusterOf(std::vector<uint64_t> ids) {
+  bool OneClusterOf(const std::vector<uint64_t>& ids) {
     std::set<ClusterId> clusters;
     for (const uint64_t id : ids) clusters.insert(nodes_[id]->identity().cluster);
     return clusters.size() == 1 && !clusters.begin()->is_none();

@@ -88,7 +88,7 @@ absl::Status NodeRig::TryStart(uint64_t id) {
       .logger = logger_,
       .authorizer = own_authorizers_.contains(id) ? *own_authorizers_.at(id) : authorizer_,
       .seed = random.Next(),
-      .on_fatal = [this, id](absl::Status why) { fatal_[id] = why; }};
+      .on_fatal = [this, id](absl::Status why) { fatal_[id] = std::move(why); }};
   absl::StatusOr<std::unique_ptr<Node>> node = Node::Start(options, std::move(environment));
   if (!node.ok()) {
     process.reset();

@@ -498,7 +498,8 @@ TEST_F(LogSegmentsTest, ARecordUnderWayReleasesNothingWhenAReadEnds) {
     ASSERT_TRUE(rig.Open().ok());
     rig.RunFor(std::chrono::milliseconds(20));
     bool read = false;
-    rig.log().ReadEntries(kGroup, LogIndex(1), LogIndex(12), 1 << 20, [&](auto) { read = true; });
+    rig.log().ReadEntries(kGroup, LogIndex(1), LogIndex(12), 1 << 20,
+                          [&](const auto&) { read = true; });
     const size_t compacted = rig.Queue(kGroup, Compact(12));
     rig.Submit();
     while (!read || !rig.acked(compacted)) {

@@ -16,7 +16,7 @@ from tests.suite import sources
 from tests.suite.job import ROOT
 from tests.suite.sources import Source
 
-CLANG_TIDY = ["clang-tidy-16", "--config-file=.clang-tidy", "--quiet", "--warnings-as-errors=*"]
+CLANG_TIDY = ["clang-tidy-22", "--config-file=.clang-tidy", "--quiet", "--warnings-as-errors=*"]
 
 
 def sources_that_cover(files: Sequence[str], compiled: Mapping[str, Source]) -> list[str]:
@@ -31,7 +31,7 @@ def sources_that_cover(files: Sequence[str], compiled: Mapping[str, Source]) -> 
 
 def tidy_commands(paths: Sequence[str], compiled: Mapping[str, Source],
                   scratch: pathlib.Path) -> dict[str, list[str]]:
-    """clang-tidy spends most of its time in the libraries' headers, which a group reads only once.
+    """Most of the time goes into parsing the libraries' headers, which a group reads only once.
 
     Sources keep the groups and the order of the unity build, where they are known to compile.
     """

@@ -52,7 +52,7 @@ TEST_F(AnyNode, FindsALeaderOfWhichTheDirectoryHasNotHeard) {
   const uint64_t next = leader % 3 + 1;
   absl::Status moved = absl::UnknownError("not yet");
   rig_.node(leader)->TransferLeadership(ShardId(1), NodeId(next),
-                                        [&](absl::Status status) { moved = status; });
+                                        [&](absl::Status status) { moved = std::move(status); });
   ASSERT_TRUE(rig_.RunUntil([&] { return rig_.LeaderOf() == next; }));
   ASSERT_TRUE(moved.ok()) << moved;
   EXPECT_LT(TimeOf([&] { return rig_.Put(kGuest, "k", "w").error; }), milliseconds(100));

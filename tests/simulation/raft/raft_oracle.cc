@@ -91,7 +91,7 @@ bool RaftOracle::IsCommitted(LogIndex index, Link link) const {
   return index >= first_ && index <= max_committed_ && CommittedLink(index) == link;
 }
 
-void RaftOracle::Fail(const raft::Member& member, std::string what) const {
+void RaftOracle::Fail(const raft::Member& member, const std::string& what) const {
   std::ostringstream os;
   os << "group " << group_ << ", member " << member << ": " << what;
   record_.Fail(os.str());

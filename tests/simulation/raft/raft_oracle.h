@@ -58,7 +58,7 @@ class RaftOracle {
     Link link = 0;
   };
   const Committed& CommittedAt(LogIndex index) const;
-  void Fail(const raft::Member& member, std::string what) const;
+  void Fail(const raft::Member& member, const std::string& what) const;
 
   const ShardId group_;
   RunRecord& record_;

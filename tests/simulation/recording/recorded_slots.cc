@@ -18,7 +18,7 @@ absl::StatusOr<RecordedSlots> RecordedSlots::Of(const Recording& recording) {
   RecordedSlots slots(recording);
   for (size_t number = 0; number < recording.calls.size(); ++number) {
     const bool is_scan = IsScan(recording.calls[number]);
-    const absl::Status added = is_scan ? slots.AddScan(number) : slots.Add(number);
+    absl::Status added = is_scan ? slots.AddScan(number) : slots.Add(number);
     if (!added.ok()) return added;
   }
   for (const ScanReport& scan : slots.scans_) {

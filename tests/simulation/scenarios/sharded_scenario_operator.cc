@@ -42,15 +42,16 @@ void ShardedScenario::AskUntil(const std::string& what, const std::function<bool
 
 void ShardedScenario::AskChange(ShardId shard, const raft::ConfigurationChange& change) {
   const NodeIndex leader = LeaderOf(shard).value();
-  machine(leader).executor().Post(
-      [node = node(leader), shard, change] { node->ChangeMembership(shard, change, [](auto) {}); });
+  machine(leader).executor().Post([node = node(leader), shard, change] {
+    node->ChangeMembership(shard, change, [](const auto&) {});
+  });
 }
 
 void ShardedScenario::AskHandOver(ShardId shard, NodeIndex to) {
   const NodeIndex leader = LeaderOf(shard).value();
   if (ReplicaOf(leader, shard)->raft.transfer_target != raft::Member()) return;
   machine(leader).executor().Post([node = node(leader), shard, to] {
-    node->TransferLeadership(shard, NodeOf(to), [](auto) {});
+    node->TransferLeadership(shard, NodeOf(to), [](const auto&) {});
   });
 }
 
@@ -59,15 +60,17 @@ void ShardedScenario::AskSplit(ShardId shard, ShardId child, sharding::Slot at) 
   if (!leader.has_value()) return;
   const uint64_t version = ReplicaOf(*leader, shard)->shard_version;
   machine(*leader).executor().Post([node = node(*leader), shard, child, at, version] {
-    node->SplitShard(shard, {.child = child, .at = at, .shard_version = version}, [](auto) {});
+    node->SplitShard(shard, {.child = child, .at = at, .shard_version = version},
+                     [](const auto&) {});
   });
 }
 
 void ShardedScenario::AskDuty(NodeIndex node, sharding::NodeDuty duty) {
   const std::optional<NodeIndex> leader = LeaderOf(kv::kDirectoryShard);
   if (!leader.has_value()) return;
-  machine(*leader).executor().Post(
-      [at = this->node(*leader), node, duty] { at->SetNodeDuty(NodeOf(node), duty, [](auto) {}); });
+  machine(*leader).executor().Post([at = this->node(*leader), node, duty] {
+    at->SetNodeDuty(NodeOf(node), duty, [](const auto&) {});
+  });
 }
 
 void ShardedScenario::Split(ShardId shard, ShardId child, sharding::Slot at) {
