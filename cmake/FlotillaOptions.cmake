@@ -37,6 +37,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   add_compile_options(-Wno-maybe-uninitialized)
   # It takes a source in a unity group for a header, where members of local types would be wrong.
   add_compile_options(-Wno-subobject-linkage)
+  # Only large units have a limit on inlining. At the default of 40 %, a unity group reaches it
+  # before the moves of strings are inlined, and a get takes 6 % more instructions.
+  add_compile_options(--param=inline-unit-growth=100)
 endif()
 
 set(FLOTILLA_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them (empty: none)")
