@@ -53,6 +53,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1798171725332, "a replica that had missed a split sent every retry to the parent's leader"},
     {1798198010920, "the directory's hand-over lost the repairs planned with it, each time"},
     {1798268776972, "an idle node kept the segments that it had emptied just before a crash"},
+    {632, "a group without a leader got no goal, so a slow learner chased the probe's writes"},
 };
 
 inline constexpr RegressionSeed kExpiryRegressions[] = {

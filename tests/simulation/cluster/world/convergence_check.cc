@@ -23,8 +23,9 @@ using std::chrono::seconds;
 
 bool ConvergenceCheck::AwaitConvergence() {
   const Duration end = run_.world.now() + run_.options.liveness_limit;
-  NoteGoals();
+  goals_.clear();
   while (!run_.record.failed()) {
+    NoteGoals();
     std::string missing = WhatMembersLack();
     if (missing.empty()) missing = WhatMapsLack();
     if (missing.empty()) break;
@@ -159,10 +160,10 @@ std::string ConvergenceCheck::WhatMembersLack() const {
 }
 
 void ConvergenceCheck::NoteGoals() {
-  goals_.clear();
   for (const ShardId group : shards_.Groups()) {
     const auto leader = run_.host->LeaderOf(group);
-    if (leader.has_value()) goals_[group] = run_.host->ReplicaOf(*leader, group)->raft.last_index;
+    if (!leader.has_value()) continue;
+    goals_.try_emplace(group, run_.host->ReplicaOf(*leader, group)->raft.last_index);
   }
 }
 

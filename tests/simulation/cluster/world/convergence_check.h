@@ -39,8 +39,8 @@ class ConvergenceCheck {
   KnownShards& shards_;
   Supervisor& supervisor_;
   InspectingRunner& runner_;
-  // Holds the last index of each group that had a leader when AwaitConvergence last began. Later
-  // entries may still be in flight.
+  // Holds the last index of each group when the latest AwaitConvergence first saw it with a leader.
+  // Later entries may still be in flight.
   std::map<ShardId, LogIndex> goals_;
 };
 
