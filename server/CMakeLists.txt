@@ -64,6 +64,7 @@ flotilla_library(server_access
   HEADERS
     access/auth_context.h
     access/guard.h
+    access/input_budget.h
     access/key_set.h
     access/password_checker.h
     access/policy.h

@@ -13,6 +13,7 @@
 #include "base/posix/posix_sequence.h"
 #include "base/status_macros.h"
 #include "node/node.h"
+#include "server/access/input_budget.h"
 #include "server/access/policy_editor.h"
 #include "server/config/settings.h"
 #include "server/console/reporter.h"
@@ -296,6 +297,9 @@ class Host : public NodeHost {
   const MemoryTrimmer trimmer_;
   MetricsRegistry metrics_;
   RequestMetrics request_metrics_;
+  InputBudget input_budget_{
+      options_.max_input_bytes.bytes,
+      &metrics_.AddGauge("flotilla_input_bytes", "Bytes of input being received, on all ports.")};
   AuditLog audit_;
   std::optional<CertificateWatch> certificates_;
   CredentialsFactory credentials_;

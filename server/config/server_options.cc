@@ -145,13 +145,16 @@ absl::Status ValidateLimits(const ServerOptions& options) {
                      "; it must be at least 2MiB more than max-command-size, that is ",
                      FormatValue(least_message)));
   }
-  // A stream or call gets at most a quarter of the budget, and one answer can fill a message.
-  if (options.max_unsent_bytes.bytes < 4 * options.max_message_bytes.bytes) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("request.max-answer-size is ", FormatValue(options.max_unsent_bytes),
-                     "; it must be at least four times max-message-size, that is ",
-                     FormatValue(ByteSize{4 * options.max_message_bytes.bytes})));
-  }
+  // A stream or call gets at most a quarter of a budget, and may need it for one whole message.
+  const ByteSize least_budget{4 * options.max_message_bytes.bytes};
+  const auto check_budget = [&least_budget](const char* name, ByteSize budget) {
+    if (budget.bytes >= least_budget.bytes) return absl::OkStatus();
+    return absl::InvalidArgumentError(absl::StrCat(
+        name, " is ", FormatValue(budget),
+        "; it must be at least four times max-message-size, that is ", FormatValue(least_budget)));
+  };
+  FLOTILLA_RETURN_IF_ERROR(check_budget("request.max-answer-size", options.max_unsent_bytes));
+  FLOTILLA_RETURN_IF_ERROR(check_budget("request.max-input-size", options.max_input_bytes));
   if (options.max_pending_requests == 0) {
     return absl::InvalidArgumentError(
         "request.max-pending is 0, which refuses all requests; it must be at least 1");

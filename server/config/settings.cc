@@ -118,6 +118,10 @@ constexpr Setting kSettings[] = {
     Of<&O::max_pending_requests>("request.max-pending",
                                  "Requests accepted and not yet answered; more are refused."),
     Of<&O::max_pending_bytes>("request.max-pending-size", "The same in bytes."),
+    Of<&O::max_input_bytes>("request.max-input-size",
+                            "Input being received, on all ports together; an eighth of it for "
+                            "callers that have not logged in. At least four times "
+                            "max-message-size."),
     Of<&O::max_unsent_bytes>("request.max-answer-size",
                              "Answers that have not left yet; reads beyond it are refused. At "
                              "least four times max-message-size."),
