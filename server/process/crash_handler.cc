@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <csignal>
@@ -60,11 +61,23 @@ LogLevel LevelOf(gpr_log_severity severity) {
   return LogLevel::kError;
 }
 
+// gRPC reports these as errors, although a load balancer causes one with each check of a port: by
+// a reset, or by a handshake without a certificate, under its own name or in SSL 3.
+bool MayComeFromPortCheck(std::string_view message) {
+  constexpr std::array kSigns = {"Failed getpeername", "peer did not return a certificate",
+                                 "No match found for server name", "version too low"};
+  return std::ranges::any_of(
+      kSigns, [message](const char* sign) { return message.find(sign) != std::string_view::npos; });
+}
+
 // What GRPC_VERBOSITY and GRPC_TRACE ask for comes out whatever --log-level says.
 void LogForGrpc(gpr_log_func_args* line) {
   const std::string_view file(line->file);
-  global_logger.load()->Write(
-      LevelOf(line->severity), "grpc",
+  JsonLogger& logger = *global_logger;
+  const bool is_harmless = MayComeFromPortCheck(line->message);
+  if (is_harmless && !logger.Enabled(LogLevel::kDebug)) return;
+  logger.Write(
+      is_harmless ? LogLevel::kDebug : LevelOf(line->severity), "grpc",
       {{"at", std::string(file.substr(file.rfind('/') + 1)) + ":" + std::to_string(line->line)},
        {"message", line->message}});
 }
