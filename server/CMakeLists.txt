@@ -233,6 +233,7 @@ flotilla_library(server
     http/browser_guard.cc
     http/guarded_pages.cc
     http/health_pages.cc
+    http/http_body.cc
     http/http_connection.cc
     http/http_endpoint.cc
     http/http_message.cc
@@ -293,6 +294,7 @@ flotilla_library(server
     http/browser_guard.h
     http/guarded_pages.h
     http/health_pages.h
+    http/http_body.h
     http/http_connection.h
     http/http_endpoint.h
     http/http_message.h

@@ -32,8 +32,16 @@ class Seats {
  public:
   explicit Seats(long count) : count_(count) {}
 
-  // Returns null if all are taken. The seat is free again when its last copy goes, on any thread.
-  std::shared_ptr<void> Take() const { return seat_.use_count() > count_ ? nullptr : seat_; }
+  // Returns a responder that holds a seat until it is called, or null if all are taken.
+  HttpResponder Take(const HttpResponder& respond) const {
+    if (seat_.use_count() > count_) return nullptr;
+    // All copies of the responder let go before the caller can come again.
+    return [held = std::make_shared<std::shared_ptr<void>>(seat_),
+            respond](std::function<HttpReply()> make_reply) {
+      held->reset();
+      respond(std::move(make_reply));
+    };
+  }
 
  private:
   const long count_;
@@ -68,39 +76,51 @@ GuardedHandler SlowRequestsHandler(const Reporter& reporter, const ServerOptions
   });
 }
 
-const char* ComplaintOf(int status) {
-  if (status == 411) return "a put needs a body with a Content-Length; use curl --data-binary";
-  if (status == 413) return "the body is larger than any value may be";
-  return "the request is malformed; a literal % is written %25";
+// Counts a large reply until its caller has read it. Only reads have large replies, so one that
+// finds no room can be refused.
+HttpReply WithinBudget(HttpReply reply, AnswerBudget& budget) {
+  constexpr size_t kSmallReplyBytes = 4 << 10;
+  if (reply.status != 200 || reply.body.size() <= kSmallReplyBytes) return reply;
+  const auto account = std::make_shared<AnswerAccount>(budget);
+  if (reply.body.size() > account->room() && budget.used() > 0) {
+    return ErrorReply(
+        ToHttpError(false, node::Overloaded("too many bytes of answers wait to be read")));
+  }
+  account->Take(reply.body.size());
+  reply.held_until_sent = account;
+  return reply;
 }
 
 // Runs on the endpoint's thread.
 class Routes {
  public:
-  Routes(const ServerOptions& options, HttpHandler guarded)
+  Routes(const ServerOptions& options, AnswerBudget& answers, HttpHandler guarded)
       : serves_console_(options.http_console),
         serves_keys_(options.http_keys),
         hosts_(absl::StrCat(options.http_hosts, ",", options.listen_http.host, ",",
                             options.advertise_http.host, ",", options.advertise_client.host)),
+        answers_(answers),
         guarded_(std::move(guarded)) {}
 
   void Serve(HttpRequest request, CallerCredentials credentials,
              const HttpResponder& respond) const {
     std::optional<HttpReply> file = serves_console_ ? ConsoleFile(request.path) : std::nullopt;
-    if (!file.has_value() && !request.path.starts_with("/v1/"))
-      return guarded_(std::move(request), std::move(credentials), respond);
-    const bool is_about_keys = IsAboutKeys(request.path);
-    std::optional<HttpError> refusal = RefuseForm(request);
-    if (!refusal.has_value() && !file.has_value()) refusal = RefuseCall(request);
-    std::shared_ptr<void> seat = (is_about_keys ? key_seats_ : status_seats_).Take();
-    if (!refusal.has_value() && !file.has_value() && seat == nullptr) {
-      refusal = ToHttpError(!request.only_reads(),
-                            node::Overloaded("too many HTTP requests wait on this node"));
+    const Seats* seats = &page_seats_;
+    HttpResponder finish = respond;
+    if (file.has_value() || request.path.starts_with("/v1/")) {
+      seats = IsAboutKeys(request.path) ? &key_seats_ : &status_seats_;
+      finish = Finishing(request, respond);
+      std::optional<HttpError> refusal = RefuseForm(request);
+      if (!refusal.has_value() && !file.has_value()) refusal = RefuseCall(request);
+      if (refusal.has_value()) return finish([error = *refusal] { return ErrorReply(error); });
+      if (file.has_value()) return finish([reply = *std::move(file)] { return reply; });
     }
-    const HttpResponder finish = Finishing(request, std::move(seat), respond);
-    if (refusal.has_value()) return finish([error = *refusal] { return ErrorReply(error); });
-    if (file.has_value()) return finish([reply = *std::move(file)] { return reply; });
-    guarded_(std::move(request), std::move(credentials), finish);
+    if (HttpResponder seated = seats->Take(finish))
+      return guarded_(std::move(request), std::move(credentials), std::move(seated));
+    finish([is_write = !request.only_reads()] {
+      return ErrorReply(
+          ToHttpError(is_write, node::Overloaded("too many HTTP requests wait on this node")));
+    });
   }
 
  private:
@@ -112,8 +132,6 @@ class Routes {
           absl::StrCat("this node does not go by the name ", AbslView(request.Header("host")),
                        "; use its address, or add the name to --http.hosts"));
     }
-    if (request.status != 200)
-      return Refusal(is_write, request.status, "INVALID_REQUEST", ComplaintOf(request.status));
     const bool changes_keys =
         IsAboutKeys(request.path) && (request.method == "PUT" || request.method == "DELETE");
     if (is_write && !changes_keys) {
@@ -121,8 +139,11 @@ class Routes {
                      absl::StrCat("the methods here are ", MethodsOf(request)));
     }
     // A forgotten --data would otherwise empty the key.
-    if (request.method == "PUT" && request.Header("content-length").empty())
-      return Refusal(is_write, 411, "INVALID_REQUEST", ComplaintOf(411));
+    if (request.method == "PUT" && !request.is_chunked &&
+        !request.headers.contains("content-length")) {
+      return Refusal(is_write, 411, "INVALID_REQUEST",
+                     "a put needs a body with a Content-Length; use curl --data-binary");
+    }
     return std::nullopt;
   }
 
@@ -146,17 +167,17 @@ class Routes {
     return IsAboutKeys(request.path) ? "GET, HEAD, PUT, DELETE" : "GET, HEAD";
   }
 
-  // Returns a responder that holds the seat, and adds the headers that all replies share.
-  static HttpResponder Finishing(const HttpRequest& request, std::shared_ptr<void> seat,
-                                 const HttpResponder& respond) {
+  // Returns a responder that adds the headers that all replies share.
+  HttpResponder Finishing(const HttpRequest& request, const HttpResponder& respond) const {
     // The console has a form of its own, which the browser's dialog for Basic would cover.
     const char* const challenge = request.headers.contains("x-requested-with")
                                       ? R"(Bearer realm="Flotilla")"
                                       : R"(Basic realm="Flotilla", charset="UTF-8")";
-    return [challenge, methods = MethodsOf(request), seat = std::move(seat),
+    AnswerBudget* const budget = IsAboutKeys(request.path) ? &answers_ : nullptr;
+    return [challenge, methods = MethodsOf(request), budget,
             respond](std::function<HttpReply()> make_reply) {
-      respond([challenge, methods, make = std::move(make_reply)] {
-        HttpReply reply = make();
+      respond([challenge, methods, budget, make = std::move(make_reply)] {
+        HttpReply reply = budget == nullptr ? make() : WithinBudget(make(), *budget);
         if (reply.status == 401) reply.headers["WWW-Authenticate"] = challenge;
         if (reply.status == 405) reply.headers["Allow"] = methods;
         Confine(reply);
@@ -168,10 +189,12 @@ class Routes {
   const bool serves_console_;
   const bool serves_keys_;
   const KnownHosts hosts_;
+  AnswerBudget& answers_;
   const HttpHandler guarded_;
-  // Together they leave some of the endpoint's 64 connections to the probes.
+  // Each kind has its own, so that callers of keys keep out neither operators nor scrapers.
   const Seats key_seats_{48};
   const Seats status_seats_{12};
+  const Seats page_seats_{12};
 };
 
 }  // namespace
@@ -179,10 +202,11 @@ class Routes {
 HttpHandler RouteHttp(const ServerOptions& options, const HttpBackends& backends,
                       std::map<std::string, HttpPage> pages) {
   const auto routes = std::make_shared<Routes>(
-      options, GuardPages(*backends.gateway.guard(), backends.gateway.executor(), std::move(pages),
-                          {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
-                           {kClusterPath, ClusterHandler(backends.survey, options.http_keys)},
-                           {kSlowRequestsPath, SlowRequestsHandler(backends.reporter, options)}}));
+      options, backends.gateway.budget(),
+      GuardPages(*backends.gateway.guard(), backends.gateway.executor(), std::move(pages),
+                 {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
+                  {kClusterPath, ClusterHandler(backends.survey, options.http_keys)},
+                  {kSlowRequestsPath, SlowRequestsHandler(backends.reporter, options)}}));
   return
       [routes](HttpRequest request, CallerCredentials credentials, const HttpResponder& respond) {
         routes->Serve(std::move(request), std::move(credentials), respond);

@@ -42,6 +42,7 @@
 #include "server/process/memory_trimmer.h"
 #include "server/process/version.h"
 #include "server/redis_endpoint.h"
+#include "server/rest/json_reply.h"
 #include "server/rpc/grpc_loop.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 
@@ -219,7 +220,9 @@ class Host : public NodeHost {
 
   void ServeHttp(std::unique_ptr<Listener> listener) {
     survey_ = Survey::Create(*reporter_, transport_->environment());
-    http_ = HttpEndpoint::Create(std::move(listener), credentials_);
+    http_ = HttpEndpoint::Create(std::move(listener),
+                                 {clock_, credentials_, input_budget_, RefusalReply},
+                                 {descriptors_.peers, descriptors_.http});
     http_->Serve(
         {{"/livez", [this](const HttpQuery& query) { return LivePage(*board_, query); }},
          {"/readyz", [this](const HttpQuery& query) { return ReadyPage(*board_, query); }}},

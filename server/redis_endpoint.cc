@@ -76,7 +76,9 @@ void RedisEndpoint::Welcome(Descriptor socket) {
     return;
   const int on = 1;
   ::setsockopt(socket.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-  ClientSocket client(std::move(socket), credentials_, "-ERR this port requires TLS\r\n");
+  ClientSocket client(std::move(socket), credentials_,
+                      {"-ERR this port requires TLS\r\n",
+                       "-ERR this port requires TLS with a client certificate\r\n"});
   auto protocol = std::make_shared<redis::RedisConnection>(service_, client.address(),
                                                            [this, id] { ServeSoon(id); });
   connections_.emplace(id, Connection{std::move(client), std::move(protocol)});

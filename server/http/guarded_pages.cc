@@ -27,8 +27,6 @@ HttpHandler GuardPages(Guard& guard, Executor& executor, std::map<std::string, H
                        std::map<std::string, GuardedHandler> handlers) {
   return [&guard, &executor, pages = std::move(pages), handlers = std::move(handlers)](
              HttpRequest request, CallerCredentials credentials, const HttpResponder& respond) {
-    if (request.status != 200)
-      return respond([status = request.status] { return HttpReply{.status = status}; });
     GuardedHandler handle;
     for (const auto& [prefix, handler] : handlers) {
       if (request.path.starts_with(prefix)) handle = handler;

@@ -28,7 +28,8 @@ HttpReply Page(const std::vector<HealthCheck>& checks, const HttpQuery& query) {
                     check.ok ? " ok" : absl::StrCat(" failed: ", check.complaint), "\n");
   }
   const bool all_ok = reply.status == 200;
-  reply.body = absl::StrCat(query.verbose || !all_ok ? lines : "", all_ok ? "ok\n" : "not ready\n");
+  const bool lists_checks = !query.verdict_only && (query.verbose || !all_ok);
+  reply.body = absl::StrCat(lists_checks ? lines : "", all_ok ? "ok\n" : "not ready\n");
   return reply;
 }
 

@@ -1,12 +1,13 @@
 #include "server/http/http_connection.h"
 
 #include <poll.h>
+#include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
+#include <cerrno>
+#include <span>
 #include <utility>
-
-#include "absl/strings/match.h"
-#include "base/status_macros.h"
 
 namespace flotilla::server {
 
@@ -15,69 +16,221 @@ namespace {
 constexpr const char* kUseTls =
     "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\nthis port requires HTTPS\n";
 
+// A client that reads until the connection closes waits this long. One that asks for keep-alive, or
+// has used it, gets more than the minute for which load balancers keep their connections.
+constexpr std::chrono::seconds kShortWait{5};
+constexpr std::chrono::seconds kLongKeepAlive{75};
+constexpr std::chrono::seconds kLongWait{30};
+
+// A head up to this size stays outside the budget, so that a probe or a login always gets in.
+constexpr size_t kSmallHeadBytes = 4 << 10;
+constexpr size_t kReadBytes = 16 << 10;
+// Connections take turns.
+constexpr int kReadsPerTurn = 16;
+
+HttpRefusal NoRoomForInput() {
+  return {503, "too much input is being received on this node", "OVERLOADED"};
+}
+
+// Assigning an empty string would keep the memory.
+void FreeString(std::string& text) { std::string().swap(text); }
+
 }  // namespace
 
-HttpConnection::HttpConnection(Descriptor socket, const CredentialsFactory& credentials,
-                               MonoTime now)
-    : socket_(std::move(socket), credentials, kUseTls), accepted_(now) {}
+HttpConnection::HttpConnection(Descriptor socket, const Environment& environment)
+    : environment_(environment),
+      socket_(std::move(socket), environment.credentials, {.plain_text = kUseTls}),
+      stage_began_(environment.clock.Now()),
+      deadline_(stage_began_ + kShortWait),
+      reserved_(environment.budget, InputShare::kAnonymous) {
+  socket_.AdmitWithoutCertificate();
+}
 
-bool HttpConnection::IsOver(MonoTime now) const {
-  return stage_ == Stage::kDone ||
-         now >= accepted_ + std::chrono::seconds(head_.has_value() ? 30 : 5);
+bool HttpConnection::is_receiving() const {
+  return stage_ == Stage::kNew || stage_ == Stage::kIdle || stage_ == Stage::kHead ||
+         stage_ == Stage::kBody;
 }
 
 short HttpConnection::events() const {
   if (stage_ == Stage::kWaiting) return 0;
-  return stage_ == Stage::kSending || socket_.WaitsToWrite() ? POLLOUT : POLLIN;
+  return stage_ == Stage::kSending || (is_receiving() && socket_.WaitsToWrite()) ? POLLOUT : POLLIN;
+}
+
+void HttpConnection::Enter(Stage stage) {
+  stage_ = stage;
+  stage_began_ = environment_.clock.Now();
+  const bool is_short = stage == Stage::kHead || stage == Stage::kClosing;
+  deadline_ = stage_began_ + (stage == Stage::kIdle ? keep_alive_
+                              : is_short            ? kShortWait
+                                                    : kLongWait);
+  has_work_ = is_receiving() && (!received_.empty() || may_have_more_ || input_has_ended_);
+  if (stage != Stage::kClosing) return;
+  socket_.Shutdown();
+  FreeString(received_);
+  FreeString(request_.body);
+  reserved_.Shrink(reserved_.bytes());
 }
 
 std::optional<HttpRequest> HttpConnection::Advance() {
-  if (stage_ == Stage::kReceiving) return Receive();
-  // Only a broken connection has events meanwhile.
-  if (stage_ == Stage::kWaiting) stage_ = Stage::kDone;
-  Send();
+  if (is_receiving()) return Receive();
+  if (stage_ == Stage::kSending) {
+    Send();
+  } else if (stage_ == Stage::kClosing) {
+    DiscardInput();
+  } else {
+    // Only a broken connection has events while it waits.
+    Enter(Stage::kDone);
+  }
   return std::nullopt;
 }
 
 std::optional<HttpRequest> HttpConnection::Receive() {
-  std::array<char, 16 << 10> buffer;
-  while (true) {
-    const ClientSocket::Transfer got = socket_.Read(buffer);
-    received_.append(buffer.data(), got.bytes);
-    if (!head_.has_value()) {
-      head_ = ParseHttpRequest(received_);
-      if (head_.has_value() && head_->status == 200 &&
-          absl::EqualsIgnoreCase(AbslView(head_->Header("expect")), "100-continue")) {
-        socket_.Write("HTTP/1.1 100 Continue\r\n\r\n");
-      }
+  for (int reads = 0;; ++reads) {
+    if (stage_ == Stage::kBody) {
+      TakeBody();
+    } else {
+      TakeHead();
     }
-    if (head_.has_value() &&
-        (head_->status != 200 || received_.size() >= head_->head_bytes + head_->body_bytes)) {
+    if (!is_receiving()) break;
+    if (input_has_ended_) {
+      Enter(Stage::kClosing);
       break;
     }
-    if (got.has_ended) stage_ = Stage::kDone;
-    if (got.bytes < buffer.size()) return std::nullopt;
+    has_work_ = may_have_more_;
+    if (reads == kReadsPerTurn || (reads > 0 && !may_have_more_)) break;
+    ReadSocket();
   }
-  stage_ = Stage::kWaiting;
-  HttpRequest request = *head_;
-  request.body = std::exchange(received_, {}).substr(request.head_bytes, request.body_bytes);
+  if (stage_ != Stage::kWaiting) return std::nullopt;
+  std::string body = std::exchange(request_.body, {});
+  HttpRequest request = request_;
+  request.body = std::move(body);
   return request;
 }
 
-void HttpConnection::Reply(const HttpReply& reply) {
-  reply_ = FormatHttpReply(reply, head_->head_only);
-  stage_ = Stage::kSending;
+void HttpConnection::ReadSocket() {
+  std::array<char, kReadBytes> buffer;
+  const size_t wanted = stage_ == Stage::kBody ? kReadBytes : kSmallHeadBytes;
+  const ClientSocket::Transfer got = socket_.Read(std::span<char>(buffer.data(), wanted));
+  received_.append(buffer.data(), got.bytes);
+  may_have_more_ = got.bytes == wanted;
+  input_has_ended_ = got.has_ended;
+}
+
+void HttpConnection::TakeHead() {
+  // Some clients send an empty line after a body.
+  size_t blank = 0;
+  while (received_.compare(blank, 2, "\r\n") == 0) blank += 2;
+  received_.erase(0, blank);
+  if (received_.empty()) return;
+  std::optional<HttpRequest> head = ParseHttpRequest(received_);
+  if (!head.has_value()) {
+    if (stage_ != Stage::kHead) Enter(Stage::kHead);
+    if (received_.size() > kSmallHeadBytes && !reserved_.Resize(received_.capacity()))
+      Refuse(NoRoomForInput());
+    return;
+  }
+  request_ = *std::move(head);
+  if (request_.refusal.has_value()) return Refuse(*std::exchange(request_.refusal, std::nullopt));
+  received_.erase(0, request_.head_bytes);
+  // A small body has come with the head, and needs no second visit to the handler.
+  if (!request_.is_chunked && request_.body_bytes <= received_.size()) {
+    request_.body = received_.substr(0, request_.body_bytes);
+    request_.has_unread_body = false;
+    received_.erase(0, request_.body_bytes);
+  }
+  received_.shrink_to_fit();
+  Enter(Stage::kWaiting);
+}
+
+void HttpConnection::AskForBody(size_t max_bytes) {
+  // The handler has identified the caller.
+  reserved_ = InputReservation(environment_.budget, InputShare::kLoggedIn);
+  body_reader_.emplace(request_, max_bytes);
+  if (request_.is_http_1_0 || !request_.HeaderHas("expect", "100-continue"))
+    return Enter(Stage::kBody);
+  StartSending("HTTP/1.1 100 Continue\r\n\r\n", Stage::kBody);
+}
+
+void HttpConnection::TakeBody() {
+  if (const auto refusal = body_reader_->Read(received_, request_.body)) return Refuse(*refusal);
+  if (!reserved_.Resize(request_.head_bytes + request_.body.capacity() + received_.capacity()))
+    return Refuse(NoRoomForInput());
+  if (!body_reader_->is_done()) return;
+  request_.has_unread_body = false;
+  received_.shrink_to_fit();
+  Enter(Stage::kWaiting);
+}
+
+void HttpConnection::Reply(HttpReply reply, bool may_keep_alive) {
+  if (stage_ != Stage::kWaiting) return;
+  if (reply.status == 100) return AskForBody(reply.max_body_bytes);
+  // An unread body must never be taken for the next request.
+  const bool stays = may_keep_alive && request_.AllowsKeepAlive() && !request_.has_unread_body;
+  const bool is_reused = keep_alive_.count() > 0 || request_.HeaderHas("connection", "keep-alive");
+  keep_alive_ = !stays ? std::chrono::seconds(0) : is_reused ? kLongKeepAlive : kShortWait;
+  const bool head_only = std::exchange(request_, {}).head_only;
+  reserved_ = InputReservation(environment_.budget, InputShare::kAnonymous);
+  if (!stays) FreeString(received_);
+  held_until_sent_ = std::move(reply.held_until_sent);
+  StartSending(FormatHttpReply(reply, head_only, keep_alive_),
+               stays ? Stage::kIdle : Stage::kClosing);
+}
+
+void HttpConnection::Refuse(const HttpRefusal& why) {
+  stage_ = Stage::kWaiting;
+  Reply(environment_.refuse(request_, why), /*may_keep_alive=*/false);
+}
+
+void HttpConnection::StartSending(std::string bytes, Stage then) {
+  output_ = std::move(bytes);
+  sent_ = 0;
+  after_sending_ = then;
+  Enter(Stage::kSending);
   Send();
 }
 
 void HttpConnection::Send() {
-  while (stage_ == Stage::kSending) {
-    const ClientSocket::Transfer put = socket_.Write(std::string_view(reply_).substr(sent_));
-    sent_ += put.bytes;
-    if (sent_ == reply_.size()) socket_.Shutdown();
-    if (put.has_ended || sent_ == reply_.size()) stage_ = Stage::kDone;
+  while (sent_ < output_.size()) {
+    const ClientSocket::Transfer put = socket_.Write(std::string_view(output_).substr(sent_));
+    if (put.has_ended) return Enter(Stage::kDone);
     if (put.bytes == 0) return;
+    sent_ += put.bytes;
   }
+  FreeString(output_);
+  held_until_sent_.reset();
+  Enter(after_sending_);
+}
+
+// Reads below TLS, since nothing needs to be decrypted.
+void HttpConnection::DiscardInput() {
+  std::array<char, 4 * kReadBytes> buffer;
+  for (int reads = 0; reads < kReadsPerTurn; ++reads) {
+    const ssize_t got = ::recv(socket_.fd(), buffer.data(), buffer.size(), 0);
+    if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
+    if (got <= 0) return Enter(Stage::kDone);
+    // Many clients read the reply only after they have sent the whole body.
+    deadline_ = std::min<MonoTime>(environment_.clock.Now() + kShortWait, stage_began_ + kLongWait);
+  }
+}
+
+void HttpConnection::CheckDeadline(MonoTime now) {
+  if (now < deadline_) return;
+  if (stage_ == Stage::kHead) return Refuse({408, "the head of the request took more than 5 s"});
+  if (stage_ == Stage::kBody) return Refuse({408, "the body of the request took more than 30 s"});
+  if (stage_ == Stage::kWaiting)
+    return Refuse({504, "the node gave no answer within 30 s", "DEADLINE_EXCEEDED"});
+  if (stage_ == Stage::kIdle) socket_.Shutdown();
+  Enter(Stage::kDone);
+}
+
+void HttpConnection::Abort(const HttpRefusal& why) {
+  if (stage_ == Stage::kIdle) {
+    Enter(Stage::kClosing);
+  } else if (is_receiving() || stage_ == Stage::kWaiting) {
+    Refuse(why);
+  }
+  DiscardInput();
+  Enter(Stage::kDone);
 }
 
 }  // namespace flotilla::server

@@ -1,10 +1,12 @@
 #include "server/http/http_endpoint.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -12,28 +14,37 @@
 #include "absl/base/thread_annotations.h"
 #include "base/check.h"
 #include "base/mutex.h"
-#include "base/posix/posix_clock.h"
-#include "server/http/http_connection.h"
 
 namespace flotilla::server {
 namespace {
 
-constexpr size_t kMaxConnections = 64;
+using HttpStage = HttpConnection::Stage;
+
+constexpr int kLeastHttpConnections = 64;
+// Further connections wait in the listener's backlog.
+constexpr size_t kMaxArrived = 8;
+// For the connections that have arrived, or are being accepted.
+constexpr int kSpareDescriptors = 24;
+constexpr Duration kHttpStopLimit = std::chrono::seconds(1);
 
 class Endpoint : public HttpEndpoint {
  public:
-  Endpoint(std::unique_ptr<Listener> listener, const CredentialsFactory& credentials)
+  Endpoint(std::unique_ptr<Listener> listener, HttpConnection::Environment environment,
+           DescriptorRange descriptors)
       : address_(listener->address()),
         listener_(std::move(listener)),
-        credentials_(credentials),
+        environment_(std::move(environment)),
+        descriptors_(descriptors),
+        max_connections_(
+            std::max(kLeastHttpConnections, descriptors.to - descriptors.from - kSpareDescriptors)),
         wake_(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {}
   ~Endpoint() override { Stop(); }
 
   const Address& address() const override { return address_; }
 
-  void Serve(std::map<std::string, HttpPage> pages, HttpHandler others) override {
+  void Serve(std::map<std::string, HttpPage> probes, HttpHandler others) override {
     FLOTILLA_CHECK(!thread_.joinable());
-    pages_ = std::move(pages);
+    probes_ = std::move(probes);
     others_ = std::move(others);
     thread_ = std::thread([this] { Run(); });
     listener_->Open([this](int fd) { Welcome(Descriptor(fd)); });
@@ -51,60 +62,100 @@ class Endpoint : public HttpEndpoint {
 
   // On the listener's thread.
   void Welcome(Descriptor connection) {
+    // A lower descriptor would be missing from the share of clients and peers.
+    if (connection.get() < descriptors_.from) {
+      Descriptor own(::fcntl(connection.get(), F_DUPFD_CLOEXEC, descriptors_.from));
+      if (own.get() >= 0 && own.get() < descriptors_.to) connection = std::move(own);
+    }
     MutexLock lock(mu_);
-    // In a flood, the listener accepts connections faster than the endpoint serves them.
-    if (arrived_.size() >= kMaxConnections) arrived_.erase(arrived_.begin());
+    while (arrived_.size() >= kMaxArrived) arrivals_taken_.Wait(mu_);
     arrived_.push_back(std::move(connection));
     ::eventfd_write(wake_.get(), 1);
   }
 
   void Run() {
-    while (!stopping_.load()) {
-      Wait();
-      TakeArrived();
-      std::erase_if(connections_,
-                    [now = clock_.Now()](const auto& one) { return one.second.IsOver(now); });
+    while (!stopping_.load()) Turn();
+    const MonoTime limit = environment_.clock.Now() + kHttpStopLimit;
+    const HttpRefusal stops{503, "the node is stopping", "NOT_READY"};
+    TakeArrived();
+    while (environment_.clock.Now() < limit) {
+      for (auto& [id, one] : connections_) {
+        if (one.stage() == HttpStage::kNew || one.stage() == HttpStage::kIdle) Advance(id, one);
+        if (one.stage() == HttpStage::kNew || one.stage() == HttpStage::kIdle) one.Abort(stops);
+        if (one.stage() == HttpStage::kHead || one.stage() == HttpStage::kBody) one.Refuse(stops);
+      }
+      RemoveEnded();
+      if (connections_.empty()) break;
+      Turn();
+      if (connections_.empty()) break;
     }
+    for (auto& [id, one] : connections_)
+      one.Abort({504, "the node stopped before it had an answer", "DEADLINE_EXCEEDED"});
     connections_.clear();
+  }
+
+  void Turn() {
+    Wait();
+    RemoveEnded();
+    TakeArrived();
+    RemoveEnded();
   }
 
   // Waits for socket events and handles them.
   void Wait() {
     constexpr int kDeadlineCheckMs = 100;
+    int timeout_ms = connections_.empty() ? -1 : kDeadlineCheckMs;
     std::vector<pollfd> events = {{wake_.get(), POLLIN, 0}};
-    for (const auto& [id, one] : connections_)
+    for (const auto& [id, one] : connections_) {
       events.push_back({one.socket().fd(), one.events(), 0});
-    if (::poll(events.data(), events.size(), connections_.empty() ? -1 : kDeadlineCheckMs) <= 0)
-      return;
+      if (one.has_work()) timeout_ms = 0;
+    }
+    if (::poll(events.data(), events.size(), timeout_ms) < 0) return;
     eventfd_t ignored = 0;
     if (events[0].revents != 0) ::eventfd_read(wake_.get(), &ignored);
+    const MonoTime now = environment_.clock.Now();
     auto event = events.begin() + 1;
     for (auto& [id, one] : connections_) {
-      if ((event++)->revents == 0) continue;
-      if (std::optional<HttpRequest> request = one.Advance()) Answer(id, one, *std::move(request));
+      if ((event++)->revents != 0 || one.has_work()) Advance(id, one);
+      one.CheckDeadline(now);
     }
   }
 
-  void Answer(uint64_t id, HttpConnection& connection, HttpRequest request) {
-    const auto page = pages_.find(request.path);
-    if (request.status != 200 && (page != pages_.end() || others_ == nullptr))
-      return connection.Reply({.status = request.status});
-    if (page != pages_.end()) {
-      return connection.Reply(request.only_reads() ? page->second(request.query)
-                                                   : HttpReply{.status = 405});
+  void RemoveEnded() {
+    std::erase_if(connections_,
+                  [](const auto& one) { return one.second.stage() == HttpStage::kDone; });
+  }
+
+  void Advance(uint64_t id, HttpConnection& connection) {
+    std::optional<HttpRequest> request = connection.Advance();
+    if (!request.has_value()) return;
+    const ClientSocket& socket = connection.socket();
+    if (const auto probe = probes_.find(request->path); probe != probes_.end()) {
+      request->query.verdict_only = socket.LacksCertificate();
+      return connection.Reply(
+          request->only_reads() ? probe->second(request->query) : HttpReply{.status = 405},
+          MayKeepAlive());
     }
-    if (others_ == nullptr) return connection.Reply({.status = 404});
-    const CertifiedClient client = connection.socket().Certified().value_or(CertifiedClient());
-    CallerCredentials credentials{.address = connection.socket().address(),
-                                  .certified_user = client.name,
-                                  .certified_until = client.end};
-    credentials.TakeHeader(request.Header("authorization"));
-    others_(std::move(request), std::move(credentials),
+    if (socket.LacksCertificate()) {
+      socket.NoteMissingCertificate();
+      return connection.Refuse(
+          {403, "this port requires HTTPS with a client certificate", "PERMISSION_DENIED"});
+    }
+    const CertifiedClient client = socket.Certified().value_or(CertifiedClient());
+    CallerCredentials credentials{
+        .address = socket.address(), .certified_user = client.name, .certified_until = client.end};
+    credentials.TakeHeader(request->Header("authorization"));
+    others_(*std::move(request), std::move(credentials),
             [this, id](std::function<HttpReply()> make_reply) {
               MutexLock lock(mu_);
               replies_[id] = std::move(make_reply);
               ::eventfd_write(wake_.get(), 1);
             });
+  }
+
+  // A close that a reply announces is safe, but closing an idle connection may cross a request.
+  bool MayKeepAlive() const {
+    return !stopping_.load() && connections_.size() <= max_connections_ / 4 * 3;
   }
 
   void TakeArrived() {
@@ -114,38 +165,50 @@ class Endpoint : public HttpEndpoint {
       MutexLock lock(mu_);
       arrived.swap(arrived_);
       replies.swap(replies_);
+      arrivals_taken_.NotifyOne();
     }
     for (const auto& [id, make_reply] : replies) {
-      if (connections_.contains(id)) connections_.at(id).Reply(make_reply());
+      if (connections_.contains(id)) connections_.at(id).Reply(make_reply(), MayKeepAlive());
     }
     for (Descriptor& socket : arrived) {
-      if (connections_.size() >= kMaxConnections) MakeRoom();
-      connections_.try_emplace(++last_id_, std::move(socket), credentials_, clock_.Now());
+      if (connections_.size() >= max_connections_) MakeRoom();
+      connections_.try_emplace(++last_id_, std::move(socket), environment_);
     }
   }
 
-  // A connection that has asked for nothing yet loses least.
+  // Ends the oldest connection of the stage that has the most, so that a flood displaces only its
+  // own kind. The handler limits the requests that wait for the node, and they stay.
   void MakeRoom() {
-    const auto idle = std::ranges::find_if(
-        connections_, [](const auto& one) { return !one.second.has_request(); });
-    connections_.erase(idle == connections_.end() ? connections_.begin() : idle);
+    std::map<HttpStage, std::vector<uint64_t>> by_stage;
+    for (const auto& [id, one] : connections_) {
+      if (one.stage() != HttpStage::kWaiting) by_stage[one.stage()].push_back(id);
+    }
+    if (by_stage.empty()) return;
+    const auto most =
+        std::ranges::max_element(by_stage, {}, [](const auto& ids) { return ids.second.size(); });
+    const uint64_t oldest = std::ranges::min(
+        most->second, {}, [this](uint64_t id) { return connections_.at(id).stage_began(); });
+    connections_.at(oldest).Abort({503, "too many HTTP connections are open", "OVERLOADED"});
+    connections_.erase(oldest);
   }
 
   const Address address_;
   const std::unique_ptr<Listener> listener_;
-  const CredentialsFactory& credentials_;
+  const HttpConnection::Environment environment_;
+  const DescriptorRange descriptors_;
+  const size_t max_connections_;
   const Descriptor wake_;
-  PosixClock clock_;
   std::atomic<bool> stopping_ = false;
 
-  // Only the endpoint's thread uses these. The oldest connection comes first.
-  std::map<std::string, HttpPage> pages_;
+  // Only the endpoint's thread uses these.
+  std::map<std::string, HttpPage> probes_;
   HttpHandler others_;
   std::map<uint64_t, HttpConnection> connections_;
   uint64_t last_id_ = 0;
   std::thread thread_;
 
   Mutex mu_;
+  CondVar arrivals_taken_;
   std::vector<Descriptor> arrived_ ABSL_GUARDED_BY(mu_);
   Replies replies_ ABSL_GUARDED_BY(mu_);
 };
@@ -153,8 +216,9 @@ class Endpoint : public HttpEndpoint {
 }  // namespace
 
 std::unique_ptr<HttpEndpoint> HttpEndpoint::Create(std::unique_ptr<Listener> listener,
-                                                   const CredentialsFactory& credentials) {
-  return std::make_unique<Endpoint>(std::move(listener), credentials);
+                                                   HttpConnection::Environment environment,
+                                                   DescriptorRange descriptors) {
+  return std::make_unique<Endpoint>(std::move(listener), std::move(environment), descriptors);
 }
 
 }  // namespace flotilla::server

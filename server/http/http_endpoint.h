@@ -1,5 +1,5 @@
-// A small HTTP server for operators. Idle or slow connections never block a probe: the
-// server handles connections independently and closes the oldest when there are too many.
+// A small HTTP server for operators. Idle or slow connections never block a probe: the server
+// handles connections independently, and makes room for a new one when there are too many.
 #ifndef FLOTILLA_SERVER_HTTP_HTTP_ENDPOINT_H_
 #define FLOTILLA_SERVER_HTTP_HTTP_ENDPOINT_H_
 
@@ -8,10 +8,9 @@
 #include <memory>
 #include <string>
 
-#include "absl/status/statusor.h"
 #include "server/access/auth_context.h"
+#include "server/http/http_connection.h"
 #include "server/http/http_message.h"
-#include "server/net/credentials.h"
 #include "server/net/listener.h"
 
 namespace flotilla::server {
@@ -21,22 +20,32 @@ using HttpPage = std::function<HttpReply(const HttpQuery&)>;
 
 // Answers a request, once, from any thread. The function that it gets runs on the endpoint's.
 using HttpResponder = std::function<void(std::function<HttpReply()> make_reply)>;
-// Runs on the endpoint's thread, for every path that is not a page's. It also gets the malformed
-// requests, to refuse them in its own form.
+// Runs on the endpoint's thread, for every path that is not a probe's. If the request has an unread
+// body, the answer HttpReply::Continue brings the request again with its body. Any other answer
+// leaves the body unread.
 using HttpHandler = std::function<void(HttpRequest, CallerCredentials, HttpResponder)>;
 
 class HttpEndpoint {
  public:
+  // The descriptors [from, to) that are set aside for this port. Their number decides how many
+  // connections it keeps, but it keeps at least 64.
+  struct DescriptorRange {
+    int from = 0;
+    int to = 0;
+  };
+
   // Connections wait in the listener's backlog until Serve is called.
   static std::unique_ptr<HttpEndpoint> Create(std::unique_ptr<Listener> listener,
-                                              const CredentialsFactory& credentials);
+                                              HttpConnection::Environment environment,
+                                              DescriptorRange descriptors);
   virtual ~HttpEndpoint() = default;
 
   // The address that the listener bound.
   virtual const Address& address() const = 0;
-  // Starts serving `pages`, which are open to all and keyed by path ("/livez"). Call it once.
-  virtual void Serve(std::map<std::string, HttpPage> pages, HttpHandler others = nullptr) = 0;
-  // Idempotent.
+  // Starts serving. `probes` are keyed by path ("/livez"), and need neither a user nor a client
+  // certificate. Call it once.
+  virtual void Serve(std::map<std::string, HttpPage> probes, HttpHandler others) = 0;
+  // Gives the requests under way up to a second for their replies. Idempotent.
   virtual void Stop() = 0;
 };
 

@@ -42,13 +42,12 @@ FirstByte PeekFirstByte(int socket) {
   return first == SSL3_RT_HANDSHAKE ? FirstByte::kTls : FirstByte::kPlainText;
 }
 
-ClientSocket::ClientSocket(Descriptor socket, const CredentialsFactory& credentials,
-                           std::string_view hint)
+ClientSocket::ClientSocket(Descriptor socket, const CredentialsFactory& credentials, Hints hints)
     : socket_(std::move(socket)),
       address_(PeerOf(fd())),
       credentials_(credentials),
       knows_protocol_(!credentials.TakesTls()),
-      hint_(hint) {}
+      hints_(hints) {}
 
 std::optional<ClientSocket::Transfer> ClientSocket::ChooseProtocol() {
   const FirstByte first = PeekFirstByte(fd());
@@ -60,11 +59,16 @@ std::optional<ClientSocket::Transfer> ClientSocket::ChooseProtocol() {
     if (tls_ == nullptr) return Transfer{.has_ended = true};
     SSL_set_fd(tls_.get(), fd());
     SSL_set_accept_state(tls_.get());
+    // Probes and the port checks of load balancers have no certificate. So the handshake passes
+    // without one, and the refusal waits until the client sends something.
+    const int mode = SSL_get_verify_mode(tls_.get());
+    requires_certificate_ = (mode & SSL_VERIFY_FAIL_IF_NO_PEER_CERT) != 0;
+    SSL_set_verify(tls_.get(), mode & ~SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   } else if (!credentials_.TakesPlainText(Audience::kClients)) {
     // Closing a socket with unread bytes would reset it, and the hint might be lost.
     std::array<char, 4096> request;
     ::recv(fd(), request.data(), request.size(), 0);
-    Write(hint_);
+    Write(hints_.plain_text);
     credentials_.NoteRefusal(address_, "plain text");
     return Transfer{.has_ended = true};
   }
@@ -77,6 +81,14 @@ ClientSocket::Transfer ClientSocket::Read(std::span<char> buffer) {
     if (const std::optional<Transfer> early = ChooseProtocol()) return *early;
   }
   if (tls_ == nullptr) return TransferOf(::recv(fd(), buffer.data(), buffer.size(), 0));
+  const Transfer got = ReadTls(buffer);
+  if (got.bytes == 0 || admits_without_certificate_ || !LacksCertificate()) return got;
+  Write(hints_.no_certificate);
+  NoteMissingCertificate();
+  return {.has_ended = true};
+}
+
+ClientSocket::Transfer ClientSocket::ReadTls(std::span<char> buffer) {
   // gRPC shares this thread's queue of errors.
   ERR_clear_error();
   size_t filled = 0;
@@ -109,12 +121,23 @@ bool ClientSocket::HasEnded(int result) {
   const int error = SSL_get_error(tls_.get(), result);
   if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) return false;
   const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
-  if (error == SSL_ERROR_SSL && reason != nullptr) credentials_.NoteRefusal(address_, reason);
+  // HAProxy checks a port with a greeting in SSL 3, which no client speaks any more.
+  const bool is_port_check = SSL_client_version(tls_.get()) == SSL3_VERSION;
+  if (error == SSL_ERROR_SSL && reason != nullptr && !is_port_check)
+    credentials_.NoteRefusal(address_, reason);
   ERR_clear_error();
   return true;
 }
 
 bool ClientSocket::WaitsToWrite() const { return tls_ != nullptr && SSL_want_write(tls_.get()); }
+
+bool ClientSocket::LacksCertificate() const {
+  return requires_certificate_ && SSL_get0_peer_certificate(tls_.get()) == nullptr;
+}
+
+void ClientSocket::NoteMissingCertificate() const {
+  credentials_.NoteRefusal(address_, "peer did not return a certificate");
+}
 
 std::optional<CertifiedClient> ClientSocket::Certified() const {
   const X509* const shown = tls_ == nullptr ? nullptr : SSL_get0_peer_certificate(tls_.get());

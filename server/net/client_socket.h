@@ -24,8 +24,17 @@ class ClientSocket {
     bool has_ended = false;
   };
 
-  // `hint` is the only answer to a client that should have used TLS.
-  ClientSocket(Descriptor socket, const CredentialsFactory& credentials, std::string_view hint);
+  // The only answers to a client that should have used TLS, or shown a certificate.
+  struct Hints {
+    std::string_view plain_text;
+    std::string_view no_certificate;
+  };
+
+  ClientSocket(Descriptor socket, const CredentialsFactory& credentials, Hints hints);
+
+  // Makes Read pass on the bytes of a client that lacks a required certificate. The owner must then
+  // ask LacksCertificate before it serves anything.
+  void AdmitWithoutCertificate() { admits_without_certificate_ = true; }
 
   // Fills less than the buffer only if nothing more has arrived.
   Transfer Read(std::span<char> buffer);
@@ -41,17 +50,23 @@ class ClientSocket {
   const std::string& address() const { return address_; }
   // Valid once Read has returned bytes.
   std::optional<CertifiedClient> Certified() const;
+  bool LacksCertificate() const;
+  // Writes the refusal to the audit log.
+  void NoteMissingCertificate() const;
 
  private:
   // Returns what Read is to return, unless reading can begin.
   std::optional<Transfer> ChooseProtocol();
+  Transfer ReadTls(std::span<char> buffer);
   bool HasEnded(int result);
 
   Descriptor socket_;
   std::string address_;
   const CredentialsFactory& credentials_;
   bool knows_protocol_;
-  std::string_view hint_;
+  Hints hints_;
+  bool requires_certificate_ = false;
+  bool admits_without_certificate_ = false;
   std::shared_ptr<SSL> tls_;
 };
 

@@ -15,7 +15,7 @@ namespace {
 constexpr uint64_t kOwn = 128;
 // These come on top of the clients' share.
 constexpr uint64_t kForPeers = 512;
-constexpr uint64_t kForHttp = 128;
+constexpr uint64_t kForHttp = 1024;
 // All tables of 64 shards of 1 GB, and what else is open: the log, tables that are being written,
 // snapshots under way.
 constexpr uint64_t kForFiles = 18 << 10;

@@ -6,6 +6,7 @@
 #include "flotilla/v1/error.pb.h"
 #include "nlohmann/json.hpp"
 #include "server/codec/error_codec.h"
+#include "server/http/browser_guard.h"
 
 namespace flotilla::server {
 
@@ -75,6 +76,17 @@ HttpReply ErrorReply(const HttpError& error) {
       Json{{"error", fields}}.dump(-1, ' ', false, Json::error_handler_t::replace), error.status);
   if (error.retry_after_ms != 0)
     reply.headers["Retry-After"] = std::to_string((error.retry_after_ms + 999) / 1000);
+  return reply;
+}
+
+HttpReply RefusalReply(const HttpRequest& request, const HttpRefusal& why) {
+  HttpError error = Refusal(!request.only_reads(), why.status, why.reason, why.message);
+  // The node has the request, and may still apply it.
+  if (why.status == 504 && !request.only_reads() && !request.has_unread_body)
+    error.outcome = "UNKNOWN";
+  if (why.status == 503) error.retry_after_ms = 100;
+  HttpReply reply = ErrorReply(error);
+  Confine(reply);
   return reply;
 }
 

@@ -32,6 +32,7 @@ HttpError ToHttpError(const v1::Error& error);
 HttpError ToHttpError(bool is_write, const node::Error& error);
 
 HttpReply ErrorReply(const HttpError& error);
+HttpReply RefusalReply(const HttpRequest& request, const HttpRefusal& why);
 
 }  // namespace flotilla::server
 

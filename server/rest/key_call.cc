@@ -95,6 +95,18 @@ CallInfo CallInfoOf(const HttpRequest& request, const KeyRequest& asked, MonoTim
           .traceparent = std::string(request.Header("traceparent"))};
 }
 
+// Answers the head of a put whose body is unread or too large.
+HttpReply AnswerHead(const HttpRequest& request, const std::string& key, const AuthContext& auth,
+                     Guard& guard, size_t max_value_bytes) {
+  if (!auth.refusal().ok()) return ErrorReply(ToHttpError(true, auth.refusal()));
+  const absl::Status allowed =
+      guard.Authorize(auth.user(), node::Action::kWrite, {key, key + '\0'});
+  if (!allowed.ok()) return ErrorReply(ToHttpError(true, node::NotAuthorized(allowed)));
+  if (request.body_bytes > max_value_bytes)
+    return RefusalReply(request, HttpRefusal::BodyTooLarge(max_value_bytes));
+  return HttpReply::Continue(max_value_bytes);
+}
+
 // One page of keys.
 class KeyListing final : public PagedScan {
  public:
@@ -121,6 +133,11 @@ GuardedHandler KeysHandler(Gateway& gateway, const RequestCodec& codec) {
     absl::StatusOr<KeyRequest> asked = ParseKeyRequest(request);
     if (!asked.ok())
       return RespondWithError(!request.only_reads(), node::InvalidRequest(asked.status()), respond);
+    const size_t max_value_bytes = codec.limits().max_value_bytes;
+    if (request.has_unread_body || request.body_bytes > max_value_bytes) {
+      HttpReply answer = AnswerHead(request, asked->key, *auth, *gateway.guard(), max_value_bytes);
+      return respond([answer = std::move(answer)] { return answer; });
+    }
     // The gateway answers and counts the refusal of a caller with bad credentials.
     CallInfo call = CallInfoOf(request, *asked, gateway.clock().Now());
     if (asked->kind == Kind::kList) {

@@ -9,7 +9,7 @@
 
 namespace flotilla::server {
 
-// Both outlive the handler and its calls.
+// Both outlive the handler and its calls. The gateway has a guard.
 GuardedHandler KeysHandler(Gateway& gateway, const RequestCodec& codec);
 
 }  // namespace flotilla::server

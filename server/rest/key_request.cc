@@ -123,7 +123,8 @@ absl::StatusOr<KeyRequest> ParseKeyRequest(HttpRequest& request) {
   if (key_in_path) asked.key = request.path.substr(kKeysPath.size() + 1);
   FLOTILLA_RETURN_IF_ERROR(TakeParameters(request.query, asked));
   FLOTILLA_RETURN_IF_ERROR(TakeConditions(request, asked));
-  if (asked.kind != Kind::kPut && !request.body.empty()) return Invalid("only a put has a body");
+  if (asked.kind != Kind::kPut && (request.has_unread_body || !request.body.empty()))
+    return Invalid("only a put has a body");
   if (request.headers.contains("content-encoding") || request.headers.contains("content-range"))
     return Invalid("the body is the whole value as it is: no content-encoding or content-range");
   asked.value = std::move(request.body);

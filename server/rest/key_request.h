@@ -25,7 +25,7 @@ struct EntityTag {
 
 struct KeyRequest {
   enum class Kind { kGet, kPut, kDelete, kList };
-  // The HTTP server drops a connection after 30 s, and the caller must learn the outcome before.
+  // The HTTP server stops waiting after 30 s, and the caller must learn the outcome before.
   static constexpr Duration kLongestTimeout = std::chrono::seconds(20);
 
   bool is_write() const { return kind == Kind::kPut || kind == Kind::kDelete; }

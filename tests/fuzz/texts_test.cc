@@ -15,6 +15,7 @@
 #include "server/config/configuration.h"
 #include "server/config/settings.h"
 #include "server/config/value_text.h"
+#include "server/http/http_body.h"
 #include "server/http/http_message.h"
 #include "tests/fuzz/driver.h"
 #include <gtest/gtest-spi.h>
@@ -44,6 +45,15 @@ TEST(Fuzz, HttpRequest) {
   Fuzz({"GET /readyz?verbose=1 HTTP/1.1\r\nHost: node:6172\r\nAccept: */*\r\n\r\n",
         "HEAD /metrics HTTP/1.0\r\n\r\n"},
        [](std::string_view input) { return server::ParseHttpRequest(input).has_value(); });
+}
+
+TEST(Fuzz, HttpChunkedBody) {
+  Fuzz({"3;x=y\r\nabc\r\nA\r\n0123456789\r\n0\r\nT: v\r\n\r\n"}, [](std::string_view bytes) {
+    server::HttpBodyReader reader({.is_chunked = true}, 100);
+    std::string input(bytes);
+    std::string body;
+    return !reader.Read(input, body).has_value() && reader.is_done();
+  });
 }
 
 // A quantity is read through a double, which rounds from 8 PiB or 104 days on.

@@ -1,6 +1,7 @@
 """Keys over HTTP, on real nodes."""
 
 import concurrent.futures
+import contextlib
 import pathlib
 import re
 import socket
@@ -128,9 +129,13 @@ def test_a_stale_read_says_how_stale(node: Node) -> None:
 
 
 @pytest.mark.parametrize("method, path, body, headers, status", [
-    ("PUT", "/v1/keys/kept", b"x" * ((1 << 20) + 1), {}, 400),
+    ("PUT", "/v1/keys/kept", b"x" * ((1 << 20) + 1), {}, 413),
+    ("PUT", "/v1/keys/kept", b"x" * (20 << 20), {}, 413),
     ("PUT", "/v1/keys/kept", None, {"Content-Length": "99999999"}, 413),
-    ("PUT", "/v1/keys/kept", None, {"Transfer-Encoding": "chunked"}, 411),
+    ("PUT", "/v1/keys/kept", b"100001\r\n", {"Transfer-Encoding": "chunked"}, 413),
+    ("PUT", "/v1/keys/kept", None, {"Content-Length": "2000000", "Expect": "100-continue"}, 413),
+    ("PUT", "/v1/keys/kept", b"1\r\nxx\r\n", {"Transfer-Encoding": "chunked"}, 400),
+    ("DELETE", "/v1/keys/kept", None, {"Content-Length": "1"}, 400),
     ("PUT", "/v1/keys/kept?ttl=%ff", b"x", {}, 400),
     ("PUT", "/v1/keys/kept?%ff=1", b"x", {}, 400),
     ("PUT", "/v1/keys/kept", b"x", {"If-Match": ""}, 400),
@@ -139,7 +144,7 @@ def test_a_stale_read_says_how_stale(node: Node) -> None:
     ("PUT", "/v1/keys/" + "k" * 4097, b"x", {}, 400),
     ("POST", "/v1/keys/kept", b"x", {}, 405),
     ("DELETE", "/v1/keys?prefix=kept", None, {}, 400),
-    ("DELETE", "/v1/keysXkept", None, {}, 405)], ids=range(12))
+    ("DELETE", "/v1/keysXkept", None, {}, 405)], ids=range(16))
 def test_a_bad_write_is_refused_and_changes_nothing(
         node: Node, method: str, path: str, body: bytes | None, headers: dict[str, str],
         status: int) -> None:
@@ -156,6 +161,41 @@ def test_a_body_that_breaks_off_is_not_stored(node: Node) -> None:
         connection.shutdown(socket.SHUT_WR)
         assert connection.recv(100) == b""
     assert call(node, "GET", "/v1/keys/half").status == 404
+
+
+def test_each_of_many_callers_gets_an_answer(node: Node) -> None:
+    with contextlib.ExitStack() as stack:
+        callers = [stack.enter_context(socket.create_connection((node.host, node.http_port), 30))
+                   for _ in range(300)]
+        for caller in callers:
+            caller.sendall(b"PUT /v1/keys/many HTTP/1.1\r\nContent-Length: 1\r\n\r\nx")
+        assert call(node, "GET", "/livez").status == 200
+        assert {caller.recv(12) for caller in callers} - {b"HTTP/1.1 503"} == {b"HTTP/1.1 200"}
+
+
+def test_slow_uploads_keep_no_other_caller_out(node: Node) -> None:
+    with contextlib.ExitStack() as stack:
+        for _ in range(60):
+            slow = stack.enter_context(socket.create_connection((node.host, node.http_port), 30))
+            slow.sendall(b"PUT /v1/keys/slow HTTP/1.1\r\nContent-Length: 9\r\n"
+                         b"Expect: 100-continue\r\n\r\n")
+            assert slow.recv(12) == b"HTTP/1.1 100"
+        assert call(node, "PUT", "/v1/keys/quick", b"x").status == 200
+
+
+def test_replies_that_nobody_reads_are_bounded(make_cluster: MakeCluster) -> None:
+    node = make_cluster(1, ["--http.keys", "--request.max-answer-size=64MiB"]).start().nodes[0]
+    # JSON takes six bytes for each of these.
+    assert call(node, "PUT", "/v1/keys/k", b"\0" * (1 << 20)).status == 200
+    with contextlib.ExitStack() as stack:
+        statuses: list[bytes] = []
+        while b"HTTP/1.1 503" not in statuses and len(statuses) < 11:
+            slow = stack.enter_context(socket.create_connection((node.host, node.http_port), 30))
+            slow.sendall(b"GET /v1/keys/k HTTP/1.1\r\n\r\n" * 2)
+            statuses.append(slow.recv(12))
+        assert (statuses[0], statuses[-1]) == (b"HTTP/1.1 200", b"HTTP/1.1 503")
+        assert call(node, "GET", "/v1/cluster").status == 200
+    wait_until(lambda: call(node, "HEAD", "/v1/keys/k").status == 200, "the room is free again")
 
 
 def test_requests_count_in_the_metrics_of_all_ports(node: Node) -> None:
@@ -216,6 +256,7 @@ def test_users_have_their_rights_and_limits(make_cluster: MakeCluster) -> None:
     node = make_cluster(1, ["--http.keys", "--shards=2", "--access.max-age=10s"]).start().nodes[0]
     add_users(node)
     ada, root = basic("ada", ADA_PASSWORD), basic("root", ROOT_PASSWORD)
+    unsent = {"Content-Length": "1000000"}
     for stranger in ({}, basic("ada", "wrong"), {"Authorization": "Bearer wrong"}):
         for path in ("/v1/keys/shop/a", "/v1/keys", "/v1/cluster", "/v1/slow-requests"):
             refused = call(node, "GET", path, None, stranger)
@@ -224,6 +265,8 @@ def test_users_have_their_rights_and_limits(make_cluster: MakeCluster) -> None:
         assert call(node, "PUT", "/v1/keys/shop/a", b"x", stranger).failure == (
             401, "UNAUTHENTICATED", "NOT_APPLIED")
         assert call(node, "GET", "/metrics", None, stranger).status == 401
+        assert call(node, "PUT", "/v1/keys/shop/a", None, stranger | unsent).status == 401
+    assert call(node, "PUT", "/v1/keys/prices/a", None, ada | unsent).status == 403
 
     assert call(node, "PUT", "/v1/keys/prices/a", b"9", root).status == 200
     assert call(node, "PUT", "/v1/keys/shop/a", b"1", ada).status == 200

@@ -8,6 +8,7 @@ flotilla_test(server
     fake_node.h
     gateway_test.cc
     http_api_test.cc
+    http_endpoint_test.cc
     lasting_names_test.cc
     listener_test.cc
     log_limit_test.cc

@@ -113,7 +113,7 @@ class Redis:
 def http(node: Node, guest: Guest, request: str) -> str:
     headers = "".join(f"{name}: {value}\r\n" for name, value in guest.metadata)
     with guest.connect(node.host, node.http_port) as connection:
-        connection.sendall(f"{request} HTTP/1.1\r\n{headers}\r\n".encode())
+        connection.sendall(f"{request} HTTP/1.1\r\nConnection: close\r\n{headers}\r\n".encode())
         return connection.makefile("rb").read().decode()
 
 
