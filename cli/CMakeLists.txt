@@ -36,6 +36,7 @@ flotilla_library(cli_commands
     io/printer.cc
     io/progress.cc
     io/tar_writer.cc
+    io/terminal_filter.cc
     io/text_decoder.cc
     io/text_encoding.cc
     records/byte_source.cc
@@ -81,6 +82,7 @@ flotilla_library(cli_commands
     io/printer.h
     io/progress.h
     io/tar_writer.h
+    io/terminal_filter.h
     io/text_decoder.h
     io/text_encoding.h
     records/byte_source.h

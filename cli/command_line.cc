@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "cli/bundle/bundle_command.h"
@@ -17,6 +18,7 @@
 #include "cli/io/context.h"
 #include "cli/io/environment.h"
 #include "cli/io/exit_code.h"
+#include "cli/io/terminal_filter.h"
 #include "cli/io/text_encoding.h"
 #include "cli/option_kinds.h"
 #include "sharding/slot.h"
@@ -475,6 +477,10 @@ ExitCode CommandLine::Run(std::vector<std::string> args) {
 }  // namespace
 
 int RunCommandLine(std::vector<std::string> args, Environment& environment) {
+  std::optional<TerminalFilter> out_filter;
+  std::optional<TerminalFilter> err_filter;
+  if (environment.out_is_terminal) out_filter.emplace(environment.out);
+  if (environment.err_is_terminal) err_filter.emplace(environment.err);
   Context context(environment);
   const ExitCode code = CommandLine(context).Run(std::move(args));
   environment.out.flush();

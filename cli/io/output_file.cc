@@ -11,6 +11,8 @@
 #include <tuple>
 #include <utility>
 
+#include "cli/io/terminal_filter.h"
+
 namespace flotilla::cli {
 
 namespace {
@@ -60,6 +62,7 @@ bool OutputFile::Open(const std::string& name) {
   if (target_.empty() || (exists && !S_ISREG(older.st_mode))) {
     touched_ = true;
     file_ = std::fopen(name.c_str(), exists && S_ISREG(older.st_mode) ? "ab" : "wb");
+    is_terminal_ = file_ != nullptr && isatty(fileno(file_)) == 1;
     return file_ != nullptr;
   }
   if (!exists) return errno == ENOENT && OpenAside();
@@ -91,6 +94,8 @@ bool OutputFile::OpenAside() {
 }
 
 bool OutputFile::Write(std::string_view bytes) {
+  const std::string escaped = is_terminal_ ? EscapeForTerminal(bytes) : "";
+  if (is_terminal_) bytes = escaped;
   return std::fwrite(bytes.data(), 1, bytes.size(), file_) == bytes.size();
 }
 

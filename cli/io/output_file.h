@@ -1,5 +1,5 @@
 // A file that replaces an older one only once it is whole and on disk. Pipes and devices are
-// written directly.
+// written directly, and a terminal gets text without control characters.
 #ifndef FLOTILLA_CLI_IO_OUTPUT_FILE_H_
 #define FLOTILLA_CLI_IO_OUTPUT_FILE_H_
 
@@ -34,6 +34,7 @@ class OutputFile {
   std::filesystem::path aside_;  // empty if the target's folder takes no new file
   bool aside_has_name_ = false;
   bool touched_ = false;
+  bool is_terminal_ = false;
   std::FILE* file_ = nullptr;
 };
 

@@ -4,6 +4,7 @@
 #include <cctype>
 #include <cstddef>
 
+#include "cli/io/terminal_filter.h"
 #include "cli/io/text_encoding.h"
 
 namespace flotilla::cli {
@@ -36,18 +37,20 @@ size_t WidthOf(const std::string& text) {
   }));
 }
 
-// Tables go to terminals, which would interpret control characters as commands.
+// A value with such characters is most likely binary.
 bool HasControls(std::string_view text) {
   return std::any_of(text.begin(), text.end(),
                      [](unsigned char c) { return c < 0x20 || c == 0x7f; });
 }
 
-std::string CellOf(const Field::Value& value) {
+std::string CellOf(const Field::Value& value, bool terminal = false) {
   if (std::holds_alternative<std::nullptr_t>(value)) return "-";
   std::string text = FieldText(value);
   if (!IsUtf8(text) || HasControls(text)) {
     text = "base64:" + ToBase64(std::get<std::string>(value));
   }
+  // The terminal's filter would do the same, but after the columns are measured.
+  if (terminal) text = EscapeForTerminal(text);
   if (WidthOf(text) <= kCellColumnsMax) return text;
   size_t end = 0;
   for (size_t width = 0; width < kCellColumnsMax - 3; ++width) {
@@ -67,6 +70,7 @@ std::string Heading(std::string name) {
 
 Printer::Printer(std::ostream& out, std::optional<OutputFormat> format, bool terminal)
     : out_(out),
+      terminal_(terminal),
       asked_(format.has_value()),
       format_(format.value_or(terminal ? OutputFormat::kTable : OutputFormat::kPlain)) {}
 
@@ -100,7 +104,7 @@ void Printer::AddToTable(const Row& row) {
       for (auto& cells : table_) cells.push_back(CellOf(nullptr));
       heading.back() = name;
     }
-    table_.back()[column] = CellOf(field.value);
+    table_.back()[column] = CellOf(field.value, terminal_);
   }
   if (table_.size() > kTableRowsMax) FlushTable();
 }
@@ -144,7 +148,7 @@ void Printer::PrintRaw(const Row& row) {
   for (const Field& field : row) {
     if (field.use != Field::Use::kValue) continue;
     const auto* bytes = std::get_if<std::string>(&field.value);
-    out_ << (bytes != nullptr ? *bytes : FieldText(field.value));
+    TerminalFilter::WriteVerbatim(out_, bytes != nullptr ? *bytes : FieldText(field.value));
   }
 }
 

@@ -56,6 +56,7 @@ class Printer {
   void FlushTable();
 
   std::ostream& out_;
+  const bool terminal_;
   const bool asked_;
   const OutputFormat format_;
   std::vector<std::vector<std::string>> table_;  // the heading first

@@ -5,6 +5,8 @@
 #include <cstdio>
 #include <utility>
 
+#include "cli/io/terminal_filter.h"
+
 namespace flotilla::cli {
 
 namespace {
@@ -12,6 +14,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kRedrawAfter{100};
+constexpr std::string_view kEraseLine = "\r\033[K";
 constexpr int kBarColumns = 30;
 // Looking at the clock costs more than counting.
 constexpr uint64_t kRecordsPerLook = 64;
@@ -35,11 +38,14 @@ std::string OneDecimal(double number) {
 void StatusLine::Show(std::string_view text) {
   if (!environment_.err_is_terminal) return;
   visible_ = true;
-  environment_.err << "\r\033[K" << text << std::flush;
+  TerminalFilter::WriteVerbatim(environment_.err, kEraseLine);
+  environment_.err << text << std::flush;
 }
 
 void StatusLine::Clear() {
-  if (std::exchange(visible_, false)) environment_.err << "\r\033[K" << std::flush;
+  if (!std::exchange(visible_, false)) return;
+  TerminalFilter::WriteVerbatim(environment_.err, kEraseLine);
+  environment_.err.flush();
 }
 
 Progress::Progress(Environment& environment, std::string verb, std::optional<uint64_t> total)
