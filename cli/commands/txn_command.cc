@@ -17,17 +17,19 @@ namespace {
 
 using nlohmann::json;
 
+// Several times what the largest valid transaction needs.
+constexpr JsonLimits kTransactionLimits{.depth = 16, .values = 10'000};
+
 Status Malformed(std::string why) {
   return Status(StatusCode::kInvalidArgument, std::move(why), reason::kInvalidRequest);
 }
 
 // The library would keep only the last of two fields with one name, and so drop a condition.
 Status ParseJson(const std::string& text, json& parsed) {
-  constexpr int kDepthMax = 16;
-  Status status;
-  std::vector<std::set<std::string>> names(kDepthMax + 1);  // by depth
+  Status status = CheckJsonLimits(text, kTransactionLimits);
+  if (!status.ok()) return status;
+  std::vector<std::set<std::string>> names(kTransactionLimits.depth + 1);  // by depth
   const auto watch = [&](int depth, json::parse_event_t event, const json& token) {
-    if (depth >= kDepthMax) status = Malformed("the transaction is nested too deeply");
     if (!status.ok()) return true;
     if (event == json::parse_event_t::object_start) names[depth + 1].clear();
     if (event == json::parse_event_t::key &&

@@ -16,7 +16,44 @@ Status MalformedField(const char* name, const char* why) {
                 reason::kInvalidRequest);
 }
 
+// The parser keeps the text since the last string, and quotes it in an error at eight bytes for
+// each tab or line end.
+constexpr size_t kBytesBetweenStringsMax = 1 << 20;
+
+Status BeyondJsonLimit(const char* what, size_t limit, const char* unit) {
+  return Status(StatusCode::kInvalidArgument,
+                std::string("the JSON ") + what + ": the limit is " + std::to_string(limit) + unit,
+                reason::kInvalidRequest);
+}
+
+// Returns the position of the quote that ends the string at `at`, or one beyond the text.
+size_t EndOfJsonString(std::string_view text, size_t at) {
+  for (++at; at < text.size() && text[at] != '"'; ++at) {
+    if (text[at] == '\\') ++at;
+  }
+  return at;
+}
+
 }  // namespace
+
+Status CheckJsonLimits(std::string_view text, const JsonLimits& limits) {
+  size_t depth = 0;
+  size_t values = 0;
+  size_t last_string = 0;
+  for (size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    if (c == '"') last_string = at = EndOfJsonString(text, at);
+    const bool opens = c == '[' || c == '{';
+    if (opens && ++depth > limits.depth)
+      return BeyondJsonLimit("is nested too deeply", limits.depth, " levels");
+    if ((c == ']' || c == '}') && depth > 0) --depth;
+    if ((opens || c == ',') && ++values > limits.values)
+      return BeyondJsonLimit("has too many elements and fields", limits.values, "");
+    if (at - last_string > kBytesBetweenStringsMax)
+      return BeyondJsonLimit("has too much between two strings", kBytesBetweenStringsMax, " bytes");
+  }
+  return Status();
+}
 
 StatusOr<std::string> BytesField(const nlohmann::json& object, const char* name) {
   const auto found = object.find(name);

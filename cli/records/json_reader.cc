@@ -14,6 +14,9 @@ using nlohmann::json;
 
 constexpr const char* kShape = R"(a record is written {"key":"a","value":"1"})";
 
+// A record needs little. The rest is for the fields of other programs, which import ignores.
+constexpr JsonLimits kRecordLimits{.depth = 1000, .values = 100'000};
+
 // Other numbers are refused, because parsing loses their spelling.
 StatusOr<std::string> FieldOf(const json& object, const std::string& name) {
   const auto found = object.find(name);
@@ -134,6 +137,11 @@ bool JsonReader::ReadObject() {
 }
 
 void JsonReader::Parse(Record& record) {
+  if (const Status within = CheckJsonLimits(object_.text, kRecordLimits); !within.ok()) {
+    record.flaw = {record.line, within.message(),
+                   "remove the fields that import ignores, as jq -c '{key,value}' does"};
+    return;
+  }
   const json object = json::parse(object_.text, nullptr, /*allow_exceptions=*/false);
   if (!object.is_object()) {
     record.flaw = {record.line, "it is not a JSON object", kShape};

@@ -5,6 +5,7 @@ flotilla_test(cli
     cli_shard_test.cc
     cli_test.cc
     cli_transfer_test.cc
+    json_limits_test.cc
     terminal_filter_test.cc
     text_encoding_test.cc
   DEPS
