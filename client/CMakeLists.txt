@@ -47,6 +47,7 @@ flotilla_library(client_core
     endpoints.h
     admin/admin_channel.h
     admin/cluster_admin.h
+    admin/node_address.h
     calls/backoff.h
     calls/call_status.h
     calls/deadline_wheel.h
@@ -104,6 +105,7 @@ flotilla_library(client
     shell/grpc_event_loop.cc
     shell/grpc_kv_channel.cc
     shell/login.cc
+    shell/node_contact.cc
     shell/upgrade.cc
   HEADERS
     shell/any_node.h
@@ -112,6 +114,7 @@ flotilla_library(client
     shell/grpc_event_loop.h
     shell/grpc_kv_channel.h
     shell/login.h
+    shell/node_contact.h
   DEPS
     flotilla::client_core
     gRPC::grpc++

@@ -18,6 +18,7 @@ flotilla_proto(debug GRPC PROTOS flotilla/v1/debug.proto)
 
 # Between nodes.
 flotilla_proto(peer GRPC PROTOS flotilla/internal/v1/peer.proto)
+flotilla_proto(relay GRPC PROTOS flotilla/internal/v1/relay.proto)
 flotilla_proto(report GRPC PROTOS flotilla/console/v1/report.proto DEPS flotilla::proto_cluster)
 flotilla_proto(access_policy PROTOS flotilla/internal/v1/access_policy.proto
   DEPS flotilla::proto_auth)

@@ -213,6 +213,7 @@ flotilla_library(server
     node_disks.cc
     node_host.cc
     node_options.cc
+    peer_relay.cc
     ports.cc
     redis_endpoint.cc
     codec/grpc_status.cc
@@ -278,6 +279,7 @@ flotilla_library(server
     node_disks.h
     node_host.h
     node_options.h
+    peer_relay.h
     ports.h
     redis_endpoint.h
     codec/grpc_status.h
@@ -289,6 +291,7 @@ flotilla_library(server
     grpc/cluster_service.h
     grpc/health_service.h
     grpc/pipeline_stream.h
+    grpc/relay.h
     grpc/scan_stream.h
     grpc/services.h
     http/browser_guard.h
@@ -361,6 +364,7 @@ flotilla_library(server
     flotilla::proto_health
     flotilla::proto_peer
     flotilla::proto_upgrade
+    flotilla::proto_relay
     flotilla::proto_report
     flotilla::server_console
     # Whole, because the descriptors of files without messages are only looked up by name.

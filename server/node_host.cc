@@ -37,6 +37,7 @@
 #include "server/node_options.h"
 #include "server/peer/grpc_peer_transport.h"
 #include "server/peer/lasting_names.h"
+#include "server/peer_relay.h"
 #include "server/ports.h"
 #include "server/process/descriptor_budget.h"
 #include "server/process/memory_trimmer.h"
@@ -133,7 +134,8 @@ class Host : public NodeHost {
     reporter_ = Reporter::Create(*node_, *cluster_service_, *gateway_, credentials_,
                                  FormatValue(options_.advertise_http));
     peers_ = GrpcEndpoint::Start(
-        loop_, std::move(ports.peers), credentials_, {&transport_->service(), reporter_.get()},
+        loop_, std::move(ports.peers), credentials_,
+        {&transport_->service(), reporter_.get(), relay_.get()},
         {.audience = Audience::kPeers, .max_message_bytes = PeerOptions().max_message_bytes});
     ServeHttp(std::move(ports.http));
     if (ports.redis != nullptr) RunOnExecutor([&] { ServeRedis(std::move(ports.redis)); });
@@ -148,7 +150,10 @@ class Host : public NodeHost {
         [this, limit, &stopped] { node_->Stop(limit, [&stopped] { stopped.set_value(); }); });
     stopped.get_future().wait();
     // All requests are answered; only idle streams remain open.
-    RunOnExecutor([this] { health_->Stop(); });
+    RunOnExecutor([this] {
+      health_->Stop();
+      relay_->Stop();
+    });
     clients_->Shutdown(kIdleStreams);
     peers_->Shutdown(Duration(0));
     http_->Stop();
@@ -237,12 +242,13 @@ class Host : public NodeHost {
     shard_caller_ = std::make_shared<ShardCaller>(*node_, *gateway_);
     codec_.emplace(RequestOptionsOf(options_));
     kv_service_ = NewKvService(*gateway_, *codec_);
-    cluster_service_ =
-        NewClusterService(*node_, &guard_, credentials_, SystemNames(), std::string(Version()));
+    relay_ = NewPeerRelay(*node_, guard_, transport_->environment());
+    cluster_service_ = NewClusterService(*node_, &guard_, relay_.get(), credentials_, SystemNames(),
+                                         std::string(Version()));
     auth_service_ = NewAuthService(guard_, *policy_editor_, executor_);
     upgrade_service_ = NewUpgradeService(*node_, guard_);
-    backup_service_ = NewBackupService(*node_, guard_, *policy_editor_);
-    debug_service_ = NewDebugService(guard_, [this] { return Diagnose(); });
+    backup_service_ = NewBackupService(*node_, guard_, *relay_, *policy_editor_);
+    debug_service_ = NewDebugService(guard_, *relay_, [this] { return Diagnose(); });
     clients_ = GrpcEndpoint::Start(
         loop_, std::move(listener), credentials_,
         {kv_service_.get(), cluster_service_.get(), auth_service_.get(), backup_service_.get(),
@@ -329,6 +335,7 @@ class Host : public NodeHost {
   std::optional<Gateway> gateway_;
   std::optional<RequestCodec> codec_;
   std::unique_ptr<RpcService> kv_service_;
+  std::unique_ptr<Relay> relay_;
   std::unique_ptr<StatusService> cluster_service_;
   std::unique_ptr<RpcService> auth_service_;
   std::unique_ptr<RpcService> upgrade_service_;

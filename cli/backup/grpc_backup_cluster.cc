@@ -10,6 +10,7 @@
 #include "absl/functional/function_ref.h"
 #include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
+#include "client/shell/node_contact.h"
 #include "flotilla/tool/v1/backup.grpc.pb.h"
 #include "sharding/arc_cover.h"
 
@@ -18,6 +19,7 @@ namespace flotilla::cli {
 namespace {
 
 namespace wire = tool::v1;
+using client::NodeAddress;
 using Stub = wire::BackupService::Stub;
 
 constexpr std::chrono::seconds kTryTimeout{8};
@@ -50,7 +52,7 @@ class OverGrpc final : public GrpcBackupCluster {
 
   absl::StatusOr<Layout> GetLayout() override {
     Layout layout;
-    FLOTILLA_RETURN_IF_ERROR(Search(ShardId(), [&](const std::string& address) -> absl::Status {
+    FLOTILLA_RETURN_IF_ERROR(Search(ShardId(), [&](const NodeAddress& address) -> absl::Status {
       FLOTILLA_ASSIGN_OR_RETURN(const auto response,
                                 Call(address, &Stub::GetLayout, wire::GetLayoutRequest()));
       FLOTILLA_ASSIGN_OR_RETURN(layout, Adopt(response));
@@ -68,7 +70,7 @@ class OverGrpc final : public GrpcBackupCluster {
 
   absl::StatusOr<std::optional<backup::Base>> MakeCopy(ShardId shard, NodeId preferred,
                                                        LogIndex needed) override {
-    if (copy_address_.empty()) {
+    if (copy_address_.endpoint.empty()) {
       if (addresses_.contains(preferred)) favourites_[shard] = addresses_[preferred];
       // The replica that answers this becomes the favourite.
       if (!needed.is_none()) {
@@ -102,10 +104,10 @@ class OverGrpc final : public GrpcBackupCluster {
 
   void DropCopy(ShardId shard) override {
     // A node that misses this drops its copy after a while.
-    if (!copy_address_.empty() && !IsDoubted(copy_address_)) {
+    if (!copy_address_.endpoint.empty() && !IsDoubted(copy_address_)) {
       (void)Call(copy_address_, &Stub::MakeCopy, For<wire::MakeCopyRequest>(shard));
     }
-    copy_address_.clear();
+    copy_address_ = {};
     ++copy_number_;
   }
 
@@ -113,8 +115,8 @@ class OverGrpc final : public GrpcBackupCluster {
     auto request = For<wire::ReadLogRequest>(shard);
     request.set_after_index(after.value());
     Entries read;
-    std::set<std::string> dropped;
-    absl::Status found = Search(shard, [&](const std::string& address) -> absl::Status {
+    std::set<NodeAddress> dropped;
+    absl::Status found = Search(shard, [&](const NodeAddress& address) -> absl::Status {
       // Its second turn has come, so all others have had theirs.
       if (dropped.contains(address)) return absl::OutOfRangeError("the log is gone");
       absl::StatusOr<wire::ReadLogResponse> response = Call(address, &Stub::ReadLog, request);
@@ -124,7 +126,7 @@ class OverGrpc final : public GrpcBackupCluster {
       }
       if (!response.ok()) return response.status();
       if (response->applied_index() < needed.value()) {
-        return absl::UnavailableError(address + ": the replica lags");
+        return absl::UnavailableError(address.endpoint + ": the replica lags");
       }
       read = EntriesOf(*response, after);
       return absl::OkStatus();
@@ -151,8 +153,7 @@ class OverGrpc final : public GrpcBackupCluster {
   template <typename Request, typename Response>
   using Method = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Response*);
   struct Link {
-    DialTarget target;
-    std::shared_ptr<grpc::Channel> channel;
+    client::NodeContact contact;
     MonoTime doubted_until;
   };
 
@@ -163,7 +164,7 @@ class OverGrpc final : public GrpcBackupCluster {
     }
     cluster_ = layout.id;
     for (const auto& [node, address] : response.client_addresses()) {
-      addresses_[NodeId(node)] = address;
+      addresses_[NodeId(node)] = {address, node};
     }
     sharding::ArcCover cover;
     bool overlaps = false;
@@ -207,7 +208,7 @@ class OverGrpc final : public GrpcBackupCluster {
   absl::StatusOr<Response> Ask(ShardId shard, Method<Request, Response> method,
                                const Request& request) {
     absl::StatusOr<Response> response;
-    FLOTILLA_RETURN_IF_ERROR(Search(shard, [&](const std::string& address) {
+    FLOTILLA_RETURN_IF_ERROR(Search(shard, [&](const NodeAddress& address) {
       response = Call(address, method, request);
       return response.status();
     }));
@@ -215,11 +216,11 @@ class OverGrpc final : public GrpcBackupCluster {
   }
 
   // Tries the nodes in turn, first the one that served the shard last.
-  absl::Status Search(ShardId shard, absl::FunctionRef<absl::Status(const std::string&)> attempt) {
+  absl::Status Search(ShardId shard, absl::FunctionRef<absl::Status(const NodeAddress&)> attempt) {
     const MonoTime deadline = Now() + seeds_.timeout;
     absl::Status telling;
     while (true) {
-      for (const std::string& address : Candidates(shard)) {
+      for (const NodeAddress& address : Candidates(shard)) {
         absl::Status status = attempt(address);
         if (status.ok()) favourites_[shard] = address;
         if (status.ok() || !AnotherNodeMayServe(status)) return status;
@@ -231,44 +232,52 @@ class OverGrpc final : public GrpcBackupCluster {
     }
   }
 
-  std::vector<std::string> Candidates(ShardId shard) {
-    std::vector<std::string> all;
-    const auto add = [&all](const std::string& address) {
-      if (!address.empty() && std::ranges::count(all, address) == 0) all.push_back(address);
+  std::vector<NodeAddress> Candidates(ShardId shard) {
+    std::vector<NodeAddress> all;
+    const auto add = [&all](const NodeAddress& address) {
+      if (!address.endpoint.empty() && std::ranges::count(all, address) == 0)
+        all.push_back(address);
     };
     add(favourites_[shard]);
-    for (const std::string& seed : seeds_.endpoints) add(seed);
     for (const auto& [node, address] : addresses_) add(address);
+    for (const std::string& seed : seeds_.endpoints) add({seed, 0});
     std::stable_partition(all.begin(), all.end(), [&](const auto& one) { return !IsDoubted(one); });
     return all;
   }
 
-  bool IsDoubted(const std::string& address) { return Now() < links_[address].doubted_until; }
+  bool IsDoubted(const NodeAddress& address) { return Now() < links_[address].doubted_until; }
 
   template <typename Request, typename Response>
-  absl::StatusOr<Response> Call(const std::string& address, Method<Request, Response> method,
+  absl::StatusOr<Response> Call(const NodeAddress& address, Method<Request, Response> method,
                                 const Request& request) {
     // A node that hangs must leave time for the others.
     const auto patience = std::min<std::chrono::milliseconds>(seeds_.timeout / 3, kTryTimeout);
     Link& link = links_[address];
-    if (link.channel == nullptr) {
-      link.target = client::AwaitTargets({address}, patience, patience).front();
-      link.channel = client::Dial(link.target, seeds_.login);
+    client::NodeContact& contact = link.contact;
+    if (contact.channel == nullptr)
+      contact = client::ContactNodes({address}, {seeds_.endpoints, seeds_.login, patience}).front();
+    if (!contact.node.status.ok()) {
+      link.doubted_until = Now() + kDoubt;
+      return ToAbsl(contact.node.status);
     }
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + patience);
     seeds_.login.Sign(context);
+    contact.Address(context);
     Response response;
-    const grpc::Status status = (Stub(link.channel).*method)(&context, request, &response);
+    const grpc::Status status = (Stub(contact.channel).*method)(&context, request, &response);
     if (status.ok()) return response;
-    const Status failure = client::TakeFailure(status, link.target);
-    if (link.channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_READY ||
+    const Status failure = client::TakeFailure(status, contact.target);
+    if (contact.channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_READY ||
         failure.code() == StatusCode::kDeadlineExceeded) {
-      link.channel.reset();
+      contact.channel.reset();
       link.doubted_until = Now() + kDoubt;
     }
+    // A node that passes the calls on may have lost its peer, which another still reaches.
+    if (failure.reason() == reason::kUnreachable) contact.channel.reset();
     if (failure.code() == StatusCode::kUnimplemented) {
-      return absl::UnimplementedError(address + " runs a release without backups; upgrade it");
+      return absl::UnimplementedError(address.endpoint +
+                                      " runs a release without backups; upgrade it");
     }
     return ToAbsl(failure);
   }
@@ -277,11 +286,11 @@ class OverGrpc final : public GrpcBackupCluster {
   const PosixClock clock_{};
   uint64_t reader_ = 0;
   ClusterId cluster_;
-  std::map<NodeId, std::string> addresses_;
-  std::map<std::string, Link> links_;
-  std::map<ShardId, std::string> favourites_;
+  std::map<NodeId, NodeAddress> addresses_;
+  std::map<NodeAddress, Link> links_;
+  std::map<ShardId, NodeAddress> favourites_;
   // The present checkpoint lies on this node, and is named by this number.
-  std::string copy_address_;
+  NodeAddress copy_address_;
   uint64_t copy_number_ = 1;
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/shell/grpc_connection.h"
+#include "client/shell/node_contact.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "flotilla/v1/debug.grpc.pb.h"
 #include <google/protobuf/util/json_util.h>
@@ -26,7 +27,7 @@ struct NodeRpc {
 
 struct NodeQuery {
   uint64_t node = 0;
-  DialTarget target;
+  client::NodeContact contact;
   std::unique_ptr<v1::ClusterService::Stub> cluster;
   std::unique_ptr<v1::DebugService::Stub> debug;
   NodeRpc<v1::GetClusterStatusResponse> status;
@@ -37,11 +38,13 @@ struct NodeQuery {
 
 void Begin(NodeQuery& query, const client::Login& login, std::chrono::milliseconds timeout,
            grpc::CompletionQueue& queue) {
-  const std::shared_ptr<grpc::Channel> channel = client::Dial(query.target, login);
+  const std::shared_ptr<grpc::Channel>& channel = query.contact.channel;
+  if (channel == nullptr) return;
   query.cluster = v1::ClusterService::NewStub(channel);
   query.debug = v1::DebugService::NewStub(channel);
   const auto begin = [&](auto& stub, auto method, auto& call) {
     login.Sign(call.context);
+    query.contact.Address(call.context);
     call.context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                                            gpr_time_from_millis(timeout.count(), GPR_TIMESPAN)));
     (stub.*method)(&call.context, {}, &queue)->Finish(&call.response, &call.status, &call);
@@ -52,9 +55,13 @@ void Begin(NodeQuery& query, const client::Login& login, std::chrono::millisecon
   begin(*query.cluster, &v1::ClusterService::Stub::AsyncListOperations, query.operations);
 }
 
+Status ResultOfQuery(const grpc::Status& call, const client::NodeContact& contact) {
+  return call.ok() ? contact.node.status : client::StatusOfCall(call, contact.target);
+}
+
 template <typename Response>
-StatusOr<std::string> JsonOf(const NodeRpc<Response>& call, const DialTarget& target) {
-  if (!call.status.ok()) return client::StatusOfCall(call.status, target);
+StatusOr<std::string> JsonOf(const NodeRpc<Response>& call, const client::NodeContact& contact) {
+  if (Status failure = ResultOfQuery(call.status, contact); !failure.ok()) return failure;
   google::protobuf::util::JsonPrintOptions options;
   options.add_whitespace = true;
   options.always_print_primitive_fields = true;
@@ -74,13 +81,14 @@ std::string SettingsText(const google::protobuf::Map<std::string, std::string>& 
 
 void AddFiles(const NodeQuery& query, std::vector<BundleFile>& files) {
   const std::string folder = "nodes/" + std::to_string(query.node) + "/";
-  files.push_back({folder + "status.json", JsonOf(query.status, query.target)});
+  files.push_back({folder + "status.json", JsonOf(query.status, query.contact)});
   const NodeRpc<v1::GetDiagnosticsResponse>& call = query.diagnostics;
+  const Status result = ResultOfQuery(call.status, query.contact);
   const auto add = [&](const char* name, std::string text) {
-    if (call.status.ok()) {
+    if (result.ok()) {
       files.push_back({folder + name, std::move(text)});
     } else {
-      files.push_back({folder + name, client::StatusOfCall(call.status, query.target)});
+      files.push_back({folder + name, result});
     }
   };
   add("settings.txt", SettingsText(call.response.settings()));
@@ -94,19 +102,17 @@ std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const cli
                                          std::chrono::milliseconds timeout) {
   const uint64_t leader = cluster.directory().leader_node_id;
   std::deque<NodeQuery> queries;
-  std::vector<std::string> endpoints;
+  std::vector<client::NodeAddress> nodes;
   for (const NodeStatus& node : cluster.nodes) {
     if (!node.status.ok()) continue;
     queries.emplace_back().node = node.node_id;
     queries.back().leads_directory = node.node_id == leader;
-    endpoints.push_back(node.endpoint);
+    nodes.push_back({node.endpoint, node.node_id});
   }
-  // These nodes have just answered, so their names are resolved already.
-  std::vector<DialTarget> targets =
-      client::AwaitTargets(endpoints, Duration::zero(), Duration::zero());
+  std::vector<client::NodeContact> contacts = client::ContactNodes(nodes, {{}, login, timeout});
   grpc::CompletionQueue queue;
   for (size_t i = 0; i < queries.size(); ++i) {
-    queries[i].target = std::move(targets[i]);
+    queries[i].contact = std::move(contacts[i]);
     Begin(queries[i], login, timeout, queue);
   }
   queue.Shutdown();
@@ -119,7 +125,7 @@ std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const cli
        Status(StatusCode::kUnavailable, "the directory has no leader that answers")}};
   for (const NodeQuery& query : queries) {
     if (query.leads_directory) {
-      files.front().contents = JsonOf(query.operations, query.target);
+      files.front().contents = JsonOf(query.operations, query.contact);
     }
     AddFiles(query, files);
   }

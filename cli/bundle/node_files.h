@@ -17,7 +17,8 @@ struct BundleFile {
 };
 
 // Asks every node that has answered for its status, settings, metrics and log, and the directory's
-// leader for the operations. All calls run at once, are made once, and end within `timeout`.
+// leader for the operations. All nodes are asked at once. Connecting may take `timeout`, and so may
+// the calls.
 std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const client::Login& login,
                                          std::chrono::milliseconds timeout);
 

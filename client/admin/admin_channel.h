@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "client/admin/node_address.h"
 #include "flotilla/admin.h"
 
 namespace flotilla::client {
@@ -33,8 +34,8 @@ struct DutyRequest {
 
 struct AdminReply {
   Status status;
-  // The node redirects the caller to this endpoint when another node is the leader.
-  std::string leader_endpoint;
+  // The node redirects the caller when another node is the leader.
+  NodeAddress leader;
   uint64_t operation_id = 0;  // set if the request began an operation
   std::vector<ClusterOperation> operations;
   ClusterPlan plan;
@@ -45,15 +46,14 @@ class AdminChannel {
   virtual ~AdminChannel() = default;
 
   virtual ClusterStatus Describe() = 0;
-  virtual AdminReply TransferLeadership(const std::string& endpoint, uint64_t shard,
-                                        uint64_t node) = 0;
+  virtual AdminReply TransferLeadership(const NodeAddress& to, uint64_t shard, uint64_t node) = 0;
 
-  virtual AdminReply SetNodeDuty(const std::string& endpoint, const DutyRequest& order) = 0;
-  virtual AdminReply BeginOperation(const std::string& endpoint, const ReplicaChange& change) = 0;
-  virtual AdminReply BeginSplit(const std::string& endpoint, const SplitRequest& cut) = 0;
-  virtual AdminReply ListOperations(const std::string& endpoint) = 0;
-  virtual AdminReply CancelOperation(const std::string& endpoint, uint64_t operation) = 0;
-  virtual AdminReply PlanChanges(const std::string& endpoint,
+  virtual AdminReply SetNodeDuty(const NodeAddress& to, const DutyRequest& order) = 0;
+  virtual AdminReply BeginOperation(const NodeAddress& to, const ReplicaChange& change) = 0;
+  virtual AdminReply BeginSplit(const NodeAddress& to, const SplitRequest& cut) = 0;
+  virtual AdminReply ListOperations(const NodeAddress& to) = 0;
+  virtual AdminReply CancelOperation(const NodeAddress& to, uint64_t operation) = 0;
+  virtual AdminReply PlanChanges(const NodeAddress& to,
                                  const std::vector<NodeDutyChange>& changes) = 0;
 
   virtual MonoTime Now() = 0;

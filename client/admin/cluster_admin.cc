@@ -121,14 +121,14 @@ Status ClusterAdmin::WaitBeforePoll(const StallTimer& timer, uint64_t shard,
 
 AdminReply ClusterAdmin::CallLeader(const ClusterStatus& cluster, uint64_t leader,
                                     const LeaderRpc& call) {
-  std::string endpoint = EndpointOf(cluster, leader);
+  NodeAddress to{EndpointOf(cluster, leader), leader};
   AdminReply reply;
   reply.status =
       DenialIn(cluster).value_or(Status(StatusCode::kUnavailable, "the leader does not answer"));
-  for (int redirects = 0; redirects <= kMaxRedirects && !endpoint.empty(); ++redirects) {
-    reply = call(endpoint);
-    if (reply.status.ok() || reply.leader_endpoint == endpoint) return reply;
-    endpoint = reply.leader_endpoint;
+  for (int redirects = 0; redirects <= kMaxRedirects && !to.endpoint.empty(); ++redirects) {
+    reply = call(to);
+    if (reply.status.ok() || reply.leader == to) return reply;
+    to = reply.leader;
   }
   return reply;
 }
@@ -150,10 +150,9 @@ Status ClusterAdmin::TransferLeadership(uint64_t id, uint64_t node) {
     } else {
       what = "changing the leader of " + ShardName(id);
       // A transfer that has begun can still fail.
-      timer.last_error =
-          CallLeader(cluster, shard->leader_node_id, [&](const std::string& endpoint) {
-            return channel_->TransferLeadership(endpoint, id, node);
-          }).status;
+      timer.last_error = CallLeader(cluster, shard->leader_node_id, [&](const NodeAddress& to) {
+                           return channel_->TransferLeadership(to, id, node);
+                         }).status;
       if (timer.last_error.code() == StatusCode::kInvalidArgument) return timer.last_error;
     }
     if (Status late = WaitBeforePoll(timer, id, what); !late.ok()) return late;
@@ -183,8 +182,8 @@ StatusOr<SplitRequest> ClusterAdmin::PlanSplit(uint64_t id, const SplitOptions& 
 StatusOr<SplitResult> ClusterAdmin::SplitShard(uint64_t id, SplitOptions options) {
   const StatusOr<SplitRequest> cut = PlanSplit(id, options);
   if (!cut.ok()) return cut.status();
-  const AdminReply begun = AskDirectory(
-      [&](const std::string& endpoint) { return channel_->BeginSplit(endpoint, *cut); });
+  const AdminReply begun =
+      AskDirectory([&](const NodeAddress& to) { return channel_->BeginSplit(to, *cut); });
   if (begun.status.ok()) {
     if (Status ended = AwaitOperation(begun.operation_id, id); !ended.ok()) return ended;
   } else if (!FindHalves(channel_->Describe(), *cut).has_value()) {

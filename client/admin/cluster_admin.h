@@ -46,7 +46,7 @@ class ClusterAdmin final : public Admin {
   StatusOr<ClusterPlan> PlanChanges(const std::vector<NodeDutyChange>& changes) override;
 
  private:
-  using LeaderRpc = std::function<AdminReply(const std::string& endpoint)>;
+  using LeaderRpc = std::function<AdminReply(const NodeAddress& to)>;
 
   // The timeout for an operation that makes no progress, and the reason for the stall.
   struct StallTimer {

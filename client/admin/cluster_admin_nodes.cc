@@ -77,28 +77,26 @@ AdminReply ClusterAdmin::AskDirectory(const LeaderRpc& call) {
 }
 
 Status ClusterAdmin::ChangeDuty(const DutyRequest& order) {
-  return AskDirectory(
-             [&](const std::string& endpoint) { return channel_->SetNodeDuty(endpoint, order); })
+  return AskDirectory([&](const NodeAddress& to) { return channel_->SetNodeDuty(to, order); })
       .status;
 }
 
 StatusOr<std::vector<ClusterOperation>> ClusterAdmin::ListOperations() {
   AdminReply reply =
-      AskDirectory([&](const std::string& endpoint) { return channel_->ListOperations(endpoint); });
+      AskDirectory([&](const NodeAddress& to) { return channel_->ListOperations(to); });
   if (!reply.status.ok()) return reply.status;
   return std::move(reply.operations);
 }
 
 Status ClusterAdmin::CancelOperation(uint64_t operation) {
-  return AskDirectory([&](const std::string& endpoint) {
-           return channel_->CancelOperation(endpoint, operation);
-         })
+  return AskDirectory(
+             [&](const NodeAddress& to) { return channel_->CancelOperation(to, operation); })
       .status;
 }
 
 StatusOr<ClusterPlan> ClusterAdmin::PlanChanges(const std::vector<NodeDutyChange>& changes) {
-  AdminReply reply = AskDirectory(
-      [&](const std::string& endpoint) { return channel_->PlanChanges(endpoint, changes); });
+  AdminReply reply =
+      AskDirectory([&](const NodeAddress& to) { return channel_->PlanChanges(to, changes); });
   if (!reply.status.ok()) return reply.status;
   return std::move(reply.plan);
 }

@@ -85,8 +85,8 @@ Status ClusterAdmin::MoveReplica(uint64_t shard, uint64_t from, uint64_t to) {
 
 Status ClusterAdmin::RunOperation(const ReplicaChange& change) {
   if (IsReached(change, channel_->Describe())) return Status();
-  const AdminReply begun = AskDirectory([&](const std::string& endpoint) {
-    AdminReply reply = channel_->BeginOperation(endpoint, change);
+  const AdminReply begun = AskDirectory([&](const NodeAddress& to) {
+    AdminReply reply = channel_->BeginOperation(to, change);
     const bool unknown = reply.status.code() == StatusCode::kNotFound;
     if (unknown && IsJoining(change.to, channel_->Describe())) {
       reply.status = Status(StatusCode::kUnavailable, reply.status.message());

@@ -15,6 +15,7 @@
 #include "client/shell/grpc_cluster.h"
 #include "client/shell/grpc_connection.h"
 #include "client/shell/login.h"
+#include "client/shell/node_contact.h"
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "health/status_codec.h"
@@ -26,7 +27,6 @@ namespace {
 
 // A change waits for a majority, and a split also waits for that majority to flush its data.
 constexpr std::chrono::seconds kChangeTimeout{90};
-constexpr std::chrono::seconds kResolveTimeout{10};
 
 AdminReply ReplyOf(const grpc::Status& status, const DialTarget& target) {
   AdminReply reply;
@@ -35,7 +35,7 @@ AdminReply ReplyOf(const grpc::Status& status, const DialTarget& target) {
   if (error.has_value()) {
     reply.status = Status(static_cast<StatusCode>(status.error_code()), error->message(),
                           ToString(static_cast<Reason>(error->reason())));
-    reply.leader_endpoint = error->route().leader_address();
+    reply.leader = {error->route().leader_address(), error->route().leader_node_id()};
   } else {
     // Some server errors lack details too; only the text distinguishes them from connection errors.
     const Status of_call = TakeFailure(status, target);
@@ -67,27 +67,24 @@ class GrpcAdminChannel final : public AdminChannel {
 
   ClusterStatus Describe() override { return AskAllNodes(endpoints_, login_, attempt_timeout_); }
 
-  AdminReply TransferLeadership(const std::string& endpoint, uint64_t shard,
-                                uint64_t node) override {
+  AdminReply TransferLeadership(const NodeAddress& to, uint64_t shard, uint64_t node) override {
     v1::TransferLeadershipRequest request;
     request.set_shard_id(shard);
     request.set_target_node_id(node);
     v1::TransferLeadershipResponse response;
-    AdminRpc call(endpoint, login_);
-    return call.Reply(call.stub->TransferLeadership(&call.context, request, &response));
+    return Call(to, &Stub::TransferLeadership, request, response);
   }
 
-  AdminReply SetNodeDuty(const std::string& endpoint, const DutyRequest& order) override {
+  AdminReply SetNodeDuty(const NodeAddress& to, const DutyRequest& order) override {
     v1::SetNodeDutyRequest request;
     request.set_node_id(order.node);
     request.set_duty(Encode(order.duty));
     request.set_force(order.force);
     v1::SetNodeDutyResponse response;
-    AdminRpc call(endpoint, login_);
-    return call.Reply(call.stub->SetNodeDuty(&call.context, request, &response));
+    return Call(to, &Stub::SetNodeDuty, request, response);
   }
 
-  AdminReply BeginOperation(const std::string& endpoint, const ReplicaChange& change) override {
+  AdminReply BeginOperation(const NodeAddress& to, const ReplicaChange& change) override {
     v1::BeginOperationRequest request;
     if (change.from == 0) {
       request.mutable_add_replica()->set_shard_id(change.shard);
@@ -100,33 +97,31 @@ class GrpcAdminChannel final : public AdminChannel {
       request.mutable_move_replica()->set_from_node_id(change.from);
       request.mutable_move_replica()->set_to_node_id(change.to);
     }
-    return Begin(endpoint, request);
+    return Begin(to, request);
   }
 
-  AdminReply BeginSplit(const std::string& endpoint, const SplitRequest& cut) override {
+  AdminReply BeginSplit(const NodeAddress& to, const SplitRequest& cut) override {
     v1::BeginOperationRequest request;
     request.mutable_split_shard()->set_shard_id(cut.shard);
     request.mutable_split_shard()->set_at_slot(cut.at);
-    return Begin(endpoint, request);
+    return Begin(to, request);
   }
 
-  AdminReply ListOperations(const std::string& endpoint) override {
+  AdminReply ListOperations(const NodeAddress& to) override {
     v1::ListOperationsResponse response;
-    AdminRpc call(endpoint, login_);
-    AdminReply reply = call.Reply(call.stub->ListOperations(&call.context, {}, &response));
+    AdminReply reply = Call(to, &Stub::ListOperations, v1::ListOperationsRequest(), response);
     reply.operations = health::DecodeOperations(response);
     return reply;
   }
 
-  AdminReply CancelOperation(const std::string& endpoint, uint64_t operation) override {
+  AdminReply CancelOperation(const NodeAddress& to, uint64_t operation) override {
     v1::CancelOperationRequest request;
     request.set_operation_id(operation);
     v1::CancelOperationResponse response;
-    AdminRpc call(endpoint, login_);
-    return call.Reply(call.stub->CancelOperation(&call.context, request, &response));
+    return Call(to, &Stub::CancelOperation, request, response);
   }
 
-  AdminReply PlanChanges(const std::string& endpoint,
+  AdminReply PlanChanges(const NodeAddress& to,
                          const std::vector<NodeDutyChange>& changes) override {
     v1::PlanChangesRequest request;
     for (const NodeDutyChange& change : changes) {
@@ -135,8 +130,7 @@ class GrpcAdminChannel final : public AdminChannel {
       one->set_duty(Encode(change.duty));
     }
     v1::PlanChangesResponse response;
-    AdminRpc call(endpoint, login_);
-    AdminReply reply = call.Reply(call.stub->PlanChanges(&call.context, request, &response));
+    AdminReply reply = Call(to, &Stub::PlanChanges, request, response);
     reply.plan = DecodePlan(response);
     return reply;
   }
@@ -145,29 +139,30 @@ class GrpcAdminChannel final : public AdminChannel {
   void Pause(Duration time) override { std::this_thread::sleep_for(time); }
 
  private:
-  AdminReply Begin(const std::string& endpoint, const v1::BeginOperationRequest& request) {
+  using Stub = v1::ClusterService::Stub;
+
+  AdminReply Begin(const NodeAddress& to, const v1::BeginOperationRequest& request) {
     v1::BeginOperationResponse response;
-    AdminRpc call(endpoint, login_);
-    AdminReply reply = call.Reply(call.stub->BeginOperation(&call.context, request, &response));
+    AdminReply reply = Call(to, &Stub::BeginOperation, request, response);
     reply.operation_id = response.operation_id();
     return reply;
   }
 
-  struct AdminRpc {
-    AdminRpc(const std::string& endpoint, const Login& login)
-        : target(AwaitTargets({endpoint}, kResolveTimeout, kResolveTimeout).front()),
-          stub(v1::ClusterService::NewStub(Dial(target, login))) {
-      login.Sign(context);
-      context.set_deadline(
-          gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                       gpr_time_from_seconds(kChangeTimeout.count(), GPR_TIMESPAN)));
+  AdminReply Call(const NodeAddress& to, auto method, const auto& request, auto& response) const {
+    const NodeContact contact = ContactNodes({to}, {endpoints_, login_, attempt_timeout_}).front();
+    if (!contact.node.status.ok()) {
+      AdminReply reply;
+      reply.status = contact.node.status;
+      return reply;
     }
-    AdminReply Reply(const grpc::Status& status) const { return ReplyOf(status, target); }
-
-    const DialTarget target;
-    const std::unique_ptr<v1::ClusterService::Stub> stub;
     grpc::ClientContext context;
-  };
+    login_.Sign(context);
+    contact.Address(context);
+    context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                                      gpr_time_from_seconds(kChangeTimeout.count(), GPR_TIMESPAN)));
+    Stub stub(contact.channel);
+    return ReplyOf((stub.*method)(&context, request, &response), contact.target);
+  }
 
   const std::vector<std::string> endpoints_;
   const Login login_;

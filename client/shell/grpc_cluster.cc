@@ -1,16 +1,10 @@
 #include "client/shell/grpc_cluster.h"
 
 #include <algorithm>
-#include <memory>
 #include <set>
 #include <utility>
 
-#include "client/shell/grpc_connection.h"
-#include "flotilla/v1/cluster_service.grpc.pb.h"
-#include "health/status_codec.h"
-#include <grpcpp/client_context.h>
-#include <grpcpp/completion_queue.h>
-#include <grpcpp/support/async_unary_call.h>
+#include "client/shell/node_contact.h"
 
 namespace flotilla::client {
 
@@ -19,80 +13,91 @@ namespace {
 // The system resolver falls back to the second name server after five seconds.
 constexpr int kFirstResolveFactor = 5;
 
-struct StatusRpc {
-  DialTarget target;
-  std::unique_ptr<v1::ClusterService::Stub> stub;
-  grpc::ClientContext context;
-  v1::GetClusterStatusResponse response;
-  grpc::Status status;
-};
-
-std::vector<std::unique_ptr<StatusRpc>> AskAtOnce(const std::vector<std::string>& endpoints,
-                                                  const Login& login,
-                                                  std::chrono::milliseconds timeout) {
-  grpc::CompletionQueue queue;
-  std::vector<std::unique_ptr<StatusRpc>> rpcs;
-  for (DialTarget& target : AwaitTargets(endpoints, timeout, kFirstResolveFactor * timeout)) {
-    auto rpc = std::make_unique<StatusRpc>();
-    rpc->target = std::move(target);
-    rpc->stub = v1::ClusterService::NewStub(Dial(rpc->target, login));
-    login.Sign(rpc->context);
-    rpc->context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                                           gpr_time_from_millis(timeout.count(), GPR_TIMESPAN)));
-    auto call = rpc->stub->AsyncGetClusterStatus(&rpc->context, {}, &queue);
-    call->Finish(&rpc->response, &rpc->status, rpc.get());
-    rpcs.push_back(std::move(rpc));
-  }
-  queue.Shutdown();
-  void* tag = nullptr;
-  bool ok = false;
-  while (queue.Next(&tag, &ok)) {
-  }
-  return rpcs;
-}
-
 // Sorts the nodes that answered first, by node id.
 bool Before(const NodeStatus& a, const NodeStatus& b) {
   if (a.status.ok() != b.status.ok()) return a.status.ok();
   return a.node_id != b.node_id ? a.node_id < b.node_id : a.endpoint < b.endpoint;
 }
 
+// Collects the answers of all rounds, and says whom to ask next.
+class StatusCollector {
+ public:
+  void Add(const std::vector<NodeAddress>& round, std::vector<NodeContact> contacts) {
+    for (size_t i = 0; i < contacts.size(); ++i) {
+      if (contacts[i].node.status.ok()) {
+        AddAnswer(contacts[i]);
+      } else {
+        failures_.emplace_back(round[i], std::move(contacts[i].node));
+      }
+    }
+  }
+
+  std::vector<NodeAddress> NextRound() {
+    std::vector<NodeAddress> round;
+    for (const NodeAddress& node : named_) {
+      if (answered_.contains(node.node_id) || node.endpoint.empty()) continue;
+      // A caller who gives a node's own address wants to know that it fails.
+      const auto is_given = [&](const auto& failure) {
+        return failure.first == NodeAddress{node.endpoint, 0};
+      };
+      if (std::ranges::none_of(failures_, is_given) && asked_.insert(node).second)
+        round.push_back(node);
+    }
+    return round;
+  }
+
+  ClusterStatus Finish() {
+    std::set<std::string> reported;
+    for (auto& [address, node] : failures_) {
+      // A node that was replaced for good stays among its former peers' addresses.
+      const bool is_replaced = address.node_id != 0 && !listed_.contains(address.node_id) &&
+                               answering_.contains(address.endpoint);
+      if (answered_.contains(address.node_id) || is_replaced) continue;
+      if (reported.insert(address.endpoint).second) cluster_.nodes.push_back(std::move(node));
+    }
+    std::sort(cluster_.nodes.begin(), cluster_.nodes.end(), Before);
+    return std::move(cluster_);
+  }
+
+  std::vector<std::string> answering() const { return {answering_.begin(), answering_.end()}; }
+
+ private:
+  void AddAnswer(NodeContact& contact) {
+    answering_.insert(contact.node.endpoint);
+    // One node may have several addresses.
+    if (contact.node.node_id != 0 && !answered_.insert(contact.node.node_id).second) return;
+    named_.insert(contact.peers.begin(), contact.peers.end());
+    for (const ListedNode& other : contact.node.directory.nodes) {
+      named_.insert({other.client_address, other.node_id});
+      listed_.insert(other.node_id);
+    }
+    cluster_.nodes.push_back(std::move(contact.node));
+  }
+
+  ClusterStatus cluster_;
+  std::vector<std::pair<NodeAddress, NodeStatus>> failures_;
+  std::set<NodeAddress> named_;
+  std::set<NodeAddress> asked_;
+  std::set<uint64_t> answered_;
+  std::set<uint64_t> listed_;        // in some node's copy of the directory
+  std::set<std::string> answering_;  // endpoints
+};
+
 }  // namespace
 
 ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints, const Login& login,
                           std::chrono::milliseconds timeout) {
-  ClusterStatus cluster;
-  std::set<std::string> asked(endpoints.begin(), endpoints.end());
-  std::set<uint64_t> answered;
-  std::vector<std::pair<uint64_t, std::string>> named;
-  std::vector<std::string> round(asked.begin(), asked.end());
+  ContactOptions options{{}, login, timeout, kFirstResolveFactor * timeout};
+  StatusCollector collector;
+  std::vector<NodeAddress> round;
+  for (const std::string& endpoint : std::set(endpoints.begin(), endpoints.end()))
+    round.push_back({endpoint, 0});
   while (!round.empty()) {
-    for (const auto& rpc : AskAtOnce(round, login, timeout)) {
-      NodeStatus node;
-      if (rpc->status.ok()) {
-        node = health::DecodeNodeStatus(rpc->response);
-        // One node may have several addresses.
-        if (node.node_id != 0 && !answered.insert(node.node_id).second) continue;
-        for (const v1::Node& other : rpc->response.nodes()) {
-          named.emplace_back(other.node_id(), other.client_address());
-        }
-        for (const ListedNode& other : node.directory.nodes) {
-          named.emplace_back(other.node_id, other.client_address);
-        }
-      } else {
-        node.status = TakeFailure(rpc->status, rpc->target);
-      }
-      node.endpoint = rpc->target.endpoint;
-      cluster.nodes.push_back(std::move(node));
-    }
-    round.clear();
-    for (const auto& [id, endpoint] : named) {
-      if (answered.contains(id) || endpoint.empty()) continue;
-      if (asked.insert(endpoint).second) round.push_back(endpoint);
-    }
+    collector.Add(round, ContactNodes(round, options));
+    if (options.gateways.empty()) options.gateways = collector.answering();
+    round = collector.NextRound();
   }
-  std::sort(cluster.nodes.begin(), cluster.nodes.end(), Before);
-  return cluster;
+  return collector.Finish();
 }
 
 }  // namespace flotilla::client

@@ -11,7 +11,11 @@ namespace flotilla::server {
 void Admit(const grpc::ServerContext& context, Guard* guard, Clearance needed,
            const FinishCall& finish,
            std::function<void(const std::shared_ptr<AuthContext>&)> handle) {
-  const std::shared_ptr<AuthContext> auth = AuthContextOf(context, guard, CallLength::kStream);
+  Admit(AuthContextOf(context, guard, CallLength::kStream), needed, finish, std::move(handle));
+}
+
+void Admit(const std::shared_ptr<AuthContext>& auth, Clearance needed, const FinishCall& finish,
+           std::function<void(const std::shared_ptr<AuthContext>&)> handle) {
   auth->Identify([auth, needed, finish, handle = std::move(handle)] {
     const node::Error refusal =
         needed == Clearance::kUser ? auth->refusal() : auth->RefuseAdministration();

@@ -23,6 +23,8 @@ using FinishCall = std::function<void(const grpc::Status&)>;
 void Admit(const grpc::ServerContext& context, Guard* guard, Clearance needed,
            const FinishCall& finish,
            std::function<void(const std::shared_ptr<AuthContext>&)> handle);
+void Admit(const std::shared_ptr<AuthContext>& auth, Clearance needed, const FinishCall& finish,
+           std::function<void(const std::shared_ptr<AuthContext>&)> handle);
 
 // Returns a `finish` that writes an audit line first, unless the call was merely sent elsewhere or
 // denied. The request must be free of secrets.

@@ -6,6 +6,7 @@
 #include "node/api/backup.h"
 #include "server/codec/grpc_status.h"
 #include "server/grpc/admission.h"
+#include "server/grpc/relay.h"
 #include "server/grpc/services.h"
 #include "server/rpc/call_acceptor.h"
 
@@ -28,29 +29,29 @@ absl::Status StatusOf(const node::Error& error) {
 
 class BackupService final : public RpcService {
  public:
-  BackupService(node::Node& node, Guard& guard, PolicyEditor& editor)
-      : node_(node), guard_(guard), editor_(editor) {}
+  BackupService(node::Node& node, Guard& guard, Relay& relay, PolicyEditor& editor)
+      : node_(node), guard_(guard), relay_(relay), editor_(editor) {}
 
   grpc::Service& methods() override { return methods_; }
 
   void Serve(CallAcceptor& calls) override {
-    const auto administrator = [this](const auto& call) {
-      const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
-      Admit(call->context, &guard_, Clearance::kAdministrator, finish,
-            [this, call, finish](Caller caller) {
-              const Done done = [finish](const absl::Status& how) { finish(ToGrpcStatus(how)); };
-              absl::Status status = CheckCluster(call->request);
-              if (status.ok()) status = Begin(caller, call->request, call->response, done);
-              if (!status.ok()) done(status);
-            });
+    const auto handle = [this](Caller caller, const auto& request, auto& response,
+                               const FinishCall& finish) {
+      const Done done = [finish](const absl::Status& how) { finish(ToGrpcStatus(how)); };
+      absl::Status status = this->CheckCluster(request);
+      if (status.ok()) status = this->Begin(caller, request, response, done);
+      if (!status.ok()) done(status);
     };
-    calls.Serve(methods_, &Methods::RequestGetLayout, administrator);
-    calls.Serve(methods_, &Methods::RequestProbeShard, administrator);
-    calls.Serve(methods_, &Methods::RequestRestorePage, administrator);
-    calls.Serve(methods_, &Methods::RequestRestoreUsers, administrator);
-    calls.Serve(methods_, &Methods::RequestMakeCopy, administrator);
-    calls.Serve(methods_, &Methods::RequestReadCopy, administrator);
-    calls.Serve(methods_, &Methods::RequestReadLog, administrator);
+    const auto administrator = [&](auto method) {
+      ServeRelayed(calls, methods_, method, &guard_, &relay_, Clearance::kAdministrator, handle);
+    };
+    administrator(&Methods::RequestGetLayout);
+    administrator(&Methods::RequestProbeShard);
+    administrator(&Methods::RequestRestorePage);
+    administrator(&Methods::RequestRestoreUsers);
+    administrator(&Methods::RequestMakeCopy);
+    administrator(&Methods::RequestReadCopy);
+    administrator(&Methods::RequestReadLog);
   }
 
  private:
@@ -213,6 +214,7 @@ class BackupService final : public RpcService {
   Methods methods_;
   node::Node& node_;
   Guard& guard_;
+  Relay& relay_;
   PolicyEditor& editor_;
   // Both stay as they are once the node has joined.
   ClusterId cluster_;
@@ -223,8 +225,9 @@ class BackupService final : public RpcService {
 
 }  // namespace
 
-std::unique_ptr<RpcService> NewBackupService(node::Node& node, Guard& guard, PolicyEditor& editor) {
-  return std::make_unique<BackupService>(node, guard, editor);
+std::unique_ptr<RpcService> NewBackupService(node::Node& node, Guard& guard, Relay& relay,
+                                             PolicyEditor& editor) {
+  return std::make_unique<BackupService>(node, guard, relay, editor);
 }
 
 }  // namespace flotilla::server

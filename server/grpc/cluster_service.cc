@@ -15,6 +15,7 @@
 #include "server/codec/grpc_status.h"
 #include "server/codec/plan_codec.h"
 #include "server/grpc/admission.h"
+#include "server/grpc/relay.h"
 #include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {
@@ -22,10 +23,12 @@ namespace {
 
 class ClusterService final : public StatusService {
  public:
-  ClusterService(node::Node& node, Guard* guard, const CredentialsFactory& credentials,
-                 NameResolver& names, std::string server_version)
+  ClusterService(node::Node& node, Guard* guard, Relay* relay,
+                 const CredentialsFactory& credentials, NameResolver& names,
+                 std::string server_version)
       : node_(node),
         guard_(guard),
+        relay_(relay),
         credentials_(credentials),
         names_(names),
         server_version_(std::move(server_version)) {}
@@ -37,28 +40,28 @@ class ClusterService final : public StatusService {
   }
 
   void Serve(CallAcceptor& calls) override {
-    const auto anyone = [this](const auto& call) {
-      const Finish finish = [call](const grpc::Status& status) { call->Finish(status); };
-      Admit(call->context, guard_, Clearance::kUser, finish,
-            [this, call, finish](const auto&) { Handle(call->request, call->response, finish); });
+    const auto anyone = [&](auto method) {
+      ServeRelayed(calls, methods_, method, guard_, relay_, Clearance::kUser,
+                   [this](const auto&, const auto& request, auto& response, const Finish& finish) {
+                     this->Handle(request, response, finish);
+                   });
     };
-    const auto administrator = [this](const auto& call) {
-      const Finish finish = [call](const grpc::Status& status) { call->Finish(status); };
-      Admit(call->context, guard_, Clearance::kAdministrator, finish,
-            [this, call, finish](const auto& auth) {
-              this->Handle(call->request, call->response,
-                           Audited(auth, "cluster_change", call->request, finish));
-            });
+    const auto administrator = [&](auto method) {
+      ServeRelayed(
+          calls, methods_, method, guard_, relay_, Clearance::kAdministrator,
+          [this](const auto& auth, const auto& request, auto& response, const Finish& finish) {
+            this->Handle(request, response, Audited(auth, "cluster_change", request, finish));
+          });
     };
-    calls.Serve(methods_, &Methods::RequestGetClusterStatus, anyone);
-    calls.Serve(methods_, &Methods::RequestGetShardMap, anyone);
-    calls.Serve(methods_, &Methods::RequestListOperations, anyone);
-    calls.Serve(methods_, &Methods::RequestPlanChanges, anyone);
-    calls.Serve(methods_, &Methods::RequestTransferLeadership, administrator);
-    calls.Serve(methods_, &Methods::RequestChangeMembership, administrator);
-    calls.Serve(methods_, &Methods::RequestSetNodeDuty, administrator);
-    calls.Serve(methods_, &Methods::RequestBeginOperation, administrator);
-    calls.Serve(methods_, &Methods::RequestCancelOperation, administrator);
+    anyone(&Methods::RequestGetClusterStatus);
+    anyone(&Methods::RequestGetShardMap);
+    anyone(&Methods::RequestListOperations);
+    anyone(&Methods::RequestPlanChanges);
+    administrator(&Methods::RequestTransferLeadership);
+    administrator(&Methods::RequestChangeMembership);
+    administrator(&Methods::RequestSetNodeDuty);
+    administrator(&Methods::RequestBeginOperation);
+    administrator(&Methods::RequestCancelOperation);
   }
 
  private:
@@ -218,6 +221,7 @@ class ClusterService final : public StatusService {
   Methods methods_;
   node::Node& node_;
   Guard* const guard_;
+  Relay* const relay_;
   const CredentialsFactory& credentials_;
   NameResolver& names_;
   const std::string server_version_;
@@ -225,10 +229,10 @@ class ClusterService final : public StatusService {
 
 }  // namespace
 
-std::unique_ptr<StatusService> NewClusterService(node::Node& node, Guard* guard,
+std::unique_ptr<StatusService> NewClusterService(node::Node& node, Guard* guard, Relay* relay,
                                                  const CredentialsFactory& credentials,
                                                  NameResolver& names, std::string server_version) {
-  return std::make_unique<ClusterService>(node, guard, credentials, names,
+  return std::make_unique<ClusterService>(node, guard, relay, credentials, names,
                                           std::move(server_version));
 }
 

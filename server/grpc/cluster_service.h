@@ -17,14 +17,17 @@ class GetClusterStatusResponse;
 
 namespace flotilla::server {
 
+class Relay;
+
 class StatusService : public RpcService {
  public:
   // Gives what GetClusterStatus would answer. Call it on the executor.
   virtual void Describe(v1::GetClusterStatusResponse& status) = 0;
 };
 
-// All outlive the service. Without a guard, everyone may do everything.
-std::unique_ptr<StatusService> NewClusterService(node::Node& node, Guard* guard,
+// All outlive the service. Without a guard, everyone may do everything. Without a relay,
+// the node answers every call itself.
+std::unique_ptr<StatusService> NewClusterService(node::Node& node, Guard* guard, Relay* relay,
                                                  const CredentialsFactory& credentials,
                                                  NameResolver& names, std::string server_version);
 

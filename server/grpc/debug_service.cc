@@ -2,6 +2,7 @@
 
 #include "flotilla/v1/debug.grpc.pb.h"
 #include "server/grpc/admission.h"
+#include "server/grpc/relay.h"
 #include "server/grpc/services.h"
 #include "server/rpc/call_acceptor.h"
 
@@ -11,20 +12,18 @@ namespace {
 
 class DebugService final : public RpcService {
  public:
-  DebugService(Guard& guard, std::function<Diagnostics()> diagnose)
-      : guard_(guard), diagnose_(std::move(diagnose)) {}
+  DebugService(Guard& guard, Relay& relay, std::function<Diagnostics()> diagnose)
+      : guard_(guard), relay_(relay), diagnose_(std::move(diagnose)) {}
 
   grpc::Service& methods() override { return methods_; }
 
   void Serve(CallAcceptor& calls) override {
-    calls.Serve(methods_, &Methods::RequestGetDiagnostics, [this](const auto& call) {
-      const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
-      Admit(call->context, &guard_, Clearance::kAdministrator, finish,
-            [this, call, finish](const auto&) {
-              Describe(call->response);
-              finish(grpc::Status::OK);
-            });
-    });
+    ServeRelayed(calls, methods_, &Methods::RequestGetDiagnostics, &guard_, &relay_,
+                 Clearance::kAdministrator,
+                 [this](const auto&, const auto&, auto& response, const FinishCall& finish) {
+                   this->Describe(response);
+                   finish(grpc::Status::OK);
+                 });
   }
 
  private:
@@ -39,13 +38,15 @@ class DebugService final : public RpcService {
 
   Methods methods_;
   Guard& guard_;
+  Relay& relay_;
   const std::function<Diagnostics()> diagnose_;
 };
 
 }  // namespace
 
-std::unique_ptr<RpcService> NewDebugService(Guard& guard, std::function<Diagnostics()> diagnose) {
-  return std::make_unique<DebugService>(guard, std::move(diagnose));
+std::unique_ptr<RpcService> NewDebugService(Guard& guard, Relay& relay,
+                                            std::function<Diagnostics()> diagnose) {
+  return std::make_unique<DebugService>(guard, relay, std::move(diagnose));
 }
 
 }  // namespace flotilla::server

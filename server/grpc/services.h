@@ -17,6 +17,8 @@
 
 namespace flotilla::server {
 
+class Relay;
+
 // flotilla.v1.KvService.
 std::unique_ptr<RpcService> NewKvService(Gateway& gateway, const RequestCodec& codec);
 
@@ -27,7 +29,8 @@ std::unique_ptr<RpcService> NewAuthService(Guard& guard, PolicyEditor& editor, E
 std::unique_ptr<RpcService> NewUpgradeService(node::Node& node, Guard& guard);
 
 // flotilla.tool.v1.BackupService: lets administrators copy shards, and fill an empty cluster.
-std::unique_ptr<RpcService> NewBackupService(node::Node& node, Guard& guard, PolicyEditor& editor);
+std::unique_ptr<RpcService> NewBackupService(node::Node& node, Guard& guard, Relay& relay,
+                                             PolicyEditor& editor);
 
 // The fields of GetDiagnosticsResponse.
 struct Diagnostics {
@@ -36,7 +39,8 @@ struct Diagnostics {
   std::string log;
 };
 // flotilla.v1.DebugService. `diagnose` runs on the node's executor.
-std::unique_ptr<RpcService> NewDebugService(Guard& guard, std::function<Diagnostics()> diagnose);
+std::unique_ptr<RpcService> NewDebugService(Guard& guard, Relay& relay,
+                                            std::function<Diagnostics()> diagnose);
 
 }  // namespace flotilla::server
 

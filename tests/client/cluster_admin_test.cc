@@ -97,28 +97,28 @@ class FakeChannel final : public AdminChannel {
     return cluster;
   }
 
-  AdminReply TransferLeadership(const std::string& endpoint, uint64_t id, uint64_t node) override {
-    return Call(endpoint, id, "lead " + std::to_string(node),
+  AdminReply TransferLeadership(const NodeAddress& to, uint64_t id, uint64_t node) override {
+    return Call(to, id, "lead " + std::to_string(node),
                 [&](ClusterModel::Shard& shard) { shard.leader = node; });
   }
 
-  AdminReply BeginOperation(const std::string& endpoint, const ReplicaChange& change) override {
+  AdminReply BeginOperation(const NodeAddress& to, const ReplicaChange& change) override {
     const std::string from = change.from == 0 ? "" : " from " + std::to_string(change.from);
-    const std::string to = change.to == 0 ? "" : " to " + std::to_string(change.to);
-    return Begin(endpoint, from + to, change.shard, change);
+    const std::string onto = change.to == 0 ? "" : " to " + std::to_string(change.to);
+    return Begin(to, from + onto, change.shard, change);
   }
-  AdminReply BeginSplit(const std::string& endpoint, const SplitRequest& cut) override {
-    return Begin(endpoint, " split at " + std::to_string(cut.at), cut.shard, cut);
+  AdminReply BeginSplit(const NodeAddress& to, const SplitRequest& cut) override {
+    return Begin(to, " split at " + std::to_string(cut.at), cut.shard, cut);
   }
-  AdminReply ListOperations(const std::string& endpoint) override {
-    AdminReply reply = OfDirectory(endpoint);
+  AdminReply ListOperations(const NodeAddress& to) override {
+    AdminReply reply = OfDirectory(to);
     if (!reply.status.ok()) return reply;
     for (size_t i = 0; i < model_.changes.size(); ++i) CarryOn(model_.operations[i], i);
     reply.operations = model_.operations;
     return reply;
   }
-  AdminReply CancelOperation(const std::string& endpoint, uint64_t operation) override {
-    AdminReply reply = OfDirectory(endpoint);
+  AdminReply CancelOperation(const NodeAddress& to, uint64_t operation) override {
+    AdminReply reply = OfDirectory(to);
     if (!reply.status.ok()) return reply;
     for (ClusterOperation& known : model_.operations) {
       if (known.operation_id != operation) continue;
@@ -128,20 +128,20 @@ class FakeChannel final : public AdminChannel {
     reply.status = Status(StatusCode::kNotFound, "there is no such operation");
     return reply;
   }
-  AdminReply PlanChanges(const std::string& endpoint,
+  AdminReply PlanChanges(const NodeAddress& to,
                          const std::vector<NodeDutyChange>& changes) override {
-    model_.calls.push_back(endpoint + ": plan " + std::to_string(changes.size()));
-    AdminReply reply = OfDirectory(endpoint);
+    model_.calls.push_back(to.endpoint + ": plan " + std::to_string(changes.size()));
+    AdminReply reply = OfDirectory(to);
     if (reply.status.ok()) reply.plan.replicas_to_copy = changes.size();
     return reply;
   }
-  AdminReply SetNodeDuty(const std::string& endpoint, const DutyRequest& order) override {
+  AdminReply SetNodeDuty(const NodeAddress& to, const DutyRequest& order) override {
     static constexpr const char* kNames[] = {"serve", "drain", "leave"};
     const uint64_t node = order.node;
     const std::string name = kNames[static_cast<int>(order.duty)];
-    model_.calls.push_back(endpoint + ": " + std::to_string(node) + " is to " + name +
+    model_.calls.push_back(to.endpoint + ": " + std::to_string(node) + " is to " + name +
                            (order.force ? " by force" : ""));
-    AdminReply reply = OfDirectory(endpoint);
+    AdminReply reply = OfDirectory(to);
     if (!reply.status.ok()) return reply;
     if (node > model_.nodes) {
       reply.status = Status(StatusCode::kNotFound, "the cluster has no such node");
@@ -155,11 +155,11 @@ class FakeChannel final : public AdminChannel {
   void Pause(Duration time) override { model_.now += time; }
 
  private:
-  AdminReply OfDirectory(const std::string& endpoint) {
+  AdminReply OfDirectory(const NodeAddress& to) {
     AdminReply reply;
-    if (endpoint != EndpointOf(model_.directory_leader)) {
+    if (to != NodeAddress{EndpointOf(model_.directory_leader), model_.directory_leader}) {
       reply.status = Status(StatusCode::kFailedPrecondition, "not here", "NOT_LEADER");
-      reply.leader_endpoint = EndpointOf(model_.directory_leader);
+      reply.leader = {EndpointOf(model_.directory_leader), model_.directory_leader};
     } else if (!model_.refusals.empty()) {
       reply.status = model_.refusals.back();
       model_.refusals.pop_back();
@@ -167,10 +167,10 @@ class FakeChannel final : public AdminChannel {
     return reply;
   }
 
-  AdminReply Begin(const std::string& endpoint, const std::string& text, uint64_t shard,
+  AdminReply Begin(const NodeAddress& to, const std::string& text, uint64_t shard,
                    const ClusterModel::Change& change) {
-    model_.calls.push_back(endpoint + ":" + text);
-    AdminReply reply = OfDirectory(endpoint);
+    model_.calls.push_back(to.endpoint + ":" + text);
+    AdminReply reply = OfDirectory(to);
     if (!reply.status.ok()) return reply;
     ClusterOperation operation;
     operation.operation_id = reply.operation_id = model_.operations.size() + 1;
@@ -181,7 +181,7 @@ class FakeChannel final : public AdminChannel {
     model_.operations.push_back(operation);
     model_.changes.push_back(change);
     if (std::exchange(model_.lose_next_answer, false)) {
-      for (int i = 0; i < 10; ++i) (void)ListOperations(endpoint);
+      for (int i = 0; i < 10; ++i) (void)ListOperations(to);
       reply.status = Status(StatusCode::kUnavailable, "the connection broke");
       model_.refusals = {Status(StatusCode::kFailedPrecondition, "it is done")};
     }
@@ -214,14 +214,13 @@ class FakeChannel final : public AdminChannel {
   }
 
   template <typename Effect>
-  AdminReply Call(const std::string& endpoint, uint64_t id, const std::string& text,
-                  Effect effect) {
-    model_.calls.push_back(endpoint + ": " + text);
+  AdminReply Call(const NodeAddress& to, uint64_t id, const std::string& text, Effect effect) {
+    model_.calls.push_back(to.endpoint + ": " + text);
     AdminReply reply;
     ClusterModel::Shard& shard = *model_.Find(id);
-    if (endpoint != EndpointOf(shard.leader)) {
+    if (to != NodeAddress{EndpointOf(shard.leader), shard.leader}) {
       reply.status = Status(StatusCode::kFailedPrecondition, "not here", "NOT_LEADER");
-      reply.leader_endpoint = EndpointOf(shard.leader);
+      reply.leader = {EndpointOf(shard.leader), shard.leader};
       return reply;
     }
     if (!model_.refusals.empty()) {

@@ -112,7 +112,7 @@ class ClusterServiceTest : public testing::Test {
   FixedNames names_;
   const std::unique_ptr<CredentialsFactory> credentials_ = NewInsecureCredentials();
   const std::unique_ptr<RpcService> service_ =
-      NewClusterService(node_, /*guard=*/nullptr, *credentials_, names_, "test");
+      NewClusterService(node_, /*guard=*/nullptr, /*relay=*/nullptr, *credentials_, names_, "test");
   std::unique_ptr<GrpcEndpoint> endpoint_;
   std::unique_ptr<v1::ClusterService::Stub> stub_;
   v1::PlanChangesResponse plan_;
