@@ -145,6 +145,7 @@ flotilla_library(server_redis
     redis/topology.cc
     redis/transaction_commands.cc
   HEADERS
+    redis/byte_queue.h
     redis/connection.h
     redis/login.h
     redis/node_commands.h

@@ -267,8 +267,10 @@ class Host : public NodeHost {
                                                  .redirect = options_.redis_redirect,
                                                  .seed = DrawSeed(),
                                                  .broken = {options_.breakage.stale_reads,
-                                                            options_.breakage.no_sessions}});
-    redis_.emplace(std::move(listener), credentials_, *redis_service_);
+                                                            options_.breakage.no_sessions},
+                                                 .input = &input_budget_});
+    redis_.emplace(std::move(listener), descriptors_.redis_served, credentials_, *redis_service_,
+                   logger_);
   }
 
   HttpReply ServeMetrics() {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
+#include "server/redis_endpoint.h"
 
 namespace flotilla::server {
 namespace {
@@ -74,7 +75,9 @@ std::optional<Failure> BindPorts(const DescriptorBudget& budget, ServerOptions* 
   options->listen_peer = (*peers)->address();
   options->listen_http = (*http)->address();
   *ports = {*std::move(clients), *std::move(peers), *std::move(http)};
-  return BindRedis(ListenerOptions("redis", budget.clients, metrics), options, logger, ports);
+  Listener::Options of_redis = ListenerOptions("redis", budget.redis, metrics);
+  of_redis.refusal = RedisEndpoint::kTooManyClients;
+  return BindRedis(of_redis, options, logger, ports);
 }
 
 }  // namespace flotilla::server

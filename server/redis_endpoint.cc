@@ -1,10 +1,14 @@
 #include "server/redis_endpoint.h"
 
+#include <fcntl.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
+#include <optional>
+#include <span>
 #include <utility>
 
 #include "base/check.h"
@@ -30,15 +34,24 @@ void Write(ClientSocket& socket, redis::RedisConnection& protocol) {
   }
 }
 
+constexpr ClientSocket::Hints kTlsHints = {
+    "-ERR this port requires TLS\r\n", "-ERR this port requires TLS with a client certificate\r\n"};
+
+// A closing connection gets two to three seconds.
+constexpr int64_t kTicksToClose = 3;
+
 enum Wake : uint64_t { kSockets, kStop };
 
 }  // namespace
 
-RedisEndpoint::RedisEndpoint(std::unique_ptr<Listener> listener,
-                             const CredentialsFactory& credentials, redis::Service& service)
+RedisEndpoint::RedisEndpoint(std::unique_ptr<Listener> listener, int descriptor_limit,
+                             const CredentialsFactory& credentials, redis::Service& service,
+                             Logger& logger)
     : listener_(std::move(listener)),
+      descriptor_limit_(descriptor_limit),
       credentials_(credentials),
       service_(service),
+      logger_(logger),
       executor_(service.gateway.executor()),
       epoll_(::epoll_create1(EPOLL_CLOEXEC)),
       watched_(::epoll_create1(EPOLL_CLOEXEC)),
@@ -70,18 +83,56 @@ void RedisEndpoint::Watch() {
   }
 }
 
+bool RedisEndpoint::Connection::IsAnonymous() const {
+  return protocol == nullptr || socket.AwaitsHandshake() || protocol->NeedsLogin();
+}
+
+size_t RedisEndpoint::Connection::BytesWanted() const {
+  return protocol == nullptr ? redis::RedisConnection::kReceiveBytesMax : protocol->BytesWanted();
+}
+
 void RedisEndpoint::Welcome(Descriptor socket) {
+  const bool has_room = MakeRoomFor(socket);
   const uint64_t id = ++last_id_;
   if (!Control(epoll_, EPOLL_CTL_ADD, socket, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, id))
     return;
-  const int on = 1;
-  ::setsockopt(socket.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-  ClientSocket client(std::move(socket), credentials_,
-                      {"-ERR this port requires TLS\r\n",
-                       "-ERR this port requires TLS with a client certificate\r\n"});
-  auto protocol = std::make_shared<redis::RedisConnection>(service_, client.address(),
-                                                           [this, id] { ServeSoon(id); });
-  connections_.emplace(id, Connection{std::move(client), std::move(protocol)});
+  DetectDeadHost(socket.get());
+  Connection connection{.socket = ClientSocket(std::move(socket), credentials_, kTlsHints),
+                        .since_tick = ticks_};
+  if (has_room) {
+    connection.protocol = std::make_shared<redis::RedisConnection>(
+        service_, connection.socket.address(), [this, id] { ServeSoon(id); });
+  } else {
+    listener_->CountRefusal();
+    Drop(connection, kTooManyClients);
+  }
+  connections_.emplace(id, std::move(connection));
+  TickLater();
+}
+
+bool RedisEndpoint::MakeRoomFor(Descriptor& socket) {
+  while (socket.get() >= descriptor_limit_) {
+    Descriptor lowest(::fcntl(socket.get(), F_DUPFD_CLOEXEC, 0));
+    if (lowest.get() >= 0 && lowest.get() < descriptor_limit_) {
+      socket = std::move(lowest);
+    } else if (!EvictAnonymous()) {
+      return false;
+    }
+  }
+  return true;
+}
+
+bool RedisEndpoint::EvictAnonymous() {
+  while (!anonymous_.empty()) {
+    const auto found = connections_.find(anonymous_.front());
+    anonymous_.pop_front();
+    if (found == connections_.end() || !found->second.IsAnonymous()) continue;
+    if (found->second.protocol != nullptr) Drop(found->second, kTooManyClients);
+    ShutDownOnceEstablished(found->second);
+    connections_.erase(found);
+    return true;
+  }
+  return false;
 }
 
 void RedisEndpoint::OnReady() {
@@ -112,29 +163,91 @@ void RedisEndpoint::Serve(uint64_t id) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
   Connection& connection = found->second;
-  redis::RedisConnection& protocol = *connection.protocol;
-  if (connection.may_read && protocol.WantsInput()) Read(connection);
-  Write(connection.socket, protocol);
-  if (protocol.IsIdle() && (connection.has_read_all || protocol.quits())) {
-    connection.socket.Shutdown();
-    connections_.erase(found);
-  } else if (connection.may_read && protocol.WantsInput()) {
-    ServeSoon(id);
+  if (connection.may_read) Read(connection);
+  if (redis::RedisConnection* const protocol = connection.protocol.get()) {
+    Write(connection.socket, *protocol);
+    if (protocol->IsIdle() && (connection.has_read_all || protocol->quits()))
+      BeginToClose(connection, "");
   }
+  if (connection.protocol == nullptr) {
+    ShutDownOnceEstablished(connection);
+    if (connection.has_read_all) return connections_.erase(found);
+  }
+  if (connection.may_read && connection.BytesWanted() > 0) ServeSoon(id);
 }
 
 void RedisEndpoint::Read(Connection& connection) {
-  const auto [size, has_ended] = connection.socket.Read(buffer_);
+  const size_t wanted = connection.BytesWanted();
+  if (wanted == 0) return;
+  const auto [size, has_ended] = connection.socket.Read(std::span(buffer_).first(wanted));
   connection.has_read_all = has_ended;
-  connection.may_read =
-      !has_ended && (size == buffer_.size() || (size > 0 && connection.peer_has_closed));
-  if (size == 0) return;
-  if (!std::exchange(connection.has_spoken, true)) {
+  connection.may_read = !has_ended && (size == wanted || (size > 0 && connection.peer_has_closed));
+  if (connection.protocol == nullptr) return;
+  // A certificate is a login, also on a connection that a pool has yet to use.
+  if (!connection.is_established && (size > 0 || connection.socket.IsEstablished())) {
+    connection.is_established = true;
     if (const auto client = connection.socket.Certified()) {
       connection.protocol->SetCertifiedUser(client->name, client->end);
     }
   }
-  connection.protocol->Receive({buffer_.data(), size});
+  if (size > 0) connection.protocol->Receive({buffer_.data(), size});
+}
+
+void RedisEndpoint::BeginToClose(Connection& connection, std::string_view last_reply) const {
+  connection.protocol.reset();
+  connection.last_reply = last_reply;
+  connection.since_tick = ticks_;
+}
+
+void RedisEndpoint::ShutDownOnceEstablished(Connection& connection) {
+  if (!connection.socket.IsEstablished() || std::exchange(connection.has_shut_down, true)) return;
+  if (!connection.last_reply.empty()) connection.socket.Write(connection.last_reply);
+  connection.socket.Shutdown();
+}
+
+void RedisEndpoint::Drop(Connection& connection, std::string_view error) {
+  if (const std::optional<uint64_t> left_out = log_limit_.Admit(service_.gateway.clock().Now())) {
+    const size_t text = error.find(' ') + 1;
+    logger_.Warning("redis_connection_dropped",
+                    {{"address", connection.socket.address()},
+                     {"why", error.substr(text, error.find('\r') - text)},
+                     {"left_out", *left_out}});
+  }
+  if (connection.protocol != nullptr) {
+    // Behind a part of a reply, the error would read as data.
+    if (!connection.protocol->output().empty()) error = "";
+    connection.protocol->Abort();
+  }
+  BeginToClose(connection, error);
+}
+
+void RedisEndpoint::TickLater() {
+  if (connections_.empty() || std::exchange(awaits_tick_, true)) return;
+  executor_.PostAt(service_.gateway.clock().Now() + std::chrono::seconds(1), [this] { Tick(); });
+}
+
+void RedisEndpoint::Tick() {
+  awaits_tick_ = false;
+  ++ticks_;
+  anonymous_.clear();
+  for (auto next = connections_.begin(); next != connections_.end();) {
+    const auto current = next++;
+    auto& [id, connection] = *current;
+    const int64_t age = ticks_ - connection.since_tick;
+    if (connection.protocol == nullptr && age >= kTicksToClose) {
+      connections_.erase(current);
+      continue;
+    }
+    if (age > 1 && connection.socket.fd() < descriptor_limit_ && connection.IsAnonymous())
+      anonymous_.push_back(id);
+    if (connection.protocol == nullptr) continue;
+    if (const auto error = connection.protocol->Tick(connection.socket.AwaitsHandshake()))
+      Drop(connection, *error);
+    // Room in a budget comes without an event, and so does a little room in the socket.
+    ServeSoon(id);
+  }
+  std::ranges::sort(anonymous_);
+  TickLater();
 }
 
 }  // namespace flotilla::server

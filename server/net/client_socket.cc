@@ -1,6 +1,8 @@
 #include "server/net/client_socket.h"
 
 #include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -40,6 +42,18 @@ FirstByte PeekFirstByte(int socket) {
   const ClientSocket::Transfer peeked = TransferOf(::recv(socket, &first, 1, MSG_PEEK));
   if (peeked.bytes == 0) return peeked.has_ended ? FirstByte::kNever : FirstByte::kAwaited;
   return first == SSL3_RT_HANDSHAKE ? FirstByte::kTls : FirstByte::kPlainText;
+}
+
+void DetectDeadHost(int socket) {
+  const auto set = [socket](int level, int option, int value) {
+    ::setsockopt(socket, level, option, &value, sizeof(value));
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 30);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 10);
+  set(IPPROTO_TCP, TCP_KEEPCNT, 3);
+  // The kernel sends no probes while data is under way.
+  set(IPPROTO_TCP, TCP_USER_TIMEOUT, 60'000);
 }
 
 ClientSocket::ClientSocket(Descriptor socket, const CredentialsFactory& credentials, Hints hints)
@@ -137,6 +151,15 @@ bool ClientSocket::LacksCertificate() const {
 
 void ClientSocket::NoteMissingCertificate() const {
   credentials_.NoteRefusal(address_, "peer did not return a certificate");
+}
+
+bool ClientSocket::IsEstablished() const {
+  return tls_ != nullptr ? SSL_is_init_finished(tls_.get()) == 1 : knows_protocol_;
+}
+
+bool ClientSocket::AwaitsHandshake() const {
+  if (IsEstablished()) return LacksCertificate();
+  return tls_ != nullptr || !credentials_.TakesPlainText(Audience::kClients);
 }
 
 std::optional<CertifiedClient> ClientSocket::Certified() const {

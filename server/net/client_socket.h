@@ -16,6 +16,10 @@ namespace flotilla::server {
 enum class FirstByte { kAwaited, kTls, kPlainText, kNever };
 FirstByte PeekFirstByte(int socket);
 
+// Has the kernel end the connection once the other host has taken nothing for a minute, neither
+// data nor a keep-alive probe. An idle connection to a living host stays.
+void DetectDeadHost(int socket);
+
 // Never blocks. The handshake is a part of Read.
 class ClientSocket {
  public:
@@ -46,9 +50,14 @@ class ClientSocket {
   int fd() const { return socket_.get(); }
   // Whether Read waits for room to send a part of the handshake.
   bool WaitsToWrite() const;
+  // Whether it is settled how bytes travel: in plain text, or through a finished handshake.
+  bool IsEstablished() const;
+  // Whether the client has begun a handshake, or has to, and has not finished it. One without a
+  // required certificate never does.
+  bool AwaitsHandshake() const;
   // "host:port"
   const std::string& address() const { return address_; }
-  // Valid once Read has returned bytes.
+  // Valid once the connection is established.
   std::optional<CertifiedClient> Certified() const;
   bool LacksCertificate() const;
   // Writes the refusal to the audit log.

@@ -57,6 +57,8 @@ void Listener::OpenToSpeakers(Welcome welcome) {
   Open(std::move(welcome));
 }
 
+void Listener::CountRefusal() const { IncrementIfSet(options_.turned_away); }
+
 void Listener::Close() {
   closing_.store(true);
   ::eventfd_write(wake_.get(), 1);
@@ -98,7 +100,9 @@ void Listener::AcceptAll(const Descriptor& listener) {
       continue;
     }
     if (connection.get() >= options_.descriptor_limit) {
-      IncrementIfSet(options_.turned_away);
+      CountRefusal();
+      const std::string_view refusal = options_.refusal;
+      if (!refusal.empty()) ::send(connection.get(), refusal.data(), refusal.size(), MSG_NOSIGNAL);
       continue;
     }
     const int on = 1;

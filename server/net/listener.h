@@ -8,6 +8,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -28,6 +29,8 @@ class Listener {
     int descriptor_limit = 1024;
     Counter* accepted = nullptr;
     Counter* turned_away = nullptr;
+    // Is sent, in plain text, to a connection beyond the limit. It outlives the listener.
+    std::string_view refusal;
   };
   // Takes ownership of a connected socket, non-blocking and without Nagle's delay.
   using Welcome = std::function<void(int fd)>;
@@ -46,6 +49,8 @@ class Listener {
   void Open(Welcome welcome);
   // Like Open, but welcomes a connection only once it has sent something, within ten seconds.
   void OpenToSpeakers(Welcome welcome);
+  // Counts a connection that was welcomed, and then turned away all the same. Thread-safe.
+  void CountRefusal() const;
   // Stops listening and joins the thread. Idempotent.
   void Close();
 

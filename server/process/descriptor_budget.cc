@@ -16,6 +16,8 @@ constexpr uint64_t kOwn = 128;
 // These come on top of the clients' share.
 constexpr uint64_t kForPeers = 512;
 constexpr uint64_t kForHttp = 1024;
+// Redis clients leave this much of the clients' share alone.
+constexpr uint64_t kForOperators = 128;
 // All tables of 64 shards of 1 GB, and what else is open: the log, tables that are being written,
 // snapshots under way.
 constexpr uint64_t kForFiles = 18 << 10;
@@ -41,6 +43,9 @@ DescriptorBudget ShareDescriptors(uint64_t limit, uint64_t max_connections) {
   const uint64_t clients =
       std::min(kOwn + max_connections, low - std::min(low / 4, kForPeers + kForHttp));
   budget.clients = static_cast<int>(clients);
+  const uint64_t for_operators = std::min(clients / 8, kForOperators);
+  budget.redis_served = static_cast<int>(clients - for_operators);
+  budget.redis = static_cast<int>(clients - for_operators + for_operators / 4);
   budget.peers = static_cast<int>(std::min(clients + kForPeers, low - std::min(low / 8, kForHttp)));
   budget.tables = files - files / 8;
   return budget;

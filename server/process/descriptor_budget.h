@@ -17,6 +17,10 @@ struct DescriptorBudget {
   int clients = 0;
   int peers = 0;
   int http = 0;
+  // Redis clients stop below `clients`, so that the command-line tool still gets in. Between these
+  // two numbers, a connection stays only until it has been told that there are too many.
+  int redis_served = 0;
+  int redis = 0;
   // Files use descriptors from this number on: `tables` for the tables of all shards, the rest for
   // other files.
   int files_from = 0;

@@ -46,9 +46,14 @@ class KeyspaceWalk : public KeyWalk, public std::enable_shared_from_this<Keyspac
   virtual Reply Failure(const node::Error& error) { return ToReply(error); }
 
   Caller caller() const { return client_.AsCaller(admission_); }
-  void Respond(Reply reply) { done_(std::move(reply)); }
+  void Respond(Reply reply) {
+    account_.Release(account_.held());
+    done_(std::move(reply));
+  }
 
   Client& client_;
+  // Counts the keys that the walk holds, so the gateway refuses pages when many walks hold many.
+  AnswerAccount account_{client_.service.gateway.budget()};
   kv::ScanPage form_{.keys_only = true};
 
  private:
@@ -81,6 +86,7 @@ class Listing final : public KeyspaceWalk {
       keys_ += Bulk(row->key);
       ++found_;
     }
+    account_.Take(keys_.size() - account_.held());
     seen_ += page.rows.size();
     if (seen_ < options_.count && keys_.size() < kv::redis::kReplyBytesMax) return Continue();
     Respond(has_cursor_ ? Result() : Error("ERR the keys exceed 10 MiB; use SCAN"));
@@ -136,6 +142,7 @@ class Flushing final : public KeyspaceWalk {
     deletes_left_ = page.rows.size();
     if (deletes_left_ == 0) return Continue();
     for (const std::optional<kv::Row>& row : page.rows) {
+      account_.Take(kCallBytes + row->key.size());
       client_.service.shards->Write(caller(), sharding::SlotOf(row->key), kv::Delete{row->key},
                                     [this, self = shared_from_this()](
                                         const node::WriteReply& reply) { OnDeleted(reply.error); });
@@ -144,7 +151,9 @@ class Flushing final : public KeyspaceWalk {
   void OnDeleted(const node::Error& error) {
     has_begun_ |= error.ok() || error.outcome != node::Outcome::kNotApplied;
     if (!error.ok()) error_ = error;
-    if (--deletes_left_ == 0) Continue(error_);
+    if (--deletes_left_ > 0) return;
+    account_.Release(account_.held());
+    Continue(error_);
   }
   Reply Result() override { return kOk; }
   Reply Failure(const node::Error& error) override {

@@ -58,6 +58,7 @@ Reply CommandInfo(Client& client, const Words& words) {
   for (size_t i = 2; i < words.size(); ++i) {
     const auto found = all.find(absl::AsciiStrToLower(words[i]));
     reply += found == all.end() ? Null(client.resp3) : Entry(found->first, found->second);
+    if (reply.size() > kv::redis::kReplyBytesMax) return kv::redis::kReplyTooLarge;
   }
   return reply;
 }

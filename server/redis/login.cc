@@ -59,6 +59,14 @@ std::optional<Reply> RefuseUnauthenticated(const Client& client) {
   return refusal.ok() ? std::nullopt : std::optional(ToReply(refusal));
 }
 
+bool LacksLogin(const Client& client) {
+  const Guard* const guard = client.service.gateway.guard();
+  if (guard == nullptr || !guard->is_enabled()) return false;
+  const CallerCredentials& shown = client.auth->credentials();
+  if (!shown.secret.has_value() && shown.certified_user.empty()) return true;
+  return !client.auth->Check() || !client.auth->refusal().ok();
+}
+
 std::string UserOf(const Client& client) {
   return client.auth->user().empty() ? "default" : client.auth->user();
 }

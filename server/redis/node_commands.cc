@@ -2,6 +2,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "node/api/errors.h"
 
 namespace flotilla::server::redis {
 
@@ -59,6 +60,13 @@ Lookup LookUp(Words& words) {
   }
   if (found.error.empty()) words[0] = std::move(name);
   return found;
+}
+
+Reply WithinBudget(const Client& client, Reply reply, bool writes) {
+  if (reply.size() <= kSmallReplyBytes || client.service.gateway.budget().free() > 0) return reply;
+  node::Error error = node::Overloaded("too many bytes of answers wait to be read");
+  error.outcome = writes ? node::Outcome::kUnknown : node::Outcome::kNotApplied;
+  return ToReply(error);
 }
 
 Reply Ok(Client& /*client*/, const Words& /*words*/) { return kOk; }

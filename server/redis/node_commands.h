@@ -13,6 +13,9 @@ namespace flotilla::server::redis {
 // Clients choose their commands by this version.
 inline constexpr const char* kRedisVersion = "7.0.15";
 
+// Replacing or dropping a reply of this size would save next to nothing.
+inline constexpr size_t kSmallReplyBytes = 1 << 10;
+
 // It has one of the two functions.
 struct NodeCommand {
   std::string_view name;  // "client|id" for a subcommand
@@ -43,6 +46,9 @@ Reply Enqueue(Client& client, const Lookup& found, Words words);
 
 // Clients repeat a command after CLUSTERDOWN and TRYAGAIN, so only one without effect gets those.
 Reply ToReply(const node::Error& error);
+// Returns the reply, or an error in place of a large one while the budget for answers is used up.
+// The gateway checks only reads, and only one at a time.
+Reply WithinBudget(const Client& client, Reply reply, bool writes);
 
 Reply Ok(Client& client, const Words& words);
 // Text for people, which RESP3 marks as such.

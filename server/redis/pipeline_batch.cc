@@ -10,6 +10,7 @@ namespace flotilla::server::redis {
 namespace {
 
 constexpr size_t kBytesMax = 1 << 20;
+constexpr size_t kCommandsMax = 128;
 
 // A node's limits may be wider than those that the cluster was founded with.
 node::Error ErrorOf(const node::WriteReply& reply) {
@@ -26,12 +27,18 @@ bool PipelineBatch::HasRoomFor(const Words& words) const {
                      bytes_ + BytesOf(words) <= std::min(kBytesMax, limits.max_command_bytes));
 }
 
+size_t PipelineBatch::CallMemoryOf(const kv::redis::Command& command, const Words& words) {
+  if (!command.Has(kv::redis::kDivides)) return kCallBytes;
+  return kCallBytes * std::min<size_t>(words.size() - 1, sharding::kSlotCount);
+}
+
 void PipelineBatch::Add(const kv::redis::Command& command, Words words) {
   bytes_ += BytesOf(words);
   Pending& pending = commands_.emplace_back(Pending{.command = &command});
   if (std::optional<Reply> refusal = Route(client_, command, std::move(words), pending.parts)) {
     return pending.replies.push_back(*std::move(refusal));
   }
+  pending.parts_left = pending.parts.size();
   pending.replies.resize(pending.parts.size());
   if (pending.parts.size() > 1 && admission_ == nullptr) {
     admission_ = std::make_shared<JointAdmission>();
@@ -46,18 +53,29 @@ void PipelineBatch::Add(const kv::redis::Command& command, Words words) {
   }
 }
 
-void PipelineBatch::Run(ReplyTo done) {
+void PipelineBatch::Run(Task done) {
   done_ = std::move(done);
-  groups_left_ = groups_.size();
-  if (groups_.empty()) return Finish();
   for (Group& group : groups_) {
+    if (has_begun() && !MayGoOn(group)) continue;
+    ++groups_left_;
     if (!SendNatively(group)) Send(group);
   }
+  if (groups_left_ == 0) Finish();
 }
 
 Words& PipelineBatch::WordsOf(const Group& group, size_t member) {
   const auto [command, part] = group.members[member];
   return commands_[command].parts[part].words;
+}
+
+bool PipelineBatch::MayReadAgain(const Group& group) const {
+  const size_t command = group.members[group.answered].first;
+  return command != next_ && !commands_[command].command->Has(kv::redis::kWrites);
+}
+
+// The next command in order always goes on, so every run answers at least that one.
+bool PipelineBatch::MayGoOn(const Group& group) const {
+  return !group.is_done() && (group.members[group.answered].first == next_ || account_.room() > 0);
 }
 
 // A plain put and a plain get have the node's fastest paths.
@@ -75,10 +93,11 @@ bool PipelineBatch::SendNatively(Group& group) {
     return true;
   }
   if (words[0] != "get") return false;
-  shards.Read(caller(), {.operation = kv::Get{std::move(words[1])}}, client_.read_level,
+  std::string key = MayReadAgain(group) ? words[1] : std::move(words[1]);
+  shards.Read(caller(), {.operation = kv::Get{std::move(key)}}, client_.read_level,
               [this, &group](const node::ReadReply& reply) {
                 for (const std::optional<kv::Row>& row : reply.result.rows)
-                  StoreReply(group, row->is_hash ? kv::redis::kWrongType : Bulk(row->value));
+                  OnReply(group, row->is_hash ? kv::redis::kWrongType : Bulk(row->value), true);
                 if (reply.error.ok() && reply.result.rows.empty())
                   StoreReply(group, Null(client_.resp3));
                 Continue(group, reply.error);
@@ -90,52 +109,88 @@ void PipelineBatch::Send(Group& group) {
   Call call{.resp3 = client_.resp3};
   call.commands.reserve(group.members.size());
   // The shard answers at least the first. The others may have to go again.
-  call.commands.push_back(std::move(WordsOf(group, group.answered)));
+  Words& first = WordsOf(group, group.answered);
+  call.commands.push_back(MayReadAgain(group) ? first : std::move(first));
   for (size_t i = group.answered + 1; i < group.members.size(); ++i)
     call.commands.push_back(WordsOf(group, i));
   Service& service = client_.service;
   if (group.writes) {
     return service.shards->Write(caller(), group.slot, std::move(call),
                                  [this, &group](node::WriteReply reply) {
-                                   for (kv::CommandResult& one : reply.result.nested)
-                                     StoreReply(group, *std::move(one.value));
+                                   auto& results = reply.result.nested;
+                                   for (kv::CommandResult& one : results)
+                                     OnReply(group, *std::move(one.value), &one == &results.back());
                                    Continue(group, ErrorOf(reply));
                                  });
   }
   call.unix_ms = kv::UnixMillis(service.gateway.clock().WallNow());
   service.shards->Read(caller(), {.operation = kv::redis::ReadCall{std::move(call)}},
                        client_.read_level, [this, &group](node::ReadReply reply) {
-                         for (std::optional<kv::Row>& row : reply.result.rows)
-                           StoreReply(group, std::move(row->value));
+                         auto& rows = reply.result.rows;
+                         for (std::optional<kv::Row>& row : rows)
+                           OnReply(group, std::move(row->value), &row == &rows.back());
                          Continue(group, reply.error);
                        });
 }
 
+void PipelineBatch::OnReply(Group& group, Reply reply, bool is_last) {
+  if (reply.size() > kSmallReplyBytes) {
+    if (is_last && account_.room() == 0 && MayReadAgain(group)) return;
+    const Pending& pending = commands_[group.members[group.answered].first];
+    reply = WithinBudget(client_, std::move(reply), pending.command->Has(kv::redis::kWrites));
+  }
+  StoreReply(group, std::move(reply));
+}
+
 void PipelineBatch::StoreReply(Group& group, Reply reply) {
-  account_.Take(reply.size());
   const auto [command, part] = group.members[group.answered++];
-  commands_[command].replies[part] = std::move(reply);
+  Pending& pending = commands_[command];
+  --pending.parts_left;
+  pending.reply_bytes += reply.size();
+  if (pending.parts.size() > 1 && pending.reply_bytes > kv::redis::kReplyBytesMax) {
+    ReleaseReplies(pending);
+    pending.replies = std::vector<Reply>(1, kv::redis::kReplyTooLarge);
+    return account_.Take(pending.replies[0].size());
+  }
+  account_.Take(reply.size());
+  pending.replies[part] = std::move(reply);
+}
+
+void PipelineBatch::ReleaseReplies(const Pending& pending) {
+  // A command that was refused at once has no reply in the account.
+  if (pending.reply_bytes == 0) return;
+  size_t bytes = 0;
+  for (const Reply& reply : pending.replies) bytes += reply.size();
+  account_.Release(bytes);
 }
 
 void PipelineBatch::Continue(Group& group, const node::Error& error) {
-  if (error.ok() && group.answered < group.members.size()) return Send(group);
-  while (group.answered < group.members.size()) StoreReply(group, ToReply(error));
+  if (error.ok() && MayGoOn(group)) return Send(group);
+  while (!error.ok() && !group.is_done()) StoreReply(group, ToReply(error));
   if (--groups_left_ == 0) Finish();
 }
 
 void PipelineBatch::Finish() {
-  Reply all;
-  for (Pending& pending : commands_)
-    all += Merge(*pending.command, pending.parts, std::move(pending.replies));
-  commands_max_ = std::clamp<size_t>(kBytesMax * commands_.size() / all.size(), 4,
-                                     std::clamp<size_t>(2 * commands_.size(), 16, 128));
-  account_.Release(account_.held());
-  commands_.clear();
-  groups_.clear();
-  group_of_slot_.clear();
-  admission_.reset();
-  bytes_ = 0;
-  std::exchange(done_, nullptr)(std::move(all));
+  for (; next_ < commands_.size() && commands_[next_].parts_left == 0; ++next_) {
+    Pending& pending = commands_[next_];
+    ReleaseReplies(pending);
+    const Reply reply = Merge(*pending.command, pending.parts, std::move(pending.replies));
+    reply_bytes_ += reply.size();
+    append_reply_(reply);
+  }
+  if (next_ == commands_.size()) {
+    commands_max_ = std::clamp<size_t>(kBytesMax * next_ / reply_bytes_, 4,
+                                       std::clamp<size_t>(2 * next_, 16, kCommandsMax));
+    commands_.clear();
+    // An idle connection must not keep the tables of a command over thousands of slots.
+    const bool was_wide = groups_.size() > kCommandsMax;
+    groups_.clear();
+    if (was_wide) groups_.shrink_to_fit();
+    group_of_slot_.clear();
+    admission_.reset();
+    next_ = bytes_ = reply_bytes_ = 0;
+  }
+  std::exchange(done_, nullptr)();
 }
 
 }  // namespace flotilla::server::redis

@@ -11,12 +11,16 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/access/input_budget.h"
 #include "server/gateway/shard_caller.h"
 #include "server/redis/scan_cursors.h"
 #include "server/redis/topology.h"
 #include "server/redis/vocabulary.h"
 
 namespace flotilla::server::redis {
+
+// About what a call to a shard takes while it is under way, besides its keys and values.
+inline constexpr size_t kCallBytes = 1 << 10;
 
 struct ServiceOptions {
   std::string address;  // as advertised
@@ -26,6 +30,7 @@ struct ServiceOptions {
   bool redirect = false;
   uint64_t seed = 0;
   BrokenPromises broken;
+  InputBudget* input = nullptr;  // outlives the service; null: the service has its own
 };
 
 struct Client;
@@ -42,6 +47,8 @@ struct Service {
                           .write_kind = kKindOf<kv::redis::Call>,
                           .timeout = options.timeout,
                           .broken = options.broken};
+  InputBudget own_input{256 << 20};
+  InputBudget& input = options.input != nullptr ? *options.input : own_input;
   Gateway& gateway;
   std::map<uint64_t, const Client*> clients;  // by id; outlives the calls of `shards`
   const std::shared_ptr<ShardCaller> shards;
@@ -56,7 +63,8 @@ struct Service {
 // What lies between MULTI and EXEC.
 struct Transaction {
   std::vector<Words> commands;
-  size_t bytes = 0;
+  size_t bytes = 0;       // of all commands, also the refused ones
+  size_t kept_bytes = 0;  // of `commands`
   bool has_error = false;
 };
 

@@ -131,7 +131,10 @@ Reply Enqueue(Client& client, const Lookup& found, Words words) {
     refusal = Error("ERR Command not allowed inside a transaction");
   }
   transaction.has_error |= refusal.has_value();
-  if (!transaction.has_error) transaction.commands.push_back(std::move(words));
+  if (!transaction.has_error) {
+    transaction.commands.push_back(std::move(words));
+    transaction.kept_bytes = transaction.bytes;
+  }
   return refusal.value_or("+QUEUED\r\n");
 }
 

@@ -15,6 +15,7 @@ flotilla_test(server
     log_writer_test.cc
     pages_test.cc
     recent_events_test.cc
+    redis_connection_test.cc
     reply_codec_test.cc
     request_codec_test.cc
     retry_policy_test.cc

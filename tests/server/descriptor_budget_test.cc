@@ -14,6 +14,9 @@ TEST_P(EveryLimit, IsSharedSoThatNobodyTakesWhatOthersWerePromised) {
   for (const uint64_t connections : {uint64_t{1}, uint64_t{100}, kConnections, uint64_t{1} << 40}) {
     const DescriptorBudget budget = ShareDescriptors(limit, connections);
     EXPECT_GT(budget.clients, 64) << "there is room for some beside the process's own";
+    EXPECT_GT(budget.redis_served, 64);
+    EXPECT_GT(budget.redis, budget.redis_served) << "some can be told that there are too many";
+    EXPECT_GE(budget.clients, budget.redis + 8) << "Redis clients never lock the operator out";
     EXPECT_GT(budget.peers, budget.clients) << "clients never lock peers out";
     EXPECT_GT(budget.http, budget.peers) << "nor do both lock out whoever asks how the node is";
     EXPECT_GE(budget.files_from, budget.http);

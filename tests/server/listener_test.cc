@@ -79,6 +79,16 @@ TEST(Listener, TurnsAwayWhoComesWhenTooManyDescriptorsAreOpen) {
   EXPECT_EQ(turned_away.value(), 3u);
 }
 
+TEST(Listener, TellsWhomItTurnsAway) {
+  auto listener = *Listener::Listen({"127.0.0.1", 0}, {.descriptor_limit = 1, .refusal = "!"});
+  listener->Open([](int) { FAIL() << "let in"; });
+  const Descriptor client = ConnectTo(listener->address());
+  char byte = 0;
+  EXPECT_EQ(::read(client.get(), &byte, 1), 1);
+  EXPECT_EQ(byte, '!');
+  EXPECT_TRUE(IsClosed(client));
+}
+
 TEST(Listener, FreesItsPortWhenItCloses) {
   auto listener = *Listener::Listen({"127.0.0.1", 0}, {});
   const Address address = listener->address();
