@@ -19,6 +19,7 @@ struct SessionPool::Session {
 
   ShardId shard;
   std::optional<kv::SessionToken> token;  // nullopt while the session is being opened
+  bool is_requested = false;              // a kv::OpenSession has been sent since the last failure
   sharding::SessionWindow window{kWindow};
   std::deque<Admitted> waiting;  // for the token, or for room
   MonoTime used_at;
@@ -44,8 +45,7 @@ void AdmitWaiting(const std::shared_ptr<SessionPool::Session>& session) {
 std::shared_ptr<SessionPool::Session> SessionPool::Acquire(ShardId shard, MonoTime now,
                                                            Admitted admitted) {
   std::shared_ptr<Session>& session = sessions_[shard];
-  const bool is_new = session == nullptr || now - session->used_at > Session::kIdleLimit;
-  if (is_new) {
+  if (session == nullptr || now - session->used_at > Session::kIdleLimit) {
     session = std::make_shared<Session>();
     session->shard = shard;
   }
@@ -55,15 +55,17 @@ std::shared_ptr<SessionPool::Session> SessionPool::Acquire(ShardId shard, MonoTi
     return nullptr;
   }
   session->waiting.push_back(std::move(admitted));
-  return is_new ? session : nullptr;
+  if (session->token.has_value() || std::exchange(session->is_requested, true)) return nullptr;
+  return session;
 }
 
 void SessionPool::OnOpened(const std::shared_ptr<Session>& session, const node::WriteReply& reply) {
+  if (session->token.has_value()) return;
   if (const auto token = kv::DecodeSessionToken(reply.result.session_token); token.ok()) {
     session->token = *token;
     return AdmitWaiting(session);
   }
-  Discard(*session);
+  session->is_requested = false;
   const node::Error error = reply.error.ok() ? node::NoLeader() : reply.error;
   for (Admitted& admitted : std::exchange(session->waiting, {})) admitted({}, error);
 }

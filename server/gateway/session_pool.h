@@ -32,7 +32,9 @@ class SessionPool {
   // Runs `admitted` once the shard has an open session with room, possibly at once. If this returns
   // a session, the caller must send kv::OpenSession to the shard and pass the reply to OnOpened.
   [[nodiscard]] std::shared_ptr<Session> Acquire(ShardId shard, MonoTime now, Admitted admitted);
-  void OnOpened(const std::shared_ptr<Session>& session, const node::WriteReply& reply);
+  // After a failure the next Acquire returns the same session, so several requests may be under way
+  // for it. The first success counts, however late it comes.
+  static void OnOpened(const std::shared_ptr<Session>& session, const node::WriteReply& reply);
 
   // The identity for the write's next attempt.
   static kv::WriteIdentity IdentityOf(const Ticket& ticket);

@@ -1,6 +1,7 @@
 #include "server/gateway/shard_caller.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -11,7 +12,10 @@ namespace flotilla::server {
 namespace {
 
 // A forwarded write or its answer may get lost without a sign, so each attempt has a time limit.
-constexpr Duration kFirstAttemptLimit = std::chrono::seconds(1);
+// The limit grows with each attempt that reaches it, because commits may just be slow.
+constexpr std::array<Duration, 4> kAttemptLimits = {
+    std::chrono::seconds(1), std::chrono::seconds(2), std::chrono::seconds(8),
+    std::chrono::seconds(32)};
 
 // Each attempt checks anew, since a retry or a long walk may outlast the credentials.
 const std::string& CurrentUserOf(AuthContext& auth) {
@@ -59,7 +63,7 @@ void ShardCaller::JoinSession(std::unique_ptr<WriteCall> write) {
   ranges_.Refresh(now);
   const ShardId shard = ranges_.Find(write->slot).shard;
   if (shard.is_none()) return RetryOrFail(std::move(write), node::NoLeader());
-  const Duration timeout = std::min(write->attempts.policy->timeout, kFirstAttemptLimit);
+  const MonoTime deadline = write->attempts.deadline;
   auto admitted = [this, write = std::move(write)](SessionPool::Ticket ticket,
                                                    const node::Error& error) mutable {
     if (!error.ok()) return RetryOrFail(std::move(write), error);
@@ -67,20 +71,33 @@ void ShardCaller::JoinSession(std::unique_ptr<WriteCall> write) {
     Send(std::move(write));
   };
   auto to_open = sessions_.Acquire(shard, now, std::move(admitted));
-  if (to_open == nullptr) return;
+  if (to_open != nullptr) Open(std::move(to_open), shard, deadline);
+}
+
+// The request may be slow or lost. So it stays under way until the deadline, while the waiting
+// writes give up after a second, and their retry sends another one.
+void ShardCaller::Open(std::shared_ptr<SessionPool::Session> session, ShardId shard,
+                       MonoTime deadline) {
+  const TimerId overdue =
+      gateway_.executor().PostAt(gateway_.clock().Now() + kAttemptLimits[0], [session] {
+        SessionPool::OnOpened(
+            session, {.error = node::DeadlineExceeded(node::Outcome::kNotApplied,
+                                                      "the shard is slow or has no majority")});
+      });
   node::WriteRequest request{
-      .context = {.deadline = now + timeout},
+      .context = {.deadline = deadline},
       .target = {.shard = shard},
       .command = MakeBytes(kv::EncodeCommand({.operation = kv::OpenSession()}))};
-  Submit(kKindOf<kv::OpenSession>, {.request = std::move(request)}, std::move(to_open));
+  Submit(kKindOf<kv::OpenSession>, {.request = std::move(request)},
+         Opening{std::move(session), overdue});
 }
 
 void ShardCaller::Send(std::unique_ptr<WriteCall> write) {
   const Attempts& attempts = write->attempts;
   write->command.identity = SessionPool::IdentityOf(write->ticket);
   if (attempts.policy->broken.no_sessions) write->command.identity.session.reset();
-  const MonoTime limit =
-      gateway_.clock().Now() + kFirstAttemptLimit * (1 + std::min(attempts.failed, 2));
+  const MonoTime limit = gateway_.clock().Now() +
+                         kAttemptLimits[std::min(attempts.timed_out, kAttemptLimits.size() - 1)];
   node::WriteRequest request{.context = {.principal = CurrentUserOf(*attempts.auth),
                                          .deadline = std::min(attempts.deadline, limit)},
                              .command = MakeBytes(kv::EncodeCommand(write->command))};
@@ -121,9 +138,9 @@ void ShardCaller::OnAnswer(ClientAnswer answer) {
   std::visit([&](auto& what) { OnReply(std::move(what), answer); }, sent.mapped());
 }
 
-void ShardCaller::OnReply(const std::shared_ptr<SessionPool::Session>& session,
-                          ClientAnswer& answer) {
-  sessions_.OnOpened(session, std::get<node::WriteReply>(answer.reply));
+void ShardCaller::OnReply(const Opening& opening, ClientAnswer& answer) {
+  gateway_.executor().Cancel(opening.overdue);
+  SessionPool::OnOpened(opening.session, std::get<node::WriteReply>(answer.reply));
 }
 
 void ShardCaller::OnReply(std::unique_ptr<WriteCall> write, ClientAnswer& answer) {
@@ -177,6 +194,7 @@ std::optional<MonoTime> ShardCaller::NextAttempt(Attempts& attempts, const node:
   node::RetryPolicy policy = attempts.policy->retry;
   if (may_be_applied) policy.replaces_session = false;
   if (!node::MayRetry(error, policy) || !attempts.auth->refusal().ok()) return std::nullopt;
+  if (error.reason == node::Reason::kDeadlineExceeded) ++attempts.timed_out;
   const Duration backoff = std::chrono::milliseconds(2 << std::min(attempts.failed++, 6));
   const MonoTime next = gateway_.clock().Now() + std::max(backoff, error.retry_after);
   return next < attempts.deadline ? std::optional(next) : std::nullopt;

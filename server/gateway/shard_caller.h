@@ -70,6 +70,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
     std::shared_ptr<AuthContext> auth;
     std::shared_ptr<JointAdmission> joint;
     int failed = 0;
+    size_t timed_out = 0;  // of those that failed
   };
   struct WriteCall {
     sharding::Slot slot;
@@ -85,17 +86,21 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
     node::ReadDone done;
     Attempts attempts;
   };
-  using Sent = std::variant<std::unique_ptr<WriteCall>, std::unique_ptr<ReadCall>,
-                            std::shared_ptr<SessionPool::Session>>;
+  struct Opening {
+    std::shared_ptr<SessionPool::Session> session;
+    TimerId overdue = 0;
+  };
+  using Sent = std::variant<std::unique_ptr<WriteCall>, std::unique_ptr<ReadCall>, Opening>;
 
   Attempts BeginAttempts(Caller caller) const;
   void JoinSession(std::unique_ptr<WriteCall> write);
+  void Open(std::shared_ptr<SessionPool::Session> session, ShardId shard, MonoTime deadline);
   void Send(std::unique_ptr<WriteCall> write);
   void Send(std::unique_ptr<ReadCall> read);
   void Submit(OperationKind kind, ClientOperation operation, Sent sent);
 
   void OnAnswer(ClientAnswer answer) override;
-  void OnReply(const std::shared_ptr<SessionPool::Session>& session, ClientAnswer& answer);
+  void OnReply(const Opening& opening, ClientAnswer& answer);
   void OnReply(std::unique_ptr<WriteCall> write, ClientAnswer& answer);
   void OnReply(std::unique_ptr<ReadCall> read, ClientAnswer& answer);
   void RetryOrFail(std::unique_ptr<WriteCall> write, node::Error error);

@@ -85,7 +85,7 @@ class SessionPoolTest : public ::testing::Test {
     ASSERT_NE(session, nullptr);
     node::WriteReply reply;
     reply.result.session_token = kv::EncodeSessionToken({ShardId(2), LogIndex(7)});
-    pool_.OnOpened(session, reply);
+    SessionPool::OnOpened(session, reply);
   }
 
   SessionPool pool_;
@@ -110,7 +110,7 @@ TEST_F(SessionPoolTest, WritesShareOneSessionAndWaitForRoomInItsWindow) {
 TEST_F(SessionPoolTest, AFailedOpeningFailsAllWaitingWrites) {
   const auto session = Acquire();
   EXPECT_EQ(Acquire(), nullptr);
-  pool_.OnOpened(session, {.error = node::DiskFull()});
+  SessionPool::OnOpened(session, {.error = node::DiskFull()});
   EXPECT_EQ(errors_, std::vector(2, node::Reason::kDiskFull));
   EXPECT_NE(Acquire(), nullptr);
 }

@@ -361,6 +361,28 @@ TEST_F(RedisConnectionTest, ClientsThatNeverReadStayWithinTheBudgetAndAreDropped
   EXPECT_GT(gateway_.budget().used(), kAnswerBytes / 4) << "no more are dropped than needed";
 }
 
+TEST_F(RedisConnectionTest, TheFirstWriteSucceedsWhenEachCommitTakesSeconds) {
+  commit_time_ = std::chrono::seconds(4);
+  const Connection connection = Connect();
+  EXPECT_EQ(Ask(connection, "set k v\n"), kOk);
+  EXPECT_EQ(Ask(connection, "set k v\n"), kOk);
+}
+
+TEST_F(RedisConnectionTest, ALostOpeningOfASessionIsRepeatedAfterASecond) {
+  lost_writes_ = 1;
+  const MonoTime began = clock_.Now();
+  EXPECT_EQ(Ask(Connect(), "set k v\n"), kOk);
+  EXPECT_LT(clock_.Now() - began, std::chrono::milliseconds(1100));
+  world_.RunFor(std::chrono::minutes(1));
+}
+
+TEST_F(RedisConnectionTest, AWriteWithoutASessionFailsNearItsDeadline) {
+  commit_time_ = std::chrono::minutes(1);
+  const MonoTime began = clock_.Now();
+  EXPECT_THAT(Ask(Connect(), "set k v\n"), StartsWith("-CLUSTERDOWN"));
+  EXPECT_LT(clock_.Now() - began, std::chrono::seconds(11));
+}
+
 class RedisReplyLimitTest : public RedisConnectionTest {
  protected:
   RedisReplyLimitTest() : RedisConnectionTest(/*answer_bytes=*/256 << 20) {}
