@@ -24,6 +24,8 @@ constexpr size_t kHearsayMax = 1000;
 constexpr uint64_t kRoundsBeforeFoundingAlone = 20;
 // Ten seconds: after a restart the members of its own cluster have called it by then.
 constexpr uint64_t kRefusedRoundsMax = 10;
+// Longer than an election and than the pause between two rounds.
+constexpr Duration kBreakInService = std::chrono::seconds(3);
 
 const NodeAddress* Find(const std::vector<NodeAddress>& addresses, NodeId node) {
   const auto it = std::find_if(addresses.begin(), addresses.end(),
@@ -35,9 +37,9 @@ const NodeAddress* Find(const std::vector<NodeAddress>& addresses, NodeId node) 
 // majority, and serve that history next to the real one.
 absl::Status LeftBehind(const Hello& survivor) {
   return absl::FailedPreconditionError(
-      "node " + ToString(survivor.self.node) +
-      " says that the cluster was recovered without this node; its data folder is out of date for "
-      "good (docs/disaster-recovery.md)");
+      "node " + ToString(survivor.self.node) + " at " + survivor.self.peer_address +
+      " says that the cluster was recovered without this node; keep this data folder, which may "
+      "hold writes that the recovery lacks (docs/disaster-recovery.md)");
 }
 
 absl::Status TooOld(NodeId node, uint32_t supported, uint32_t version) {
@@ -59,7 +61,8 @@ ClusterJoin::ClusterJoin(Hello hello, DataFolder& folder, Clock& clock, Executor
       transport_(transport),
       logger_(logger),
       random_(random),
-      listener_(listener) {}
+      listener_(listener),
+      served_at_(clock.Now()) {}
 
 ClusterJoin::~ClusterJoin() { executor_.Cancel(timer_); }
 
@@ -99,6 +102,7 @@ void ClusterJoin::AskAround() {
   if (failed_) return;
   JudgeRefusals();
   if (failed_) return;
+  NoteService();
   ++round_;
   const HelloRequest request{.round = round_, .asked_at = clock_.Now()};
   std::erase_if(answers_, [&](const auto& answer) {
@@ -112,13 +116,15 @@ void ClusterJoin::AskAround() {
   for (std::string& address : listener_.ListedAddresses()) addresses.push_back(std::move(address));
   const std::set<std::string> hearsay = std::exchange(hearsay_, {});
   addresses.insert(addresses.end(), hearsay.begin(), hearsay.end());
+  const std::set<std::string> disputed = std::exchange(disputed_, {});
   std::sort(addresses.begin(), addresses.end());
   addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
   for (const std::string& address : addresses) {
     const bool known = std::any_of(peers_.begin(), peers_.end(), [&](const auto& peer) {
       return peer.second.peer_address == address && listener_.IsConnected(peer.first);
     });
-    if (address == hello_.self.peer_address || (joined() && known)) continue;
+    if (address == hello_.self.peer_address) continue;
+    if (joined() && known && !disputed.contains(address)) continue;
     transport_.Exchange(
         address, hello,
         lifetime_.Guard([this, request, address](absl::StatusOr<std::string> reply) {
@@ -137,7 +143,9 @@ void ClusterJoin::OnReply(const HelloRequest& request, const std::string& addres
                           absl::StatusOr<std::string> reply) {
   if (failed_) return;
   if (!reply.ok()) {
-    if (request.round == round_ && absl::IsFailedPrecondition(reply.status())) {
+    const bool is_duplicate = absl::IsAlreadyExists(reply.status());
+    if (request.round == round_ && (is_duplicate || absl::IsFailedPrecondition(reply.status()))) {
+      is_duplicate_ = is_duplicate_ || is_duplicate;
       refusals_.insert(address);
       NoteRefusal(address +
                   " refuses this node: " + std::string(StdView(reply.status().message())));
@@ -149,7 +157,8 @@ void ClusterJoin::OnReply(const HelloRequest& request, const std::string& addres
     NoteRefusal(address + ": " + std::string(StdView(hello.status().message())));
     return;
   }
-  Learn(*hello);
+  if (IsRecoveredFrom(hello->cluster, folder_.identity().cluster)) return OnRecoveredPeer(*hello);
+  Learn(*hello, address);
   if (failed_ || clock_.Now() - request.asked_at > kAnswerCounts) return;
   HelloReply& answer = answers_[address];
   if (answer.asked_at <= request.asked_at) answer = {*hello, request.asked_at};
@@ -166,6 +175,12 @@ void ClusterJoin::JudgeRefusals() {
   const bool refused = joined() && !was_accepted_ && AllOthersListedRefuse();
   refused_rounds_ = refused ? refused_rounds_ + 1 : 0;
   refusals_.clear();
+  // A copy that stayed would take the original's place at its next restart, without its votes.
+  duplicate_rounds_ = std::exchange(is_duplicate_, false) ? duplicate_rounds_ + 1 : 0;
+  if (duplicate_rounds_ >= kRefusedRoundsMax) {
+    return Fail(absl::FailedPreconditionError("another process runs as node " +
+                                              ToString(hello_.self.node) + "; " + last_refusal_));
+  }
   if (refused_rounds_ < kRefusedRoundsMax) return;
   Fail(
       absl::FailedPreconditionError("every node that the join list names refuses this one, whose "
@@ -182,15 +197,66 @@ bool ClusterJoin::AllOthersListedRefuse() const {
   return refusing > 0 && static_cast<size_t>(own + refusing) == hello_.join.size();
 }
 
+void ClusterJoin::NoteService() {
+  const MonoTime now = clock_.Now();
+  const bool had_break = now - served_at_ > kBreakInService;
+  if (listener_.HasLeader()) served_at_ = now;
+  // After a pause of the process, connections that have long broken still seem to be up.
+  if (had_break) return met_in_service_.clear();
+  for (const auto& [node, address] : peers_) {
+    if (listener_.IsConnected(node)) met_in_service_.insert(node);
+  }
+}
+
+// A node of a recovered cluster has answered at an address of this one. A recovery is for nodes
+// that are lost, and one that has served ever since it met that node as a member was never lost.
+void ClusterJoin::OnRecoveredPeer(const Hello& peer) {
+  if (!met_in_service_.contains(peer.self.node)) return Fail(LeftBehind(peer));
+  NoteRefusal("node " + ToString(peer.self.node) + " at " + peer.self.peer_address +
+              " was recovered while this cluster served. Stop it: clients may reach either "
+              "cluster, and this node stops once it restarts or loses its majority");
+}
+
+// A known node that names a new address has moved, unless it still runs at the former one.
+absl::Status ClusterJoin::CheckIsOnlyProcess(const Hello& peer, const std::string& called) {
+  const auto known = peers_.find(peer.self.node);
+  // CheckPeer judges a node with another disk.
+  if (known == peers_.end() || known->second.incarnation != peer.self.incarnation) {
+    return absl::OkStatus();
+  }
+  const std::string& address = known->second.peer_address;
+  if (address == peer.self.peer_address || address == called ||
+      !listener_.IsConnected(peer.self.node)) {
+    return absl::OkStatus();
+  }
+  disputed_.insert(address);
+  const std::string name = "node " + ToString(peer.self.node);
+  // The connection may be dead, or lead to the very process under another of its addresses.
+  if (!answers_.contains(address)) {
+    return absl::UnavailableError(name + " is still connected at " + address);
+  }
+  return absl::AlreadyExistsError(name + " already runs at " + address + ", so the one at " +
+                                  peer.self.peer_address + " has a copy of its data folder");
+}
+
 absl::StatusOr<Hello> ClusterJoin::OnExchange(const Hello& peer) {
   // Across a recovery the hellos still travel, so that the node that was left behind learns of it.
   const ClusterId ours = folder_.identity().cluster;
-  if (!IsRecoveredFrom(ours, peer.cluster) && !IsRecoveredFrom(peer.cluster, ours)) {
-    FLOTILLA_RETURN_IF_ERROR(CheckPeer(peer));
+  if (IsRecoveredFrom(peer.cluster, ours)) {
+    // Any recovered copy calls the nodes that its folder names, so a call proves nothing.
+    NoteRefusal("node " + ToString(peer.self.node) + " at " + peer.self.peer_address +
+                " runs on a recovered data folder of this cluster; if that is no mere copy, stop "
+                "this node and keep its folder (docs/disaster-recovery.md)");
+    return LocalHello();
   }
-  // Lost nodes of an older release stay up and refuse this one, which is right all the same.
-  if (IsRecoveredFrom(ours, peer.cluster)) was_accepted_ = true;
-  Learn(peer);
+  if (IsRecoveredFrom(ours, peer.cluster)) {
+    // Lost nodes of an older release stay up and refuse this one, which is right all the same.
+    was_accepted_ = true;
+  } else {
+    FLOTILLA_RETURN_IF_ERROR(CheckPeer(peer));
+    FLOTILLA_RETURN_IF_ERROR(CheckIsOnlyProcess(peer, /*called=*/""));
+  }
+  Learn(peer, /*called=*/"");
   return LocalHello();
 }
 
@@ -216,24 +282,21 @@ absl::Status ClusterJoin::CheckPeer(const Hello& peer) const {
   if (founder != nullptr && founder->incarnation != peer.self.incarnation) {
     return absl::FailedPreconditionError(
         "node " + ToString(peer.self.node) +
-        " lost the disk that it founded this cluster with; start it under a new node id");
+        " founded this cluster with another data folder: mount that disk or correct --data-dir. "
+        "If it is lost, add a node under a new node id");
   }
   const Incarnation listed = listener_.ListedIncarnation(peer.self.node);
   if (!listed.is_none() && listed != peer.self.incarnation) {
     return absl::FailedPreconditionError(
         "the cluster knows node " + ToString(peer.self.node) +
-        " by another disk: whether that is another machine's or was lost, start this one with an "
-        "empty folder under a node id that was never used");
+        " by another data folder: mount that disk, or correct --data-dir or --node-id. If it is "
+        "lost, add a node under a node id that was never used");
   }
   return absl::OkStatus();
 }
 
 // What any hello teaches: where the peer is and, for an empty node, which cluster there is.
-void ClusterJoin::Learn(const Hello& peer) {
-  if (IsRecoveredFrom(peer.cluster, folder_.identity().cluster)) {
-    if (!failed_) Fail(LeftBehind(peer));
-    return;
-  }
+void ClusterJoin::Learn(const Hello& peer, const std::string& called) {
   if (peer.self.node == hello_.self.node) {
     if (peer.self.incarnation != hello_.self.incarnation) {
       NoteRefusal("another node at " + peer.self.peer_address + " uses our node id");
@@ -244,14 +307,16 @@ void ClusterJoin::Learn(const Hello& peer) {
     NoteRefusal(std::string(StdView(status.message())));
     return;
   }
+  if (!CheckIsOnlyProcess(peer, called).ok()) return;
+  met_in_service_.insert(peer.self.node);
   NodeAddress& known = peers_[peer.self.node];
   if (known != peer.self) {
     known = peer.self;
     listener_.OnPeerAddress(known);
   }
   // Two nodes that joined later stand in nobody's join list: they meet through those who know both.
-  for (const std::string& address : peer.others) {
-    if (hearsay_.size() < kHearsayMax) hearsay_.insert(address);
+  for (const std::string& other : peer.others) {
+    if (hearsay_.size() < kHearsayMax) hearsay_.insert(other);
   }
   if (peer.cluster.is_none()) return;
   if (!joined()) return Adopt(peer);
@@ -286,8 +351,8 @@ void ClusterJoin::Adopt(const Hello& peer) {
     // Its votes and its log are gone: as this member it could break promises (etcd#10254, #13509).
     Fail(absl::FailedPreconditionError(
         "node " + ToString(hello_.self.node) +
-        " is a founder of the cluster, but its data folder is empty: the disk was lost or wiped. "
-        "Start it under a new node id"));
+        " is a founder of the cluster, but its data folder is empty: mount its disk or correct "
+        "--data-dir. If the disk is lost, add a node under a new node id"));
     return;
   }
   Save(peer.cluster, peer.founders, peer.plan, peer.protocol_oldest);

@@ -8,6 +8,9 @@
 //
 // A node that lists only itself has nobody to ask whether its folder is new or its disk was lost.
 // So it listens for two seconds first: a cluster that has grown out of it calls it more often.
+//
+// A copy of a data folder, recovered or not, says the same about itself as the original would. So a
+// node judges such a claim by who answers at the address that it knows (decision 32).
 #ifndef FLOTILLA_NODE_CLUSTER_JOIN_H_
 #define FLOTILLA_NODE_CLUSTER_JOIN_H_
 
@@ -40,6 +43,8 @@ class ClusterJoin {
     // Where a peer is, as it said itself; again whenever that changes.
     virtual void OnPeerAddress(const NodeAddress& peer) = 0;
     virtual bool IsConnected(NodeId peer) const = 0;
+    // Whether any replica of this node has a leader, and so a majority.
+    virtual bool HasLeader() const = 0;
     // Where nodes of the cluster are, as the directory says.
     virtual std::vector<std::string> ListedAddresses() const = 0;
     // By which disk the directory knows the node; none when it does not, as far as is known here.
@@ -83,7 +88,11 @@ class ClusterJoin {
                absl::StatusOr<std::string> reply);
   void JudgeRefusals();
   bool AllOthersListedRefuse() const;
-  void Learn(const Hello& peer);
+  void NoteService();
+  void OnRecoveredPeer(const Hello& peer);
+  // `called` is the address at which the peer has answered; empty if it has called this node.
+  absl::Status CheckIsOnlyProcess(const Hello& peer, const std::string& called);
+  void Learn(const Hello& peer, const std::string& called);
   void Adopt(const Hello& peer);
   void MaybeForm();
   bool AllListedAreEmpty(std::map<NodeId, NodeAddress>& founders);
@@ -115,7 +124,16 @@ class ClusterJoin {
   // Rounds in a row in which all others that are listed refused, and nobody had taken this node.
   uint64_t refused_rounds_ = 0;
   bool was_accepted_ = false;  // a member of its cluster has taken this process
+  // A peer has said in this round that another process runs as this node; and such rounds in a row.
+  bool is_duplicate_ = false;
+  uint64_t duplicate_rounds_ = 0;
+  // The last round in which this node had a leader, and the members that it has met since its last
+  // break in service.
+  MonoTime served_at_;
+  std::set<NodeId> met_in_service_;
   std::map<NodeId, NodeAddress> peers_;
+  // Addresses of connected peers that have also called from elsewhere; asked in the next round.
+  std::set<std::string> disputed_;
   // Addresses that peers named, to be asked in the next round.
   std::set<std::string> hearsay_;
   std::string last_refusal_;

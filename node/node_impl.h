@@ -83,6 +83,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void OnJoined() override;
   void OnPeerAddress(const NodeAddress& peer) override;
   bool IsConnected(NodeId peer) const override { return peers_->connected().contains(peer); }
+  bool HasLeader() const override;
   std::vector<std::string> ListedAddresses() const override { return peers_->ListedAddresses(); }
   Incarnation ListedIncarnation(NodeId node) const override {
     return peers_->ListedIncarnation(node);

@@ -65,7 +65,8 @@ void ReplicaTable::OnMembershipAnswer(const MembershipAnswer& answer) {
   } else if (answer.incarnation != context_.folder.identity().incarnation) {
     port_.fatal(absl::FailedPreconditionError(
         "node " + ToString(node) + " is a member of shard " + ToString(answer.group) +
-        " with another disk than this one, which was lost or wiped: start it under a new node id"));
+        " with another data folder: mount that disk or correct --data-dir. If it is lost, add a "
+        "node under a new node id"));
   } else if (MayBecome(answer.group, replica) && !IsAwaitedFromParent(answer)) {
     // The group has removed the replica that runs, if one does, and added the node again.
     if (running != nullptr) Remove(answer.group, running->self().replica);

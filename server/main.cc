@@ -68,8 +68,8 @@ Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
             .what = "the cluster does not take this node with the data folder " + options.data_dir,
             .why = reason,
             .remedy =
-                "check --data-dir, --node-id and --join; a node whose disk was lost starts "
-                "again under a new number, with an empty folder"};
+                "check --data-dir, --node-id and --join, and that the right disk is mounted; keep "
+                "the folder, and see docs/troubleshooting.md"};
   }
   return {.code = ExitCode::kFatal,
           .what = "the node can no longer keep its promises and has stopped at once",

@@ -74,8 +74,8 @@ Failure CannotOpen(const std::string& folder, const absl::Status& why) {
       break;
     case absl::StatusCode::kDataLoss:
       failure.remedy =
-          "check the disk; then add a node with an empty folder under a new node id, and remove "
-          "this one from the cluster (docs/operations.md)";
+          "check the disk and its mounts; to replace the node, add one under a new node id, and "
+          "keep this folder until the cluster is healthy without it (docs/operations.md)";
       break;
     case absl::StatusCode::kResourceExhausted:
       failure.remedy = "free space on the disk, or raise the limit that the message names";

@@ -94,9 +94,10 @@ absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path)
 }
 
 absl::Status LogIsGone(const std::string& path) {
-  return absl::DataLossError("the write-ahead log " + path +
-                             " is gone, and with it what this node has promised to its peers; "
-                             "start it with an empty folder under a new node id");
+  return absl::DataLossError(
+      "the write-ahead log " + path +
+      " is gone, and with it what this node has promised to its peers; "
+      "mount or put back the log, or else replace the node and keep this folder");
 }
 
 bool IsLive(const std::vector<std::pair<ShardId, Generation>>& live, const std::string& shard,

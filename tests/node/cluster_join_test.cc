@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/peer/address_codec.h"
+#include "node/state/recovery_marks.h"
 #include "tests/node/fake_transport.h"
 #include "tests/simulation/machine/sim_clock.h"
 #include "tests/simulation/machine/sim_disk.h"
@@ -25,7 +26,8 @@ std::string AddressOf(uint64_t id) { return "n" + std::to_string(id) + ":6171"; 
 class Joiner : public ClusterJoin::Listener {
  public:
   Joiner(simulation::SimWorld& world, simulation::SimDisk& disk, uint64_t id,
-         std::vector<std::string> join, uint32_t initial_nodes, const kv::Limits& limits = {})
+         std::vector<std::string> join, uint32_t initial_nodes, const kv::Limits& limits = {},
+         uint64_t place = 0)
       : clock_(world),
         executor_(world, clock_, static_cast<simulation::NodeIndex>(id), {}, Random(id)) {
     // Every process of a node draws anew, as a real one does.
@@ -34,7 +36,8 @@ class Joiner : public ClusterJoin::Listener {
     EXPECT_TRUE(folder.ok()) << folder.status();
     folder_ = *std::move(folder);
     Hello hello;
-    hello.self = {NodeId(id), folder_->identity().incarnation, AddressOf(id), "client"};
+    hello.self = {NodeId(id), folder_->identity().incarnation, AddressOf(place == 0 ? id : place),
+                  "client"};
     hello.initial_nodes = initial_nodes;
     hello.plan = {.shards = 1, .limits = limits, .session_limits = {}};
     hello.join = std::move(join);
@@ -47,6 +50,7 @@ class Joiner : public ClusterJoin::Listener {
   void OnJoined() override { ++joined; }
   void OnPeerAddress(const NodeAddress& peer) override { addresses[peer.node] = peer; }
   bool IsConnected(NodeId) const override { return connected; }
+  bool HasLeader() const override { return has_leader; }
   std::vector<std::string> ListedAddresses() const override { return listed; }
   Incarnation ListedIncarnation(NodeId node) const override {
     return disks.contains(node) ? disks.at(node) : Incarnation();
@@ -59,6 +63,7 @@ class Joiner : public ClusterJoin::Listener {
 
   FakeTransport transport;
   bool connected = false;  // to all whom it knows
+  bool has_leader = false;
   // What the directory says.
   std::vector<std::string> listed;
   std::map<NodeId, Incarnation> disks;
@@ -90,6 +95,30 @@ class ClusterJoinTest : public testing::Test {
     nodes_[id].reset();
     nodes_[id] = std::make_unique<Joiner>(world_, DiskOf(id), id, addresses, initial, limits);
     return *nodes_[id];
+  }
+  // Starts a node with the identity of another, at the address of `place`.
+  Joiner& StartCopy(Identity identity, uint64_t place, std::vector<std::string> join = {}) {
+    Wipe(place);
+    Random random(place);
+    const NodeId node = identity.node;
+    EXPECT_TRUE(DataFolder::Open(DiskOf(place), "/data", node, random)
+                    .value()
+                    ->SaveIdentity(std::move(identity))
+                    .ok());
+    nodes_[place] = std::make_unique<Joiner>(world_, DiskOf(place), node.value(), std::move(join),
+                                             3, kv::Limits(), place);
+    return *nodes_[place];
+  }
+  Identity Recovered(uint64_t id) {
+    Identity identity = nodes_[id]->identity();
+    identity.cluster = RecoveredClusterId(identity.cluster, 0);
+    return identity;
+  }
+  void FormAndServe() {
+    for (const uint64_t id : {1, 2, 3}) Start(id);
+    Run();
+    for (auto& [id, node] : nodes_) node->connected = node->has_leader = true;
+    Run();
   }
   void Kill(uint64_t id) { nodes_.erase(id); }
   void Wipe(uint64_t id) {
@@ -455,6 +484,71 @@ TEST_F(ClusterJoinTest, APeerThatMovedIsFoundAgain) {
   moved.self.peer_address = "elsewhere:1";
   ASSERT_TRUE(nodes_[1]->join().OnExchange(moved).ok());
   EXPECT_EQ(nodes_[1]->addresses[NodeId(2)].peer_address, "elsewhere:1");
+}
+
+TEST_F(ClusterJoinTest, ARecoveredCopyStopsNoNodeWhateverItListsAndWhoeverIsDown) {
+  FormAndServe();
+  const Identity copy = Recovered(3);
+  StartCopy(copy, 4);
+  Run();
+  StartCopy(copy, 4, {AddressOf(1), AddressOf(2), AddressOf(3)});
+  Run();
+  for (auto& [place, node] : nodes_) EXPECT_TRUE(node->failure.ok()) << node->failure;
+  Kill(3);
+  for (const uint64_t id : {1, 2}) Start(id);
+  Run(std::chrono::seconds(20));
+  for (auto& [place, node] : nodes_) EXPECT_TRUE(node->failure.ok()) << node->failure;
+  EXPECT_EQ(nodes_[1]->addresses[NodeId(3)].peer_address, AddressOf(3));
+}
+
+TEST_F(ClusterJoinTest, ARecoveryInPlaceStopsOnlyNodesThatHaveHadABreakInService) {
+  FormAndServe();
+  StartCopy(Recovered(3), 3);
+  for (const uint64_t id : {1, 2}) nodes_[id]->connected = false;
+  Run(std::chrono::seconds(20));
+  for (const uint64_t id : {1, 2}) EXPECT_TRUE(nodes_[id]->failure.ok()) << nodes_[id]->failure;
+  nodes_[1]->has_leader = false;
+  Start(2).has_leader = true;
+  Run(std::chrono::seconds(6));
+  for (const uint64_t id : {1, 2}) {
+    EXPECT_NE(nodes_[id]->failure.message().find("keep this data folder"), std::string::npos);
+  }
+  EXPECT_TRUE(nodes_[3]->failure.ok());
+}
+
+TEST_F(ClusterJoinTest, APlainCopyBesideItsOriginalTakesNothingOverAndStops) {
+  FormAndServe();
+  StartCopy(nodes_[3]->identity(), 4);
+  Run(std::chrono::seconds(30));
+  EXPECT_TRUE(absl::IsFailedPrecondition(nodes_[4]->failure));
+  EXPECT_NE(nodes_[4]->failure.message().find("already runs at n3"), std::string::npos);
+  for (const uint64_t id : {1, 2, 3}) EXPECT_TRUE(nodes_[id]->failure.ok());
+  for (const uint64_t id : {1, 2}) {
+    EXPECT_EQ(nodes_[id]->addresses[NodeId(3)].peer_address, AddressOf(3));
+  }
+}
+
+TEST_F(ClusterJoinTest, ANodeThatHasMovedOutwaitsItsDeadConnections) {
+  FormAndServe();
+  const Identity identity = nodes_[3]->identity();
+  Kill(3);
+  StartCopy(identity, 4);
+  Run(std::chrono::seconds(30));
+  nodes_[1]->connected = false;
+  Run();
+  EXPECT_TRUE(nodes_[4]->failure.ok()) << nodes_[4]->failure;
+  EXPECT_EQ(nodes_[1]->addresses[NodeId(3)].peer_address, AddressOf(4));
+}
+
+TEST_F(ClusterJoinTest, AConnectedPeerMayAdvertiseAnotherOfItsAddresses) {
+  FormAndServe();
+  const Identity identity = nodes_[3]->identity();
+  Kill(3);
+  StartCopy(identity, 4);
+  // It listens where it did before.
+  nodes_[3] = std::move(nodes_.extract(4).mapped());
+  Run();
+  EXPECT_EQ(nodes_[1]->addresses[NodeId(3)].peer_address, AddressOf(4));
 }
 
 TEST_F(ClusterJoinTest, NoCommonProtocolVersionIsRefused) {

@@ -169,6 +169,25 @@ def test_lost_nodes_that_come_back_stop(cluster: GrpcCluster, tool: Tool) -> Non
     put(survivor, "k")
 
 
+def test_copies_of_a_folder_leave_the_cluster_alone(
+        make_cluster: MakeCluster, add_node: Callable[..., Node], tool: Tool) -> None:
+    cluster = make_cluster(flags=("--shards=16",)).start()
+    original = cluster.nodes[2]
+    original.kill()
+    plain, recovered = (add_node(place, cluster.nodes, ["--node-id=3"]) for place in (4, 5))
+    for copy in (plain, recovered):
+        shutil.copytree(original.data, copy.data, ignore=shutil.ignore_patterns("RESERVE"))
+    tool.recover(recovered.data, "--apply", "--lost", "1,2")
+    wait_until(recovered.start().is_ready, "the recovered copy serves")
+    wait_until(original.start().is_ready, "the original is back")
+    wait_until(lambda: tool.tolerates_a_failure(original), "its peers are connected to it")
+    plain.start()
+    wait_until(lambda: not plain.running, "the plain copy stops", 60)
+    assert f"already runs at {original.peer}" in plain.log.read_text()
+    assert all(node.running for node in (*cluster.nodes, recovered))
+    put(original, "k")
+
+
 def test_a_damaged_replica_is_passed_over_and_surveys_carry_the_plan(
         make_cluster: MakeCluster, tool: Tool, tmp_path: pathlib.Path) -> None:
     cluster = make_cluster().start()
