@@ -23,6 +23,7 @@ flotilla_library(kv
     redis/hash_commands.cc
     redis/key_commands.cc
     redis/reply.cc
+    redis/shortening.cc
     redis/string_commands.cc
     restore/restoring.cc
     rows/digest.cc
@@ -56,6 +57,7 @@ flotilla_library(kv
     redis/commands.h
     redis/lifetimes.h
     redis/reply.h
+    redis/shortening.h
     redis/store.h
     restore/restoring.h
     rows/command_scope.h

@@ -103,7 +103,10 @@ CommandSummary Summarize(std::string_view command) {
   const absl::StatusOr<Command> decoded = DecodeCommand(command);
   if (!decoded.ok()) return {};
   const auto needs_space = [](const auto& operation) { return NeedsSpace(operation); };
-  return {.slot = SlotOf(*decoded), .needs_space = std::visit(needs_space, decoded->operation)};
+  // The system rows are few and bounded, and a full disk must not keep a user's rights in force.
+  return {.slot = SlotOf(*decoded),
+          .needs_space =
+              decoded->keyspace != kSystemKeyspace && std::visit(needs_space, decoded->operation)};
 }
 
 }  // namespace flotilla::kv

@@ -225,8 +225,12 @@ void NodeImpl::CheckDisk() {
 
 void NodeImpl::OnDiskChecked(absl::StatusOr<uint64_t> free_bytes) {
   if (!free_bytes.ok()) return;
-  // Leaderships move when this changes. The margin keeps them from following every compacted file.
   const uint64_t reserve = options_.disk_reserve_bytes;
+  // The engines stop at a quarter of the reserve, and deletes with them. A check misses what they
+  // have yet to flush, so it hands out only a part of the rest.
+  state_.rewrite_bytes_max = (*free_bytes - std::min(*free_bytes, reserve / 8 * 3)) / 8;
+  pacing_.rewritten_bytes = 0;
+  // Leaderships move when this changes. The margin keeps them from following every compacted file.
   const bool low = *free_bytes < (state_.disk_low ? reserve + reserve / 8 : reserve);
   if (low == state_.disk_low) return;
   state_.disk_low = low;

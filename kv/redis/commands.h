@@ -34,10 +34,11 @@ enum class Keys : uint8_t { kFirst, kAll, kPairs };
 enum Trait : uint8_t {
   kReads = 0,
   kWrites = 1 << 0,
-  kGrows = 1 << 1 | kWrites,  // a full disk refuses it
-  kWalks = 1 << 2,            // over the fields of a hash
-  kDivides = 1 << 3,          // its keys may lie in several slots
-  kBlind = 1 << 4,            // it needs no right to read its keys
+  kGrows = 1 << 1 | kWrites,       // a full disk refuses it
+  kWalks = 1 << 2,                 // over the fields of a hash
+  kDivides = 1 << 3,               // its keys may lie in several slots
+  kBlind = 1 << 4,                 // it needs no right to read its keys
+  kSetsExpiry = 1 << 5 | kWrites,  // a full disk refuses it if the key would live longer
 };
 
 // Counts the name too. A negative arity is a minimum.

@@ -226,7 +226,7 @@ constexpr Command kStringCommands[] = {
     {"psetex", 4, SetEx, kGrows | kBlind},
     {"getset", 3, GetSet, kGrows},
     {"getdel", 2, GetDel, kWrites},
-    {"getex", -2, GetEx, kGrows},
+    {"getex", -2, GetEx, kSetsExpiry},
     {"mget", -2, MultiGet, kDivides, Keys::kAll},
     {"mset", -3, MultiSet, kGrows | kBlind | kDivides, Keys::kPairs},
     {"msetnx", -3, MultiSet, kGrows, Keys::kPairs},

@@ -40,6 +40,8 @@ struct HostState {
   uint32_t cluster_version = 1;
   // Less than NodeOptions::disk_reserve_bytes is free.
   bool disk_low = false;
+  // While it is, changes of expiry may write this many bytes of values between two checks.
+  uint64_t rewrite_bytes_max = 0;
 };
 
 // Paces the work of all replicas together, so that none of them crowds out the others.
@@ -62,6 +64,8 @@ struct NodePacing {
   ByteRate scrub_rate;
   // What this turn has left of NodeOptions::in_place_bytes.
   size_t in_place_bytes = 0;
+  // What the replicas have taken of HostState::rewrite_bytes_max since the last check.
+  uint64_t rewritten_bytes = 0;
   // The next idle replica may flush at this time.
   MonoTime next_idle_flush{};
 };

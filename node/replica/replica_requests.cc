@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "kv/command.h"
+#include "kv/redis/shortening.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -82,9 +84,55 @@ void ReplicaRequests::Write(PendingWrite write) {
     }
   }
   if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
+  if (context_.node.disk_low && shared_.IsLeader()) return WriteIfShortening(std::move(write));
+  Queue(std::move(write));
+}
+
+// On a low disk, a write that sets expiries waits for a look at its keys.
+void ReplicaRequests::WriteIfShortening(PendingWrite write) {
+  absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(write.request.command));
+  auto* const call = command.ok() ? std::get_if<kv::redis::Call>(&command->operation) : nullptr;
+  if (call == nullptr) return Queue(std::move(write));
+  const uint64_t now_ms = kv::UnixMillis(context_.env.clock.WallNow());
+  kv::redis::ReadCall question = kv::redis::ReadOfExpiries(*call, now_ms);
+  if (question.call.commands.empty()) return Queue(std::move(write));
+  PendingRead read;
+  read.request.context.principal = kNodePrincipal;
+  read.request.context.deadline = write.request.context.deadline;
+  read.request.level = ReadLevel::kStale;
+  read.request.read.operation = std::move(question);
+  // Every read is answered, and one that outlasts the replica gets an error.
+  read.done = [this, now_ms, asked = std::move(*call),
+               held = std::move(write)](ReadReply reply) mutable {
+    if (!reply.error.ok()) return held.Answer({.error = std::move(reply.error), .result = {}});
+    std::vector<kv::redis::Reply> replies;
+    for (std::optional<kv::Row>& row : reply.result.rows) replies.push_back(std::move(row->value));
+    std::optional<Error> refusal =
+        TakeRoomToRewrite(kv::redis::BytesToShorten(asked, replies, now_ms));
+    if (refusal.has_value()) return held.Answer({.error = *std::move(refusal), .result = {}});
+    Queue(std::move(held));
+  };
+  Read(std::move(read));
+}
+
+// A few bytes of command can write a whole value again, and so take the room that deletes need.
+std::optional<Error> ReplicaRequests::TakeRoomToRewrite(std::optional<uint64_t> bytes) {
+  // The key of a delete can be as long.
+  constexpr uint64_t kAsSmallAsADelete = 4 << 10;
+  if (!bytes.has_value()) return DiskFull();
+  if (*bytes <= kAsSmallAsADelete) return std::nullopt;
+  if (*bytes > context_.node.rewrite_bytes_max) return DiskFull();
+  if (context_.pacing.rewritten_bytes + *bytes > context_.node.rewrite_bytes_max) {
+    return Overloaded("the disk is nearly full, so the expiry of large values changes slowly");
+  }
+  context_.pacing.rewritten_bytes += *bytes;
+  return std::nullopt;
+}
+
+void ReplicaRequests::Queue(PendingWrite write) {
   // A follower only forwards the write.
   if (shared_.IsLeader()) {
-    CountServed([&request] { return kv::Summarize(View(request.command)).slot; });
+    CountServed([&write] { return kv::Summarize(View(write.request.command)).slot; });
     context_.pacing.write_rounds.OnRequest();
   }
   writes_.Add(std::move(write));

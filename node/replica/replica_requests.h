@@ -63,6 +63,9 @@ class ReplicaRequests {
 
  private:
   std::optional<Error> Refuse(const RequestContext& context, const Target& target) const;
+  void WriteIfShortening(PendingWrite write);
+  std::optional<Error> TakeRoomToRewrite(std::optional<uint64_t> bytes);
+  void Queue(PendingWrite write);
   void CountServed(LoadMeter::SlotOf slot_of);
   LeaderTerm CurrentLeaderTerm() const;
   void ProposeInRound();

@@ -19,6 +19,11 @@ node::Error ErrorOf(const node::WriteReply& reply) {
       absl::InvalidArgumentError("the command exceeds the cluster's limits"));
 }
 
+bool IsForLackOfSpace(const node::Error& error) {
+  return error.outcome == node::Outcome::kNotApplied &&
+         (error.reason == node::Reason::kDiskFull || error.reason == node::Reason::kQuotaExceeded);
+}
+
 }  // namespace
 
 bool PipelineBatch::HasRoomFor(const Words& words) const {
@@ -61,6 +66,10 @@ void PipelineBatch::Run(Task done) {
     if (!SendNatively(group)) Send(group);
   }
   if (groups_left_ == 0) Finish();
+}
+
+const kv::redis::Command& PipelineBatch::NextCommandOf(const Group& group) const {
+  return *commands_[group.members[group.answered].first].command;
 }
 
 Words& PipelineBatch::WordsOf(const Group& group, size_t member) {
@@ -107,14 +116,17 @@ bool PipelineBatch::SendNatively(Group& group) {
 
 void PipelineBatch::Send(Group& group) {
   Call call{.resp3 = client_.resp3};
-  call.commands.reserve(group.members.size());
-  // The shard answers at least the first. The others may have to go again.
-  Words& first = WordsOf(group, group.answered);
-  call.commands.push_back(MayReadAgain(group) ? first : std::move(first));
-  for (size_t i = group.answered + 1; i < group.members.size(); ++i)
-    call.commands.push_back(WordsOf(group, i));
+  const kv::redis::Command& first = NextCommandOf(group);
+  const size_t count = group.no_space.empty() ? group.members.size() - group.answered : 1;
+  call.commands.reserve(count);
+  // The shard answers at least the first, unless the others lack space. Those may have to go again.
+  const bool may_outlive_refusal = count > 1 && group.writes && !first.Has(kv::redis::kGrows);
+  if (!may_outlive_refusal && !MayReadAgain(group))
+    call.commands.push_back(std::move(WordsOf(group, group.answered)));
+  while (call.commands.size() < count)
+    call.commands.push_back(WordsOf(group, group.answered + call.commands.size()));
   Service& service = client_.service;
-  if (group.writes) {
+  if (group.no_space.empty() ? group.writes : first.Has(kv::redis::kWrites)) {
     return service.shards->Write(caller(), group.slot, std::move(call),
                                  [this, &group](node::WriteReply reply) {
                                    auto& results = reply.result.nested;
@@ -124,8 +136,10 @@ void PipelineBatch::Send(Group& group) {
                                  });
   }
   call.unix_ms = kv::UnixMillis(service.gateway.clock().WallNow());
-  service.shards->Read(caller(), {.operation = kv::redis::ReadCall{std::move(call)}},
-                       client_.read_level, [this, &group](node::ReadReply reply) {
+  // A read sees the writes before it in its pipeline.
+  const node::ReadLevel level = group.writes ? node::ReadLevel::kLinearizable : client_.read_level;
+  service.shards->Read(caller(), {.operation = kv::redis::ReadCall{std::move(call)}}, level,
+                       [this, &group](node::ReadReply reply) {
                          auto& rows = reply.result.rows;
                          for (std::optional<kv::Row>& row : rows)
                            OnReply(group, std::move(row->value), &row == &rows.back());
@@ -165,8 +179,16 @@ void PipelineBatch::ReleaseReplies(const Pending& pending) {
 }
 
 void PipelineBatch::Continue(Group& group, const node::Error& error) {
-  if (error.ok() && MayGoOn(group)) return Send(group);
-  while (!error.ok() && !group.is_done()) StoreReply(group, ToReply(error));
+  if (!IsForLackOfSpace(error) || !group.writes) {
+    while (!error.ok() && !group.is_done()) StoreReply(group, ToReply(error));
+  } else if (group.no_space.empty() && group.answered + 1 < group.members.size()) {
+    group.no_space = ToReply(error);
+  } else {
+    StoreReply(group, ToReply(error));
+  }
+  while (!group.no_space.empty() && !group.is_done() && NextCommandOf(group).Has(kv::redis::kGrows))
+    StoreReply(group, group.no_space);
+  if (MayGoOn(group)) return Send(group);
   if (--groups_left_ == 0) Finish();
 }
 

@@ -54,9 +54,13 @@ class PipelineBatch {
     std::vector<std::pair<size_t, size_t>> members;
     size_t answered = 0;
     bool writes = false;
+    // Set once a full disk or quota has refused the call. The parts that need space then get this
+    // reply, and the others go one by one.
+    Reply no_space;
   };
 
   Caller caller() const { return client_.AsCaller(admission_); }
+  const kv::redis::Command& NextCommandOf(const Group& group) const;
   Words& WordsOf(const Group& group, size_t member);
   // Whether the group's next reply is one that the batch can do without, and read again later.
   bool MayReadAgain(const Group& group) const;

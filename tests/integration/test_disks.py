@@ -4,7 +4,7 @@ import os
 import pathlib
 import shutil
 import subprocess
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import grpc
 import pytest
@@ -13,6 +13,8 @@ from chaos.clusters.grpc_cluster import GrpcCluster, retry
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
+import web
+from resp import Wire, add_redis_ports
 from test_start import DATA_FOLDER, as_root, small_disk
 
 VALUE = b"v" * 500_000
@@ -77,6 +79,51 @@ def test_a_disk_that_is_full_at_a_restart_is_left_by_deletes(
         for i in (190, 199, 1000):
             assert get(node, i) == VALUE
         node.kill()
+
+
+@pytest.fixture(name="full_cluster")
+def _full_cluster(make_cluster: Callable[..., GrpcCluster],
+                  tmp_path: pathlib.Path) -> Iterator[tuple[Node, Wire]]:
+    """Three nodes with users, ten keys and a hash, on a disk without a free byte."""
+    with small_disk(tmp_path / "disk", 200) as disk:
+        cluster = make_cluster(3, ["--min-free-space=64MiB", "--shards=16", "--http.keys"], disk)
+        port = add_redis_ports(cluster)[0]
+        for node in cluster.nodes:
+            node.log = tmp_path / f"node{node.number}.log"
+        cluster.start()
+        assert Wire(port)("mset", *(f"{{t}}{i // 2}" for i in range(20))) == b"+OK\r\n"
+        assert Wire(port)("hset", "{t}hash", "f", "v") == b":1\r\n"
+        web.add_users(cluster.nodes[0])
+        wait_until(lambda: all((node.data / "RESERVE").stat().st_size == 32 << 20
+                               for node in cluster.nodes), "they have their reserves")
+        take_all_space(disk / "ballast")
+        wait_until(lambda: all(node.has_logged("disk_low") for node in cluster.nodes), "it is full")
+        wire = Wire(port)
+        assert wire("auth", "root", web.ROOT_PASSWORD) == b"+OK\r\n"
+        yield cluster.nodes[0], wire
+        cluster.stop()
+
+
+@as_root
+def test_what_needs_no_room_works_on_full_disks(full_cluster: tuple[Node, Wire]) -> None:
+    node, wire = full_cluster
+    replies = wire.pipeline([["del", "{t}0"], ["set", "{t}1", "x"], ["get", "{t}1"],
+                             ["unlink", "{t}1"], ["incr", "{t}2"], ["getdel", "{t}2"],
+                             ["hdel", "{t}hash", "f"], ["expire", "{t}3", 500],
+                             ["expire", "{t}3", 900], ["exists", "{t}0", "{t}1", "{t}2", "{t}3"]])
+    assert [reply[:4] for reply in replies] == [
+        b":1\r\n", b"-OOM", b"$4\r\n", b":1\r\n", b"-OOM", b"$4\r\n", b":1\r\n", b":1\r\n",
+        b"-OOM", b":1\r\n"]
+    transaction: list[list[object]] = [["multi"], ["del", "{t}4"], ["expire", "{t}3", 99], ["exec"]]
+    assert wire.pipeline(transaction)[-1] == b"*2\r\n:1\r\n:1\r\n"
+    root = web.basic("root", web.ROOT_PASSWORD)
+    assert web.call(node, "DELETE", web.path_of(b"{t}5"), None, root).status == 200
+    web.as_root(node, "txn", '{"then":[{"delete":"{t}6"},{"delete":"{t}7"}]}')
+    web.as_root(node, "del", "--prefix", "{t}8")
+    assert wire.pipeline([["dbsize"], ["flushall"], ["dbsize"]]) == [
+        b":2\r\n", b"+OK\r\n", b":0\r\n"]
+    for change in ("limit ada --stored 1MiB", "revoke ada shop", "remove ada"):
+        web.as_root(node, "user", *change.split())
 
 
 @pytest.fixture(scope="module")

@@ -153,6 +153,8 @@ TEST(Definition, ASummaryTellsTheSlotAndWhetherSpaceIsNeeded) {
     EXPECT_FALSE(summarize(operation).needs_space) << operation.index();
   }
   EXPECT_TRUE(Summarize("malformed").needs_space);
+  EXPECT_FALSE(
+      Summarize(EncodeCommand({.keyspace = kSystemKeyspace, .operation = Put{"k"}})).needs_space);
 }
 
 }  // namespace

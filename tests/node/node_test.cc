@@ -195,6 +195,44 @@ TEST(Node, AFullDiskRefusesWritesAndRecovers) {
   EXPECT_EQ(rig.Get(leader, "k"), "3");
 }
 
+TEST(Node, AFullDiskTakesTheExpiriesThatFreeSpace) {
+  NodeRig rig(17, 1, 1);
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader());
+  const auto run = [&rig](kv::redis::Words words) {
+    return rig.Write(1, {.operation = kv::redis::Call{.commands = {std::move(words)}}}).error;
+  };
+  const auto leave_free = [&rig](uint64_t bytes) {
+    simulation::SimDisk& disk = rig.machine(1).disk();
+    simulation::SimDiskOptions options = disk.options();
+    options.capacity_bytes = disk.UsedBytes() + bytes;
+    disk.SetOptions(options);
+    rig.world().RunFor(std::chrono::seconds(2));
+  };
+  ASSERT_TRUE(run({"set", "small", "v"}).ok());
+  ASSERT_TRUE(run({"hset", "hash", "f", "v"}).ok());
+  ASSERT_TRUE(run({"set", "large", std::string(10'000, 'v')}).ok());
+  leave_free(40 << 20);
+  EXPECT_TRUE(run({"expire", "large", "1000"}).ok());
+  leave_free(10 << 20);
+  EXPECT_EQ(run({"expire", "large", "500"}).reason, Reason::kDiskFull);
+  for (const kv::redis::Words& words :
+       std::vector<kv::redis::Words>{{"expire", "small", "1000"},
+                                     {"getex", "small", "ex", "500"},
+                                     {"getex", "small"},
+                                     {"expire", "small", "900", "lt"},
+                                     {"expire", "absent", "900"},
+                                     {"pexpire", "hash", "900000"},
+                                     {"expireat", "large", "1"}}) {
+    EXPECT_TRUE(run(words).ok()) << testing::PrintToString(words);
+  }
+  for (const kv::redis::Words& words : std::vector<kv::redis::Words>{
+           {"expire", "small", "900"}, {"getex", "small", "persist"}, {"expire", "hash", "999"}}) {
+    EXPECT_EQ(run(words).reason, Reason::kDiskFull) << testing::PrintToString(words);
+  }
+  EXPECT_EQ(rig.Get(1, "large"), std::nullopt);
+}
+
 TEST(Node, SeveralGroupsShareOneLog) {
   NodeRig rig(10, 3, 3, [](NodeOptions& options) { options.initial_shards = 4; });
   rig.StartAll();
