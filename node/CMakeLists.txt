@@ -185,6 +185,7 @@ flotilla_library(node_recovery
     recovery/survivors.cc
   HEADERS
     recovery/folder_survey.h
+    recovery/log_time_bound.h
     recovery/offline_log.h
     recovery/offline_recovery.h
     recovery/recovery_plan.h

@@ -1,8 +1,10 @@
 #include "node/recovery/folder_survey.h"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -12,6 +14,7 @@
 #include "kv/directory/directory.h"
 #include "kv/rows/rows.h"
 #include "kv/state_machine.h"
+#include "node/recovery/log_time_bound.h"
 #include "sharding/shard_map_codec.h"
 
 namespace flotilla::node {
@@ -31,12 +34,21 @@ absl::Status NoteDirectoryRow(std::string_view key, std::string_view value, Ment
   return absl::OkStatus();
 }
 
+// What the logs of a folder say about the time.
+struct FolderTimes {
+  // The time of these replicas rests on one stamp.
+  std::set<ShardId> unconfirmed;
+  // The newest time of any other replica.
+  WallTime newest_confirmed{};
+};
+
 // Follows one replica's log on top of its read-only state. The state machine gets only the entries
 // and commands that change members and slots. Those read no rows, so its batches can be dropped.
 class Rehearsal {
  public:
-  Rehearsal(StoppedFolder& folder, const storage::RecoveredGroup& group, Mentions& mentions)
-      : folder_(folder), group_(group), mentions_(mentions) {}
+  Rehearsal(StoppedFolder& folder, const storage::RecoveredGroup& group, Mentions& mentions,
+            FolderTimes& times)
+      : folder_(folder), group_(group), mentions_(mentions), times_(times) {}
 
   absl::Status Run(ReplicaSurvey& survey) {
     FLOTILLA_RETURN_IF_ERROR(OpenState());
@@ -47,6 +59,7 @@ class Rehearsal {
       return absl::DataLossError("the applied state stands outside of the log");
     }
     commit_ = std::max(group_.hard_state.commit, applied().index);
+    FLOTILLA_RETURN_IF_ERROR(ReadAppliedStamps());
     NoteCommitted();
     NoteSplit();
     const auto follow = [this](std::span<const raft::Entry> entries) {
@@ -56,6 +69,11 @@ class Rehearsal {
     FLOTILLA_RETURN_IF_ERROR(
         folder_.ReadEntries(group_.group, applied().index.next(), last, follow));
     NoteState(applied().descriptor);
+    if (time_bound_.stamps() < 2) {
+      times_.unconfirmed.insert(group_.group);
+    } else {
+      times_.newest_confirmed = std::max(times_.newest_confirmed, states_.back().committed_time);
+    }
     survey.last = applied().index;
     survey.last_term = applied().term;
     survey.configuration = applied().configuration;
@@ -91,7 +109,29 @@ class Rehearsal {
     return rows->status();
   }
 
+  // The state keeps only the greatest stamp, which is the wrong one if a clock was ever ahead.
+  absl::Status ReadAppliedStamps() {
+    if (group_.suspect) return absl::OkStatus();
+    const auto note = [this](std::span<const raft::Entry> entries) {
+      for (const raft::Entry& entry : entries) FLOTILLA_RETURN_IF_ERROR(NoteStamp(entry));
+      return absl::OkStatus();
+    };
+    absl::Status read =
+        folder_.ReadEntries(group_.group, group_.snapshot.index.next(), applied().index, note);
+    // The state is whole without these entries, and a gap only makes the time earlier.
+    return absl::IsDataLoss(read) ? absl::OkStatus() : read;
+  }
+
+  absl::Status NoteStamp(const raft::Entry& entry) {
+    if (entry.kind != raft::EntryKind::kCommand || entry.index > commit_) return absl::OkStatus();
+    FLOTILLA_ASSIGN_OR_RETURN(const kv::EntryPayload payload,
+                              kv::DecodeEntryPayload(View(entry.payload)));
+    time_bound_.Add(payload.log_time, std::chrono::milliseconds(payload.elapsed.measured_ms));
+    return absl::OkStatus();
+  }
+
   absl::Status Follow(raft::Entry entry) {
+    FLOTILLA_RETURN_IF_ERROR(NoteStamp(entry));
     if (entry.kind == raft::EntryKind::kCommand) {
       FLOTILLA_ASSIGN_OR_RETURN(std::string payload, Strip(entry));
       entry.payload = MakeBytes(std::move(payload));
@@ -134,7 +174,7 @@ class Rehearsal {
   }
 
   void NoteCommitted() {
-    committed_time_ = applied().log_time;
+    committed_time_ = time_bound_.stamps() > 0 ? time_bound_.time() : applied().log_time;
     is_committed_voter_ = applied().configuration.IsVoter(group_.replica);
   }
 
@@ -161,19 +201,23 @@ class Rehearsal {
   }
 
   void NoteState(const sharding::ShardDescriptor& descriptor) {
+    // A time that is yet to come is wrong, and nothing says by how much.
+    const bool has_passed = committed_time_ <= folder_.place().clock.WallNow();
     states_.push_back({.descriptor = descriptor,
                        .last = applied().index,
                        .committed = std::min(commit_, applied().index),
-                       .committed_time = committed_time_,
+                       .committed_time = has_passed ? committed_time_ : WallTime(),
                        .commands_beyond = commands_beyond_});
   }
 
   StoppedFolder& folder_;
   const storage::RecoveredGroup& group_;
   Mentions& mentions_;
+  FolderTimes& times_;
   std::unique_ptr<storage::StateReader> state_;
   std::unique_ptr<kv::StateMachine> machine_;
   LogIndex commit_;
+  LogTimeBound time_bound_;
   WallTime committed_time_{};
   bool is_committed_voter_ = false;
   uint64_t commands_beyond_ = 0;
@@ -183,7 +227,7 @@ class Rehearsal {
 
 absl::StatusOr<ReplicaSurvey> SurveyReplica(StoppedFolder& folder,
                                             const storage::RecoveredGroup& group,
-                                            Mentions& mentions) {
+                                            Mentions& mentions, FolderTimes& times) {
   ReplicaSurvey survey;
   survey.replica = group.replica;
   survey.term = std::max(group.hard_state.term, group.snapshot.term);
@@ -192,7 +236,7 @@ absl::StatusOr<ReplicaSurvey> SurveyReplica(StoppedFolder& folder,
   if (group.suspect)
     survey.damage = "its log has lost acknowledged records, or its rows were outvoted";
   if (group.generation.is_none()) return survey;
-  const absl::Status read = Rehearsal(folder, group, mentions).Run(survey);
+  const absl::Status read = Rehearsal(folder, group, mentions, times).Run(survey);
   if (absl::IsDataLoss(read)) {
     survey.damage = std::string(StdView(read.message()));
   } else if (!read.ok()) {
@@ -213,11 +257,19 @@ absl::StatusOr<NodeSurvey> SurveyFolder(StoppedFolder& folder,
   for (const storage::RecoveredTombstone& tombstone : folder.log().tombstones) {
     survey.lowest_allowed[tombstone.group] = tombstone.lowest_allowed;
   }
+  FolderTimes times;
   for (const storage::RecoveredGroup& group : folder.log().groups) {
     begins(group.group);
     Mentions mentions;
-    FLOTILLA_ASSIGN_OR_RETURN(survey.replicas[group.group], SurveyReplica(folder, group, mentions));
+    FLOTILLA_ASSIGN_OR_RETURN(survey.replicas[group.group],
+                              SurveyReplica(folder, group, mentions, times));
     for (auto& [shard, claim] : mentions) survey.mentioned.push_back(std::move(claim));
+  }
+  // A lone stamp is believed as far as the other shards show that this node was following.
+  for (const ShardId shard : times.unconfirmed) {
+    for (ReachableState& state : survey.replicas[shard].states) {
+      state.committed_time = std::min(state.committed_time, times.newest_confirmed);
+    }
   }
   return survey;
 }

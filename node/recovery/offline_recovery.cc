@@ -23,10 +23,12 @@ std::string PendingPath(const StoppedFolder& folder) {
   return JoinPath(folder.place().path, kPendingRecoveryFile);
 }
 
-// The text of a damage names paths, which depend on how the folder was given.
-NodeSurvey WithoutWording(NodeSurvey survey) {
+// The text of a damage names paths, which depend on how the folder was given. Times depend on the
+// clock of this machine.
+NodeSurvey WithoutCircumstances(NodeSurvey survey) {
   for (auto& [shard, replica] : survey.replicas) {
     if (!replica.damage.empty()) replica.damage = "damaged";
+    for (ReachableState& state : replica.states) state.committed_time = {};
   }
   return survey;
 }
@@ -99,7 +101,8 @@ absl::Status OfflineRecovery::CheckMatchesSurvey(StoppedFolder& folder) const {
     return absl::OkStatus();
   }
   FLOTILLA_ASSIGN_OR_RETURN(NodeSurvey now, SurveyOf(folder));
-  if (WithoutWording(std::move(now)) == WithoutWording(*survey)) return absl::OkStatus();
+  if (WithoutCircumstances(std::move(now)) == WithoutCircumstances(*survey))
+    return absl::OkStatus();
   return absl::FailedPreconditionError(name + " has changed since its survey was taken");
 }
 

@@ -24,7 +24,7 @@ struct ReachableState {
   sharding::ShardDescriptor descriptor;
   LogIndex last;
   LogIndex committed;  // as far as the replica knew; at most `last`
-  // The newest stamp up to `committed`, by the leader's clock. Zero before the first command.
+  // Every write that was acknowledged before this time is in the state. Zero if none is known.
   WallTime committed_time{};
   uint64_t commands_beyond = 0;  // in the entries after `committed`
 

@@ -11,6 +11,7 @@
 
 #include "base/status_macros.h"
 #include "kv/directory/directory.h"
+#include "node/recovery/log_time_bound.h"
 #include "tests/node/node_rig.h"
 #include "tests/support/ring_halves.h"
 #include <gtest/gtest.h>
@@ -131,6 +132,65 @@ TEST(OfflineRecovery, WhatTheLostNodesHandedOutIsNeverHandedOutAgain) {
   EXPECT_GT(rig.Put(1, "new", "v").result.version, lost_version);
   EXPECT_TRUE(rig.Write(1, once).result.replayed);
   EXPECT_EQ(rig.Get(1, "count"), "1");
+}
+
+TEST(OfflineRecovery, AWrongClockDoesNotMakeTheReportPromiseLostWrites) {
+  using std::chrono::hours;
+  for (const Duration jump : {Duration(hours(1)), Duration(-hours(1))}) {
+    // Each letter is a write that the survivor gets, under a right or a wrong clock.
+    for (const std::string writes : {"rrr", "wrr", "rwr", "rww", "rw", "w"}) {
+      SCOPED_TRACE(writes + " " + std::to_string(jump.count()));
+      NodeRig rig(10);
+      StartAndAwait(rig, {1, 2, 3});
+      Wait(rig, seconds(1));
+      const uint64_t leader = rig.LeaderOf();
+      const uint64_t survivor = leader % 3 + 1;
+      simulation::SimClock& clock = rig.machine(leader).clock();
+      WallTime last_kept;
+      for (const char write : writes) {
+        last_kept = clock.WallNow();
+        const Duration error = write == 'w' ? jump : Duration(0);
+        clock.JumpWall(error);
+        ASSERT_TRUE(rig.Put(leader, "kept", "v").error.ok());
+        clock.JumpWall(-error);
+        Wait(rig, seconds(1));
+      }
+      rig.PowerOff(survivor);
+      ASSERT_TRUE(rig.Put(leader, "lost", "v").error.ok());
+      const WallTime acknowledged = clock.WallNow();
+      PowerOffAll(rig);
+      // By the time of the recovery, the wrong reading lies in the past.
+      rig.machine(survivor).clock().JumpWall(hours(2));
+      const WallTime promised = Tool(rig, {survivor})->plan().shards[0].from.committed_time;
+      EXPECT_LT(promised, acknowledged);
+      // The survivor may not know that the last write is committed, and it takes two stamps.
+      if (writes.size() > 2) {
+        EXPECT_GT(promised, last_kept + std::min(jump, Duration(0)) - seconds(2));
+      }
+    }
+  }
+}
+
+TEST(OfflineRecovery, TheReportNamesNoTimeThatIsYetToCome) {
+  NodeRig rig(11);
+  StartAndAwait(rig, {1, 2, 3});
+  const uint64_t leader = rig.LeaderOf();
+  rig.machine(leader).clock().JumpWall(std::chrono::hours(24));
+  for (const char* key : {"a", "b", "c"}) ASSERT_TRUE(rig.Put(leader, key, "v").error.ok());
+  Wait(rig, seconds(1));
+  PowerOffAll(rig);
+  EXPECT_EQ(Tool(rig, {leader % 3 + 1})->plan().shards[0].from.committed_time, WallTime());
+}
+
+TEST(LogTimeBound, AStampThatWasBehindCountsForTwoDaysAtMost) {
+  using std::chrono::hours;
+  const WallTime start(hours(500'000));
+  LogTimeBound bound;
+  bound.Add(start - hours(9), hours(0));
+  for (int hour = 1; hour <= 48; ++hour) {
+    bound.Add(start + hours(hour), hours(1));
+    EXPECT_EQ(bound.time(), start + hours(hour < 48 ? hour - 9 : hour));
+  }
 }
 
 TEST(OfflineRecovery, APowerCutAtAnyDiskCallIsMendedByRunningAgain) {
