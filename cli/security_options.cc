@@ -21,11 +21,11 @@ CLI::App& AddNoun(CLI::App& parent, const char* name, const char* description,
 void AddLifetime(CLI::App& command, std::function<void(std::chrono::milliseconds)> set,
                  const std::string& usual) {
   const auto malformed = [](const std::string& text) {
-    return ParseTtl(text).has_value() ? "" : text + " " + kMalformedTtl;
+    return ParseValidity(text).has_value() ? "" : text + " " + kMalformedValidity;
   };
   command
       .add_option_function<std::string>(
-          "--ttl", [set = std::move(set)](const std::string& text) { set(*ParseTtl(text)); },
+          "--ttl", [set = std::move(set)](const std::string& text) { set(*ParseValidity(text)); },
           "How long it is valid; else " + usual)
       ->check(CLI::Validator(malformed, ""))
       ->type_name("TIME");

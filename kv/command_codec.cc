@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iterator>
 #include <variant>
+#include <vector>
 
 #include "base/coding.h"
 #include "base/status_macros.h"
@@ -66,6 +67,34 @@ CommandHead HeadOf(std::string_view command) {
   return {.keyspace = keyspace, .identity = TakeIdentity(in), .tag = in.Fixed8()};
 }
 
+bool IsFarTtl(uint64_t ttl_ms) {
+  constexpr uint64_t kCenturyMs = uint64_t{36'525} * 24 * 60 * 60 * 1000;
+  return ttl_ms > kCenturyMs;
+}
+
+bool AnyHasFarTtl(const std::vector<SimpleOperation>& operations) {
+  return std::ranges::any_of(operations, [](const SimpleOperation& operation) {
+    const auto* const put = std::get_if<Put>(&operation);
+    return put != nullptr && IsFarTtl(put->ttl_ms);
+  });
+}
+
+// Version 2 can read a time to live beyond a century, but would apply the command as invalid.
+bool HasFarTtl(uint8_t tag, std::string_view command) {
+  if (tag != Put::kExpiring.number && tag != CompareAndSwap::kExpiring.number &&
+      tag != Batch::kTags[0].number && tag != Txn::kTags[0].number) {
+    return false;
+  }
+  const absl::StatusOr<Command> decoded = DecodeCommand(command);
+  if (!decoded.ok()) return false;
+  const Operation* const operation = &decoded->operation;
+  if (const auto* put = std::get_if<Put>(operation)) return IsFarTtl(put->ttl_ms);
+  if (const auto* swap = std::get_if<CompareAndSwap>(operation)) return IsFarTtl(swap->ttl_ms);
+  if (const auto* batch = std::get_if<Batch>(operation)) return AnyHasFarTtl(batch->operations);
+  const Txn& txn = std::get<Txn>(*operation);
+  return AnyHasFarTtl(txn.then) || AnyHasFarTtl(txn.otherwise);
+}
+
 }  // namespace
 
 std::string EncodeCommand(const Command& command) {
@@ -104,7 +133,11 @@ std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
 
 uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
   constexpr uint32_t kVersionWithSystemRows = 2;
+  constexpr uint32_t kVersionWithFarTtls = 3;
   const CommandHead head = HeadOf(command);
+  if (at_least < kVersionWithFarTtls && HasFarTtl(head.tag, command)) {
+    at_least = kVersionWithFarTtls;
+  }
   const auto [oldest, newest] = kLogTags[head.tag];
   if (oldest == 0) return kNewestClusterVersion;
   const uint32_t needed =

@@ -1,4 +1,5 @@
 #include <chrono>
+#include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <utility>
@@ -80,9 +81,9 @@ class Importer {
     return std::nullopt;
   }
 
-  std::optional<Flaw> CheckExpiry(const Record& record) {
-    if (TtlOf(record, context_.environment()) <= kLongestTtl) return std::nullopt;
-    return Flaw{record.line, "the expiry time is more than a century away",
+  static std::optional<Flaw> CheckExpiry(const Record& record) {
+    if (std::in_range<int64_t>(record.expire_time_ms)) return std::nullopt;
+    return Flaw{record.line, "the expiry time does not fit a signed 64-bit number",
                 "write it as milliseconds since 1970, or remove it"};
   }
 

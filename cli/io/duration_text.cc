@@ -3,7 +3,6 @@
 #include <array>
 
 #include "base/decimal.h"
-#include "flotilla/types.h"
 
 namespace flotilla::cli {
 
@@ -29,6 +28,12 @@ std::optional<milliseconds> ParseDuration(std::string_view text) {
   return text.ends_with('d') ? std::nullopt : ParseUpTo(text, kLongest);
 }
 
-std::optional<milliseconds> ParseTtl(std::string_view text) { return ParseUpTo(text, kLongestTtl); }
+std::optional<milliseconds> ParseTtl(std::string_view text) {
+  return ParseUpTo(text, milliseconds::max());
+}
+
+std::optional<milliseconds> ParseValidity(std::string_view text) {
+  return ParseUpTo(text, std::chrono::days(36'525));
+}
 
 }  // namespace flotilla::cli

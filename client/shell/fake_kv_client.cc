@@ -194,7 +194,8 @@ class FakeKvClient::Store {
 
  private:
   uint64_t ExpireTimeAfter(std::chrono::milliseconds ttl) const {
-    return ttl.count() == 0 ? 0 : now_ms_ + static_cast<uint64_t>(ttl.count());
+    constexpr uint64_t kLatest = std::chrono::milliseconds::max().count();
+    return ttl.count() == 0 ? 0 : std::min(now_ms_ + static_cast<uint64_t>(ttl.count()), kLatest);
   }
   StatusOr<MutationResult> Increment(const std::string& key, int64_t delta) {
     const Row* row = Find(key);

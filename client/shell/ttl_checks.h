@@ -13,10 +13,9 @@
 namespace flotilla::client {
 
 inline Status CheckTtl(std::chrono::milliseconds ttl) {
-  if (ttl.count() >= 0 && ttl <= kLongestTtl) return Status();
+  if (ttl.count() >= 0) return Status();
   return Status(StatusCode::kInvalidArgument,
-                "a ttl is from 0 (none) to " + std::to_string(kLongestTtl.count()) +
-                    " ms (a century), not " + std::to_string(ttl.count()),
+                "a ttl is 0 (none) or more, not " + std::to_string(ttl.count()),
                 reason::kInvalidRequest);
 }
 

@@ -1,5 +1,6 @@
 #include "kv/commands/validator.h"
 
+#include <limits>
 #include <string>
 #include <utility>
 
@@ -49,8 +50,8 @@ void Validator::Value(std::string_view value) {
 }
 
 void Validator::TimeToLive(uint64_t ttl_ms) {
-  constexpr uint64_t kCenturyMs = uint64_t{36'525} * 24 * 60 * 60 * 1000;
-  Limit("a time to live, in milliseconds,", ttl_ms, kCenturyMs);
+  // As far as Redis commands can name an expiry.
+  Limit("a time to live, in milliseconds,", ttl_ms, std::numeric_limits<int64_t>::max());
 }
 
 absl::Status Validator::Finish() {

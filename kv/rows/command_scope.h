@@ -2,7 +2,9 @@
 #ifndef FLOTILLA_KV_ROWS_COMMAND_SCOPE_H_
 #define FLOTILLA_KV_ROWS_COMMAND_SCOPE_H_
 
+#include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <utility>
 
 #include "base/check.h"
@@ -27,9 +29,10 @@ struct CommandScope {
   uint64_t unix_ms;  // the wall clock of the entry's leader
 
   Expiry ExpiryAfter(uint64_t ttl_ms) const {
-    return ttl_ms == 0
-               ? Expiry()
-               : Expiry{.deadline_ms = expiry.clock_ms + ttl_ms, .unix_ms = unix_ms + ttl_ms};
+    if (ttl_ms == 0) return {};
+    // Redis commands and clients hold the time in a signed number.
+    const uint64_t left_ms = std::min(ttl_ms, std::numeric_limits<int64_t>::max() - unix_ms);
+    return {.deadline_ms = expiry.clock_ms + left_ms, .unix_ms = unix_ms + left_ms};
   }
 };
 

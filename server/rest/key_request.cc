@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/decimal.h"
 #include "base/status_macros.h"
 #include "server/config/value_text.h"
 
@@ -34,6 +35,12 @@ absl::Status ParseSwitch(const std::string& text, bool& value) {
 
 // Rounds up, because 0 would mean "none".
 absl::StatusOr<uint64_t> ParseMillis(const std::string& text) {
+  // A Duration ends after 292 years, and a time to live may be longer.
+  constexpr int64_t kYearMs = int64_t{365} * 86'400'000;
+  constexpr Unit kUnits[] = {{"h", 3'600'000}, {"m", 60'000}, {"s", 1'000}, {"ms", 1}};
+  if (const int64_t millis = ParseQuantity(text, kUnits).value_or(0); millis > kYearMs) {
+    return static_cast<uint64_t>(millis);
+  }
   Duration time{0};
   FLOTILLA_RETURN_IF_ERROR(ParseValue(text, &time));
   if (time <= Duration(0)) return Invalid("it must be more than 0");

@@ -117,7 +117,7 @@ TEST_F(CliTest, PutCasAndTxnTakeATtl) {
 }
 
 TEST_F(CliTest, AMalformedOrMisplacedTtlWritesNothing) {
-  for (const char* ttl : {"", "30", "0s", "-1s", "36526d"}) {
+  for (const char* ttl : {"", "30", "0s", "-1s", "999999999999d"}) {
     EXPECT_EQ(Run({"put", "k", "v", "--ttl", ttl}).code, 2) << ttl;
   }
   EXPECT_EQ(Run({"append", "k", "v", "--ttl", "1s"}).code, 2);

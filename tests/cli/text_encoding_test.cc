@@ -64,11 +64,13 @@ TEST(DurationText, TakesANumberAndAUnit) {
   }
 }
 
-TEST(DurationText, ATtlMayBeInDaysAndIsExactUpToACentury) {
+TEST(DurationText, ATtlMayBeInDaysAndOnlyAValidityEndsAtACentury) {
   EXPECT_EQ(ParseTtl("7d"), std::chrono::days(7));
   EXPECT_EQ(ParseTtl("3155759999999ms"), std::chrono::days(36'525) - milliseconds(1));
   EXPECT_EQ(ParseTtl("36525d"), std::chrono::days(36'525));
-  EXPECT_FALSE(ParseTtl("3155760000001ms").has_value());
+  EXPECT_EQ(ParseTtl("3000000d"), std::chrono::days(3'000'000));
+  EXPECT_EQ(ParseValidity("36525d"), std::chrono::days(36'525));
+  EXPECT_FALSE(ParseValidity("3155760000001ms").has_value());
 }
 
 }  // namespace

@@ -10,6 +10,7 @@ from chaos.clusters.node import Node
 
 class Shell:
     def __init__(self, program: pathlib.Path, node: Node, folder: pathlib.Path) -> None:
+        self.node = node
         self.folder = folder
         self.environment = dict(os.environ, PATH=f"{program.parent}:{os.environ['PATH']}",
                                 FLOTILLA_ENDPOINTS=f"http://{node.client}/")

@@ -11,6 +11,7 @@ import redis
 from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import SOURCE
+import web
 from resp import Wire, add_redis_ports, encode
 from shell import Shell
 from test_clock import HOUR, WallClocks
@@ -22,7 +23,7 @@ Served = tuple[Shell, list[int]]
 @pytest.fixture(scope="module", name="served")
 def _served(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
     folder = tmp_path_factory.mktemp("redis")
-    cluster = GrpcCluster(program, folder, flags=["--shards=3"])
+    cluster = GrpcCluster(program, folder, flags=["--shards=3", "--http.keys"])
     ports = add_redis_ports(cluster)
     yield Shell(program, cluster.start().nodes[0], folder), ports
     cluster.stop()
@@ -50,6 +51,19 @@ def test_both_ports_see_the_same_keys(wire: Wire, served: Served) -> None:
     assert wire("set", "n", 1) == OK
     assert served[0].run("flotilla incr n").stdout == "2\n"
     assert wire("get", "n") == b"$1\r\n2\r\n"
+
+
+@pytest.mark.parametrize("end", [253_402_300_799_000, 2**63 - 1])
+def test_a_far_expiry_passes_every_port(wire: Wire, served: Served, end: int) -> None:
+    shell = served[0]
+    assert wire("set", "redis", "v", "pxat", end) == OK
+    shell.run("flotilla export far.json && flotilla del redis && flotilla import far.json")
+    seconds = end // 1000 - int(time.time()) - 10
+    shell.run(f"flotilla put tool v --ttl {seconds}s")
+    assert web.call(shell.node, "PUT", f"/v1/keys/http?ttl={seconds}s", b"v").status == 200
+    for key in ("redis", "tool", "http"):
+        assert abs(int(wire("pexpiretime", key)[1:]) - end) < 600_000
+        assert abs(int(wire("ttl", key)[1:]) - seconds) < 600
 
 
 def test_a_watch_sees_the_write_of_another_node(wire: Wire, served: Served) -> None:

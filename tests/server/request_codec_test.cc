@@ -119,9 +119,9 @@ TEST(RequestCodec, CarriesTheTtlOfEveryKindOfPut) {
   EXPECT_EQ(std::get<kv::Put>(batch.operations.at(0)).ttl_ms, 9u);
 }
 
-TEST(RequestCodec, RefusesATtlBeyondACentury) {
+TEST(RequestCodec, RefusesATtlBeyondASignedNumber) {
   v1::PipelineOperation operation = PutOf("k", "v");
-  operation.mutable_put()->set_ttl_ms(3'155'760'000'001);
+  operation.mutable_put()->set_ttl_ms(uint64_t{1} << 63);
   EXPECT_THAT(RefusalOf(Decode(operation)), HasSubstr("time to live"));
 }
 

@@ -36,6 +36,17 @@ TEST(ClusterVersion, ATimeToLiveNeedsVersion2WhereverItStands) {
   EXPECT_EQ(NeededBy(Txn{.then = {put}, .otherwise = {expiring}}), 2);
 }
 
+TEST(ClusterVersion, ATimeToLiveBeyondACenturyNeedsVersion3) {
+  constexpr uint64_t kCenturyMs = 3'155'760'000'000;
+  const Put far{"k", "v", kCenturyMs + 1};
+  EXPECT_EQ(NeededBy(Put{"k", "v", kCenturyMs}), 2);
+  EXPECT_EQ(NeededBy(far), 3);
+  EXPECT_EQ(NeededBy(CompareAndSwap{.ttl_ms = far.ttl_ms}), 3);
+  EXPECT_EQ(NeededBy(Batch{{far}}), 3);
+  EXPECT_EQ(NeededBy(Txn{.then = {far}}), 3);
+  EXPECT_EQ(VersionNeededBy(EncodeCommand({.operation = Txn{.otherwise = {far}}}), 2), 3);
+}
+
 TEST(ClusterVersion, Kinds16To21NeedVersion2AndAllLaterOnesVersion3) {
   std::string command = EncodeCommand({.operation = KeepAlive{}});
   for (int kind = 16; kind < 256; ++kind) {

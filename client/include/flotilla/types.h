@@ -32,7 +32,7 @@ struct Entry {
   bool is_hash = false;
 };
 
-// The longest time to live is a century.
+// A century: the longest time to live below cluster version 3. From that version on, any will do.
 inline constexpr std::chrono::milliseconds kLongestTtl = std::chrono::hours(24 * 36'525);
 
 enum class ReadLevel : uint8_t {
