@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/status_macros.h"
 
 namespace flotilla::kv {
 
@@ -50,9 +51,11 @@ absl::Status PendingRows::Walk(
   rows->Seek(from);
   auto change = changes.begin();
   while (true) {
+    // Without this check the changes would be visited as if the unreadable rows did not exist.
+    if (!rows->Valid()) FLOTILLA_RETURN_IF_ERROR(rows->status());
     const bool row_left = rows->Valid() && rows->key() < to;
     const bool change_left = change != changes.end();
-    if (!row_left && !change_left) return rows->status();
+    if (!row_left && !change_left) return absl::OkStatus();
     if (!change_left || (row_left && rows->key() < (*change)->key)) {
       if (!visit(rows->key(), rows->value())) return absl::OkStatus();
       rows->Next();

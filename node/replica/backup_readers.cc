@@ -14,6 +14,7 @@ constexpr Duration kSilenceMax = std::chrono::seconds(30);
 // A full disk fails every flush, and a backup must work then too.
 constexpr Duration kFlushWaitMax = std::chrono::seconds(5);
 constexpr size_t kReadersMax = 16;
+constexpr int kReadAttempts = 3;
 constexpr size_t kReadBytes = 1 << 20;
 
 }  // namespace
@@ -76,6 +77,11 @@ void BackupReaders::Begin(const std::shared_ptr<Checkpoint>& checkpoint) {
   checkpoint->folder = maker_->FolderOf(context.next_transfer++);
   maker_->Make(checkpoint->folder, checkpoint,
                [this, &made = *checkpoint](absl::StatusOr<storage::SnapshotManifest> manifest) {
+                 if (ShouldReadAgain(manifest.status(), made.attempts)) {
+                   // The reader's next poll begins another.
+                   maker_->Remove(std::exchange(made.folder, {}));
+                   return;
+                 }
                  if (!manifest.ok()) {
                    made.made.emplace(absl::UnavailableError(manifest.status().message()));
                    return;
@@ -84,6 +90,15 @@ void BackupReaders::Begin(const std::shared_ptr<Checkpoint>& checkpoint) {
                                                                         made.folder, *manifest);
                  made.made.emplace(Copy{*std::move(manifest), shared_.applied.log_time});
                });
+}
+
+// A disk may fail one read and not the next. What stays unreadable is lost: the replica stops, and
+// its peers repair it.
+bool BackupReaders::ShouldReadAgain(const absl::Status& read, int& attempts) {
+  if (!absl::IsDataLoss(read)) return false;
+  if (++attempts < kReadAttempts) return true;
+  shared_.fail(Annotate(read, "cannot read the replica for a backup"));
+  return false;
 }
 
 void BackupReaders::ReadCopy(uint64_t id, uint64_t number, uint64_t offset,
@@ -109,9 +124,19 @@ void BackupReaders::ReadLog(uint64_t id, LogIndex after,
   (*reader)->has_log_upto = std::min(after, reply.applied).prev();
   KeepLog();
   if (after >= reply.applied) return done(std::move(reply));
+  ReadEntries(after.next(), std::move(reply), /*attempts=*/0, std::move(done));
+}
+
+void BackupReaders::ReadEntries(LogIndex first, Entries reply, int attempts,
+                                std::function<void(absl::StatusOr<Entries>)> done) {
   shared_.context.log.ReadEntries(
-      shared_.shard, after.next(), shared_.applied.index, kReadBytes,
-      [reply, done = std::move(done)](absl::StatusOr<std::vector<raft::Entry>> entries) mutable {
+      shared_.shard, first, reply.applied, kReadBytes,
+      [this, weak = shared_.lifetime, first, reply, attempts,
+       done = std::move(done)](absl::StatusOr<std::vector<raft::Entry>> entries) mutable {
+        const std::shared_ptr<void> replica = weak.lock();
+        if (replica != nullptr && ShouldReadAgain(entries.status(), attempts)) {
+          return ReadEntries(first, std::move(reply), attempts, std::move(done));
+        }
         if (absl::IsNotFound(entries.status())) {
           return done(absl::OutOfRangeError("the log has dropped these entries"));
         }

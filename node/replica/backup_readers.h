@@ -37,6 +37,7 @@ class BackupReaders final : public BackupSource {
     std::string folder;  // empty until that wait is over
     std::optional<absl::StatusOr<Copy>> made;
     std::shared_ptr<storage::SnapshotReader> files;  // on the bulk sequence only
+    int attempts = 0;                                // that found the state unreadable
   };
   struct Reader {
     MonoTime heard;
@@ -47,6 +48,10 @@ class BackupReaders final : public BackupSource {
   // Finds or admits a reader, and notes that it was heard.
   absl::StatusOr<Reader*> Greet(uint64_t id);
   void Begin(const std::shared_ptr<Checkpoint>& checkpoint);
+  void ReadEntries(LogIndex first, Entries reply, int attempts,
+                   std::function<void(absl::StatusOr<Entries>)> done);
+  // Counts a read that found damage in `attempts`, and fails the replica at the last one.
+  bool ShouldReadAgain(const absl::Status& read, int& attempts);
   void DropCheckpoint(Reader& reader);
   void KeepLog();
 

@@ -16,9 +16,21 @@ absl::Status WriteFile(Disk& disk, const std::string& path, std::string_view con
   return file->Close();
 }
 
+absl::Status Lost(const std::string& path) { return absl::DataLossError(path + " is gone"); }
+
 absl::StatusOr<std::string> ReadPrefix(Disk& disk, const std::string& path, uint64_t bytes) {
-  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(path, OpenMode::kReadOnly));
-  return file->Read(0, bytes);
+  const absl::StatusOr<std::unique_ptr<File>> file = disk.Open(path, OpenMode::kReadOnly);
+  if (absl::IsNotFound(file.status())) return Lost(path);
+  FLOTILLA_RETURN_IF_ERROR(file.status());
+  return (*file)->Read(0, bytes);
+}
+
+absl::Status LinkTable(Disk& disk, const std::string& from, const std::string& to) {
+  absl::Status linked = disk.Link(from, to);
+  if (!absl::IsNotFound(linked)) return linked;
+  // It may also be the copy's folder that is missing, which leaves the database whole.
+  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk.Exists(from));
+  return exists ? linked : Lost(from);
 }
 
 }  // namespace
@@ -38,7 +50,7 @@ absl::StatusOr<ManifestPosition> CopyLevelDB(Disk& disk, LevelDBEnv& env, const 
   FLOTILLA_RETURN_IF_ERROR(CreateEmptyFolder(disk, folder));
   for (const auto& [number, size] : contents.tables) {
     const std::string table = LevelDBTableName(number);
-    FLOTILLA_RETURN_IF_ERROR(disk.Link(JoinPath(from, table), JoinPath(folder, table)));
+    FLOTILLA_RETURN_IF_ERROR(LinkTable(disk, JoinPath(from, table), JoinPath(folder, table)));
   }
   FLOTILLA_RETURN_IF_ERROR(WriteFile(disk, JoinPath(folder, manifest_name), manifest));
   FLOTILLA_RETURN_IF_ERROR(WriteFile(disk, JoinPath(folder, "CURRENT"), manifest_name + "\n"));

@@ -14,6 +14,7 @@ namespace flotilla::storage {
 // Makes `folder` an independent copy of the database in `from`. Copies the synced part of the
 // MANIFEST and hard-links the tables it names, which are immutable. Returns the copy's note. Only
 // the copy's tables are durable; opening it for writing creates a durable MANIFEST and CURRENT.
+// kDataLoss: the database has lost a file.
 absl::StatusOr<ManifestPosition> CopyLevelDB(Disk& disk, LevelDBEnv& env, const std::string& from,
                                              const std::string& folder);
 

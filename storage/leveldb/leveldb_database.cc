@@ -63,18 +63,19 @@ absl::Status LevelDBDatabase::Explain(const leveldb::Status& status) const {
 absl::StatusOr<std::shared_ptr<LevelDBDatabase>> LevelDBOpener::Open(
     const std::string& folder, LevelDBEnv::Mode mode, std::string_view note, bool create,
     LevelDBEnv::DurableListener listener, TableSizes sizes) const {
-  FLOTILLA_ASSIGN_OR_RETURN(const FolderState found,
+  FLOTILLA_ASSIGN_OR_RETURN(FolderState found,
                             InspectLevelDBFolder(world.disk, folder, note, sizes));
   if (!found.exists && !create) return absl::NotFoundError(folder + " has no database");
   if (!found.exists) {
     FLOTILLA_RETURN_IF_ERROR(world.disk.CreateFolder(folder));
     FLOTILLA_RETURN_IF_ERROR(world.Synced(SyncFolderAndParents(world.disk, folder)));
   }
-  auto database = std::make_shared<LevelDBDatabase>(
-      world.pool, std::make_unique<LevelDBEnv>(world, folder, mode, found, std::move(listener)));
   leveldb::Options with_env = options;
-  with_env.env = database->env.get();
   with_env.create_if_missing = !found.exists;
+  auto database = std::make_shared<LevelDBDatabase>(
+      world.pool,
+      std::make_unique<LevelDBEnv>(world, folder, mode, std::move(found), std::move(listener)));
+  with_env.env = database->env.get();
   leveldb::DB* db = nullptr;
   const leveldb::Status opened = leveldb::DB::Open(with_env, folder, &db);
   database->db.reset(db);

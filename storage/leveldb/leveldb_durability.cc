@@ -31,6 +31,13 @@ std::optional<WrittenPoint> LevelDBDurability::LogRemoved(uint64_t number) {
   return durable_;
 }
 
+std::vector<uint64_t> LevelDBDurability::logs() const {
+  std::vector<uint64_t> numbers;
+  numbers.reserve(noted_.size());
+  for (const auto& [number, point] : noted_) numbers.push_back(number);
+  return numbers;
+}
+
 uint64_t LevelDBDurability::filling_bytes() const {
   return noted_.empty() ? 0 : written_.bytes - noted_.rbegin()->second.bytes;
 }

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "base/ids.h"
 
@@ -43,6 +44,8 @@ class LevelDBDurability {
   WrittenPoint durable() const { return durable_; }
   // A full memtable is being written to a table.
   bool flushing() const { return noted_.size() > 1; }
+  // The numbers of the logs that LevelDB has created and has yet to remove.
+  std::vector<uint64_t> logs() const;
   // Bytes in the memtable that takes writes.
   uint64_t filling_bytes() const;
 

@@ -1,5 +1,6 @@
 #include "storage/leveldb/leveldb_env.h"
 
+#include <algorithm>
 #include <limits>
 #include <memory>
 #include <utility>
@@ -29,8 +30,9 @@ LevelDBEnv::LevelDBEnv(const LevelDBWorld& world, std::string folder, Mode mode,
     : world_(world),
       folder_(std::move(folder)),
       mode_(mode),
-      found_(found),
-      listener_(std::move(listener)) {}
+      found_manifest_{found.manifest_number, found.manifest_bytes},
+      listener_(std::move(listener)),
+      tables_(std::move(found.tables)) {}
 
 // --- What the engine tells and asks.
 
@@ -99,10 +101,9 @@ leveldb::Status LevelDBEnv::NewSequentialFile(const std::string& path,
   absl::StatusOr<std::unique_ptr<File>> file = world_.disk.Open(path, OpenMode::kReadOnly);
   if (!file.ok()) return Remember(file.status());
   const LevelDBFileName name = LevelDBFileName::Parse(path);
-  const bool cut =
-      found_.exists && name.kind == Kind::kManifest && name.number == found_.manifest_number;
+  const bool cut = name.kind == Kind::kManifest && name.number == found_manifest_.number;
   *result = new LevelDBSequentialFile(
-      *std::move(file), cut ? found_.manifest_bytes : std::numeric_limits<uint64_t>::max());
+      *std::move(file), cut ? found_manifest_.synced_bytes : std::numeric_limits<uint64_t>::max());
   return leveldb::Status::OK();
 }
 
@@ -110,12 +111,18 @@ leveldb::Status LevelDBEnv::NewRandomAccessFile(const std::string& path,
                                                 leveldb::RandomAccessFile** result) {
   *result = nullptr;
   if (MemoryOnly::active()) return MemoryOnly::Refusal();
-  absl::StatusOr<std::unique_ptr<SometimesOpenFile>> file = world_.files.Open(path);
-  // LevelDB hands NotFound on as if the row did not exist; but a table that is gone is damage.
-  if (absl::IsNotFound(file.status())) return leveldb::Status::Corruption("table is gone", path);
+  absl::StatusOr<std::unique_ptr<SometimesOpenFile>> file = world_.files.Open(
+      path, [this, path](const File& opened) { return CheckOpenedTable(opened, path); });
   if (!file.ok()) return Remember(file.status());
   *result = new LevelDBRandomAccessFile(*std::move(file));
   return leveldb::Status::OK();
+}
+
+absl::Status LevelDBEnv::CheckOpenedTable(const File& file, const std::string& path) {
+  FLOTILLA_ASSIGN_OR_RETURN(const TableIdentity found, IdentifyTable(file, path));
+  MutexLock lock(mu_);
+  const auto known = tables_.try_emplace(LevelDBFileName::Parse(path).number, found).first;
+  return CheckSameTable(found, known->second, path);
 }
 
 bool LevelDBEnv::FileExists(const std::string& path) {
@@ -128,9 +135,14 @@ bool LevelDBEnv::FileExists(const std::string& path) {
 leveldb::Status LevelDBEnv::GetChildren(const std::string& folder,
                                         std::vector<std::string>* result) {
   absl::StatusOr<std::vector<std::string>> names = world_.disk.List(folder);
-  if (!names.ok()) return Remember(names.status());
-  *result = *std::move(names);
-  return leveldb::Status::OK();
+  *result = names.ok() ? *std::move(names) : std::vector<std::string>();
+  // A flush is proven when LevelDB asks to remove a log, and it asks only for those in this list,
+  // which it uses even after an error. Clean-up jobs like to remove empty files named *.log.
+  for (const uint64_t number : durability().logs()) {
+    std::string name = LevelDBLogName(number);
+    if (std::ranges::find(*result, name) == result->end()) result->push_back(std::move(name));
+  }
+  return Remember(names.status());
 }
 
 leveldb::Status LevelDBEnv::GetFileSize(const std::string& path, uint64_t* size) {
@@ -230,7 +242,7 @@ leveldb::Status LevelDBEnv::RemoveFile(const std::string& path) {
   const LevelDBFileName name = LevelDBFileName::Parse(path);
   // LevelDB's request to remove the log proves durability, even if the removal fails.
   if (name.kind == Kind::kLog) LogRemoved(name.number);
-  if (name.kind == Kind::kTable && DeferRemoval(path)) return leveldb::Status::OK();
+  if (name.kind == Kind::kTable && DeferRemoval(path, name.number)) return leveldb::Status::OK();
   return ToLevelDB(world_.disk.Remove(path));
 }
 
@@ -246,8 +258,9 @@ void LevelDBEnv::LogRemoved(uint64_t number) {
   if (durable.has_value()) listener_(*durable, position);
 }
 
-bool LevelDBEnv::DeferRemoval(const std::string& path) {
+bool LevelDBEnv::DeferRemoval(const std::string& path, uint64_t number) {
   MutexLock lock(mu_);
+  tables_.erase(number);
   ++removals_;
   if (removal_pauses_ == 0) return false;
   deferred_removals_.push_back(path);

@@ -8,6 +8,9 @@
 //   - a file is unlinked before one of its name is created, so that a table that a checkpoint
 //     shares (hard link) is never truncated;
 //   - the end of the MANIFEST that a power cut tore is hidden (leveldb_recovery.h);
+//   - a table that is missing, cut or replaced is damage, also when it is opened again after it
+//   gave
+//     up its descriptor;
 //   - while a checkpoint is made, no table is removed.
 //
 // One per open database; thread-safe; outlives it.
@@ -16,6 +19,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -30,6 +34,7 @@
 #include "storage/leveldb/leveldb_durability.h"
 #include "storage/leveldb/leveldb_manifest.h"
 #include "storage/leveldb/leveldb_recovery.h"
+#include "storage/leveldb/leveldb_table_check.h"
 #include "storage/leveldb/open_files.h"
 
 namespace flotilla::storage {
@@ -144,6 +149,7 @@ class LevelDBEnv final : public leveldb::Env {
   void SleepForMicroseconds(int micros) override;
 
  private:
+  absl::Status CheckOpenedTable(const File& file, const std::string& path);
   bool IsMemtableHeld();
   absl::Status CreateEmptyLog(const std::string& path, uint64_t number);
   absl::Status CreateFresh(const std::string& path, std::unique_ptr<File>* file);
@@ -154,8 +160,8 @@ class LevelDBEnv final : public leveldb::Env {
   leveldb::Status Remember(const absl::Status& status);
   // Not OK after a fatal error: nothing may change any more.
   absl::Status CheckAlive() const;
-  // Counts the removal. Returns true if it must wait for the end of a checkpoint.
-  bool DeferRemoval(const std::string& path);
+  // Forgets the table. Returns true if its removal must wait for the end of a checkpoint.
+  bool DeferRemoval(const std::string& path, uint64_t number);
   void EndRemovalPause();
   void RunOrPutOff(Task job);
   void ResumeJob() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -163,12 +169,16 @@ class LevelDBEnv final : public leveldb::Env {
   const LevelDBWorld world_;
   const std::string folder_;
   const Mode mode_;
-  const FolderState found_;
+  // How much of the MANIFEST that was found LevelDB may see. Number 0 if there was none.
+  const ManifestPosition found_manifest_;
   const DurableListener listener_;
 
   mutable Mutex mu_;
   LevelDBDurability durability_ ABSL_GUARDED_BY(mu_);
   ManifestPosition manifest_ ABSL_GUARDED_BY(mu_);
+  // A table of an earlier opening is known from the MANIFEST. LevelDB opens a new one as soon as it
+  // is written, and it is known from then on.
+  std::map<uint64_t, TableIdentity> tables_ ABSL_GUARDED_BY(mu_);
   uint64_t removals_ ABSL_GUARDED_BY(mu_) = 0;
   absl::Status failure_ ABSL_GUARDED_BY(mu_);
   bool dead_ ABSL_GUARDED_BY(mu_) = false;

@@ -41,7 +41,12 @@ leveldb::Status LevelDBSequentialFile::Skip(uint64_t n) {
 leveldb::Status LevelDBRandomAccessFile::Read(uint64_t offset, size_t n, leveldb::Slice* result,
                                               char* scratch) const {
   if (MemoryOnly::active()) return MemoryOnly::Refusal();
-  return ReadInto(*file_, offset, n, result, scratch);
+  leveldb::Status status = ReadInto(*file_, offset, n, result, scratch);
+  // LevelDB never reads beyond a table's end, and would decode a short footer from stale memory.
+  if (status.ok() && result->size() < n) {
+    return leveldb::Status::Corruption(file_->path(), "the table is cut short");
+  }
+  return status;
 }
 
 absl::Status LevelDBWritableFile::WriteToFile() {

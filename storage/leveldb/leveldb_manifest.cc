@@ -117,11 +117,13 @@ void ApplyNewFile(Decoder& in, std::map<uint64_t, ManifestTable>& tables) {
   in.Varint();  // level
   const uint64_t number = in.Varint();
   const uint64_t size = in.Varint();
-  in.String();  // smallest key
+  const std::string_view smallest = in.String();
   std::string_view largest = in.String();
   // Behind a key there are its sequence number and kind.
   largest.remove_suffix(std::min(largest.size(), kKeyTrailerBytes));
-  if (in.ok()) tables[number] = {.bytes = size, .last_key = std::string(largest)};
+  if (!in.ok()) return;
+  tables[number] = {
+      .bytes = size, .last_key = std::string(largest), .first_key_crc32c = Crc32c(smallest)};
 }
 
 void ApplyDeletedFile(Decoder& in, std::vector<uint64_t>& deleted) {

@@ -28,7 +28,8 @@ absl::StatusOr<ManifestPosition> DecodeManifestPosition(std::string_view note);
 
 struct ManifestTable {
   uint64_t bytes = 0;
-  std::string last_key;  // the user key, without LevelDB's trailer
+  std::string last_key;           // the user key, without LevelDB's trailer
+  uint32_t first_key_crc32c = 0;  // of the key with its trailer
 
   friend bool operator==(const ManifestTable&, const ManifestTable&) = default;
 };

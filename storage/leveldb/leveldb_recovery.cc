@@ -57,12 +57,10 @@ absl::Status MissingIsDataLoss(const absl::Status& status) {
   return absl::DataLossError(status.message());
 }
 
-absl::Status CheckTable(Disk& disk, const std::string& path, uint64_t expected_size) {
+absl::Status CheckTable(Disk& disk, const std::string& path, const TableIdentity& expected) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(path, OpenMode::kReadOnly));
-  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  if (size == expected_size) return absl::OkStatus();
-  return absl::DataLossError(path + " has " + std::to_string(size) + " bytes of " +
-                             std::to_string(expected_size));
+  FLOTILLA_ASSIGN_OR_RETURN(const TableIdentity found, IdentifyTable(*file, path));
+  return CheckSameTable(found, expected, path);
 }
 
 absl::StatusOr<FolderState> InspectExisting(Disk& disk, const std::string& folder,
@@ -81,10 +79,12 @@ absl::StatusOr<FolderState> InspectExisting(Disk& disk, const std::string& folde
   absl::StatusOr<ManifestContents> contents = ReadManifest(manifest, synced);
   if (!contents.ok()) return Annotate(contents.status(), path);
   state.manifest_bytes = contents->valid_bytes;
-  if (sizes == TableSizes::kKnown) return state;
   for (const auto& [number, table] : contents->tables) {
-    FLOTILLA_RETURN_IF_ERROR(
-        CheckTable(disk, JoinPath(folder, LevelDBTableName(number)), table.bytes));
+    state.tables[number] = {table.bytes, table.first_key_crc32c};
+  }
+  if (sizes == TableSizes::kKnown) return state;
+  for (const auto& [number, table] : state.tables) {
+    FLOTILLA_RETURN_IF_ERROR(CheckTable(disk, JoinPath(folder, LevelDBTableName(number)), table));
   }
   return state;
 }
@@ -108,6 +108,7 @@ LevelDBFileName LevelDBFileName::Parse(std::string_view path) {
 }
 
 std::string LevelDBManifestName(uint64_t number) { return Numbered("MANIFEST-%06llu", number); }
+std::string LevelDBLogName(uint64_t number) { return Numbered("%06llu.log", number); }
 std::string LevelDBTableName(uint64_t number) { return Numbered("%06llu.ldb", number); }
 
 absl::StatusOr<FolderState> InspectLevelDBFolder(Disk& disk, const std::string& folder,

@@ -5,6 +5,7 @@
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_RECOVERY_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/disk.h"
+#include "storage/leveldb/leveldb_table_check.h"
 
 namespace flotilla::storage {
 
@@ -25,6 +27,7 @@ struct LevelDBFileName {
   static LevelDBFileName Parse(std::string_view path);
 };
 std::string LevelDBManifestName(uint64_t number);
+std::string LevelDBLogName(uint64_t number);
 std::string LevelDBTableName(uint64_t number);
 
 struct FolderState {
@@ -33,9 +36,11 @@ struct FolderState {
   // The MANIFEST that CURRENT names, and how many of its bytes LevelDB may see.
   uint64_t manifest_number = 0;
   uint64_t manifest_bytes = 0;
+  // The tables that it names, by number.
+  std::map<uint64_t, TableIdentity> tables;
 };
 
-// Whether the sizes of all tables are looked up. There may be thousands.
+// Whether the sizes and first keys of all tables are checked at once. There may be thousands.
 enum class TableSizes { kChecked, kKnown };
 
 // `note` is what the last compaction of the Raft log remembered (DurablePoint::note), empty when

@@ -12,7 +12,6 @@ leveldb::Status ToLevelDB(const absl::Status& status) {
     case absl::StatusCode::kOk:
       return leveldb::Status::OK();
     case absl::StatusCode::kNotFound:
-      return leveldb::Status::NotFound(message);
     case absl::StatusCode::kDataLoss:
       return leveldb::Status::Corruption(message);
     default:
@@ -23,8 +22,7 @@ leveldb::Status ToLevelDB(const absl::Status& status) {
 absl::Status FromLevelDB(const leveldb::Status& status) {
   if (status.ok()) return absl::OkStatus();
   const std::string message = status.ToString();
-  if (status.IsNotFound()) return absl::NotFoundError(message);
-  if (status.IsCorruption()) return absl::DataLossError(message);
+  if (status.IsCorruption() || status.IsNotFound()) return absl::DataLossError(message);
   // A comparator or a format that this build does not know, or a folder without a database.
   if (status.IsInvalidArgument() || status.IsNotSupportedError()) {
     return absl::DataLossError(message);

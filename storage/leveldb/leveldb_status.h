@@ -10,9 +10,12 @@
 
 namespace flotilla::storage {
 
-// kNotFound and kDataLoss keep their meaning; everything else becomes an IOError.
+// Never returns NotFound, which LevelDB would hand to a reader as if the row did not exist. LevelDB
+// asks only for files that it needs, so kNotFound becomes Corruption, as kDataLoss does. Everything
+// else becomes an IOError.
 leveldb::Status ToLevelDB(const absl::Status& status);
-// An IOError becomes kUnavailable. LevelDBEnv::failure may have a more precise error.
+// Never returns kNotFound: the caller of DB::Get looks for an absent row first. An IOError becomes
+// kUnavailable; LevelDBEnv::failure may have a more precise error.
 absl::Status FromLevelDB(const leveldb::Status& status);
 
 inline leveldb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }

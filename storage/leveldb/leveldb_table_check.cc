@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <memory>
 
+#include "base/coding.h"
+#include "base/crc32c.h"
 #include "base/status_macros.h"
 #include "leveldb/env.h"
 #include "leveldb/iterator.h"
@@ -21,6 +23,7 @@ class TableFile final : public leveldb::RandomAccessFile {
                        char* scratch) const override {
     const absl::StatusOr<std::string> data = file_.Read(offset, size);
     if (!data.ok()) return ToLevelDB(data.status());
+    if (data->size() < size) return leveldb::Status::Corruption("the table is cut short");
     std::copy(data->begin(), data->end(), scratch);
     *result = {scratch, data->size()};
     return leveldb::Status::OK();
@@ -33,6 +36,35 @@ class TableFile final : public leveldb::RandomAccessFile {
 }  // namespace
 
 bool IsLevelDBTable(std::string_view file_name) { return file_name.ends_with(".ldb"); }
+
+// Tables are uncompressed, so the file begins with a row: the length of the prefix that it shares
+// with the key before, the lengths of its key and its value, and then the key.
+absl::StatusOr<TableIdentity> IdentifyTable(const File& file, const std::string& path) {
+  constexpr size_t kUsualStartBytes = 256;
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t bytes, file.Size());
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string start, file.Read(0, kUsualStartBytes));
+  Decoder in(start);
+  const uint64_t shared_bytes = in.Varint();
+  const uint32_t key_bytes = TakeUint32(in);
+  in.Varint();
+  if (!in.ok() || shared_bytes != 0 || key_bytes > bytes) {
+    return absl::DataLossError(path + " does not begin as a table does");
+  }
+  if (key_bytes <= in.rest().size()) return TableIdentity{bytes, Crc32c(in.Raw(key_bytes))};
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string key,
+                            file.Read(start.size() - in.rest().size(), key_bytes));
+  return TableIdentity{bytes, Crc32c(key)};
+}
+
+absl::Status CheckSameTable(const TableIdentity& found, const TableIdentity& expected,
+                            const std::string& path) {
+  if (found.bytes != expected.bytes) {
+    return absl::DataLossError(path + " has " + std::to_string(found.bytes) + " bytes of " +
+                               std::to_string(expected.bytes));
+  }
+  if (found.first_key_crc32c == expected.first_key_crc32c) return absl::OkStatus();
+  return absl::DataLossError(path + " is damaged or was replaced: it begins with another key");
+}
 
 absl::Status CheckLevelDBTable(Disk& disk, const std::string& path) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(path, OpenMode::kReadOnly));

@@ -3,15 +3,29 @@
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_TABLE_CHECK_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_TABLE_CHECK_H_
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "base/disk.h"
 
 namespace flotilla::storage {
 
 bool IsLevelDBTable(std::string_view file_name);
+
+// Tells a table from another one under its name, whose blocks would pass their checksums. The first
+// key includes LevelDB's sequence number, and the MANIFEST records it along with the size.
+struct TableIdentity {
+  uint64_t bytes = 0;
+  uint32_t first_key_crc32c = 0;
+};
+// Reads the start of the file. kDataLoss when no row begins there.
+absl::StatusOr<TableIdentity> IdentifyTable(const File& file, const std::string& path);
+// kDataLoss when they differ.
+absl::Status CheckSameTable(const TableIdentity& found, const TableIdentity& expected,
+                            const std::string& path);
 
 // Reads all of it and compares the checksums of its blocks. kDataLoss when one is wrong.
 absl::Status CheckLevelDBTable(Disk& disk, const std::string& path);

@@ -23,8 +23,9 @@ absl::StatusOr<std::shared_ptr<File>> SometimesOpenFile::Use() const {
   return files_.OpenNow(*this);
 }
 
-absl::StatusOr<std::unique_ptr<SometimesOpenFile>> OpenFiles::Open(const std::string& path) {
-  std::unique_ptr<SometimesOpenFile> file(new SometimesOpenFile(*this, path));
+absl::StatusOr<std::unique_ptr<SometimesOpenFile>> OpenFiles::Open(const std::string& path,
+                                                                   OpenedFileCheck check) {
+  std::unique_ptr<SometimesOpenFile> file(new SometimesOpenFile(*this, path, std::move(check)));
   FLOTILLA_RETURN_IF_ERROR(file->Use().status());
   return file;
 }
@@ -50,6 +51,9 @@ absl::StatusOr<std::shared_ptr<File>> OpenFiles::OpenNow(const SometimesOpenFile
   // Other code has used more than its share of descriptors, so close some of ours and retry.
   while (absl::IsResourceExhausted(opened.status()) && CloseOne()) {
     opened = disk_.Open(file.path_, OpenMode::kReadOnly);
+  }
+  if (opened.ok() && file.check_ != nullptr) {
+    if (absl::Status checked = file.check_(**opened); !checked.ok()) opened = std::move(checked);
   }
   std::shared_ptr<File> mine;  // closed after the locks are free, when another thread was faster
   if (opened.ok()) mine = std::move(*opened);

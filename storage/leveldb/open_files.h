@@ -3,12 +3,14 @@
 // The least recently read file gives its descriptor up when another needs one.
 //
 // A file must keep its name and contents while it may be read, because it is reopened by path.
-// LevelDB keeps a table as long as a version used by an iterator or a snapshot contains it.
+// LevelDB keeps a table as long as a version used by an iterator or a snapshot contains it. Other
+// programs may remove or replace it all the same, so its owner checks it at each opening.
 #ifndef FLOTILLA_STORAGE_LEVELDB_OPEN_FILES_H_
 #define FLOTILLA_STORAGE_LEVELDB_OPEN_FILES_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
@@ -24,6 +26,9 @@ namespace flotilla::storage {
 
 class OpenFiles;
 
+// Returns an error unless the file that was just opened is the expected one. From any thread.
+using OpenedFileCheck = std::function<absl::Status(const File&)>;
+
 // Thread-safe. A read of a file that is open takes no lock but its own.
 class SometimesOpenFile {
  public:
@@ -31,16 +36,19 @@ class SometimesOpenFile {
   SometimesOpenFile(const SometimesOpenFile&) = delete;
   SometimesOpenFile& operator=(const SometimesOpenFile&) = delete;
 
-  // As File::Read; and, when it had to be opened again, as Disk::Open.
+  // As File::Read; and, when it had to be opened again, as OpenFiles::Open.
   absl::StatusOr<std::string> Read(uint64_t offset, size_t size) const;
+  const std::string& path() const { return path_; }
 
  private:
   friend class OpenFiles;
-  SometimesOpenFile(OpenFiles& files, std::string path) : files_(files), path_(std::move(path)) {}
+  SometimesOpenFile(OpenFiles& files, std::string path, OpenedFileCheck check)
+      : files_(files), path_(std::move(path)), check_(std::move(check)) {}
   absl::StatusOr<std::shared_ptr<File>> Use() const;
 
   OpenFiles& files_;
   const std::string path_;
+  const OpenedFileCheck check_;
   mutable Mutex mu_;
   // Null while closed. Each reader shares ownership, which keeps the file open during the read.
   mutable std::shared_ptr<File> file_ ABSL_GUARDED_BY(mu_);
@@ -55,8 +63,9 @@ class OpenFiles {
   // Keeps at most `max` files open, plus one for each read that starts while all are in use.
   OpenFiles(Disk& disk, size_t max) : disk_(disk), max_(max) {}
 
-  // Opens the file at once, so that errors show early. Errors: as Disk::Open.
-  absl::StatusOr<std::unique_ptr<SometimesOpenFile>> Open(const std::string& path);
+  // Opens the file at once, so that errors show early. Errors: those of Disk::Open and `check`.
+  absl::StatusOr<std::unique_ptr<SometimesOpenFile>> Open(const std::string& path,
+                                                          OpenedFileCheck check = nullptr);
   size_t open() const;
 
  private:

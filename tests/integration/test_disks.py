@@ -15,6 +15,7 @@ from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
 import web
 from resp import Wire, add_redis_ports
+from shell import Shell
 from test_start import DATA_FOLDER, as_root, small_disk
 
 VALUE = b"v" * 500_000
@@ -169,3 +170,25 @@ def test_a_node_knows_itself_though_one_identity_is_unreadable(
     node.kill()
     node.start()
     assert get(node, 1) == VALUE
+
+
+def test_a_replica_whose_tables_are_removed_is_repaired_once_a_backup_meets_the_loss(
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(3, ["--shards=16", "--engine.memtable=64KiB"]).start()
+    node = cluster.nodes[0]
+    shell = Shell(program, node, tmp_path)
+    for i in range(16):
+        retry(lambda i=i: put(node, i, b"v" * 100_000))
+    shell.run("flotilla backup create first")
+    # A backup asks each shard's leader first.
+    victim = max(cluster.nodes, key=lambda n: sum(
+        replica.role == api.cluster.REPLICA_ROLE_LEADER for replica in n.status().replicas))
+    for table in victim.data.glob("shards/*/[0-9]*/*.ldb"):
+        table.unlink(missing_ok=True)
+    shell.run("flotilla backup create second && flotilla backup verify second")
+    assert victim.has_logged("replica_failed")
+    wait_until(lambda: victim.has_logged("snapshot_installed"), "a peer has repaired it")
+    other = next(n for n in cluster.nodes if n is not victim)
+    for i in range(16):
+        assert get(other, i) == b"v" * 100_000

@@ -9,6 +9,7 @@ flotilla_test(kv
     model.cc
     model.h
     operations_test.cc
+    pending_rows_test.cc
     random_commands.cc
     random_commands.h
     random_test.cc

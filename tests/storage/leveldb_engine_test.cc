@@ -81,6 +81,71 @@ TEST_F(LevelDBEngineTest, ATableThatIsGoneIsDataLossNeverAMissingRow) {
   EXPECT_TRUE(absl::IsDataLoss(it->status()));
 }
 
+// Five tables of the same layout, with three descriptors. The oldest, which holds k1, has lost its
+// descriptor, and LevelDB still has its index in memory.
+class ClosedTable : public LevelDBEngineTest {
+ protected:
+  ClosedTable() {
+    for (uint64_t index = 1; index <= 5; ++index) WriteAndFlush(*engine_, index, "v");
+    tables_ = Tables();
+    EXPECT_EQ(tables_.size(), 5u);
+  }
+  void ExpectDataLoss() {
+    EXPECT_EQ(engine_->Get("k1").status().code(), absl::StatusCode::kDataLoss);
+    EXPECT_FALSE(engine_->GetFromMemory("k1").ok());
+    {
+      const auto rows = engine_->NewIterator();
+      rows->Seek("");
+      EXPECT_FALSE(rows->Valid());
+      EXPECT_EQ(rows->status().code(), absl::StatusCode::kDataLoss);
+    }
+    // As for a snapshot or a backup.
+    const auto note = engine_->Checkpoint("shards/1/copy");
+    const absl::Status copied =
+        note.ok() ? world_->source().OpenReadOnly("shards/1/copy", *note).status() : note.status();
+    EXPECT_EQ(copied.code(), absl::StatusCode::kDataLoss);
+    engine_.reset();
+    EXPECT_EQ(OpenCode(world_->last_report().note), absl::StatusCode::kDataLoss);
+  }
+
+  std::unique_ptr<Engine> engine_ = Open();
+  std::vector<std::string> tables_;
+};
+
+TEST_F(ClosedTable, ThatIsGoneIsDataLoss) {
+  ASSERT_TRUE(disk_.Remove(tables_[0]).ok());
+  ExpectDataLoss();
+}
+
+TEST_F(ClosedTable, ThatIsCutIsDataLoss) {
+  Cut(tables_[0], Size(tables_[0]) - 1);
+  ExpectDataLoss();
+}
+
+TEST_F(ClosedTable, ThatIsReplacedByAnotherOfItsSizeIsDataLoss) {
+  ASSERT_EQ(Size(tables_[0]), Size(tables_[1]));
+  ASSERT_TRUE(ReplaceFileDurably(disk_, tables_[0], *ReadWholeFile(disk_, tables_[1])).ok());
+  ExpectDataLoss();
+}
+
+TEST_F(ClosedTable, ThatIsGoneFailsTheCompactionWithDataLoss) {
+  ASSERT_TRUE(disk_.Remove(tables_[1]).ok());
+  WriteAndFlush(*engine_, 6, "v");
+  EXPECT_EQ(engine_->Write(Put("k", "v"), LogIndex(7)).code(), absl::StatusCode::kDataLoss);
+}
+
+TEST_F(LevelDBEngineTest, ACheckpointWithoutTheManifestIsDataLoss) {
+  const auto engine = Open();
+  ASSERT_TRUE(disk_.Remove(Manifest()).ok());
+  EXPECT_EQ(engine->Checkpoint("shards/1/copy").status().code(), absl::StatusCode::kDataLoss);
+}
+
+TEST_F(LevelDBEngineTest, AFlushIsReportedThoughTheEmptyLogWasRemoved) {
+  const auto engine = Open();
+  ASSERT_TRUE(disk_.Remove(Files(LevelDBFileName::Kind::kLog).front()).ok());
+  WriteAndFlush(*engine, 1, "v");
+}
+
 TEST_F(LevelDBEngineTest, ATableThatIsMissingOrCutIsRefusedAtOpen) {
   auto engine = Open();
   WriteAndFlush(*engine, 1, std::string(5000, 'v'));

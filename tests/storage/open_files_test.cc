@@ -94,6 +94,20 @@ TEST(OpenFiles, AMissingFileIsNamedAtOnce) {
   EXPECT_EQ(files.open(), 0u);
 }
 
+TEST(OpenFiles, AFileIsCheckedAtEachOpening) {
+  simulation::SimDisk disk(1);
+  CreateFiles(disk, ".", 2);
+  OpenFiles files(disk, 1);
+  absl::Status verdict;
+  const auto checked = *files.Open(NameOf(0), [&](const File&) { return verdict; });
+  const auto other = *files.Open(NameOf(1));
+  verdict = absl::DataLossError("another file");
+  EXPECT_EQ(checked->Read(0, 100).status(), verdict);
+  EXPECT_EQ(files.open(), 0u);
+  verdict = absl::OkStatus();
+  EXPECT_EQ(checked->Read(0, 100).value(), NameOf(0));
+}
+
 TEST(OpenFiles, ManyThreadsReadMoreThanMayBeOpen) {
   constexpr size_t kFiles = 40;
   constexpr size_t kThreads = 4;
