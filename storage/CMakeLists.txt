@@ -6,6 +6,7 @@ flotilla_library(storage
     disks/never_syncing_disk.cc
     disks/reserved_disk.cc
     disks/unsynced_contents.cc
+    leveldb/compaction_room.cc
     leveldb/leveldb_checkpoint.cc
     leveldb/leveldb_database.cc
     leveldb/leveldb_durability.cc

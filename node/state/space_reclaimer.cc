@@ -41,7 +41,9 @@ void SpaceReclaimer::BeginPart() {
         },
         [this, next, from, state = std::move(work.state), began = clock_.Now()]() mutable {
           const bool later = *next == from;
-          if (next->has_value()) queue_.push_front({.state = std::move(state), .from = **next});
+          // A state that waits for room lets the others go first, which may free some.
+          const auto place = later ? queue_.end() : queue_.begin();
+          if (next->has_value()) queue_.insert(place, {.state = std::move(state), .from = **next});
           Pause(later ? kLater : kPause * (clock_.Now() - began));
         });
   }

@@ -1,47 +1,56 @@
-// How much free space LevelDB needs before it may begin a compaction that nobody waits for.
+// Decides whether the disk has room for a database's next background job.
 //
-// LevelDB keeps the size of its next compaction to itself. One that runs out of space fails its
-// database, and the next opening frees the half-written tables and would begin it again. So the
-// room grows with each such failure, until space is plentiful again.
+// LevelDB keeps the size of its next compaction to itself, and its inputs say little, because
+// deleted rows are not written again. A job that runs out of space fails its database, and the next
+// opening would begin it again. So this remembers, across openings, how far such a job came. It
+// runs again once there is half as much room again, or after a growing pause if a caller needs it:
+// deletions may have made it smaller meanwhile.
 //
 // All databases of a disk share one. Thread-safe.
 #ifndef FLOTILLA_STORAGE_LEVELDB_COMPACTION_ROOM_H_
 #define FLOTILLA_STORAGE_LEVELDB_COMPACTION_ROOM_H_
 
-#include <algorithm>
 #include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
+#include "base/clock.h"
 #include "base/mutex.h"
 
 namespace flotilla::storage {
 
 class CompactionRoom {
  public:
-  explicit CompactionRoom(uint64_t least_bytes)
-      : least_(least_bytes), plenty_(kPlentyFactor * least_bytes), needed_(least_bytes) {}
+  enum class Kind { kFlush, kCompaction };
+  struct Job {
+    Kind kind = Kind::kFlush;
+    bool is_awaited = true;
+    uint64_t free_bytes = 0;  // when it began
+    uint64_t written_bytes = 0;
+  };
 
-  bool IsGivenBy(uint64_t free_bytes) {
-    MutexLock lock(mu_);
-    if (free_bytes >= plenty_) needed_ = least_;
-    return free_bytes >= needed_;
-  }
+  // A job that nobody waits for needs at least `least_bytes`. The clock outlives this.
+  CompactionRoom(uint64_t least_bytes, const Clock& clock) : least_(least_bytes), clock_(clock) {}
 
-  // A job that began with so much free has filled the disk.
-  void RanOut(uint64_t free_bytes) {
-    if (free_bytes >= plenty_) return;
-    MutexLock lock(mu_);
-    needed_ = std::clamp(free_bytes + free_bytes / 2, needed_, plenty_);
-  }
+  bool Admits(const std::string& folder, const Job& job) const;
+  // `left_bytes` still counted as free when it failed, such as a reserve that tables may not use.
+  void RanOut(const std::string& folder, const Job& job, uint64_t left_bytes);
+  void Fitted(const std::string& folder, const Job& job);
 
  private:
-  // With more than this, another program has more likely filled the disk than the job.
-  static constexpr uint64_t kPlentyFactor = 8;
+  struct Shortage {
+    uint64_t written_bytes = 0;  // the most of any failed job
+    uint64_t needed_bytes = 0;
+    Duration pause{};
+    MonoTime failed_at;
+  };
 
   const uint64_t least_;
-  const uint64_t plenty_;
-  Mutex mu_;
-  uint64_t needed_ ABSL_GUARDED_BY(mu_);
+  const Clock& clock_;
+  mutable Mutex mu_;
+  std::map<std::pair<std::string, Kind>, Shortage> shortages_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace flotilla::storage

@@ -48,7 +48,7 @@ leveldb::ReadOptions LevelDBReading(const leveldb::Snapshot* snapshot) {
 
 // LevelDB waits for its background job when it is deleted.
 LevelDBDatabase::~LevelDBDatabase() {
-  const LevelDBEnv::CompactionNeed need(*env);
+  env->Closing();
   pool.Settle();
   db.reset();
 }

@@ -17,6 +17,8 @@ namespace {
 
 // Where LevelDB begins to slow writes down (db/dbformat.h, kL0_SlowdownWritesTrigger).
 constexpr int kLevel0SlowdownFiles = 8;
+// Where it makes them wait for a compaction (kL0_StopWritesTrigger).
+constexpr int kLevel0StopFiles = 12;
 
 // Sorts after every row key, because row keys have a bounded length.
 const std::string& TopKey() {
@@ -38,6 +40,11 @@ absl::Status FailedInBackground(const absl::Status& status) {
   if (!absl::IsResourceExhausted(status)) return status;
   return absl::UnavailableError("the engine must be opened again: " +
                                 std::string(StdView(status.message())));
+}
+
+absl::Status DiskIsFull(uint64_t free_bytes, const std::string& detail) {
+  return absl::ResourceExhaustedError("the disk is full: " + std::to_string(free_bytes) +
+                                      " bytes free, " + detail);
 }
 
 // In key order each insertion finds most of its way through the memtable in the processor's cache.
@@ -144,8 +151,7 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
   FLOTILLA_RETURN_IF_ERROR(ReopenWhenManifestIsLarge());
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
   FillRows(batch, applied);
-  const leveldb::Status written = WriteNow(*open, &rows_);
-  if (!written.ok()) return FailedInBackground(open->Explain(written));
+  FLOTILLA_RETURN_IF_ERROR(WriteNow(*open, &rows_));
   open->env->BatchReturned(applied, rows_.ApproximateSize());
   applied_ = applied;
   return absl::OkStatus();
@@ -192,28 +198,48 @@ absl::Status LevelDBEngine::Flush() {
   const LevelDBDurability known = open->env->durability();
   if (known.durable().batches == known.written().batches) return absl::OkStatus();
   FLOTILLA_RETURN_IF_ERROR(CheckSpaceToFlush(known));
-  return FailedInBackground(open->Explain(WriteNow(*open, nullptr)));
+  return WriteNow(*open, nullptr);
 }
 
-leveldb::Status LevelDBEngine::WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows) {
+absl::Status LevelDBEngine::WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows) const {
   std::optional<LevelDBEnv::CompactionNeed> need;
-  if (Level0Files(*open.db) >= kLevel0SlowdownFiles) need.emplace(*open.env);
+  if (const int files = Level0Files(*open.db); files >= kLevel0SlowdownFiles) {
+    absl::Status space = CheckSpaceToCompact();
+    // Rows go on without the compaction while they cannot come to wait for it. The flush under way
+    // may add one more file.
+    if (!space.ok() && (rows == nullptr || files + 1 >= kLevel0StopFiles)) return space;
+    if (space.ok()) need.emplace(*open.env);
+    open.pool.Settle();
+  }
   leveldb::Status written;
   do {
     written = open.db->Write(leveldb::WriteOptions(), rows);
     open.pool.Settle();
   } while (!written.ok() && open.env->AwaitMemtable());
-  return written;
+  return FailedInBackground(open.Explain(written));
+}
+
+absl::Status LevelDBEngine::CheckSpaceToCompact() const {
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(folder_));
+  const CompactionRoom::Job job{.kind = CompactionRoom::Kind::kCompaction, .free_bytes = free};
+  if (opener_.world.compaction_room.Admits(folder_, job)) return absl::OkStatus();
+  return DiskIsFull(free, "too few for a compaction");
+}
+
+absl::Status LevelDBEngine::CheckSpaceToFlush(const LevelDBDurability& known) const {
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(folder_));
+  return CheckFlushFits(known.written().bytes - known.durable().bytes, free);
 }
 
 // A flush that runs out of space disables the engine until it is reopened.
-absl::Status LevelDBEngine::CheckSpaceToFlush(const LevelDBDurability& known) const {
+absl::Status LevelDBEngine::CheckFlushFits(uint64_t unflushed_bytes, uint64_t free_bytes) const {
   constexpr uint64_t kOverhead = 64 << 10;
-  const uint64_t unflushed = known.written().bytes - known.durable().bytes;
-  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(folder_));
-  if (free >= unflushed + unflushed / 4 + kOverhead) return absl::OkStatus();
-  return absl::ResourceExhaustedError("the disk is full: " + std::to_string(free) +
-                                      " bytes free, " + std::to_string(unflushed) + " to flush");
+  const CompactionRoom::Job job{.kind = CompactionRoom::Kind::kFlush, .free_bytes = free_bytes};
+  if (free_bytes >= unflushed_bytes + unflushed_bytes / 4 + kOverhead &&
+      opener_.world.compaction_room.Admits(folder_, job)) {
+    return absl::OkStatus();
+  }
+  return DiskIsFull(free_bytes, std::to_string(unflushed_bytes) + " to flush");
 }
 
 absl::Status LevelDBEngine::CheckSpace(size_t batch_bytes) {
@@ -223,18 +249,24 @@ absl::Status LevelDBEngine::CheckSpace(size_t batch_bytes) {
   }
   bytes_until_space_check_ = 0;
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(folder_));
-  if (free >= options_.reserved_disk_bytes) {
-    bytes_until_space_check_ = options_.write_buffer_bytes / 4;
-    return absl::OkStatus();
-  }
+  // A database that failed to reopen has nothing in memory.
+  const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
+  const LevelDBDurability known = open.ok() ? (*open)->env->durability() : LevelDBDurability();
+  const uint64_t unchecked = options_.write_buffer_bytes / 4;
+  // LevelDB flushes a full memtable without asking.
+  absl::Status space =
+      free < options_.reserved_disk_bytes
+          ? DiskIsFull(free, std::to_string(options_.reserved_disk_bytes) + " needed")
+          : CheckFlushFits(known.written().bytes - known.durable().bytes + batch_bytes + unchecked,
+                           free);
+  if (space.ok()) bytes_until_space_check_ = unchecked;
   // Accept a batch that fits in the memtable, which needs no disk space yet. That keeps committed
   // writes visible and allows deletes, which free space.
-  FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
-  const uint64_t filling = open->env->durability().filling_bytes();
-  if (filling + batch_bytes <= options_.write_buffer_bytes / 2) return absl::OkStatus();
-  return absl::ResourceExhaustedError("the disk is full: " + std::to_string(free) +
-                                      " bytes free, " +
-                                      std::to_string(options_.reserved_disk_bytes) + " needed");
+  const bool fits = known.filling_bytes() + batch_bytes <= options_.write_buffer_bytes / 2;
+  if (fits || space.ok()) return absl::OkStatus();
+  // The next try may fit into a new memtable. Above the reserve, the owner sees no reason to flush.
+  if (free >= options_.reserved_disk_bytes && open.ok()) FLOTILLA_RETURN_IF_ERROR(Flush());
+  return space;
 }
 
 // --- Durability.
@@ -285,12 +317,12 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   // The part is written anew before it goes; the less space there is, the smaller it must be.
   const uint64_t free = opener_.world.disk.FreeBytes(folder_).value_or(0);
   const uint64_t part_bytes = std::min(kPartBytes, free / 4);
-  if (part_bytes < options_.table_bytes / 4) return from;
+  if (part_bytes < options_.table_bytes / 4 || !CheckSpaceToCompact().ok()) return from;
   // The latest deletions are still in the memtable.
   if (from.empty()) {
     if (!CheckSpaceToFlush((*open)->env->durability()).ok()) return from;
     // The deletions go first, so that a compaction that was put off has less to write.
-    WriteNow(**open, nullptr);
+    WriteNow(**open, nullptr).IgnoreError();
     FlushAndWait(**open);
   }
   const ManifestPosition position = (*open)->env->manifest();

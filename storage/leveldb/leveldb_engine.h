@@ -74,8 +74,11 @@ class LevelDBEngine : public Engine {
   // only.
   absl::Status CheckSpace(size_t batch_bytes);
   absl::Status CheckSpaceToFlush(const LevelDBDurability& known) const;
-  // Null rows begin a new memtable.
-  static leveldb::Status WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows);
+  absl::Status CheckFlushFits(uint64_t unflushed_bytes, uint64_t free_bytes) const;
+  // kResourceExhausted while a compaction would only run out of space again.
+  absl::Status CheckSpaceToCompact() const;
+  // Null rows begin a new memtable. Errors: as Write.
+  absl::Status WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows) const;
   static void FlushAndWait(LevelDBDatabase& open);
   absl::Status ReopenWhenManifestIsLarge();
   // False when it cannot be done now: a view is open, or not everything is durable. After an error

@@ -49,9 +49,8 @@ LevelDBEngineSource::LevelDBEngineSource(const LevelDBOptions& options, Disk& di
       filter_policy_(leveldb::NewBloomFilterPolicy(kBloomBitsPerKey)),
       info_log_(std::make_unique<SilentLog>()),
       open_files_(disk, options.open_tables_max),
-      compaction_room_(options.compaction_room_bytes),
-      opener_{.world = {disk, clock, pool, open_files_, on_fatal_,
-                        options.compaction_room_bytes > 0 ? &compaction_room_ : nullptr},
+      compaction_room_(options.compaction_room_bytes, clock),
+      opener_{.world = {disk, clock, pool, open_files_, on_fatal_, compaction_room_},
               .options = MakeOptions(options_, block_cache_.get(), filter_policy_.get(),
                                      info_log_.get())} {}
 

@@ -75,11 +75,41 @@ leveldb::Status LevelDBEnv::Remember(const absl::Status& status) {
   if (!status.ok() && !absl::IsNotFound(status)) {
     MutexLock lock(mu_);
     if (failure_.ok()) failure_ = status;
-    if (absl::IsResourceExhausted(status) && world_.compaction_room != nullptr) {
-      world_.compaction_room->RanOut(free_before_job_);
-    }
   }
   return ToLevelDB(status);
+}
+
+absl::Status LevelDBEnv::CheckWritable() const {
+  MutexLock lock(mu_);
+  return dead_ ? failure_ : write_failure_;
+}
+
+// LevelDB gives the database up after such a failure, but first finishes the compaction under way.
+// That would repeat a failed flush for each row, and append to a MANIFEST behind a failed record.
+// LevelDB also keeps the job's tables until the next opening, though they may fill the disk.
+leveldb::Status LevelDBEnv::WriteFailed(const std::string& path, const absl::Status& status,
+                                        uint64_t bytes) {
+  std::vector<std::string> useless;
+  CompactionRoom::Job job;
+  {
+    MutexLock lock(mu_);
+    if (dead_ || !write_failure_.ok()) return ToLevelDB(status);
+    write_failure_ = status;
+    // A failed record of the MANIFEST may have reached the disk all the same.
+    if (LevelDBFileName::Parse(path).kind == Kind::kTable) useless.swap(unnamed_tables_);
+    job = job_;
+  }
+  // A file that could not be opened more likely lacked a descriptor than space.
+  job.written_bytes += bytes;
+  if (absl::IsResourceExhausted(status) && bytes > 0) {
+    world_.compaction_room.RanOut(folder_, job, world_.disk.FreeBytes(folder_).value_or(0));
+  }
+  for (const std::string& table : useless) {
+    // LevelDB holds them open, so a removal would free nothing. The next opening removes them.
+    const auto file = world_.disk.Open(table, OpenMode::kReadWrite);
+    if (file.ok()) (*file)->Truncate(0).IgnoreError();
+  }
+  return Remember(status);
 }
 
 // After a failed sync the kernel may have marked the pages clean: the next sync would succeed
@@ -192,13 +222,19 @@ leveldb::Status LevelDBEnv::NewWritableFile(const std::string& path,
     return Remember(created);
   }
   std::unique_ptr<File> file;
-  const absl::Status created = CreateFresh(path, &file);
-  if (!created.ok()) return Remember(created);
+  absl::Status created = CheckWritable();
+  if (created.ok()) created = CreateFresh(path, &file);
+  if (!created.ok()) return WriteFailed(path, created, 0);
+  if (name.kind == Kind::kTable) {
+    MutexLock lock(mu_);
+    unnamed_tables_.push_back(path);
+  }
   WritableFileEvents events{
-      .allowed = [this] { return CheckAlive(); },
+      .allowed = [this] { return CheckWritable(); },
       .synced = [this, path](uint64_t bytes) { return Synced(path, bytes); },
       .sync_failed = [this](const absl::Status& status) { Fatal(status); },
-      .write_failed = [this](const absl::Status& status) { Remember(status); },
+      .write_failed = [this, path](const absl::Status& status,
+                                   uint64_t bytes) { WriteFailed(path, status, bytes); },
   };
   LevelDBWritableFile::Reopen reopen;
   if (name.kind == Kind::kManifest) {
@@ -212,13 +248,17 @@ leveldb::Status LevelDBEnv::NewWritableFile(const std::string& path,
 // does. LevelDB syncs a table once, and a MANIFEST after every record.
 absl::Status LevelDBEnv::Synced(const std::string& path, uint64_t bytes) {
   const LevelDBFileName name = LevelDBFileName::Parse(path);
-  if (name.kind == Kind::kTable) return world_.disk.SyncDir(folder_);
-  if (name.kind != Kind::kManifest) return absl::OkStatus();
-  bool is_new;
-  {
+  bool is_new = false;
+  if (name.kind == Kind::kTable) {
+    MutexLock lock(mu_);
+    is_new = true;
+    job_.written_bytes += bytes;
+  } else if (name.kind == Kind::kManifest) {
     MutexLock lock(mu_);
     is_new = manifest_.number != name.number;
     manifest_ = {.number = name.number, .synced_bytes = bytes};
+    // The record ends the job, or names the table of a flush in the middle of a compaction.
+    if (!unnamed_tables_.empty()) unnamed_tables_.pop_back();
   }
   return is_new ? world_.disk.SyncDir(folder_) : absl::OkStatus();
 }
@@ -334,16 +374,24 @@ leveldb::Status LevelDBEnv::UnlockFile(leveldb::FileLock* lock) {
 
 // LevelDB schedules at most one job per database at a time, holding its mutex.
 void LevelDBEnv::Schedule(void (*function)(void*), void* argument) {
-  world_.pool.Run([this, function, argument] { RunOrPutOff([=] { function(argument); }); });
+  world_.pool.Run([this, function, argument] {
+    RunOrPutOff([=] { function(argument); }, /*is_resumed=*/false);
+  });
 }
 
-void LevelDBEnv::RunOrPutOff(Task job) {
-  if (CompactionRoom* const room = world_.compaction_room; room != nullptr) {
-    const absl::StatusOr<uint64_t> free = world_.disk.FreeBytes(folder_);
+// Nothing may follow the job here: once it has ended, the database may be closed.
+void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
+  const uint64_t free = world_.disk.FreeBytes(folder_).value_or(UINT64_MAX);
+  {
     MutexLock lock(mu_);
-    free_before_job_ = free.value_or(0);
-    const bool has_room = !free.ok() || room->IsGivenBy(*free);
-    if (!has_room && compaction_needs_ == 0 && !durability_.flushing()) {
+    // LevelDB schedules no job after one that failed.
+    if (job_.written_bytes > 0) world_.compaction_room.Fitted(folder_, job_);
+    unnamed_tables_.clear();
+    const bool flushes = durability_.flushing();
+    job_ = {.kind = flushes ? CompactionRoom::Kind::kFlush : CompactionRoom::Kind::kCompaction,
+            .is_awaited = flushes || is_resumed || compaction_needs_ > 0,
+            .free_bytes = free};
+    if (!job_.is_awaited && !world_.compaction_room.Admits(folder_, job_)) {
       put_off_job_ = std::move(job);
       return;
     }
@@ -351,8 +399,18 @@ void LevelDBEnv::RunOrPutOff(Task job) {
   job();
 }
 
+void LevelDBEnv::Closing() {
+  MutexLock lock(mu_);
+  if (put_off_job_ != nullptr) write_failure_.Update(absl::CancelledError("the database closes"));
+  ++compaction_needs_;
+  ResumeJob();
+}
+
 void LevelDBEnv::ResumeJob() {
-  if (put_off_job_ != nullptr) world_.pool.Run(std::exchange(put_off_job_, nullptr));
+  if (put_off_job_ == nullptr) return;
+  world_.pool.Run([this, job = std::exchange(put_off_job_, nullptr)]() mutable {
+    RunOrPutOff(std::move(job), /*is_resumed=*/true);
+  });
 }
 
 LevelDBEnv::CompactionNeed::CompactionNeed(LevelDBEnv& env) : env_(env) {

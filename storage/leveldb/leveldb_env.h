@@ -5,6 +5,8 @@
 //   - a table and its name are synced before the MANIFEST names it, the MANIFEST and CURRENT and
 //     their names before anything relies on them (leveldb#195, #196: LevelDB syncs no folder);
 //   - a failed sync is reported once through on_fatal, and nothing is written any more;
+//   - after a failed write no table or MANIFEST is written any more, and the job's tables go at
+//   once;
 //   - a file is unlinked before one of its name is created, so that a table that a checkpoint
 //     shares (hard link) is never truncated;
 //   - the end of the MANIFEST that a power cut tore is hidden (leveldb_recovery.h);
@@ -48,8 +50,7 @@ struct LevelDBWorld {
   OpenFiles& files;
   // A sync failed: the process (or simulated node) must stop. From any thread.
   const std::function<void(const absl::Status&)>& on_fatal;
-  // Null: LevelDB compacts however little is free.
-  CompactionRoom* compaction_room = nullptr;
+  CompactionRoom& compaction_room;
 
   // Passes the result of a sync on; a failed one is fatal.
   absl::Status Synced(absl::Status result) const {
@@ -73,6 +74,8 @@ class LevelDBEnv final : public leveldb::Env {
   // LevelDB is open and contains everything up to `index`.
   void Opened(LogIndex index);
   void BatchReturned(LogIndex index, uint64_t bytes);
+  // LevelDB is about to be closed, and will wait for its job. One that was put off writes nothing.
+  void Closing();
   // A copy of what is known: written, durable, in flight.
   LevelDBDurability durability() const;
   // Counts removals of logs and tables: each follows a change of what the tables hold.
@@ -113,7 +116,8 @@ class LevelDBEnv final : public leveldb::Env {
 
   // A compaction that runs out of space fails the database, and again after each opening. So
   // LevelDB's background job is put off while space is short, until the next memtable is flushed.
-  // Whoever may wait for a compaction holds one of these, which lets the job run regardless.
+  // Whoever may wait for a compaction asks CompactionRoom and then holds one of these, which lets
+  // the job run regardless.
   class CompactionNeed {
    public:
     explicit CompactionNeed(LevelDBEnv& env);
@@ -160,10 +164,14 @@ class LevelDBEnv final : public leveldb::Env {
   leveldb::Status Remember(const absl::Status& status);
   // Not OK after a fatal error: nothing may change any more.
   absl::Status CheckAlive() const;
+  // The same, and also after a failed write.
+  absl::Status CheckWritable() const;
+  // Returns `status` for LevelDB. `bytes`: as WritableFileEvents::write_failed.
+  leveldb::Status WriteFailed(const std::string& path, const absl::Status& status, uint64_t bytes);
   // Forgets the table. Returns true if its removal must wait for the end of a checkpoint.
   bool DeferRemoval(const std::string& path, uint64_t number);
   void EndRemovalPause();
-  void RunOrPutOff(Task job);
+  void RunOrPutOff(Task job, bool is_resumed);
   void ResumeJob() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const LevelDBWorld world_;
@@ -181,13 +189,16 @@ class LevelDBEnv final : public leveldb::Env {
   std::map<uint64_t, TableIdentity> tables_ ABSL_GUARDED_BY(mu_);
   uint64_t removals_ ABSL_GUARDED_BY(mu_) = 0;
   absl::Status failure_ ABSL_GUARDED_BY(mu_);
+  absl::Status write_failure_ ABSL_GUARDED_BY(mu_);
   bool dead_ ABSL_GUARDED_BY(mu_) = false;
   bool memtable_held_ ABSL_GUARDED_BY(mu_) = false;
   bool memtable_refused_ ABSL_GUARDED_BY(mu_) = false;
   CondVar memtable_released_;
   int compaction_needs_ ABSL_GUARDED_BY(mu_) = 0;
   Task put_off_job_ ABSL_GUARDED_BY(mu_);
-  uint64_t free_before_job_ ABSL_GUARDED_BY(mu_) = 0;
+  // The job that runs or ran last, and those of its tables that the MANIFEST has yet to name.
+  CompactionRoom::Job job_ ABSL_GUARDED_BY(mu_);
+  std::vector<std::string> unnamed_tables_ ABSL_GUARDED_BY(mu_);
   int removal_pauses_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<std::string> deferred_removals_ ABSL_GUARDED_BY(mu_);
 };

@@ -61,7 +61,7 @@ absl::Status LevelDBWritableFile::WriteBuffer() {
   if (buffer_.empty()) return absl::OkStatus();
   absl::Status status = WriteToFile();
   if (!status.ok()) {
-    events_.write_failed(status);
+    events_.write_failed(status, file_ == nullptr ? 0 : written_ + buffer_.size());
     return status;
   }
   written_ += buffer_.size();

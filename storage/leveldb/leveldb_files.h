@@ -51,8 +51,8 @@ struct WritableFileEvents {
   std::function<absl::Status(uint64_t bytes)> synced;
   // A Sync or Close failed: what is on the disk is unknown, and it is never tried again.
   std::function<void(const absl::Status&)> sync_failed;
-  // A write failed; LevelDB takes the file back or gives up.
-  std::function<void(const absl::Status&)> write_failed;
+  // A write that was to bring the file to `bytes` bytes failed. 0: it could not be opened.
+  std::function<void(const absl::Status&, uint64_t bytes)> write_failed;
 };
 
 // Collects small appends.

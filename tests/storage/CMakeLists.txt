@@ -1,5 +1,6 @@
 flotilla_test(storage
   SOURCES
+    compaction_room_test.cc
     engine_contract_test.cc
     engine_crash_test.cc
     engine_world.cc

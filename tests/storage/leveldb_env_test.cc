@@ -51,7 +51,8 @@ class LevelDBEnvTest : public ::testing::Test {
     fatal_.push_back(status);
   };
   OpenFiles files_{disk_, 2};
-  const LevelDBWorld world_{disk_, clock_, pool_, files_, on_fatal_};
+  CompactionRoom room_{1 << 20, clock_};
+  const LevelDBWorld world_{disk_, clock_, pool_, files_, on_fatal_, room_};
   std::vector<std::pair<WrittenPoint, ManifestPosition>> reports_;
   LevelDBEnv env_{world_, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{},
                   [this](WrittenPoint point, ManifestPosition position) {
@@ -155,10 +156,7 @@ TEST_F(LevelDBEnvTest, AFullDiskIsRememberedAsTheReason) {
 }
 
 TEST_F(LevelDBEnvTest, WithoutRoomAJobWaitsForAFlushOrForSomebodyWhoNeedsIt) {
-  CompactionRoom room(1 << 20);
-  LevelDBWorld world = world_;
-  world.compaction_room = &room;
-  LevelDBEnv env(world, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{}, nullptr);
+  LevelDBEnv env(world_, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{}, nullptr);
   Create(env, "db/000003.log");
   env.Opened(LogIndex(1));
   int runs = 0;
@@ -184,13 +182,10 @@ TEST_F(LevelDBEnvTest, WithoutRoomAJobWaitsForAFlushOrForSomebodyWhoNeedsIt) {
 }
 
 TEST_F(LevelDBEnvTest, AJobThatFilledTheDiskWaitsForMoreRoomAfterTheNextOpening) {
-  CompactionRoom room(1 << 20);
-  LevelDBWorld world = world_;
-  world.compaction_room = &room;
   // Opens the database with so much space, and tells whether its job runs. The job needs 3 MiB.
   const auto runs_with = [&](uint64_t bytes) {
     disk_.SetOptions({.capacity_bytes = bytes});
-    LevelDBEnv env(world, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{}, nullptr);
+    LevelDBEnv env(world_, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{}, nullptr);
     bool runs = false;
     env.Schedule([](void* flag) { *static_cast<bool*>(flag) = true; }, &runs);
     pool_.Settle();
@@ -203,11 +198,34 @@ TEST_F(LevelDBEnvTest, AJobThatFilledTheDiskWaitsForMoreRoomAfterTheNextOpening)
   };
   EXPECT_TRUE(runs_with(2 << 20));
   EXPECT_FALSE(runs_with(2 << 20));
-  EXPECT_TRUE(runs_with(4 << 20));
-  EXPECT_FALSE(runs_with(2 << 20));
-  EXPECT_TRUE(runs_with(16 << 20));
-  room.RanOut(16 << 20);  // as when another program fills the disk
-  EXPECT_TRUE(runs_with(2 << 20));
+  EXPECT_FALSE(runs_with(4 << 20));
+  EXPECT_TRUE(runs_with(5 << 20));
+}
+
+// LevelDB finishes a compaction though a flush in the middle of it has failed.
+TEST_F(LevelDBEnvTest, AFailedRecordOfTheManifestIsNeverWrittenLater) {
+  const auto manifest = Create(env_, "db/MANIFEST-000004");
+  disk_.SetCapacity(2);
+  ASSERT_TRUE(manifest->Append("failed").ok());
+  ASSERT_FALSE(manifest->Sync().ok());
+  disk_.SetOptions({});
+  EXPECT_FALSE(manifest->Sync().ok());
+  EXPECT_EQ(Contents("db/MANIFEST-000004"), "fa");
+  leveldb::WritableFile* file = nullptr;
+  EXPECT_FALSE(env_.NewWritableFile(kTable, &file).ok());
+}
+
+TEST_F(LevelDBEnvTest, AFailedJobFreesItsTablesExceptThatOfAFlushInItsMiddle) {
+  WriteSynced(env_, kTable, "compacted");
+  WriteSynced(env_, "db/000006.ldb", "flushed");
+  WriteSynced(env_, "db/MANIFEST-000004", "names the flushed one");
+  disk_.SetCapacity(disk_.UsedBytes() + 2);
+  const auto last = Create(env_, "db/000007.ldb");
+  ASSERT_TRUE(last->Append("compacted").ok());
+  ASSERT_FALSE(last->Sync().ok());
+  EXPECT_EQ(Contents(kTable), "");
+  EXPECT_EQ(Contents("db/000006.ldb"), "flushed");
+  EXPECT_EQ(Contents("db/000007.ldb"), "");
 }
 
 // A checkpoint shares tables by hard links.

@@ -91,6 +91,16 @@ TEST_F(SpaceReclaimerTest, WhatCannotBeDoneNowIsDoneLater) {
   EXPECT_EQ(parts_, (std::vector<std::string>{"1", "1b", "1c"}));
 }
 
+TEST_F(SpaceReclaimerTest, AStateThatMustWaitLetsTheOthersGoFirst) {
+  auto one = NewEngine("1");
+  auto two = NewEngine("2");
+  one->busy_at = 0;
+  reclaimer_->Add([&] { return one; });
+  reclaimer_->Add([&] { return two; });
+  rig_.world().RunFor(std::chrono::seconds(11));
+  EXPECT_EQ(parts_, (std::vector<std::string>{"2", "2b", "2c", "1", "1b", "1c"}));
+}
+
 TEST(SweepPaceTest, PagesAreAsLargeAsTakesAFewMilliseconds) {
   SweepPace pace;
   for (int i = 0; i < 20; ++i) pace.Took(milliseconds(1));

@@ -1,0 +1,56 @@
+#include "storage/leveldb/compaction_room.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace flotilla::storage {
+namespace {
+
+constexpr Duration kFirstCompactionPause = std::chrono::seconds(10);
+constexpr Duration kLongestCompactionPause = std::chrono::hours(1);
+// The database of so old a shortage has most likely been removed.
+constexpr Duration kShortageKept = std::chrono::hours(24);
+
+uint64_t HalfAsMuchAgain(uint64_t bytes) { return bytes + bytes / 2; }
+
+}  // namespace
+
+bool CompactionRoom::Admits(const std::string& folder, const Job& job) const {
+  if (!job.is_awaited && job.free_bytes < least_) return false;
+  MutexLock lock(mu_);
+  const auto found = shortages_.find({folder, job.kind});
+  if (found == shortages_.end() || job.free_bytes >= found->second.needed_bytes) return true;
+  return job.is_awaited && clock_.Now() >= found->second.failed_at + found->second.pause;
+}
+
+void CompactionRoom::RanOut(const std::string& folder, const Job& job, uint64_t left_bytes) {
+  const MonoTime now = clock_.Now();
+  MutexLock lock(mu_);
+  std::erase_if(shortages_,
+                [now](const auto& one) { return now > one.second.failed_at + kShortageKept; });
+  Shortage& shortage = shortages_[{folder, job.kind}];
+  // What was thought enough was too little, perhaps because several databases shared it.
+  if (job.free_bytes >= shortage.needed_bytes) {
+    shortage.needed_bytes = HalfAsMuchAgain(shortage.needed_bytes);
+  }
+  shortage.needed_bytes =
+      std::max(shortage.needed_bytes, left_bytes + HalfAsMuchAgain(job.written_bytes));
+  shortage.written_bytes = std::max(shortage.written_bytes, job.written_bytes);
+  shortage.failed_at = now;
+  if (job.is_awaited) {
+    shortage.pause = std::clamp(4 * shortage.pause, kFirstCompactionPause, kLongestCompactionPause);
+  }
+}
+
+void CompactionRoom::Fitted(const std::string& folder, const Job& job) {
+  MutexLock lock(mu_);
+  const auto found = shortages_.find({folder, job.kind});
+  if (found == shortages_.end()) return;
+  // A small job that fitted into little room says nothing about the one that failed.
+  if (job.free_bytes >= found->second.needed_bytes ||
+      job.written_bytes >= found->second.written_bytes) {
+    shortages_.erase(found);
+  }
+}
+
+}  // namespace flotilla::storage

@@ -1,0 +1,147 @@
+// A background job that ran out of space is not repeated until something speaks for it.
+#include "storage/leveldb/compaction_room.h"
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/background_pool.h"
+#include "storage/leveldb/leveldb_engine_source.h"
+#include "tests/simulation/machine/sim_clock.h"
+#include "tests/simulation/machine/sim_disk.h"
+#include "tests/simulation/machine/sim_world.h"
+#include "tests/storage/engine_world.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::storage {
+namespace {
+
+class CompactionRoomTest : public ::testing::Test {
+ protected:
+  static CompactionRoom::Job Compaction(uint64_t free_bytes, uint64_t written_bytes = 0) {
+    return {CompactionRoom::Kind::kCompaction, /*is_awaited=*/false, free_bytes, written_bytes};
+  }
+  static CompactionRoom::Job Awaited(CompactionRoom::Job job) {
+    job.is_awaited = true;
+    return job;
+  }
+
+  simulation::SimWorld sim_{1};
+  simulation::SimClock clock_{sim_};
+  CompactionRoom room_{10, clock_};
+};
+
+TEST_F(CompactionRoomTest, AFailureHoldsBackOnlyThatKindOfJobOfThatDatabase) {
+  room_.RanOut("a", Compaction(1000, 900), 100);
+  EXPECT_FALSE(room_.Admits("a", Compaction(1449)));
+  EXPECT_TRUE(room_.Admits("a", Compaction(1450)));
+  EXPECT_TRUE(room_.Admits("b", Compaction(1000)));
+  EXPECT_TRUE(room_.Admits("a", {.kind = CompactionRoom::Kind::kFlush, .free_bytes = 1000}));
+}
+
+TEST_F(CompactionRoomTest, AJobRunsAgainOnceAnotherProgramHasFreedTheDisk) {
+  room_.RanOut("a", Compaction(1000, 20), 0);
+  EXPECT_TRUE(room_.Admits("a", Compaction(1000)));
+}
+
+TEST_F(CompactionRoomTest, JobsThatShareTheRoomStopFailing) {
+  int failures = 0;
+  for (; failures < 10 && room_.Admits("a", Compaction(1000)); ++failures) {
+    room_.RanOut("a", Compaction(1000, 500), 0);
+  }
+  EXPECT_EQ(failures, 2);
+}
+
+TEST_F(CompactionRoomTest, AnAwaitedJobIsTriedAfterGrowingPauses) {
+  room_.RanOut("a", Compaction(1000, 1000), 0);
+  for (const int seconds : {10, 40, 160, 640, 2560, 3600, 3600}) {
+    ASSERT_TRUE(room_.Admits("a", Awaited(Compaction(1000))));
+    room_.RanOut("a", Awaited(Compaction(1000, 1000)), 0);
+    sim_.RunFor(std::chrono::seconds(seconds - 1));
+    EXPECT_FALSE(room_.Admits("a", Awaited(Compaction(1000))));
+    sim_.RunFor(std::chrono::seconds(1));
+    EXPECT_FALSE(room_.Admits("a", Compaction(1000)));
+  }
+}
+
+TEST_F(CompactionRoomTest, OnlyAJobThatHadTheRoomOrTheSizeEndsAShortage) {
+  room_.RanOut("a", Compaction(1000, 1000), 0);
+  room_.Fitted("a", Compaction(1000, 10));
+  EXPECT_FALSE(room_.Admits("a", Compaction(1000)));
+  room_.Fitted("a", Compaction(2000, 10));
+  EXPECT_TRUE(room_.Admits("a", Compaction(1000)));
+}
+
+// An owner that writes on, and opens the engine again whenever it fails, as a replica does.
+class EngineShortOfSpace : public CompactionRoomTest {
+ protected:
+  EngineShortOfSpace() { Reopen(); }
+
+  void Reopen() {
+    engine_.reset();
+    engine_ = source_.Open("db", "", /*create=*/true).value();
+    index_ = engine_->Durable().index;
+  }
+  // Writes 40 KB of new rows, and flushes them.
+  absl::Status Step() {
+    WriteBatch batch;
+    for (int i = 0; i < 10; ++i) {
+      batch.Put(std::to_string(i) + "-" + ToString(index_.next()), std::string(4000, 'v'));
+    }
+    absl::Status status = engine_->Write(batch, index_.next());
+    if (status.ok()) {
+      index_ = index_.next();
+      status = engine_->Flush();
+    }
+    if (absl::IsUnavailable(status)) Reopen();
+    return status;
+  }
+  // A flush always fits, and a compaction never.
+  absl::Status StepsWithLittleRoom(int steps) {
+    absl::Status last;
+    for (int i = 0; i < steps; ++i) {
+      disk_.SetCapacity(disk_.UsedBytes() + 190'000);
+      last = Step();
+      EXPECT_GT(disk_.FreeBytes("db").value(), 100'000u) << "a failed job has left its tables";
+    }
+    return last;
+  }
+
+  simulation::SimDisk disk_{1};
+  DeferredBackgroundPool pool_;
+  LevelDBEngineSource source_{SmallLevelDBOptions(), disk_, clock_, pool_,
+                              [](const absl::Status& status) { ADD_FAILURE() << status; }};
+  std::unique_ptr<Engine> engine_;
+  LogIndex index_;
+};
+
+TEST_F(EngineShortOfSpace, FlushesEarlyWhenAFullMemtableWouldNotFit) {
+  disk_.SetCapacity(disk_.UsedBytes() + 130'000);
+  WriteBatch batch;
+  batch.Put("k", std::string(25'000, 'v'));
+  ASSERT_EQ(engine_->Write(batch, LogIndex(1)), absl::OkStatus());
+  EXPECT_EQ(engine_->Write(batch, LogIndex(2)).code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_EQ(engine_->Durable().index, LogIndex(1));
+  EXPECT_EQ(engine_->Write(batch, LogIndex(2)), absl::OkStatus());
+}
+
+TEST_F(EngineShortOfSpace, RefusesWritesInsteadOfFailingAgainAndGoesOnWithMoreRoom) {
+  EXPECT_EQ(StepsWithLittleRoom(40).code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_EQ(disk_.counts().no_space, 2u) << "by itself, and once for the writer";
+  EXPECT_EQ(ReadAll(*engine_).size(), 10 * index_.value());
+
+  sim_.RunFor(std::chrono::seconds(10));
+  EXPECT_EQ(StepsWithLittleRoom(20).code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_EQ(disk_.counts().no_space, 3u);
+
+  disk_.SetOptions({});
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Step(), absl::OkStatus());
+  EXPECT_LT(engine_->Stats().level0_files, 4);
+  EXPECT_EQ(ReadAll(*engine_).size(), 10 * index_.value());
+}
+
+}  // namespace
+}  // namespace flotilla::storage
