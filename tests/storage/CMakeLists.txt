@@ -10,6 +10,7 @@ flotilla_test(storage
     leveldb_durability_test.cc
     leveldb_engine_test.cc
     leveldb_env_test.cc
+    leveldb_faults_test.cc
     leveldb_manifest_test.cc
     leveldb_memory_test.cc
     leveldb_recovery_test.cc
