@@ -46,6 +46,8 @@ DescriptorBudget ShareDescriptors(uint64_t limit, uint64_t max_connections) {
   const uint64_t for_operators = std::min(clients / 8, kForOperators);
   budget.redis_served = static_cast<int>(clients - for_operators);
   budget.redis = static_cast<int>(clients - for_operators + for_operators / 4);
+  // With a low limit, the process takes far less than its allowance.
+  budget.connections = std::min(max_connections, clients - std::min(kOwn, clients / 2));
   budget.peers = static_cast<int>(std::min(clients + kForPeers, low - std::min(low / 8, kForHttp)));
   budget.tables = files - files / 8;
   return budget;
@@ -64,9 +66,8 @@ std::optional<DescriptorBudget> TakeDescriptors(uint64_t max_connections, Logger
     return std::nullopt;
   }
   const DescriptorBudget budget = ShareDescriptors(limit, max_connections);
-  logger.Info("open_files", {{"limit", limit},
-                             {"connections", static_cast<uint64_t>(budget.clients) - kOwn},
-                             {"tables", budget.tables}});
+  logger.Info("open_files",
+              {{"limit", limit}, {"connections", budget.connections}, {"tables", budget.tables}});
   const uint64_t wanted = WantedDescriptors(max_connections);
   if (limit < wanted) {
     logger.Warning("few_open_files", {{"limit", limit}, {"wanted", wanted}, {"try", kRemedy}});

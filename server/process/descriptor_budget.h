@@ -21,6 +21,8 @@ struct DescriptorBudget {
   // two numbers, a connection stays only until it has been told that there are too many.
   int redis_served = 0;
   int redis = 0;
+  // About how many clients fit below their number, beside the process's own descriptors.
+  uint64_t connections = 0;
   // Files use descriptors from this number on: `tables` for the tables of all shards, the rest for
   // other files.
   int files_from = 0;

@@ -17,6 +17,9 @@ TEST_P(EveryLimit, IsSharedSoThatNobodyTakesWhatOthersWerePromised) {
     EXPECT_GT(budget.redis_served, 64);
     EXPECT_GT(budget.redis, budget.redis_served) << "some can be told that there are too many";
     EXPECT_GE(budget.clients, budget.redis + 8) << "Redis clients never lock the operator out";
+    EXPECT_GT(budget.connections, 0u);
+    EXPECT_LE(budget.connections, connections);
+    EXPECT_LT(budget.connections, static_cast<uint64_t>(budget.clients));
     EXPECT_GT(budget.peers, budget.clients) << "clients never lock peers out";
     EXPECT_GT(budget.http, budget.peers) << "nor do both lock out whoever asks how the node is";
     EXPECT_GE(budget.files_from, budget.http);
