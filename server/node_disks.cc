@@ -1,5 +1,6 @@
 #include "server/node_disks.h"
 
+#include "base/status_macros.h"
 #include "server/node_options.h"
 
 namespace flotilla::server {
@@ -28,6 +29,19 @@ NodeDisks::NodeDisks(const ServerOptions& options, int first_descriptor)
 absl::Status NodeDisks::CleanUp() {
   if (forgetful_.has_value()) return absl::OkStatus();  // That layer cleans up itself.
   return storage::ForgetfulTree::RemoveAttic(files_, folder_);
+}
+
+void NodeDisks::MakePrivate(Logger& logger) const {
+  // The folder itself may be another user's, as the root of a volume often is.
+  for (const std::string& path : {folder_, JoinPath(folder_, "log"), JoinPath(folder_, "shards"),
+                                  JoinPath(folder_, "ACCESS")}) {
+    const absl::StatusOr<bool> closed = CloseToOthers(path);
+    if (!closed.ok()) {
+      logger.Warning("data_folder_exposed", {{"error", StdView(closed.status().message())}});
+    } else if (*closed) {
+      logger.Info("data_folder_restricted", {{"path", path}});
+    }
+  }
 }
 
 }  // namespace flotilla::server

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "base/disk.h"
+#include "base/logger.h"
 #include "base/posix/posix_disk.h"
 #include "server/config/server_options.h"
 #include "storage/disks/forgetful_disk.h"
@@ -24,6 +25,10 @@ class NodeDisks {
   // Removes the files that an earlier run with `lose_unsynced` left in the data folder. It blocks,
   // and must run before anything is opened.
   absl::Status CleanUp();
+
+  // Closes a data folder that an earlier release or its creator left open to all users. Call it
+  // once the folder is known to be this node's.
+  void MakePrivate(Logger& logger) const;
 
   // All that the node writes goes through this one. Thread-safe.
   Disk& top() { return *top_; }

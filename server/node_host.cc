@@ -207,6 +207,7 @@ class Host : public NodeHost {
       WatchSystemRows();
     });
     if (!started.ok()) return CannotOpen(options_.data_dir, started);
+    disks_.MakePrivate(logger_);
     board_.emplace(*node_, executor_, clock_, [this](bool ready) { OnReady(ready); });
     board_->Require([this] { return guard_.IsCertain(); });
     return std::nullopt;

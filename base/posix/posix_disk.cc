@@ -21,8 +21,9 @@ namespace flotilla {
 
 namespace {
 
-constexpr mode_t kFileMode = 0644;
-constexpr mode_t kFolderMode = 0755;
+// Data folders and backups hold users' data and password hashes.
+constexpr mode_t kFileMode = 0600;
+constexpr mode_t kFolderMode = 0700;
 
 // Owns a descriptor.
 class Descriptor {
@@ -245,6 +246,18 @@ absl::Status PosixDisk::Allocate(const std::string& path, uint64_t size) {
     error = ::posix_fallocate(descriptor.get(), 0, static_cast<off_t>(size));
   }
   return error == 0 ? absl::OkStatus() : DiskError(error, "allocate " + path);
+}
+
+absl::StatusOr<bool> CloseToOthers(const std::string& path) {
+  struct stat info;
+  if (::stat(path.c_str(), &info) != 0) {
+    if (errno == ENOENT) return false;
+    return DiskError(errno, "stat " + path);
+  }
+  if ((info.st_mode & S_IRWXO) == 0) return false;
+  const mode_t closed = info.st_mode & (S_ISGID | S_IRWXU);
+  if (::chmod(path.c_str(), closed) != 0) return DiskError(errno, "chmod " + path);
+  return true;
 }
 
 absl::StatusOr<bool> PosixDisk::Exists(const std::string& path) {

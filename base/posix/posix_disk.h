@@ -4,6 +4,8 @@
 // kept aside, so that connections never take the last from the disk. Running out of them all the
 // same is kResourceExhausted with a message that says which limit to raise; only SyncDir, whose
 // failure is fatal, waits until there is one.
+//
+// New files and folders are for their owner alone (0600 and 0700).
 #ifndef FLOTILLA_BASE_POSIX_POSIX_DISK_H_
 #define FLOTILLA_BASE_POSIX_POSIX_DISK_H_
 
@@ -42,6 +44,10 @@ class PosixDisk : public Disk {
   // More than are opened at a time.
   PosixDescriptorReserve reserve_{16};
 };
+
+// If all users have access to the file or folder, leaves it to its owner alone and returns true.
+// One that only a group shares stays as it is, because somebody has arranged that.
+absl::StatusOr<bool> CloseToOthers(const std::string& path);
 
 // What an errno of a file call means in terms of disk.h. `what` names the call and the path.
 absl::Status DiskError(int error_number, const std::string& what);

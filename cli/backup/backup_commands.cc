@@ -1,7 +1,5 @@
 #include "cli/backup/backup_commands.h"
 
-#include <sys/stat.h>
-
 #include <utility>
 
 #include "absl/time/time.h"
@@ -107,8 +105,6 @@ absl::Status Create(Context& context, const BackupArguments& arguments) {
     FLOTILLA_RETURN_IF_ERROR(AddPoints(context, arguments, store));
     return store.Finish();
   }
-  // All that is written holds users' data or secrets, and is its owner's alone.
-  ::umask(S_IRWXG | S_IRWXO);
   PosixDisk disk;
   backup::FolderStore store(disk, arguments.place);
   FLOTILLA_RETURN_IF_ERROR(store.Create());

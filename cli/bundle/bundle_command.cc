@@ -1,5 +1,7 @@
 #include "cli/bundle/bundle_command.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -136,7 +138,11 @@ ExitCode RunDebugBundle(Context& context, const BundleArguments& arguments) {
   const StatusOr<client::Login> login = client::Login::Of(environment.credentials);
   if (!login.ok()) return context.Report(kName, login.status());
   OutputFile archive;
-  if (!archive.Open(name)) return cannot_write();
+  // It holds settings and logs that only administrators may ask for.
+  const mode_t usual = ::umask(S_IRWXG | S_IRWXO);
+  const bool opened = archive.Open(name);
+  ::umask(usual);
+  if (!opened) return cannot_write();
 
   StatusLine line(environment);
   line.Show("debug bundle: looking for the nodes");

@@ -1,6 +1,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdlib>
 #include <random>
 #include <set>
@@ -14,6 +15,7 @@
 #include "base/status_macros.h"
 #include "cli/commands/debug_commands.h"
 #include "cli/commands/debug_recover_report.h"
+#include "cli/io/output_file.h"
 #include "cli/io/progress.h"
 #include "node/recovery/offline_recovery.h"
 #include "storage/leveldb/leveldb_engine_source.h"
@@ -63,11 +65,15 @@ bool IsConfirmed(const node::RecoveryPlan& plan, const DebugRecoverArguments& ar
          (arguments.allow_empty || plan.Count(node::ShardPlan::Fate::kEmptied) == 0);
 }
 
-ExitCode SaveSurvey(Context& context, Disk& disk, const node::OfflineRecovery& recovery,
+ExitCode SaveSurvey(Context& context, const node::OfflineRecovery& recovery,
                     const std::string& file) {
-  const absl::Status saved =
-      ReplaceFileDurably(disk, file, node::EncodeSurveys(recovery.surveys()));
-  if (!saved.ok()) return ReportFailure(context.environment().err, saved, "name another file");
+  // It holds no secret, and other users carry it to the other machines.
+  OutputFile out;
+  if (!out.Open(file) || !out.Write(node::EncodeSurveys(recovery.surveys())) || !out.Commit()) {
+    const int error = errno;
+    return ReportFailure(context.environment().err, DiskError(error, "write " + file),
+                         "name another file");
+  }
   context.MakePrinter().PrintSingle({{"survey", file, Field::Use::kValue}});
   return kExitOk;
 }
@@ -121,7 +127,7 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
         "is unreadable counts as lost (docs/disaster-recovery.md)");
   }
   if (!arguments.save_survey.empty()) {
-    return SaveSurvey(context, disk, *recovery, arguments.save_survey);
+    return SaveSurvey(context, *recovery, arguments.save_survey);
   }
   if (arguments.apply && recovery->plan().ChangesAnything()) {
     return Apply(context, *recovery, arguments, line);

@@ -1,8 +1,10 @@
 """Disks that are full or cannot be read."""
 
+import contextlib
 import os
 import pathlib
 import shutil
+import stat
 import subprocess
 from collections.abc import Callable, Iterator
 
@@ -192,3 +194,33 @@ def test_a_replica_whose_tables_are_removed_is_repaired_once_a_backup_meets_the_
     other = next(n for n in cluster.nodes if n is not victim)
     for i in range(16):
         assert get(other, i) == b"v" * 100_000
+
+
+def modes_below(path: pathlib.Path) -> set[int]:
+    modes = set()
+    for one in (path, *path.rglob("*")):
+        with contextlib.suppress(FileNotFoundError):
+            modes.add(stat.S_IMODE(one.stat().st_mode))
+    return modes
+
+
+def test_data_backups_and_bundles_are_private_and_exports_follow_the_umask(
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(3, ["--shards=16"])
+    new, open_to_all, of_a_group = cluster.nodes
+    for node, mode in ((open_to_all, 0o755), (of_a_group, 0o750)):
+        node.data.mkdir(parents=True)
+        node.data.chmod(mode)
+    for node in cluster.nodes:
+        node.start(umask=0o022)
+    cluster.wait_until_ready()
+    Shell(program, new, tmp_path).run(
+        "umask 022 && flotilla put k v && flotilla backup create backup"
+        " && flotilla debug bundle bundle.tar && flotilla export keys.jsonl")
+    for private in (new.data, open_to_all.data, tmp_path / "backup"):
+        assert modes_below(private) == {0o700, 0o600}
+    assert open_to_all.has_logged("data_folder_restricted")
+    assert modes_below(of_a_group.data) == {0o750, 0o700, 0o600}
+    assert modes_below(tmp_path / "bundle.tar") == {0o600}
+    assert modes_below(tmp_path / "keys.jsonl") == {0o644}
