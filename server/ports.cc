@@ -11,12 +11,12 @@ namespace flotilla::server {
 namespace {
 
 Failure CannotListen(const char* port, const absl::Status& why) {
+  const char* const remedy = absl::IsNotFound(why) ? "wait until this machine has the address"
+                                                   : "stop the process that uses the port";
   return {.code = ExitCode::kAddress,
           .what = absl::StrCat("cannot serve ", port),
           .why = std::string(StdView(why.message())),
-          .remedy = absl::StrCat("stop the process that uses the port, or choose another address "
-                                 "with --listen-",
-                                 port)};
+          .remedy = absl::StrCat(remedy, ", or choose another address with --listen-", port)};
 }
 
 Listener::Options ListenerOptions(const char* port, int descriptor_limit,

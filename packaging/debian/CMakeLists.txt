@@ -37,7 +37,11 @@ endmacro()
 
 debian_package(server flotilla-server database "This package runs a node as a systemd service.")
 debian_package(tool flotilla database "This package has the command-line tool and the manual.")
-debian_package(library libflotilla-client0 libs "This package has the C++ client library.")
+# Each SONAME has a package of its own, so an upgrade leaves installed programs their library.
+# That of release 0.2.0 is libflotilla-client0, which shares no file with this one.
+get_target_property(soversion flotilla_client_shared SOVERSION)
+debian_package(library libflotilla-client${soversion} libs
+  "This package has the C++ client library.")
 debian_package(headers libflotilla-client-dev libdevel "This package has the client's headers.")
 
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)

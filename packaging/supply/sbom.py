@@ -15,9 +15,10 @@ PACKAGES = pathlib.Path("out/packages")
 FOLDER = pathlib.Path("out/sbom")
 STATUS = pathlib.Path("/var/lib/dpkg/status")
 OS_RELEASE = pathlib.Path("/etc/os-release")
-# What packaging/debian/CMakeLists.txt puts into each package.
+# What packaging/debian/CMakeLists.txt puts into each package. The library's name ends in the
+# version of its SONAME, which is left out here.
 TARGETS = {"flotilla-server": "flotillad", "flotilla": "flotilla",
-           "libflotilla-client0": "flotilla_client_shared",
+           "libflotilla-client": "flotilla_client_shared",
            "libflotilla-client-dev": "flotilla_testing"}
 
 
@@ -71,7 +72,7 @@ def main() -> None:
         raise MissingData(f"{PACKAGES} has no packages; run `make package`")
     release = release_in(OS_RELEASE.read_text())
     for package in own:
-        compiled_in = packages_compiled_into(BUILD, TARGETS[package.name])
+        compiled_in = packages_compiled_into(BUILD, TARGETS[package.name.rstrip("0123456789.")])
         write(package.name, of_package(package, own, machine, release, compiled_in))
 
 
