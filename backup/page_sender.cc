@@ -47,7 +47,7 @@ absl::Status PageSender::CheckLimits(const kv::Limits& needed) {
     return Send(shard, {.step = RestorePage::Step::kCheck, .keys = {largest}});
   });
   if (!absl::IsFailedPrecondition(checked)) return checked;
-  return Annotate(checked, "the backup needs --max-key-size " +
+  return Annotate(checked, "the backup needs a cluster that was founded with --max-key-size " +
                                std::to_string(needed.max_key_bytes) + " and --max-value-size " +
                                std::to_string(needed.max_value_bytes));
 }

@@ -49,6 +49,31 @@ absl::Status TooOld(NodeId node, uint32_t supported, uint32_t version) {
       std::to_string(supported) + "; start it with a newer release");
 }
 
+// The node serves on, because a refusal would let one edit of a shared file stop all nodes.
+void WarnOfFixedSettings(const FoundingPlan& own, const FoundingPlan& fixed, Logger& logger) {
+  const auto compare = [&](const char* setting, uint64_t value, uint64_t cluster_value,
+                           const char* effect) {
+    if (value == cluster_value) return;
+    logger.Warning("setting_fixed_at_founding",
+                   {{"setting", setting},
+                    {"value", value},
+                    {"cluster_value", cluster_value},
+                    {"why", std::string("the cluster was founded with another value; ") + effect}});
+  };
+  const auto compare_limit = [&](const char* setting, size_t kv::Limits::*limit) {
+    compare(setting, own.limits.*limit, fixed.limits.*limit,
+            own.limits.*limit < fixed.limits.*limit
+                ? "this node refuses requests that the cluster would take"
+                : "to raise it, restore a backup into a new cluster");
+  };
+  compare("shards", own.shards, fixed.shards, "flotilla shard split adds shards");
+  compare("replicas", own.replicas, fixed.replicas,
+          "to change it, restore a backup into a new cluster");
+  compare_limit("max-key-size", &kv::Limits::max_key_bytes);
+  compare_limit("max-value-size", &kv::Limits::max_value_bytes);
+  compare_limit("max-command-size", &kv::Limits::max_command_bytes);
+}
+
 }  // namespace
 
 ClusterJoin::ClusterJoin(Hello hello, DataFolder& folder, Clock& clock, Executor& executor,
@@ -67,6 +92,7 @@ ClusterJoin::ClusterJoin(Hello hello, DataFolder& folder, Clock& clock, Executor
 ClusterJoin::~ClusterJoin() { executor_.Cancel(timer_); }
 
 void ClusterJoin::Start() {
+  if (joined()) WarnOfFixedSettings(hello_.plan, folder_.identity().plan, logger_);
   executor_.Post(lifetime_.Guard([this] {
     for (const NodeAddress& founder : folder_.identity().founders) {
       if (founder.node != hello_.self.node) peers_.emplace(founder.node, founder);
@@ -424,6 +450,7 @@ void ClusterJoin::Save(ClusterId cluster, std::vector<NodeAddress> founders,
     return;
   }
   logger_.Info("cluster_joined", {{"cluster", cluster}});
+  WarnOfFixedSettings(hello_.plan, folder_.identity().plan, logger_);
   listener_.OnClusterVersion(folder_.identity().cluster_version);
   last_refusal_.clear();
   for (const NodeAddress& founder : folder_.identity().founders) {

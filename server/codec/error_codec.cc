@@ -72,7 +72,8 @@ Failure FailureOf(kv::ResultCode code) {
               "the number would leave 64 bits"};
     case kv::ResultCode::kTooLarge:
       return {Code::kFailedPrecondition, v1::REASON_VALUE_TOO_LARGE, v1::OUTCOME_NOT_APPLIED,
-              "the value would become longer than max-value-size allows"};
+              "the value would become longer than max-value-size allows, which was fixed when "
+              "the cluster was founded"};
     case kv::ResultCode::kWrongType:
       return {Code::kInvalidArgument, v1::REASON_INVALID_REQUEST, v1::OUTCOME_NOT_APPLIED,
               "the key holds a Redis hash"};
@@ -90,7 +91,8 @@ Failure FailureOf(kv::ResultCode code) {
               "the key belongs to another shard; refresh the shard map"};
     case kv::ResultCode::kInvalid:
       return {Code::kInvalidArgument, v1::REASON_INVALID_REQUEST, v1::OUTCOME_NOT_APPLIED,
-              "the shard refused the command as invalid"};
+              "the shard refused the command as invalid; its limits are the max-key-size, "
+              "max-value-size and max-command-size that the cluster was founded with"};
     case kv::ResultCode::kEntryFull:
       return {Code::kResourceExhausted, v1::REASON_OVERLOADED, v1::OUTCOME_NOT_APPLIED,
               "too many large values are read or written at once; try again"};

@@ -15,8 +15,8 @@ constexpr size_t kCommandsMax = 128;
 // A node's limits may be wider than those that the cluster was founded with.
 node::Error ErrorOf(const node::WriteReply& reply) {
   if (!reply.error.ok() || reply.result.code == kv::ResultCode::kOk) return reply.error;
-  return node::InvalidRequest(
-      absl::InvalidArgumentError("the command exceeds the cluster's limits"));
+  return node::InvalidRequest(absl::InvalidArgumentError(
+      "the command exceeds the cluster's limits, fixed at its founding"));
 }
 
 bool IsForLackOfSpace(const node::Error& error) {
