@@ -8,6 +8,7 @@ flotilla_library(base
     net/name_resolver.cc
     posix/posix_clock.cc
     posix/posix_name_resolver.cc
+    posix/posix_small_file.cc
   PROGRAM_SOURCES
     disk.cc
     metrics.cc
@@ -46,6 +47,7 @@ flotilla_library(base
     posix/posix_executor.h
     posix/posix_name_resolver.h
     posix/posix_sequence.h
+    posix/posix_small_file.h
   DEPS
     Threads::Threads
     absl::any_invocable
@@ -56,4 +58,21 @@ flotilla_library(base
     absl::statusor
   PRIVATE_DEPS
     isal
+)
+
+# Certificates and keys, for nodes and clients. The rest of base needs no OpenSSL.
+flotilla_library(base_tls
+  SOURCES
+    net/pem.cc
+    net/tls_files.cc
+    posix/posix_tls_files.cc
+  HEADERS
+    net/pem.h
+    net/tls_files.h
+    posix/posix_tls_files.h
+  DEPS
+    flotilla::base
+  PRIVATE_DEPS
+    absl::strings
+    OpenSSL::Crypto
 )

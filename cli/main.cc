@@ -32,7 +32,7 @@ StatusOr<ClusterStatus> DescribeCluster(const std::string& endpoints,
                                         std::chrono::milliseconds timeout) {
   auto parsed = client::ParseEndpoints(endpoints);
   if (!parsed.ok()) return parsed.status();
-  auto login = client::Login::Of(credentials);
+  auto login = client::Login::Of(endpoints, credentials);
   if (!login.ok()) return login.status();
   ClusterStatus cluster = client::AskAllNodes(*parsed, *login, timeout);
   for (const NodeStatus& node : cluster.nodes) {

@@ -1,4 +1,6 @@
 // Declares the options for credentials, and the commands cert, auth, user and role.
+#include <cerrno>
+#include <cstring>
 #include <fstream>
 
 #include "cli/command_tree.h"
@@ -47,9 +49,10 @@ void AddCredentials(CLI::App& app, Credentials& credentials) {
     // The check keeps what it reads, because a pipe can be read only once.
     const auto read = [&field](const std::string& path) {
       std::ifstream file(path);
+      if (!file.is_open()) return "cannot read " + path + ": " + std::strerror(errno);
       const StatusOr<std::string> line = ReadSecretLine(file);
       if (line.ok()) field = *line;
-      return file.is_open() ? line.status().message() : "cannot read " + path;
+      return std::string(line.status().message());
     };
     app.add_option(name)
         ->description(description)

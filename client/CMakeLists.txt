@@ -119,6 +119,7 @@ flotilla_library(client
     flotilla::client_core
     gRPC::grpc++
   PRIVATE_DEPS
+    flotilla::base_tls
     flotilla::client_codec
     flotilla::proto_auth
     flotilla::proto_cluster_service
@@ -154,6 +155,7 @@ target_link_options(flotilla_client_shared PRIVATE
   -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exported_symbols.map)
 target_link_libraries(flotilla_client_shared PRIVATE
   absl::strings
+  flotilla::base_tls
   flotilla::proto_auth
   flotilla::proto_cluster_service
   flotilla::proto_google_rpc

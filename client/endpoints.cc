@@ -35,9 +35,9 @@ bool IsPort(std::string_view text) {
 }
 
 StatusOr<std::string> ParseEndpoint(std::string_view endpoint) {
-  const std::string_view address = WithoutPlainScheme(endpoint);
+  const std::string_view address = WithoutScheme(endpoint);
   if (address.find("://") != std::string_view::npos) {
-    return Malformed(endpoint, "the scheme of a URL must be http, because nodes have no TLS");
+    return Malformed(endpoint, "the scheme of a URL must be http or https");
   }
   if (address.find_first_of("/?@") != std::string_view::npos) {
     return Malformed(endpoint, "a URL here has neither a path nor a user");

@@ -12,7 +12,8 @@ namespace flotilla::client {
 
 // Comma-separated; blanks around an endpoint do not count, and a missing port is 6170. IPv6
 // addresses are bracketed: "[::1]:6170". "http://host:6170/" works too, and so does one endpoint a
-// line. INVALID_ARGUMENT names the part that is wrong.
+// line. The result lacks the schemes; Login::Of sees to it that "https" means TLS. INVALID_ARGUMENT
+// names the part that is wrong.
 StatusOr<std::vector<std::string>> ParseEndpoints(std::string_view text);
 
 }  // namespace flotilla::client

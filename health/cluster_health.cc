@@ -248,9 +248,10 @@ class HealthCheck {
   void ExamineCertificate(const NodeStatus& status) {
     constexpr int64_t kDay = 86'400;
     const int64_t left = status.certificate_seconds_left.value_or(INT64_MAX);
-    if (left > 14 * kDay) return;
+    // A node of 0.2.0 reports only the time that is left.
+    if (!status.certificate_expiring.value_or(left <= 14 * kDay)) return;
     const std::string when =
-        left <= kDay ? "a day" : std::to_string((left + kDay - 1) / kDay) + " days";
+        left <= kDay ? "a day" : std::to_string((left - 1) / kDay + 1) + " days";
     Add("certificate_expiring", status.node_id,
         "the certificate of " + NameOf(status.node_id) + ", or its authority, " +
             (left <= 0 ? "has expired" : "expires within " + when));

@@ -153,6 +153,9 @@ NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response) {
   if (response.has_certificate_seconds_left()) {
     status.certificate_seconds_left = response.certificate_seconds_left();
   }
+  if (response.has_certificate_expiring()) {
+    status.certificate_expiring = response.certificate_expiring();
+  }
   for (const v1::UnresolvedName& name : response.unresolved_names()) {
     status.unresolved_names.push_back({name.name(), name.why()});
   }

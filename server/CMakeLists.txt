@@ -348,6 +348,7 @@ flotilla_library(server
   DEPS
     absl::statusor
     flotilla::base
+    flotilla::base_tls
     flotilla::node
     flotilla::proto_kv
     flotilla::server_codec

@@ -8,17 +8,30 @@
 
 namespace flotilla {
 
-// Turns "http://host:6170/" into "host:6170". Other schemes stay and are refused by the caller,
-// because "https" promises encryption.
-inline std::string_view WithoutPlainScheme(std::string_view address) {
+// The scheme is in lower case, and the address may have it in any.
+inline bool HasScheme(std::string_view address, std::string_view scheme) {
   const auto lower = [](unsigned char c) { return std::tolower(c); };
-  for (const std::string_view scheme : {"http://", "grpc://", "tcp://"}) {
-    if (!std::ranges::equal(address.substr(0, scheme.size()), scheme, {}, lower)) continue;
+  return std::ranges::equal(address.substr(0, scheme.size()), scheme, {}, lower);
+}
+
+// Turns "https://host:6170/" into "host:6170". Unknown schemes stay and are refused by the caller,
+// who must also honour AsksForTls.
+inline std::string_view WithoutScheme(std::string_view address) {
+  for (const std::string_view scheme : {"http://", "https://", "grpc://", "grpcs://", "tcp://"}) {
+    if (!HasScheme(address, scheme)) continue;
     address.remove_prefix(scheme.size());
     break;
   }
   if (address.ends_with('/')) address.remove_suffix(1);
   return address;
+}
+
+// Whether any address in the list has a scheme that promises encryption.
+inline bool AsksForTls(std::string_view addresses) {
+  for (; !addresses.empty(); addresses.remove_prefix(1)) {
+    if (HasScheme(addresses, "https://") || HasScheme(addresses, "grpcs://")) return true;
+  }
+  return false;
 }
 
 }  // namespace flotilla

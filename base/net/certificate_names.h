@@ -27,6 +27,18 @@ inline bool IsUserName(std::string_view name) {
   return !name.empty() && name.size() <= 64 && std::ranges::all_of(name, fits);
 }
 
+// Kubernetes shows its secrets in base64, where "-----BEGIN" looks like this.
+inline constexpr std::string_view kPemInBase64 = "LS0tLS1CRUdJT";
+
+// An environment variable may hold a file's PEM text in place of its name.
+inline bool IsPemText(std::string_view name) {
+  return name.find("-----BEGIN ") != std::string_view::npos || name.starts_with(kPemInBase64);
+}
+// Returns what messages and reports may show of a file's name, which could be a private key.
+inline std::string_view WithoutPemText(std::string_view name) {
+  return IsPemText(name) ? "(PEM text)" : name;
+}
+
 // These are paths without the ending ".crt" or ".key".
 inline std::string AuthorityStem(const std::string& folder) { return folder + "/ca"; }
 inline std::string NodeStem(const std::string& folder, NodeId node) {

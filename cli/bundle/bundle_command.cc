@@ -135,7 +135,8 @@ ExitCode RunDebugBundle(Context& context, const BundleArguments& arguments) {
     return context.Report(
         kName, Status(StatusCode::kInternal, "cannot write " + name + ": " + std::strerror(errno)));
   };
-  const StatusOr<client::Login> login = client::Login::Of(environment.credentials);
+  const StatusOr<client::Login> login =
+      client::Login::Of(context.options.endpoints, environment.credentials);
   if (!login.ok()) return context.Report(kName, login.status());
   OutputFile archive;
   // It holds settings and logs that only administrators may ask for.

@@ -16,8 +16,9 @@ namespace flotilla::cli {
 
 namespace {
 
-// A machine whose clock is behind should take a new certificate too.
-constexpr long kBackdatedSeconds = 3600;
+// A machine whose clock is behind should take a new certificate too. A short-lived one is
+// backdated less, since nodes measure the warning of its expiry by its whole lifetime.
+constexpr std::chrono::seconds kMaxBackdating = std::chrono::hours(1);
 
 struct Pair {
   std::shared_ptr<X509> certificate;
@@ -36,7 +37,8 @@ Pair NewCertificate(const std::string& name, std::chrono::seconds lifetime) {
   X509* const certificate = pair.certificate.get();
   X509_set_version(certificate, X509_VERSION_3);
   ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), RandomNumber());
-  X509_gmtime_adj(X509_getm_notBefore(certificate), -kBackdatedSeconds);
+  X509_gmtime_adj(X509_getm_notBefore(certificate),
+                  -std::min(kMaxBackdating, lifetime / 4).count());
   X509_gmtime_adj(X509_getm_notAfter(certificate), lifetime.count());
   X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
                              reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);

@@ -13,7 +13,7 @@ namespace flotilla::client {
 StatusOr<AnyNode> AnyNode::Of(std::string_view endpoints, const AdminOptions& options) {
   auto parsed = ParseEndpoints(endpoints);
   if (!parsed.ok()) return parsed.status();
-  auto login = Login::Of(options.credentials);
+  auto login = Login::Of(endpoints, options.credentials);
   if (!login.ok()) return login.status();
   return AnyNode{*std::move(parsed), *std::move(login), options.timeout};
 }

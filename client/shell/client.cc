@@ -195,7 +195,7 @@ StatusOr<std::unique_ptr<Client>> Client::Connect(std::string_view endpoints,
   if (Status refused = CheckOptions(options); !refused.ok()) return refused;
   auto parsed = client::ParseEndpoints(endpoints);
   if (!parsed.ok()) return parsed.status();
-  auto login = client::Login::Of(options.credentials);
+  auto login = client::Login::Of(endpoints, options.credentials);
   if (!login.ok()) return login.status();
   auto impl = std::make_unique<Impl>(options, *std::move(parsed), *std::move(login));
   return std::unique_ptr<Client>(new Client(std::move(impl)));

@@ -184,7 +184,7 @@ StatusOr<std::unique_ptr<Admin>> Admin::Connect(std::string_view endpoints, Admi
     return Status(StatusCode::kInvalidArgument, "AdminOptions: timeouts must be positive",
                   reason::kInvalidRequest);
   }
-  auto login = client::Login::Of(options.credentials);
+  auto login = client::Login::Of(endpoints, options.credentials);
   if (!login.ok()) return login.status();
   auto channel = std::make_unique<client::GrpcAdminChannel>(*std::move(parsed), *std::move(login),
                                                             options.attempt_timeout);

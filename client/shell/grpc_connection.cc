@@ -86,10 +86,17 @@ std::string Essence(const std::string& message) {
   constexpr std::string_view kInnermost = "Failed to connect to remote host: ";
   const size_t at = message.rfind(kInnermost);
   if (at != std::string::npos) return message.substr(at + kInnermost.size());
+  if (message.ends_with("certificate verify failed")) {
+    return message +
+           "; the node's certificate is out of date, or not issued by an authority in "
+           "the CA file";
+  }
+  if (message.ends_with("wrong version number")) return message + "; the port does not speak TLS";
   const bool was_dropped =
       message.starts_with("failed to connect") &&
       (message.ends_with("Socket closed") || message.ends_with("reset by peer"));
-  return was_dropped ? message + "; the node may require TLS or a client certificate" : message;
+  return was_dropped ? message + "; the node may require TLS or a client certificate that it trusts"
+                     : message;
 }
 
 }  // namespace

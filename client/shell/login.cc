@@ -4,12 +4,17 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <fstream>
+#include <ctime>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "base/mutex.h"
+#include "base/net/address_text.h"
 #include "base/net/certificate_names.h"
+#include "base/net/tls_files.h"
+#include "base/posix/posix_tls_files.h"
+#include "base/status_macros.h"
 #include <grpcpp/client_context.h>
 #include <grpcpp/security/credentials.h>
 
@@ -23,13 +28,6 @@ constexpr std::pair<const char*, std::string Credentials::*> kVariables[] = {
     {"FLOTILLA_USER", &Credentials::user},           {"FLOTILLA_PASSWORD", &Credentials::password},
     {"FLOTILLA_TOKEN", &Credentials::token}};
 
-// Returns "" unless the file holds PEM.
-std::string ReadPem(const std::string& path) {
-  std::string text;
-  std::getline(std::ifstream(path), text, '\0');
-  return text.find("-----BEGIN ") == std::string::npos ? "" : text;
-}
-
 void FindFiles(Credentials& given) {
   if (given.certs_folder.empty()) return;
   if (given.ca_file.empty()) given.ca_file = AuthorityStem(given.certs_folder) + ".crt";
@@ -39,14 +37,15 @@ void FindFiles(Credentials& given) {
   given.key_file = stem + ".key";
 }
 
-std::string ComplaintAbout(const Credentials& given) {
+std::string ComplaintAbout(const Credentials& given, std::string_view endpoints) {
   if (given.cert_file.empty() != given.key_file.empty())
-    return "a certificate and its key come together";
+    return "a certificate and its key come together; name a file that holds both twice";
   if (!given.cert_file.empty() && given.ca_file.empty())
     return "a certificate needs the authority's file too";
-  for (const std::string& path : {given.ca_file, given.cert_file, given.key_file}) {
-    if (!path.empty() && ReadPem(path).empty())
-      return path + " is missing, unreadable, or not in PEM";
+  // The system's authorities are trusted only when named, since a cluster usually has its own.
+  if (given.ca_file.empty() && AsksForTls(endpoints)) {
+    return "an https endpoint needs TLS, but no authority is named to verify the nodes; set "
+           "--ca-file or --certs (FLOTILLA_CA_FILE, FLOTILLA_CERTS)";
   }
   if (!std::ranges::all_of(given.token, absl::ascii_isgraph)) return "the token is malformed";
   if (!given.password.empty() && given.user.empty()) return "a password needs a user";
@@ -57,23 +56,59 @@ std::string ComplaintAbout(const Credentials& given) {
   return "";
 }
 
+Status BadCredentials(std::string_view why) {
+  return Status(StatusCode::kInvalidArgument, "credentials: " + std::string(why),
+                reason::kInvalidRequest);
+}
+
 }  // namespace
 
-StatusOr<Login> Login::Of(Credentials credentials) {
+class Login::Tls {
+ public:
+  explicit Tls(TlsFiles names) : names_(std::move(names)) {}
+
+  // Takes the files if they have changed and are usable.
+  absl::Status Read() {
+    FLOTILLA_ASSIGN_OR_RETURN(TlsFiles contents, ReadTlsFiles(names_));
+    MutexLock lock(mu_);
+    if (!pem_.authorities.empty() && contents == contents_) return absl::OkStatus();
+    FLOTILLA_ASSIGN_OR_RETURN(
+        DecodedTlsFiles files,
+        DecodeTlsFiles(names_, contents, TlsRole::kClient, std::time(nullptr)));
+    contents_ = std::move(contents);
+    pem_ = std::move(files.pem);
+    return absl::OkStatus();
+  }
+
+  // Precondition: Read has succeeded once. Given no authority, gRPC would trust the system's.
+  grpc::SslCredentialsOptions Options() const {
+    MutexLock lock(mu_);
+    return {pem_.authorities, pem_.key, pem_.certificate};
+  }
+
+ private:
+  const TlsFiles names_;
+  mutable Mutex mu_;
+  TlsFiles contents_ ABSL_GUARDED_BY(mu_);
+  TlsFiles pem_ ABSL_GUARDED_BY(mu_);
+};
+
+StatusOr<Login> Login::Of(std::string_view endpoints, Credentials credentials) {
   const auto is_empty = [&](const auto& variable) {
     return (credentials.*variable.second).empty();
   };
   if (std::ranges::all_of(kVariables, is_empty)) credentials = Credentials::FromEnvironment();
   FindFiles(credentials);
   absl::StripAsciiWhitespace(&credentials.token);
-  if (const std::string complaint = ComplaintAbout(credentials); !complaint.empty()) {
-    return Status(StatusCode::kInvalidArgument, "credentials: " + complaint,
-                  reason::kInvalidRequest);
-  }
+  const std::string complaint = ComplaintAbout(credentials, endpoints);
+  if (!complaint.empty()) return BadCredentials(complaint);
   Login login;
-  login.ca_file_ = credentials.ca_file;
-  login.cert_file_ = credentials.cert_file;
-  login.key_file_ = credentials.key_file;
+  if (!credentials.ca_file.empty()) {
+    login.tls_ = std::make_shared<Tls>(
+        TlsFiles{credentials.ca_file, credentials.cert_file, credentials.key_file});
+    const absl::Status usable = login.tls_->Read();
+    if (!usable.ok()) return BadCredentials(StdView(usable.message()));
+  }
   if (!credentials.token.empty()) {
     login.authorization_ = "Bearer " + credentials.token;
   } else if (!credentials.password.empty()) {
@@ -84,13 +119,10 @@ StatusOr<Login> Login::Of(Credentials credentials) {
 }
 
 std::shared_ptr<grpc::ChannelCredentials> Login::ForChannel() const {
-  if (ca_file_.empty()) return grpc::InsecureChannelCredentials();
-  const grpc::SslCredentialsOptions pem{ReadPem(ca_file_), ReadPem(key_file_), ReadPem(cert_file_)};
-  // Given no authority, gRPC would trust those of the system.
-  const bool is_whole =
-      !pem.pem_root_certs.empty() &&
-      (cert_file_.empty() || (!pem.pem_private_key.empty() && !pem.pem_cert_chain.empty()));
-  return is_whole ? grpc::SslCredentials(pem) : nullptr;
+  if (tls_ == nullptr) return grpc::InsecureChannelCredentials();
+  // A renewal may be half done, or the caller may have closed its pipe.
+  tls_->Read().IgnoreError();
+  return grpc::SslCredentials(tls_->Options());
 }
 
 void Login::Sign(grpc::ClientContext& call) const {
@@ -105,7 +137,10 @@ inline namespace client_v1 {
 Credentials Credentials::FromEnvironment() {
   Credentials credentials;
   for (const auto& [name, field] : client::kVariables) {
-    if (const char* value = ::secure_getenv(name)) credentials.*field = value;
+    std::string& text = credentials.*field;
+    if (const char* value = ::secure_getenv(name)) text = value;
+    // A variable that is filled from a file often keeps that file's last line end.
+    text.erase(text.find_last_not_of("\r\n") + 1);
   }
   return credentials;
 }

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "flotilla/credentials.h"
 #include "flotilla/status.h"
@@ -18,17 +19,18 @@ namespace flotilla::client {
 // A value. The default is an anonymous caller in plain text.
 class Login {
  public:
-  // INVALID_ARGUMENT: a file is unreadable, or the parts do not fit together.
-  static StatusOr<Login> Of(Credentials credentials);
+  // `endpoints` is the list as the user wrote it. INVALID_ARGUMENT: a file is unusable, the parts
+  // do not fit together, or an endpoint asks for TLS and the credentials name no authority.
+  static StatusOr<Login> Of(std::string_view endpoints, Credentials credentials);
 
-  // Returns null while a file is unreadable, which makes a channel fail its calls.
+  // Reads the files again, and uses the last good ones while they are unusable. Thread-safe.
   std::shared_ptr<grpc::ChannelCredentials> ForChannel() const;
   void Sign(grpc::ClientContext& call) const;
 
  private:
-  std::string ca_file_;
-  std::string cert_file_;
-  std::string key_file_;
+  class Tls;
+
+  std::shared_ptr<Tls> tls_;  // null: plain text
   std::string authorization_;
 };
 

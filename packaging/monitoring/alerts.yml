@@ -115,7 +115,11 @@ groups:
           runbook_url: file:///usr/share/doc/flotilla/docs/alerts/connections-refused.md
 
       - alert: FlotillaCertificateExpiring
-        expr: flotilla_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        # The second part is for nodes of 0.2.0, which export only the expiry.
+        expr: >-
+          flotilla_certificate_warning_timestamp_seconds < time()
+          or (flotilla_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          unless flotilla_certificate_warning_timestamp_seconds)
         for: 10m
         labels: {severity: warning}
         annotations:

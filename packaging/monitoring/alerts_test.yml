@@ -347,6 +347,10 @@ tests:
     input_series:
       - series: flotilla_certificate_expiry_timestamp_seconds{job="flotilla",instance="a",certificate="node"}
         values: '1000000x30'
+      - series: flotilla_certificate_expiry_timestamp_seconds{job="flotilla",instance="b",certificate="node"}
+        values: '18000x30'
+      - series: flotilla_certificate_warning_timestamp_seconds{job="flotilla",instance="b",certificate="node"}
+        values: '720x30'
     alert_rule_test:
       - alertname: FlotillaCertificateExpiring
         eval_time: 30m
@@ -355,11 +359,19 @@ tests:
             exp_annotations:
               summary: The node certificate of a ends within two weeks
               runbook_url: file:///usr/share/doc/flotilla/docs/alerts/certificate-expiring.md
+          - exp_labels: {severity: warning, job: flotilla, instance: b, certificate: node}
+            exp_annotations:
+              summary: The node certificate of b ends within two weeks
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/certificate-expiring.md
   - name: FlotillaCertificateExpiring is quiet
     interval: 1m
     input_series:
       - series: flotilla_certificate_expiry_timestamp_seconds{job="flotilla",instance="a",certificate="node"}
         values: '1300000x30'
+      - series: flotilla_certificate_expiry_timestamp_seconds{job="flotilla",instance="b",certificate="node"}
+        values: '86400x30'
+      - series: flotilla_certificate_warning_timestamp_seconds{job="flotilla",instance="b",certificate="node"}
+        values: '69120x30'
     alert_rule_test:
       - alertname: FlotillaCertificateExpiring
         eval_time: 30m

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/net/address_text.h"
 #include "base/status_macros.h"
 #include "server/config/settings.h"
 
@@ -55,6 +56,33 @@ absl::Status CheckConsent(const Configuration& configuration, bool may_lose_data
       configuration.origins.at("test.break"), ": ", FormatValue(configuration.options.breakage),
       " breaks the store's promises on purpose, and data gets lost; pass ", AbslView(kConsent),
       " on the command line to accept that"));
+}
+
+// An address keeps no scheme, so this looks at the text of the assignments that are in effect.
+absl::Status CheckSchemes(const Configuration& configuration,
+                          const std::vector<Assignment>& assignments) {
+  const ServerOptions& options = configuration.options;
+  for (const auto& [name, value, origin] : assignments) {
+    const bool is_dialled = name == "join" || name == "advertise-peer";
+    const bool is_address =
+        is_dialled || name.starts_with("listen-") || name.starts_with("advertise-");
+    if (!is_address || !AsksForTls(value) || configuration.origins.at(name) != origin) continue;
+    if (!UsesTls(options)) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          origin, ": ", value, " asks for TLS; set tls.dir, or tls.ca, tls.cert and tls.key"));
+    }
+    if (is_dialled && options.tls_mode == TlsMode::kAccept) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          origin, ": ", value, " asks for TLS, but tls.mode accept dials peers in plain text"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// A variable that is filled from a file often keeps that file's last line end.
+std::string WithoutLineEnd(std::string value) {
+  value.erase(value.find_last_not_of("\r\n") + 1);
+  return value;
 }
 
 }  // namespace
@@ -114,7 +142,11 @@ absl::StatusOr<std::vector<Assignment>> ReadEnvironment(const std::vector<std::s
     }
     const auto it = settings.find(name);
     if (it != settings.end()) {
-      assignments.push_back({std::string(it->second->name), variable.substr(equals + 1),
+      const std::string value = variable.substr(equals + 1);
+      // A node may have its data in a folder whose name ends that way.
+      const bool is_exact = it->second->name == "data-dir";
+      assignments.push_back({std::string(it->second->name),
+                             is_exact ? value : WithoutLineEnd(value),
                              absl::StrCat("environment ", name)});
     } else if (const Setting* nearest = MisspeltSetting(name); nearest != nullptr) {
       return absl::InvalidArgumentError(absl::StrCat("environment: there is no setting ", name,
@@ -154,6 +186,7 @@ absl::StatusOr<Configuration> Configure(const CommandLine& command_line,
   all.insert(all.end(), command_line.flags.begin(), command_line.flags.end());
   FLOTILLA_ASSIGN_OR_RETURN(Configuration configuration, Merge(all));
   FLOTILLA_RETURN_IF_ERROR(Validate(configuration.options));
+  FLOTILLA_RETURN_IF_ERROR(CheckSchemes(configuration, all));
   FLOTILLA_RETURN_IF_ERROR(CheckConsent(configuration, command_line.may_lose_data));
   return configuration;
 }

@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "base/decimal.h"
 #include "base/net/address_text.h"
+#include "base/net/certificate_names.h"
 #include "base/status_macros.h"
 
 namespace flotilla::server {
@@ -88,7 +89,7 @@ absl::Status ParseValue(std::string_view text, Duration* value) {
 }
 
 absl::Status ParseValue(std::string_view text, Address* value) {
-  text = WithoutPlainScheme(text);
+  text = WithoutScheme(text);
   const size_t colon = text.rfind(':');
   const bool has_host = colon != std::string_view::npos && colon != 0;
   const std::optional<uint16_t> port = ParseNumber<uint16_t>(text.substr(colon + 1));
@@ -128,7 +129,7 @@ absl::Status ParseValue(std::string_view text, LogLevel* value) {
 
 std::string FormatValue(uint64_t value) { return absl::StrCat(value); }
 std::string FormatValue(bool value) { return value ? "true" : "false"; }
-std::string FormatValue(const std::string& value) { return value; }
+std::string FormatValue(const std::string& value) { return std::string(WithoutPemText(value)); }
 std::string FormatValue(ByteSize value) {
   return FormatQuantity(static_cast<int64_t>(value.bytes), kSizeUnits);
 }

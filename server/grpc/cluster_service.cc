@@ -75,9 +75,12 @@ class ClusterService final : public StatusService {
     response.set_ready(node_.Ready() && (guard_ == nullptr || guard_->IsCertain()));
     if (credentials_.TakesTls()) {
       const auto certificate = credentials_.Certificate();
+      const WallTime now = guard_->clock().WallNow();
       response.set_certificate_seconds_left(
-          (std::min(certificate->end, certificate->authority_end) - guard_->clock().WallNow()) /
+          (std::min(certificate->own.end, certificate->authority.end) - now) /
           std::chrono::seconds(1));
+      response.set_certificate_expiring(
+          now >= std::min(certificate->own.warning, certificate->authority.warning));
     }
     response.set_server_version(server_version_);
     response.mutable_directory()->set_unknown_slots(CountUnknownSlots(node_.ShardMap()));

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <ctime>
 #include <utility>
-#include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "base/net/certificate_names.h"
+#include "base/net/pem.h"
 #include "base/status_macros.h"
 #include "openssl/err.h"
-#include "openssl/pem.h"
 #include "openssl/ssl.h"
 #include "openssl/x509v3.h"
 
@@ -16,33 +16,16 @@ namespace flotilla::server {
 
 namespace {
 
-using Certificates = std::vector<std::shared_ptr<X509>>;
-
-std::shared_ptr<BIO> ReaderOf(std::string_view text) {
-  return {BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_free};
-}
-
-// OpenSSL would otherwise ask the terminal.
-int NoPassphrase(char*, int, int, void*) { return -1; }
-
-// Returns none if any is malformed, as in a file that is still being written.
-Certificates ReadCertificates(std::string_view pem) {
-  Certificates all;
-  const std::shared_ptr<BIO> reader = ReaderOf(pem);
-  while (X509* one = PEM_read_bio_X509(reader.get(), nullptr, NoPassphrase, nullptr)) {
-    all.emplace_back(one, X509_free);
-  }
-  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) all.clear();
-  ERR_clear_error();
-  return all;
-}
-
-WallTime EndOf(const X509& certificate) {
+CertificateExpiry ExpiryOf(const X509& certificate) {
   // A certificate may end in the year 9999, which WallTime cannot hold.
-  constexpr time_t kLatest = 9'000'000'000;
-  std::tm end{};
-  ASN1_TIME_to_tm(X509_get0_notAfter(&certificate), &end);
-  return WallTime(std::chrono::seconds(std::clamp<time_t>(::timegm(&end), 0, kLatest)));
+  const auto clamped = [](std::time_t time) {
+    return WallTime(std::chrono::seconds(std::clamp<std::time_t>(time, 0, 9'000'000'000)));
+  };
+  constexpr std::time_t kTwoWeeks = std::time_t{14} * 86'400;
+  const std::time_t end = ToUnixTime(*X509_get0_notAfter(&certificate));
+  const std::time_t lifetime = end - ToUnixTime(*X509_get0_notBefore(&certificate));
+  // Tools that issue short-lived certificates renew them after a half or two thirds of their life.
+  return {.end = clamped(end), .warning = clamped(end - std::min(kTwoWeeks, lifetime / 5))};
 }
 
 absl::Status BadCertificate(const std::string& why) {
@@ -50,46 +33,105 @@ absl::Status BadCertificate(const std::string& why) {
   return absl::InvalidArgumentError(why);
 }
 
-absl::Status Load(const TlsFiles& pem, SSL_CTX* context) {
-  const Certificates authorities = ReadCertificates(pem.authorities);
-  const Certificates chain = ReadCertificates(pem.certificate);
-  const std::shared_ptr<EVP_PKEY> key(
-      PEM_read_bio_PrivateKey(ReaderOf(pem.key).get(), nullptr, NoPassphrase, nullptr),
-      EVP_PKEY_free);
-  if (authorities.empty())
-    return BadCertificate("the authorities are no whole certificates in PEM");
-  if (chain.empty()) return BadCertificate("the node's certificate is no whole certificate in PEM");
-  if (key == nullptr)
-    return BadCertificate("the key is no private key in PEM, or has a passphrase");
-  for (const auto& authority : authorities) {
-    X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
+absl::Status Load(const DecodedTlsFiles& files, SSL_CTX* context) {
+  X509_STORE* const store = SSL_CTX_get_cert_store(context);
+  // gRPC trusts every certificate in the file, also an intermediate without its root.
+  X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+  for (const auto& authority : files.authorities) {
+    X509_STORE_add_cert(store, authority.get());
     SSL_CTX_add_client_CA(context, authority.get());
   }
-  if (SSL_CTX_use_certificate(context, chain[0].get()) != 1)
-    return BadCertificate("the certificate is too weak");
-  for (size_t i = 1; i < chain.size(); ++i) SSL_CTX_add1_chain_cert(context, chain[i].get());
-  if (SSL_CTX_use_PrivateKey(context, key.get()) != 1 || SSL_CTX_check_private_key(context) != 1) {
-    return BadCertificate("the key does not belong to the certificate");
+  bool is_taken = SSL_CTX_use_certificate(context, files.chain[0].get()) == 1 &&
+                  SSL_CTX_use_PrivateKey(context, files.key.get()) == 1;
+  for (size_t i = 1; is_taken && i < files.chain.size(); ++i) {
+    is_taken = SSL_CTX_add1_chain_cert(context, files.chain[i].get()) == 1;
+  }
+  if (is_taken) return absl::OkStatus();
+  const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
+  return BadCertificate(absl::StrCat("OpenSSL refuses it: ", reason == nullptr ? "" : reason));
+}
+
+absl::Status CheckNames(X509& own, NodeId node) {
+  for (const std::string& name : {CertifiedNameOf(node), CertifiedNameOf(NodeId())}) {
+    constexpr unsigned kExactly =
+        X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
+    char* found = nullptr;
+    X509_check_host(&own, name.data(), name.size(), kExactly, &found);
+    // Peers compare the case too.
+    const bool has_name = found != nullptr && name == found;
+    OPENSSL_free(found);
+    if (has_name) continue;
+    return BadCertificate("the certificate is not that of node " + ToString(node) +
+                          ": it lacks the DNS name " + name +
+                          ", which no wildcard, URI or common name replaces");
   }
   return absl::OkStatus();
 }
 
-// Returns the earliest end among the certificates above the node's.
-absl::StatusOr<WallTime> Verify(SSL_CTX* context, int purpose) {
+std::string WhyUnverified(const X509_STORE_CTX& check, std::string_view authorities_name) {
+  const int error = X509_STORE_CTX_get_error(&check);
+  const X509* const culprit = X509_STORE_CTX_get_current_cert(&check);
+  if (culprit == nullptr) return X509_verify_cert_error_string(error);
+  const std::string which = "the certificate " + DescribeName(*X509_get_subject_name(culprit));
+  switch (error) {
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+      return absl::StrCat(which, " was issued by ", DescribeName(*X509_get_issuer_name(culprit)),
+                          ", which is neither an authority in ", AbslView(authorities_name),
+                          " nor an intermediate in this file");
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+      return absl::StrCat(which, " is self-signed, and not in ", AbslView(authorities_name));
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+      return which + " has expired: " + DescribeValidity(*culprit);
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+      return which + " is not yet valid by this machine's clock: " + DescribeValidity(*culprit);
+    case X509_V_ERR_INVALID_PURPOSE:
+      return which + " has key usages that do not allow both serverAuth and clientAuth";
+    default:
+      return which + ": " + X509_verify_cert_error_string(error);
+  }
+}
+
+// Returns the earliest times among the certificates above the node's.
+absl::StatusOr<CertificateExpiry> Verify(SSL_CTX* context, int purpose, bool up_to_root,
+                                         std::string_view authorities_name) {
   STACK_OF(X509)* intermediates = nullptr;
   SSL_CTX_get0_chain_certs(context, &intermediates);
   const std::shared_ptr<X509_STORE_CTX> check(X509_STORE_CTX_new(), X509_STORE_CTX_free);
   X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context),
                       SSL_CTX_get0_certificate(context), intermediates);
   X509_STORE_CTX_set_purpose(check.get(), purpose);
+  X509_VERIFY_PARAM* const rules = X509_STORE_CTX_get0_param(check.get());
+  // A handshake applies the security level to the authorities' keys too.
+  X509_VERIFY_PARAM_set_auth_level(rules, SSL_CTX_get_security_level(context));
+  if (up_to_root) X509_VERIFY_PARAM_clear_flags(rules, X509_V_FLAG_PARTIAL_CHAIN);
   if (X509_verify_cert(check.get()) != 1) {
-    return BadCertificate(std::string("the certificate must be valid for a server and a client: ") +
-                          X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())));
+    return BadCertificate(WhyUnverified(*check, authorities_name));
   }
   const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(check.get());
-  WallTime end = WallTime::max();
-  for (int i = 1; i < sk_X509_num(chain); ++i) end = std::min(end, EndOf(*sk_X509_value(chain, i)));
-  return end;
+  CertificateExpiry earliest;
+  for (int i = 1; i < sk_X509_num(chain); ++i) {
+    const CertificateExpiry one = ExpiryOf(*sk_X509_value(chain, i));
+    earliest = {std::min(earliest.end, one.end), std::min(earliest.warning, one.warning)};
+  }
+  return earliest;
+}
+
+// Returns the expiry of the node's authorities.
+absl::StatusOr<CertificateExpiry> LoadAndVerify(const DecodedTlsFiles& files, NodeId node,
+                                                std::string_view authorities_name,
+                                                SSL_CTX* context) {
+  const auto verify = [&](int purpose, bool up_to_root) {
+    return Verify(context, purpose, up_to_root, authorities_name);
+  };
+  FLOTILLA_RETURN_IF_ERROR(Load(files, context));
+  FLOTILLA_RETURN_IF_ERROR(CheckNames(*files.chain[0], node));
+  FLOTILLA_RETURN_IF_ERROR(verify(X509_PURPOSE_SSL_CLIENT, /*up_to_root=*/false).status());
+  // Some clients trust only the root, so its end counts wherever the files lead up to it.
+  auto expiry = verify(X509_PURPOSE_SSL_SERVER, /*up_to_root=*/true);
+  if (expiry.ok()) return expiry;
+  return verify(X509_PURPOSE_SSL_SERVER, /*up_to_root=*/false);
 }
 
 void SetRules(SSL_CTX* context, bool requires_client_certificate) {
@@ -112,39 +154,35 @@ void SetRules(SSL_CTX* context, bool requires_client_certificate) {
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<const NodeCertificate>> CheckCertificate(
-    TlsFiles pem, NodeId node, bool requires_client_certificate) {
+    const TlsFiles& names, const TlsFiles& contents, NodeId node,
+    bool requires_client_certificate) {
+  FLOTILLA_ASSIGN_OR_RETURN(DecodedTlsFiles files,
+                            DecodeTlsFiles(names, contents, TlsRole::kNode, std::time(nullptr)));
   const std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
   SetRules(context.get(), requires_client_certificate);
-  FLOTILLA_RETURN_IF_ERROR(Load(pem, context.get()));
-  X509* const own = SSL_CTX_get0_certificate(context.get());
-  for (const std::string& name : {CertifiedNameOf(node), CertifiedNameOf(NodeId())}) {
-    constexpr unsigned kExactly =
-        X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
-    if (X509_check_host(own, name.data(), name.size(), kExactly, nullptr) == 1) continue;
-    return BadCertificate("the certificate is not that of node " + ToString(node) +
-                          ": it lacks the DNS name " + name);
-  }
-  FLOTILLA_RETURN_IF_ERROR(Verify(context.get(), X509_PURPOSE_SSL_CLIENT).status());
-  FLOTILLA_ASSIGN_OR_RETURN(const WallTime authority_end,
-                            Verify(context.get(), X509_PURPOSE_SSL_SERVER));
+  const auto authority =
+      LoadAndVerify(files, node, WithoutPemText(names.authorities), context.get());
+  if (!authority.ok()) return Annotate(authority.status(), WithoutPemText(names.certificate));
   return std::make_shared<const NodeCertificate>(
-      NodeCertificate{std::move(pem), EndOf(*own), authority_end, context});
+      NodeCertificate{std::move(files.pem), ExpiryOf(*files.chain[0]), *authority, context});
 }
 
 CertifiedClient ClientOf(const X509& certificate) {
-  CertifiedClient client{.end = EndOf(certificate)};
+  CertifiedClient client{.end = ExpiryOf(certificate).end};
   const X509_NAME* subject = X509_get_subject_name(&certificate);
   const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
   if (at < 0) return client;
-  const ASN1_STRING* name = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at));
-  client.name.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name)),
-                     ASN1_STRING_length(name));
+  unsigned char* name = nullptr;
+  const int size =
+      ASN1_STRING_to_UTF8(&name, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+  if (size > 0) client.name.assign(reinterpret_cast<const char*>(name), size);
+  OPENSSL_free(name);
   return client;
 }
 
 std::optional<CertifiedClient> ClientOf(std::string_view pem) {
-  const Certificates chain = ReadCertificates(pem);
-  return chain.empty() ? std::nullopt : std::optional(ClientOf(*chain[0]));
+  const absl::StatusOr<Certificates> chain = DecodeCertificates(pem);
+  return chain.ok() ? std::optional(ClientOf(*chain->front())) : std::nullopt;
 }
 
 }  // namespace flotilla::server

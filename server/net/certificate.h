@@ -10,31 +10,30 @@
 #include "absl/status/statusor.h"
 #include "base/clock.h"
 #include "base/ids.h"
+#include "base/net/tls_files.h"
 #include "openssl/types.h"
 
 namespace flotilla::server {
 
-// Holds either the names of the three files, or the PEM text in them.
-struct TlsFiles {
-  std::string authorities;
-  std::string certificate;
-  std::string key;
-
-  friend bool operator==(const TlsFiles&, const TlsFiles&) = default;
+struct CertificateExpiry {
+  WallTime end = WallTime::max();
+  // From here on a renewal is overdue: two weeks before the end, or a fifth of a short lifetime.
+  WallTime warning = WallTime::max();
 };
 
 // Immutable.
 struct NodeCertificate {
   TlsFiles pem;
-  WallTime end;
-  WallTime authority_end;  // the earliest in the chain above the node
+  CertificateExpiry own;
+  CertificateExpiry authority;  // the earliest times in the chain above the node
   // For the ports that are not gRPC's.
   std::shared_ptr<SSL_CTX> context;
 };
 
-// kInvalidArgument unless peers with the same authorities would take it for `node` now.
+// kInvalidArgument unless peers with the same authorities would take it for `node` now. The message
+// names the file at fault.
 absl::StatusOr<std::shared_ptr<const NodeCertificate>> CheckCertificate(
-    TlsFiles pem, NodeId node, bool requires_client_certificate);
+    const TlsFiles& names, const TlsFiles& contents, NodeId node, bool requires_client_certificate);
 
 // What a verified certificate says of a client.
 struct CertifiedClient {

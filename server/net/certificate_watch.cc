@@ -1,11 +1,10 @@
 #include "server/net/certificate_watch.h"
 
-#include <cerrno>
-#include <cstring>
-#include <fstream>
+#include <string>
 #include <utility>
 
 #include "base/net/certificate_names.h"
+#include "base/posix/posix_tls_files.h"
 #include "base/status_macros.h"
 
 namespace flotilla::server {
@@ -21,21 +20,22 @@ TlsFiles PathsOf(const ServerOptions& options) {
           options.tls_key.empty() ? own + ".key" : options.tls_key};
 }
 
-absl::Status ReadText(const std::string& path, std::string& text) {
-  std::ifstream file(path);
-  if (std::getline(file, text, '\0') || file.eof()) return absl::OkStatus();
-  return absl::NotFoundError("cannot read " + path + ": " + std::strerror(errno));
-}
-
-Gauge& AddEnd(MetricsRegistry& metrics, const char* whose) {
-  return metrics.AddGauge("flotilla_certificate_expiry_timestamp_seconds",
-                          "When a certificate in use ends, in Unix time.",
-                          {{"certificate", whose}});
-}
-
 int64_t UnixSeconds(WallTime time) { return time.time_since_epoch() / std::chrono::seconds(1); }
 
 }  // namespace
+
+CertificateWatch::ExpiryGauges::ExpiryGauges(MetricsRegistry& metrics, const char* whose)
+    : end(metrics.AddGauge("flotilla_certificate_expiry_timestamp_seconds",
+                           "When a certificate in use ends, in Unix time.",
+                           {{"certificate", whose}})),
+      warning(metrics.AddGauge("flotilla_certificate_warning_timestamp_seconds",
+                               "When the renewal of a certificate in use is overdue, in Unix time.",
+                               {{"certificate", whose}})) {}
+
+void CertificateWatch::ExpiryGauges::Set(const CertificateExpiry& expiry) {
+  end.Set(static_cast<double>(UnixSeconds(expiry.end)));
+  warning.Set(static_cast<double>(UnixSeconds(expiry.warning)));
+}
 
 CertificateWatch::CertificateWatch(const ServerOptions& options, Logger& logger,
                                    MetricsRegistry& metrics)
@@ -43,8 +43,8 @@ CertificateWatch::CertificateWatch(const ServerOptions& options, Logger& logger,
       paths_(PathsOf(options)),
       requires_client_certificate_(options.tls_require_client_cert),
       logger_(logger),
-      node_end_(AddEnd(metrics, "node")),
-      authority_end_(AddEnd(metrics, "authority")) {}
+      node_expiry_(metrics, "node"),
+      authority_expiry_(metrics, "authority") {}
 
 CertificateWatch::~CertificateWatch() {
   stop_.set_value();
@@ -72,19 +72,17 @@ void CertificateWatch::Watch(std::future<void> stopped) {
 }
 
 absl::Status CertificateWatch::Read() {
-  TlsFiles pem;
-  FLOTILLA_RETURN_IF_ERROR(ReadText(paths_.authorities, pem.authorities));
-  FLOTILLA_RETURN_IF_ERROR(ReadText(paths_.certificate, pem.certificate));
-  FLOTILLA_RETURN_IF_ERROR(ReadText(paths_.key, pem.key));
-  if (const auto known = Current(); known != nullptr && known->pem == pem) return absl::OkStatus();
-  const auto checked = CheckCertificate(std::move(pem), node_, requires_client_certificate_);
-  if (!checked.ok()) return Annotate(checked.status(), paths_.certificate);
+  FLOTILLA_ASSIGN_OR_RETURN(TlsFiles contents, ReadTlsFiles(paths_));
+  if (Current() != nullptr && contents == contents_) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(
+      const auto checked, CheckCertificate(paths_, contents, node_, requires_client_certificate_));
+  contents_ = std::move(contents);
   MutexLock lock(mu_);
-  current_ = *checked;
-  node_end_.Set(static_cast<double>(UnixSeconds(current_->end)));
-  authority_end_.Set(static_cast<double>(UnixSeconds(current_->authority_end)));
-  logger_.Info("certificate_loaded",
-               {{"file", paths_.certificate}, {"ends_unix", UnixSeconds(current_->end)}});
+  current_ = checked;
+  node_expiry_.Set(checked->own);
+  authority_expiry_.Set(checked->authority);
+  logger_.Info("certificate_loaded", {{"file", WithoutPemText(paths_.certificate)},
+                                      {"ends_unix", UnixSeconds(checked->own.end)}});
   return absl::OkStatus();
 }
 

@@ -26,6 +26,14 @@ class CertificateWatch {
   std::shared_ptr<const NodeCertificate> Current() const;
 
  private:
+  struct ExpiryGauges {
+    ExpiryGauges(MetricsRegistry& metrics, const char* whose);
+    void Set(const CertificateExpiry& expiry);
+
+    Gauge& end;
+    Gauge& warning;
+  };
+
   void Watch(std::future<void> stopped);
   absl::Status Read();
 
@@ -33,8 +41,10 @@ class CertificateWatch {
   const TlsFiles paths_;
   const bool requires_client_certificate_;
   Logger& logger_;
-  Gauge& node_end_;
-  Gauge& authority_end_;
+  ExpiryGauges node_expiry_;
+  ExpiryGauges authority_expiry_;
+  // What `current_` was made from. Only Read uses it.
+  TlsFiles contents_;
   mutable Mutex mu_;
   std::shared_ptr<const NodeCertificate> current_ ABSL_GUARDED_BY(mu_);
   std::promise<void> stop_;

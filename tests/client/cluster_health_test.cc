@@ -229,6 +229,14 @@ TEST_F(ClusterHealthTest, FullDisksAndNodesThatAreNotReadyAreNamed) {
                                       "node 3 is not ready: serving, waits for node 2"));
 }
 
+TEST_F(ClusterHealthTest, ACertificateIsNearItsEndIfItsNodeSaysSoOrElseByTwoWeeks) {
+  for (NodeStatus& node : cluster_.nodes) node.certificate_seconds_left = 3600;
+  cluster_.nodes[0].certificate_expiring = false;
+  cluster_.nodes[1].certificate_expiring = true;
+  EXPECT_THAT(Problems(),
+              ElementsAre(HasSubstr("certificate of node 2"), HasSubstr("certificate of node 3")));
+}
+
 TEST_F(ClusterHealthTest, ShardsWhoseReplicasDifferAreNamed) {
   cluster_.nodes[0].replicas[1].divergent = true;
   cluster_.nodes[0].directory.replica->divergent = true;

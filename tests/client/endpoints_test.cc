@@ -26,11 +26,12 @@ TEST(Endpoints, MayBeIpv6InBrackets) {
 TEST(Endpoints, MayBeUrlsAndLines) {
   EXPECT_THAT(*ParseEndpoints("http://a:1/,HTTP://b\r\ngrpc://[::1]:2\r\n"),
               ElementsAre("a:1", "b:6170", "[::1]:2"));
+  EXPECT_THAT(*ParseEndpoints("https://a:1/,grpcs://b"), ElementsAre("a:1", "b:6170"));
 }
 
 TEST(Endpoints, MalformedOnesAreNamed) {
   for (const char* bad :
-       {"", " , ", ":1", "a:", "a:b", "a:0", "a:70000", "fe80::1", "a b:1", "https://a:1",
+       {"", " , ", ":1", "a:", "a:b", "a:0", "a:70000", "fe80::1", "a b:1", "ftp://a:1",
         "http://a:1/v1", "http://", "me@a", "a;b", "\"a\"", "[]:1", "http://\r:1"}) {
     auto parsed = ParseEndpoints(bad);
     EXPECT_EQ(parsed.status().code(), StatusCode::kInvalidArgument) << bad;

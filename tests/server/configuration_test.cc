@@ -112,7 +112,27 @@ TEST(Configuration, ReadsAFileAsEditorsSaveIt) {
 
 TEST(Configuration, TakesAddressesAsUrls) {
   EXPECT_EQ(FormatValue(FromFlags({"--join=http://a:1/,b:2"})->options.join), "a:1,b:2");
-  EXPECT_FALSE(FromFlags({"--join=https://a:1"}).ok());
+  EXPECT_EQ(FormatValue(FromFlags({"--join=https://a:1/", "--tls.dir=t"})->options.join), "a:1");
+}
+
+TEST(Configuration, NeverTakesAnHttpsAddressForPlainText) {
+  for (const char* flag : {"--join=a:1,https://b:2", "--listen-client=HTTPS://127.0.0.1:1",
+                           "--advertise-http=https://a:1"}) {
+    EXPECT_THAT(MessageOf(FromFlags({flag}).status()), HasSubstr("asks for TLS; set tls.dir"));
+  }
+  EXPECT_THAT(
+      MessageOf(FromFlags({"--join=https://a:1", "--tls.dir=t", "--tls.mode=accept"}).status()),
+      HasSubstr("dials peers in plain text"));
+  EXPECT_TRUE(FromFlags({"--join=a:1"}, {"FLOTILLA_JOIN=https://a:1"}).ok());
+}
+
+TEST(Configuration, DropsTheLineEndOfAVariable) {
+  EXPECT_EQ(FromFlags({}, {"FLOTILLA_SHARDS=4\r\n"})->options.shards, 4u);
+}
+
+TEST(Configuration, NeverPrintsAKeyThatStandsInPlaceOfItsFile) {
+  const Configuration configuration = Merged({{{"tls.key", "-----BEGIN X-----\nsecret", "test"}}});
+  EXPECT_THAT(PrintConfiguration(configuration), testing::Not(HasSubstr("secret")));
 }
 
 TEST(Configuration, PrintsNothingThatCannotBeReadBackForAClusterOfOne) {

@@ -61,7 +61,7 @@ TEST(ValueText, ReadsAddresses) {
 
 TEST(ValueText, RefusesAddressesThatAreNone) {
   for (const char* text : {"", "host", "host:", ":6170", "host:65536", "host:-1", "host:http",
-                           "::1:6170", "[node]:1", "a b:1", "https://host:80"}) {
+                           "::1:6170", "[node]:1", "a b:1", "ftp://host:80"}) {
     EXPECT_TRUE(Refuses<Address>(text)) << text;
   }
   EXPECT_TRUE(Refuses<std::vector<Address>>("a:1,,b:2"));

@@ -104,7 +104,8 @@ def rotate(house: House) -> bool:
     node = house.nodes[1]
     with house.checked_load() as load:
         load.wait_until_begun()
-        house.cert("node", 1, house.host, "--ttl=13d")
+        subprocess.check_output(["faketime", "-f", "-77d", PROGRAMS / "flotilla", "cert", "node",
+                                 "1", house.host, "--ttl=90d", f"--certs={house.certs}"])
         processes.wait_until(
             lambda: "expires within 13 days" in house.attempt("cluster", "health").stdout,
             "the health warns", 20)

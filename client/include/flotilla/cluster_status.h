@@ -129,6 +129,8 @@ struct NodeStatus {
   std::vector<NameFailure> unresolved_names;
   // The time until the node's certificate or its CA's expires. Unset without TLS.
   std::optional<int64_t> certificate_seconds_left{};
+  // Whether one of them is near its end, measured by its lifetime. Unset if the node does not say.
+  std::optional<bool> certificate_expiring{};
 };
 
 // A replica as its shard's leader and its own node describe it.

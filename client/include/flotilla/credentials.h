@@ -17,7 +17,8 @@ struct Credentials {
 
   // Enables TLS. A folder made by `flotilla cert`, with ca.crt and optionally a user's certificate.
   std::string certs_folder{};  // FLOTILLA_CERTS
-  // These PEM files override those in the folder. Setting ca_file also enables TLS.
+  // These override the files in the folder. Each is the name of a PEM or DER file, or PEM text.
+  // Setting ca_file also enables TLS.
   std::string ca_file{};    // FLOTILLA_CA_FILE
   std::string cert_file{};  // FLOTILLA_CERT_FILE
   std::string key_file{};   // FLOTILLA_KEY_FILE
