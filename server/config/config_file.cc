@@ -1,18 +1,16 @@
 // The YAML half of configuration.h, the only file that knows yaml-cpp and its exceptions.
-#include <sys/stat.h>
-
-#include <cerrno>
-#include <cstring>
-#include <fstream>
+#include <algorithm>
+#include <cstddef>
 #include <map>
 #include <sstream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "base/posix/posix_small_file.h"
 #include "base/status_macros.h"
 #include "server/config/configuration.h"
 #include "yaml-cpp/eventhandler.h"
@@ -20,6 +18,9 @@
 
 namespace flotilla::server {
 namespace {
+
+// The parser needs some hundred bytes of memory for a byte of the worst input.
+constexpr size_t kMaxFileBytes = 256 << 10;
 
 std::string Place(const std::string& file_name, const YAML::Mark& mark) {
   return absl::StrCat("file ", file_name, ", line ", mark.line + 1);
@@ -30,25 +31,69 @@ std::string KeyOf(const YAML::Node& key) {
   return absl::StrReplaceAll(key.as<std::string>(), {{"_", "-"}});
 }
 
-absl::Status Flatten(const YAML::Node& node, const std::string& prefix,
-                     const std::string& file_name, std::vector<Assignment>* assignments) {
-  for (const auto& entry : node) {
-    const std::string name = absl::StrCat(prefix, KeyOf(entry.first));
-    const std::string place = Place(file_name, entry.first.Mark());
-    const YAML::Node& value = entry.second;
-    if (value.IsMap()) {
-      FLOTILLA_RETURN_IF_ERROR(Flatten(value, absl::StrCat(name, "."), file_name, assignments));
-    } else if (value.IsSequence()) {
-      assignments->push_back(
-          {name, absl::StrJoin(value.as<std::vector<std::string>>(), ","), place});
-    } else if (value.IsScalar()) {
-      assignments->push_back({name, value.as<std::string>(), place});
-    } else {
-      return absl::InvalidArgumentError(absl::StrCat(place, ": ", name, " has no value"));
+// Turns nested maps into dotted names. An alias repeats a part of the document, so a few lines can
+// stand for an endless or a huge one.
+class Flattener {
+ public:
+  explicit Flattener(std::string file_name) : file_name_(std::move(file_name)) {}
+
+  absl::Status AddMap(const YAML::Node& map, const std::string& prefix) {
+    open_maps_.push_back(map);
+    for (const auto& entry : map) {
+      const std::string place = Place(file_name_, entry.first.Mark());
+      if (!entry.first.IsScalar()) return Refuse(place, "a name must be plain text");
+      FLOTILLA_RETURN_IF_ERROR(Add(prefix + KeyOf(entry.first), entry.second, place));
     }
+    open_maps_.pop_back();
+    return absl::OkStatus();
   }
-  return absl::OkStatus();
-}
+
+  const std::vector<Assignment>& assignments() const { return assignments_; }
+
+ private:
+  static constexpr size_t kMaxDepth = 8;
+  static constexpr size_t kMaxNameBytes = 200;
+
+  static absl::Status Refuse(const std::string& place, const std::string& why) {
+    return absl::InvalidArgumentError(absl::StrCat(place, ": ", why));
+  }
+
+  absl::Status Add(const std::string& name, const YAML::Node& value, const std::string& place) {
+    if (name.size() > kMaxNameBytes) return Refuse(place, "no setting has so long a name");
+    FLOTILLA_RETURN_IF_ERROR(Count(name, place));
+    if (std::ranges::any_of(open_maps_, [&](const YAML::Node& map) { return map.is(value); })) {
+      return Refuse(place, name + " is an alias that refers to itself");
+    }
+    if (value.IsMap()) {
+      if (open_maps_.size() == kMaxDepth) return Refuse(place, name + " is nested too deeply");
+      return AddMap(value, name + ".");
+    }
+    if (!value.IsScalar() && !value.IsSequence()) return Refuse(place, name + " has no value");
+    std::string text = value.Scalar();
+    FLOTILLA_RETURN_IF_ERROR(Count(text, place));
+    const char* separator = "";
+    for (const YAML::Node& item : value) {
+      if (item.is(value)) return Refuse(place, name + " is an alias that refers to itself");
+      if (!item.IsScalar()) return Refuse(place, "the items of " + name + " must be plain text");
+      FLOTILLA_RETURN_IF_ERROR(Count(item.Scalar(), place));
+      absl::StrAppend(&text, std::exchange(separator, ","), item.Scalar());
+    }
+    assignments_.push_back({name, std::move(text), place});
+    return absl::OkStatus();
+  }
+
+  absl::Status Count(const std::string& text, const std::string& place) {
+    expanded_bytes_ += text.size() + 1;
+    if (expanded_bytes_ <= kMaxFileBytes) return absl::OkStatus();
+    return Refuse(place, absl::StrCat("with aliases expanded, the settings are larger than ",
+                                      kMaxFileBytes >> 10, " KiB"));
+  }
+
+  const std::string file_name_;
+  std::vector<YAML::Node> open_maps_;  // from the root to the one that is being read
+  size_t expanded_bytes_ = 0;
+  std::vector<Assignment> assignments_;
+};
 
 // A key may come back in another spelling, as `raft: {tick: ...}` and `raft.tick: ...`.
 absl::Status RefuseDuplicates(const std::vector<Assignment>& assignments) {
@@ -117,7 +162,7 @@ std::string ToYaml(const std::string& value) {
 
 absl::StatusOr<std::vector<Assignment>> ReadConfigText(const std::string& text,
                                                        const std::string& file_name) {
-  std::vector<Assignment> assignments;
+  Flattener settings(file_name);
   try {
     const std::string lines = WithLineFeeds(text);
     if (!DocumentsEnd(lines))
@@ -129,27 +174,22 @@ absl::StatusOr<std::vector<Assignment>> ReadConfigText(const std::string& text,
         return absl::InvalidArgumentError(
             absl::StrCat("file ", file_name, ": settings are written `name: value`, one a line"));
       }
-      FLOTILLA_RETURN_IF_ERROR(Flatten(root, "", file_name, &assignments));
+      FLOTILLA_RETURN_IF_ERROR(settings.AddMap(root, ""));
     }
-    FLOTILLA_RETURN_IF_ERROR(RefuseDuplicates(assignments));
+    FLOTILLA_RETURN_IF_ERROR(RefuseDuplicates(settings.assignments()));
   } catch (const YAML::Exception& error) {
-    return absl::InvalidArgumentError(absl::StrCat(Place(file_name, error.mark), ": ", error.msg));
+    // The parser has only these words for reaching its limit of depth.
+    const bool is_too_deep = error.msg == YAML::ErrorMsg::BAD_FILE;
+    return absl::InvalidArgumentError(absl::StrCat(
+        Place(file_name, error.mark), ": ", is_too_deep ? "it is nested too deeply" : error.msg));
   }
-  return assignments;
+  return settings.assignments();
 }
 
 absl::StatusOr<std::vector<Assignment>> ReadConfigFile(const std::string& file_name) {
-  struct stat info;
-  if (::stat(file_name.c_str(), &info) != 0) {
-    return absl::InvalidArgumentError(absl::StrCat("file ", file_name, ": ", std::strerror(errno)));
-  }
-  std::ifstream in(file_name);
-  std::ostringstream text;
-  text << in.rdbuf();
-  if (!in || S_ISDIR(info.st_mode)) {
-    return absl::InvalidArgumentError(absl::StrCat("file ", file_name, ": cannot be read"));
-  }
-  return ReadConfigText(text.str(), file_name);
+  const absl::StatusOr<std::string> text = ReadSmallFile(file_name, kMaxFileBytes);
+  if (!text.ok()) return absl::InvalidArgumentError(absl::StrCat("file ", text.status().message()));
+  return ReadConfigText(*text, file_name);
 }
 
 }  // namespace flotilla::server

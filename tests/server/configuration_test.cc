@@ -135,6 +135,47 @@ TEST(Configuration, NeverPrintsAKeyThatStandsInPlaceOfItsFile) {
   EXPECT_THAT(PrintConfiguration(configuration), testing::Not(HasSubstr("secret")));
 }
 
+TEST(Configuration, TakesAliases) {
+  EXPECT_EQ(FromFile("tls: {cert: &both a.pem, key: *both}")->options.tls_key, "a.pem");
+}
+
+TEST(Configuration, RefusesAnAliasThatRefersToItself) {
+  for (const char* text : {"raft: &a {tick: *a}", "&a {x: {y: *a}}", "join: &a [*a]"}) {
+    EXPECT_THAT(MessageOf(FromFile(text).status()), HasSubstr("refers to itself")) << text;
+  }
+  EXPECT_THAT(MessageOf(FromFile("&a {*a : 1}").status()), HasSubstr("must be plain text"));
+}
+
+TEST(Configuration, RefusesAliasesThatExpandBeyondBounds) {
+  std::string maps = "a0: &a0 {}\n";
+  for (int level = 1; level < 7; ++level) {
+    const std::string name = "a" + std::to_string(level);
+    maps += name + ": &" + name + " {";
+    for (char key = 'a'; key <= 'z'; ++key) {
+      maps += std::string(1, key) + ": *a" + std::to_string(level - 1) + ", ";
+    }
+    maps += "}\n";
+  }
+  std::string list = "zone: &z " + std::string(1000, 'z') + "\njoin:\n";
+  for (int i = 0; i < 300; ++i) list += "- *z\n";
+  for (const std::string& text : {maps, list}) {
+    EXPECT_THAT(MessageOf(FromFile(text).status()), HasSubstr("with aliases expanded"));
+  }
+}
+
+TEST(Configuration, RefusesDeepNesting) {
+  for (const size_t depth : {20, 5000}) {
+    std::string text;
+    for (size_t i = 0; i < depth; ++i) text += "{a: ";
+    text += "1" + std::string(depth, '}');
+    EXPECT_THAT(MessageOf(FromFile(text).status()), HasSubstr("nested too deeply"));
+  }
+}
+
+TEST(Configuration, RefusesAnEndlessFile) {
+  EXPECT_THAT(MessageOf(FromFlags({"--config=/dev/zero"}).status()), HasSubstr("larger than"));
+}
+
 TEST(Configuration, PrintsNothingThatCannotBeReadBackForAClusterOfOne) {
   const auto first = FromFlags({});
   ASSERT_TRUE(first.ok()) << first.status();
