@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -27,19 +28,19 @@ bool IsAboutKeys(std::string_view path) {
          (path.size() == kKeysPath.size() || path[kKeysPath.size()] == '/');
 }
 
-// Limits the requests of one kind that wait for the node, also after their callers have left.
+// Limits the requests of one kind that wait for the node, also after their callers have left, and
+// with them the replies that the endpoint's thread makes between two probes.
 class Seats {
  public:
   explicit Seats(long count) : count_(count) {}
 
-  // Returns a responder that holds a seat until it is called, or null if all are taken.
+  // Returns a responder that holds a seat until the reply is made, or null if all are taken.
   HttpResponder Take(const HttpResponder& respond) const {
     if (seat_.use_count() > count_) return nullptr;
     // All copies of the responder let go before the caller can come again.
     return [held = std::make_shared<std::shared_ptr<void>>(seat_),
             respond](std::function<HttpReply()> make_reply) {
-      held->reset();
-      respond(std::move(make_reply));
+      respond([seat = std::move(*held), make = std::move(make_reply)] { return make(); });
     };
   }
 
@@ -77,14 +78,17 @@ GuardedHandler SlowRequestsHandler(const Reporter& reporter, const ServerOptions
 }
 
 // Counts a large reply until its caller has read it. Only reads have large replies, so one that
-// finds no room can be refused.
-HttpReply WithinBudget(HttpReply reply, AnswerBudget& budget) {
+// finds no room can be refused. `reserve` may be null.
+HttpReply WithinBudget(HttpReply reply, AnswerBudget& budget, AnswerBudget* reserve) {
   constexpr size_t kSmallReplyBytes = 4 << 10;
   if (reply.status != 200 || reply.body.size() <= kSmallReplyBytes) return reply;
   const auto account = std::make_shared<AnswerAccount>(budget);
   if (reply.body.size() > account->room() && budget.used() > 0) {
-    return ErrorReply(
+    if (reserve != nullptr) return WithinBudget(std::move(reply), *reserve, nullptr);
+    HttpReply refusal = ErrorReply(
         ToHttpError(false, node::Overloaded("too many bytes of answers wait to be read")));
+    Confine(refusal);
+    return refusal;
   }
   account->Take(reply.body.size());
   reply.held_until_sent = account;
@@ -94,26 +98,30 @@ HttpReply WithinBudget(HttpReply reply, AnswerBudget& budget) {
 // Runs on the endpoint's thread.
 class Routes {
  public:
-  Routes(const ServerOptions& options, AnswerBudget& answers, HttpHandler guarded)
+  Routes(const ServerOptions& options, AnswerBudget& answers, std::set<std::string> pages,
+         HttpHandler guarded)
       : serves_console_(options.http_console),
         serves_keys_(options.http_keys),
         hosts_(absl::StrCat(options.http_hosts, ",", options.listen_http.host, ",",
                             options.advertise_http.host, ",", options.advertise_client.host)),
         answers_(answers),
+        pages_(std::move(pages)),
         guarded_(std::move(guarded)) {}
 
-  void Serve(HttpRequest request, CallerCredentials credentials,
-             const HttpResponder& respond) const {
+  void Serve(HttpRequest request, CallerCredentials credentials, const HttpResponder& respond) {
     std::optional<HttpReply> file = serves_console_ ? ConsoleFile(request.path) : std::nullopt;
     const Seats* seats = &page_seats_;
-    HttpResponder finish = respond;
+    HttpResponder finish = Counting(request, respond);
     if (file.has_value() || request.path.starts_with("/v1/")) {
       seats = IsAboutKeys(request.path) ? &key_seats_ : &status_seats_;
-      finish = Finishing(request, respond);
+      finish = Finishing(request, finish);
       std::optional<HttpError> refusal = RefuseForm(request);
       if (!refusal.has_value() && !file.has_value()) refusal = RefuseCall(request);
       if (refusal.has_value()) return finish([error = *refusal] { return ErrorReply(error); });
       if (file.has_value()) return finish([reply = *std::move(file)] { return reply; });
+    } else if (!pages_.contains(request.path)) {
+      // The refusal of an unknown path must not take a scraper's seat.
+      return guarded_(std::move(request), std::move(credentials), respond);
     }
     if (HttpResponder seated = seats->Take(finish))
       return guarded_(std::move(request), std::move(credentials), std::move(seated));
@@ -167,29 +175,41 @@ class Routes {
     return IsAboutKeys(request.path) ? "GET, HEAD, PUT, DELETE" : "GET, HEAD";
   }
 
+  // Returns a responder that counts its reply in the budget.
+  HttpResponder Counting(const HttpRequest& request, const HttpResponder& respond) {
+    AnswerBudget* const reserve = IsAboutKeys(request.path) ? nullptr : &page_reserve_;
+    return [budget = &answers_, reserve, respond](std::function<HttpReply()> make_reply) {
+      respond([budget, reserve, make = std::move(make_reply)] {
+        return WithinBudget(make(), *budget, reserve);
+      });
+    };
+  }
+
   // Returns a responder that adds the headers that all replies share.
-  HttpResponder Finishing(const HttpRequest& request, const HttpResponder& respond) const {
+  static HttpResponder Finishing(const HttpRequest& request, const HttpResponder& respond) {
     // The console has a form of its own, which the browser's dialog for Basic would cover.
     const char* const challenge = request.headers.contains("x-requested-with")
                                       ? R"(Bearer realm="Flotilla")"
                                       : R"(Basic realm="Flotilla", charset="UTF-8")";
-    AnswerBudget* const budget = IsAboutKeys(request.path) ? &answers_ : nullptr;
-    return [challenge, methods = MethodsOf(request), budget,
-            respond](std::function<HttpReply()> make_reply) {
-      respond([challenge, methods, budget, make = std::move(make_reply)] {
-        HttpReply reply = budget == nullptr ? make() : WithinBudget(make(), *budget);
-        if (reply.status == 401) reply.headers["WWW-Authenticate"] = challenge;
-        if (reply.status == 405) reply.headers["Allow"] = methods;
-        Confine(reply);
-        return reply;
-      });
-    };
+    return
+        [challenge, methods = MethodsOf(request), respond](std::function<HttpReply()> make_reply) {
+          respond([challenge, methods, make = std::move(make_reply)] {
+            HttpReply reply = make();
+            if (reply.status == 401) reply.headers["WWW-Authenticate"] = challenge;
+            if (reply.status == 405) reply.headers["Allow"] = methods;
+            Confine(reply);
+            return reply;
+          });
+        };
   }
 
   const bool serves_console_;
   const bool serves_keys_;
   const KnownHosts hosts_;
   AnswerBudget& answers_;
+  // Operators need the metrics and the console most when unread keys have used up the budget.
+  AnswerBudget page_reserve_{8 << 20};
+  const std::set<std::string> pages_;
   const HttpHandler guarded_;
   // Each kind has its own, so that callers of keys keep out neither operators nor scrapers.
   const Seats key_seats_{48};
@@ -201,8 +221,10 @@ class Routes {
 
 HttpHandler RouteHttp(const ServerOptions& options, const HttpBackends& backends,
                       std::map<std::string, HttpPage> pages) {
+  std::set<std::string> paths;
+  for (const auto& [path, page] : pages) paths.insert(path);
   const auto routes = std::make_shared<Routes>(
-      options, backends.gateway.budget(),
+      options, backends.gateway.budget(), std::move(paths),
       GuardPages(*backends.gateway.guard(), backends.gateway.executor(), std::move(pages),
                  {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
                   {kClusterPath, ClusterHandler(backends.survey, options.http_keys)},

@@ -2,8 +2,11 @@
 
 import concurrent.futures
 import contextlib
+import http.client
+import os
 import pathlib
 import re
+import signal
 import socket
 import subprocess
 import time
@@ -196,6 +199,40 @@ def test_replies_that_nobody_reads_are_bounded(make_cluster: MakeCluster) -> Non
         assert (statuses[0], statuses[-1]) == (b"HTTP/1.1 200", b"HTTP/1.1 503")
         assert call(node, "GET", "/v1/cluster").status == 200
     wait_until(lambda: call(node, "HEAD", "/v1/keys/k").status == 200, "the room is free again")
+
+
+def test_pages_that_nobody_reads_count_in_the_budget(make_cluster: MakeCluster) -> None:
+    node = make_cluster(1, ["--http.keys", "--max-message-size=6MiB",
+                            "--request.max-answer-size=24MiB"]).start().nodes[0]
+    # As JSON this exceeds a quarter of the budget, so it is served only while nothing else counts.
+    assert call(node, "PUT", "/v1/keys/k", b"\0" * (1 << 20)).status == 200
+    with socket.create_connection((node.host, node.http_port), 30) as slow:
+        slow.sendall(b"GET /metrics HTTP/1.1\r\n\r\n" * 2000)
+        wait_until(lambda: call(node, "HEAD", "/v1/keys/k").status == 503, "a page counts")
+        for path in ("/livez", "/readyz", "/metrics", "/"):
+            assert call(node, "GET", path).status == 200
+    wait_until(lambda: call(node, "HEAD", "/v1/keys/k").status == 200, "the room is free again")
+
+
+def test_few_pages_are_made_at_once(make_cluster: MakeCluster) -> None:
+    node = make_cluster(1).start().nodes[0]
+    assert node.process is not None
+    paths = ["/unknown"] * 15 + ["/metrics"] * 20 + ["/livez"]
+    with contextlib.ExitStack() as stack:
+        callers = [stack.enter_context(contextlib.closing(
+            http.client.HTTPConnection(node.http, timeout=30))) for _ in paths]
+        for caller in callers:
+            caller.request("GET", "/livez", headers={"Connection": "keep-alive"})
+            caller.getresponse().read()
+        # The node finds all requests at once when it goes on.
+        node.process.send_signal(signal.SIGSTOP)
+        os.waitpid(node.process.pid, os.WUNTRACED)
+        for caller, path in zip(callers, paths, strict=True):
+            caller.request("GET", path)
+        node.process.send_signal(signal.SIGCONT)
+        statuses = [caller.getresponse().status for caller in callers]
+    assert statuses == [404] * 15 + [200] * 12 + [503] * 8 + [200]
+    assert call(node, "GET", "/metrics").status == 200
 
 
 def test_requests_count_in_the_metrics_of_all_ports(node: Node) -> None:
