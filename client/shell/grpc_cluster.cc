@@ -37,11 +37,7 @@ class StatusCollector {
     for (const NodeAddress& node : named_) {
       if (answered_.contains(node.node_id) || node.endpoint.empty()) continue;
       // A caller who gives a node's own address wants to know that it fails.
-      const auto is_given = [&](const auto& failure) {
-        return failure.first == NodeAddress{node.endpoint, 0};
-      };
-      if (std::ranges::none_of(failures_, is_given) && asked_.insert(node).second)
-        round.push_back(node);
+      if (!HasFailedAtOwnAddress(node) && asked_.insert(node).second) round.push_back(node);
     }
     return round;
   }
@@ -62,6 +58,15 @@ class StatusCollector {
   std::vector<std::string> answering() const { return {answering_.begin(), answering_.end()}; }
 
  private:
+  // An address that several nodes advertise is a load balancer's, and tells nothing about any one.
+  bool HasFailedAtOwnAddress(const NodeAddress& node) const {
+    const auto is_given = [&](const auto& failure) {
+      return failure.first == NodeAddress{node.endpoint, 0};
+    };
+    return std::ranges::any_of(failures_, is_given) &&
+           std::ranges::count(named_, node.endpoint, &NodeAddress::endpoint) == 1;
+  }
+
   void AddAnswer(NodeContact& contact) {
     answering_.insert(contact.node.endpoint);
     // One node may have several addresses.

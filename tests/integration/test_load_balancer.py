@@ -72,11 +72,14 @@ def silent_address() -> Iterator[str]:
         yield f"127.0.0.1:{listener.getsockname()[1]}"
 
 
-@pytest.fixture
-def closed_address() -> Iterator[str]:
+def refusing_address() -> Iterator[str]:
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
         yield f"127.0.0.1:{bound.getsockname()[1]}"
+
+
+closed_address = pytest.fixture(refusing_address, name="closed_address")
+other_closed_address = pytest.fixture(refusing_address, name="other_closed_address")
 
 
 def await_health(outside: Shell, state: str, down: set[int]) -> None:
@@ -137,12 +140,14 @@ def test_one_node_without_replicas_leads_to_all_others(
 
 def test_a_call_that_is_passed_on_keeps_its_user(
         make_cluster: MakeCluster, balancer: LoadBalancer, outside: Shell,
-        closed_address: str) -> None:
+        closed_address: str, other_closed_address: str) -> None:
     outside.run("flotilla cert ca && flotilla cert client root && "
                 "for n in 1 2 3; do flotilla cert node $n 127.0.0.1; done")
     certs = outside.folder / "certs"
-    nodes = make_cluster(flags=("--shards=16", f"--advertise-client={closed_address}",
-                                f"--tls.dir={certs}", "--tls.mode=peers")).start().nodes
+    cluster = make_cluster(flags=("--shards=16", f"--advertise-client={closed_address}",
+                                  f"--tls.dir={certs}", "--tls.mode=peers"))
+    cluster.nodes[2].flags.append(f"--advertise-client={other_closed_address}")
+    nodes = cluster.start().nodes
     balancer.deal_to(nodes[0])
     root = "flotilla --certs certs --user root"
     outside.run(f"{root} user add root --role admin --no-password && "
@@ -161,7 +166,10 @@ def test_a_call_that_is_passed_on_keeps_its_user(
     outside.run("flotilla cluster status", code=5)
     # Whoever gives a node's own address hears that it fails.
     assert "unreachable" in outside.run(
-        f"{root} --endpoints {balancer.address},{closed_address} node list").stdout
+        f"{root} --endpoints {balancer.address},{other_closed_address} node list").stdout
+    # An address that nodes share is a load balancer's, which may fail although they are sound.
+    listed = outside.run(f"{root} --endpoints {balancer.address},{closed_address} node list").stdout
+    assert "unreachable" not in listed and "down" not in listed
 
     # Only a node may say who the caller is.
     key, = certs.glob("*root.key")
