@@ -153,6 +153,9 @@ class PeerRelay final : public Relay {
     const auto found = by_type_.find(wrapped.type());
     if (found == by_type_.end()) return absl::UnimplementedError("the method is unknown");
     const Method& method = found->second;
+    // The peer has not checked the caller's credentials, which may well be right.
+    if (wrapped.user().empty() && guard_.is_enabled())
+      return absl::UnavailableError("the former has not learned yet that access control is on");
     const std::shared_ptr<Message> request(method.request->New());
     const std::shared_ptr<Message> response(method.response->New());
     if (!request->ParseFromString(wrapped.request()))

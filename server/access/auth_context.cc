@@ -136,6 +136,13 @@ node::Error AuthContext::RefuseAdministration() {
   return allowed.ok() ? node::Error() : node::NotAuthorized(allowed);
 }
 
+node::Error AuthContext::RefuseBackup() {
+  node::Error why = RefuseAdministration();
+  if (guard_ == nullptr || !why.ok()) return why;
+  const absl::Status certain = guard_->CheckCertain();
+  return certain.ok() ? node::Error() : node::NotAuthorized(certain);
+}
+
 void AuthContext::Audit(std::string_view event, std::string_view request,
                         std::string_view result) const {
   if (guard_ == nullptr) return;

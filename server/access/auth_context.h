@@ -45,6 +45,8 @@ class AuthContext final : public SessionSeal, public std::enable_shared_from_thi
   const CallerCredentials& credentials() const { return credentials_; }
   // Returns the refusal, unless the caller may administer the cluster.
   node::Error RefuseAdministration();
+  // Also refuses an administrator while this node may have missed a revocation.
+  node::Error RefuseBackup();
   // Writes a change that the caller has asked for, and its result, to the audit log.
   void Audit(std::string_view event, std::string_view request, std::string_view result) const;
 

@@ -17,8 +17,9 @@ void Admit(const grpc::ServerContext& context, Guard* guard, Clearance needed,
 void Admit(const std::shared_ptr<AuthContext>& auth, Clearance needed, const FinishCall& finish,
            std::function<void(const std::shared_ptr<AuthContext>&)> handle) {
   auth->Identify([auth, needed, finish, handle = std::move(handle)] {
-    const node::Error refusal =
-        needed == Clearance::kUser ? auth->refusal() : auth->RefuseAdministration();
+    node::Error refusal = auth->refusal();
+    if (needed == Clearance::kAdministrator) refusal = auth->RefuseAdministration();
+    if (needed == Clearance::kConfirmedAdministrator) refusal = auth->RefuseBackup();
     if (refusal.ok()) return handle(auth);
     v1::Error error;
     EncodeError(refusal, Effect::kRead, &error);

@@ -14,7 +14,11 @@ class Message;
 
 namespace flotilla::server {
 
-enum class Clearance { kUser, kAdministrator };
+enum class Clearance {
+  kUser,
+  kAdministrator,           // by the last known policy
+  kConfirmedAdministrator,  // by a policy that is recent enough to serve keys by
+};
 
 // Ends a call, and keeps its request and response alive until then.
 using FinishCall = std::function<void(const grpc::Status&)>;

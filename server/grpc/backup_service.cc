@@ -49,9 +49,15 @@ class BackupService final : public RpcService {
     administrator(&Methods::RequestProbeShard);
     administrator(&Methods::RequestRestorePage);
     administrator(&Methods::RequestRestoreUsers);
-    administrator(&Methods::RequestMakeCopy);
-    administrator(&Methods::RequestReadCopy);
-    administrator(&Methods::RequestReadLog);
+    // These give away keys. So an old policy, which does for other administration, is too little,
+    // also on a node that only passes the call on: no other node sees the caller's credentials.
+    const auto confirmed = [&](auto method) {
+      ServeRelayed(calls, methods_, method, &guard_, &relay_, Clearance::kConfirmedAdministrator,
+                   handle);
+    };
+    confirmed(&Methods::RequestMakeCopy);
+    confirmed(&Methods::RequestReadCopy);
+    confirmed(&Methods::RequestReadLog);
   }
 
  private:
@@ -73,12 +79,6 @@ class BackupService final : public RpcService {
       }
     }
     return absl::OkStatus();
-  }
-
-  // A source gives away keys. So an old policy, which does for other administration, is too little.
-  absl::StatusOr<node::BackupSource*> SourceOf(ShardId shard) {
-    FLOTILLA_RETURN_IF_ERROR(guard_.CheckCertain());
-    return node_.BackupSourceOf(shard);
   }
 
   node::RequestContext NewContext() const {
@@ -157,7 +157,7 @@ class BackupService final : public RpcService {
   absl::Status Begin(Caller caller, const backup_wire::MakeCopyRequest& request,
                      backup_wire::MakeCopyResponse& response, const Done& done) {
     const ShardId shard(request.target().shard_id());
-    FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source, SourceOf(shard));
+    FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source, node_.BackupSourceOf(shard));
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<node::BackupSource::Copy> copy,
                               source->MakeCopy(request.target().reader(), request.number()));
     if (copy.has_value()) {
@@ -173,7 +173,7 @@ class BackupService final : public RpcService {
   absl::Status Begin(Caller, const backup_wire::ReadCopyRequest& request,
                      backup_wire::ReadCopyResponse& response, const Done& done) {
     FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source,
-                              SourceOf(ShardId(request.target().shard_id())));
+                              node_.BackupSourceOf(ShardId(request.target().shard_id())));
     source->ReadCopy(request.target().reader(), request.number(), request.offset(),
                      [&response, done](absl::StatusOr<storage::SnapshotChunk> chunk) {
                        if (chunk.ok()) response.set_data(std::move(chunk->data));
@@ -185,7 +185,7 @@ class BackupService final : public RpcService {
   absl::Status Begin(Caller caller, const backup_wire::ReadLogRequest& request,
                      backup_wire::ReadLogResponse& response, const Done& done) {
     FLOTILLA_ASSIGN_OR_RETURN(node::BackupSource* const source,
-                              SourceOf(ShardId(request.target().shard_id())));
+                              node_.BackupSourceOf(ShardId(request.target().shard_id())));
     if (std::exchange(last_reader_, request.target().reader()) != request.target().reader()) {
       caller->Audit("backup", "ReadLog", "ok");
     }

@@ -20,6 +20,7 @@ from chaos.clusters.node import Node, events_in
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 from shell import Shell
+from web import ADA_PASSWORD, ROOT_PASSWORD, add_users, basic, call
 
 MakeCluster = Callable[..., GrpcCluster]
 
@@ -179,3 +180,44 @@ def test_a_call_that_is_passed_on_keeps_its_user(
         with pytest.raises(grpc.RpcError) as caught:
             channel.unary_unary("/flotilla.internal.v1.RelayService/Relay")(b"", timeout=30)
     assert caught.value.code() == grpc.StatusCode.PERMISSION_DENIED
+
+
+def test_a_node_that_is_unsure_of_the_users_does_not_vouch_for_them(
+        make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(flags=["--access.max-age=1h"]).start()
+    target, *others = cluster.nodes
+    entry = cluster.add_node(4, cluster.nodes, ["--initial-nodes=3"]).start()
+    wait_until(lambda: entry.has_logged("cluster_joined"), "the new node joins")
+    add_users(target)
+    wait_until(lambda: call(entry, "GET", "/metrics").status == 401, "it has read the users")
+
+    def ask(method: Any, request: Any, user: str = "root", password: str = ROOT_PASSWORD) -> Any:
+        login = ("authorization", basic(user, password)["Authorization"])
+        try:
+            return method(request, timeout=30, metadata=[("flotilla-node-id", "1"), login])
+        except grpc.RpcError as error:
+            return f"{error.code().name}: {error.details()}"
+
+    backup = api.backup_service.BackupServiceStub(entry.channel)
+    layout = ask(backup.GetLayout, api.backup.GetLayoutRequest())
+    shard = api.backup.BackupTarget(cluster_id=layout.cluster_id, shard_id=1, reader=1)
+    reads = [(backup.MakeCopy, api.backup.MakeCopyRequest(target=shard)),
+             (backup.ReadCopy, api.backup.ReadCopyRequest(target=shard)),
+             (backup.ReadLog, api.backup.ReadLogRequest(target=shard))]
+    for read in reads:
+        assert ask(*read, "ada", ADA_PASSWORD).startswith("PERMISSION_DENIED")
+
+    # The target stays sure of the users for an hour, and the entry for a second.
+    for other in others:
+        other.kill()
+    for read in reads:
+        wait_until(lambda: "UNAVAILABLE: this node cannot confirm" in str(ask(*read)),
+                   "the entry refuses to pass on a read of keys")
+    status = api.cluster.GetClusterStatusRequest()
+    assert ask(entry.admin.GetClusterStatus, status).node_id == 1
+
+    entry.kill()
+    (entry.data / "ACCESS").unlink(missing_ok=True)
+    entry.start()
+    wait_until(lambda: "UNAVAILABLE: node 4 cannot pass the call on to node 1: the former"
+               in str(ask(entry.admin.GetClusterStatus, status)), "the refusal invites a retry")
