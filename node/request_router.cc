@@ -121,8 +121,10 @@ void RequestRouter::Try(PendingRead read) {
     }
     return TryAt("", read);
   }
-  if (auto* batch = std::get_if<kv::BatchGet>(&read.request.read.operation);
-      batch != nullptr && read.retry.queue != nullptr && !batch->keys.empty()) {
+  const auto* const batch = std::get_if<kv::BatchGet>(&read.request.read.operation);
+  if (batch != nullptr && batch->keys.empty()) {
+    locator_.NameAnyShard(target);
+  } else if (batch != nullptr && read.retry.queue != nullptr) {
     const std::vector<KeyPlaces> parts = PartsOf(*batch, read.retry);
     if (parts.size() > 1) {
       const uint64_t max_bytes = context_.options.limits.max_command_bytes;

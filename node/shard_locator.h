@@ -28,6 +28,8 @@ class ShardLocator {
   // refuse a range that spans several shards.
   std::optional<Error> FindShardOf(kv::Command& command, Target& target) const;
   std::optional<Error> NameShardOfPage(Target& target, kv::ScanPage& page) const;
+  // For a batch of gets without keys, which any shard can answer.
+  void NameAnyShard(Target& target) const { NameShardOf(sharding::Slot{0}, target); }
   // Returns null while the slot's owner is unknown.
   const sharding::Arc* ArcWith(sharding::Slot slot) const;
 
