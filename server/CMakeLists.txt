@@ -230,6 +230,7 @@ flotilla_library(server
     grpc/health_service.cc
     grpc/kv_service.cc
     grpc/pipeline_stream.cc
+    grpc/reflection_service.cc
     grpc/scan_stream.cc
     grpc/upgrade_service.cc
     http/browser_guard.cc
@@ -274,7 +275,12 @@ flotilla_library(server
     rest/key_call.cc
     rest/key_reply.cc
     rest/key_request.cc
+    rpc/call_acceptor.cc
+    rpc/connection_input.cc
+    rpc/field_count.cc
     rpc/grpc_loop.cc
+    rpc/input_watch.cc
+    rpc/server_calls.cc
   HEADERS
     http_routes.h
     node_disks.h
@@ -341,7 +347,10 @@ flotilla_library(server
     rest/key_reply.h
     rest/key_request.h
     rpc/call_acceptor.h
+    rpc/connection_input.h
+    rpc/field_count.h
     rpc/grpc_loop.h
+    rpc/input_watch.h
     rpc/outstanding.h
     rpc/rpc_service.h
     rpc/server_calls.h
@@ -366,13 +375,13 @@ flotilla_library(server
     flotilla::proto_health
     flotilla::proto_peer
     flotilla::proto_upgrade
+    flotilla::proto_reflection
     flotilla::proto_relay
     flotilla::proto_report
     flotilla::server_console
     # Whole, because the descriptors of files without messages are only looked up by name.
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_cluster_service>
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_kv_service>
-    gRPC::grpc++_reflection
     nlohmann_json::nlohmann_json
     OpenSSL::SSL
 )

@@ -4,11 +4,13 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
 #include "flotilla/console/v1/report.pb.h"
 #include "node/api/errors.h"
+#include "server/codec/cluster_codec.h"
 #include "server/console/console_page.h"
 #include "server/http/browser_guard.h"
 #include "server/http/guarded_pages.h"
@@ -53,18 +55,37 @@ class Seats {
 GuardedHandler ForUsers(std::function<void(const AuthContext&, const HttpResponder&)> handle) {
   return [handle = std::move(handle)](const HttpRequest&, const std::shared_ptr<AuthContext>& auth,
                                       const HttpResponder& respond) {
-    if (auth->refusal().ok()) return handle(*auth, respond);
-    respond([error = ToHttpError(false, auth->refusal())] { return ErrorReply(error); });
+    if (auth->is_logged_in()) return handle(*auth, respond);
+    respond([error = ToHttpError(false, auth->RefuseStatus())] { return ErrorReply(error); });
   };
 }
 
-GuardedHandler ClusterHandler(Survey& survey, bool serves_keys) {
-  return ForUsers([&survey, serves_keys](const AuthContext& auth, const HttpResponder& respond) {
-    const Viewer viewer{auth.user(), serves_keys};
-    survey.Take([viewer, respond](const Survey::Answers& answers) {
-      respond([viewer, answers] { return JsonReply(ClusterJson(*answers, viewer)); });
+// What a new node shows while it cannot tell who is a user.
+std::vector<NodeAnswer> PublicAnswerOf(Reporter& reporter) {
+  console::v1::NodeReport whole;
+  reporter.Describe(whole);
+  KeepOnlyPublic(whole.mutable_status());
+  const auto report = std::make_shared<console::v1::NodeReport>();
+  *report->mutable_status() = whole.status();
+  return {{whole.status().node_id(), whole.status().nodes(0).client_address(), report, ""}};
+}
+
+GuardedHandler ClusterHandler(Survey& survey, Reporter& reporter, bool serves_keys) {
+  const GuardedHandler for_users =
+      ForUsers([&survey, serves_keys](const AuthContext& auth, const HttpResponder& respond) {
+        const Viewer viewer{auth.user(), serves_keys};
+        survey.Take([viewer, respond](const Survey::Answers& answers) {
+          respond([viewer, answers] { return JsonReply(ClusterJson(*answers, viewer)); });
+        });
+      });
+  return [for_users, &reporter, serves_keys](const HttpRequest& request,
+                                             const std::shared_ptr<AuthContext>& auth,
+                                             const HttpResponder& respond) {
+    if (auth->is_logged_in() || !auth->refusal().ok()) return for_users(request, auth, respond);
+    respond([answers = PublicAnswerOf(reporter), serves_keys] {
+      return JsonReply(ClusterJson(answers, {"", serves_keys}));
     });
-  });
+  };
 }
 
 GuardedHandler SlowRequestsHandler(const Reporter& reporter, const ServerOptions& options) {
@@ -225,10 +246,11 @@ HttpHandler RouteHttp(const ServerOptions& options, const HttpBackends& backends
   for (const auto& [path, page] : pages) paths.insert(path);
   const auto routes = std::make_shared<Routes>(
       options, backends.gateway.budget(), std::move(paths),
-      GuardPages(*backends.gateway.guard(), backends.gateway.executor(), std::move(pages),
-                 {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
-                  {kClusterPath, ClusterHandler(backends.survey, options.http_keys)},
-                  {kSlowRequestsPath, SlowRequestsHandler(backends.reporter, options)}}));
+      GuardPages(
+          *backends.gateway.guard(), backends.gateway.executor(), std::move(pages),
+          {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
+           {kClusterPath, ClusterHandler(backends.survey, backends.reporter, options.http_keys)},
+           {kSlowRequestsPath, SlowRequestsHandler(backends.reporter, options)}}));
   return
       [routes](HttpRequest request, CallerCredentials credentials, const HttpResponder& respond) {
         routes->Serve(std::move(request), std::move(credentials), respond);

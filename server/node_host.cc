@@ -6,6 +6,7 @@
 #include <random>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/posix/posix_background_pool.h"
 #include "base/posix/posix_executor.h"
@@ -133,6 +134,7 @@ class Host : public NodeHost {
     ServeClients(std::move(ports.clients));
     reporter_ = Reporter::Create(*node_, *cluster_service_, *gateway_, credentials_,
                                  FormatValue(options_.advertise_http));
+    // The peers have an input budget of their own, so that clients cannot starve Raft.
     peers_ = GrpcEndpoint::Start(
         loop_, std::move(ports.peers), credentials_,
         {&transport_->service(), reporter_.get(), relay_.get()},
@@ -250,13 +252,17 @@ class Host : public NodeHost {
     upgrade_service_ = NewUpgradeService(*node_, guard_);
     backup_service_ = NewBackupService(*node_, guard_, *relay_, *policy_editor_);
     debug_service_ = NewDebugService(guard_, *relay_, [this] { return Diagnose(); });
-    clients_ = GrpcEndpoint::Start(
-        loop_, std::move(listener), credentials_,
-        {kv_service_.get(), cluster_service_.get(), auth_service_.get(), backup_service_.get(),
-         debug_service_.get(), upgrade_service_.get(), health_.get()},
-        {.audience = Audience::kClients,
-         .max_message_bytes = options_.max_message_bytes.bytes,
-         .reflection = options_.reflection});
+    std::vector<RpcService*> services = {
+        kv_service_.get(),    cluster_service_.get(), auth_service_.get(), backup_service_.get(),
+        debug_service_.get(), upgrade_service_.get(), health_.get()};
+    if (options_.reflection) {
+      reflection_service_ = NewReflectionService(services);
+      services.push_back(reflection_service_.get());
+    }
+    clients_ = GrpcEndpoint::Start(loop_, std::move(listener), credentials_, services,
+                                   {.audience = Audience::kClients,
+                                    .max_message_bytes = options_.max_message_bytes.bytes,
+                                    .budget = &input_budget_});
   }
 
   void ServeRedis(std::unique_ptr<Listener> listener) {
@@ -344,6 +350,7 @@ class Host : public NodeHost {
   std::unique_ptr<RpcService> upgrade_service_;
   std::unique_ptr<RpcService> backup_service_;
   std::unique_ptr<RpcService> debug_service_;
+  std::unique_ptr<RpcService> reflection_service_;
   const std::unique_ptr<HealthService> health_ = HealthService::Create(
       {"", "flotilla.v1.KvService", "flotilla.v1.ClusterService", "flotilla.v1.AuthService"});
   std::unique_ptr<Reporter> reporter_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -10,11 +11,13 @@
 #include "absl/strings/numbers.h"
 #include "base/status_macros.h"
 #include "flotilla/internal/v1/relay.grpc.pb.h"
+#include "google/protobuf/io/zero_copy_stream_impl_lite.h"
 #include "grpcpp/channel.h"
 #include "grpcpp/client_context.h"
 #include "server/codec/grpc_status.h"
 #include "server/peer/peer_dialer.h"
 #include "server/peer/peer_identity.h"
+#include "server/rpc/field_count.h"
 
 namespace flotilla::server {
 
@@ -30,20 +33,23 @@ class PeerRelay final : public Relay {
   PeerRelay(node::Node& node, Guard& guard, PeerEnvironment& peers)
       : node_(node), guard_(guard), peers_(peers) {}
 
-  grpc::Service& methods() override { return service_; }
+  const char* name() const override { return relay_wire::RelayService::service_full_name(); }
 
   void Add(Method method) override { by_type_[method.request->GetTypeName()] = method; }
 
   void Serve(CallAcceptor& calls) override {
-    calls.Serve(service_, &AsyncService::RequestRelay, [this](const auto& call) {
+    calls.Serve(&AsyncService::RequestRelay, [this](const auto& call) {
       // The authority signs the certificates of clients too, and only a node may name the caller.
-      absl::Status status = CheckIsNode(call->context.auth_context().get());
-      if (status.ok()) {
-        status = Run(call);
-      } else {
-        peers_.credentials.NoteRefusal(call->context.peer(), StdView(status.message()));
+      const absl::Status allowed = CheckIsNode(call->context.auth_context().get());
+      if (!allowed.ok()) {
+        peers_.credentials.NoteRefusal(call->context.peer(), StdView(allowed.message()));
+        return call->Finish(ToGrpcStatus(allowed));
       }
-      if (!status.ok()) call->Finish(ToGrpcStatus(status));
+      call->SetLoggedIn(true);
+      call->ReadRequest(&call->request, [this, call] {
+        const absl::Status status = this->Run(call);
+        if (!status.ok()) call->Finish(ToGrpcStatus(status));
+      });
     });
   }
 
@@ -158,8 +164,14 @@ class PeerRelay final : public Relay {
       return absl::UnavailableError("the former has not learned yet that access control is on");
     const std::shared_ptr<Message> request(method.request->New());
     const std::shared_ptr<Message> response(method.response->New());
-    if (!request->ParseFromString(wrapped.request()))
-      return absl::InvalidArgumentError("the request is malformed");
+    google::protobuf::io::ArrayInputStream bytes(wrapped.request().data(),
+                                                 static_cast<int>(wrapped.request().size()));
+    const std::optional<size_t> fields =
+        CountFields(*request->GetDescriptor(), bytes, ServerCall::kMaxFields);
+    if (!fields.has_value() || *fields > ServerCall::kMaxFields ||
+        !request->ParseFromString(wrapped.request())) {
+      return absl::InvalidArgumentError("the request is malformed or has too many fields");
+    }
     const FinishCall finish = [call, request, response](const grpc::Status& status) {
       call->response.set_code(status.error_code());
       call->response.set_message(status.error_message());
@@ -180,7 +192,6 @@ class PeerRelay final : public Relay {
     return absl::OkStatus();
   }
 
-  AsyncService service_;
   node::Node& node_;
   Guard& guard_;
   PeerEnvironment& peers_;

@@ -129,6 +129,11 @@ void AuthContext::ReleaseConnection() {
   if (!user_.empty()) guard_->QuotaOf(std::exchange(user_, {})).Disconnect(credentials_.address);
 }
 
+node::Error AuthContext::RefuseStatus() const {
+  if (is_logged_in() || !refusal_.ok()) return refusal_;
+  return node::NotReady("it has not read the cluster's users yet");
+}
+
 node::Error AuthContext::RefuseAdministration() {
   Check();
   if (guard_ == nullptr || !refusal_.ok()) return refusal_;

@@ -43,6 +43,12 @@ class AuthContext final : public SessionSeal, public std::enable_shared_from_thi
   const std::string& user() const { return user_; }
   const node::Error& refusal() const { return refusal_; }
   const CallerCredentials& credentials() const { return credentials_; }
+  // Whether the caller is accepted. Nobody is until a new node has read the cluster's users.
+  bool is_logged_in() const {
+    return refusal_.ok() && (guard_ == nullptr || guard_->knows_policy());
+  }
+  // Returns the refusal, unless the caller may see the status of the node and its cluster.
+  node::Error RefuseStatus() const;
   // Returns the refusal, unless the caller may administer the cluster.
   node::Error RefuseAdministration();
   // Also refuses an administrator while this node may have missed a revocation.

@@ -20,6 +20,7 @@ void Guard::Adopt(Policy policy) {
   policy_ = std::move(policy);
   ++adoptions_;
   is_enabled_ = policy_.enabled;
+  is_open_ = !policy_.enabled;
   for (const auto& [user, account] : policy_.accounts) quotas_[user].SetLimits(account.limits);
 }
 

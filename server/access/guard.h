@@ -42,6 +42,8 @@ class Guard final : public node::Authorizer {
   uint64_t adoptions() const { return adoptions_; }
   // Whether access control is on. Thread-safe.
   bool is_enabled() const { return is_enabled_; }
+  // Whether access control is known to be off. Thread-safe.
+  bool is_open() const { return is_open_; }
 
   // kPermissionDenied, or kUnavailable if a retry may succeed.
   absl::Status Authorize(std::string_view principal, node::Action action,
@@ -66,6 +68,7 @@ class Guard final : public node::Authorizer {
   uint64_t adoptions_ = 0;
   MonoTime confirmed_ = MonoTime::min();
   std::atomic<bool> is_enabled_ = false;
+  std::atomic<bool> is_open_ = false;
   std::map<std::string, UserQuota> quotas_;
 };
 

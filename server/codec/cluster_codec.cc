@@ -209,6 +209,20 @@ void EncodeStatus(const node::NodeStatus& status, v1::GetClusterStatusResponse* 
   EncodeDirectory(status.directory, out->mutable_directory());
 }
 
+void KeepOnlyPublic(v1::GetClusterStatusResponse* status) {
+  v1::GetClusterStatusResponse kept;
+  kept.set_node_id(status->node_id());
+  kept.set_phase(status->phase());
+  kept.set_detail(status->detail());
+  kept.set_server_version(status->server_version());
+  kept.set_disk_full(status->disk_full());
+  kept.mutable_unresolved_names()->Swap(status->mutable_unresolved_names());
+  for (const v1::Node& one : status->nodes()) {
+    if (one.node_id() == status->node_id()) *kept.add_nodes() = one;
+  }
+  *status = std::move(kept);
+}
+
 void EncodeShardMap(const node::NodeStatus& status,
                     const std::vector<std::pair<sharding::ShardDescriptor, node::Route>>& shards,
                     v1::GetShardMapResponse* out) {

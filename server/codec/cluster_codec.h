@@ -37,6 +37,10 @@ void EncodeShardMap(const node::NodeStatus& status,
 uint32_t CountUnknownSlots(
     const std::vector<std::pair<sharding::ShardDescriptor, node::Route>>& shards);
 
+// Removes all that tells of the cluster. What stays is about as much as /readyz tells anybody:
+// enough to see what a new node waits for.
+void KeepOnlyPublic(v1::GetClusterStatusResponse* status);
+
 void EncodeOperations(const std::vector<node::OperationStatus>& operations,
                       v1::ListOperationsResponse* out);
 

@@ -111,6 +111,11 @@ absl::StatusOr<kv::WriteIdentity> IdentityOf(const EffectiveHeader& header, uint
     }
     return identity;
   }
+  // All operations of a message may share the token, and each has it hashed.
+  constexpr size_t kMaxTokenBytes = 256;
+  if (header.session_token().size() > kMaxTokenBytes) {
+    return absl::InvalidArgumentError("the session token is longer than any that a node issues");
+  }
   const std::optional<std::string_view> token = header.unsealed_token();
   if (!token.has_value())
     return absl::FailedPreconditionError("this user has no such session; open another");

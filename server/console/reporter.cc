@@ -56,13 +56,15 @@ class ReportService final : public Reporter {
         http_address_(std::move(http_address)),
         started_(gateway.clock().Now()) {}
 
-  grpc::Service& methods() override { return methods_; }
+  const char* name() const override { return report_wire::ReportService::service_full_name(); }
 
   void Serve(CallAcceptor& calls) override {
-    calls.Serve(methods_, &Methods::RequestGetReport, [this](const auto& call) {
+    calls.Serve(&Methods::RequestGetReport, [this](const auto& call) {
+      // The request has no fields, and is left unread.
       // The authority signs the certificates of clients too.
       const absl::Status allowed = CheckIsNode(call->context.auth_context().get());
       if (allowed.ok()) {
+        call->SetLoggedIn(true);
         Describe(call->response);
       } else {
         credentials_.NoteRefusal(call->context.peer(), StdView(allowed.message()));
@@ -100,7 +102,6 @@ class ReportService final : public Reporter {
     traffic.set_failures(totals.failures);
   }
 
-  Methods methods_;
   node::Node& node_;
   StatusService& status_;
   Gateway& gateway_;

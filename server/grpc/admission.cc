@@ -8,23 +8,59 @@
 
 namespace flotilla::server {
 
-void Admit(const grpc::ServerContext& context, Guard* guard, Clearance needed,
-           const FinishCall& finish,
-           std::function<void(const std::shared_ptr<AuthContext>&)> handle) {
-  Admit(AuthContextOf(context, guard, CallLength::kStream), needed, finish, std::move(handle));
+namespace {
+
+// Returns whether it has finished the call.
+bool FinishIfRefused(AuthContext& auth, Clearance needed, const FinishCall& finish) {
+  node::Error refusal = auth.refusal();
+  if (needed == Clearance::kUser) refusal = auth.RefuseStatus();
+  if (needed == Clearance::kAdministrator) refusal = auth.RefuseAdministration();
+  if (needed == Clearance::kConfirmedAdministrator) refusal = auth.RefuseBackup();
+  if (refusal.ok()) return false;
+  v1::Error error;
+  EncodeError(refusal, Effect::kRead, &error);
+  finish(ToGrpcStatus(error));
+  return true;
 }
 
+}  // namespace
+
 void Admit(const std::shared_ptr<AuthContext>& auth, Clearance needed, const FinishCall& finish,
-           std::function<void(const std::shared_ptr<AuthContext>&)> handle) {
+           AdmittedCall handle) {
   auth->Identify([auth, needed, finish, handle = std::move(handle)] {
-    node::Error refusal = auth->refusal();
-    if (needed == Clearance::kAdministrator) refusal = auth->RefuseAdministration();
-    if (needed == Clearance::kConfirmedAdministrator) refusal = auth->RefuseBackup();
-    if (refusal.ok()) return handle(auth);
-    v1::Error error;
-    EncodeError(refusal, Effect::kRead, &error);
-    finish(ToGrpcStatus(error));
+    if (!FinishIfRefused(*auth, needed, finish)) handle(auth);
   });
+}
+
+void Admit(ServerCall& call, google::protobuf::Message* request, Guard* guard, Clearance needed,
+           const FinishCall& finish, AdmittedCall handle) {
+  const std::shared_ptr<AuthContext> auth = AuthContextOf(call.context, guard, CallLength::kStream);
+  // The caller decides when the request arrives, and may have lost its rights by then.
+  Task on_read = [auth, needed, finish, handle = std::move(handle)] {
+    Admit(auth, needed, finish, handle);
+  };
+  auth->Identify([&call, request, auth, needed, finish, on_read = std::move(on_read)]() mutable {
+    call.SetLoggedIn(auth->is_logged_in());
+    if (!FinishIfRefused(*auth, needed, finish)) call.ReadRequest(request, std::move(on_read));
+  });
+}
+
+void ReadKeysRequest(const std::shared_ptr<ServerCall>& call, google::protobuf::Message* request,
+                     const std::shared_ptr<AuthContext>& auth, Task then) {
+  auth->Identify([call, request, auth, then = std::move(then)]() mutable {
+    call->SetLoggedIn(auth->is_logged_in());
+    call->Receive([call, request, auth, then = std::move(then)](bool ok) mutable {
+      if (!ok) return call->End({grpc::StatusCode::INTERNAL, "the call has no request"});
+      if (!call->Parse(request)) return call->End(StatusOfUnread(*call, *auth));
+      then();
+    });
+  });
+}
+
+grpc::Status StatusOfUnread(const ServerCall& call, const AuthContext& auth) {
+  const node::Error refusal = auth.RefuseStatus();
+  if (refusal.ok()) return call.read_status();
+  return ToGrpcStatus(absl::Status(refusal.code, refusal.message));
 }
 
 FinishCall Audited(std::shared_ptr<AuthContext> auth, std::string_view event,

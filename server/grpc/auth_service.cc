@@ -13,19 +13,18 @@ class AuthService final : public RpcService {
   AuthService(Guard& guard, PolicyEditor& editor, Executor& executor)
       : guard_(guard), editor_(editor), executor_(executor) {}
 
-  grpc::Service& methods() override { return methods_; }
+  const char* name() const override { return v1::AuthService::service_full_name(); }
 
   void Serve(CallAcceptor& calls) override {
     const auto user = [this](const auto& call) {
       const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
-      Admit(call->context, &guard_, Clearance::kUser, finish,
-            [this, call, finish](const auto& auth) {
-              this->Handle(auth, call->request, call->response, finish);
-            });
+      Admit(call, &guard_, Clearance::kUser, finish, [this, call, finish](const auto& auth) {
+        this->Handle(auth, call->request, call->response, finish);
+      });
     };
-    calls.Serve(methods_, &Methods::RequestWhoAmI, user);
-    calls.Serve(methods_, &Methods::RequestGetAccess, user);
-    calls.Serve(methods_, &Methods::RequestChangeAccess, user);
+    calls.Serve(&Methods::RequestWhoAmI, user);
+    calls.Serve(&Methods::RequestGetAccess, user);
+    calls.Serve(&Methods::RequestChangeAccess, user);
   }
 
  private:
@@ -69,7 +68,6 @@ class AuthService final : public RpcService {
     };
   }
 
-  Methods methods_;
   Guard& guard_;
   PolicyEditor& editor_;
   Executor& executor_;

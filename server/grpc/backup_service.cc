@@ -32,7 +32,7 @@ class BackupService final : public RpcService {
   BackupService(node::Node& node, Guard& guard, Relay& relay, PolicyEditor& editor)
       : node_(node), guard_(guard), relay_(relay), editor_(editor) {}
 
-  grpc::Service& methods() override { return methods_; }
+  const char* name() const override { return backup_wire::BackupService::service_full_name(); }
 
   void Serve(CallAcceptor& calls) override {
     const auto handle = [this](Caller caller, const auto& request, auto& response,
@@ -43,7 +43,7 @@ class BackupService final : public RpcService {
       if (!status.ok()) done(status);
     };
     const auto administrator = [&](auto method) {
-      ServeRelayed(calls, methods_, method, &guard_, &relay_, Clearance::kAdministrator, handle);
+      ServeRelayed(calls, method, &guard_, &relay_, Clearance::kAdministrator, handle);
     };
     administrator(&Methods::RequestGetLayout);
     administrator(&Methods::RequestProbeShard);
@@ -52,8 +52,7 @@ class BackupService final : public RpcService {
     // These give away keys. So an old policy, which does for other administration, is too little,
     // also on a node that only passes the call on: no other node sees the caller's credentials.
     const auto confirmed = [&](auto method) {
-      ServeRelayed(calls, methods_, method, &guard_, &relay_, Clearance::kConfirmedAdministrator,
-                   handle);
+      ServeRelayed(calls, method, &guard_, &relay_, Clearance::kConfirmedAdministrator, handle);
     };
     confirmed(&Methods::RequestMakeCopy);
     confirmed(&Methods::RequestReadCopy);
@@ -211,7 +210,6 @@ class BackupService final : public RpcService {
     response.set_split_index(read.origin->split.value());
   }
 
-  Methods methods_;
   node::Node& node_;
   Guard& guard_;
   Relay& relay_;

@@ -33,7 +33,7 @@ class ClusterService final : public StatusService {
         names_(names),
         server_version_(std::move(server_version)) {}
 
-  grpc::Service& methods() override { return methods_; }
+  const char* name() const override { return v1::ClusterService::service_full_name(); }
 
   void Describe(v1::GetClusterStatusResponse& status) override {
     Handle(v1::GetClusterStatusRequest(), status, [](const grpc::Status&) {});
@@ -41,19 +41,25 @@ class ClusterService final : public StatusService {
 
   void Serve(CallAcceptor& calls) override {
     const auto anyone = [&](auto method) {
-      ServeRelayed(calls, methods_, method, guard_, relay_, Clearance::kUser,
+      ServeRelayed(calls, method, guard_, relay_, Clearance::kUser,
                    [this](const auto&, const auto& request, auto& response, const Finish& finish) {
                      this->Handle(request, response, finish);
                    });
     };
     const auto administrator = [&](auto method) {
       ServeRelayed(
-          calls, methods_, method, guard_, relay_, Clearance::kAdministrator,
+          calls, method, guard_, relay_, Clearance::kAdministrator,
           [this](const auto& auth, const auto& request, auto& response, const Finish& finish) {
             this->Handle(request, response, Audited(auth, "cluster_change", request, finish));
           });
     };
-    anyone(&Methods::RequestGetClusterStatus);
+    ServeRelayed(
+        calls, &Methods::RequestGetClusterStatus, guard_, relay_, Clearance::kUserOrUnknown,
+        [this](const auto& auth, const auto& request, auto& response, const Finish& finish) {
+          this->Handle(request, response, [](const grpc::Status&) {});
+          if (!auth->is_logged_in()) KeepOnlyPublic(&response);
+          finish(grpc::Status::OK);
+        });
     anyone(&Methods::RequestGetShardMap);
     anyone(&Methods::RequestListOperations);
     anyone(&Methods::RequestPlanChanges);
@@ -221,7 +227,6 @@ class ClusterService final : public StatusService {
     return std::nullopt;
   }
 
-  Methods methods_;
   node::Node& node_;
   Guard* const guard_;
   Relay* const relay_;

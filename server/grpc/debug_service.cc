@@ -15,10 +15,10 @@ class DebugService final : public RpcService {
   DebugService(Guard& guard, Relay& relay, std::function<Diagnostics()> diagnose)
       : guard_(guard), relay_(relay), diagnose_(std::move(diagnose)) {}
 
-  grpc::Service& methods() override { return methods_; }
+  const char* name() const override { return v1::DebugService::service_full_name(); }
 
   void Serve(CallAcceptor& calls) override {
-    ServeRelayed(calls, methods_, &Methods::RequestGetDiagnostics, &guard_, &relay_,
+    ServeRelayed(calls, &Methods::RequestGetDiagnostics, &guard_, &relay_,
                  Clearance::kAdministrator,
                  [this](const auto&, const auto&, auto& response, const FinishCall& finish) {
                    this->Describe(response);
@@ -36,7 +36,6 @@ class DebugService final : public RpcService {
     response.set_log(std::move(diagnostics.log));
   }
 
-  Methods methods_;
   Guard& guard_;
   Relay& relay_;
   const std::function<Diagnostics()> diagnose_;

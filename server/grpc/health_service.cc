@@ -14,12 +14,11 @@ namespace health = grpc::health::v1;
 using Response = health::HealthCheckResponse;
 using Status = Response::ServingStatus;
 using CheckRpc = UnaryRpc<health::HealthCheckRequest, Response>;
-using WatchRpc = WriterRpc<health::HealthCheckRequest, Response>;
 
 // One open Watch.
 class Watcher : public std::enable_shared_from_this<Watcher> {
  public:
-  explicit Watcher(std::shared_ptr<WatchRpc> rpc) : rpc_(std::move(rpc)) {}
+  explicit Watcher(std::shared_ptr<StreamRpc> rpc) : rpc_(std::move(rpc)) {}
 
   void Set(Status status) {
     wanted_ = status;
@@ -43,11 +42,11 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
         if (ok) self->Advance();
       });
     } else if (over_) {
-      std::exchange(rpc_, nullptr)->Finish({grpc::StatusCode::UNAVAILABLE, "stopping"});
+      std::exchange(rpc_, nullptr)->End({grpc::StatusCode::UNAVAILABLE, "stopping"});
     }
   }
 
-  std::shared_ptr<WatchRpc> rpc_;  // null once finished
+  std::shared_ptr<StreamRpc> rpc_;  // null once finished
   Status wanted_ = Response::UNKNOWN;
   Response written_;
   bool writing_ = false;
@@ -58,11 +57,19 @@ class Service final : public HealthService {
  public:
   explicit Service(std::vector<std::string> services) : services_(std::move(services)) {}
 
-  grpc::Service& methods() override { return methods_; }
+  const char* name() const override { return health::Health::service_full_name(); }
 
   void Serve(CallAcceptor& calls) override {
-    calls.Serve(methods_, &Methods::RequestCheck, [this](const auto& call) { Check(*call); });
-    calls.Serve(methods_, &Methods::RequestWatch, [this](const auto& call) { Watch(call); });
+    calls.Serve(&Methods::RequestCheck, [this](const auto& call) {
+      call->ReadRequest(
+          &call->request, [this, call] { Check(*call); }, kMaxRequestBytes);
+    });
+    calls.Serve(&Methods::RequestWatch, [this](const auto& call) {
+      const auto request = std::make_shared<health::HealthCheckRequest>();
+      call->ReadRequest(
+          request.get(), [this, call, request] { Watch(call, request->service()); },
+          kMaxRequestBytes);
+    });
   }
 
   void SetServing(bool serving) override {
@@ -81,6 +88,9 @@ class Service final : public HealthService {
  private:
   using Methods = health::Health::AsyncService;
 
+  // A request is a service's name, and an error repeats it in its headers.
+  static constexpr size_t kMaxRequestBytes = 4 << 10;
+
   void Check(CheckRpc& call) const {
     const std::string& service = call.request.service();
     if (!Knows(service))
@@ -89,9 +99,10 @@ class Service final : public HealthService {
     call.Finish(grpc::Status::OK);
   }
 
-  void Watch(const std::shared_ptr<WatchRpc>& call) {
+  void Watch(const std::shared_ptr<StreamRpc>& call, const std::string& service) {
+    if (call->has_ended) return;
     const auto watcher = std::make_shared<Watcher>(call);
-    const bool known = Knows(call->request.service());
+    const bool known = Knows(service);
     watchers_.emplace(watcher, known);
     call->on_end = [this, watcher] { watchers_.erase(watcher); };
     // The protocol keeps a watch of an unknown service open, because the service may appear later.
@@ -103,7 +114,6 @@ class Service final : public HealthService {
     return std::ranges::find(services_, service) != services_.end();
   }
 
-  Methods methods_;
   const std::vector<std::string> services_;
   Status status_ = Response::NOT_SERVING;
   bool stopped_ = false;

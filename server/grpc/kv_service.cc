@@ -7,6 +7,7 @@
 #include "google/protobuf/message.h"
 #include "server/codec/grpc_status.h"
 #include "server/gateway/unary_call.h"
+#include "server/grpc/admission.h"
 #include "server/grpc/call_info.h"
 #include "server/grpc/pipeline_stream.h"
 #include "server/grpc/scan_stream.h"
@@ -22,14 +23,10 @@ struct OperationRpc : ServerCall {
 
   void Finish(const v1::PipelineResult& result, const google::protobuf::FieldDescriptor* response,
               Completion sent) {
-    Completion* const tag = KeepUntil(std::move(sent));
-    if (result.has_error()) return responder.FinishWithError(ToGrpcStatus(result.error()), tag);
-    responder.Finish(v1::PipelineResult::GetReflection()->GetMessage(result, response),
-                     grpc::Status::OK, tag);
+    if (result.has_error()) return End(ToGrpcStatus(result.error()), std::move(sent));
+    EndWith(v1::PipelineResult::GetReflection()->GetMessage(result, response), std::move(sent));
   }
 
-  grpc::ServerContext context;
-  grpc::ServerAsyncResponseWriter<google::protobuf::Message> responder{&context};
   v1::PipelineOperation operation;
 };
 
@@ -45,27 +42,21 @@ class KvService final : public RpcService {
  public:
   KvService(Gateway& gateway, const RequestCodec& codec) : gateway_(gateway), codec_(codec) {}
 
-  grpc::Service& methods() override { return methods_; }
+  const char* name() const override { return v1::KvService::service_full_name(); }
 
   void Serve(CallAcceptor& calls) override {
-    const google::protobuf::ServiceDescriptor* const service =
-        google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(
-            v1::KvService::service_full_name());
-    FLOTILLA_CHECK(service != nullptr);
-    for (int i = 0; i < service->method_count(); ++i) {
-      const google::protobuf::MethodDescriptor& method = *service->method(i);
+    for (int i = 0; i < calls.service().method_count(); ++i) {
+      const google::protobuf::MethodDescriptor& method = *calls.service().method(i);
       if (!method.client_streaming() && !method.server_streaming()) ServeUnary(calls, method);
     }
-    calls.Serve(methods_, &Methods::RequestScan,
+    calls.Serve(&Methods::RequestScan,
                 [this](const auto& call) { StartScanStream(gateway_, codec_, call); });
-    calls.Serve(methods_, &Methods::RequestPipeline,
+    calls.Serve(&Methods::RequestPipeline,
                 [this](const auto& call) { PipelineStream::Start(gateway_, codec_, call); });
   }
 
  private:
-  struct Methods : v1::KvService::AsyncService {
-    using grpc::Service::RequestAsyncUnary;
-  };
+  using Methods = v1::KvService::AsyncService;
 
   // Every unary method is an operation of a Pipeline, so a new one needs no code here.
   void ServeUnary(CallAcceptor& calls, const google::protobuf::MethodDescriptor& method) {
@@ -73,17 +64,15 @@ class KvService final : public RpcService {
         FieldOfType(v1::PipelineOperation::descriptor(), method.input_type());
     const auto* const response =
         FieldOfType(v1::PipelineResult::descriptor(), method.output_type());
-    const auto ask = [this, index = method.index(), request](
-                         OperationRpc& call, grpc::ServerCompletionQueue* queue, void* tag) {
-      google::protobuf::Message* const message =
-          v1::PipelineOperation::GetReflection()->MutableMessage(&call.operation, request);
-      methods_.RequestAsyncUnary(index, &call.context, message, &call.responder, queue, queue, tag);
-    };
-    calls.ServeWith<OperationRpc>(ask, [this, response](const std::shared_ptr<OperationRpc>& call) {
+    calls.ServeAs<OperationRpc>(method, [this, request,
+                                         response](const std::shared_ptr<OperationRpc>& call) {
       const auto auth = AuthContextOf(call->context, gateway_.guard(), CallLength::kSingle);
-      auth->Identify([this, call, auth, response] {
-        // The request is freed once it is decoded, because no budget counts it while it waits.
+      google::protobuf::Message* const message =
+          v1::PipelineOperation::GetReflection()->MutableMessage(&call->operation, request);
+      ReadKeysRequest(call, message, auth, [this, call, auth, response] {
+        // The request is freed once it is decoded, and the node's budget counts what remains.
         v1::PipelineOperation operation = std::move(call->operation);
+        call->Hold(0);
         StartUnaryCall(gateway_, codec_, auth, InfoOf(call->context, gateway_.clock()), operation,
                        [call, response](v1::PipelineResult& result, Completion sent) {
                          call->Finish(result, response, std::move(sent));
@@ -92,7 +81,6 @@ class KvService final : public RpcService {
     });
   }
 
-  Methods methods_;
   Gateway& gateway_;
   const RequestCodec& codec_;
 };

@@ -6,7 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "flotilla/v1/kv.pb.h"
+#include "google/protobuf/arena.h"
 #include "server/codec/reply_codec.h"
+#include "server/grpc/admission.h"
 #include "server/grpc/call_info.h"
 
 namespace flotilla::server {
@@ -29,7 +31,13 @@ MonoTime DeadlineOf(const ClientOperation& operation) {
 void PipelineStream::Start(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc) {
   const std::shared_ptr<PipelineStream> stream(new PipelineStream(gateway, codec, std::move(rpc)));
   stream->rpc_->on_end = [stream] { stream->OnEnd(); };
-  stream->Advance();
+  // The login decides how much may arrive, so it comes before the first read.
+  stream->reading_ = true;
+  stream->auth()->Identify([stream] {
+    stream->reading_ = false;
+    stream->rpc_->SetLoggedIn(stream->auth()->is_logged_in());
+    stream->Advance();
+  });
 }
 
 PipelineStream::PipelineStream(Gateway& gateway, const RequestCodec& codec,
@@ -46,8 +54,10 @@ void PipelineStream::Advance() {
   if (rpc_ == nullptr) return;
   if (!writing_ && !unsent_.empty()) WriteSome();
   while (const size_t count = Submittable()) Submit(count);
+  rpc_->Hold(std::min(rpc_->held(),
+                      (accepted_.empty() ? 0 : accepted_bytes_) + pending_ * kOperationBytes));
   if (aborted_ || (half_closed_ && pending_ == 0)) {
-    if (!reading_ && !writing_) std::exchange(rpc_, nullptr)->Finish(final_status_);
+    if (!reading_ && !writing_) std::exchange(rpc_, nullptr)->End(final_status_);
     return;
   }
   const bool full = is_throttled() || pending_ >= kMaxPendingOperations ||
@@ -58,9 +68,7 @@ void PipelineStream::Advance() {
 
 void PipelineStream::ReadNext() {
   reading_ = true;
-  request_arena_.Reset();
-  request_ = Arena::CreateMessage<v1::PipelineRequest>(&request_arena_);
-  rpc_->Read(request_, [self = shared_from_this()](bool ok) {
+  rpc_->Receive([self = shared_from_this()](bool ok) {
     if (!ok) return self->OnRead(false);
     self->auth()->Identify([self] { self->OnRead(true); });
   });
@@ -68,26 +76,39 @@ void PipelineStream::ReadNext() {
 
 void PipelineStream::OnRead(bool ok) {
   reading_ = false;
-  if (!ok) {
-    half_closed_ = true;
-  } else if (const int count = request_->operations_size(); count > kMaxMessageOperations) {
-    final_status_ = grpc::Status(
-        grpc::StatusCode::INVALID_ARGUMENT,
-        absl::StrCat("a message has at most ", kMaxMessageOperations, " operations, not ", count));
-    Abort();
-  } else if (!aborted_) {
-    CallInfo call;
-    call.now = gateway_.clock().Now();
-    call.principal = auth()->user();
-    call.seal = auth();
-    accepted_ = codec_.Decode(*request_, call);
-    submitted_ = 0;
-    pending_ += accepted_.size();
-    if (IsShortOfRoom() && !std::exchange(watching_, true)) {
-      gateway_.executor().Post([self = shared_from_this()] { self->WatchDeadlines(); });
-    }
-  }
+  if (ok && !aborted_) final_status_ = Accept();
+  // After a refused message, the operations before it still get their answers.
+  if (!ok || !final_status_.ok()) half_closed_ = true;
   Advance();
+}
+
+grpc::Status PipelineStream::Accept() {
+  Arena arena;
+  auto* const request = Arena::CreateMessage<v1::PipelineRequest>(&arena);
+  rpc_->SetLoggedIn(auth()->is_logged_in());
+  const size_t held_before = rpc_->held();
+  if (!rpc_->Parse(request)) return StatusOfUnread(*rpc_, *auth());
+  const int count = request->operations_size();
+  if (count > kMaxMessageOperations) {
+    return {
+        grpc::StatusCode::INVALID_ARGUMENT,
+        absl::StrCat("a message has at most ", kMaxMessageOperations, " operations, not ", count)};
+  }
+  accepted_bytes_ = rpc_->held() - held_before;
+  if (!rpc_->Hold(rpc_->held() + static_cast<size_t>(count) * kOperationBytes)) {
+    return StatusOfUnread(*rpc_, *auth());
+  }
+  CallInfo call;
+  call.now = gateway_.clock().Now();
+  call.principal = auth()->user();
+  call.seal = auth();
+  accepted_ = codec_.Decode(*request, call);
+  submitted_ = 0;
+  pending_ += accepted_.size();
+  if (IsShortOfRoom() && !std::exchange(watching_, true)) {
+    gateway_.executor().Post([self = shared_from_this()] { self->WatchDeadlines(); });
+  }
+  return grpc::Status::OK;
 }
 
 bool PipelineStream::IsShortOfRoom() const {

@@ -13,22 +13,16 @@
 #include <string>
 #include <vector>
 
-#include "google/protobuf/arena.h"
 #include "server/codec/request_codec.h"
 #include "server/gateway/gateway.h"
 #include "server/rpc/server_calls.h"
-
-namespace flotilla::v1 {
-class PipelineRequest;
-class PipelineResponse;
-}  // namespace flotilla::v1
 
 namespace flotilla::server {
 
 // Lives until the call has ended and its last operation is answered.
 class PipelineStream : public AnswerSink, public std::enable_shared_from_this<PipelineStream> {
  public:
-  using Rpc = BidiRpc<v1::PipelineRequest, v1::PipelineResponse>;
+  using Rpc = StreamRpc;
 
   // A message with more operations ends the stream.
   static constexpr int kMaxMessageOperations = 4096;
@@ -38,6 +32,8 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
   static constexpr size_t kMaxTaskOperations = 512;
   // Limits the answer bytes in one message, so that one large batch does not delay all others.
   static constexpr size_t kMessageBytes = 1 << 20;
+  // About the memory of an operation or its answer, beside keys and values.
+  static constexpr size_t kOperationBytes = 512;
   // The assumed size of a read's answer until the stream has seen one.
   static constexpr size_t kFirstReadBytes = 1 << 20;
 
@@ -49,6 +45,8 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
   PipelineStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<Rpc> rpc);
 
   void OnRead(bool ok);
+  // Parses and decodes the message that has arrived. Returns why it is refused, if it is.
+  grpc::Status Accept();
   void OnEnd();
 
   // Writes, submits, reads or finishes, as far as the state allows.
@@ -72,12 +70,9 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
   const RequestCodec& codec_;
   std::shared_ptr<Rpc> rpc_;  // null once finished
 
-  // The message that is being received.
-  google::protobuf::Arena request_arena_;
-  v1::PipelineRequest* request_ = nullptr;
-
   std::vector<ClientOperation> accepted_;  // the operations of the last message
   size_t submitted_ = 0;                   // the gateway has this many of accepted_
+  size_t accepted_bytes_ = 0;              // the memory of the last message
   std::deque<ClientAnswer> unsent_;
   size_t pending_ = 0;                   // operations without an answer in a finished write
   size_t reads_in_flight_ = 0;           // submitted and not answered

@@ -38,7 +38,7 @@ class Relay : public RpcService {
 // Serves a unary method to admitted callers, whichever node they have called:
 // `handle(caller, request, response, finish)`. Without a relay, every call is for this node.
 template <typename Service, typename Request, typename Response, typename... Rest>
-void ServeRelayed(CallAcceptor& calls, auto& service,
+void ServeRelayed(CallAcceptor& calls,
                   void (Service::*method)(grpc::ServerContext*, Request*,
                                           grpc::ServerAsyncResponseWriter<Response>*, Rest...),
                   Guard* guard, Relay* relay, Clearance needed, auto handle) {
@@ -50,15 +50,14 @@ void ServeRelayed(CallAcceptor& calls, auto& service,
                          static_cast<Response&>(response), finish);
                 }});
   }
-  calls.Serve(service, method, [guard, relay, needed, handle](const auto& call) {
+  calls.Serve(method, [guard, relay, needed, handle](const auto& call) {
     const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
-    Admit(call->context, guard, needed, finish,
-          [relay, handle, call, finish](const Relay::Caller& caller) {
-            if (relay == nullptr ||
-                !relay->Forward(call->context, *caller, call->request, call->response, finish)) {
-              handle(caller, call->request, call->response, finish);
-            }
-          });
+    Admit(call, guard, needed, finish, [relay, handle, call, finish](const Relay::Caller& caller) {
+      if (relay == nullptr ||
+          !relay->Forward(call->context, *caller, call->request, call->response, finish)) {
+        handle(caller, call->request, call->response, finish);
+      }
+    });
   });
 }
 

@@ -6,6 +6,7 @@
 #include "flotilla/v1/kv.pb.h"
 #include "server/codec/grpc_status.h"
 #include "server/gateway/paged_scan.h"
+#include "server/grpc/admission.h"
 #include "server/grpc/call_info.h"
 
 namespace flotilla::server {
@@ -15,23 +16,30 @@ namespace {
 // Lives while a page is read or written.
 class ScanStream final : public PagedScan {
  public:
-  ScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<ScanRpc> rpc)
+  ScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<StreamRpc> rpc)
       : PagedScan(gateway, codec,
                   AuthContextOf(rpc->context, gateway.guard(), CallLength::kStream)),
         info_(InfoOf(rpc->context, gateway.clock())),
-        rpc_(std::move(rpc)),
-        next_(rpc_->request) {
+        rpc_(std::move(rpc)) {}
+
+  void Start() {
+    ReadKeysRequest(rpc_, &next_, auth()->shared_from_this(),
+                    [this, self = shared_from_this()] { OnRequest(); });
+  }
+
+ private:
+  void OnRequest() {
     if (const uint32_t timeout = next_.header().timeout_ms(); timeout != 0) {
       const MonoTime patience = info_.now + std::chrono::milliseconds(timeout);
       info_.deadline = std::min(info_.deadline, node::AnswerBy(patience, info_.now, kWayToCaller));
     }
+    ReadNextPage();
   }
 
   void ReadNextPage() {
     auth()->Identify([this, self = shared_from_this()] { ReadPage(next_, info_); });
   }
 
- private:
   void OnPage(v1::PipelineResult result) override {
     if (result.has_error()) return EndCall(ToGrpcStatus(result.error()));
     page_ = std::move(*result.mutable_scan());
@@ -55,18 +63,18 @@ class ScanStream final : public PagedScan {
     return !page_.next_page_token().empty();
   }
 
-  void EndCall(const grpc::Status& status) { std::exchange(rpc_, nullptr)->Finish(status); }
+  void EndCall(const grpc::Status& status) { std::exchange(rpc_, nullptr)->End(status); }
 
   CallInfo info_;
-  std::shared_ptr<ScanRpc> rpc_;  // null once finished
+  std::shared_ptr<StreamRpc> rpc_;  // null once finished
   v1::ScanRequest next_;
   v1::ScanResponse page_;
 };
 
 }  // namespace
 
-void StartScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<ScanRpc> rpc) {
-  std::make_shared<ScanStream>(gateway, codec, std::move(rpc))->ReadNextPage();
+void StartScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<StreamRpc> rpc) {
+  std::make_shared<ScanStream>(gateway, codec, std::move(rpc))->Start();
 }
 
 }  // namespace flotilla::server

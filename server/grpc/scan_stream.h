@@ -10,16 +10,9 @@
 #include "server/gateway/gateway.h"
 #include "server/rpc/server_calls.h"
 
-namespace flotilla::v1 {
-class ScanRequest;
-class ScanResponse;
-}  // namespace flotilla::v1
-
 namespace flotilla::server {
 
-using ScanRpc = WriterRpc<v1::ScanRequest, v1::ScanResponse>;
-
-void StartScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<ScanRpc> rpc);
+void StartScanStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<StreamRpc> rpc);
 
 }  // namespace flotilla::server
 

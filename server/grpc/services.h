@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "node/node.h"
 #include "server/access/guard.h"
@@ -41,6 +42,9 @@ struct Diagnostics {
 // flotilla.v1.DebugService. `diagnose` runs on the node's executor.
 std::unique_ptr<RpcService> NewDebugService(Guard& guard, Relay& relay,
                                             std::function<Diagnostics()> diagnose);
+
+// grpc.reflection.v1alpha.ServerReflection, which describes the others and itself.
+std::unique_ptr<RpcService> NewReflectionService(const std::vector<RpcService*>& others);
 
 }  // namespace flotilla::server
 

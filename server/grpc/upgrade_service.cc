@@ -24,18 +24,18 @@ class UpgradeService final : public RpcService {
  public:
   UpgradeService(node::Node& node, Guard& guard) : node_(node), guard_(guard) {}
 
-  grpc::Service& methods() override { return methods_; }
+  const char* name() const override { return v1::UpgradeService::service_full_name(); }
 
   void Serve(CallAcceptor& calls) override {
     const auto administrator = [this](const auto& call) {
       const FinishCall finish = [call](const grpc::Status& status) { call->Finish(status); };
-      Admit(call->context, &guard_, Clearance::kAdministrator, finish,
+      Admit(call, &guard_, Clearance::kAdministrator, finish,
             [this, call, finish](const auto& auth) {
               this->Handle(auth, call->request, *call->response.mutable_report(), finish);
             });
     };
-    calls.Serve(methods_, &Methods::RequestCheckUpgrade, administrator);
-    calls.Serve(methods_, &Methods::RequestUpgradeCluster, administrator);
+    calls.Serve(&Methods::RequestCheckUpgrade, administrator);
+    calls.Serve(&Methods::RequestUpgradeCluster, administrator);
   }
 
  private:
@@ -59,7 +59,6 @@ class UpgradeService final : public RpcService {
     });
   }
 
-  Methods methods_;
   node::Node& node_;
   Guard& guard_;
 };

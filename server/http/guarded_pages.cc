@@ -8,6 +8,7 @@ namespace {
 
 void Refuse(const node::Error& why, const HttpResponder& respond) {
   HttpReply reply{.status = 429, .body = why.message + "\n"};
+  if (why.reason == node::Reason::kNotReady) reply.status = 503;
   if (why.reason == node::Reason::kUnauthenticated) {
     reply.status = 401;
     reply.headers["WWW-Authenticate"] = R"(Basic realm="Flotilla", charset="UTF-8")";
@@ -32,9 +33,9 @@ HttpHandler GuardPages(Guard& guard, Executor& executor, std::map<std::string, H
       if (request.path.starts_with(prefix)) handle = handler;
     }
     if (const auto page = pages.find(request.path); page != pages.end()) {
-      if (!guard.is_enabled()) return Show(page->second, request, respond);
+      if (guard.is_open()) return Show(page->second, request, respond);
       handle = [page](const HttpRequest& asked, const auto& auth, const HttpResponder& to) {
-        if (!auth->refusal().ok()) return Refuse(auth->refusal(), to);
+        if (!auth->is_logged_in()) return Refuse(auth->RefuseStatus(), to);
         Show(page->second, asked, to);
       };
     }

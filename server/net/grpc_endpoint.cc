@@ -1,19 +1,18 @@
 #include "server/net/grpc_endpoint.h"
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "grpc/grpc.h"
-#include "grpcpp/ext/proto_server_reflection_plugin.h"
-#include "grpcpp/generic/async_generic_service.h"
-#include "grpcpp/impl/server_builder_option.h"
-#include "grpcpp/impl/server_builder_plugin.h"
+#include "grpcpp/resource_quota.h"
 #include "grpcpp/security/server_credentials.h"
 #include "grpcpp/server.h"
 #include "grpcpp/server_builder.h"
 #include "server/net/client_socket.h"
 #include "server/rpc/call_acceptor.h"
+#include "server/rpc/input_watch.h"
 
 namespace flotilla::server {
 namespace {
@@ -44,21 +43,22 @@ void SetKeepalive(grpc::ServerBuilder& builder, Audience audience) {
   if (peers) builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
 }
 
-// Reflection adds itself to every server of the process; this takes it out again.
-class WithoutPlugins : public grpc::ServerBuilderOption {
- public:
-  void UpdateArguments(grpc::ChannelArguments*) override {}
-  void UpdatePlugins(std::vector<std::unique_ptr<grpc::ServerBuilderPlugin>>* plugins) override {
-    plugins->clear();
-  }
-};
-
 // gRPC checks a message's size only after decompressing it, so a megabyte of compressed zeros would
 // take a gigabyte of memory.
 void RefuseCompression(grpc::ServerBuilder& builder) {
   for (const auto algorithm : {GRPC_COMPRESS_DEFLATE, GRPC_COMPRESS_GZIP}) {
     builder.SetCompressionAlgorithmSupportStatus(algorithm, false);
   }
+  // The refusal comes too late for a message that arrives together with its headers.
+  builder.AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
+}
+
+// The last resort, for input that the watch's estimate misses. Beyond its quota gRPC cancels calls
+// at random, whoever has caused it, so the quota lies well above the budget.
+void SetQuota(grpc::ServerBuilder& builder, const InputBudget& budget) {
+  grpc::ResourceQuota quota;
+  quota.Resize(std::min<size_t>(budget.limit(InputShare::kLoggedIn), INT64_MAX / 2) * 2);
+  builder.SetResourceQuota(quota);
 }
 
 // Both servers of a node report to the loop's one queue. gRPC's core allows that, but its builder
@@ -78,15 +78,6 @@ class QueueRegistration : public grpc::ServerCredentials {
   grpc::CompletionQueue& queue_;
 };
 
-// A client of another version of the API should learn more than "unimplemented".
-grpc::Status UnknownMethod(const std::string& method) {
-  return {
-      grpc::StatusCode::UNIMPLEMENTED,
-      absl::StrCat("this server has no ", method,
-                   "; it serves flotilla.v1 to clients, and peers on a port of their own: check "
-                   "the address and the version of the client")};
-}
-
 std::unique_ptr<Acceptor> AddAcceptor(grpc::ServerBuilder& builder,
                                       std::shared_ptr<grpc::ServerCredentials> credentials) {
   return builder.experimental().AddExternalConnectionAcceptor(
@@ -99,20 +90,21 @@ class GrpcEndpointImpl : public GrpcEndpoint {
   GrpcEndpointImpl(GrpcLoop& loop, std::unique_ptr<Listener> listener,
                    CredentialsFactory& credentials, const std::vector<RpcService*>& services,
                    const Options& options)
-      : address_(listener->address()), listener_(std::move(listener)), calls_(loop) {
-    if (options.reflection) grpc::reflection::InitProtoReflectionServerBuilderPlugin();
+      : address_(listener->address()),
+        listener_(std::move(listener)),
+        watch_(std::make_shared<InputWatch>(loop, options.budget, options.max_message_bytes)),
+        calls_(loop, *watch_) {
     grpc::ServerBuilder builder;
     const int max_message_bytes = static_cast<int>(options.max_message_bytes);
     builder.SetMaxReceiveMessageSize(max_message_bytes);
     builder.SetMaxSendMessageSize(max_message_bytes);
     RefuseCompression(builder);
+    SetQuota(builder, watch_->budget());
     builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
                                Millis(std::chrono::seconds(20)));
     SetKeepalive(builder, options.audience);
     builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kCallsPerConnection);
-    if (!options.reflection) builder.SetOption(std::make_unique<WithoutPlugins>());
-    for (RpcService* service : services) builder.RegisterService(&service->methods());
-    builder.RegisterAsyncGenericService(&unknown_calls_);
+    calls_.Register(services, builder);
     unused_queue_ = builder.AddCompletionQueue();
     builder.AddListeningPort("loop", std::make_shared<QueueRegistration>(*loop.queue()));
     if (credentials.TakesPlainText(options.audience)) {
@@ -121,9 +113,8 @@ class GrpcEndpointImpl : public GrpcEndpoint {
     if (credentials.TakesTls())
       tls_ = AddAcceptor(builder, credentials.ForTlsListener(options.audience));
     server_ = builder.BuildAndStart();
-    for (RpcService* service : services) service->Serve(calls_);
-    calls_.Serve(unknown_calls_, &grpc::AsyncGenericService::RequestCall,
-                 [](const auto& call) { call->Finish(UnknownMethod(call->context.method())); });
+    calls_.Start();
+    watch_->Start();
     if (plain_ != nullptr && tls_ != nullptr) {
       listener_->OpenToSpeakers(
           [this](int fd) { Welcome(PeekFirstByte(fd) == FirstByte::kTls ? *tls_ : *plain_, fd); });
@@ -142,7 +133,8 @@ class GrpcEndpointImpl : public GrpcEndpoint {
   }
 
  private:
-  static void Welcome(Acceptor& acceptor, int fd) {
+  void Welcome(Acceptor& acceptor, int fd) {
+    watch_->Add(fd);
     Acceptor::NewConnectionParameters connection;
     connection.fd = fd;
     acceptor.HandleNewConnection(&connection);
@@ -150,8 +142,8 @@ class GrpcEndpointImpl : public GrpcEndpoint {
 
   const Address address_;
   const std::unique_ptr<Listener> listener_;
+  const std::shared_ptr<InputWatch> watch_;
   CallAcceptor calls_;
-  grpc::AsyncGenericService unknown_calls_;
   std::unique_ptr<grpc::ServerCompletionQueue> unused_queue_;  // the builder insists on one
   // At least one of these two is set.
   std::unique_ptr<Acceptor> plain_;

@@ -15,13 +15,15 @@
 namespace flotilla::server {
 
 class GrpcLoop;
+class InputBudget;
 
 class GrpcEndpoint {
  public:
   struct Options {
     Audience audience = Audience::kClients;
     size_t max_message_bytes = 16 << 20;
-    bool reflection = false;
+    // Outlives the endpoint. Null: the port has a budget of its own, for eight messages.
+    InputBudget* budget = nullptr;
   };
 
   // Opens the port once everything behind it is ready. The services outlive the endpoint, and the

@@ -1,6 +1,7 @@
 #include "server/peer/peer_service.h"
 
 #include <array>
+#include <cstdint>
 #include <optional>
 #include <utility>
 
@@ -29,13 +30,15 @@ absl::Status CheckCaller(PeerEnvironment& environment, const grpc::ServerContext
 // One stream from a peer. It lives while a read or write is pending.
 class Receiver : public std::enable_shared_from_this<Receiver> {
  public:
-  using Rpc = BidiRpc<peer_wire::StreamRequest, peer_wire::StreamResponse>;
+  using Rpc = StreamRpc;
 
   Receiver(PeerEnvironment& environment, const ReceivedBytes& received, std::shared_ptr<Rpc> rpc)
       : environment_(environment), received_(received), rpc_(std::move(rpc)) {}
 
   void ReadNext() {
-    rpc_->Read(&request_, [self = shared_from_this()](bool ok) { self->OnRead(ok); });
+    rpc_->Read(
+        &request_, [self = shared_from_this()](bool ok) { self->OnRead(ok); },
+        pulse_ == nullptr ? ServerCall::kMaxOpenRequestBytes : SIZE_MAX);
   }
 
  private:
@@ -45,7 +48,7 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
     if (ok && taken.ok()) {
       ReadNext();
     } else {
-      verdict_ = ToGrpcStatus(taken);
+      verdict_ = ok ? ToGrpcStatus(taken) : rpc_->read_status();
     }
     Respond();
   }
@@ -57,6 +60,7 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
     channel_ = static_cast<node::PeerChannel>(request_.channel());
     if (environment_.events == nullptr) return absl::UnavailableError(kNotThere);
     FLOTILLA_ASSIGN_OR_RETURN(from_, environment_.events->OnHandshake(request_.hello()));
+    rpc_->SetLoggedIn(true);
     pulse_ = environment_.PulseOf(from_);
     answer_due_ = true;
     return absl::OkStatus();
@@ -95,7 +99,7 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
 
   void Respond() {
     if (writing_) return;
-    if (verdict_.has_value()) return rpc_->Finish(*verdict_);
+    if (verdict_.has_value()) return rpc_->End(*verdict_);
     if (!std::exchange(answer_due_, false)) return;
     peer_wire::StreamResponse response;
     if (std::exchange(welcomed_, true)) {
@@ -138,11 +142,14 @@ class PeerService final : public RpcService {
     }
   }
 
-  grpc::Service& methods() override { return methods_; }
+  const char* name() const override { return peer_wire::PeerService::service_full_name(); }
 
   void Serve(CallAcceptor& calls) override {
-    calls.Serve(methods_, &Methods::RequestExchange, [this](const auto& call) { Exchange(*call); });
-    calls.Serve(methods_, &Methods::RequestStream, [this](const auto& call) {
+    calls.Serve(&Methods::RequestExchange, [this](const auto& call) {
+      call->ReadRequest(
+          &call->request, [this, call] { Exchange(*call); }, ServerCall::kMaxOpenRequestBytes);
+    });
+    calls.Serve(&Methods::RequestStream, [this](const auto& call) {
       std::make_shared<Receiver>(environment_, received_, call)->ReadNext();
     });
   }
@@ -161,7 +168,6 @@ class PeerService final : public RpcService {
     call.Finish(ToGrpcStatus(reply.status()));
   }
 
-  Methods methods_;
   PeerEnvironment& environment_;
   ReceivedBytes received_{};
 };

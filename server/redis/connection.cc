@@ -176,7 +176,9 @@ bool RedisConnection::Dispatch(Parsed& parsed) {
   Words& words = parsed.words;
   Lookup found = parsed.error.empty() ? LookUp(words) : Lookup{.error = parsed.error};
   if (found.error.empty() && (found.on_keys != nullptr || !NeedsNoLogin(words[0]))) {
-    if (std::optional<Reply> refusal = RefuseUnauthenticated(client_)) {
+    std::optional<Reply> refusal = RefuseUnauthenticated(client_);
+    if (!refusal.has_value()) refusal = RefuseStatus(client_, words);
+    if (refusal.has_value()) {
       found = {.error = *std::move(refusal)};
     } else if (!HasMemoryFor(found, parsed)) {
       found = {.error = kNoMemoryForInput};

@@ -21,12 +21,13 @@ Reply WithoutUsers(const std::string& user) {
       "sure your configuration is correct?");
 }
 
+Reply StillJoining() { return Error("LOADING this node is still joining its cluster"); }
+
 }  // namespace
 
 void LogIn(Client& client, const std::string& user, const std::string& secret, ReplyTo done) {
   Guard* const guard = client.service.gateway.guard();
-  if (guard != nullptr && !guard->knows_policy())
-    return done(Error("LOADING this node is still joining its cluster"));
+  if (guard != nullptr && !guard->knows_policy()) return done(StillJoining());
   if (guard == nullptr || !guard->policy().has_users()) return done(WithoutUsers(user));
   CallerCredentials credentials = client.auth->credentials();
   credentials.user = user;
@@ -65,6 +66,14 @@ bool LacksLogin(const Client& client) {
   const CallerCredentials& shown = client.auth->credentials();
   if (!shown.secret.has_value() && shown.certified_user.empty()) return true;
   return !client.auth->Check() || !client.auth->refusal().ok();
+}
+
+std::optional<Reply> RefuseStatus(const Client& client, const Words& words) {
+  if (client.auth->is_logged_in()) return std::nullopt;
+  const bool lists_clients = words.size() > 1 && words[0] == "client" && Is(words[1], "list");
+  const bool tells = words[0] == "cluster" || words[0] == "info" || words[0] == "config" ||
+                     words[0] == "role" || lists_clients;
+  return tells ? std::optional(StillJoining()) : std::nullopt;
 }
 
 std::string UserOf(const Client& client) {

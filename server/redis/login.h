@@ -18,6 +18,8 @@ std::optional<Reply> RefuseUnauthenticated(const Client& client);
 // Whether access control is on and the connection has no valid credentials. Unlike
 // RefuseUnauthenticated, it writes nothing to the audit log for a client that has yet to log in.
 bool LacksLogin(const Client& client);
+// Refuses the commands that tell of the node or its cluster, until a new node has read the users.
+std::optional<Reply> RefuseStatus(const Client& client, const Words& words);
 // Redis calls the user of an open server "default".
 std::string UserOf(const Client& client);
 bool MaySee(const Client& client, const Client& other);

@@ -30,6 +30,7 @@ class GrpcLoop final : private Poller {
   // Precondition: all calls on the queue have ended.
   ~GrpcLoop() override;
 
+  const Clock& clock() const { return clock_; }
   PosixExecutor& executor() { return executor_; }
   grpc::ServerCompletionQueue* queue() { return &queue_; }
 

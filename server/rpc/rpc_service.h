@@ -2,10 +2,6 @@
 #ifndef FLOTILLA_SERVER_RPC_RPC_SERVICE_H_
 #define FLOTILLA_SERVER_RPC_RPC_SERVICE_H_
 
-namespace grpc {
-class Service;
-}  // namespace grpc
-
 namespace flotilla::server {
 
 class CallAcceptor;
@@ -13,9 +9,9 @@ class CallAcceptor;
 class RpcService {
  public:
   virtual ~RpcService() = default;
-  // The generated AsyncService, for the server to register.
-  virtual grpc::Service& methods() = 0;
-  // Names a handler for each method, once the server runs.
+  // The full name in the .proto file.
+  virtual const char* name() const = 0;
+  // Names a handler for each method.
   virtual void Serve(CallAcceptor& calls) = 0;
 };
 

@@ -1,33 +1,94 @@
 // The server's end of each kind of gRPC call. All of them live on the loop. A pending operation
 // keeps its call alive, and a message is serialized when its write begins.
+//
+// A call reaches its handler before its request is read, so that the handler can identify the
+// caller first.
 #ifndef FLOTILLA_SERVER_RPC_SERVER_CALLS_H_
 #define FLOTILLA_SERVER_RPC_SERVER_CALLS_H_
 
+#include <cstdint>
 #include <memory>
+#include <string>
 #include <utility>
 
+#include "google/protobuf/message.h"
 #include "grpcpp/impl/codegen/proto_utils.h"
 #include "grpcpp/server_context.h"
 #include "grpcpp/support/async_stream.h"
-#include "grpcpp/support/async_unary_call.h"
+#include "grpcpp/support/byte_buffer.h"
+#include "server/access/input_budget.h"
 #include "server/rpc/grpc_loop.h"
 #include "server/rpc/outstanding.h"
 
 namespace flotilla::server {
 
-class ServerCall : public std::enable_shared_from_this<ServerCall> {
- public:
-  explicit ServerCall(Outstanding& calls) : ticket_(calls) {}
+class InputWatch;
+struct WatchedConnection;
 
- protected:
-  Completion* KeepUntil(Completion done = nullptr) {
+// At most one read and one write may be pending, and finishing counts as a write.
+class ServerCall : public std::enable_shared_from_this<ServerCall> {
+  // Declared first, so that it goes last.
+  const Outstanding::Ticket ticket_;
+
+ public:
+  using Message = google::protobuf::Message;
+
+  // Of one message, nested fields and the elements of lists included.
+  static constexpr size_t kMaxFields = 1 << 20;
+  static constexpr size_t kMaxAnonymousFields = 1 << 16;
+  // For the methods that are open to everybody.
+  static constexpr size_t kMaxOpenRequestBytes = 1 << 20;
+
+  ServerCall(Outstanding& calls, InputWatch& watch);
+  ~ServerCall();
+
+  // gRPC has filled in the context.
+  void Begin();
+  // Decides which limits and which share of the input budget apply. A call begins as anonymous.
+  void SetLoggedIn(bool is_logged_in);
+
+  // Reads and parses the next message. `ok` is false at the end of the input, and for a message
+  // that is refused; read_status() tells which.
+  void Read(Message* message, Completion done, size_t max_bytes = SIZE_MAX);
+  // Reads the only message of a call, and runs `then` or finishes the call with an error.
+  void ReadRequest(Message* message, Task then, size_t max_bytes = SIZE_MAX);
+  // The two halves of Read. Parse adds the message's memory to held().
+  void Receive(Completion done);
+  bool Parse(Message* message, size_t max_bytes = SIZE_MAX);
+  const grpc::Status& read_status() const { return read_status_; }
+
+  // The call's bytes in the input budget. Hold fails, and sets read_status(), if there is no room.
+  size_t held() const { return held_; }
+  bool Hold(size_t bytes);
+
+  void Write(const Message& message, Completion done) {
+    responder.Write(message, KeepUntil(std::move(done)));
+  }
+  void End(const grpc::Status& status, Completion sent = nullptr) {
+    responder.Finish(status, KeepUntil(std::move(sent)));
+  }
+  void EndWith(const Message& response, Completion sent = nullptr) {
+    responder.WriteAndFinish(response, {}, grpc::Status::OK, KeepUntil(std::move(sent)));
+  }
+
+  grpc::ServerContext context;
+  grpc::ServerAsyncReaderWriter<Message, grpc::ByteBuffer> responder{&context};
+
+ private:
+  Completion* KeepUntil(Completion done) {
     return Then([self = shared_from_this(), done = std::move(done)](bool ok) mutable {
       if (done != nullptr) std::exchange(done, nullptr)(ok);
     });
   }
+  bool Refuse(grpc::StatusCode code, const std::string& why);
 
- private:
-  const Outstanding::Ticket ticket_;
+  InputWatch& watch_;
+  std::shared_ptr<WatchedConnection> connection_;  // may be null
+  bool is_logged_in_ = false;
+  grpc::ByteBuffer received_;
+  grpc::Status read_status_;
+  size_t held_ = 0;
+  InputReservation reservation_;  // for all but the first kilobytes of held_
 };
 
 template <typename Request, typename Response>
@@ -35,41 +96,18 @@ struct UnaryRpc : ServerCall {
   using ServerCall::ServerCall;
 
   // Sends `response` if the status is OK.
-  void Finish(const grpc::Status& status, Completion sent = nullptr) {
-    responder.Finish(response, status, KeepUntil(std::move(sent)));
-  }
+  void Finish(const grpc::Status& status) { status.ok() ? EndWith(response) : End(status); }
 
-  grpc::ServerContext context;
-  grpc::ServerAsyncResponseWriter<Response> responder{&context};
   Request request;
   Response response;
 };
 
-// At most one read and one write may be pending, and Finish counts as a write.
-template <typename Responder, typename Context = grpc::ServerContext>
 struct StreamRpc : ServerCall {
   using ServerCall::ServerCall;
 
-  void Read(auto* message, Completion done) { responder.Read(message, KeepUntil(std::move(done))); }
-  void Write(const auto& message, Completion done) {
-    responder.Write(message, KeepUntil(std::move(done)));
-  }
-  void Finish(const grpc::Status& status) { responder.Finish(status, KeepUntil()); }
-
-  Context context;
-  Responder responder{&context};
   // Runs once, if set, when the call is finished or cancelled.
   Task on_end;
-};
-
-template <typename Request, typename Response>
-using BidiRpc = StreamRpc<grpc::ServerAsyncReaderWriter<Response, Request>>;
-
-template <typename Request, typename Response>
-struct WriterRpc : StreamRpc<grpc::ServerAsyncWriter<Response>> {
-  using StreamRpc<grpc::ServerAsyncWriter<Response>>::StreamRpc;
-
-  Request request;
+  bool has_ended = false;
 };
 
 }  // namespace flotilla::server

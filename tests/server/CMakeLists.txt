@@ -37,6 +37,7 @@ flotilla_test(server_grpc
   SOURCES
     cluster_service_test.cc
     fake_node.h
+    grpc_input_test.cc
     grpc_loop_test.cc
     kv_service_test.cc
     peer_transport_test.cc

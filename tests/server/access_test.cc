@@ -8,6 +8,7 @@
 #include "gtest/gtest.h"
 #include "node/requests/permission_check.h"
 #include "server/access/auth_context.h"
+#include "server/access/input_budget.h"
 #include "server/access/policy_changes.h"
 #include "server/access/secrets.h"
 #include "server/gateway/storage_meter.h"
@@ -111,6 +112,42 @@ TEST_F(AccessTest, AnOldPolicyServesOperatorsButNoKeys) {
   EXPECT_EQ(MayWrite(kv::Put{"shop/1"}), absl::StatusCode::kUnavailable);
   EXPECT_FALSE(guard_.AllowsAllKeys("root"));
   EXPECT_TRUE(guard_.Authorize("root", node::Action::kAdministrate, {}).ok());
+}
+
+TEST_F(AccessTest, NobodySeesTheStatusUntilTheNodeHasReadTheUsers) {
+  Guard guard(*this, *this, hashing_, audit_, seconds(1));
+  AuthContext anybody(&guard, {});
+  ASSERT_TRUE(anybody.Check());
+  EXPECT_EQ(anybody.RefuseStatus().reason, node::Reason::kNotReady);
+  EXPECT_FALSE(guard.is_open());
+  guard.Adopt(Policy());
+  ASSERT_TRUE(anybody.Check());
+  EXPECT_TRUE(anybody.RefuseStatus().ok());
+  EXPECT_TRUE(guard.is_open());
+  guard.Adopt(Policy::Of(stored_));
+  ASSERT_TRUE(anybody.Check());
+  EXPECT_EQ(anybody.RefuseStatus().reason, node::Reason::kUnauthenticated);
+  EXPECT_FALSE(guard.is_open());
+}
+
+TEST(InputBudget, AnonymousCallersLeaveSevenEighthsToTheOthers) {
+  Gauge gauge;
+  InputBudget budget(800, &gauge);
+  {
+    InputReservation stranger(budget, InputShare::kAnonymous);
+    InputReservation user(budget, InputShare::kLoggedIn);
+    EXPECT_TRUE(stranger.Grow(100));
+    EXPECT_FALSE(stranger.Grow(1));
+    EXPECT_TRUE(user.Resize(700));
+    EXPECT_FALSE(user.Grow(1));
+    EXPECT_FALSE(user.MoveTo(InputShare::kAnonymous));
+    EXPECT_EQ(gauge.value(), 800);
+    user.Shrink(600);
+    EXPECT_TRUE(stranger.MoveTo(InputShare::kLoggedIn));
+    EXPECT_TRUE(user.MoveTo(InputShare::kAnonymous));
+  }
+  EXPECT_EQ(budget.used(), 0);
+  EXPECT_EQ(gauge.value(), 0);
 }
 
 TEST_F(AccessTest, TokensAndCertificatesEndOnOpenConnections) {

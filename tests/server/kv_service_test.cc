@@ -15,6 +15,7 @@
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
 #include "node/api/errors.h"
+#include "server/access/input_budget.h"
 #include "server/grpc/pipeline_stream.h"
 #include "server/grpc/services.h"
 #include "server/net/credentials.h"
@@ -54,8 +55,8 @@ class KvServiceTest : public testing::Test {
 
   KvServiceTest() {
     auto listener = Listener::Listen({"127.0.0.1", 0}, {});
-    endpoint_ =
-        GrpcEndpoint::Start(loop_, *std::move(listener), *credentials_, {service_.get()}, {});
+    endpoint_ = GrpcEndpoint::Start(loop_, *std::move(listener), *credentials_, {service_.get()},
+                                    {.budget = &input_});
     channel_ = grpc::CreateChannel(FormatValue(endpoint_->address()), credentials_->ForDialer());
     stub_ = v1::KvService::NewStub(channel_);
   }
@@ -107,6 +108,7 @@ class KvServiceTest : public testing::Test {
 
   PosixClock clock_;
   FakeNode node_;
+  InputBudget input_{64 << 20};
   GrpcLoop loop_{clock_, "test"};
   CountingExecutor executor_{loop_.executor()};
   MetricsRegistry registry_;
@@ -270,6 +272,26 @@ TEST_F(KvServiceTest, AMessageOfTooManyOperationsEndsTheStream) {
   const grpc::Status status = stream->Finish();
   EXPECT_EQ(status.error_code(), grpc::StatusCode::INVALID_ARGUMENT);
   EXPECT_EQ(status.error_message(), "a message has at most 4096 operations, not 4097");
+}
+
+TEST_F(KvServiceTest, AMessageThatFindsNoRoomIsRefusedUntilThereIsSome) {
+  const auto put = [this](size_t bytes) {
+    grpc::ClientContext context;
+    v1::PutRequest request;
+    request.set_key("k");
+    request.set_value(std::string(bytes, 'v'));
+    v1::PutResponse response;
+    return stub_->Put(&context, request, &response);
+  };
+  InputReservation others(input_, InputShare::kLoggedIn);
+  ASSERT_TRUE(others.Grow(input_.limit(InputShare::kLoggedIn)));
+  EXPECT_TRUE(put(1000).ok());
+  const grpc::Status refused = put(40'000);
+  EXPECT_EQ(refused.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
+  EXPECT_THAT(refused.error_message(), HasSubstr("request.max-input-size"));
+  others.Shrink(others.bytes());
+  EXPECT_TRUE(put(1 << 20).ok());
+  while (input_.used() > 0) std::this_thread::yield();
 }
 
 TEST_F(KvServiceTest, ReadsAreAskedForAsFastAsTheirAnswersLeave) {

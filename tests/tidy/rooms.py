@@ -41,7 +41,7 @@ ROOMS = {
     "server": {
         "config": "",
         "codec": "",
-        "rpc": "",
+        "rpc": "access",
         "net": "config rpc",
         "system": "",
         "access": "codec system",

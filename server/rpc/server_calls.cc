@@ -1,0 +1,111 @@
+#include "server/rpc/server_calls.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "grpcpp/support/proto_buffer_reader.h"
+#include "server/rpc/field_count.h"
+#include "server/rpc/input_watch.h"
+
+namespace flotilla::server {
+namespace {
+
+// About the memory that a parsed field takes beside its contents.
+constexpr size_t kParsedFieldBytes = 64;
+// Usual messages are spared the count: at worst, they take some megabytes for some milliseconds.
+constexpr size_t kUncheckedMessageBytes = 128 << 10;
+
+}  // namespace
+
+ServerCall::ServerCall(Outstanding& calls, InputWatch& watch)
+    : ticket_(calls), watch_(watch), reservation_(watch.budget(), InputShare::kAnonymous) {}
+
+ServerCall::~ServerCall() {
+  if (connection_ != nullptr) connection_->input.OnCallEnded();
+}
+
+void ServerCall::Begin() {
+  connection_ = watch_.Find(context.peer());
+  if (connection_ != nullptr) connection_->input.OnCallBegun();
+}
+
+void ServerCall::SetLoggedIn(bool is_logged_in) {
+  is_logged_in_ = is_logged_in;
+  if (is_logged_in && connection_ != nullptr) connection_->input.LogIn();
+}
+
+void ServerCall::Read(Message* message, Completion done, size_t max_bytes) {
+  Hold(0);
+  Receive([this, message, done = std::move(done), max_bytes](bool ok) mutable {
+    done(ok && Parse(message, max_bytes));
+  });
+}
+
+void ServerCall::ReadRequest(Message* message, Task then, size_t max_bytes) {
+  Receive([this, message, then = std::move(then), max_bytes](bool ok) mutable {
+    if (ok && Parse(message, max_bytes)) return then();
+    if (!ok) Refuse(grpc::StatusCode::INTERNAL, "the call has no request");
+    End(read_status_);
+  });
+}
+
+void ServerCall::Receive(Completion done) {
+  if (connection_ != nullptr) connection_->reading.insert(context.c_call());
+  responder.Read(&received_,
+                 Then([this, self = shared_from_this(), done = std::move(done)](bool ok) mutable {
+                   if (connection_ != nullptr) {
+                     ConnectionInput& input = connection_->input;
+                     ok ? input.OnMessage(received_.Length()) : input.OnDropped();
+                     connection_->reading.erase(context.c_call());
+                   }
+                   std::exchange(done, nullptr)(ok);
+                 }));
+}
+
+bool ServerCall::Parse(Message* message, size_t max_bytes) {
+  grpc::ByteBuffer bytes;
+  bytes.Swap(&received_);
+  const size_t size = bytes.Length();
+  if (size > max_bytes) {
+    return Refuse(grpc::StatusCode::RESOURCE_EXHAUSTED,
+                  absl::StrCat("this request has at most ", max_bytes, " bytes, not ", size));
+  }
+  const size_t most = is_logged_in_ ? kMaxFields : kMaxAnonymousFields;
+  std::optional<size_t> fields = 0;
+  if (!is_logged_in_ || size > kUncheckedMessageBytes) {
+    grpc::ProtoBufferReader reader(&bytes);
+    fields = CountFields(*message->GetDescriptor(), reader, most);
+  }
+  if (fields.has_value()) {
+    if (*fields > most) {
+      return Refuse(grpc::StatusCode::INVALID_ARGUMENT,
+                    absl::StrCat("a message has at most ", most,
+                                 " fields, those of its operations and its keys included"));
+    }
+    if (!Hold(held_ + size + *fields * kParsedFieldBytes)) return false;
+    grpc::ProtoBufferReader reader(&bytes);
+    if (message->ParseFromZeroCopyStream(&reader)) return true;
+  }
+  return Refuse(grpc::StatusCode::INTERNAL, "the message is no valid " + message->GetTypeName());
+}
+
+bool ServerCall::Hold(size_t bytes) {
+  constexpr size_t kUncounted = ConnectionInput::kCallBytes;
+  const size_t counted = std::max(bytes, kUncounted) - kUncounted;
+  const InputShare share = is_logged_in_ ? InputShare::kLoggedIn : InputShare::kAnonymous;
+  const bool grows = counted > reservation_.bytes();
+  if ((grows && !reservation_.MoveTo(share)) || !reservation_.Resize(counted)) {
+    return Refuse(grpc::StatusCode::RESOURCE_EXHAUSTED,
+                  "the node has no room for more input (request.max-input-size)");
+  }
+  held_ = bytes;
+  return true;
+}
+
+bool ServerCall::Refuse(grpc::StatusCode code, const std::string& why) {
+  read_status_ = grpc::Status(code, why);
+  return false;
+}
+
+}  // namespace flotilla::server
