@@ -3,7 +3,7 @@
 import os
 
 from chaos.clusters import processes, python_api
-from chaos.drills.security import connections, revocations, rights, shares
+from chaos.drills.security import connections, floods, revocations, rights, shares
 from chaos.drills.security.house import House
 from chaos.drills.stage import last_line, require, scratch
 
@@ -25,6 +25,7 @@ def main() -> int:
             revocations.try_open_connections(house)
             revocations.check_audit(house)
             revocations.try_a_lone_node(house, ada)
+        floods.try_floods(house, folder / "floods")
         figures = {} if os.environ.get("MEASURE") == "0" else shares.measure(folder)
     last_line(cases=house.cases, refused=house.refused, let_in=house.let_in,
               rotated_without_error=rotated, **figures)
