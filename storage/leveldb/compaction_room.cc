@@ -20,7 +20,9 @@ bool CompactionRoom::Admits(const std::string& folder, const Job& job) const {
   MutexLock lock(mu_);
   const auto found = shortages_.find({folder, job.kind});
   if (found == shortages_.end() || job.free_bytes >= found->second.needed_bytes) return true;
-  return job.is_awaited && clock_.Now() >= found->second.failed_at + found->second.pause;
+  const Shortage& shortage = found->second;
+  return job.is_awaited &&
+         (shortage.may_try_early || clock_.Now() >= shortage.failed_at + shortage.pause);
 }
 
 void CompactionRoom::RanOut(const std::string& folder, const Job& job, uint64_t left_bytes) {
@@ -37,6 +39,7 @@ void CompactionRoom::RanOut(const std::string& folder, const Job& job, uint64_t 
       std::max(shortage.needed_bytes, left_bytes + HalfAsMuchAgain(job.written_bytes));
   shortage.written_bytes = std::max(shortage.written_bytes, job.written_bytes);
   shortage.failed_at = now;
+  shortage.may_try_early = false;
   if (job.is_awaited) {
     shortage.pause = std::clamp(4 * shortage.pause, kFirstCompactionPause, kLongestCompactionPause);
   }
@@ -51,6 +54,12 @@ void CompactionRoom::Fitted(const std::string& folder, const Job& job) {
       job.written_bytes >= found->second.written_bytes) {
     shortages_.erase(found);
   }
+}
+
+void CompactionRoom::AllowEarlyTry(const std::string& folder) {
+  MutexLock lock(mu_);
+  const auto found = shortages_.find({folder, Kind::kCompaction});
+  if (found != shortages_.end()) found->second.may_try_early = true;
 }
 
 }  // namespace flotilla::storage

@@ -38,6 +38,9 @@ class CompactionRoom {
   // `left_bytes` still counted as free when it failed, such as a reserve that tables may not use.
   void RanOut(const std::string& folder, const Job& job, uint64_t left_bytes);
   void Fitted(const std::string& folder, const Job& job);
+  // Ends the current pause of the compaction, which new deletions may have made smaller. Another
+  // failure begins the next, longer pause.
+  void AllowEarlyTry(const std::string& folder);
 
  private:
   struct Shortage {
@@ -45,6 +48,7 @@ class CompactionRoom {
     uint64_t needed_bytes = 0;
     Duration pause{};
     MonoTime failed_at;
+    bool may_try_early = false;
   };
 
   const uint64_t least_;

@@ -19,6 +19,8 @@ namespace {
 constexpr int kLevel0SlowdownFiles = 8;
 // Where it makes them wait for a compaction (kL0_StopWritesTrigger).
 constexpr int kLevel0StopFiles = 12;
+// The smallest rows take about this many times their size in a memtable.
+constexpr uint64_t kGrowthMax = 8;
 
 // Sorts after every row key, because row keys have a bounded length.
 const std::string& TopKey() {
@@ -132,6 +134,7 @@ absl::StatusOr<std::optional<std::string>> LevelDBEngine::GetFromMemory(std::str
 
 void LevelDBEngine::FillRows(const WriteBatch& batch, LogIndex applied) {
   rows_.Clear();
+  rows_have_deletion_ = false;
   for (const WriteBatch::Operation* const last : LastOfEachKey(batch)) {
     const WriteBatch::Operation& operation = *last;
     FLOTILLA_CHECK_MSG(operation.key != kAppliedKey, "the empty key is the engine's");
@@ -140,9 +143,16 @@ void LevelDBEngine::FillRows(const WriteBatch& batch, LogIndex applied) {
       rows_.Put(operation.key, *operation.value);
     } else {
       rows_.Delete(operation.key);
+      rows_have_deletion_ = true;
     }
   }
   rows_.Put(ToSlice(kAppliedKey), EncodeAppliedRow(applied));
+}
+
+void LevelDBEngine::RowsWritten(LevelDBDatabase& open, LogIndex applied) {
+  open.env->BatchReturned(applied, rows_.ApproximateSize());
+  applied_ = applied;
+  if (rows_have_deletion_) last_deletion_ = applied.value();
 }
 
 absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
@@ -152,8 +162,7 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
   FillRows(batch, applied);
   FLOTILLA_RETURN_IF_ERROR(WriteNow(*open, &rows_));
-  open->env->BatchReturned(applied, rows_.ApproximateSize());
-  applied_ = applied;
+  RowsWritten(*open, applied);
   return absl::OkStatus();
 }
 
@@ -167,8 +176,7 @@ bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
   if (may_write) FillRows(batch, applied);
   const bool written = may_write && (*open)->db->Write({}, &rows_).ok();
   if (written) {
-    (*open)->env->BatchReturned(applied, rows_.ApproximateSize());
-    applied_ = applied;
+    RowsWritten(**open, applied);
     bytes_until_space_check_ -= batch.bytes();
   }
   reclaim_mu_.Unlock();
@@ -176,8 +184,6 @@ bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
 }
 
 bool LevelDBEngine::NeedsWriterThread(LevelDBDatabase& open) const {
-  // The smallest rows take about this many times their size in a memtable.
-  constexpr uint64_t kGrowthMax = 8;
   const LevelDBDurability known = open.env->durability();
   if (known.flushing() && kGrowthMax * known.filling_bytes() > options_.write_buffer_bytes)
     return true;
@@ -205,10 +211,18 @@ absl::Status LevelDBEngine::WriteNow(LevelDBDatabase& open, leveldb::WriteBatch*
   std::optional<LevelDBEnv::CompactionNeed> need;
   if (const int files = Level0Files(*open.db); files >= kLevel0SlowdownFiles) {
     absl::Status space = CheckSpaceToCompact();
-    // Rows go on without the compaction while they cannot come to wait for it. The flush under way
-    // may add one more file.
-    if (!space.ok() && (rows == nullptr || files + 1 >= kLevel0StopFiles)) return space;
-    if (space.ok()) need.emplace(*open.env);
+    if (space.ok()) {
+      need.emplace(*open.env);
+    } else {
+      const uint64_t bytes =
+          open.env->durability().filling_bytes() + (rows == nullptr ? 0 : rows->ApproximateSize());
+      const bool fits = kGrowthMax * bytes <= options_.write_buffer_bytes;
+      // Small flushes would use up the files of level 0 that deletions need.
+      if (fits && rows == nullptr) return space;
+      // LevelDB waits for the compaction only when it begins a memtable. The flush under way may
+      // add one more file.
+      if (!fits && files + 1 >= kLevel0StopFiles) return space;
+    }
     open.pool.Settle();
   }
   leveldb::Status written;
@@ -314,15 +328,19 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   MutexLock reclaiming(reclaim_mu_);
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   if (!open.ok()) return std::nullopt;
+  if (!CheckSpaceToCompact().ok()) {
+    if (FlushNewDeletions(**open)) opener_.world.compaction_room.AllowEarlyTry(folder_);
+    return from;
+  }
   // The part is written anew before it goes; the less space there is, the smaller it must be.
   const uint64_t free = opener_.world.disk.FreeBytes(folder_).value_or(0);
   const uint64_t part_bytes = std::min(kPartBytes, free / 4);
-  if (part_bytes < options_.table_bytes / 4 || !CheckSpaceToCompact().ok()) return from;
+  if (part_bytes < options_.table_bytes / 4) return from;
   // The latest deletions are still in the memtable.
   if (from.empty()) {
     if (!CheckSpaceToFlush((*open)->env->durability()).ok()) return from;
     // The deletions go first, so that a compaction that was put off has less to write.
-    WriteNow(**open, nullptr).IgnoreError();
+    if (!FlushNewDeletions(**open)) WriteNow(**open, nullptr).IgnoreError();
     FlushAndWait(**open);
   }
   const ManifestPosition position = (*open)->env->manifest();
@@ -338,6 +356,24 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   const LevelDBEnv::CompactionNeed need(*(*open)->env);
   (*open)->db->CompactRange(&first, end.has_value() ? &last : nullptr);
   return end;
+}
+
+// Holds no CompactionNeed, which would start the compaction ahead of the flush.
+bool LevelDBEngine::FlushNewDeletions(LevelDBDatabase& open) {
+  const LogIndex last(last_deletion_.load());
+  if (last <= flushed_deletion_) return false;
+  const LevelDBDurability known = open.env->durability();
+  if (known.durable().index < last) {
+    // The writer may add one more file meanwhile.
+    const int files = Level0Files(*open.db) + (known.flushing() ? 1 : 0);
+    if (files + 1 >= kLevel0StopFiles || !CheckSpaceToFlush(known).ok()) return false;
+    const leveldb::Status written = open.db->Write(leveldb::WriteOptions(), nullptr);
+    open.pool.Settle();
+    // Without a new log, a batch of the writer has absorbed the request.
+    if (!written.ok() || open.env->durability().logs().back() == known.logs().back()) return false;
+  }
+  flushed_deletion_ = last;
+  return true;
 }
 
 // Compacts a range above all keys, which only flushes. Returns when the old memtable has been

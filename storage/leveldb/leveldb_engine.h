@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_ENGINE_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_ENGINE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -68,6 +69,7 @@ class LevelDBEngine : public Engine {
   void OnDurable(const WrittenPoint& point, const ManifestPosition& position);
   void TellDurable();
   void FillRows(const WriteBatch& batch, LogIndex applied);
+  void RowsWritten(LevelDBDatabase& open, LogIndex applied);
   // Whether a write might wait for a compaction, or has upkeep to do.
   bool NeedsWriterThread(LevelDBDatabase& open) const;
   // kResourceExhausted when the disk is nearly full and memory as well. Asks the disk now and then
@@ -79,6 +81,8 @@ class LevelDBEngine : public Engine {
   absl::Status CheckSpaceToCompact() const;
   // Null rows begin a new memtable. Errors: as Write.
   absl::Status WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows) const;
+  // True if rows were deleted since it last returned true, and the next compaction will see that.
+  bool FlushNewDeletions(LevelDBDatabase& open) ABSL_EXCLUSIVE_LOCKS_REQUIRED(reclaim_mu_);
   static void FlushAndWait(LevelDBDatabase& open);
   absl::Status ReopenWhenManifestIsLarge();
   // False when it cannot be done now: a view is open, or not everything is durable. After an error
@@ -94,6 +98,7 @@ class LevelDBEngine : public Engine {
 
   // Used only by the writer.
   leveldb::WriteBatch rows_;
+  bool rows_have_deletion_ = false;
   RowCache read_rows_{*opener_.options.block_cache};
   LogIndex applied_;
   uint64_t bytes_until_space_check_ = 0;
@@ -101,6 +106,10 @@ class LevelDBEngine : public Engine {
 
   // ReclaimSpace holds this, because it may make LevelDB's writers and readers wait for the disk.
   Mutex reclaim_mu_;
+  // The applied index of the last batch that deleted a row, and of the last such batch that
+  // FlushNewDeletions has reported.
+  std::atomic<uint64_t> last_deletion_ = 0;
+  LogIndex flushed_deletion_ ABSL_GUARDED_BY(reclaim_mu_);
 
   // Separate from database_mu_, because closing a database waits for a background job that may be
   // about to report.

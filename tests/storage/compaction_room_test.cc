@@ -109,6 +109,26 @@ class EngineShortOfSpace : public CompactionRoomTest {
     }
     return last;
   }
+  absl::Status Write(const WriteBatch& batch) {
+    absl::Status status = engine_->Write(batch, index_.next());
+    if (status.ok()) index_ = index_.next();
+    if (absl::IsUnavailable(status)) Reopen();
+    return status;
+  }
+  absl::Status Delete(const std::string& key) {
+    WriteBatch batch;
+    batch.Delete(key);
+    return Write(batch);
+  }
+  // Writes, with little room, until level 0 has so many files and its compaction is held back.
+  void FillLevel0(int files) {
+    for (int i = 0; i < 100 && engine_->Stats().level0_files < files; ++i) {
+      StepsWithLittleRoom(1).IgnoreError();
+    }
+    ASSERT_EQ(engine_->Stats().level0_files, files);
+    ASSERT_EQ(disk_.counts().no_space, 2u);
+    disk_.SetCapacity(disk_.UsedBytes() + 190'000);
+  }
 
   simulation::SimDisk disk_{1};
   DeferredBackgroundPool pool_;
@@ -141,6 +161,65 @@ TEST_F(EngineShortOfSpace, RefusesWritesInsteadOfFailingAgainAndGoesOnWithMoreRo
   for (int i = 0; i < 3; ++i) EXPECT_EQ(Step(), absl::OkStatus());
   EXPECT_LT(engine_->Stats().level0_files, 4);
   EXPECT_EQ(ReadAll(*engine_).size(), 10 * index_.value());
+}
+
+TEST_F(EngineShortOfSpace, TakesWhatFitsTheMemtableWhenLevel0IsFull) {
+  ASSERT_NO_FATAL_FAILURE(FillLevel0(11));
+  Reopen();
+  EXPECT_EQ(Write(WriteBatch()), absl::OkStatus());
+  ASSERT_TRUE(engine_->Get("0-1").value().has_value());
+  EXPECT_EQ(Delete("0-1"), absl::OkStatus());
+  EXPECT_EQ(engine_->Get("0-1").value(), std::nullopt);
+
+  // Neither the reclaiming nor a run of the smallest rows comes to wait for the compaction.
+  EXPECT_EQ(engine_->ReclaimSpace(""), "");
+  absl::Status status;
+  for (int i = 0; i < 10'000 && status.ok(); ++i) status = Delete("k");
+  EXPECT_EQ(status.code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_EQ(engine_->Stats().level0_files, 11);
+  EXPECT_EQ(disk_.counts().no_space, 2u);
+}
+
+TEST_F(EngineShortOfSpace, SpendsNoFileOfLevel0OnASmallFlush) {
+  ASSERT_NO_FATAL_FAILURE(FillLevel0(9));
+  ASSERT_EQ(Write(WriteBatch()), absl::OkStatus());
+  EXPECT_EQ(engine_->Flush().code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_EQ(Step(), absl::OkStatus());
+  EXPECT_EQ(engine_->Stats().level0_files, 10);
+}
+
+TEST_F(EngineShortOfSpace, DeletionsLetAHeldBackCompactionFitBeforeItsPauseEnds) {
+  ASSERT_NO_FATAL_FAILURE(FillLevel0(10));
+  Reopen();
+  WriteBatch batch;
+  for (const auto& [key, value] : ReadAll(*engine_)) batch.Delete(key);
+  ASSERT_EQ(Write(batch), absl::OkStatus());
+  EXPECT_EQ(engine_->ReclaimSpace(""), "");
+  EXPECT_EQ(engine_->Durable().index, index_);
+
+  EXPECT_EQ(Write(WriteBatch()), absl::OkStatus());
+  EXPECT_EQ(engine_->Stats().level0_files, 0);
+  EXPECT_LT(disk_.UsedBytes(), 100'000u);
+  EXPECT_EQ(disk_.counts().no_space, 2u);
+}
+
+TEST_F(EngineShortOfSpace, OnlyNewDeletionsBringAnEarlyTryAndOnlyOne) {
+  ASSERT_NO_FATAL_FAILURE(FillLevel0(9));
+  Reopen();
+  const auto reclaim_and_write = [this] {
+    for (int i = 0; i < 3; ++i) {
+      EXPECT_EQ(engine_->ReclaimSpace(""), "");
+      Write(WriteBatch()).IgnoreError();
+    }
+  };
+  reclaim_and_write();
+  EXPECT_EQ(disk_.counts().no_space, 2u);
+  EXPECT_EQ(engine_->Stats().level0_files, 9);
+
+  ASSERT_EQ(Delete("0-1"), absl::OkStatus());
+  reclaim_and_write();
+  EXPECT_EQ(disk_.counts().no_space, 3u);
+  EXPECT_EQ(engine_->Get("0-1").value(), std::nullopt);
 }
 
 }  // namespace
