@@ -17,6 +17,17 @@ constexpr size_t kReadersMax = 16;
 constexpr int kReadAttempts = 3;
 constexpr size_t kReadBytes = 1 << 20;
 
+// A disk may fail one read and not the next. Counts a read that found damage in `attempts`.
+bool ShouldReadAgain(const absl::Status& read, int& attempts) {
+  return absl::IsDataLoss(read) && ++attempts < kReadAttempts;
+}
+
+bool HasOtherVoter(const raft::Configuration& configuration, const raft::Member& self) {
+  const auto is_other = [&self](const raft::Member& voter) { return voter != self; };
+  return std::ranges::any_of(configuration.voters, is_other) ||
+         std::ranges::any_of(configuration.voters_outgoing, is_other);
+}
+
 }  // namespace
 
 BackupReaders::~BackupReaders() {
@@ -83,6 +94,7 @@ void BackupReaders::Begin(const std::shared_ptr<Checkpoint>& checkpoint) {
                    return;
                  }
                  if (!manifest.ok()) {
+                   if (absl::IsDataLoss(manifest.status())) FailReplica(manifest.status());
                    made.made.emplace(absl::UnavailableError(manifest.status().message()));
                    return;
                  }
@@ -92,13 +104,20 @@ void BackupReaders::Begin(const std::shared_ptr<Checkpoint>& checkpoint) {
                });
 }
 
-// A disk may fail one read and not the next. What stays unreadable is lost: the replica stops, and
-// its peers repair it.
-bool BackupReaders::ShouldReadAgain(const absl::Status& read, int& attempts) {
-  if (!absl::IsDataLoss(read)) return false;
-  if (++attempts < kReadAttempts) return true;
-  shared_.fail(Annotate(read, "cannot read the replica for a backup"));
-  return false;
+void BackupReaders::FailReplica(const absl::Status& loss) {
+  shared_.fail(Annotate(loss, "cannot read the replica for a backup"));
+}
+
+// The entries are applied, so the state is sound. Stopping helps only if a peer can repair the log.
+absl::Status BackupReaders::OnEntriesLost(const absl::Status& loss) {
+  if (HasOtherVoter(shared_.core.configuration(), shared_.self)) {
+    FailReplica(loss);
+    return absl::UnavailableError(loss.message());
+  }
+  shared_.context.env.logger.Error(
+      "log_entries_unreadable",
+      {{"shard", shared_.shard}, {"error", std::string(StdView(loss.message()))}});
+  return absl::OutOfRangeError("the log has lost these entries");
 }
 
 void BackupReaders::ReadCopy(uint64_t id, uint64_t number, uint64_t offset,
@@ -134,7 +153,10 @@ void BackupReaders::ReadEntries(LogIndex first, Entries reply, int attempts,
       [this, weak = shared_.lifetime, first, reply, attempts,
        done = std::move(done)](absl::StatusOr<std::vector<raft::Entry>> entries) mutable {
         const std::shared_ptr<void> replica = weak.lock();
-        if (replica != nullptr && ShouldReadAgain(entries.status(), attempts)) {
+        if (replica != nullptr && absl::IsDataLoss(entries.status())) {
+          if (!ShouldReadAgain(entries.status(), attempts)) {
+            return done(OnEntriesLost(entries.status()));
+          }
           return ReadEntries(first, std::move(reply), attempts, std::move(done));
         }
         if (absl::IsNotFound(entries.status())) {

@@ -50,8 +50,9 @@ class BackupReaders final : public BackupSource {
   void Begin(const std::shared_ptr<Checkpoint>& checkpoint);
   void ReadEntries(LogIndex first, Entries reply, int attempts,
                    std::function<void(absl::StatusOr<Entries>)> done);
-  // Counts a read that found damage in `attempts`, and fails the replica at the last one.
-  bool ShouldReadAgain(const absl::Status& read, int& attempts);
+  void FailReplica(const absl::Status& loss);
+  // Returns the answer for the reader.
+  absl::Status OnEntriesLost(const absl::Status& loss);
   void DropCheckpoint(Reader& reader);
   void KeepLog();
 

@@ -26,6 +26,7 @@ flotilla_test(node
     placement/plan_preview_test.cc
     recovery/offline_recovery_test.cc
     recovery/recovery_plan_test.cc
+    replica/backup_readers_test.cc
     replica/freshness_test.cc
     replica/load_meter_test.cc
     replica/membership_test.cc
