@@ -24,8 +24,6 @@ constexpr size_t kHearsayMax = 1000;
 constexpr uint64_t kRoundsBeforeFoundingAlone = 20;
 // Ten seconds: after a restart the members of its own cluster have called it by then.
 constexpr uint64_t kRefusedRoundsMax = 10;
-// Longer than an election and than the pause between two rounds.
-constexpr Duration kBreakInService = std::chrono::seconds(3);
 
 const NodeAddress* Find(const std::vector<NodeAddress>& addresses, NodeId node) {
   const auto it = std::find_if(addresses.begin(), addresses.end(),
@@ -40,6 +38,12 @@ absl::Status LeftBehind(const Hello& survivor) {
       "node " + ToString(survivor.self.node) + " at " + survivor.self.peer_address +
       " says that the cluster was recovered without this node; keep this data folder, which may "
       "hold writes that the recovery lacks (docs/disaster-recovery.md)");
+}
+
+std::string MayBeLeftBehind(const Hello& recovered) {
+  return "node " + ToString(recovered.self.node) + " at " + recovered.self.peer_address +
+         " runs on a recovered data folder of this cluster; if that is no mere copy, stop this "
+         "node and keep its folder (docs/disaster-recovery.md)";
 }
 
 absl::Status TooOld(NodeId node, uint32_t supported, uint32_t version) {
@@ -86,8 +90,7 @@ ClusterJoin::ClusterJoin(Hello hello, DataFolder& folder, Clock& clock, Executor
       transport_(transport),
       logger_(logger),
       random_(random),
-      listener_(listener),
-      served_at_(clock.Now()) {}
+      listener_(listener) {}
 
 ClusterJoin::~ClusterJoin() { executor_.Cancel(timer_); }
 
@@ -128,7 +131,6 @@ void ClusterJoin::AskAround() {
   if (failed_) return;
   JudgeRefusals();
   if (failed_) return;
-  NoteService();
   ++round_;
   const HelloRequest request{.round = round_, .asked_at = clock_.Now()};
   std::erase_if(answers_, [&](const auto& answer) {
@@ -139,7 +141,7 @@ void ClusterJoin::AskAround() {
   for (const auto& [node, peer] : peers_) addresses.push_back(peer.peer_address);
   // Two that joined at the same time may be connected to all whom they know, who are then not asked
   // any more, before these know of both.
-  for (std::string& address : listener_.ListedAddresses()) addresses.push_back(std::move(address));
+  for (const auto& [node, address] : listener_.ListedAddresses()) addresses.push_back(address);
   const std::set<std::string> hearsay = std::exchange(hearsay_, {});
   addresses.insert(addresses.end(), hearsay.begin(), hearsay.end());
   const std::set<std::string> disputed = std::exchange(disputed_, {});
@@ -183,7 +185,9 @@ void ClusterJoin::OnReply(const HelloRequest& request, const std::string& addres
     NoteRefusal(address + ": " + std::string(StdView(hello.status().message())));
     return;
   }
-  if (IsRecoveredFrom(hello->cluster, folder_.identity().cluster)) return OnRecoveredPeer(*hello);
+  if (IsRecoveredFrom(hello->cluster, folder_.identity().cluster)) {
+    return OnRecoveredPeer(*hello, address);
+  }
   Learn(*hello, address);
   if (failed_ || clock_.Now() - request.asked_at > kAnswerCounts) return;
   HelloReply& answer = answers_[address];
@@ -195,14 +199,16 @@ void ClusterJoin::OnReply(const HelloRequest& request, const std::string& addres
 // that has left. When all others that are listed refuse a node, and nobody of its cluster takes it,
 // it is on the wrong folder, or in the wrong place.
 void ClusterJoin::JudgeRefusals() {
-  was_accepted_ = was_accepted_ || std::any_of(peers_.begin(), peers_.end(), [&](const auto& peer) {
-                    return listener_.IsConnected(peer.first);
-                  });
+  const bool is_connected = std::ranges::any_of(
+      peers_, [&](const auto& peer) { return listener_.IsConnected(peer.first); });
+  was_accepted_ = was_accepted_ || is_connected;
   const bool refused = joined() && !was_accepted_ && AllOthersListedRefuse();
   refused_rounds_ = refused ? refused_rounds_ + 1 : 0;
   refusals_.clear();
   // A copy that stayed would take the original's place at its next restart, without its votes.
-  duplicate_rounds_ = std::exchange(is_duplicate_, false) ? duplicate_rounds_ + 1 : 0;
+  // But a process that some peer takes may be the original, refused by one that met the copy first.
+  const bool is_copy = std::exchange(is_duplicate_, false) && !is_connected;
+  duplicate_rounds_ = is_copy ? duplicate_rounds_ + 1 : 0;
   if (duplicate_rounds_ >= kRefusedRoundsMax) {
     return Fail(absl::FailedPreconditionError("another process runs as node " +
                                               ToString(hello_.self.node) + "; " + last_refusal_));
@@ -223,24 +229,31 @@ bool ClusterJoin::AllOthersListedRefuse() const {
   return refusing > 0 && static_cast<size_t>(own + refusing) == hello_.join.size();
 }
 
-void ClusterJoin::NoteService() {
-  const MonoTime now = clock_.Now();
-  const bool had_break = now - served_at_ > kBreakInService;
-  if (listener_.HasLeader()) served_at_ = now;
-  // After a pause of the process, connections that have long broken still seem to be up.
-  if (had_break) return met_in_service_.clear();
-  for (const auto& [node, address] : peers_) {
-    if (listener_.IsConnected(node)) met_in_service_.insert(node);
+// Whether `address` is where this cluster expects `node`, another one than this.
+bool ClusterJoin::IsCurrentAddress(NodeId node, const std::string& address) const {
+  const auto known = peers_.find(node);
+  const bool is_known_there = known != peers_.end() && known->second.peer_address == address;
+  if (!is_known_there && listener_.IsConnected(node)) return false;
+  // The directory knows better than `peers_`, which keeps removed nodes and founding addresses.
+  if (const std::map<NodeId, std::string> listed = listener_.ListedAddresses(); !listed.empty()) {
+    const auto entry = listed.find(node);
+    return entry != listed.end() && entry->second == address;
   }
+  // A lost node that has restarted may never hear from the directory, while its shards serve. It
+  // knows nodes that came or moved after the founding only by its join list.
+  if (is_known_there) return true;
+  return std::ranges::count(hello_.join, address) > 0 &&
+         std::ranges::none_of(
+             peers_, [&](const auto& peer) { return peer.second.peer_address == address; });
 }
 
-// A node of a recovered cluster has answered at an address of this one. A recovery is for nodes
-// that are lost, and one that has served ever since it met that node as a member was never lost.
-void ClusterJoin::OnRecoveredPeer(const Hello& peer) {
-  if (!met_in_service_.contains(peer.self.node)) return Fail(LeftBehind(peer));
-  NoteRefusal("node " + ToString(peer.self.node) + " at " + peer.self.peer_address +
-              " was recovered while this cluster served. Stop it: clients may reach either "
-              "cluster, and this node stops once it restarts or loses its majority");
+// A recovered node in a member's place has replaced this cluster, even if this one still has a
+// majority: a partition looks like a loss from the other side. Anywhere else it may be a copy.
+void ClusterJoin::OnRecoveredPeer(const Hello& peer, const std::string& called) {
+  if (peer.self.node != hello_.self.node && IsCurrentAddress(peer.self.node, called)) {
+    return Fail(LeftBehind(peer));
+  }
+  NoteRefusal(MayBeLeftBehind(peer));
 }
 
 // A known node that names a new address has moved, unless it still runs at the former one.
@@ -270,9 +283,7 @@ absl::StatusOr<Hello> ClusterJoin::OnExchange(const Hello& peer) {
   const ClusterId ours = folder_.identity().cluster;
   if (IsRecoveredFrom(peer.cluster, ours)) {
     // Any recovered copy calls the nodes that its folder names, so a call proves nothing.
-    NoteRefusal("node " + ToString(peer.self.node) + " at " + peer.self.peer_address +
-                " runs on a recovered data folder of this cluster; if that is no mere copy, stop "
-                "this node and keep its folder (docs/disaster-recovery.md)");
+    NoteRefusal(MayBeLeftBehind(peer));
     return LocalHello();
   }
   if (IsRecoveredFrom(ours, peer.cluster)) {
@@ -334,7 +345,6 @@ void ClusterJoin::Learn(const Hello& peer, const std::string& called) {
     return;
   }
   if (!CheckIsOnlyProcess(peer, called).ok()) return;
-  met_in_service_.insert(peer.self.node);
   NodeAddress& known = peers_[peer.self.node];
   if (known != peer.self) {
     known = peer.self;

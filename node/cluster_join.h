@@ -43,10 +43,8 @@ class ClusterJoin {
     // Where a peer is, as it said itself; again whenever that changes.
     virtual void OnPeerAddress(const NodeAddress& peer) = 0;
     virtual bool IsConnected(NodeId peer) const = 0;
-    // Whether any replica of this node has a leader, and so a majority.
-    virtual bool HasLeader() const = 0;
-    // Where nodes of the cluster are, as the directory says.
-    virtual std::vector<std::string> ListedAddresses() const = 0;
+    // Where nodes of the cluster are, as the directory says; empty until it has been heard.
+    virtual std::map<NodeId, std::string> ListedAddresses() const = 0;
     // By which disk the directory knows the node; none when it does not, as far as is known here.
     virtual Incarnation ListedIncarnation(NodeId node) const = 0;
     // This node can never join: its disk was wiped, it is another cluster's, or the folder cannot
@@ -88,8 +86,8 @@ class ClusterJoin {
                absl::StatusOr<std::string> reply);
   void JudgeRefusals();
   bool AllOthersListedRefuse() const;
-  void NoteService();
-  void OnRecoveredPeer(const Hello& peer);
+  bool IsCurrentAddress(NodeId node, const std::string& address) const;
+  void OnRecoveredPeer(const Hello& peer, const std::string& called);
   // `called` is the address at which the peer has answered; empty if it has called this node.
   absl::Status CheckIsOnlyProcess(const Hello& peer, const std::string& called);
   void Learn(const Hello& peer, const std::string& called);
@@ -124,13 +122,10 @@ class ClusterJoin {
   // Rounds in a row in which all others that are listed refused, and nobody had taken this node.
   uint64_t refused_rounds_ = 0;
   bool was_accepted_ = false;  // a member of its cluster has taken this process
-  // A peer has said in this round that another process runs as this node; and such rounds in a row.
+  // A peer has said in this round that another process runs as this node; and such rounds in a row
+  // in which this node was connected to nobody.
   bool is_duplicate_ = false;
   uint64_t duplicate_rounds_ = 0;
-  // The last round in which this node had a leader, and the members that it has met since its last
-  // break in service.
-  MonoTime served_at_;
-  std::set<NodeId> met_in_service_;
   std::map<NodeId, NodeAddress> peers_;
   // Addresses of connected peers that have also called from elsewhere; asked in the next round.
   std::set<std::string> disputed_;

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_NODE_NODE_IMPL_H_
 #define FLOTILLA_NODE_NODE_IMPL_H_
 
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -83,8 +84,9 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void OnJoined() override;
   void OnPeerAddress(const NodeAddress& peer) override;
   bool IsConnected(NodeId peer) const override { return peers_->connected().contains(peer); }
-  bool HasLeader() const override;
-  std::vector<std::string> ListedAddresses() const override { return peers_->ListedAddresses(); }
+  std::map<NodeId, std::string> ListedAddresses() const override {
+    return peers_->ListedAddresses();
+  }
   Incarnation ListedIncarnation(NodeId node) const override {
     return peers_->ListedIncarnation(node);
   }

@@ -1,5 +1,4 @@
 // What a node hears from its peers: handshakes, connections and messages.
-#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -17,11 +16,6 @@ void NodeImpl::OnJoined() {
     env_.transport.SetPeer(node, address.peer_address);
   }
   replicas_->FoundMissing();
-}
-
-bool NodeImpl::HasLeader() const {
-  return std::ranges::any_of(replicas_->running(),
-                             [](const auto& replica) { return replica.second->HasLeader(); });
 }
 
 void NodeImpl::OnJoinFailed(absl::Status status) { Fatal(std::move(status)); }

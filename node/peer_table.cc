@@ -1,5 +1,7 @@
 #include "node/peer_table.h"
 
+#include <algorithm>
+
 namespace flotilla::node {
 
 Incarnation PeerTable::IncarnationOf(NodeId node) const {
@@ -20,9 +22,20 @@ std::string PeerTable::ClientAddressOf(NodeId node) const {
   return known == reporter_.nodes().end() ? std::string() : known->second.client_address;
 }
 
-std::vector<std::string> PeerTable::ListedAddresses() const {
-  std::vector<std::string> addresses;
-  for (const auto& [node, record] : reporter_.nodes()) addresses.push_back(record.peer_address);
+std::map<NodeId, std::string> PeerTable::ListedAddresses() const {
+  std::map<NodeId, std::string> addresses;
+  for (const auto& [node, record] : reporter_.nodes()) addresses[node] = record.peer_address;
+  if (addresses.empty()) return addresses;
+  // A founder that went down before its first report has no record either, but unlike a removed
+  // node it has replicas.
+  const sharding::ShardMap& map = reporter_.map();
+  for (const auto& [node, address] : addresses_) {
+    if (addresses.contains(node)) continue;
+    const bool has_replica = std::ranges::any_of(map.shards(), [id = node](const auto& shard) {
+      return shard.second.claim.configuration.On(id) != nullptr;
+    });
+    if (has_replica || !map.IsFounded()) addresses[node] = address.peer_address;
+  }
   return addresses;
 }
 

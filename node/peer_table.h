@@ -5,7 +5,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "node/api/peer_transport.h"
 #include "node/placement/directory_reporter.h"
@@ -34,8 +33,9 @@ class PeerTable {
   // Returns an empty address for an unknown node.
   std::string ClientAddressOf(NodeId node) const;
 
-  // These ask the directory alone.
-  std::vector<std::string> ListedAddresses() const;
+  // Of the nodes that have a record or a replica in the directory; empty until it has been heard.
+  std::map<NodeId, std::string> ListedAddresses() const;
+  // Asks the directory alone.
   Incarnation ListedIncarnation(NodeId node) const;
 
  private:

@@ -101,6 +101,9 @@ void PrintNextStep(std::ostream& out, const node::OfflineRecovery& recovery, boo
     out << "Before any node starts, the same command must have run on nodes "
         << JoinNodes(elsewhere) << ".\n";
   }
+  out << "If all survivors get new peer addresses, you must stop any lost node that runs: it "
+         "cannot\n"
+         "tell this recovery from a copy, and would go on serving.\n";
   out << "Start the survivors, remove the lost nodes, add new ones, and restart the clients.\n";
 }
 

@@ -5,6 +5,7 @@ flotilla_test(node
     fake_transport.h
     held_sequences.cc
     held_sequences.h
+    joiner.h
     node_rig.cc
     node_rig.h
     node_test.cc

@@ -1,7 +1,6 @@
 // Nodes that look for each other, in every order and with every accident that once split a cluster.
 #include "node/cluster_join.h"
 
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -11,73 +10,13 @@
 #include "node/peer/address_codec.h"
 #include "node/state/recovery_marks.h"
 #include "tests/node/fake_transport.h"
-#include "tests/simulation/machine/sim_clock.h"
+#include "tests/node/joiner.h"
 #include "tests/simulation/machine/sim_disk.h"
-#include "tests/simulation/machine/sim_executor.h"
 #include "tests/simulation/machine/sim_world.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {
 namespace {
-
-std::string AddressOf(uint64_t id) { return "n" + std::to_string(id) + ":6171"; }
-
-// One process of a node; its disk outlives it.
-class Joiner : public ClusterJoin::Listener {
- public:
-  Joiner(simulation::SimWorld& world, simulation::SimDisk& disk, uint64_t id,
-         std::vector<std::string> join, uint32_t initial_nodes, const kv::Limits& limits = {},
-         uint64_t place = 0)
-      : clock_(world),
-        executor_(world, clock_, static_cast<simulation::NodeIndex>(id), {}, Random(id)) {
-    // Every process of a node draws anew, as a real one does.
-    Random random(world.Stream("joiner", world.events() * 100 + id));
-    auto folder = DataFolder::Open(disk, "/data", NodeId(id), random);
-    EXPECT_TRUE(folder.ok()) << folder.status();
-    folder_ = *std::move(folder);
-    Hello hello;
-    hello.self = {NodeId(id), folder_->identity().incarnation, AddressOf(place == 0 ? id : place),
-                  "client"};
-    hello.initial_nodes = initial_nodes;
-    hello.plan = {.shards = 1, .limits = limits, .session_limits = {}};
-    hello.join = std::move(join);
-    std::sort(hello.join.begin(), hello.join.end());
-    join_ = std::make_unique<ClusterJoin>(std::move(hello), *folder_, clock_, executor_, transport,
-                                          logger_, random.Split(), *this);
-    join_->Start();
-  }
-
-  void OnJoined() override { ++joined; }
-  void OnPeerAddress(const NodeAddress& peer) override { addresses[peer.node] = peer; }
-  bool IsConnected(NodeId) const override { return connected; }
-  bool HasLeader() const override { return has_leader; }
-  std::vector<std::string> ListedAddresses() const override { return listed; }
-  Incarnation ListedIncarnation(NodeId node) const override {
-    return disks.contains(node) ? disks.at(node) : Incarnation();
-  }
-  void OnJoinFailed(absl::Status status) override { failure = status; }
-  void OnClusterVersion(uint32_t) override {}
-
-  ClusterJoin& join() { return *join_; }
-  const Identity& identity() const { return folder_->identity(); }
-
-  FakeTransport transport;
-  bool connected = false;  // to all whom it knows
-  bool has_leader = false;
-  // What the directory says.
-  std::vector<std::string> listed;
-  std::map<NodeId, Incarnation> disks;
-  int joined = 0;
-  absl::Status failure;
-  std::map<NodeId, NodeAddress> addresses;
-
- private:
-  simulation::SimClock clock_;
-  simulation::SimExecutor executor_;
-  NullLogger logger_;
-  std::unique_ptr<DataFolder> folder_;
-  std::unique_ptr<ClusterJoin> join_;
-};
 
 class ClusterJoinTest : public testing::Test {
  protected:
@@ -117,8 +56,23 @@ class ClusterJoinTest : public testing::Test {
   void FormAndServe() {
     for (const uint64_t id : {1, 2, 3}) Start(id);
     Run();
-    for (auto& [id, node] : nodes_) node->connected = node->has_leader = true;
+    for (auto& [id, node] : nodes_) node->connected = true;
     Run();
+  }
+  // Tells all nodes what the directory lists: these nodes, each at the address of its id.
+  void List(const std::vector<uint64_t>& ids) {
+    for (auto& [place, node] : nodes_) {
+      node->listed.clear();
+      for (const uint64_t id : ids) node->listed[NodeId(id)] = AddressOf(id);
+    }
+  }
+  // The places of the nodes that have stopped.
+  std::set<uint64_t> Stopped() const {
+    std::set<uint64_t> places;
+    for (const auto& [place, node] : nodes_) {
+      if (!node->failure.ok()) places.insert(place);
+    }
+    return places;
   }
   void Kill(uint64_t id) { nodes_.erase(id); }
   void Wipe(uint64_t id) {
@@ -381,7 +335,7 @@ TEST_F(ClusterJoinTest, NodesThatMissedEachOtherMeetThroughTheDirectory) {
   Run(std::chrono::seconds(20));
   ASSERT_FALSE(nodes_[4]->addresses.contains(NodeId(5)));
   ASSERT_FALSE(nodes_[5]->addresses.contains(NodeId(4)));
-  nodes_[4]->listed = {AddressOf(1), AddressOf(4), AddressOf(5)};
+  for (const uint64_t id : {1, 4, 5}) nodes_[4]->listed[NodeId(id)] = AddressOf(id);
   Run(std::chrono::seconds(20));
   EXPECT_EQ(nodes_[4]->addresses[NodeId(5)].peer_address, AddressOf(5));
   EXPECT_EQ(nodes_[5]->addresses[NodeId(4)].peer_address, AddressOf(4));
@@ -501,19 +455,83 @@ TEST_F(ClusterJoinTest, ARecoveredCopyStopsNoNodeWhateverItListsAndWhoeverIsDown
   EXPECT_EQ(nodes_[1]->addresses[NodeId(3)].peer_address, AddressOf(3));
 }
 
-TEST_F(ClusterJoinTest, ARecoveryInPlaceStopsOnlyNodesThatHaveHadABreakInService) {
+TEST_F(ClusterJoinTest, ARecoveryBehindAPartitionStopsTheMajorityOnceThatHeals) {
   FormAndServe();
-  StartCopy(Recovered(3), 3);
-  for (const uint64_t id : {1, 2}) nodes_[id]->connected = false;
+  List({1, 2, 3});
+  cut_ = {1};
+  for (const uint64_t id : {2, 3}) nodes_[id]->except = {NodeId(1)};
+  StartCopy(Recovered(1), 1);
   Run(std::chrono::seconds(20));
-  for (const uint64_t id : {1, 2}) EXPECT_TRUE(nodes_[id]->failure.ok()) << nodes_[id]->failure;
-  nodes_[1]->has_leader = false;
-  Start(2).has_leader = true;
-  Run(std::chrono::seconds(6));
-  for (const uint64_t id : {1, 2}) {
-    EXPECT_NE(nodes_[id]->failure.message().find("keep this data folder"), std::string::npos);
-  }
-  EXPECT_TRUE(nodes_[3]->failure.ok());
+  EXPECT_TRUE(Stopped().empty());
+  cut_.clear();
+  Run(std::chrono::seconds(2));
+  EXPECT_EQ(Stopped(), (std::set<uint64_t>{2, 3}));
+  EXPECT_NE(nodes_[2]->failure.message().find("keep this data folder"), std::string::npos);
+}
+
+TEST_F(ClusterJoinTest, LostNodesThatRestartStopWithoutHearingFromTheDirectory) {
+  FormAndServe();
+  StartCopy(Recovered(1), 1);
+  for (const uint64_t id : {2, 3}) Start(id, {});
+  Run(std::chrono::milliseconds(100));
+  EXPECT_EQ(Stopped(), (std::set<uint64_t>{2, 3}));
+}
+
+TEST_F(ClusterJoinTest, ASurvivorThatIsNoFounderStopsThoseWhoKnowItsAddress) {
+  FormAndServe();
+  Start(4);
+  Run();
+  StartCopy(Recovered(4), 4);
+  Kill(1);
+  Start(2, {1, 2, 4});
+  Start(3).listed = {{NodeId(4), AddressOf(4)}};
+  Run();
+  EXPECT_EQ(Stopped(), (std::set<uint64_t>{2, 3}));
+}
+
+TEST_F(ClusterJoinTest, ARecoveredCopyAtAnotherNodesAddressStopsNobody) {
+  FormAndServe();
+  List({1, 2});
+  for (const uint64_t id : {1, 2}) nodes_[id]->except = {NodeId(3)};
+  StartCopy(Recovered(2), 3);
+  Run(std::chrono::seconds(20));
+  EXPECT_TRUE(Stopped().empty());
+  // After a restart they know only the founders.
+  for (const uint64_t id : {1, 2}) Start(id);
+  Run(std::chrono::seconds(20));
+  EXPECT_TRUE(Stopped().empty());
+  EXPECT_NE(nodes_[2]->join().Describe().find("recovered data folder"), std::string::npos);
+}
+
+TEST_F(ClusterJoinTest, ARecoveredCopyAtItsNodesFormerAddressStopsNobody) {
+  FormAndServe();
+  List({1, 2});
+  // For node 1 it was removed, and for node 2 it has moved.
+  nodes_[2]->listed[NodeId(3)] = AddressOf(4);
+  for (const uint64_t id : {1, 2}) nodes_[id]->connected = false;
+  StartCopy(Recovered(3), 3);
+  Run(std::chrono::seconds(20));
+  EXPECT_TRUE(Stopped().empty());
+}
+
+TEST_F(ClusterJoinTest, ANodeThatOnePeerTakesForACopyStaysWhileAnotherIsConnected) {
+  FormAndServe();
+  // Node 1 loses the original, and meets the copy first.
+  cut_ = {3};
+  nodes_[1]->except = {NodeId(3)};
+  nodes_[3]->except = {NodeId(1)};
+  StartCopy(nodes_[3]->identity(), 4);
+  Run();
+  ASSERT_EQ(nodes_[1]->addresses[NodeId(3)].peer_address, AddressOf(4));
+  nodes_[1]->except.clear();
+  nodes_[4]->connected = true;
+  nodes_[4]->except = {NodeId(2)};
+  cut_.clear();
+  Run(std::chrono::seconds(30));
+  EXPECT_TRUE(Stopped().empty());
+  nodes_[4]->connected = false;
+  Run(std::chrono::seconds(30));
+  EXPECT_EQ(Stopped(), std::set<uint64_t>{4});
 }
 
 TEST_F(ClusterJoinTest, APlainCopyBesideItsOriginalTakesNothingOverAndStops) {
