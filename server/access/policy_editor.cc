@@ -23,6 +23,26 @@ kv::Txn Replacing(uint64_t before, uint64_t revision, const std::string& bytes) 
                    kv::Put{revision_key, RevisionText(revision)}}};
 }
 
+absl::Status PolicyTooLarge() {
+  return absl::FailedPreconditionError("all users and roles together would exceed 1 MiB");
+}
+
+// The backup's roles win, so that its users have the rights that they had.
+StoredPolicy MergedForRestore(const StoredPolicy& backup, const StoredPolicy& own) {
+  StoredPolicy merged = backup;
+  for (const v1::Role& role : own.roles()) {
+    const auto is_namesake = [&role](const v1::Role& one) { return one.name() == role.name(); };
+    if (std::none_of(backup.roles().begin(), backup.roles().end(), is_namesake)) {
+      *merged.add_roles() = role;
+    }
+  }
+  merged.set_enabled(false);
+  // Nodes refuse a lower revision, and what they have said of earlier users must not count.
+  merged.set_revision(std::max(backup.revision(), own.revision()) + 1);
+  merged.set_guarded_since(merged.revision());
+  return merged;
+}
+
 }  // namespace
 
 struct PolicyEditor::Edit {
@@ -74,17 +94,28 @@ void PolicyEditor::Change(const std::string& caller, const v1::ChangeAccessReque
 
 void PolicyEditor::Restore(std::string_view policy,
                            const std::function<void(absl::StatusOr<Restored>)>& done) {
-  StoredPolicy stored;
-  if (!DecodePolicy(policy, stored).ok()) {
+  const auto backup = std::make_shared<StoredPolicy>();
+  if (!DecodePolicy(policy, *backup).ok()) {
     return done(absl::InvalidArgumentError("the backup's users are malformed"));
   }
-  const bool needs_enabling = stored.enabled() && !guard_.policy().enabled;
-  stored.set_enabled(false);
-  rows_.Write(Replacing(0, stored.revision(), EncodePolicy(stored)),
-              [needs_enabling, done](const node::WriteReply& reply) {
-                if (!reply.error.ok()) return done(absl::UnavailableError(reply.error.message));
-                done(Restored{reply.result.conditions_held, needs_enabling});
-              });
+  const auto own = std::make_shared<StoredPolicy>();
+  Load(*own, [this, backup, own, done](const absl::Status& loaded) {
+    if (!loaded.ok()) return done(loaded);
+    const bool needs_enabling = backup->enabled() && !own->enabled();
+    if (!own->accounts().empty()) {
+      // An earlier try of this restore has brought the same key.
+      return done(Restored{own->session_key() == backup->session_key(), needs_enabling});
+    }
+    const StoredPolicy merged = MergedForRestore(*backup, *own);
+    const std::string bytes = EncodePolicy(merged);
+    if (bytes.size() > kv::Limits().max_value_bytes) return done(PolicyTooLarge());
+    rows_.Write(Replacing(own->revision(), merged.revision(), bytes),
+                [needs_enabling, done](const node::WriteReply& reply) {
+                  if (!reply.error.ok()) return done(absl::UnavailableError(reply.error.message));
+                  if (reply.result.conditions_held) return done(Restored{true, needs_enabling});
+                  done(absl::UnavailableError("another change of the users has come between"));
+                });
+  });
 }
 
 void PolicyEditor::Apply(const std::shared_ptr<Edit>& edit) {
@@ -122,10 +153,7 @@ void PolicyEditor::AwaitAllGuarded(const std::shared_ptr<Edit>& edit) {
 
 void PolicyEditor::Store(const std::shared_ptr<Edit>& edit) {
   const std::string bytes = EncodePolicy(edit->stored);
-  if (bytes.size() > kv::Limits().max_value_bytes) {
-    return edit->done(
-        absl::FailedPreconditionError("all users and roles together would exceed 1 MiB"));
-  }
+  if (bytes.size() > kv::Limits().max_value_bytes) return edit->done(PolicyTooLarge());
   const uint64_t revision = edit->stored.revision();
   rows_.Write(Replacing(revision - 1, revision, bytes),
               [this, edit](const node::WriteReply& reply) {

@@ -29,7 +29,7 @@ class PolicyEditor {
     bool taken = false;
     bool needs_enabling = false;  // access control was on in the backup, and is off here
   };
-  // A cluster without a policy takes that of a backup, with access control off. Switching it on
+  // A cluster without users takes those of a backup, with access control off. Switching it on
   // then has the usual guards against a lock-out and against a node that stays open.
   void Restore(std::string_view policy, const std::function<void(absl::StatusOr<Restored>)>& done);
 

@@ -343,3 +343,18 @@ def test_guarded_keys_stay_guarded(site: MakeSite) -> None:
     new.run(f"{root} flotilla backup restore b")
     new.run("flotilla get k1", 5)
     assert new.run(f"{root} flotilla get k1").stdout.strip() == "v1"
+
+
+def test_users_reach_a_cluster_that_had_some_before(site: MakeSite) -> None:
+    old, new = site(1), site(16, size=3)
+    root = "FLOTILLA_USER=root FLOTILLA_PASSWORD=secret-word"
+    old.run("flotilla put k v && flotilla role add crew --read k && "
+            "echo secret-word | flotilla user add root --role admin && "
+            f"{root} flotilla auth enable && {root} flotilla backup create b")
+    # This policy has a higher revision than the backup's.
+    new.run("flotilla role add crew --read other && flotilla role add own && "
+            "echo other-word | flotilla user add trial && flotilla user remove trial")
+    assert "users and roles are restored" in new.run(f"{root} flotilla backup restore b").stderr
+    new.run("flotilla get k", 5)
+    roles = new.run(f"{root} flotilla role list").stdout
+    assert "crew" in roles and "own" in roles and "other" not in roles
