@@ -3,22 +3,28 @@ flotilla_library(backup
     archiver.cc
     catalog.cc
     files.cc
+    log_cut.cc
     page_sender.cc
     point.cc
+    prune.cc
     rebuilt_shard.cc
     restore.cc
     session_merge.cc
     store.cc
+    timeline.cc
   HEADERS
     archiver.h
     catalog.h
     cluster.h
     files.h
+    log_cut.h
     page_sender.h
     point.h
+    prune.h
     rebuilt_shard.h
     restore.h
     session_merge.h
     store.h
+    timeline.h
   DEPS
     flotilla::kv)

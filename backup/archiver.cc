@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "backup/files.h"
+#include "backup/log_cut.h"
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
@@ -21,14 +21,28 @@ constexpr Duration kKeepUpEvery = std::chrono::seconds(2);
 constexpr size_t kLogFileBytes = 16 << 20;
 // A log below this size is replayed quickly, however small its checkpoint.
 constexpr uint64_t kShortLogBytes = 64 << 20;
+// The entries of an idle cluster wait in memory for this long. If they are lost with this process,
+// the next one may have to copy checkpoints.
+constexpr Duration kIdleCommitEvery = std::chrono::hours(1);
+constexpr uint64_t kCheckedBytesPerPoint = 4 << 20;
+constexpr uint64_t kLeastBytesPerFile = 4 << 10;
+constexpr Duration kLockPatience = std::chrono::minutes(1);
 
 uint32_t ChecksumOf(const raft::Entry& entry) { return Crc32c(EncodeEntries({&entry, 1})); }
+
+uint64_t NextNumber(const Catalog& catalog) {
+  return catalog.points().empty() ? 1 : catalog.points().back().number + 1;
+}
 
 }  // namespace
 
 Archiver::Archiver(Cluster& cluster, Store& store, Catalog& catalog, Options options)
-    : cluster_(cluster), store_(store), catalog_(catalog), options_(std::move(options)) {
-  next_.number = catalog_.points().size() + 1;
+    : cluster_(cluster),
+      store_(store),
+      catalog_(catalog),
+      options_(std::move(options)),
+      unchecked_(store) {
+  next_.number = NextNumber(catalog_);
   if (catalog_.points().empty()) return;
   next_.cluster = catalog_.points().back().cluster;
   for (const Mark& mark : catalog_.points().back().marks) {
@@ -39,12 +53,43 @@ Archiver::Archiver(Cluster& cluster, Store& store, Catalog& catalog, Options opt
 
 absl::StatusOr<Archiver::Progress> Archiver::AddPoint() {
   progress_ = {};
+  const absl::Status added = LockAndAddPoint();
+  if (next_.bases.empty()) files_lock_.reset();
+  if (!added.ok()) return added;
+  return progress_;
+}
+
+absl::Status Archiver::LockAndAddPoint() {
+  if (files_lock_ == nullptr) {
+    absl::StatusOr<std::unique_ptr<FileLock>> lock = AwaitLock(
+        store_, kFilesLock, kLockPatience, [this](Duration time) { cluster_.Pause(time); });
+    if (absl::IsFailedPrecondition(lock.status())) {
+      return absl::UnavailableError("backup prune keeps the folder locked");
+    }
+    FLOTILLA_ASSIGN_OR_RETURN(files_lock_, std::move(lock));
+  }
+  FLOTILLA_RETURN_IF_ERROR(ReloadIfPruned());
   for (int tries = 0; tries < kPointTries; ++tries) {
     FLOTILLA_ASSIGN_OR_RETURN(const bool added, TryPoint());
-    if (added) return progress_;
+    if (added) return absl::OkStatus();
     cluster_.Pause(10 * kPoll);
   }
   return absl::UnavailableError("shards keep splitting, or drop their logs before they are read");
+}
+
+absl::Status Archiver::ReloadIfPruned() {
+  FLOTILLA_ASSIGN_OR_RETURN(const bool is_outdated, catalog_.IsOutdated(store_));
+  if (!is_outdated) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(Catalog pruned, Catalog::Load(store_));
+  FLOTILLA_RETURN_IF_ERROR(pruned.damage());
+  if (NextNumber(pruned) != next_.number) {
+    return absl::DataLossError(NameOfPoint(next_.number - 1) + " is no longer the last point");
+  }
+  for (const Base& base : next_.bases) pruned.Add(base);
+  for (const LogPiece& piece : next_.pieces) pruned.Add(piece);
+  catalog_ = std::move(pruned);
+  unchecked_.Clear();
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> Archiver::TryPoint() {
@@ -66,6 +111,7 @@ absl::StatusOr<bool> Archiver::TryPoint() {
     FLOTILLA_CHECK_LE(progress_.shards_done, progress_.shards);
     options_.on_progress(progress_);
   }
+  FLOTILLA_RETURN_IF_ERROR(CheckFiles(shards));
 
   FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::vector<Mark>> marks, TakeMarks(layout));
   if (!marks.has_value()) return false;
@@ -75,7 +121,7 @@ absl::StatusOr<bool> Archiver::TryPoint() {
     missed_[mark.shard] = mark.end;
     return false;
   }
-  FLOTILLA_RETURN_IF_ERROR(Commit(*std::move(marks)));
+  FLOTILLA_RETURN_IF_ERROR(Conclude(next_.time, *std::move(marks)));
   return true;
 }
 
@@ -156,9 +202,6 @@ absl::StatusOr<std::optional<std::vector<Mark>>> Archiver::TakeMarks(
   // The median leaves one node's wrong clock out.
   std::ranges::sort(clocks);
   next_.time = clocks[clocks.size() / 2];
-  if (!catalog_.points().empty()) {
-    next_.time = std::max(next_.time, catalog_.points().back().time + Duration(1));
-  }
   for (Mark& mark : marks) {
     FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(mark.shard));
     if (probe.arc != mark.arc) return std::nullopt;
@@ -167,18 +210,84 @@ absl::StatusOr<std::optional<std::vector<Mark>>> Archiver::TakeMarks(
   return marks;
 }
 
-absl::Status Archiver::Commit(std::vector<Mark> marks) {
+// A new point is worth no more than the earlier files from which it would be restored.
+absl::Status Archiver::CheckFiles(const std::set<ShardId>& shards) {
+  if (is_first_point_ && catalog_.points().empty()) has_checked_all_ = true;
+  if (is_first_point_ && has_checked_all_) return absl::OkStatus();
+  if (unchecked_.empty()) QueueNeededFiles(shards);
+  uint64_t checked = 0;
+  while (!unchecked_.empty() && (!has_checked_all_ || checked < kCheckedBytesPerPoint)) {
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t bytes, unchecked_.CheckNext());
+    checked += std::max(bytes, kLeastBytesPerFile);
+    FLOTILLA_RETURN_IF_ERROR(KeepUpWithLogs());
+  }
+  has_checked_all_ = true;
+  return absl::OkStatus();
+}
+
+void Archiver::QueueNeededFiles(const std::set<ShardId>& shards) {
+  const auto is_unwritten = [this](const LogPiece& piece) { return piece.point == next_.number; };
+  for (const ShardId shard : shards) {
+    std::optional<Recipe> recipe = catalog_.RecipeUpTo(shard, catalog_.Position(shard));
+    if (!recipe.has_value()) continue;
+    for (Recipe::Leg& leg : recipe->legs) std::erase_if(leg.pieces, is_unwritten);
+    unchecked_.Add(*recipe);
+  }
+  // The catalog has just read the points.
+  if (is_first_point_) return;
+  for (const Point& point : catalog_.points()) {
+    const bool is_pruned_to = point.number > 1 && &point == &catalog_.points().front();
+    unchecked_.AddPointFile(is_pruned_to ? kFirstPointName : NameOfPoint(point.number));
+  }
+}
+
+absl::Status Archiver::Conclude(WallTime time, std::vector<Mark> marks) {
+  if (catalog_.points().empty()) return Commit(time, std::move(marks));
+  if (!IsIdle(marks)) {
+    // The idle point stays as a numbered one. It bounds the harm that a wrong stamp can do.
+    const std::optional<Point> idle = catalog_.idle_point();
+    if (idle.has_value() && idle->time < time) {
+      FLOTILLA_RETURN_IF_ERROR(Commit(idle->time, idle->marks));
+    }
+    return Commit(time, std::move(marks));
+  }
+  // An interval that has another point's time in it cannot be restored, so it must not grow.
+  const WallTime since = catalog_.points().back().time;
+  const auto is_within = [&](const Point& one) { return since < one.time && one.time <= time; };
+  if (time <= since || std::ranges::any_of(catalog_.points(), is_within) ||
+      (!next_.pieces.empty() && cluster_.Now() >= committed_ + kIdleCommitEvery)) {
+    return Commit(time, std::move(marks));
+  }
+  catalog_.SetIdleUntil(time);
+  return store_.Put(kIdlePointName, EncodePoint(catalog_.newest()));
+}
+
+bool Archiver::IsIdle(const std::vector<Mark>& marks) const {
+  const std::vector<Mark>& before = catalog_.points().back().marks;
+  if (is_first_point_ || !next_.bases.empty() || marks.size() != before.size()) return false;
+  return std::ranges::all_of(before, [this](const Mark& mark) {
+    const auto change = last_changes_.find(mark.shard);
+    return change == last_changes_.end() || change->second <= mark.end;
+  });
+}
+
+absl::Status Archiver::Commit(WallTime time, std::vector<Mark> marks) {
   FLOTILLA_RETURN_IF_ERROR(WriteLogFile());
   // A point is written after all files that it names, and under the next number.
   FLOTILLA_CHECK(log_file_.empty());
-  FLOTILLA_CHECK_EQ(next_.number, catalog_.points().size() + 1);
+  FLOTILLA_CHECK_EQ(next_.number, NextNumber(catalog_));
   FLOTILLA_DCHECK(std::ranges::all_of(marks, [](const Mark& one) { return one.floor <= one.end; }));
+  next_.time = time;
   next_.marks = std::move(marks);
-  FLOTILLA_RETURN_IF_ERROR(store_.Put(NameOfPoint(next_.number), EncodePoint(next_)));
+  const bool goes_back = !catalog_.points().empty() && time <= catalog_.points().back().time;
+  FLOTILLA_RETURN_IF_ERROR(
+      store_.Put(NameOfPoint(next_.number),
+                 EncodePoint(next_, goes_back ? PointVersion::k2 : PointVersion::k1)));
   catalog_.Close(std::exchange(next_, {.cluster = next_.cluster, .number = next_.number + 1}));
   log_file_number_ = 1;
   missed_.clear();
   is_first_point_ = false;
+  committed_ = cluster_.Now();
   return absl::OkStatus();
 }
 
@@ -276,6 +385,8 @@ absl::Status Archiver::AddPiece(ShardId shard, const std::vector<raft::Entry>& e
   while (log_file_.empty() && store_.Get(NameOf(piece)).ok()) piece.file = ++log_file_number_;
   catalog_.Add(next_.pieces.emplace_back(piece));
   last_entries_[shard] = ChecksumOf(entries.back());
+  const auto change = std::find_if(entries.rbegin(), entries.rend(), ChangesData);
+  if (change != entries.rend()) last_changes_[shard] = change->index;
   log_file_ += bytes;
   Count(bytes.size());
   return log_file_.size() >= kLogFileBytes ? WriteLogFile() : absl::OkStatus();

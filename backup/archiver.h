@@ -2,12 +2,14 @@
 //
 // It goes on with each shard's log where the last point has left it. It copies a checkpoint only if
 // the shard is new to the backup, the log has a gap, or replaying it would cost more than a copy.
+// While no data changes it only moves the idle point on, and keeps the new entries in memory.
 #ifndef FLOTILLA_BACKUP_ARCHIVER_H_
 #define FLOTILLA_BACKUP_ARCHIVER_H_
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,6 +17,7 @@
 
 #include "backup/catalog.h"
 #include "backup/cluster.h"
+#include "backup/files.h"
 #include "backup/store.h"
 
 namespace flotilla::backup {
@@ -35,17 +38,24 @@ class Archiver {
   // The references outlive it. The catalog is the store's, and free of damage.
   Archiver(Cluster& cluster, Store& store, Catalog& catalog, Options options);
 
-  // The new point has every write that was acknowledged before the call. A failure leaves the
-  // earlier points as they are, and the call may be repeated.
+  // The catalog's newest point then has every write that was acknowledged before the call. A
+  // failure leaves the earlier points as they are, and the call may be repeated. kDataLoss names a
+  // file that the point would need. The first call reads all those, and each later one a share.
   absl::StatusOr<Progress> AddPoint();
 
  private:
+  absl::Status LockAndAddPoint();
+  absl::Status ReloadIfPruned();
   absl::StatusOr<bool> TryPoint();
   absl::Status CheckHistory(ShardId shard);
   absl::Status Follow(ShardId shard);
   absl::Status FollowFromParent(ShardId shard);
   absl::StatusOr<std::optional<std::vector<Mark>>> TakeMarks(const Cluster::Layout& layout);
-  absl::Status Commit(std::vector<Mark> marks);
+  absl::Status CheckFiles(const std::set<ShardId>& shards);
+  void QueueNeededFiles(const std::set<ShardId>& shards);
+  absl::Status Conclude(WallTime time, std::vector<Mark> marks);
+  bool IsIdle(const std::vector<Mark>& marks) const;
+  absl::Status Commit(WallTime time, std::vector<Mark> marks);
 
   absl::Status CopyState(ShardId shard);
   absl::StatusOr<Base> CopyCheckpoint(ShardId shard);
@@ -65,6 +75,11 @@ class Archiver {
   Catalog& catalog_;
   const Options options_;
 
+  // It is held during AddPoint, and for as long as `next_` has tables.
+  std::unique_ptr<FileLock> files_lock_;
+  FileCheck unchecked_;
+  bool has_checked_all_ = false;
+
   Point next_;
   std::string log_file_;
   uint64_t log_file_number_ = 1;
@@ -78,6 +93,9 @@ class Archiver {
   bool is_first_point_ = true;
   // The checksum of each shard's last archived entry, as far as it has been in memory.
   std::map<ShardId, uint32_t> last_entries_;
+  // Each shard's last entry that has changed data, among those that this process has copied.
+  std::map<ShardId, LogIndex> last_changes_;
+  MonoTime committed_;
   MonoTime kept_up_;
   MonoTime throttled_until_;
   Progress progress_;

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "backup/files.h"
 #include "base/check.h"
 #include "base/status_macros.h"
 
@@ -11,35 +12,101 @@ namespace flotilla::backup {
 
 namespace {
 
-absl::StatusOr<Point> ReadPoint(Store& store, uint64_t number, const std::vector<Point>& earlier) {
-  FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, store.Get(NameOfPoint(number)));
-  FLOTILLA_ASSIGN_OR_RETURN(Point point, DecodePoint(bytes));
-  if (point.number != number || (!earlier.empty() && point.cluster != earlier.back().cluster)) {
-    return absl::DataLossError("it belongs to another backup");
-  }
-  return point;
+absl::StatusOr<std::optional<std::string>> GetIfPresent(Store& store, const char* name) {
+  absl::StatusOr<std::string> bytes = store.Get(name);
+  if (absl::IsNotFound(bytes.status())) return std::nullopt;
+  if (!bytes.ok()) return bytes.status();
+  return std::optional(*std::move(bytes));
 }
+
+std::map<ShardId, LogIndex> FloorsOf(const Point* point) {
+  std::map<ShardId, LogIndex> floors;
+  if (point == nullptr) return floors;
+  for (const Mark& mark : point->marks) floors[mark.shard] = mark.floor;
+  return floors;
+}
+
+bool IsBelowFloor(const Base& base, const std::map<ShardId, LogIndex>& floors) {
+  const auto floor = floors.find(base.shard);
+  return floor != floors.end() && base.index <= floor->second;
+}
+
+absl::Status LacksTime() { return absl::OutOfRangeError("the backup does not reach this time"); }
 
 }  // namespace
 
 absl::StatusOr<Catalog> Catalog::Load(Store& store) {
-  FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> names, store.List(kPointsFolder));
-  // A writer that was interrupted leaves a temporary file.
-  std::erase_if(names, [](const std::string& name) {
-    return name.find_first_not_of("0123456789") != std::string::npos;
-  });
-  Catalog catalog;
-  for (uint64_t number = 1; number <= names.size(); ++number) {
-    absl::StatusOr<Point> point = ReadPoint(store, number, catalog.points_);
-    if (!point.ok()) {
-      catalog.damage_ = Annotate(point.status(), NameOfPoint(number));
-      break;
-    }
-    for (const Base& base : point->bases) catalog.Add(base);
-    for (const LogPiece& piece : point->pieces) catalog.Add(piece);
-    catalog.Close(*std::move(point));
+  while (true) {
+    Catalog catalog;
+    FLOTILLA_RETURN_IF_ERROR(catalog.LoadOnce(store));
+    FLOTILLA_ASSIGN_OR_RETURN(const bool is_outdated, catalog.IsOutdated(store));
+    if (!is_outdated) return catalog;
   }
-  return catalog;
+}
+
+absl::Status Catalog::LoadOnce(Store& store) {
+  FLOTILLA_ASSIGN_OR_RETURN(first_point_file_, GetIfPresent(store, kFirstPointName));
+  if (first_point_file_.has_value()) {
+    absl::StatusOr<Point> first = DecodePoint(*first_point_file_);
+    damage_ = Annotate(first.status(), kFirstPointName);
+    if (first.ok()) Add(*std::move(first));
+  }
+  FLOTILLA_RETURN_IF_ERROR(LoadNewPoints(store));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> idle_file,
+                            GetIfPresent(store, kIdlePointName));
+  if (points_.empty() || !idle_file.has_value()) return absl::OkStatus();
+  // The file holds no data, and stays behind when points follow. It counts only if it fits.
+  const absl::StatusOr<Point> idle = DecodePoint(*idle_file);
+  if (!idle.ok()) return absl::OkStatus();
+  SetIdleUntil(idle->time);
+  if (EncodePoint(*idle_point_) != *idle_file) idle_point_.reset();
+  return absl::OkStatus();
+}
+
+absl::Status Catalog::LoadNewPoints(Store& store) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, store.List(kPointsFolder));
+  uint64_t last = 0;
+  for (const std::string& name : names) {
+    // A writer that was interrupted leaves a temporary file.
+    const uint64_t number = NumberInName(name).value_or(0);
+    if (JoinPath(kPointsFolder, name) == NameOfPoint(number)) last = std::max(last, number);
+  }
+  uint64_t number = points_.empty() ? 0 : points_.back().number;
+  while (damage_.ok() && ++number <= last) {
+    absl::StatusOr<Point> point = ReadPoint(store, NameOfPoint(number));
+    if (!point.ok()) {
+      damage_ = point.status();
+    } else if (point->number != number ||
+               (!points_.empty() && point->cluster != points_.back().cluster)) {
+      damage_ = absl::DataLossError(NameOfPoint(number) + ": it belongs to another backup");
+    } else {
+      Add(*std::move(point));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> Catalog::IsOutdated(Store& store) const {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> file,
+                            GetIfPresent(store, kFirstPointName));
+  return file != first_point_file_;
+}
+
+void Catalog::Close(Point point) {
+  points_.push_back(std::move(point));
+  idle_point_.reset();
+}
+
+void Catalog::Add(Point point) {
+  for (const Base& base : point.bases) Add(base);
+  for (const LogPiece& piece : point.pieces) Add(piece);
+  Close(std::move(point));
+}
+
+void Catalog::SetIdleUntil(WallTime time) {
+  const Point& last = points_.back();
+  idle_point_ = Point{last.cluster, last.number + 1, time, last.marks};
+  for (Mark& mark : idle_point_->marks) mark.floor = mark.end;
 }
 
 void Catalog::Add(const LogPiece& piece) {
@@ -63,17 +130,16 @@ std::vector<const Base*> Catalog::BasesFor(ShardId shard, LogIndex end) const {
   return bases;
 }
 
-bool Catalog::Complete(Recipe& recipe, ShardId shard, LogIndex end,
-                       const std::map<ShardId, LogIndex>& floors) const {
-  const LogIndex floor = floors.contains(shard) ? floors.at(shard) : LogIndex();
+bool Catalog::Complete(Recipe& recipe, ShardId shard, LogIndex end, WallTime time,
+                       const Floors& floors) const {
   for (const Base* base : BasesFor(shard, end)) {
     if (base->parent.is_none()) {
-      if (base->index > floor && base->log_time > recipe.time) continue;
+      if (!IsBelowFloor(*base, floors) && base->log_time > time) continue;
       recipe.checkpoint = *base;
-    } else if (!Complete(recipe, base->parent, base->index, floors)) {
+    } else if (!Complete(recipe, base->parent, base->index, time, floors)) {
       continue;
     }
-    Recipe::Leg& leg = recipe.legs.emplace_back(Recipe::Leg{shard, floor, end});
+    Recipe::Leg& leg = recipe.legs.emplace_back(Recipe::Leg{shard, base->index, end});
     std::ranges::copy_if(
         shards_.at(shard).pieces, std::back_inserter(leg.pieces),
         [&](const LogPiece& piece) { return piece.last > base->index && piece.first <= end; });
@@ -82,20 +148,33 @@ bool Catalog::Complete(Recipe& recipe, ShardId shard, LogIndex end,
   return false;
 }
 
+std::vector<TimelineEntry> Catalog::Timeline() const {
+  std::vector<const Point*> all;
+  all.reserve(points_.size() + 1);
+  for (const Point& point : points_) all.push_back(&point);
+  if (idle_point_.has_value()) all.push_back(&*idle_point_);
+  return OrderByTime(all);
+}
+
+absl::StatusOr<Interval> Catalog::IntervalOf(WallTime time) const {
+  const std::vector<TimelineEntry> timeline = Timeline();
+  const auto after = std::ranges::upper_bound(
+      timeline, time, {}, [](const TimelineEntry& entry) { return entry.point->time; });
+  const Point* const before = after == timeline.begin() ? nullptr : std::prev(after)->point;
+  if (before != nullptr && before->time == time) return Interval{before, before};
+  if (after == timeline.end()) return LacksTime();
+  if (after->previous != nullptr || after->is_start) return Interval{before, after->point};
+  if (before == nullptr) return LacksTime();
+  return absl::OutOfRangeError("the nodes' clocks have jumped, and this time cannot be placed");
+}
+
 absl::StatusOr<std::vector<Recipe>> Catalog::RecipesFor(WallTime time) const {
-  absl::Status lacking = absl::OutOfRangeError("the backup does not reach this time");
-  const auto after = std::ranges::lower_bound(points_, time, {}, &Point::time);
-  if (after == points_.end()) return lacking;
-  // What an earlier point has seen is in, whatever a wrong clock has stamped on it.
-  std::map<ShardId, LogIndex> floors;
-  const auto seen = std::ranges::upper_bound(points_, time, {}, &Point::time);
-  if (seen != points_.begin()) {
-    for (const Mark& mark : std::prev(seen)->marks) floors[mark.shard] = mark.floor;
-  }
+  FLOTILLA_ASSIGN_OR_RETURN(const Interval interval, IntervalOf(time));
+  const Floors floors = FloorsOf(interval.before);
   std::vector<Recipe> recipes;
-  for (const Mark& mark : after->marks) {
-    Recipe& recipe = recipes.emplace_back(Recipe{mark, time});
-    if (!Complete(recipe, mark.shard, mark.end, floors)) return lacking;
+  for (const Mark& mark : interval.after->marks) {
+    Recipe& recipe = recipes.emplace_back(Recipe{mark});
+    if (!Complete(recipe, mark.shard, mark.end, time, floors)) return LacksTime();
     FLOTILLA_CHECK(!recipe.legs.empty());
     FLOTILLA_CHECK_EQ(recipe.legs.back().shard, mark.shard);
     FLOTILLA_CHECK(recipe.checkpoint.parent.is_none());
@@ -103,24 +182,36 @@ absl::StatusOr<std::vector<Recipe>> Catalog::RecipesFor(WallTime time) const {
   return recipes;
 }
 
-WallTime Catalog::Earliest(ShardId shard, LogIndex end) const {
+std::optional<Recipe> Catalog::RecipeUpTo(ShardId shard, LogIndex end) const {
+  Recipe recipe{.mark = {.shard = shard, .floor = end, .end = end}};
+  if (!Complete(recipe, shard, end, WallTime::max(), {})) return std::nullopt;
+  return recipe;
+}
+
+WallTime Catalog::Earliest(ShardId shard, LogIndex end, const Floors& floors) const {
   WallTime earliest = WallTime::max();
   for (const Base* base : BasesFor(shard, end)) {
-    earliest = std::min(
-        earliest, base->parent.is_none() ? base->log_time : Earliest(base->parent, base->index));
+    if (base->parent.is_none() && IsBelowFloor(*base, floors)) return WallTime();
+    earliest =
+        std::min(earliest, base->parent.is_none() ? base->log_time
+                                                  : Earliest(base->parent, base->index, floors));
   }
   return earliest;
 }
 
 std::vector<TimeSpan> Catalog::Spans() const {
   std::vector<TimeSpan> spans;
-  for (const Point& point : points_) {
-    WallTime from;
-    for (const Mark& mark : point.marks) from = std::max(from, Earliest(mark.shard, mark.end));
+  for (const auto& [point, previous, is_start] : Timeline()) {
+    const Floors floors = FloorsOf(previous);
+    WallTime from = previous == nullptr ? WallTime() : previous->time;
+    for (const Mark& mark : point->marks) {
+      from = std::max(from, Earliest(mark.shard, mark.end, floors));
+    }
     // The checkpoints of a cluster that was never written to have no stamp.
-    from = std::min(from == WallTime() ? points_.front().time : from, point.time);
+    const bool reaches_back = previous != nullptr || (is_start && from != WallTime());
+    from = reaches_back ? std::min(from, point->time) : point->time;
     if (spans.empty() || from > spans.back().to) spans.push_back({from, from});
-    spans.back().to = point.time;
+    spans.back().to = point->time;
   }
   return spans;
 }

@@ -4,11 +4,13 @@
 
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "backup/point.h"
 #include "backup/store.h"
+#include "backup/timeline.h"
 
 namespace flotilla::backup {
 
@@ -16,16 +18,21 @@ namespace flotilla::backup {
 struct Recipe {
   struct Leg {
     ShardId shard;
-    // The entries up to `floor` count. Those behind count until one is stamped after `time`.
-    LogIndex floor;
+    // The entries behind `start` count, up to `end`.
+    LogIndex start;
     LogIndex end;
     std::vector<LogPiece> pieces;
   };
   Mark mark;
-  WallTime time;
   Base checkpoint;
   // Each leg but the last ends at the split that made the next one's shard.
   std::vector<Leg> legs;
+};
+
+// The points on both sides of a time. They are the same if it is a point's own time.
+struct Interval {
+  const Point* before = nullptr;  // null before the first point
+  const Point* after = nullptr;
 };
 
 // Both ends belong to it.
@@ -40,19 +47,35 @@ class Catalog {
  public:
   // Reads the points up to the first damaged one. A store without any gives an empty catalog.
   static absl::StatusOr<Catalog> Load(Store& store);
+  // Reads the points that have been added since.
+  absl::Status LoadNewPoints(Store& store);
+  // Whether the store has been pruned since Load.
+  absl::StatusOr<bool> IsOutdated(Store& store) const;
 
   // Each shard's pieces must come in the order of its log.
   void Add(const Base& base) { shards_[base.shard].bases.push_back(base); }
   void Add(const LogPiece& piece);
   // The point's bases and pieces were added before.
-  void Close(Point point) { points_.push_back(std::move(point)); }
+  void Close(Point point);
+  // Does all three for a whole point.
+  void Add(Point point);
+  // The last point's state has lasted until `time`.
+  void SetIdleUntil(WallTime time);
 
+  // Their numbers are consecutive.
   const std::vector<Point>& points() const { return points_; }
+  const std::optional<Point>& idle_point() const { return idle_point_; }
+  // The idle point, or else the last one. Precondition: there is a point.
+  const Point& newest() const { return idle_point_.has_value() ? *idle_point_ : points_.back(); }
   // Tells why the points behind the last one are unusable. It is OK when there are none.
   const absl::Status& damage() const { return damage_; }
 
-  // One recipe for each shard. kOutOfRange: the backup lacks this time.
+  // kOutOfRange, here and below: the backup lacks this time.
+  absl::StatusOr<Interval> IntervalOf(WallTime time) const;
+  // One recipe for each shard. They reach to the end of the interval, and CutLogs shortens them.
   absl::StatusOr<std::vector<Recipe>> RecipesFor(WallTime time) const;
+  // Rebuilds one shard as of an entry, if the backup can.
+  std::optional<Recipe> RecipeUpTo(ShardId shard, LogIndex end) const;
   std::vector<TimeSpan> Spans() const;
 
   // Whether the shard can be rebuilt up to `end`, from a base at or before `floor`.
@@ -72,14 +95,21 @@ class Catalog {
     std::map<LogIndex, LogIndex> stretches;
   };
 
+  // The entries up to a shard's floor count, whatever their stamps say.
+  using Floors = std::map<ShardId, LogIndex>;
+
+  absl::Status LoadOnce(Store& store);
+  std::vector<TimelineEntry> Timeline() const;
   // Lists the bases from which the log is whole up to `end`, the newest first.
   std::vector<const Base*> BasesFor(ShardId shard, LogIndex end) const;
-  // Adds the checkpoint and the legs, if there are any for the recipe's time.
-  bool Complete(Recipe& recipe, ShardId shard, LogIndex end,
-                const std::map<ShardId, LogIndex>& floors) const;
-  WallTime Earliest(ShardId shard, LogIndex end) const;
+  // Adds the checkpoint and the legs, if there are any for that time.
+  bool Complete(Recipe& recipe, ShardId shard, LogIndex end, WallTime time,
+                const Floors& floors) const;
+  WallTime Earliest(ShardId shard, LogIndex end, const Floors& floors) const;
 
   std::vector<Point> points_;
+  std::optional<Point> idle_point_;
+  std::optional<std::string> first_point_file_;  // as Load has found it
   std::map<ShardId, History> shards_;
   absl::Status damage_;
 };

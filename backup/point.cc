@@ -5,6 +5,7 @@
 #include "backup/store.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "base/decimal.h"
 #include "base/status_macros.h"
 #include "kv/commands/field_codec.h"
 
@@ -13,7 +14,7 @@ namespace flotilla::backup {
 namespace {
 
 constexpr uint8_t kPointKind = 'B';
-constexpr uint8_t kVersion = 1;
+constexpr size_t kDigits = 10;
 constexpr size_t kChecksumBytes = 4;
 
 void PutTime(std::string& out, WallTime time) {
@@ -46,14 +47,14 @@ absl::StatusOr<Base> TakeBase(Decoder& in) {
 // Names sort as their numbers do.
 std::string Padded(uint64_t number) {
   const std::string digits = std::to_string(number);
-  return std::string(10 - std::min<size_t>(digits.size(), 10), '0').append(digits);
+  return std::string(kDigits - std::min(digits.size(), kDigits), '0').append(digits);
 }
 
 }  // namespace
 
-std::string EncodePoint(const Point& point) {
+std::string EncodePoint(const Point& point, PointVersion version) {
   std::string out;
-  PutFormatHeader(out, kPointKind, kVersion);
+  PutFormatHeader(out, kPointKind, static_cast<uint8_t>(version));
   PutFixed64(out, point.cluster.value());
   PutVarint(out, point.number);
   PutTime(out, point.time);
@@ -73,6 +74,7 @@ std::string EncodePoint(const Point& point) {
       PutVarint(out, number);
     }
     PutFixed32(out, piece.crc32c);
+    if (version == PointVersion::k2) PutVarint(out, piece.point);
   }
   PutFixed32(out, Crc32c(out));
   return out;
@@ -84,7 +86,9 @@ absl::StatusOr<Point> DecodePoint(std::string_view bytes) {
     return absl::DataLossError("its checksum is wrong");
   }
   Decoder in(body);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kPointKind, kVersion, "backup point"));
+  constexpr auto kNewest = static_cast<uint8_t>(PointVersion::k2);
+  FormatHeader header;
+  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kPointKind, kNewest, "backup point", &header));
   Point point{ClusterId(in.Fixed64()), in.Varint(), WallTime(Duration(in.SignedVarint()))};
   for (uint64_t left = in.Varint(); in.ok() && left > 0; --left) {
     point.marks.push_back(
@@ -97,6 +101,7 @@ absl::StatusOr<Point> DecodePoint(std::string_view bytes) {
   for (uint64_t left = in.Varint(); in.ok() && left > 0; --left) {
     point.pieces.push_back({ShardId(in.Varint()), LogIndex(in.Varint()), LogIndex(in.Varint()),
                             point.number, in.Varint(), in.Varint(), in.Varint(), in.Fixed32()});
+    if (header.version == kNewest) point.pieces.back().point = in.Varint();
   }
   FLOTILLA_RETURN_IF_ERROR(in.Finish("backup point"));
   return point;
@@ -133,6 +138,11 @@ std::string NameOf(const storage::SnapshotFile& table) {
 
 std::string NameOf(const LogPiece& piece) {
   return JoinPath(kLogFolder, Padded(piece.point) + '-' + Padded(piece.file));
+}
+
+std::optional<uint64_t> NumberInName(std::string_view name) {
+  if (name.size() < kDigits) return std::nullopt;
+  return ParseNumber<uint64_t>(name.substr(0, kDigits));
 }
 
 }  // namespace flotilla::backup

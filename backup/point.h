@@ -3,7 +3,9 @@
 #ifndef FLOTILLA_BACKUP_POINT_H_
 #define FLOTILLA_BACKUP_POINT_H_
 
+#include <chrono>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -58,7 +60,19 @@ struct Point {
   std::vector<LogPiece> pieces;
 };
 
-std::string EncodePoint(const Point& point);
+// Wall clocks that differ by more than this are taken to be wrong.
+inline constexpr Duration kClockTolerance = std::chrono::seconds(5);
+
+// The oldest point of a pruned backup. It also lists what it needs from the removed ones.
+inline constexpr const char* kFirstPointName = "points/first";
+// A point without files that follows the last one, and says until when nothing has changed.
+inline constexpr const char* kIdlePointName = "points/idle";
+
+// Release 0.2.0 reads only version 1, and relies on its times to rise. Version 2 may go back in
+// time, and list the pieces of other points.
+enum class PointVersion : uint8_t { k1 = 1, k2 = 2 };
+
+std::string EncodePoint(const Point& point, PointVersion version = PointVersion::k1);
 // kDataLoss when damaged, kUnimplemented when of a newer format.
 absl::StatusOr<Point> DecodePoint(std::string_view bytes);
 
@@ -69,6 +83,8 @@ std::string NameOfPoint(uint64_t number);
 // The name includes size and checksum, so bases share the tables that they have in common.
 std::string NameOf(const storage::SnapshotFile& table);
 std::string NameOf(const LogPiece& piece);
+// The number with which a plain name begins, in all three folders. Other files have none.
+std::optional<uint64_t> NumberInName(std::string_view name);
 
 }  // namespace flotilla::backup
 

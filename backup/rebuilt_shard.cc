@@ -1,25 +1,13 @@
 #include "backup/rebuilt_shard.h"
 
-#include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "backup/files.h"
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "kv/command.h"
 
 namespace flotilla::backup {
-
-namespace {
-
-// A malformed entry counts as early, so that applying it reports the damage.
-bool IsStampedAfter(const raft::Entry& entry, WallTime time) {
-  if (entry.kind != raft::EntryKind::kCommand) return false;
-  const absl::StatusOr<kv::EntryPayload> payload = kv::DecodeEntryPayload(View(entry.payload));
-  return payload.ok() && payload->log_time > time;
-}
-
-}  // namespace
 
 absl::StatusOr<std::unique_ptr<RebuiltShard>> RebuiltShard::Make(const Workshop& workshop,
                                                                  const Recipe& recipe) {
@@ -28,8 +16,7 @@ absl::StatusOr<std::unique_ptr<RebuiltShard>> RebuiltShard::Make(const Workshop&
   for (const Recipe::Leg& leg : recipe.legs) {
     const ShardId of = leg.shard;
     FLOTILLA_ASSIGN_OR_RETURN(shard->machine_, kv::StateMachine::Load(*shard->engine_, of));
-    FLOTILLA_RETURN_IF_ERROR(Annotate(shard->Replay(leg, recipe.time), "shard " + ToString(of)));
-    if (shard->applied().index < leg.end) break;
+    FLOTILLA_RETURN_IF_ERROR(Annotate(shard->Replay(leg), "shard " + ToString(of)));
   }
   if (shard->applied().restore.running) {
     return absl::FailedPreconditionError("the cluster was in the middle of a restore at that time");
@@ -41,6 +28,7 @@ RebuiltShard::~RebuiltShard() {
   engine_.reset();
   // The scratch folder goes as a whole in the end.
   (void)workshop_.disk.RemoveTree(workshop_.folder);
+  (void)workshop_.disk.RemoveTree(checkpoint_folder());
 }
 
 absl::Status RebuiltShard::Open(const Base& checkpoint) {
@@ -59,16 +47,14 @@ absl::Status RebuiltShard::Open(const Base& checkpoint) {
   return absl::OkStatus();
 }
 
-absl::Status RebuiltShard::Replay(const Recipe::Leg& leg, WallTime time) {
+absl::Status RebuiltShard::Replay(const Recipe::Leg& leg) {
   LogReader log(workshop_.store);
   for (const LogPiece& piece : leg.pieces) {
     FLOTILLA_ASSIGN_OR_RETURN(std::vector<raft::Entry> entries, log.Read(piece));
-    std::erase_if(entries, [&](const raft::Entry& one) { return one.index <= applied().index; });
-    const auto cut = std::ranges::find_if(entries, [&](const raft::Entry& one) {
-      return one.index > leg.end || (one.index > leg.floor && IsStampedAfter(one, time));
+    std::erase_if(entries, [&](const raft::Entry& one) {
+      return one.index <= applied().index || one.index > leg.end;
     });
-    FLOTILLA_RETURN_IF_ERROR(Apply({entries.begin(), cut}));
-    if (cut != entries.end()) return absl::OkStatus();
+    FLOTILLA_RETURN_IF_ERROR(Apply(entries));
   }
   if (applied().index != leg.end) return absl::DataLossError("the log ends early");
   return absl::OkStatus();
@@ -88,6 +74,42 @@ absl::Status RebuiltShard::Apply(std::span<const raft::Entry> entries) {
     entries = entries.subspan(results.size());
   }
   return absl::OkStatus();
+}
+
+absl::Status RebuiltShard::Flush(const Waiter& wait) {
+  // Flush also reports a failure of the background job, which ends the wait.
+  while (engine_->Durable().index < applied().index) {
+    FLOTILLA_RETURN_IF_ERROR(engine_->Flush());
+    wait(std::chrono::milliseconds(1));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Base> RebuiltShard::MakeCheckpoint(uint64_t bytes_max, const Waiter& wait) {
+  FLOTILLA_RETURN_IF_ERROR(Flush(wait));
+  // A compaction renames the tables, and so a mirror of the backup has to copy them all again.
+  std::optional<std::string> from;
+  if (engine_->Stats().bytes > bytes_max) from.emplace();
+  while (from.has_value()) {
+    std::optional<std::string> next = engine_->ReclaimSpace(*from);
+    if (next == from) return absl::ResourceExhaustedError("the scratch folder is full");
+    from = std::move(next);
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(std::string note, engine_->Checkpoint(checkpoint_folder()));
+  storage::SnapshotDescriber describer(workshop_.disk, checkpoint_folder(), shard_,
+                                       applied().Meta(), std::move(note));
+  for (bool has_more = true; has_more;) {
+    FLOTILLA_ASSIGN_OR_RETURN(has_more, describer.DescribeNext());
+  }
+  return Base{.shard = shard_,
+              .index = applied().index,
+              .log_time = applied().log_time,
+              .manifest = describer.manifest()};
+}
+
+absl::StatusOr<std::string> RebuiltShard::ReadFromCheckpoint(
+    const storage::SnapshotFile& table) const {
+  return ReadWholeFile(workshop_.disk, JoinPath(checkpoint_folder(), table.name));
 }
 
 absl::Status RebuiltShard::ForEachRow(std::string_view prefix, RowVisitor visit) const {

@@ -30,7 +30,7 @@ class RebuiltShard {
   // Removes the folder.
   ~RebuiltShard();
 
-  // False when the recipe's time lies before the shard's split. The state is then an ancestor's,
+  // False when the recipe ends before the shard's split. The state is then an ancestor's,
   // which has a recipe of its own.
   bool is_born() const { return applied().descriptor.shard == shard_; }
   const kv::AppliedState& applied() const { return machine_->applied(); }
@@ -44,12 +44,18 @@ class RebuiltShard {
       std::string_view prefix,
       absl::FunctionRef<absl::Status(std::string_view key, const kv::DataRow& row)> visit) const;
 
+  // Makes a checkpoint of this state, once. Tables that take more than `bytes_max` are compacted.
+  absl::StatusOr<Base> MakeCheckpoint(uint64_t bytes_max, const Waiter& wait);
+  absl::StatusOr<std::string> ReadFromCheckpoint(const storage::SnapshotFile& table) const;
+
  private:
   RebuiltShard(Workshop workshop, ShardId shard) : workshop_(std::move(workshop)), shard_(shard) {}
 
   absl::Status Open(const Base& checkpoint);
-  absl::Status Replay(const Recipe::Leg& leg, WallTime time);
+  absl::Status Replay(const Recipe::Leg& leg);
   absl::Status Apply(std::span<const raft::Entry> entries);
+  absl::Status Flush(const Waiter& wait);
+  std::string checkpoint_folder() const { return workshop_.folder + "-checkpoint"; }
 
   const Workshop workshop_;
   const ShardId shard_;

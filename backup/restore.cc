@@ -1,10 +1,10 @@
 #include "backup/restore.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "backup/files.h"
+#include "backup/log_cut.h"
 #include "backup/page_sender.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
@@ -18,33 +18,45 @@ namespace {
 using Step = kv::RestorePage::Step;
 
 constexpr std::string_view kPolicyKey = "{system}access";
-// Clients may hold versions that the old cluster gave out after the restored time. The new ones
-// begin so far above that a stale condition fails.
-constexpr uint64_t kVersionGap = uint64_t{1} << 32;
 
-// Reads each table and piece once.
-class FileCheck {
- public:
-  explicit FileCheck(Store& store) : store_(store), log_(store) {}
+// Clients may hold versions that were given out after the restored time, by the old cluster or
+// after an earlier restore of this backup. Only the clock knows of the latter: no shard gives out a
+// version each microsecond, and JSON readers hold such numbers exactly until the year 2255.
+uint64_t FirstRevision(uint64_t restored, WallTime now) {
+  const auto micros =
+      static_cast<uint64_t>(std::max(now, WallTime()).time_since_epoch().count()) / 1000;
+  constexpr uint64_t kMicrosIn2005 = uint64_t{1} << 50;
+  if (micros > std::max(restored, kMicrosIn2005)) return micros;
+  // This clock or an earlier one is wrong. It still tells two restores apart.
+  return restored + (uint64_t{1} << 32) + micros % (uint64_t{1} << 40);
+}
 
-  absl::Status Of(const Base& base) {
-    for (const storage::SnapshotFile& table : base.manifest.files) {
-      if (tables_.insert(NameOf(table)).second) {
-        FLOTILLA_RETURN_IF_ERROR(ReadTable(store_, table).status());
-      }
-    }
-    return absl::OkStatus();
+// The epoch keeps new session tokens apart from the restored ones. It comes from the new cluster's
+// random id, because another cluster may have been restored from the same backup.
+uint8_t NewEpoch(uint8_t restored, ClusterId cluster) {
+  const auto epoch = static_cast<uint8_t>(cluster.value() % 255 + 1);
+  return epoch != restored ? epoch : static_cast<uint8_t>(epoch % 255 + 1);
+}
+
+// An idle point lacks the entries that have removed expired keys.
+void CountKey(std::string_view key, const kv::DataRow& row, const RestoreOptions& options,
+              RestoreProgress& progress) {
+  if (row.expiry.is_set() && row.expiry.unix_ms < kv::UnixMillis(options.time)) return;
+  ++progress.keys;
+  progress.bytes += key.size() + row.value.size();
+  if (row.is_hash) {
+    progress.bytes += kv::DecodeHashHead(row.value).value_or(kv::redis::HashHead()).bytes;
   }
-  absl::Status Of(const std::vector<LogPiece>& pieces) {
-    for (const LogPiece& piece : pieces) FLOTILLA_RETURN_IF_ERROR(log_.Read(piece).status());
-    return absl::OkStatus();
-  }
+  options.on_progress(progress);
+}
 
- private:
-  Store& store_;
-  LogReader log_;
-  std::set<std::string> tables_;
-};
+absl::StatusOr<std::vector<Recipe>> RecipesUpTo(const Catalog& catalog, Store& store,
+                                                WallTime time) {
+  FLOTILLA_ASSIGN_OR_RETURN(const Interval interval, catalog.IntervalOf(time));
+  FLOTILLA_ASSIGN_OR_RETURN(std::vector<Recipe> recipes, catalog.RecipesFor(time));
+  FLOTILLA_RETURN_IF_ERROR(CutLogs(store, interval, time, recipes));
+  return recipes;
+}
 
 using ShardVisitor = absl::FunctionRef<absl::Status(const RebuiltShard&)>;
 
@@ -79,20 +91,21 @@ class Restorer {
   Restorer(PageSender& sender, const Workshop& workshop, const RestoreOptions& options)
       : sender_(sender), workshop_(workshop), options_(options) {}
 
-  absl::StatusOr<RestoreProgress> Run(ClusterId source, const std::vector<Recipe>& recipes) {
-    FLOTILLA_RETURN_IF_ERROR(Begin(source, recipes));
+  absl::StatusOr<RestoreProgress> Run(ClusterId source, ClusterId target,
+                                      const std::vector<Recipe>& recipes) {
+    FLOTILLA_RETURN_IF_ERROR(Begin(source, target, recipes));
     FLOTILLA_RETURN_IF_ERROR(ForEachShard(recipes, workshop_, progress_,
                                           [this](const auto& shard) { return Send(shard); }));
     FLOTILLA_RETURN_IF_ERROR(sender_.Flush());
     // Sessions come last, so that they are fresh when their clients return.
     FLOTILLA_RETURN_IF_ERROR(sender_.Send(sessions_));
-    FLOTILLA_RETURN_IF_ERROR(sender_.TellAll(
-        {.step = Step::kEnd, .revision = std::max(revision_, hashes_) + kVersionGap}));
+    const uint64_t revision = FirstRevision(std::max(revision_, hashes_), options_.now());
+    FLOTILLA_RETURN_IF_ERROR(sender_.TellAll({.step = Step::kEnd, .revision = revision}));
     return progress_;
   }
 
  private:
-  absl::Status Begin(ClusterId source, const std::vector<Recipe>& recipes) {
+  absl::Status Begin(ClusterId source, ClusterId target, const std::vector<Recipe>& recipes) {
     const auto has_policy = [](const Recipe& recipe) {
       return recipe.mark.arc.Contains(sharding::SlotOf(kPolicyKey));
     };
@@ -106,27 +119,31 @@ class Restorer {
       FLOTILLA_ASSIGN_OR_RETURN(const kv::DataRow row, kv::DecodeDataRow(*policy));
       FLOTILLA_RETURN_IF_ERROR(options_.on_users(std::string(row.value)));
     }
-    const auto epoch = static_cast<uint8_t>(shard->applied().restore.epoch + 1);
+    epoch_ = NewEpoch(shard->applied().restore.epoch, target);
     options_.on_begin();
-    return sender_.TellAll({.step = Step::kBegin, .source = source, .epoch = epoch});
+    return sender_.TellAll({.step = Step::kBegin, .source = source, .epoch = epoch_});
   }
 
   absl::Status Send(const RebuiltShard& shard) {
     revision_ = std::max(revision_, shard.applied().revision);
     sessions_.AddShard(shard.applied());
     FLOTILLA_RETURN_IF_ERROR(shard.ForEachRow(kv::SessionRowsBegin(), [this](auto key, auto value) {
-      return sessions_.AddRow(key, value);
+      return AddSessionRow(key, value);
     }));
     return shard.ForEachKey(
         options_.prefix, [&](std::string_view key, const kv::DataRow& row) -> absl::Status {
           kv::RestorePage::Key restored{std::string(key),    std::string(row.value), row.version,
                                         row.created_version, row.expiry.unix_ms,     row.is_hash};
           if (row.is_hash) FLOTILLA_RETURN_IF_ERROR(SendFields(shard, restored));
-          ++progress_.keys;
-          progress_.bytes += key.size() + row.value.size();
-          options_.on_progress(progress_);
+          CountKey(key, row, options_, progress_);
           return sender_.Add(std::move(restored));
         });
+  }
+
+  // A session that has lasted through several restores may have the new epoch by chance.
+  absl::Status AddSessionRow(std::string_view key, std::string_view value) {
+    FLOTILLA_ASSIGN_OR_RETURN(const kv::SessionRowId id, kv::DecodeSessionRowKey(key));
+    return id.token.epoch() == epoch_ ? absl::OkStatus() : sessions_.AddRow(key, value);
   }
 
   // Hashes of different old shards may share an id, so each gets a new one.
@@ -135,7 +152,6 @@ class Restorer {
     const std::string fields = kv::FieldRowsPrefix(head.id);
     head.id = ++hashes_;
     hash.value = kv::EncodeHashHead(head);
-    progress_.bytes += head.bytes;
     return shard.ForEachRow(fields, [&](std::string_view key, std::string_view row) {
       return sender_.Add(kv::RestorePage::Field{
           hash.key, head.id, std::string(kv::DecodeFieldRowKey(key).field), std::string(row)});
@@ -146,6 +162,7 @@ class Restorer {
   const Workshop& workshop_;
   const RestoreOptions& options_;
   SessionMerge sessions_;
+  uint8_t epoch_ = 0;
   uint64_t revision_ = 0;
   uint64_t hashes_ = 0;
   RestoreProgress progress_;
@@ -155,37 +172,31 @@ class Restorer {
 
 absl::StatusOr<RestoreProgress> Restore(const Catalog& catalog, const Workshop& workshop,
                                         Cluster& cluster, const RestoreOptions& options) {
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes, catalog.RecipesFor(options.time));
-  FLOTILLA_ASSIGN_OR_RETURN(Cluster::Layout layout, cluster.GetLayout());
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes,
+                            RecipesUpTo(catalog, workshop.store, options.time));
+  FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Layout layout, cluster.GetLayout());
   const ClusterId source = catalog.points().front().cluster;
-  PageSender sender(cluster, std::move(layout), IdOf(source, options));
+  PageSender sender(cluster, layout, IdOf(source, options));
   FLOTILLA_RETURN_IF_ERROR(sender.TellAll({.step = Step::kCheck}));
   if (!sender.met_unfinished()) {
     return absl::FailedPreconditionError("this restore has been completed in this cluster before");
   }
   FileCheck check(workshop.store);
-  for (const Recipe& recipe : recipes) {
-    FLOTILLA_RETURN_IF_ERROR(check.Of(recipe.checkpoint));
-    for (const Recipe::Leg& leg : recipe.legs) FLOTILLA_RETURN_IF_ERROR(check.Of(leg.pieces));
-  }
-  return Restorer(sender, workshop, options).Run(source, recipes);
+  for (const Recipe& recipe : recipes) check.Add(recipe);
+  FLOTILLA_RETURN_IF_ERROR(check.CheckAll());
+  return Restorer(sender, workshop, options).Run(source, layout.id, recipes);
 }
 
 absl::StatusOr<RestoreProgress> Verify(const Catalog& catalog, const Workshop& workshop,
                                        const RestoreOptions& options) {
   FileCheck check(workshop.store);
-  for (const Point& point : catalog.points()) {
-    for (const Base& base : point.bases) FLOTILLA_RETURN_IF_ERROR(check.Of(base));
-    FLOTILLA_RETURN_IF_ERROR(check.Of(point.pieces));
-  }
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes, catalog.RecipesFor(options.time));
+  for (const Point& point : catalog.points()) check.Add(point);
+  FLOTILLA_RETURN_IF_ERROR(check.CheckAll());
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes,
+                            RecipesUpTo(catalog, workshop.store, options.time));
   RestoreProgress progress;
   const auto count = [&](std::string_view key, const kv::DataRow& row) {
-    ++progress.keys;
-    progress.bytes += key.size() + row.value.size();
-    if (row.is_hash)
-      progress.bytes += kv::DecodeHashHead(row.value).value_or(kv::redis::HashHead()).bytes;
-    options.on_progress(progress);
+    CountKey(key, row, options, progress);
     return absl::OkStatus();
   };
   FLOTILLA_RETURN_IF_ERROR(ForEachShard(recipes, workshop, progress, [&](const auto& shard) {

@@ -22,6 +22,8 @@ struct RestoreProgress {
 struct RestoreOptions {
   WallTime time;
   std::string prefix;
+  // The wall clock, from which the new versions begin. Restore needs it.
+  std::function<WallTime()> now;
   // Gets the backup's users, if it has any, before the first key leaves. An error ends the restore.
   std::function<absl::Status(const std::string& policy)> on_users;
   // Runs when all checks have passed, and the shards are about to stop serving.

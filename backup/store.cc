@@ -7,7 +7,17 @@
 
 namespace flotilla::backup {
 
-absl::Status FolderStore::Create() {
+absl::StatusOr<std::unique_ptr<FileLock>> AwaitLock(Store& store, const char* name,
+                                                    Duration patience, const Waiter& wait) {
+  constexpr Duration kBetweenTries = std::chrono::milliseconds(10);
+  for (Duration waited{0};; waited += kBetweenTries) {
+    absl::StatusOr<std::unique_ptr<FileLock>> lock = store.Lock(name);
+    if (!absl::IsFailedPrecondition(lock.status()) || waited >= patience) return lock;
+    wait(kBetweenTries);
+  }
+}
+
+absl::Status FolderStore::Create(const Waiter& wait) {
   FLOTILLA_RETURN_IF_ERROR(disk_.CreateFolder(root_));
   FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> names, disk_.List(root_));
   std::erase(names, "lost+found");
@@ -17,7 +27,10 @@ absl::Status FolderStore::Create() {
   for (const char* folder : {kPointsFolder, kTablesFolder, kLogFolder}) {
     FLOTILLA_RETURN_IF_ERROR(disk_.CreateFolder(JoinPath(root_, folder)));
   }
-  FLOTILLA_ASSIGN_OR_RETURN(lock_, disk_.Lock(JoinPath(root_, "LOCK")));
+  // `prune` takes these for a moment, to see who writes.
+  constexpr Duration kPatience = std::chrono::seconds(1);
+  FLOTILLA_ASSIGN_OR_RETURN(create_lock_, AwaitLock(*this, kCreateLock, kPatience, wait));
+  FLOTILLA_ASSIGN_OR_RETURN(writer_lock_, AwaitLock(*this, kWriterLock, kPatience, wait));
   return storage::SyncFolderAndParents(disk_, JoinPath(root_, kPointsFolder));
 }
 
@@ -31,6 +44,20 @@ absl::StatusOr<std::string> FolderStore::Get(const std::string& name) {
 
 absl::StatusOr<std::vector<std::string>> FolderStore::List(const std::string& folder) {
   return disk_.List(JoinPath(root_, folder));
+}
+
+absl::StatusOr<std::unique_ptr<FileLock>> FolderStore::Lock(const char* name) {
+  return disk_.Lock(JoinPath(root_, name));
+}
+
+absl::StatusOr<uint64_t> FolderStore::SizeOf(const std::string& name) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                            disk_.Open(JoinPath(root_, name), OpenMode::kReadOnly));
+  return file->Size();
+}
+
+absl::Status FolderStore::Remove(const std::string& name) {
+  return disk_.Remove(JoinPath(root_, name));
 }
 
 }  // namespace flotilla::backup

@@ -5,6 +5,40 @@
 
 namespace flotilla::cli {
 
+namespace {
+
+void AddScratch(CLI::App& command, BackupArguments& given) {
+  command.add_option("--scratch", given.scratch, "For work files; else TMPDIR or /var/tmp")
+      ->type_name("FOLDER");
+}
+
+void AddBackupPrune(CommandTree& tree, CLI::App& backup,
+                    const std::shared_ptr<BackupArguments>& given) {
+  CLI::App* command =
+      tree.AddAdminCommand(backup, "prune", "Remove old points, and free their space");
+  command->add_option("folder", given->place, "The folder of a backup")
+      ->required()
+      ->type_name("FOLDER");
+  const auto malformed = [](const std::string& text) {
+    return ParseTtl(text).has_value() ? "" : "\"" + text + "\" " + kMalformedTtl;
+  };
+  command
+      ->add_option_function<std::string>(
+          "--keep-within",
+          [given](const std::string& text) { given->keep_within = ParseTtl(text); },
+          "Keep this much time before the newest point, as 7d")
+      ->check(CLI::Validator(malformed, ""))
+      ->type_name("TIME");
+  AddNumber<uint64_t>(
+      *command, "--keep-last", [given](uint64_t count) { given->keep_last = count; },
+      "Keep this many points; with both, a point stays if either keeps it", {.min = 1});
+  command->add_flag("--dry-run", given->dry_run, "Only show what would be removed");
+  AddScratch(*command, *given);
+  tree.OnRun(command, RunBackupPrune, given);
+}
+
+}  // namespace
+
 void AddBackup(CommandTree& tree, const char* group) {
   CLI::App* backup = CommandTree::Add(tree.app(), "backup", "Back up and restore", group);
   backup->require_subcommand(1);
@@ -28,8 +62,7 @@ void AddBackup(CommandTree& tree, const char* group) {
     added->add_option("backup", given->place, "A folder, a tar archive, or - for standard input")
         ->required()
         ->type_name("BACKUP");
-    added->add_option("--scratch", given->scratch, "For work files; else TMPDIR or /var/tmp")
-        ->type_name("FOLDER");
+    AddScratch(*added, *given);
     tree.OnRun(added, run, given);
     if (run == RunBackupList) return added;
     // CLI11 would take an empty text, as from an unset variable, for no time at all.
@@ -46,6 +79,7 @@ void AddBackup(CommandTree& tree, const char* group) {
   add_reading("verify", "Check every file, and rebuild all shards", RunBackupVerify);
   add_reading("restore", "Fill an empty cluster from a backup", RunBackupRestore)
       ->add_flag("--no-users", given->without_users, "Leave out users, roles and access control");
+  AddBackupPrune(tree, *backup, given);
 }
 
 }  // namespace flotilla::cli

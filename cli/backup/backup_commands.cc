@@ -1,9 +1,14 @@
 #include "cli/backup/backup_commands.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <thread>
 #include <utility>
 
 #include "absl/time/time.h"
 #include "backup/archiver.h"
+#include "backup/prune.h"
 #include "backup/restore.h"
 #include "base/status_macros.h"
 #include "cli/backup/grpc_backup_cluster.h"
@@ -24,6 +29,12 @@ std::string TextOf(WallTime time) {
                           absl::FromUnixNanos(time.time_since_epoch().count()),
                           absl::UTCTimeZone());
 }
+
+WallTime WallNow(Environment& environment) {
+  return WallTime(environment.wall_time().time_since_epoch());
+}
+
+void SleepFor(Duration time) { std::this_thread::sleep_for(time); }
 
 std::string Megabytes(uint64_t bytes) {
   return std::to_string(bytes / 1'000'000) + '.' + std::to_string(bytes / 100'000 % 10) + " MB";
@@ -78,13 +89,23 @@ absl::Status AddPoints(Context& context, const BackupArguments& arguments, backu
          ticker.Show(progress, [&] { return Megabytes(progress.copied_bytes); });
        }});
   std::ostream& out = arguments.place == "-" ? environment.err : environment.out;
+  bool has_warned = false;
   do {
+    const WallTime began = WallNow(environment);
     const absl::StatusOr<backup::Archiver::Progress> added = archiver.AddPoint();
     ticker.Clear();
     if (added.ok()) {
+      const WallTime time = catalog.newest().time;
+      const bool differs = time < began - backup::kClockTolerance ||
+                           time > WallNow(environment) + backup::kClockTolerance;
+      if (differs && !has_warned) {
+        environment.err << "note:  the nodes' clocks show " << TextOf(time) << ", and this one "
+                        << TextOf(WallNow(environment)) << "; --at goes by the nodes'\n";
+      }
+      has_warned = differs;
       Printer(out, context.options.output, environment.out_is_terminal && !arguments.follow)
           .Print({{"point", catalog.points().back().number},
-                  {"time", TextOf(catalog.points().back().time), Field::Use::kValue},
+                  {"time", TextOf(time), Field::Use::kValue},
                   {"shards", uint64_t{added->shards}},
                   {"copied_bytes", added->copied_bytes},
                   {"reused_bytes", added->reused_bytes}});
@@ -107,7 +128,7 @@ absl::Status Create(Context& context, const BackupArguments& arguments) {
   }
   PosixDisk disk;
   backup::FolderStore store(disk, arguments.place);
-  FLOTILLA_RETURN_IF_ERROR(store.Create());
+  FLOTILLA_RETURN_IF_ERROR(store.Create(SleepFor));
   return AddPoints(context, arguments, store);
 }
 
@@ -115,7 +136,7 @@ absl::StatusOr<WallTime> ChooseTime(const backup::Catalog& catalog,
                                     const std::optional<std::string>& at) {
   if (!at.has_value()) {
     FLOTILLA_RETURN_IF_ERROR(Annotate(catalog.damage(), "only --at reaches the points before"));
-    return catalog.points().back().time;
+    return catalog.newest().time;
   }
   std::string text = *at;
   if (text.size() > 10 && text[10] == ' ') text[10] = 'T';
@@ -131,7 +152,8 @@ absl::StatusOr<WallTime> ChooseTime(const backup::Catalog& catalog,
 absl::Status RestoreUsers(Context& context, GrpcBackupCluster& cluster, const std::string& policy) {
   FLOTILLA_ASSIGN_OR_RETURN(const GrpcBackupCluster::Users users, cluster.RestoreUsers(policy));
   context.environment().err << (users.taken ? "note:  users and roles are restored\n"
-                                            : "note:  the cluster keeps the users that it has\n");
+                                            : "note:  the cluster keeps the users that it has, and "
+                                              "those of the backup are left out\n");
   if (!users.needs_enabling) return absl::OkStatus();
   const StatusOr<Access> access = Access::Connect(context.options.endpoints, context.ForAnyNode());
   if (!access.ok()) return ToAbsl(access.status());
@@ -147,6 +169,20 @@ absl::Status RestoreUsers(Context& context, GrpcBackupCluster& cluster, const st
       "--no-users to leave the keys open to everyone");
 }
 
+// A point's own time can be restored whatever the clocks have done.
+std::string NearestPoints(const backup::Catalog& catalog, WallTime time) {
+  std::optional<WallTime> before;
+  std::optional<WallTime> after;
+  const auto consider = [&](const backup::Point& point) {
+    if (point.time < time) before = std::max(before.value_or(point.time), point.time);
+    if (point.time > time) after = std::min(after.value_or(point.time), point.time);
+  };
+  for (const backup::Point& point : catalog.points()) consider(point);
+  consider(catalog.newest());
+  return (before.has_value() ? "; the point before it is " + TextOf(*before) : "") +
+         (after.has_value() ? "; the point after it is " + TextOf(*after) : "");
+}
+
 using Work =
     std::function<absl::StatusOr<backup::RestoreProgress>(OpenedBackup&, backup::RestoreOptions&)>;
 
@@ -157,16 +193,50 @@ absl::Status WorkOnBackup(Context& context, const BackupArguments& arguments, co
   FLOTILLA_ASSIGN_OR_RETURN(const WallTime time, ChooseTime(opened->catalog(), arguments.at));
   Ticker ticker(environment);
   backup::RestoreOptions options{.time = time, .prefix = arguments.prefix};
+  options.now = [&environment] { return WallNow(environment); };
   options.on_progress = [&ticker](const backup::RestoreProgress& progress) {
     ticker.Show(progress, [&] {
       return std::to_string(progress.keys) + " keys, " + Megabytes(progress.bytes);
     });
   };
-  FLOTILLA_ASSIGN_OR_RETURN(const backup::RestoreProgress done, work(*opened, options));
+  const absl::StatusOr<backup::RestoreProgress> done = work(*opened, options);
   ticker.Clear();
+  if (absl::IsOutOfRange(done.status())) {
+    return absl::OutOfRangeError(std::string(done.status().message()) +
+                                 NearestPoints(opened->catalog(), time));
+  }
+  FLOTILLA_RETURN_IF_ERROR(done.status());
   context.MakePrinter().Print(
-      {{"time", TextOf(time)}, {"keys", done.keys, Field::Use::kValue}, {"bytes", done.bytes}});
+      {{"time", TextOf(time)}, {"keys", done->keys, Field::Use::kValue}, {"bytes", done->bytes}});
   return absl::OkStatus();
+}
+
+absl::StatusOr<backup::Pruned> PruneFolder(Context& context, const BackupArguments& arguments) {
+  struct stat folder {};
+  const bool exists = ::stat(arguments.place.c_str(), &folder) == 0;
+  if (arguments.place == "-" || (exists && !S_ISDIR(folder.st_mode))) {
+    return absl::InvalidArgumentError("only a folder can be pruned, and " + arguments.place +
+                                      " is none");
+  }
+  if (exists && !arguments.dry_run && ::geteuid() == 0 && folder.st_uid != 0) {
+    return absl::InvalidArgumentError(
+        "the folder's owner could not read what root writes; run this as user " +
+        std::to_string(folder.st_uid));
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(
+      const auto opened,
+      OpenedBackup::Open(arguments.place, context.environment().in, arguments.scratch));
+  // The store of an opened backup never syncs.
+  PosixDisk disk;
+  backup::FolderStore store(disk, arguments.place);
+  const backup::Workshop scratch = opened->workshop();
+  return backup::Prune(store, {store, scratch.disk, scratch.engines, scratch.folder},
+                       {.keep_last = arguments.keep_last.value_or(1),
+                        .keep_within = arguments.keep_within,
+                        .now = WallNow(context.environment()),
+                        .dry_run = arguments.dry_run,
+                        .patience = context.TimeoutOr(std::chrono::minutes(5)),
+                        .wait = SleepFor});
 }
 
 const char* AdviceOnReading(const absl::Status& why, const char* otherwise) {
@@ -194,10 +264,13 @@ ExitCode RunBackupCreate(Context& context, const BackupArguments& arguments) {
   }
   const absl::Status created = Create(context, arguments);
   if (created.ok()) return kExitOk;
-  const bool is_folder_unfit = absl::IsFailedPrecondition(created) || absl::IsDataLoss(created);
+  if (absl::IsDataLoss(created)) {
+    return Report(context, "backup create", created,
+                  "put the file back from a copy of the backup, or name a new folder");
+  }
   return Report(
       context, "backup create", created,
-      is_folder_unfit
+      absl::IsFailedPrecondition(created)
           ? "name a new folder"
           : "check the folder and the cluster, and run it again; earlier points are unharmed");
 }
@@ -247,6 +320,28 @@ ExitCode RunBackupRestore(Context& context, const BackupArguments& arguments) {
       AdviceOnReading(why, absl::IsFailedPrecondition(why)
                                ? "start a new cluster, and keep clients away until the restore runs"
                                : "repeat it with the same --at; shards serve once it has ended"));
+}
+
+ExitCode RunBackupPrune(Context& context, const BackupArguments& arguments) {
+  if (!arguments.keep_last.has_value() && !arguments.keep_within.has_value()) {
+    return ReportUsageError(context.environment().err, "backup prune needs to know what to keep",
+                            "--keep-within 7d, --keep-last 10, or both");
+  }
+  const absl::StatusOr<backup::Pruned> pruned = PruneFolder(context, arguments);
+  if (!pruned.ok()) {
+    const absl::Status& why = pruned.status();
+    return Report(context, "backup prune", why,
+                  absl::IsDataLoss(why)
+                      ? "put the file back from a copy of the backup, or begin a new folder"
+                      : AdviceOnReading(why, "run it again; the points to keep are unharmed"));
+  }
+  if (arguments.dry_run) context.environment().err << "note:  a dry run; nothing has changed\n";
+  context.MakePrinter().Print({{"from", TextOf(pruned->first_time), Field::Use::kValue},
+                               {"kept_points", pruned->kept_points},
+                               {"removed_points", pruned->removed_points},
+                               {"removed_bytes", pruned->removed_bytes},
+                               {"written_bytes", pruned->written_bytes}});
+  return kExitOk;
 }
 
 }  // namespace flotilla::cli

@@ -1,4 +1,4 @@
-// flotilla backup create, list, verify and restore (docs/backup.md).
+// flotilla backup create, list, verify, restore and prune (docs/backup.md).
 #ifndef FLOTILLA_CLI_BACKUP_BACKUP_COMMANDS_H_
 #define FLOTILLA_CLI_BACKUP_BACKUP_COMMANDS_H_
 
@@ -22,12 +22,17 @@ struct BackupArguments {
   std::string prefix;
   std::string scratch;
   bool without_users = false;
+
+  std::optional<uint64_t> keep_last;
+  std::optional<std::chrono::milliseconds> keep_within;
+  bool dry_run = false;
 };
 
 ExitCode RunBackupCreate(Context& context, const BackupArguments& arguments);
 ExitCode RunBackupList(Context& context, const BackupArguments& arguments);
 ExitCode RunBackupVerify(Context& context, const BackupArguments& arguments);
 ExitCode RunBackupRestore(Context& context, const BackupArguments& arguments);
+ExitCode RunBackupPrune(Context& context, const BackupArguments& arguments);
 
 }  // namespace flotilla::cli
 

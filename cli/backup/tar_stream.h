@@ -3,6 +3,7 @@
 #define FLOTILLA_CLI_BACKUP_TAR_STREAM_H_
 
 #include <istream>
+#include <memory>
 #include <ostream>
 #include <string>
 #include <vector>
@@ -22,6 +23,9 @@ class TarStore final : public backup::Store {
   }
   absl::StatusOr<std::vector<std::string>> List(const std::string&) override {
     return std::vector<std::string>();
+  }
+  absl::StatusOr<std::unique_ptr<FileLock>> Lock(const char*) override {
+    return std::make_unique<FileLock>();
   }
   absl::Status Finish();
 

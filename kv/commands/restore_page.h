@@ -20,8 +20,8 @@ namespace flotilla::kv {
 struct RestoreState {
   uint64_t id = 0;   // 0: the shard was never restored
   ClusterId source;  // the cluster that was backed up
-  // Counts the restores that the data has been through. Session tokens carry it, which keeps those
-  // of the new cluster apart from the restored ones.
+  // Changes with each restore. Session tokens carry it, which keeps those of the new cluster apart
+  // from the restored ones.
   uint8_t epoch = 0;
   bool running = false;  // the shard serves no client
 

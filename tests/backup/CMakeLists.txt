@@ -1,8 +1,16 @@
 flotilla_test(backup
   SOURCES
+    archiver_test.cc
+    backup_rig.cc
+    backup_rig.h
     catalog_test.cc
+    fake_cluster.cc
+    fake_cluster.h
     point_test.cc
+    prune_test.cc
+    restore_test.cc
     session_merge_test.cc
   DEPS
     flotilla::backup
+    flotilla::simulation
 )

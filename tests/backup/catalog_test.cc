@@ -87,8 +87,35 @@ TEST(Catalog, APointHoldsWhatItSawWhateverTheStampsSay) {
   catalog.Add(Piece(kParent, 11, 20));
   catalog.Close({.time = At(110), .marks = {Standing(kParent, 20)}});
 
-  EXPECT_EQ(catalog.RecipesFor(At(110))->front().legs.front().floor, LogIndex(20));
+  EXPECT_EQ(catalog.RecipesFor(At(110))->front().legs.front().end, LogIndex(20));
   EXPECT_THAT(catalog.Spans(), ElementsAre(TimeSpan{At(110), At(110)}));
+}
+
+Catalog WithPointsAt(const std::vector<WallTime>& times) {
+  Catalog catalog;
+  catalog.Add(Checkpoint(10, 100));
+  for (const WallTime time : times) catalog.Close({.time = time, .marks = {Standing(kParent, 10)}});
+  return catalog;
+}
+
+TEST(Catalog, TimesThatTwoRunsOfPointsShareAreLeftOut) {
+  const Catalog catalog = WithPointsAt({At(110), At(120), At(130), At(125), At(135), At(145)});
+  EXPECT_THAT(catalog.Spans(), ElementsAre(TimeSpan{At(100), At(120)}, TimeSpan{At(125), At(125)},
+                                           TimeSpan{At(130), At(130)}, TimeSpan{At(135), At(145)}));
+}
+
+TEST(Catalog, AFirstPointFromTheFutureVouchesForNoTimeBeforeIt) {
+  const Catalog catalog = WithPointsAt({At(9000), At(110), At(120)});
+  EXPECT_THAT(catalog.Spans(),
+              ElementsAre(TimeSpan{At(110), At(120)}, TimeSpan{At(9000), At(9000)}));
+}
+
+TEST(Catalog, TheJumpBeforeTheMadeUpTimesOfTheLastReleaseIsLeftOut) {
+  const WallTime made_up = At(9005) + Duration(1);
+  const Catalog catalog = WithPointsAt({At(110), At(120), At(9000), At(9005), made_up});
+  EXPECT_THAT(catalog.Spans(),
+              ElementsAre(TimeSpan{At(100), At(120)}, TimeSpan{At(9000), made_up}));
+  EXPECT_TRUE(absl::IsOutOfRange(catalog.RecipesFor(At(130)).status()));
 }
 
 }  // namespace

@@ -40,6 +40,15 @@ TEST(Point, IsWrittenAndReadAsTheGoldenFile) {
   EXPECT_EQ(NameOf(point->bases[0].manifest.files[0]), "tables/0000000007-0000000016-CURRENT");
 }
 
+TEST(Point, Version2NamesThePointOfEachPiece) {
+  Point point = GoldenPoint();
+  point.number = 7;
+  point.bases.erase(point.bases.begin());
+  const std::string golden = tests::ReadGoldenFile("backup/point_v2.hex");
+  EXPECT_EQ(tests::ToHex(EncodePoint(point, PointVersion::k2)), tests::ToHex(golden));
+  EXPECT_EQ(NameOf(DecodePoint(golden).value().pieces[0]), "log/0000000001-0000000001");
+}
+
 TEST(Point, EveryTruncationAndFlippedBitIsDamage) {
   const std::string whole = EncodePoint(GoldenPoint());
   for (size_t at = 0; at < whole.size(); ++at) {

@@ -183,6 +183,26 @@ def test_what_a_release_wrote_reads_the_same(
     check(recording, make_store, tmp_path)
 
 
+@pytest.mark.parametrize("recording", RECORDINGS, ids=lambda path: path.name)
+def test_the_backup_of_a_release_is_extended_and_pruned(
+        recording: pathlib.Path, make_store: MakeStore, tmp_path: pathlib.Path) -> None:
+    unpack(recording / "data.tar.xz.base64", tmp_path / "old/node1/data")
+    unpack(recording / "backup.tar.xz.base64", tmp_path / "backup")
+    old = make_store(tmp_path / "old")
+    old.wait_until_listed()
+    old.administer("put added v")
+    old.administer("backup create ../backup")
+    # The first point that stays is the release's own.
+    pruned = json.loads(old.administer("backup prune ../backup --keep-last 2 --json"))
+    assert pruned["removed_points"] == 1
+    assert pruned["removed_bytes"] - pruned["written_bytes"] > 3_000_000
+    new = make_store(tmp_path / "new")
+    new.administer("backup restore ../backup")
+    new.administer("del added")
+    recorded = json.loads((recording / "answers.json").read_text())
+    assert answers_of(new, recorded["sessions"]) == recorded
+
+
 def test_recording(make_store: MakeStore, tmp_path: pathlib.Path) -> None:
     """With the programs of a release, this makes its folder for tests/golden/releases."""
     recording = tmp_path / "recording"

@@ -254,6 +254,7 @@ def test_damage_is_found_before_the_cluster_is_touched(site: MakeSite) -> None:
         file.write_bytes(whole[:-9] + bytes([whole[-9] ^ 1]) + whole[-8:])
         assert file.name in old.refusal("verify b")
         assert file.name in new.refusal("restore b")
+        assert file.name in old.refusal("create b")
         if folder == "points":
             assert old.backup(f"verify b --at {first}")["keys"] == 2000
         file.write_bytes(whole)
@@ -358,3 +359,50 @@ def test_users_reach_a_cluster_that_had_some_before(site: MakeSite) -> None:
     new.run("flotilla get k", 5)
     roles = new.run(f"{root} flotilla role list").stdout
     assert "crew" in roles and "own" in roles and "other" not in roles
+
+
+def test_an_idle_follower_adds_no_files_and_is_pruned_while_it_runs(
+        site: MakeSite, ended: list["subprocess.Popen[str]"]) -> None:
+    old, new = site(16, size=3), site(1)
+    folder = old.folder / "b"
+    old.run("flotilla put lease x --ttl 30d && flotilla backup create b")
+    ended.append(old.begin("backup create b --follow --interval 200ms"))
+    lines = ended[0].stdout
+    assert lines is not None
+
+    def catch_up() -> None:
+        goal = now()[:26]
+        while lines.readline().split()[1][:26] <= goal:
+            pass
+
+    def files() -> dict[pathlib.Path, int]:
+        return {file: file.stat().st_size for file in folder.glob("*/[0-9]*")
+                if file.suffix != ".tmp"}
+
+    def five_idle_intervals_add_nothing() -> bool:
+        catch_up()
+        before = files()
+        for _ in range(5):
+            catch_up()
+        return files() == before
+
+    for _ in range(3):
+        old.run("head -c 500000 /dev/urandom | flotilla put large")
+        catch_up()
+    old.run("flotilla put large small")
+    wait_until(five_idle_intervals_add_nothing, "the folder has stopped growing")
+    idle, rows, before = now(), old.rows(), files()
+    catch_up()
+    assert old.backup("prune b --keep-last 1 --dry-run")["removed_bytes"] > 1_500_000
+    assert files() == before
+    assert old.backup("prune b --keep-last 1")["kept_points"] == 1
+    assert sum(file.stat().st_size for file in folder.glob("[lt]*/*")) < 100_000
+    old.run("flotilla del lease")
+    catch_up()
+    assert old.backup("prune b --keep-within 7d")["removed_points"] == 0
+    assert old.backup("verify b")["keys"] == 1
+    new.backup(f"restore b --at {idle}")
+    assert new.rows() == rows
+    assert "what to keep" in old.refusal("prune b", 2)
+    assert "only a folder" in old.refusal("prune - --keep-last 1", 2)
+    assert "the point after it is" in old.refusal("verify b --at 2020-01-01T00:00:00Z")
