@@ -298,6 +298,8 @@ absl::Status Archiver::CopyState(ShardId shard) {
     cluster_.DropCopy(shard);
   }
   if (!base.ok()) return Annotate(base.status(), "shard " + ToString(shard));
+  // The checkpoint may hold changes whose entries the log has dropped.
+  last_changes_[shard] = std::max(last_changes_[shard], base->index);
   catalog_.Add(next_.bases.emplace_back(*std::move(base)));
   if (positions_.contains(shard)) return CopyLog(shard);
   // CheckHistory needs the checkpoint's own last entry, if the log still has it.
