@@ -56,9 +56,10 @@ class ConnectionInput {
   // Negative only until dropping_until_, while the rest of a dropped message may arrive.
   int64_t unexplained_ = 0;
   MonoTime dropping_until_ = MonoTime::min();
+  bool has_dropped_ = false;  // and has had no credit for it yet
   // These two are since the last update.
   uint64_t explained_ = 0;
-  bool has_dropped_ = false;
+  uint64_t overlapping_headers_ = 0;  // of anonymous calls that ended while another was open
 };
 
 }  // namespace flotilla::server

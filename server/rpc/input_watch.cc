@@ -24,6 +24,8 @@ namespace {
 constexpr Duration kSweepInterval = std::chrono::milliseconds(25);
 // HTTP/2's first window and one call, so that a full budget keeps nobody from logging in.
 constexpr size_t kUncountedOfConnection = (64 << 10) + ConnectionInput::kCallBytes;
+// Stopping a connection that holds less makes little room, and fails ordinary requests.
+constexpr size_t kLeastOfPreferredVictim = 1 << 20;
 
 // The loop counts as held up once it has made no sweep for this long.
 constexpr Duration kGuardInterval = std::chrono::milliseconds(200);
@@ -97,6 +99,14 @@ size_t CountedBytesOf(const WatchedConnection& connection) {
   return std::max(connection.input.held(), kUncountedOfConnection) - kUncountedOfConnection;
 }
 
+// The highest rank gives way first. A user's pending read can be cancelled with a clear error.
+// Without one the socket must be reset, which leaves the outcome of its writes unknown.
+std::pair<bool, size_t> VictimRankOf(const WatchedConnection& connection) {
+  const size_t bytes = CountedBytesOf(connection);
+  const bool needs_user_reset = connection.input.is_logged_in() && connection.reading.empty();
+  return {!needs_user_reset && bytes >= kLeastOfPreferredVictim, bytes};
+}
+
 }  // namespace
 
 InputWatch::InputWatch(GrpcLoop& loop, InputBudget* budget, size_t max_message_bytes)
@@ -104,6 +114,7 @@ InputWatch::InputWatch(GrpcLoop& loop, InputBudget* budget, size_t max_message_b
       max_message_bytes_(max_message_bytes),
       own_budget_(8 * max_message_bytes),
       budget_(budget != nullptr ? *budget : own_budget_),
+      max_reserved_(budget_.limit(InputShare::kLoggedIn) / 4 * 3),
       epoll_(::epoll_create1(EPOLL_CLOEXEC)) {
   FLOTILLA_CHECK(epoll_ >= 0);
   guard_ = std::thread([this] { GuardLoop(); });
@@ -161,6 +172,14 @@ std::shared_ptr<WatchedConnection> InputWatch::Find(std::string_view peer) {
   return found == by_address_.end() ? nullptr : found->second;
 }
 
+void InputWatch::LogIn(WatchedConnection& connection) {
+  if (connection.input.is_logged_in()) return;
+  connection.input.LogIn();
+  MutexLock lock(mu_);
+  Ceiling& ceiling = ceilings_[connection.fd];
+  if (ceiling.cookie == connection.cookie) ceiling.received += kLoggedInBurst - kAnonymousBurst;
+}
+
 void InputWatch::TakeArrivals() {
   if (!has_arrivals_) return;
   MutexLock lock(mu_);
@@ -176,7 +195,7 @@ void InputWatch::Remove(int fd) {
   const auto removed = by_fd_.extract(fd);
   if (removed.empty()) return;
   const Connection& connection = removed.mapped();
-  connection->reservation.Shrink(connection->reservation.bytes());
+  Reserve(*connection, 0);
   holders_.erase(fd);
   const auto found = by_address_.find(connection->address);
   if (found != by_address_.end() && found->second == connection) by_address_.erase(found);
@@ -231,21 +250,21 @@ void InputWatch::Check(const Connection& connection, MonoTime now) {
     return Stop(*connection, absl::StrCat("a message is larger than the limit of ",
                                           max_message_bytes_, " bytes"));
   }
-  while (!reservation.Resize(CountedBytesOf(*connection))) {
-    WatchedConnection* largest = connection.get();
+  while (!Reserve(*connection, CountedBytesOf(*connection))) {
+    WatchedConnection* victim = connection.get();
     for (const int fd : holders_) {
       WatchedConnection& other = *by_fd_.at(fd);
       // Those who have logged in never give way to those who have not.
       const bool may_give_way = input.is_logged_in() || !other.input.is_logged_in();
       if (may_give_way && other.reservation.bytes() > 0 &&
-          CountedBytesOf(other) > CountedBytesOf(*largest)) {
-        largest = &other;
+          VictimRankOf(other) > VictimRankOf(*victim)) {
+        victim = &other;
       }
     }
-    Stop(*largest, largest->input.is_logged_in()
-                       ? "the node has no room for more input (request.max-input-size)"
-                       : "the node has no room for more input of callers that have not logged in");
-    if (largest == connection.get()) return;
+    Stop(*victim, victim->input.is_logged_in()
+                      ? "the node has no room for more input (request.max-input-size)"
+                      : "the node has no room for more input of callers that have not logged in");
+    if (victim == connection.get()) return;
   }
   if (reservation.bytes() > 0) {
     holders_.insert(connection->fd);
@@ -254,12 +273,19 @@ void InputWatch::Check(const Connection& connection, MonoTime now) {
   }
 }
 
+bool InputWatch::Reserve(WatchedConnection& connection, size_t bytes) {
+  const size_t total = reserved_ - connection.reservation.bytes() + bytes;
+  if (total > max_reserved_ || !connection.reservation.Resize(bytes)) return false;
+  reserved_ = total;
+  return true;
+}
+
 void InputWatch::Stop(WatchedConnection& connection, const std::string& why) {
   for (grpc_call* const call : connection.reading) {
     grpc_call_cancel_with_status(call, GRPC_STATUS_RESOURCE_EXHAUSTED, why.c_str(), nullptr);
   }
   connection.input.Forget();
-  connection.reservation.Shrink(connection.reservation.bytes());
+  Reserve(connection, 0);
   // The bytes may lie elsewhere than in those calls, where only closing frees them.
   connection.is_closing = !connection.input.is_logged_in() || connection.reading.empty();
   holders_.insert(connection.fd);

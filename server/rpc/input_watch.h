@@ -1,6 +1,6 @@
 // Counts what gRPC holds for the connections of one port in the input budget, and stops a
-// connection that sends a message beyond the limit. When the budget is full, it stops the
-// connection that holds most (docs/security.md#memory).
+// connection that sends a message beyond the limit. When the budget is full, it stops a
+// connection that holds much (docs/security.md#memory).
 #ifndef FLOTILLA_SERVER_RPC_INPUT_WATCH_H_
 #define FLOTILLA_SERVER_RPC_INPUT_WATCH_H_
 
@@ -51,6 +51,8 @@ class InputWatch : public std::enable_shared_from_this<InputWatch> {
 
   // Takes gRPC's name for a call's peer. Returns null if the connection is gone.
   std::shared_ptr<WatchedConnection> Find(std::string_view peer);
+  // Gives the connection a user's limits at once, because the next sweep may be late.
+  void LogIn(WatchedConnection& connection);
 
  private:
   using Connection = std::shared_ptr<WatchedConnection>;
@@ -68,12 +70,17 @@ class InputWatch : public std::enable_shared_from_this<InputWatch> {
   void Remove(int fd);
   void Sweep();
   void Check(const Connection& connection, MonoTime now);
+  // Returns false, and changes nothing, if there is no room. Only growing can fail.
+  bool Reserve(WatchedConnection& connection, size_t bytes);
   void Stop(WatchedConnection& connection, const std::string& why);
 
   GrpcLoop& loop_;
   const size_t max_message_bytes_;
   InputBudget own_budget_;
   InputBudget& budget_;
+  // The connections' part of the budget. The rest stays free for messages that have arrived.
+  const size_t max_reserved_;
+  size_t reserved_ = 0;
   // Tells which sockets have had traffic, so that idle connections cost nothing.
   const int epoll_;
   std::vector<epoll_event> events_;

@@ -32,7 +32,7 @@ void ServerCall::Begin() {
 
 void ServerCall::SetLoggedIn(bool is_logged_in) {
   is_logged_in_ = is_logged_in;
-  if (is_logged_in && connection_ != nullptr) connection_->input.LogIn();
+  if (is_logged_in && connection_ != nullptr) watch_.LogIn(*connection_);
 }
 
 void ServerCall::Read(Message* message, Completion done, size_t max_bytes) {
