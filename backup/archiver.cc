@@ -53,7 +53,7 @@ Archiver::Archiver(Cluster& cluster, Store& store, Catalog& catalog, Options opt
 
 absl::StatusOr<Archiver::Progress> Archiver::AddPoint() {
   progress_ = {};
-  const absl::Status added = LockAndAddPoint();
+  absl::Status added = LockAndAddPoint();
   if (next_.bases.empty()) files_lock_.reset();
   if (!added.ok()) return added;
   return progress_;

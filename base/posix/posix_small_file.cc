@@ -51,9 +51,9 @@ absl::StatusOr<std::string> ReadSmallFile(const std::string& path, size_t max_by
   struct stat info {};
   if (::stat(path.c_str(), &info) != 0) return Unreadable(path, errno);
   if (!S_ISFIFO(info.st_mode)) return ReadToEnd(path, max_bytes);
-  static auto* const pipes = new DrainedPipes;
-  MutexLock lock(pipes->mu);
-  const auto [entry, is_new] = pipes->contents.try_emplace({path, info.st_ino});
+  static auto* const kPipes = new DrainedPipes;
+  MutexLock lock(kPipes->mu);
+  const auto [entry, is_new] = kPipes->contents.try_emplace({path, info.st_ino});
   if (is_new) entry->second = ReadToEnd(path, max_bytes);
   return entry->second;
 }

@@ -165,7 +165,7 @@ bool LevelDBEnv::FileExists(const std::string& path) {
 leveldb::Status LevelDBEnv::GetChildren(const std::string& folder,
                                         std::vector<std::string>* result) {
   absl::StatusOr<std::vector<std::string>> names = world_.disk.List(folder);
-  *result = names.ok() ? *std::move(names) : std::vector<std::string>();
+  *result = names.ok() ? std::move(*names) : std::vector<std::string>();
   // A flush is proven when LevelDB asks to remove a log, and it asks only for those in this list,
   // which it uses even after an error. Clean-up jobs like to remove empty files named *.log.
   for (const uint64_t number : durability().logs()) {

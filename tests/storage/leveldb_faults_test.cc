@@ -281,7 +281,7 @@ class FaultyRun {
   void Scan(const StateReader& state, const Rows& truth, const std::string& start, bool forward,
             size_t most) {
     const std::unique_ptr<RowIterator> rows = state.NewIterator();
-    const auto compare = [&](auto expected, auto end, auto move) {
+    const auto compare = [&](auto expected, const auto& end, auto move) {
       for (; rows->Valid() && most > 0; move(), ++expected, --most) {
         ASSERT_TRUE(expected != end) << rows->key() << " is too many";
         ASSERT_EQ(rows->key(), expected->first);
