@@ -20,6 +20,12 @@ absl::Status IoError(std::string_view what) {
   return absl::DataLossError(std::string(what) + ": simulated I/O error");
 }
 
+// Often only a few bytes: most of a log batch is padding, and losing that would do no harm.
+uint64_t DrawShortWrite(Random& random, uint64_t size) {
+  const uint64_t bytes = random.Below(size + 1);
+  return random.Chance(1, 3) ? bytes : bytes >> random.Between(4, 12);
+}
+
 }  // namespace
 
 class SimDisk::OpenFile : public File {
@@ -52,7 +58,7 @@ class SimDisk::OpenFile : public File {
     FLOTILLA_RETURN_IF_ERROR(BeginWrite());
     if (disk_.DrawFault(disk_.fail_next_write_, disk_.options_.write_error)) {
       ++disk_.counts_.write_errors;
-      node_->image.Write(offset, data.substr(0, disk_.random_.Below(data.size() + 1)));
+      node_->image.Write(offset, data.substr(0, DrawShortWrite(disk_.random_, data.size())));
       return IoError("write");
     }
     if (disk_.IsMisdirected(path_) && !data.empty()) {
