@@ -164,6 +164,6 @@ MUTANTS = [
             Change("raft/core/voting.cc",
                    "  return leader().replica.is_none();\n", "  return true;\n"),
         ),
-        expected=("liveness",),
-        worlds=("raft", "cluster")),
+        expected=("hears its leader",),
+        worlds=("raft",)),
 ]

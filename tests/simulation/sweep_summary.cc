@@ -25,6 +25,7 @@ constexpr std::string_view kRaftMarks[] = {
     "network.over_capacity",
     "network.overtaken",
     "network.replayed",
+    "raft.candidate_beside_leader",
     "raft.change_proposed",
     "raft.compacted",
     "raft.entries_fetched",

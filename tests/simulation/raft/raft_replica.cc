@@ -57,12 +57,30 @@ void RaftReplica::Receive(raft::Message message) {
   if (record_.tracing()) Trace("gets " + simulation::Describe(message));
   // While the state is being replaced the member is deaf, as if the network had lost it.
   if (installing_) return;
+  const Term term = core_.term();
+  const bool must_ignore = MustIgnore(message);
+  if (std::holds_alternative<raft::Heartbeat>(message.body) && message.term >= term) {
+    heard_leader_in_ = message.term;
+  }
   core_.Receive(std::move(message));
+  if (must_ignore && core_.term() != term) Fail("follows a candidate although it hears its leader");
   Observe();
+}
+
+// Leader stickiness (Raft thesis 4.2.3). Breaking it costs only an election now and then, which no
+// check of progress could tell from bad luck.
+bool RaftReplica::MustIgnore(const raft::Message& message) {
+  const auto* request = std::get_if<raft::VoteRequest>(&message.body);
+  if (request == nullptr || request->transfer || message.term <= core_.term()) return false;
+  if (core_.leader().replica.is_none()) return false;
+  if (core_.role() != raft::Role::kLeader && heard_leader_in_ != core_.term()) return false;
+  record_.Mark("raft.candidate_beside_leader");
+  return true;
 }
 
 void RaftReplica::Tick() {
   if (installing_) return;
+  heard_leader_in_.reset();
   core_.Tick();
   Observe();
 }

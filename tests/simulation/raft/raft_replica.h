@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -88,6 +89,7 @@ class RaftReplica {
       if (*alive) task();
     };
   }
+  bool MustIgnore(const raft::Message& message);
   void Persist(raft::PersistRequest request);
   void CheckHardState(const raft::HardState& before, const raft::HardState& after);
   // That what a message promises is on the disk.
@@ -130,6 +132,8 @@ class RaftReplica {
   bool installing_ = false;
   bool compacting_ = false;
   bool removal_reported_ = false;
+  // The term of the last heartbeat, if one has come since the last tick.
+  std::optional<Term> heard_leader_in_;
   // For each read, what was committed when it began.
   std::map<raft::ReadId, LogIndex> reads_;
   std::map<raft::Member, Term> transfers_;
