@@ -42,5 +42,5 @@ MUTANTS = [
                    "  RemoveStates(shard, generations);\n"
                    "  const ReplicaId lowest(replica.value() + 1);\n"),
         ),
-        expected=("stopped itself",)),
+        expected=("durable log still names",)),
 ]

@@ -137,6 +137,7 @@ flotilla_library(simulation_worlds
     cluster/world/member_changer.cc
     cluster/world/operation_requester.cc
     cluster/world/promptness_judge.cc
+    cluster/world/removal_check.cc
     cluster/world/replica_facts.cc
     cluster/world/shard_splitter.cc
     cluster/world/standstill_check.cc
@@ -195,6 +196,7 @@ flotilla_library(simulation_worlds
     cluster/world/member_changer.h
     cluster/world/operation_requester.h
     cluster/world/promptness_judge.h
+    cluster/world/removal_check.h
     cluster/world/replica_facts.h
     cluster/world/shard_splitter.h
     cluster/world/standstill_check.h

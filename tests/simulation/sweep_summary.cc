@@ -43,6 +43,7 @@ constexpr std::string_view kClusterMarks[] = {
     "atlas.beyond",
     "atlas.wiped",
     "check.slots",
+    "check.state_removal",
     "caller.answer_repeated",
     "caller.answered_late",
     "caller.never_known",

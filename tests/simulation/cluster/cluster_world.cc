@@ -12,6 +12,7 @@
 #include "tests/simulation/cluster/fault_atlas.h"
 #include "tests/simulation/cluster/oracle/state_witness.h"
 #include "tests/simulation/cluster/promptness.h"
+#include "tests/simulation/cluster/world/removal_check.h"
 #include "tests/simulation/faults/fault_chain.h"
 #include "tests/simulation/faults/nemesis.h"
 #include "tests/simulation/history/history_checks.h"
@@ -85,6 +86,7 @@ ClusterWorld::ClusterWorld(uint64_t seed, const ClusterWorldOptions& options, st
   run_.promptness =
       std::make_unique<Promptness>(run_.world, *run_.host, run_.options.client.workload.AllKeys(),
                                    [this] { return supervisor_.core(); });
+  CheckStateRemovals(run_);
   run_.faults.Add("loss", run_.options.loss_interval,
                   [this](Random& random) { loss_.LoseSomeMachine(random); });
   run_.faults.Add("client", run_.options.client_fault_interval,

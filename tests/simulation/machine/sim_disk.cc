@@ -201,6 +201,7 @@ absl::Status SimDisk::Remove(const std::string& path) {
 
 absl::Status SimDisk::RemoveTree(const std::string& folder) {
   FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kRemoveTree));
+  if (tree_watcher_ != nullptr) tree_watcher_(folder);
   return tree_.RemoveTree(folder);
 }
 

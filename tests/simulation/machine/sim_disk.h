@@ -18,6 +18,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/disk.h"
@@ -122,6 +123,10 @@ class SimDisk : public Disk {
   // What readers of the file see; empty when there is none.
   std::string_view Peek(const std::string& path) const;
   const DiskCounts& counts() const { return counts_; }
+  // `watcher` is called just before RemoveTree takes effect.
+  void WatchTreeRemovals(std::function<void(const std::string& folder)> watcher) {
+    tree_watcher_ = std::move(watcher);
+  }
 
   // The time that calls cost since it was last asked.
   Duration TakeLatency();
@@ -173,6 +178,7 @@ class SimDisk : public Disk {
   };
   Omen omen_;
   std::function<void()> died_;
+  std::function<void(const std::string&)> tree_watcher_;
   bool dead_ = false;
   bool fail_next_read_ = false;
   bool fail_next_write_ = false;

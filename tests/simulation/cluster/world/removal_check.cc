@@ -1,0 +1,57 @@
+#include "tests/simulation/cluster/world/removal_check.h"
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "node/state/data_folder.h"
+#include "storage/wal/log_recovery.h"
+
+namespace flotilla::simulation {
+
+namespace {
+
+constexpr std::string_view kShards = "/data/shards/";
+
+// The folders of shards and generations are named by numbers, unlike those of checkpoints.
+bool HoldsStates(const SimDisk& disk, const std::string& folder) {
+  return folder.starts_with(kShards) &&
+         folder.find_first_not_of("0123456789/", kShards.size()) == std::string::npos &&
+         !disk.FilesBelow(folder).empty();
+}
+
+void CheckRemoval(ClusterRun& run, NodeIndex node, const std::string& folder) {
+  if (run.host == nullptr) return;  // the run is being destroyed
+  const SimDisk& disk = run.host->machine(node).disk();
+  if (!HoldsStates(disk, folder)) return;
+  // The log of a bad disk may have lost the record that allowed the deletion.
+  if (run.HasBadDisk(node)) return;
+  const std::unique_ptr<SimDisk> durable = disk.CloneAfterCrash(0, CrashModel::LoseAllUnsynced());
+  durable->SetOptions({});
+  const auto identity = node::DecodeIdentity(durable->Peek("/data/IDENTITY"));
+  if (!identity.ok()) return run.record.Fail("persistence: " + identity.status().ToString());
+  const auto log = storage::ReadLog(
+      {.folder = "/data/log", .node = identity->node, .incarnation = identity->incarnation},
+      *durable);
+  if (!log.ok()) return run.record.Fail("persistence: " + log.status().ToString());
+  run.record.Mark("check.state_removal");
+  for (const storage::RecoveredGroup& group : log->recovery.groups) {
+    const std::string named =
+        std::string(kShards) + ToString(group.group) + "/" + ToString(group.generation) + "/";
+    if (named.starts_with(folder + "/")) {
+      run.record.Fail("persistence: node " + std::to_string(node) + " deletes " + folder +
+                      ", which its durable log still names");
+    }
+  }
+}
+
+}  // namespace
+
+void CheckStateRemovals(ClusterRun& run) {
+  for (NodeIndex node = 0; node < run.options.machines(); ++node) {
+    run.host->machine(node).disk().WatchTreeRemovals(
+        [&run, node](const std::string& folder) { CheckRemoval(run, node, folder); });
+  }
+}
+
+}  // namespace flotilla::simulation
