@@ -68,6 +68,7 @@ flotilla_library(node
     state/applier_reads.cc
     state/child_draft.cc
     state/data_folder.cc
+    state/reap_pace.cc
     state/recovery_marks.cc
     state/replica_state.cc
     state/retired_states.cc
@@ -157,6 +158,7 @@ flotilla_library(node
     state/child_draft.h
     state/data_folder.h
     state/leaving_folders.h
+    state/reap_pace.h
     state/recovery_marks.h
     state/replica_state.h
     state/retired_states.h

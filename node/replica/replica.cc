@@ -271,6 +271,7 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   FLOTILLA_CHECK_LE(applied->state.index, shared_.core.commit());
   shared_.applied = std::move(applied->state);
   shared_.engine_stats = applied->stats;
+  shared_.fields_written += applied->fields_written;
   context_.metrics.entries_applied.Add(applied->results.size());
   apply_queue_.PutBack(std::move(applied->rest));
   shared_.core.ApplyDone(shared_.applied.index);

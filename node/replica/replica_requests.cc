@@ -153,12 +153,13 @@ void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
 }
 
 void ReplicaRequests::ReapWhenDue() {
-  const std::optional<MonoTime> due = clock_.NextReapAt(shared_.applied.expiry);
+  const std::optional<MonoTime> due =
+      clock_.NextReapAt(shared_.applied.expiry, reap_pace_.earliest());
   if (!due.has_value() || reaping_ || !shared_.IsLeader()) return;
   const MonoTime now = shared_.Now();
   if (*due <= now) {
     reaping_ = true;
-    RunCommand(clock_.BeginReap(now, shared_.applied),
+    RunCommand(reap_pace_.BeginPage(now, shared_.applied, shared_.fields_written),
                shared_.Alive([this](const WriteReply&) { reaping_ = false; }));
   } else if (*due < now + context_.options.tick) {
     context_.env.executor.Cancel(reap_timer_);

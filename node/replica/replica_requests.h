@@ -17,6 +17,7 @@
 #include "node/requests/pending_reads.h"
 #include "node/requests/pending_writes.h"
 #include "node/requests/request_rate.h"
+#include "node/state/reap_pace.h"
 #include "node/state/shard_clock.h"
 
 namespace flotilla::node {
@@ -91,6 +92,7 @@ class ReplicaRequests {
   LoadMeter meter_;
 
   ShardClock clock_;
+  ReapPace reap_pace_{shared_.Now()};
   bool reaping_ = false;
   TimerId reap_timer_ = 0;
 

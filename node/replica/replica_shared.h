@@ -52,6 +52,8 @@ struct ReplicaShared {
   // applied.index equals core.applied(), except while a snapshot is being installed.
   kv::AppliedState applied;
   storage::EngineStats engine_stats;
+  // Counts the fields of hashes in all batches so far.
+  uint64_t fields_written = 0;
   // The latest batch began at this time.
   MonoTime apply_started;
 };

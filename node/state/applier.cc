@@ -21,6 +21,13 @@ uint64_t CountDeletedData(const storage::WriteBatch& batch) {
       [](const auto& each) { return !each.value.has_value() && each.key >= kFirst; }));
 }
 
+uint64_t CountWrittenFields(const storage::WriteBatch& batch) {
+  static const std::string kFirst = kv::DeadlineRowsEnd();
+  return static_cast<uint64_t>(std::ranges::count_if(batch.operations(), [](const auto& each) {
+    return each.value.has_value() && each.key.front() == kFirst.front();
+  }));
+}
+
 }  // namespace
 
 Applier::Applier(ShardId shard, ReplicaState state, SequenceSource& sequences, Executor& home,
@@ -109,6 +116,9 @@ Applier::Applied Applier::TakeApplied(Holder& holder) {
   holder.applied.state = state;
   holder.applied.stats = holder.stats;
   holder.applied.deleted_rows = CountDeletedData(holder.batch);
+  if (state.expiry.owning_keys > 0 || state.expiry.HasDroppedFields()) {
+    holder.applied.fields_written = CountWrittenFields(holder.batch);
+  }
   holder.batch = {};
   if (state.StandsAtSplit()) holder.applied.draft = TakeDraftAtSplit(holder);
   const std::vector<kv::EntryResult>& results = holder.applied.results;

@@ -73,6 +73,7 @@ class Applier {
     kv::AppliedState state;  // after the last entry
     storage::EngineStats stats;
     uint64_t deleted_rows = 0;      // of users' data
+    uint64_t fields_written = 0;    // of hashes
     uint64_t log_bytes = 0;         // of the entries that were applied
     std::vector<raft::Entry> rest;  // did not fit in the batch; apply these next
     // Set when the state and the child's draft have both reached a split. The draft is being

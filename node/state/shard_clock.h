@@ -18,8 +18,7 @@ namespace flotilla::node {
 class ShardClock {
  public:
   // The replica may have been down for a while before `now`, of which `outage_max` can count.
-  ShardClock(MonoTime now, Duration outage_max)
-      : counted_until_(now), outage_max_(outage_max), reaped_at_(now - kReapPause) {}
+  ShardClock(MonoTime now, Duration outage_max) : counted_until_(now), outage_max_(outage_max) {}
 
   // Call this when commands or a snapshot have come from a leader.
   void OnReceived(MonoTime now) {
@@ -36,8 +35,7 @@ class ShardClock {
   }
 
   // Returns nullopt if the shard has nothing to reap.
-  std::optional<MonoTime> NextReapAt(const kv::ExpiryState& expiry) const {
-    const MonoTime earliest = reaped_at_ + kReapPause;
+  std::optional<MonoTime> NextReapAt(const kv::ExpiryState& expiry, MonoTime earliest) const {
     if (expiry.HasExpiredRows() || expiry.HasDroppedFields()) return earliest;
     if (!expiry.HasDeadlines()) return std::nullopt;
     if (outage_max_ > Duration::zero()) return earliest;
@@ -46,25 +44,11 @@ class ShardClock {
     return std::max(earliest, counted_until_ + std::chrono::milliseconds(wait));
   }
 
-  // A page grows with the writes since the last one, so that reaping keeps up with any load.
-  kv::Reap BeginReap(MonoTime now, const kv::AppliedState& applied) {
-    const uint64_t written = applied.revision - std::min(applied.revision, reaped_revision_);
-    reaped_at_ = now;
-    reaped_revision_ = applied.revision;
-    return {.rows = static_cast<uint32_t>(std::min(kFewestRows + written, kMostRows))};
-  }
-
  private:
-  static constexpr Duration kReapPause = std::chrono::milliseconds(10);
-  static constexpr uint64_t kFewestRows = 64;
-  static constexpr uint64_t kMostRows = 4096;
-
   static uint64_t Millis(Duration time) { return time / std::chrono::milliseconds(1); }
 
   MonoTime counted_until_;
   Duration outage_max_;
-  MonoTime reaped_at_;
-  uint64_t reaped_revision_ = 0;
 };
 
 }  // namespace flotilla::node
