@@ -25,4 +25,4 @@ target_link_libraries(hiredis_counter PRIVATE hiredis)
 # All programs that these tests run or inspect.
 add_custom_target(flotilla_integration_tests)
 add_dependencies(flotilla_integration_tests
-  client_integration_test flotilla flotilla_client_shared flotillad hiredis_counter)
+  client_integration_test flotilla flotilla_client_shared flotillad hiredis_counter quickstart)

@@ -1,4 +1,7 @@
-"""Fixtures of the tests that run real processes."""
+"""Fixtures of the tests that run real processes.
+
+Clusters have three nodes, 16 shards and a balancer. A test that needs anything else asks for it.
+"""
 
 import os
 import pathlib
@@ -69,11 +72,9 @@ def shared_cluster(program, tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def shared_node(program, tmp_path_factory):
-    """One node that serves, for all tests of a module that leave it well."""
-    single = GrpcCluster(program, tmp_path_factory.mktemp("shared"), size=1)
-    yield single.start().nodes[0]
-    single.stop()
+def shared_node(shared_cluster):
+    """The first node of the shared cluster."""
+    return shared_cluster.nodes[0]
 
 
 @pytest.fixture

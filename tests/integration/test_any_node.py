@@ -12,7 +12,8 @@ import time
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import retry
+from chaos.clusters.grpc_cluster import (NO_BALANCER, ONE_SHARD, SHARDS, knows_no_leader, retry,
+                                         shard_of)
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
 
@@ -122,9 +123,9 @@ def shards(program, node):
 
 @pytest.fixture
 def four_nodes(make_cluster):
-    """Three nodes with three shards, and one that has none of them."""
-    cluster = make_cluster(flags=("--shards=3",)).start()
-    node = cluster.add_node(4, cluster.nodes, ["--initial-nodes=3"]).start()
+    """Three nodes with all shards, and one that has none of them."""
+    cluster = make_cluster(flags=NO_BALANCER).start()
+    node = cluster.add_node(4, cluster.nodes, ["--initial-nodes=3", *NO_BALANCER]).start()
     wait_until(lambda: node.has_logged("cluster_joined"), "the newcomer joins")
     for key in KEYS:
         request = api.kv.PutRequest(key=key, value=key)
@@ -161,19 +162,21 @@ def test_callers_hear_nothing_of_nodes_that_go(four_nodes):
 
 def test_callers_hear_nothing_of_shards_that_move_and_split(program, four_nodes):
     node = four_nodes.nodes[0]
+    four_nodes.wait_until_operable()
     with Callers(four_nodes.nodes) as callers:
         callers.go_on()
-        for shard, listed in shards(program, node).items():
-            leader = listed["leader_node_id"]
+        for shard in sorted({shard_of(key) for key in KEYS})[:3]:
+            leader = shards(program, node)[shard]["leader_node_id"]
             operate(program, node, "shard", "move", shard, leader, 4)
             operate(program, node, "shard", "split", shard)
             operate(program, node, "shard", "move", shard, 4, leader)
         callers.go_on()
-    assert len(shards(program, node)) == 6
+    assert len(shards(program, node)) == SHARDS + 3
 
 
-def test_without_a_majority_the_answer_comes_before_the_deadline(cluster):
-    asked, *others = cluster.nodes
+@pytest.mark.parametrize("flags", [(), ONE_SHARD], ids=["defaults", "one shard"])
+def test_without_a_majority_the_answer_comes_before_the_deadline(make_cluster, flags):
+    asked, *others = make_cluster(flags=flags).start().nodes
     key = api.kv.PutRequest(key=b"k", value=b"v")
     retry(lambda: asked.kv.Put(key, timeout=5))
     for node in others:
@@ -191,10 +194,13 @@ def test_without_a_majority_the_answer_comes_before_the_deadline(cluster):
     # Where it had led, it takes writes until it notices that it is alone.
     wait_until(lambda: outcome_of(lambda: asked.kv.Put(key, timeout=1)).outcome
                == api.error.OUTCOME_NOT_APPLIED, "it knows", 20)
-    for call in (lambda: asked.kv.Put(key, timeout=1),
-                 lambda: asked.kv.Get(api.kv.GetRequest(key=b"k"), timeout=1),
-                 lambda: asked.kv.OpenSession(api.kv.OpenSessionRequest(), timeout=1),
-                 lambda: list(asked.kv.Scan(api.kv.ScanRequest(), timeout=1))):
+    wait_until(lambda: knows_no_leader(asked), "all shards know", 20)
+    calls = [lambda: asked.kv.Put(key, timeout=1),
+             lambda: asked.kv.Get(api.kv.GetRequest(key=b"k"), timeout=1),
+             lambda: list(asked.kv.Scan(api.kv.ScanRequest(), timeout=1))]
+    if flags == ONE_SHARD:  # only there can a session be opened without naming a shard
+        calls.append(lambda: asked.kv.OpenSession(api.kv.OpenSessionRequest(), timeout=1))
+    for call in calls:
         error = outcome_of(call)
         assert error.reason == api.error.REASON_DEADLINE_EXCEEDED, error
         assert "majority" in error.message, error
@@ -219,6 +225,7 @@ def fill(node, count):
 
 
 def test_the_deadline_of_a_scan_is_that_of_all_its_pages(make_cluster):
+    # A page must take far less than the 50 ms, also on a busy machine.
     node = make_cluster(size=1, flags=("--shards=4",)).start().nodes[0]
     fill(node, 20_000)
     request = api.kv.ScanRequest(page_size=1)

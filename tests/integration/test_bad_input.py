@@ -7,6 +7,7 @@ import re
 import grpc
 import pytest
 
+from chaos.clusters.grpc_cluster import open_session
 from chaos.clusters.python_api import api, error_of
 
 INVALID = grpc.StatusCode.INVALID_ARGUMENT
@@ -111,7 +112,7 @@ def test_malformed_and_unknown_sessions_are_refused(node):
         error = refusal_of(node.kv.Put, api.kv.PutRequest(header=header, key=b"k", value=b"v"))
         assert error.code() == INVALID
     # Well-formed, but registered by nobody.
-    token = node.kv.OpenSession(api.kv.OpenSessionRequest(), timeout=5).session_token
+    token = open_session(node, b"k")
     header = api.kv.RequestHeader(session_token=token[:-1] + b"\x55", sequence=1)
     error = refusal_of(node.kv.Put, api.kv.PutRequest(header=header, key=b"k", value=b"v"))
     assert error.code() == grpc.StatusCode.FAILED_PRECONDITION
@@ -172,10 +173,10 @@ def test_a_bad_operation_in_a_pipeline_spoils_no_other(node):
     assert results[4].HasField("get")
 
 
-def test_membership_changes_that_make_no_sense_are_refused(node):
-    for request in (api.cluster.ChangeMembershipRequest(shard_id=1, remove_node_ids=[1]),
+def test_membership_changes_that_make_no_sense_are_refused(node, shared_cluster):
+    for request in (api.cluster.ChangeMembershipRequest(shard_id=1, remove_node_ids=[1, 2, 3]),
                     api.cluster.ChangeMembershipRequest(shard_id=77, add_voter_node_ids=[1]),
                     api.cluster.ChangeMembershipRequest(shard_id=1)):
-        error = refusal_of(node.admin.ChangeMembership, request)
+        error = refusal_of(shared_cluster.leader().admin.ChangeMembership, request)
         assert error.code() in (INVALID, grpc.StatusCode.FAILED_PRECONDITION,
                                 grpc.StatusCode.NOT_FOUND), error

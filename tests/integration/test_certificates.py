@@ -71,7 +71,7 @@ def test_nodes_with_files_of_every_form_make_a_cluster(
         (openssl x509 -text -in two.crt; cat team.crt) | sed 's/$/\\r/' >two.pem
         openssl x509 -in three.crt -outform DER -out three.der
         openssl pkey -in three.key -outform DER -out three.key.der""")
-    cluster = make_cluster(flags=["--shards=16", "--tls.require-client-cert"])
+    cluster = make_cluster(flags=["--tls.require-client-cert"])
     one, two, three = cluster.nodes
     one.flags += issuer.flags("team.crt", "one.pem", "one.pem")
     folder = shlex.quote(str(issuer.folder))

@@ -1,12 +1,15 @@
 """The command-line tool against real nodes."""
 
 import json
+import re
 import signal
 import subprocess
 
 import pytest
 
+from chaos.clusters.grpc_cluster import SHARDS, shard_of
 from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import SOURCE
 
 
 @pytest.fixture
@@ -124,14 +127,32 @@ def test_scans_go_on_where_a_limit_ended_them(flotilla):
 
 
 def test_the_cluster_describes_itself(flotilla, shared_cluster):
-    # One address is enough.
-    done = flotilla("cluster", "status", "--wait", "20s", "-o", "json",
-                    on=shared_cluster.nodes[1].client)
-    status = json.loads(output_of(done))
-    assert status["healthy"] and status["problems"] == []
-    assert [node["node_id"] for node in status["nodes"]] == [1, 2, 3]
-    roles = sorted(node["replicas"][0]["role"] for node in status["nodes"])
-    assert roles == ["follower", "follower", "leader"]
+    def roles():
+        # One address is enough.
+        done = flotilla("cluster", "status", "--wait", "20s", "-o", "json",
+                        on=shared_cluster.nodes[1].client)
+        status = json.loads(output_of(done))
+        assert status["healthy"] and status["problems"] == []
+        assert [node["node_id"] for node in status["nodes"]] == [1, 2, 3]
+        return sorted((replica["shard_id"], replica["role"])
+                      for node in status["nodes"] for replica in node["replicas"])
+
+    settled = [(shard + 1, role) for shard in range(SHARDS)
+               for role in ("follower", "follower", "leader")]
+    wait_until(lambda: roles() == settled, "no leader is being moved")
+
+
+def test_the_commands_in_the_manual_work(shell):
+    commands, = re.findall(r"^```sh\n(.*?)^```", (SOURCE / "docs/client.md").read_text(),
+                           re.MULTILINE | re.DOTALL)
+    (shell.folder / "records.jsonl").write_text(
+        "".join(json.dumps({"key": f"user/{i}", "value": "v"}) + "\n" for i in range(40)))
+    for command in commands.splitlines():
+        if "--watch" not in command:  # that one never ends
+            shell.run(command)
+    assert len(shell.records("flotilla scan user/")) == 40
+    assert len((shell.folder / "users.jsonl").read_text().splitlines()) == 40
+    shell.run("flotilla del --all")
 
 
 def test_without_a_cluster_the_tool_says_so_in_time(flotilla):
@@ -143,7 +164,7 @@ def test_without_a_cluster_the_tool_says_so_in_time(flotilla):
 def test_without_a_majority_writes_fail_and_say_so(program, make_cluster):
     cluster = make_cluster().start()
     endpoints = ",".join(node.client for node in cluster.nodes)
-    for node in cluster.followers():
+    for node in cluster.followers(shard_of(b"k")):
         node.kill()
     done = subprocess.run(
         [program.parent / "flotilla", "--endpoints", endpoints, "--timeout", "3s", "put", "k", "v"],

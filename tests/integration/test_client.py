@@ -33,6 +33,12 @@ def test_the_client_keeps_its_contract_on_a_real_cluster(client_test, shared_clu
     run(client_test, shared_cluster, "RealCluster/*")
 
 
+def test_the_quickstart_of_the_manual_works(program, shared_node):
+    said = subprocess.check_output([program.with_name("quickstart"), shared_node.client],
+                                   text=True, timeout=60)
+    assert "renamed" in said and "ship/1 = Grace" in said
+
+
 def test_nothing_is_lost_or_repeated_while_leaders_are_killed(client_test, cluster):
     failures = []
 

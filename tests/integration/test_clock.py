@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from chaos.clusters.grpc_cluster import retry
+from chaos.clusters.grpc_cluster import ONE_SHARD, retry
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 
@@ -57,7 +57,8 @@ def test_the_start_time_of_a_process_does_not_follow_its_clock(make_cluster, clo
 
 
 def test_wall_clocks_that_jump_by_hours_disturb_nothing(make_cluster, clocks):
-    cluster = make_cluster()
+    # Any change of a role fails the test, so there is nothing else that could cause one.
+    cluster = make_cluster(flags=ONE_SHARD)
     for node in cluster.nodes:
         node.start(env=clocks.environment(node))
     cluster.wait_until_ready()

@@ -1,12 +1,14 @@
 """Three nodes agree, survive the loss of one, and lose nothing."""
 
+import collections
 import threading
 import time
 
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import retry
+from chaos.clusters.grpc_cluster import (NO_BALANCER, ONE_SHARD, SHARDS, open_session, retry,
+                                         shard_of)
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
 
@@ -25,8 +27,8 @@ def scan(node, **fields):
     return [row.key for page in pages for row in page.rows]
 
 
-def open_session(node):
-    return node.kv.OpenSession(api.kv.OpenSessionRequest(), timeout=5).session_token
+def replica_of(node, shard):
+    return next(replica for replica in node.status().replicas if replica.shard_id == shard)
 
 
 def test_every_node_serves_every_operation(shared_cluster):
@@ -94,12 +96,19 @@ def test_scans_resume_page_by_page_in_both_directions(shared_cluster):
     counted = node.kv.Scan(api.kv.ScanRequest(count_only=True, **whole), timeout=5)
     assert sum(page.count for page in counted) == 50
 
-    deleted = node.kv.DeleteRange(
-        api.kv.DeleteRangeRequest(start_key=b"s", end_key=b"t", page_size=30), timeout=5)
-    rest = node.kv.DeleteRange(
-        api.kv.DeleteRangeRequest(start_key=b"s", end_key=b"t",
-                                  page_token=deleted.next_page_token), timeout=5)
-    assert (deleted.deleted, rest.deleted, rest.next_page_token) == (30, 20, b"")
+    with pytest.raises(grpc.RpcError) as refused:
+        node.kv.DeleteRange(api.kv.DeleteRangeRequest(**whole), timeout=5)
+    assert refused.value.code() == grpc.StatusCode.INVALID_ARGUMENT, "it must name a shard"
+    counts = collections.Counter(map(shard_of, keys))
+    assert max(counts.values()) > 2
+    for shard, count in counts.items():
+        own = {"header": {"shard_id": shard}, **whole}
+        page = node.kv.DeleteRange(api.kv.DeleteRangeRequest(page_size=2, **own), timeout=5)
+        assert page.deleted == min(count, 2)
+        if count > 2:
+            rest = node.kv.DeleteRange(
+                api.kv.DeleteRangeRequest(page_token=page.next_page_token, **own), timeout=5)
+            assert (rest.deleted, rest.next_page_token) == (count - 2, b"")
     assert scan(node, **whole) == []
 
 
@@ -126,7 +135,7 @@ def test_a_pipeline_answers_every_operation_once(shared_cluster):
 
 
 def test_a_retried_write_of_a_session_takes_effect_once(shared_cluster):
-    token = open_session(shared_cluster.nodes[0])
+    token = open_session(shared_cluster.nodes[0], b"once")
     header = api.kv.RequestHeader(session_token=token, sequence=1)
     request = api.kv.IncrementRequest(header=header, key=b"once", delta=1)
     answers = [node.kv.Increment(request, timeout=5) for node in shared_cluster.nodes]
@@ -146,9 +155,10 @@ def test_a_retried_write_of_a_session_takes_effect_once(shared_cluster):
 
 
 def test_a_killed_leader_is_replaced_and_catches_up_and_nothing_is_lost(cluster):
-    leader = cluster.leader()
-    survivor = cluster.followers()[0]
-    token = open_session(survivor)
+    shard = shard_of(b"counter")
+    leader = cluster.leader(shard)
+    survivor = next(node for node in cluster.nodes if node is not leader)
+    token = open_session(survivor, b"counter")
     acknowledged = 0
     longest_gap = 0
     last = time.monotonic()
@@ -172,8 +182,8 @@ def test_a_killed_leader_is_replaced_and_catches_up_and_nothing_is_lost(cluster)
 
     leader.start()
     cluster.wait_until_ready()
-    newest = survivor.status().replicas[0].applied_index
-    wait_until(lambda: leader.status().replicas[0].applied_index >= newest, "it caught up")
+    newest = replica_of(survivor, shard).applied_index
+    wait_until(lambda: replica_of(leader, shard).applied_index >= newest, "it caught up")
     assert get(leader, b"counter", consistency=api.kv.READ_CONSISTENCY_STALE) == b"400"
 
 
@@ -213,8 +223,8 @@ def test_without_a_majority_requests_fail_within_their_deadline(cluster):
 
 
 def test_a_graceful_stop_hands_over_and_ends_with_exit_code_0(cluster):
-    leader = cluster.leader()
-    survivor = cluster.followers()[0]
+    leader = cluster.leader(shard_of(b"k"))
+    survivor = next(node for node in cluster.nodes if node is not leader)
     failures = []
     stopping = threading.Event()
 
@@ -233,35 +243,44 @@ def test_a_graceful_stop_hands_over_and_ends_with_exit_code_0(cluster):
         stopping.set()
         thread.join()
     assert not failures
-    assert cluster.leader() is not leader
+    assert all(cluster.leader(shard + 1) is not leader for shard in range(SHARDS))
     assert leader.has_logged("stopped")
 
 
-def test_leadership_moves_on_request_and_only_the_leader_accepts(shared_cluster):
-    leader = shared_cluster.leader()
-    target, other = shared_cluster.followers()
+def test_leadership_moves_on_request_and_only_the_leader_accepts(make_cluster):
+    cluster = make_cluster(flags=NO_BALANCER).start()
+    leader = cluster.leader()
+    target, other = cluster.followers()
     request = api.cluster.TransferLeadershipRequest(shard_id=1, target_node_id=target.number)
     with pytest.raises(grpc.RpcError) as refused:
         other.admin.TransferLeadership(request, timeout=5)
     assert refused.value.code() == grpc.StatusCode.FAILED_PRECONDITION
     leader.admin.TransferLeadership(request, timeout=5)
-    wait_until(lambda: shared_cluster.leader() is target, "the target leads", 10)
-    put(leader, b"k", b"v")
+    wait_until(lambda: cluster.leader() is target, "the target leads", 10)
+    put(leader, b"{06S}", b"v")  # slot 0
 
 
 def test_the_shard_map_covers_the_ring_and_names_the_leader(shared_cluster):
     nodes = shared_cluster.nodes
-    shard_map = nodes[2].admin.GetShardMap(api.cluster.GetShardMapRequest(), timeout=5)
+
+    def map_with_the_leaders():
+        found = nodes[2].admin.GetShardMap(api.cluster.GetShardMapRequest(), timeout=5)
+        return all(shard.route.leader_address == shared_cluster.leader(shard.shard_id).client
+                   for shard in found.shards) and found
+
+    shard_map = wait_until(map_with_the_leaders, "the map has followed the balancer")
     shards = sorted(shard_map.shards, key=lambda shard: shard.first_slot)
-    assert shards[0].first_slot == 0 and shards[-1].last_slot == 16383
-    assert shards[0].route.leader_address == shared_cluster.leader().client
+    assert [(shard.first_slot, shard.last_slot) for shard in shards] == [
+        (first, first + 1023) for first in range(0, 16384, 1024)]
     assert {node.client_address for node in shard_map.nodes} == {node.client for node in nodes}
 
 
-def test_a_new_node_joins_and_replaces_a_dead_one(cluster, make_cluster, tmp_path):
+def test_a_new_node_joins_and_replaces_a_dead_one(make_cluster, tmp_path):
+    # The members are changed by hand. test_nodes.py leaves that to the balancer.
+    cluster = make_cluster(flags=ONE_SHARD).start()
     put(cluster.nodes[0], b"before", b"v")
     join = "--join=" + ",".join(cluster.nodes[0].join)
-    newcomer = make_cluster(1, [join, "--initial-nodes=3", "--node-id=4"],
+    newcomer = make_cluster(1, [join, "--initial-nodes=3", "--node-id=4", *ONE_SHARD],
                             tmp_path / "fourth").nodes[0].start()
     wait_until(lambda: newcomer.has_logged("cluster_joined"), "it joined")
 

@@ -16,7 +16,7 @@ import pytest
 from selenium.webdriver.common.keys import Keys
 
 from browser import FAINT_TEXTS, FOREIGN_NAME, Browser
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import NO_BALANCER, ONE_SHARD, GrpcCluster, retry
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
@@ -49,7 +49,7 @@ def browser(chromium: Browser) -> Iterator[Browser]:
 @pytest.fixture(scope="module")
 def node(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     cluster = GrpcCluster(program, tmp_path_factory.mktemp("console"), 1,
-                          ["--http.keys", "--shards=4", "--slow-request=0s"])
+                          ["--http.keys", "--shards=4", *NO_BALANCER, "--slow-request=0s"])
     try:
         first = cluster.start().nodes[0]
         healthy_view(first)
@@ -196,7 +196,7 @@ def test_other_pages_get_nothing_and_values_are_no_pages(browser: Browser, node:
 
 def test_a_user_signs_in_and_sees_only_her_keys(
         browser: Browser, make_cluster: MakeCluster) -> None:
-    node = make_cluster(1, ["--http.keys", "--access.max-age=10s"]).start().nodes[0]
+    node = make_cluster(1, [*ONE_SHARD, "--http.keys", "--access.max-age=10s"]).start().nodes[0]
     call(node, "PUT", "/v1/keys/shop/a", b"")
     add_users(node)
     browser.open(f"http://{node.http}/#keys")
@@ -212,8 +212,10 @@ def test_a_user_signs_in_and_sees_only_her_keys(
     browser.wait_for("h1", "Sign in")
 
 
-def test_the_key_browser_says_how_to_switch_it_on(browser: Browser, shared_node: Node) -> None:
-    browser.open(f"http://{shared_node.http}/#keys")
+def test_the_key_browser_says_how_to_switch_it_on(
+        browser: Browser, make_cluster: MakeCluster) -> None:
+    node = make_cluster(1, ONE_SHARD).start().nodes[0]
+    browser.open(f"http://{node.http}/#keys")
     browser.wait_for("#view-keys", "--http.keys")
     assert browser.errors() == []
 
@@ -262,7 +264,8 @@ def test_traffic_a_killed_node_and_its_own_silence_show(
         if pictures:
             browser.save_picture(pathlib.Path(pictures) / f"console-{name}.png")
 
-    cluster = make_cluster(flags=["--shards=12", "--slow-request=100ms", "--http.keys"]).start()
+    cluster = make_cluster(
+        flags=["--shards=12", *NO_BALANCER, "--slow-request=100ms", "--http.keys"]).start()
     own, second, third = cluster.nodes
     healthy_view(own)
     tool(own, "shard", "split", 3)

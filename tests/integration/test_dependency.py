@@ -3,8 +3,9 @@
 import os
 import pathlib
 import subprocess
+from collections.abc import Callable
 
-from chaos.clusters.node import Node
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
 from chaos.clusters.python_api import SOURCE
 
 ONLY_FOR_PROGRAMS = ("leveldb", "CLI11", "yaml-cpp", "nlohmann_json", "GTest", "benchmark")
@@ -27,7 +28,8 @@ def publish(repository: pathlib.Path) -> str:
     return repository.as_uri()
 
 
-def test_fetch_content_builds_the_client_alone(tmp_path: pathlib.Path, shared_node: Node) -> None:
+def test_fetch_content_builds_the_client_alone(
+        tmp_path: pathlib.Path, make_cluster: Callable[..., GrpcCluster]) -> None:
     build = tmp_path / "build"
     run("cmake", "-G", "Ninja", "-S", SOURCE / "tests/consumer", "-B", build,
         f"-DFLOTILLA_URL={publish(tmp_path / 'flotilla.git')}",
@@ -38,4 +40,5 @@ def test_fetch_content_builds_the_client_alone(tmp_path: pathlib.Path, shared_no
     for part in "/raft/", "/storage/", "/server/", "/cli/", "/planner/", "peer.proto":
         assert part not in built
     assert "0 tests failed out of 1" in run("ctest", "--test-dir", build)
-    assert "ship/1 = Grace" in run(build / "quickstart", shared_node.client)
+    node = make_cluster(1, ONE_SHARD).start().nodes[0]
+    assert "ship/1 = Grace" in run(build / "quickstart", node.client)

@@ -58,7 +58,7 @@ def is_refused(node: Node) -> bool:
 def test_a_disk_that_is_full_at_a_restart_is_left_by_deletes(
         make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
     with small_disk(tmp_path / "disk", 300) as disk:
-        node = make_cluster(1, ["--min-free-space=32MiB", "--shards=4"], disk).nodes[0]
+        node = make_cluster(1, ["--min-free-space=32MiB"], disk).nodes[0]
         node.log = tmp_path / "node.log"  # what it says is not to fall victim to the disk
         node.start()
         wait_until(node.is_ready, "it is ready")
@@ -89,7 +89,7 @@ def _full_cluster(make_cluster: Callable[..., GrpcCluster],
                   tmp_path: pathlib.Path) -> Iterator[tuple[Node, Wire]]:
     """Three nodes with users, ten keys and a hash, on a disk without a free byte."""
     with small_disk(tmp_path / "disk", 200) as disk:
-        cluster = make_cluster(3, ["--min-free-space=64MiB", "--shards=16", "--http.keys"], disk)
+        cluster = make_cluster(3, ["--min-free-space=64MiB", "--http.keys"], disk)
         port = add_redis_ports(cluster)[0]
         for node in cluster.nodes:
             node.log = tmp_path / f"node{node.number}.log"
@@ -146,7 +146,7 @@ def restart_without(node: Node, library: pathlib.Path, region: str) -> None:
 @pytest.mark.parametrize("block", [0, 1, 2, 5, 9])
 def test_an_unreadable_sector_of_the_log_stops_no_node(
         make_cluster: Callable[..., GrpcCluster], unreadable: pathlib.Path, block: int) -> None:
-    cluster = make_cluster(3, ["--shards=4"]).start()
+    cluster = make_cluster().start()
     for i in range(50):
         retry(lambda i=i: put(cluster.nodes[0], i, b"v"))
     node = cluster.followers()[0]
@@ -177,7 +177,7 @@ def test_a_node_knows_itself_though_one_identity_is_unreadable(
 def test_a_replica_whose_tables_are_removed_is_repaired_once_a_backup_meets_the_loss(
         program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
         tmp_path: pathlib.Path) -> None:
-    cluster = make_cluster(3, ["--shards=16", "--engine.memtable=64KiB"]).start()
+    cluster = make_cluster(3, ["--engine.memtable=64KiB"]).start()
     node = cluster.nodes[0]
     shell = Shell(program, node, tmp_path)
     for i in range(16):
@@ -207,7 +207,7 @@ def modes_below(path: pathlib.Path) -> set[int]:
 def test_data_backups_and_bundles_are_private_and_exports_follow_the_umask(
         program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
         tmp_path: pathlib.Path) -> None:
-    cluster = make_cluster(3, ["--shards=16"])
+    cluster = make_cluster()
     new, open_to_all, of_a_group = cluster.nodes
     for node, mode in ((open_to_all, 0o755), (of_a_group, 0o750)):
         node.data.mkdir(parents=True)

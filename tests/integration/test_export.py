@@ -69,7 +69,7 @@ def test_a_deadline_survives_export_and_import(shell: Shell) -> None:
 def test_a_hash_never_passes_for_an_empty_string(
         program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
         tmp_path: pathlib.Path) -> None:
-    cluster = make_cluster(size=1)
+    cluster = make_cluster()
     ports = add_redis_ports(cluster)
     shell = Shell(program, cluster.start().nodes[0], tmp_path)
     shell.run("flotilla put empty ''")

@@ -7,6 +7,7 @@ import time
 
 import grpc
 
+from chaos.clusters.grpc_cluster import NO_BALANCER
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 
@@ -58,7 +59,7 @@ def elections(nodes, since):
 
 def test_without_the_directorys_leader_every_node_serves_every_shard(make_cluster):
     cluster = make_cluster(
-        size=5, flags=(f"--shards={SHARDS}", "--replicas=3", "--balance=false")).start()
+        size=5, flags=(f"--shards={SHARDS}", "--replicas=3", *NO_BALANCER)).start()
     keys = key_of_each_shard()
     for node in cluster.nodes:
         for key in keys.values():

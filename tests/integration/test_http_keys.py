@@ -29,7 +29,7 @@ ALL_BYTES = bytes(range(256))
 def nodes(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
     # Patient followers keep a busy machine from causing elections.
     cluster = GrpcCluster(program, tmp_path_factory.mktemp("keys"), flags=[
-        "--http.keys", "--shards=4", "--http.hosts=db.example.org", "--raft.election-ticks=60"])
+        "--http.keys", "--http.hosts=db.example.org", "--raft.election-ticks=60"])
     try:
         healthy_view(cluster.start().nodes[0])
         yield cluster.nodes
@@ -259,14 +259,15 @@ def test_foreign_pages_and_names_are_refused(node: Node) -> None:
     assert call(node, "GET", "/v1/keys/foreign", None, {"Host": "db.example.org:1"}).status == 404
 
 
-def test_keys_are_served_only_by_the_operators_choice(shared_node: Node) -> None:
-    shared_node.kv.Put(api.kv.PutRequest(key=b"secret", value=b"v"), timeout=10)
+def test_keys_are_served_only_by_the_operators_choice(cluster: GrpcCluster) -> None:
+    node = cluster.nodes[0]
+    node.kv.Put(api.kv.PutRequest(key=b"secret", value=b"v"), timeout=10)
     for method, path in (("GET", "/v1/keys/secret"), ("GET", "/v1/keys"),
                          ("GET", "/v1/keys?key=secret"), ("DELETE", "/v1/keys/secret")):
-        refused = call(shared_node, method, path)
+        refused = call(node, method, path)
         assert refused.failure[:2] == (403, "DISABLED")
         assert "--http.keys" in refused.json["error"]["message"]
-    assert not call(shared_node, "GET", "/v1/cluster").json["serves_keys"]
+    assert not call(node, "GET", "/v1/cluster").json["serves_keys"]
 
 
 def test_waiting_requests_are_bounded_and_leave_room_for_probes(make_cluster: MakeCluster) -> None:
@@ -275,8 +276,8 @@ def test_waiting_requests_are_bounded_and_leave_room_for_probes(make_cluster: Ma
     healthy_view(node)
     for other in others:
         other.kill()
-    wait_until(lambda: call(node, "GET", "/v1/cluster").json["shards"][0]["leader_node_id"] == 0,
-               "it has no leader")
+    wait_until(lambda: not any(shard["leader_node_id"] for shard in
+                               call(node, "GET", "/v1/cluster").json["shards"]), "it has no leader")
     wait_until(lambda: not node.is_ready(), "it knows that")
     with concurrent.futures.ThreadPoolExecutor(52) as pool:
         puts = [pool.submit(call, node, "PUT", "/v1/keys/k?timeout=5s", b"v") for _ in range(52)]
@@ -290,7 +291,7 @@ def test_waiting_requests_are_bounded_and_leave_room_for_probes(make_cluster: Ma
 
 
 def test_users_have_their_rights_and_limits(make_cluster: MakeCluster) -> None:
-    node = make_cluster(1, ["--http.keys", "--shards=2", "--access.max-age=10s"]).start().nodes[0]
+    node = make_cluster(flags=["--http.keys", "--access.max-age=10s"]).start().nodes[0]
     add_users(node)
     ada, root = basic("ada", ADA_PASSWORD), basic("root", ROOT_PASSWORD)
     unsent = {"Content-Length": "1000000"}

@@ -11,7 +11,7 @@ from typing import Any
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.grpc_cluster import ONE_SHARD, SHARDS, GrpcCluster
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
@@ -32,8 +32,7 @@ def freeze(node: Node) -> None:
                            for status in threads.glob("*/status")), "it is frozen")
 
 
-def test_every_node_shows_the_whole_cluster_as_the_tool_does(make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(flags=["--shards=3"]).start()
+def test_every_node_shows_the_whole_cluster_as_the_tool_does(cluster: GrpcCluster) -> None:
     first = cluster.nodes[0]
     healthy_view(first)
     tool(first, "shard", "split", 1)
@@ -42,8 +41,9 @@ def test_every_node_shows_the_whole_cluster_as_the_tool_does(make_cluster: MakeC
         assert view["node_id"] == node.number
         assert [entry["http_address"] for entry in view["nodes"]] == [n.http for n in cluster.nodes]
         assert sum(s["last_slot"] + 1 - s["first_slot"] for s in view["shards"]) == 16384
-        assert [len(shard["replicas"]) for shard in view["shards"]] == [3] * 4
-        assert [op["what"].split()[0] for op in view["operations"]] == ["split"]
+        assert [len(shard["replicas"]) for shard in view["shards"]] == [3] * (SHARDS + 1)
+        kinds = [op["what"].split()[0] for op in view["operations"]]
+        assert [kind for kind in kinds if kind != "transfer"] == ["split"]
     said = json.loads(tool(first, "cluster", "health", "-o", "json"))
     assert view["health"] == {name: said[name] for name in view["health"]}
 
@@ -121,7 +121,7 @@ def test_reports_travel_by_tls_and_to_nodes_only(
 def test_a_slow_request_names_the_stage_that_cost_the_time(make_cluster: MakeCluster) -> None:
     # The leader must stay in office for a while without its followers.
     cluster = make_cluster(
-        flags=["--http.keys", "--slow-request=0s", "--raft.election-ticks=100"]).start()
+        flags=[*ONE_SHARD, "--http.keys", "--slow-request=0s", "--raft.election-ticks=100"]).start()
     healthy_view(cluster.nodes[0])
     leader, followers = cluster.leader(), cluster.followers()
 

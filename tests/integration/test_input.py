@@ -7,7 +7,7 @@ from typing import Any
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster, retry
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
@@ -25,9 +25,9 @@ def failure_of(call: Callable[[], object]) -> Any:
 
 def test_every_empty_request_is_answered_through_every_node(
         make_cluster: Callable[..., GrpcCluster]) -> None:
-    cluster = make_cluster(flags=["--shards=16"]).start()
+    cluster = make_cluster(flags=NO_BALANCER).start()
     # There is no balancer, so this one gets no replicas.
-    added = cluster.add_node(4, list(cluster.nodes), ["--shards=16"]).start()
+    added = cluster.add_node(4, list(cluster.nodes), NO_BALANCER).start()
     retry(lambda: added.kv.Get(api.kv.GetRequest(key=b"k"), timeout=20))
     methods = [name for name in vars(api.kv_service.KvServiceServicer) if name[0] != "_"]
     for node in cluster.nodes:

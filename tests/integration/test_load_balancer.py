@@ -15,7 +15,7 @@ from typing import Any
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
 from chaos.clusters.node import Node, events_in
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
@@ -95,8 +95,7 @@ def await_health(outside: Shell, state: str, down: set[int]) -> None:
 def test_commands_work_and_dead_nodes_are_reported(
         make_cluster: MakeCluster, balancer: LoadBalancer, outside: Shell,
         silent_address: str) -> None:
-    flags = ("--shards=16", f"--advertise-client={silent_address}")
-    nodes = make_cluster(flags=flags).start().nodes
+    nodes = make_cluster(flags=[f"--advertise-client={silent_address}"]).start().nodes
     balancer.deal_to(*nodes)
     await_health(outside, "healthy", set())
     assert outside.run("flotilla put ship afloat >&2 && flotilla get ship").stdout == "afloat\n"
@@ -111,7 +110,7 @@ def test_commands_work_and_dead_nodes_are_reported(
 
 def test_one_node_without_replicas_leads_to_all_others(
         make_cluster: MakeCluster, balancer: LoadBalancer, outside: Shell) -> None:
-    flags = ("--shards=16", f"--advertise-client={balancer.address}")
+    flags = (*NO_BALANCER, f"--advertise-client={balancer.address}")
     cluster = make_cluster(flags=flags).start()
     entry = cluster.add_node(4, cluster.nodes, [*flags, "--initial-nodes=3"]).start()
     balancer.deal_to(entry)
@@ -145,7 +144,7 @@ def test_a_call_that_is_passed_on_keeps_its_user(
     outside.run("flotilla cert ca && flotilla cert client root && "
                 "for n in 1 2 3; do flotilla cert node $n 127.0.0.1; done")
     certs = outside.folder / "certs"
-    cluster = make_cluster(flags=("--shards=16", f"--advertise-client={closed_address}",
+    cluster = make_cluster(flags=(*NO_BALANCER, f"--advertise-client={closed_address}",
                                   f"--tls.dir={certs}", "--tls.mode=peers"))
     cluster.nodes[2].flags.append(f"--advertise-client={other_closed_address}")
     nodes = cluster.start().nodes
@@ -184,9 +183,9 @@ def test_a_call_that_is_passed_on_keeps_its_user(
 
 def test_a_node_that_is_unsure_of_the_users_does_not_vouch_for_them(
         make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(flags=["--access.max-age=1h"]).start()
+    cluster = make_cluster(flags=[*NO_BALANCER, "--access.max-age=1h"]).start()
     target, *others = cluster.nodes
-    entry = cluster.add_node(4, cluster.nodes, ["--initial-nodes=3"]).start()
+    entry = cluster.add_node(4, cluster.nodes, [*NO_BALANCER, "--initial-nodes=3"]).start()
     wait_until(lambda: entry.has_logged("cluster_joined"), "the new node joins")
     add_users(target)
     wait_until(lambda: call(entry, "GET", "/metrics").status == 401, "it has read the users")

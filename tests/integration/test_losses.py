@@ -7,7 +7,7 @@ from typing import Any, Optional
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, open_session, retry
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
@@ -49,7 +49,7 @@ def kill_all(cluster: GrpcCluster) -> None:
 def test_a_node_that_loses_what_it_has_not_synced_loses_nothing_acknowledged(
         make_cluster: Callable[..., GrpcCluster]) -> None:
     # Small enough that segments are recycled and tables flushed and compacted.
-    cluster = make_cluster(3, [FORGETFUL, "--shards=4", "--log.segment-size=64KiB",
+    cluster = make_cluster(3, [FORGETFUL, "--log.segment-size=64KiB",
                                "--log.flush-after=16KiB", "--engine.memtable=64KiB"]).start()
     for round_ in range(1, 5):
         write_all(cluster, WRITES * (round_ - 1), WRITES * round_)
@@ -114,7 +114,7 @@ def test_with_stale_reads_a_node_answers_alone(make_cluster: Callable[..., GrpcC
 def test_without_sessions_a_retry_takes_effect_again(
         make_cluster: Callable[..., GrpcCluster], flags: tuple[str, ...], counted: int) -> None:
     node = make_cluster(1, flags).start().nodes[0]
-    token = node.kv.OpenSession(api.kv.OpenSessionRequest(), timeout=5).session_token
+    token = open_session(node, b"n")
     request = api.kv.IncrementRequest(
         header=api.kv.RequestHeader(session_token=token, sequence=1), key=b"n", delta=1)
     answers: list[Any] = [node.kv.Increment(request, timeout=5) for _ in range(3)]
@@ -125,7 +125,7 @@ def test_a_quorum_of_one_acknowledges_what_another_leader_lacks(
         make_cluster: Callable[..., GrpcCluster]) -> None:
     # With patient leaders, so that this one still leads when it is asked.
     cluster = make_cluster(
-        3, ["--test.break=quorum-of-one", CONSENT, "--raft.election-ticks=40"]).start()
+        3, [*ONE_SHARD, "--test.break=quorum-of-one", CONSENT, "--raft.election-ticks=40"]).start()
 
     def is_acknowledged_by_the_leader_alone() -> bool:
         leader = cluster.leader()

@@ -60,7 +60,7 @@ def _make_named(program, tmp_path):
 def check_tool(cluster):
     put = cluster.run_tool("--endpoints=node1:6170", "--timeout=20s", "put", "k", "v")
     assert put.returncode == 0, put.stderr
-    status = cluster.run_tool("--endpoints=node2:6170", "cluster", "status")
+    status = cluster.run_tool("--endpoints=node2:6170", "cluster", "status", "--wait=20s")
     assert status.returncode == 0, status.stdout + status.stderr
 
 

@@ -9,7 +9,8 @@ import pytest
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
 
-BALANCED = ("--balance=true", "--shards=4", "--dead-after=3s")
+# Few shards, because every replica that moves is a snapshot to wait for.
+BALANCED = ("--shards=4", "--dead-after=3s")
 
 
 class Operator:

@@ -7,12 +7,10 @@ from collections.abc import Callable, Iterator
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.grpc_cluster import SHARDS, GrpcCluster, knows_no_leader
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
-
-SHARDS = 16
 
 
 class Tool:
@@ -29,7 +27,7 @@ class Tool:
 
 @pytest.fixture(name="cluster")
 def _cluster(make_cluster: Callable[..., GrpcCluster]) -> GrpcCluster:
-    return make_cluster(flags=["--balance=true", f"--shards={SHARDS}"])
+    return make_cluster()
 
 
 @pytest.fixture(name="flotilla")
@@ -55,12 +53,6 @@ def refusal(call: Callable[[], object]) -> grpc.RpcError:
     with pytest.raises(grpc.RpcError) as refused:
         call()
     return refused.value
-
-
-def knows_no_leader(node: Node) -> bool:
-    status = node.status()
-    return status.directory.leader_node_id == 0 and all(
-        replica.leader_node_id == 0 for replica in status.replicas)
 
 
 def test_a_cluster_is_up_when_every_node_knows_every_shard(

@@ -7,15 +7,10 @@ from typing import Any, Optional
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import GrpcCluster, knows_no_leader, open_session, retry, shard_of
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import SOURCE, api, error_of
-
-
-def session_of(node: Node) -> bytes:
-    return retry(lambda: node.kv.OpenSession(api.kv.OpenSessionRequest(),
-                                             timeout=5)).session_token
 
 
 def increment(token: bytes, sequence: int, first_try: Optional[bool] = None) -> Any:
@@ -39,7 +34,7 @@ def leave_alone(cluster: GrpcCluster, node: Node) -> None:
     for other in cluster.nodes:
         if other is not node:
             other.kill()
-    wait_until(lambda: not node.is_ready(), "it says that it is not ready")
+    wait_until(lambda: knows_no_leader(node), "it knows that nobody leads")
 
 
 def value_of(node: Node, key: bytes) -> Optional[bytes]:
@@ -49,14 +44,14 @@ def value_of(node: Node, key: bytes) -> Optional[bytes]:
 
 def test_an_applied_write_is_never_denied_when_it_is_repeated(cluster: GrpcCluster) -> None:
     lonely = cluster.nodes[0]
-    token = session_of(lonely)
+    token = open_session(lonely, b"n")
     assert lonely.kv.Increment(increment(token, 1, first_try=True), timeout=5).value == 1
     for other in cluster.nodes[1:]:
         other.kill()
     # For one reason as long as it does not know that it is alone, for another one then.
     knew = False
     while not knew:
-        knew = not lonely.is_ready()
+        knew = knows_no_leader(lonely)
         error = error_from(lonely, increment(token, 1))
         assert error.outcome == api.error.OUTCOME_UNKNOWN, error
 
@@ -68,7 +63,7 @@ def test_an_applied_write_is_never_denied_when_it_is_repeated(cluster: GrpcClust
 
 def test_a_first_try_that_came_to_nothing_was_not_applied(cluster: GrpcCluster) -> None:
     lonely = cluster.nodes[0]
-    token = session_of(lonely)
+    token = open_session(lonely, b"n")
     leave_alone(cluster, lonely)
     error = error_from(lonely, increment(token, 1, first_try=True))
     assert error.outcome == api.error.OUTCOME_NOT_APPLIED, error
@@ -84,7 +79,7 @@ def test_a_first_try_that_came_to_nothing_was_not_applied(cluster: GrpcCluster) 
 
 def test_a_session_that_is_gone_says_nothing_of_earlier_tries(shared_cluster: GrpcCluster) -> None:
     node = shared_cluster.nodes[0]
-    token = session_of(node)
+    token = open_session(node, b"n")
     node.kv.Increment(increment(token, 1), timeout=5)
     node.kv.CloseSession(api.kv.CloseSessionRequest(
         header=api.kv.RequestHeader(session_token=token)), timeout=5)
@@ -97,7 +92,7 @@ def test_a_session_that_is_gone_says_nothing_of_earlier_tries(shared_cluster: Gr
 
 def test_what_is_refused_for_what_it_is_was_never_applied(shared_cluster: GrpcCluster) -> None:
     node = shared_cluster.nodes[0]
-    token = session_of(node)
+    token = open_session(node, b"n")
     node.kv.Put(api.kv.PutRequest(key=b"n", value=b"a word"), timeout=5)
     error = error_from(node, increment(token, 1))
     assert (error.reason, error.outcome) == (api.error.REASON_NOT_A_NUMBER,
@@ -120,12 +115,12 @@ def run_example(nodes: list[grpc.Channel]) -> dict[str, Any]:
     return defined
 
 
-def kill_leaders(cluster: GrpcCluster, times: int) -> None:
+def kill_leaders(cluster: GrpcCluster, shard: int, times: int) -> None:
     for _ in range(times):
-        victim = cluster.leader()
+        victim = cluster.leader(shard)
         victim.kill()
         # The writes go on before the next one is killed.
-        wait_until(lambda: cluster.leader() is not victim, "somebody else leads")  # noqa: B023
+        wait_until(lambda: cluster.leader(shard) is not victim, "another leads")  # noqa: B023
         victim.start()
         cluster.wait_until_ready()
 
@@ -137,7 +132,7 @@ def test_the_example_in_the_manual_counts_right_while_leaders_are_killed(
     example = run_example(nodes)
     count = 1  # by the example itself
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        killing = pool.submit(kill_leaders, cluster, 2)
+        killing = pool.submit(kill_leaders, cluster, shard_of(b"visits"), 2)
         while not killing.done() or count < 100:
             operation = api.kv.PipelineOperation(
                 increment=api.kv.IncrementRequest(key=b"visits", delta=1))

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 import pytest
 import redis
 
-from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import SOURCE
 import web
@@ -23,7 +23,7 @@ Served = tuple[Shell, list[int]]
 @pytest.fixture(scope="module", name="served")
 def _served(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
     folder = tmp_path_factory.mktemp("redis")
-    cluster = GrpcCluster(program, folder, flags=["--shards=3", "--http.keys"])
+    cluster = GrpcCluster(program, folder, flags=["--http.keys"])
     ports = add_redis_ports(cluster)
     yield Shell(program, cluster.start().nodes[0], folder), ports
     cluster.stop()
@@ -101,8 +101,11 @@ def test_a_large_hash_is_scanned_in_pages(client: redis.Redis) -> None:
     assert sorted(client.hscan_iter("h", count=50)) == sorted(fields.items())
 
 
-def test_moved_follows_the_leader(wire: Wire, served: Served) -> None:
-    shell, ports = served
+def test_moved_follows_the_leader(make_cluster: Callable[..., GrpcCluster], program: pathlib.Path,
+                                  tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(flags=NO_BALANCER)
+    ports = add_redis_ports(cluster)
+    shell, wire = Shell(program, cluster.start().nodes[0], tmp_path), Wire(ports[0])
     assert wire("client", "redirect", "on") == OK
     assert wire("cluster", "keyslot", "{06S}") == b":0\r\n"
     for node, reply in (2, b"-MOVED 0 127.0.0.1:%d\r\n" % ports[1]), (1, b"$-1\r\n"):

@@ -1,4 +1,4 @@
-"""Debian's Redis clients run as they are, while a shard is split and a leader is killed."""
+"""Debian's Redis clients run as they are, while shards are split and a leader is killed."""
 
 import concurrent.futures
 import pathlib
@@ -9,7 +9,7 @@ from collections.abc import Callable
 import pytest
 import redis
 
-from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster, shard_of
 from chaos.clusters.processes import wait_until
 from resp import add_redis_ports
 from shell import Shell
@@ -24,6 +24,7 @@ class Load:
     def __init__(self, port: int) -> None:
         self.stop = threading.Event()
         self._port = port
+        self._cli_count = 0
         self._pool = concurrent.futures.ThreadPoolExecutor(8)
         self._rounds: dict[str, int] = {}
         self._clients: list[concurrent.futures.Future[None]] = []
@@ -52,9 +53,13 @@ class Load:
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
-    def cli(self, number: int) -> None:
+    def cli(self, _: int) -> None:
+        # After a MOVED, redis-cli begins its 50 repeats anew.
         counts = self.run("redis-cli -c -r 50 incr cli").split()
-        assert counts == [str(count + 1) for count in range(50 * number - 50, 50 * number)]
+        assert len(counts) >= 50
+        for count in counts:
+            self._cli_count += 1
+            assert count == str(self._cli_count)
 
     def benchmark(self, number: int) -> None:
         self.run("redis-benchmark -c 10 -n 1000 incr benchmark")
@@ -68,6 +73,7 @@ def start(cluster: GrpcCluster, program: pathlib.Path, folder: pathlib.Path) -> 
     port = add_redis_ports(cluster)[0]
     shell = Shell(program, cluster.start().nodes[0], folder)
     shell.run("flotilla cluster status --wait 60s")
+    cluster.wait_until_operable()
     wait_until(lambda: shell.run(f"redis-cli -p {port} cluster nodes").stdout.count("master") == 3,
                "the node knows the Redis ports of the others")
     return shell, port
@@ -75,9 +81,17 @@ def start(cluster: GrpcCluster, program: pathlib.Path, folder: pathlib.Path) -> 
 
 def test_plain_clients_notice_nothing(make_cluster: MakeCluster, program: pathlib.Path,
                                       tmp_path: pathlib.Path) -> None:
-    cluster = make_cluster()
+    # The node that is killed must lead the shards of all clients, and not be the one they ask.
+    cluster = make_cluster(flags=NO_BALANCER)
     shell, port = start(cluster, program, tmp_path)
-    shell.run("flotilla shard transfer 1 3")
+    shards = {shard_of(key) for key in (b"{p}", b"cli", b"benchmark", b"hiredis")}
+
+    def split() -> None:
+        for shard in shards:
+            shell.run(f"flotilla shard split {shard}")
+
+    for shard in shards:
+        shell.run(f"flotilla shard transfer {shard} 3")
     load, client = Load(port), redis.Redis(HOST, port)
 
     def python(number: int) -> None:
@@ -88,7 +102,7 @@ def test_plain_clients_notice_nothing(make_cluster: MakeCluster, program: pathli
         try:
             for one_round in python, load.cli, load.benchmark:
                 load.add(one_round)
-            for event in (lambda: shell.run("flotilla shard split 1"), cluster.nodes[2].kill):
+            for event in (split, cluster.nodes[2].kill):
                 load.await_progress()
                 event()
             load.await_progress()
@@ -103,11 +117,14 @@ def test_plain_clients_notice_nothing(make_cluster: MakeCluster, program: pathli
 @pytest.mark.parametrize("redirect", ["false", "true"])
 def test_cluster_clients_find_their_way(make_cluster: MakeCluster, program: pathlib.Path,
                                         tmp_path: pathlib.Path, redirect: str) -> None:
-    cluster = make_cluster(flags=["--shards=3", f"--redis.redirect={redirect}"])
+    cluster = make_cluster(flags=[f"--redis.redirect={redirect}"])
     shell, port = start(cluster, program, tmp_path)
-    shell.run("for n in 1 2 3; do flotilla shard transfer $n $n; done")
-    wait_until(lambda: "cluster_size:3" in shell.run(f"redis-cli -p {port} cluster info").stdout,
-               "every node leads")
+
+    def await_masters(count: int) -> None:
+        wait_until(lambda: f"cluster_size:{count}" in shell.run(
+            f"redis-cli -p {port} cluster info").stdout, "every running node leads, and no other")
+
+    await_masters(3)
     client = redis.RedisCluster(HOST, port, cluster_error_retry_attempts=20)
     # The tools end when a node that they are connected to dies, as they do with Redis.
     load, tools = Load(port), Load(port)
@@ -122,11 +139,12 @@ def test_cluster_clients_find_their_way(make_cluster: MakeCluster, program: path
         tools.add(tools.cli)
         tools.add(tools.cluster_benchmark)
         tools.await_progress()
-        shell.run("flotilla shard split 3")
+        shell.run(f"flotilla shard split {shard_of(b'cli')}")
         tools.await_progress()
         tools.stop.set()
         cluster.nodes[2].kill()
         load.await_progress()
+        await_masters(2)
         tools.cluster_benchmark(0)
     finally:
         load.stop.set()

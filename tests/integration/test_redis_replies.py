@@ -68,7 +68,7 @@ def accepts(port: int) -> bool:
 @pytest.fixture(scope="module", name="ports")
 def _ports(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[int]]:
     folder = tmp_path_factory.mktemp("redis")
-    cluster = GrpcCluster(program, folder, flags=["--shards=4"])
+    cluster = GrpcCluster(program, folder)
     ours = add_redis_ports(cluster)[0]
     cluster.start()
     theirs, = free_ports(1)

@@ -8,8 +8,9 @@ import os
 import pathlib
 import re
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
 from chaos.clusters.node import Node
 from chaos.clusters.python_api import SOURCE
 
@@ -59,12 +60,15 @@ def log_events() -> Iterator[str]:
         yield f"event {event}"
 
 
-def test_all_that_users_rely_on_is_still_there(program: pathlib.Path, shared_node: Node) -> None:
+def test_all_that_users_rely_on_is_still_there(
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster]) -> None:
+    # The recorded messages hold the versions of one shard and the address of one node.
+    node = make_cluster(1, ONE_SHARD).start().nodes[0]
     client = program.with_name("flotilla")
-    found = {*flags_of(program), *flags_of(client), *messages_of(client, shared_node),
-             *metrics_of(shared_node), *log_events()}
-    shared_node.terminate()
-    found.update(files_of(shared_node))
+    found = {*flags_of(program), *flags_of(client), *messages_of(client, node),
+             *metrics_of(node), *log_events()}
+    node.terminate()
+    found.update(files_of(node))
     promised = set(GOLDEN.read_text().splitlines())
     if os.environ.get("FLOTILLA_UPDATE_GOLDEN"):
         GOLDEN.write_text("".join(f"{line}\n" for line in sorted(promised | found)))

@@ -14,14 +14,16 @@ from typing import Any
 
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster, retry
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import SOURCE, api
 from resp import Wire, add_redis_ports
 from shell import Shell
 
 RECORDINGS = sorted((SOURCE / "tests/golden/releases").iterdir())
-FLAGS = ("--shards=2", "--log.segment-size=1MiB", "--log.flush-after=1MiB", "--log.budget=4MiB")
+# The recordings are kept in the repository, so they have one node, two shards and a short log.
+FLAGS = ("--shards=2", *NO_BALANCER, "--log.segment-size=1MiB", "--log.flush-after=1MiB",
+         "--log.budget=4MiB")
 # A restored key expires at its old wall time, which must be far ahead whenever the test runs.
 TTL_DAYS = 30_000
 ADMINISTRATOR = "FLOTILLA_USER=root FLOTILLA_PASSWORD=password-of-root"

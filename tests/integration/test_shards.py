@@ -7,7 +7,7 @@ import threading
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import retry
+from chaos.clusters.grpc_cluster import NO_BALANCER, ONE_SHARD, retry
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
 
@@ -108,14 +108,21 @@ class Writer:
 
 
 @pytest.fixture
+def cluster(make_cluster):
+    """Every write meets the shard that is split and moved, and replicas stay where they are put."""
+    return make_cluster(flags=ONE_SHARD).start()
+
+
+@pytest.fixture
 def newcomer(add_node, cluster):
     """A fourth node, without a replica."""
-    return add_node(4, cluster.nodes, ["--initial-nodes=3"]).start()
+    return add_node(4, cluster.nodes, ["--initial-nodes=3", *ONE_SHARD]).start()
 
 
 def test_a_shard_is_split_and_moved_and_nothing_is_lost(program, cluster, newcomer):
     operator = Operator(program, [cluster.nodes[0]])
     wait_until(lambda: newcomer.has_logged("cluster_joined"), "the newcomer joins")
+    cluster.wait_until_operable()
     with Writer(cluster.nodes) as writer:
         writer.wait_for_more()
         split = operator.run("split", 1)
@@ -167,7 +174,7 @@ def test_replicas_come_and_go(program, cluster, newcomer):
 def test_what_cannot_be_done_is_refused_with_a_reason(program, shared_cluster):
     operator = Operator(program, shared_cluster.nodes)
     for args, code, why in (
-            (("split", 9), 3, "there is no shard 9"),
+            (("split", 99), 3, "there is no shard 99"),
             (("split", 1, "--at", 0), 2, "does not cut"),
             (("transfer", 1, 7), 1, "node 7 has no vote"),
             (("add-replica", 1, 7), 3, "node 7 does not answer"),
@@ -179,18 +186,19 @@ def test_what_cannot_be_done_is_refused_with_a_reason(program, shared_cluster):
         assert why in done.stderr
 
 
-def test_any_node_names_the_leader(shared_cluster):
-    follower = shared_cluster.followers()[0]
+def test_any_node_names_the_leader(make_cluster):
+    cluster = make_cluster(flags=NO_BALANCER).start()
+    follower = cluster.followers()[0]
     with pytest.raises(grpc.RpcError) as caught:
         follower.admin.ChangeMembership(
             api.cluster.ChangeMembershipRequest(shard_id=1, remove_node_ids=[2]), timeout=5)
     error = error_of(caught.value)
     assert error.reason == api.error.REASON_NOT_LEADER
-    assert error.route.leader_address == shared_cluster.leader().client
+    assert error.route.leader_address == cluster.leader().client
 
 
 def test_a_scan_finds_also_what_the_asked_node_does_not_have(make_cluster):
-    cluster = make_cluster(flags=("--shards=6", "--replicas=1")).start()
+    cluster = make_cluster(flags=["--replicas=1"]).start()
     keys = [b"s%03d" % number for number in range(60)]
     for key in keys:
         request = api.kv.PutRequest(key=key, value=b"v")

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from chaos.clusters import network_cluster
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, retry
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 from own_network import enter, needs_root, run
@@ -24,7 +24,8 @@ def _network():
 
 @pytest.fixture(name="cluster")
 def _cluster(program, tmp_path):
-    cluster = GrpcCluster(program, tmp_path, planner=network_cluster.plan)
+    # All large messages must go one way, from one leader.
+    cluster = GrpcCluster(program, tmp_path, flags=ONE_SHARD, planner=network_cluster.plan)
     with network_cluster.NetworkCluster(cluster.nodes, cluster.nodes[0].flags):
         yield cluster
 

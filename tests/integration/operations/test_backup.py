@@ -1,4 +1,7 @@
-"""A backup brings back what a cluster held at some time, or says why it cannot."""
+"""A backup brings back what a cluster held at some time, or says why it cannot.
+
+Tests of single files, logs and refusals use one node with few shards.
+"""
 
 import datetime
 import itertools
@@ -13,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, open_session, retry
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 from resp import Wire, add_redis_ports
@@ -58,8 +61,8 @@ def site(program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
          tmp_path: pathlib.Path) -> MakeSite:
     numbers = itertools.count()
 
-    def make(shards: int, *flags: str, size: int = 1) -> Site:
-        cluster = make_cluster(size, [f"--shards={shards}", *flags], tmp_path / f"{next(numbers)}")
+    def make(*flags: str, size: int = 3) -> Site:
+        cluster = make_cluster(size, flags, tmp_path / f"{next(numbers)}")
         return Site(program, cluster, tmp_path)
 
     return make
@@ -80,7 +83,7 @@ def now() -> str:
 
 
 def test_keys_versions_expiry_and_hashes_reach_other_shards(site: MakeSite) -> None:
-    old, new = site(4), site(3)
+    old, new = site(), site("--shards=5")
     old.run(f"{FILL} && flotilla put lease x --ttl 1h && flotilla del k7 && flotilla incr n")
     redis = Wire(old.redis_port)
     for number in range(40):
@@ -99,8 +102,8 @@ def test_keys_versions_expiry_and_hashes_reach_other_shards(site: MakeSite) -> N
 
 
 def test_a_retry_in_the_new_cluster_takes_effect_once(site: MakeSite) -> None:
-    old, new = site(1), site(3)
-    token = retry(lambda: old.kv.OpenSession(api.kv.OpenSessionRequest(), timeout=5)).session_token
+    old, new = site(), site("--shards=3", size=1)
+    token = open_session(old.node, b"n")
 
     def increment(where: Site, sequence: int) -> Any:
         header = api.kv.RequestHeader(session_token=token, sequence=sequence)
@@ -116,7 +119,7 @@ def test_a_retry_in_the_new_cluster_takes_effect_once(site: MakeSite) -> None:
 
 
 def test_a_pipe_and_a_prefix(site: MakeSite) -> None:
-    old, new = site(2), site(1)
+    old, new = site(), site()
     old.run(f"{FILL} && flotilla backup create - >b.tar && mkdir b && tar xf b.tar -C b")
     assert old.backup("verify b")["keys"] == 2000
     assert "cut off" in new.run("head -c -1100 b.tar | flotilla backup restore -", 1).stderr
@@ -127,7 +130,8 @@ def test_a_pipe_and_a_prefix(site: MakeSite) -> None:
 def test_every_chosen_time_is_one_moment_of_all_shards(
         site: MakeSite, ended: list["subprocess.Popen[str]"]) -> None:
     """One writer numbers its keys, so a moment is a run of numbers without a gap."""
-    old = site(3, size=3)
+    old = site()
+    old.cluster.wait_until_operable()
     old.backup("create b")
     ended.append(old.begin("backup create b --follow --interval 300ms"))
     written = [0]
@@ -158,7 +162,7 @@ def test_every_chosen_time_is_one_moment_of_all_shards(
     end = now()
     wait_until(lambda: old.backup("list b")["to"][:26] > end[:26], "the backup has caught up")
     for least, time, most in moments:
-        new = site(2)
+        new = site("--shards=2", size=1)
         new.backup(f"restore b --at {time}")
         numbers = sorted(map(int, new.records()))
         assert numbers == list(range(len(numbers)))
@@ -166,7 +170,7 @@ def test_every_chosen_time_is_one_moment_of_all_shards(
 
 
 def test_a_second_backup_copies_only_what_is_new(site: MakeSite) -> None:
-    old = site(1)
+    old = site()
     old.run(BALLAST)
     assert old.backup("create b")["copied_bytes"] > 6_000_000
     old.run("flotilla put one more")
@@ -175,7 +179,7 @@ def test_a_second_backup_copies_only_what_is_new(site: MakeSite) -> None:
 
 
 def test_a_gap_in_the_log_costs_only_the_new_tables(site: MakeSite) -> None:
-    old = site(1, "--log.segment-size=1MiB")
+    old = site("--shards=1", "--log.segment-size=1MiB", size=1)
     old.run(BALLAST)
     old.backup("create b")
     old.run("flotilla put one more")
@@ -202,7 +206,7 @@ def test_a_gap_in_the_log_costs_only_the_new_tables(site: MakeSite) -> None:
 
 
 def test_a_replica_that_is_cut_off_gives_no_second_checkpoint(site: MakeSite) -> None:
-    old = site(1, "--log.segment-size=1MiB", "--log.budget=4MiB", "--balance=false", size=3)
+    old = site(*ONE_SHARD, "--log.segment-size=1MiB", "--log.budget=4MiB")
     old.run("flotilla put one value && flotilla backup create b")
     # The leader has given the checkpoint. With TLS it reaches no peer, but still answers the tool.
     source = old.cluster.leader()
@@ -226,7 +230,7 @@ def test_a_replica_that_is_cut_off_gives_no_second_checkpoint(site: MakeSite) ->
 
 def test_a_throttled_backup_outlives_its_node(
         site: MakeSite, ended: list["subprocess.Popen[str]"]) -> None:
-    old = site(1, size=3)
+    old = site(*ONE_SHARD)
     old.run(BALLAST)
     began = datetime.datetime.now()
     ended.append(old.begin("backup create b --rate 3MB"))
@@ -242,7 +246,7 @@ def test_a_throttled_backup_outlives_its_node(
 
 
 def test_damage_is_found_before_the_cluster_is_touched(site: MakeSite) -> None:
-    old, new = site(2), site(1)
+    old, new = site("--shards=2", size=1), site("--shards=1", size=1)
     old.run(FILL)
     first = old.backup("create b")["time"]
     old.run("flotilla put late 1")
@@ -263,7 +267,7 @@ def test_damage_is_found_before_the_cluster_is_touched(site: MakeSite) -> None:
 
 
 def test_wrong_places_are_refused(site: MakeSite) -> None:
-    old, other = site(1), site(4)
+    old, other = site("--shards=1", size=1), site("--shards=4", size=1)
     old.run("flotilla put k v && flotilla backup create b && mkdir papers && touch papers/letter")
     assert "other files" in old.refusal("create papers")
     assert "another cluster" in other.refusal("create b")
@@ -276,7 +280,7 @@ def test_wrong_places_are_refused(site: MakeSite) -> None:
 
 
 def test_an_interrupted_restore_serves_nobody_and_is_run_again(site: MakeSite) -> None:
-    old, new = site(2), site(2)
+    old, new = site("--shards=2", size=1), site("--shards=2", size=1)
     # The restore looks at the second shard before it begins, and dies of the first one's size.
     old.run(f"{FILL} && head -c 900000 /dev/zero | flotilla put {{b}} && flotilla backup create b")
     new.run("ulimit -c 0 -f 500; flotilla backup restore b; exit $?", 153)
@@ -289,7 +293,7 @@ def test_an_interrupted_restore_serves_nobody_and_is_run_again(site: MakeSite) -
 
 
 def test_a_cluster_that_was_put_back_is_refused(site: MakeSite) -> None:
-    old = site(1)
+    old = site("--shards=1", size=1)
     node = old.cluster.nodes[0]
 
     def while_stopped(command: str) -> None:
@@ -306,7 +310,7 @@ def test_a_cluster_that_was_put_back_is_refused(site: MakeSite) -> None:
 
 
 def test_the_throttle_covers_the_logs_of_all_shards(site: MakeSite) -> None:
-    old = site(8)
+    old = site()
     old.run(f"flotilla backup create b && {BALLAST}")
     began = datetime.datetime.now()
     assert old.backup("create b --rate 1500kB")["copied_bytes"] > 6_000_000
@@ -314,14 +318,14 @@ def test_the_throttle_covers_the_logs_of_all_shards(site: MakeSite) -> None:
 
 
 def test_lower_limits_are_refused_while_the_cluster_still_serves(site: MakeSite) -> None:
-    old, new = site(1), site(2, "--max-value-size=64KiB")
+    old, new = site("--shards=1", size=1), site("--shards=2", "--max-value-size=64KiB", size=1)
     old.run("flotilla put k v && flotilla backup create b")
     assert "--max-value-size 1048576" in new.refusal("restore b")
     new.run(FILL)
 
 
 def test_a_signal_takes_the_scratch_folder_along(site: MakeSite) -> None:
-    old = site(1)
+    old = site("--shards=1", size=1)
     with subprocess.Popen(["flotilla", "backup", "verify", "-"], env=old.environment,
                           stdin=subprocess.PIPE) as verify:
         wait_until(lambda: list(old.folder.glob("flotilla-backup.*/unpacked/LOCK")), "it reads")
@@ -331,7 +335,7 @@ def test_a_signal_takes_the_scratch_folder_along(site: MakeSite) -> None:
 
 
 def test_guarded_keys_stay_guarded(site: MakeSite) -> None:
-    old, new = site(2), site(1)
+    old, new = site(), site()
     root = "FLOTILLA_USER=root FLOTILLA_PASSWORD=secret-word"
     ada = "FLOTILLA_USER=ada FLOTILLA_PASSWORD=other-word"
     old.run(f"{FILL} && echo secret-word | flotilla user add root --role admin && "
@@ -347,7 +351,7 @@ def test_guarded_keys_stay_guarded(site: MakeSite) -> None:
 
 
 def test_users_reach_a_cluster_that_had_some_before(site: MakeSite) -> None:
-    old, new = site(1), site(16, size=3)
+    old, new = site("--shards=1", size=1), site()
     root = "FLOTILLA_USER=root FLOTILLA_PASSWORD=secret-word"
     old.run("flotilla put k v && flotilla role add crew --read k && "
             "echo secret-word | flotilla user add root --role admin && "
@@ -363,7 +367,7 @@ def test_users_reach_a_cluster_that_had_some_before(site: MakeSite) -> None:
 
 def test_an_idle_follower_adds_no_files_and_is_pruned_while_it_runs(
         site: MakeSite, ended: list["subprocess.Popen[str]"]) -> None:
-    old, new = site(16, size=3), site(1)
+    old, new = site(), site("--shards=1", size=1)
     folder = old.folder / "b"
     old.run("flotilla put lease x --ttl 30d && flotilla backup create b")
     ended.append(old.begin("backup create b --follow --interval 200ms"))

@@ -10,7 +10,7 @@ import tarfile
 import time
 from collections.abc import Callable
 
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import GrpcCluster, knows_no_leader, retry
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
@@ -65,13 +65,7 @@ def test_dead_and_frozen_nodes_cost_one_timeout_and_are_listed(
     wait_until(lambda: len(alive.status().directory.nodes) == 3, "the directory lists all")
     frozen.process.send_signal(signal.SIGSTOP)
     dead.kill()
-
-    def misses_the_majority() -> bool:
-        # Each shard that the node leads notices that at a time of its own.
-        status = alive.status()
-        return not any(group.leader_node_id for group in (status.directory, *status.replicas))
-
-    wait_until(misses_the_majority, "the majority is missed")
+    wait_until(lambda: knows_no_leader(alive), "the majority is missed")
     began = time.monotonic()
     said = shell.run("flotilla --timeout 3s debug bundle out.tar").stdout
     assert time.monotonic() - began < 3 * 3

@@ -1,7 +1,5 @@
 """A node says so when one of its settings differs from what its cluster was founded with."""
 
-from collections.abc import Callable
-
 import grpc
 import pytest
 
@@ -16,9 +14,7 @@ def warnings_of(node: Node) -> dict[str, tuple[int, int]]:
             if line["event"] == "setting_fixed_at_founding"}
 
 
-def test_a_restarted_node_and_a_new_one_name_what_differs(
-        make_cluster: Callable[..., GrpcCluster]) -> None:
-    cluster = make_cluster(flags=["--shards=16"]).start()
+def test_a_restarted_node_and_a_new_one_name_what_differs(cluster: GrpcCluster) -> None:
     assert not any(warnings_of(node) for node in cluster.nodes)
     changed = ["--shards=4", "--replicas=5", "--max-key-size=1KiB", "--max-value-size=3MiB",
                "--max-command-size=8MiB"]

@@ -16,13 +16,14 @@ from typing import Any
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import NO_BALANCER, ONE_SHARD, GrpcCluster, retry
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 from shell import Shell
 
-BALANCED = ("--balance=true", "--shards=4")
+# Every shard grows back by two snapshots, which a test must wait for.
+FEW_SHARDS = ("--shards=4",)
 MakeCluster = Callable[..., GrpcCluster]
 Json = dict[str, Any]
 
@@ -112,7 +113,7 @@ def await_catching_up(node: Node, other: Node) -> None:
 
 def test_one_of_three_nodes_brings_back_all_that_the_report_promises(
         make_cluster: MakeCluster, tool: Tool, add_node: Callable[..., Node]) -> None:
-    cluster = make_cluster(flags=(*BALANCED, "--test.lose-unsynced")).start()
+    cluster = make_cluster(flags=(*FEW_SHARDS, "--test.lose-unsynced")).start()
     survivor, *lost = cluster.nodes
     writer = Writer(lost[0])
     writer.start()
@@ -141,7 +142,7 @@ def test_one_of_three_nodes_brings_back_all_that_the_report_promises(
     assert not tool.recover(survivor.data, "--apply", "--lost", "2,3")["needed"]
 
     wait_until(survivor.start().is_ready, "the survivor serves")
-    newcomers = [add_node(number, [survivor], BALANCED).start() for number in (4, 5)]
+    newcomers = [add_node(number, [survivor], FEW_SHARDS).start() for number in (4, 5)]
     for node in lost:
         tool.run("--endpoints", survivor.client, "node", "remove", node.number)
     wait_until(lambda: tool.tolerates_a_failure(survivor), "the shards have grown back", 120)
@@ -171,7 +172,7 @@ def test_lost_nodes_that_come_back_stop(cluster: GrpcCluster, tool: Tool) -> Non
 
 def test_copies_of_a_folder_leave_the_cluster_alone(
         make_cluster: MakeCluster, add_node: Callable[..., Node], tool: Tool) -> None:
-    cluster = make_cluster(flags=("--shards=16",)).start()
+    cluster = make_cluster().start()
     original = cluster.nodes[2]
     original.kill()
     plain, recovered = (add_node(place, cluster.nodes, ["--node-id=3"]) for place in (4, 5))
@@ -190,7 +191,7 @@ def test_copies_of_a_folder_leave_the_cluster_alone(
 
 def test_a_damaged_replica_is_passed_over_and_surveys_carry_the_plan(
         make_cluster: MakeCluster, tool: Tool, tmp_path: pathlib.Path) -> None:
-    cluster = make_cluster().start()
+    cluster = make_cluster(flags=ONE_SHARD).start()
     put(cluster.leader(), "k")
     for node in cluster.nodes:
         retry(lambda: node.kv.Get(api.kv.GetRequest(key=b"k"), timeout=5))
@@ -216,7 +217,7 @@ def test_a_damaged_replica_is_passed_over_and_surveys_carry_the_plan(
 
 def test_a_shard_of_which_nothing_is_left_needs_its_own_consent(
         make_cluster: MakeCluster, tool: Tool) -> None:
-    cluster = make_cluster(flags=("--shards=3", "--replicas=1")).start()
+    cluster = make_cluster(flags=("--shards=3", "--replicas=1", *NO_BALANCER)).start()
     keys = [f"key{number}" for number in range(30)]
     for key in keys:
         put(cluster.nodes[0], key)
@@ -240,7 +241,7 @@ def test_a_cluster_whose_users_are_lost_stays_closed_until_their_copies_are_remo
         make_cluster: MakeCluster, tool: Tool, program: pathlib.Path,
         tmp_path: pathlib.Path) -> None:
     cluster = make_cluster(size=2, flags=("--shards=2", "--replicas=1", "--tls.mode=accept",
-                                          f"--tls.dir={tmp_path}/certs"))
+                                          f"--tls.dir={tmp_path}/certs", *NO_BALANCER))
     # Node N has the N-th half of the ring.
     lost = cluster.nodes[slot_of("system") // 8192]
     survivor, = (node for node in cluster.nodes if node is not lost)

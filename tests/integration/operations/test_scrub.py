@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, retry
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
@@ -73,7 +73,7 @@ def restart_damaged(cluster: GrpcCluster, damage: dict[int, bytes], interval: st
 @pytest.fixture
 def flushed(make_cluster: Callable[..., GrpcCluster]) -> GrpcCluster:
     """Three nodes that have the marked key in a table, and do not compare yet."""
-    cluster = make_cluster(3, ["--log.flush-after=1MiB", "--scrub.interval=0s"]).start()
+    cluster = make_cluster(3, [*ONE_SHARD, "--log.flush-after=1MiB", "--scrub.interval=0s"]).start()
     leader = cluster.leader()
     for i in range(MARKED + 1):
         put(leader, i)
