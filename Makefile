@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-all test-asan test-tsan lint format sim mutants \
            up down compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
-           console-pictures \
+           console-pictures sim-coverage \
            bench bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
            backup-test security-test upgrade-test clean
 .PHONY: help $(targets)
@@ -26,6 +26,7 @@ help:
 	@echo 'make console-pictures  take the pictures of docs/console.md anew'
 	@echo 'make format        format all C++ files'
 	@echo 'make sim           simulate fresh seeds (SEEDS=500), or one (SEED=n) with its trace'
+	@echo 'make sim-coverage  which lines of the store and the client the simulator never runs'
 	@echo 'make fuzz          feed the parsers with mutated inputs (ROUNDS=200000, SEED=n, ONLY=name)'
 	@echo 'make mutants       plant bugs, one at a time: the simulator must find each (ONLY=name)'
 	@echo 'make chaos         break real nodes under load, judge the answers, draw a report'

@@ -25,6 +25,9 @@ set(CMAKE_INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
 set(CMAKE_CXX_FLAGS_SANITIZE "-O1 -g1 -fno-omit-frame-pointer")
+# Relocated counters can live in a mapped file, so a child that aborts or calls _exit counts too.
+string(JOIN " " CMAKE_CXX_FLAGS_COVERAGE -O0 -fprofile-instr-generate -fcoverage-mapping
+       -fcoverage-compilation-dir=. -mllvm -runtime-counter-relocation -Qunused-arguments)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
@@ -54,7 +57,7 @@ check_pie_supported()
 add_link_options(-Wl,-z,relro,-z,now,-z,noexecstack)
 if(NOT FLOTILLA_SANITIZE)
   add_compile_options(-fstack-protector-strong -fstack-clash-protection -Wformat-security
-                      $<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2>)
+                      $<$<NOT:$<CONFIG:Debug,Coverage>>:-D_FORTIFY_SOURCE=2>)
 endif()
 
 # Paths in assertions and debug information are relative to the source tree, however the compiler
