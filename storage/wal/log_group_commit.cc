@@ -1,6 +1,7 @@
 #include "storage/wal/log_group_commit.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/check.h"
@@ -15,6 +16,9 @@ namespace {
 
 // What is rewritten is held in memory; a group with more than this has to be compacted instead.
 constexpr uint64_t kRewriteBytesMax = 256ull << 20;
+// Entries count as lost once they were unreadable for this long, at this many tries.
+constexpr Duration kUnreadableFor = std::chrono::minutes(1);
+constexpr uint64_t kUnreadableTries = 10;
 
 void LogRecovery(const RecoveredLog& log, Logger& logger) {
   logger.Info("log_recovered", {{"segments", log.segments.size()},
@@ -55,6 +59,7 @@ GroupCommitLog::GroupCommitLog(const LogOptions& options, Disk& disk, Clock& clo
                                RecoveredLog recovered)
     : options_(options),
       disk_(disk),
+      clock_(clock),
       logger_(logger),
       groups_(std::move(recovered.groups)),
       segments_(std::move(recovered.segments)),
@@ -315,14 +320,31 @@ void GroupCommitLog::FinishRewrite(Rewrites::Ready rewrite,
     WantCensus();
     superseded_ = true;
   } else {
-    logger_.Error("log_rewrite_failed",
-                  {{"group", rewrite.group}, {"error", StdView(read.status().message())}});
+    OnRewriteFailed(rewrite.group, read.status());
+    if (writer_.failed()) return;
   }
   for (Task& durable : rewrites_.Finish(rewrite.group)) {
     writer_.queue().Open();
     writer_.AddSynced(std::move(durable), 0);
   }
   Submit();
+}
+
+// Unreadable entries usually go with the next compaction, or when their replica is replaced. In a
+// group without a majority they stay, and hold every later segment until the disk is full. Recovery
+// knows how to give them up, and can tell a bad sector from a disk in trouble: so the log ends.
+void GroupCommitLog::OnRewriteFailed(ShardId id, const absl::Status& why) {
+  FailedRewrites& failed = failed_rewrites_[id];
+  if (const Lsn oldest = groups_.at(id).OldestLsn(); failed.oldest != oldest) {
+    failed = {.oldest = oldest, .first = clock_.Now()};
+    logger_.Error("log_rewrite_failed", {{"group", id}, {"error", StdView(why.message())}});
+  }
+  if (!absl::IsDataLoss(why)) return;
+  const bool lost =
+      ++failed.count >= kUnreadableTries && clock_.Now() >= failed.first + kUnreadableFor;
+  if (lost && (segments_.bytes() / 2 > options_.budget_bytes || writer_.disk_full())) {
+    writer_.Fail(Annotate(why, "unreadable entries keep the log from shrinking until a restart"));
+  }
 }
 
 LogStatus GroupCommitLog::Status() const {

@@ -39,6 +39,12 @@ class GroupCommitLog : public Log {
 
  private:
   struct Read;
+  // The failed rewrites of a group, since its oldest record last changed.
+  struct FailedRewrites {
+    Lsn oldest;
+    MonoTime first;
+    uint64_t count = 0;
+  };
 
   void Record(ShardId id, const AppendRecord& record, Task durable);
   void Record(ShardId id, CompactRecord record, Task durable);
@@ -63,9 +69,11 @@ class GroupCommitLog : public Log {
   void FinishRead(Read& read);
   void StartReadyRewrites();
   void FinishRewrite(Rewrites::Ready rewrite, absl::StatusOr<std::vector<raft::Entry>> read);
+  void OnRewriteFailed(ShardId id, const absl::Status& why);
 
   const LogOptions options_;
   Disk& disk_;
+  Clock& clock_;
   Logger& logger_;
   // Ordered, so that the order in which groups are reported is independent of memory addresses.
   std::map<ShardId, LogGroup> groups_;
@@ -73,6 +81,7 @@ class GroupCommitLog : public Log {
   // The newest damaged segment that recovery found. Its groups are rewritten to newer segments.
   const SegmentNumber last_damaged_;
   Rewrites rewrites_;
+  std::map<ShardId, FailedRewrites> failed_rewrites_;
   bool writes_censuses_ = options_.census;
   // A batch from here on is to hold a census.
   Lsn next_census_{1};

@@ -64,6 +64,8 @@ class LogWriter {
   // Submits, and vouches for the last batch at once. Runs `done` when all is written, or when what
   // is left cannot be because the disk is full.
   void Close(Task done);
+  // Drops what is queued, accepts nothing more, and reports `status` as fatal.
+  void Fail(const absl::Status& status);
 
   Lsn durable_lsn() const { return durable_lsn_; }
   // The first needed segment according to the last durable batch. Earlier ones may be released.
@@ -90,7 +92,6 @@ class LogWriter {
   void StartWrite();
   void OnWritten();
   void ContinueClosing();
-  void Fail(const absl::Status& status);
 
   void ArmMarker(MonoTime when);
   void OnMarkerDue();

@@ -205,6 +205,57 @@ TEST_F(LogFaultsTest, AnUnreadableDiskIsNoEmptyLog) {
   EXPECT_TRUE(rig_.HasRecovered(kGroup));
 }
 
+// Nobody compacts or replaces the group, as when it has lost its majority.
+class LogUnreadableEntryTest : public LogFaultsTest {
+ protected:
+  void SetUp() override {
+    rig_.options().budget_bytes = 4 * rig_.options().segment_bytes;
+    Start();
+    ASSERT_TRUE(rig_.Append(kOther, Create()));
+    ASSERT_TRUE(rig_.Append(kGroup, Append(1, 1)));
+    ASSERT_TRUE(rig_.disk().LoseSector(rig_.Segments().front(), 3 * kLogBlockBytes).ok());
+  }
+  // Shrinks the log once a second, as a node does, and perhaps writes to the other group.
+  void ShrinkFor(int seconds, bool writes) {
+    for (; seconds > 0 && rig_.fatal().empty(); --seconds) {
+      if (writes) rig_.Append(kOther, Vote(++term_, 1));
+      for (const ShardId group : rig_.log().GroupsPinningOldest()) rig_.Rewrite(group);
+      rig_.RunFor(std::chrono::seconds(1));
+    }
+  }
+
+  uint64_t term_ = 1;
+};
+
+TEST_F(LogUnreadableEntryTest, EndsTheLogInsteadOfPinningItAndTheRestartFreesIt) {
+  ShrinkFor(55, true);
+  EXPECT_TRUE(rig_.fatal().empty());
+  ShrinkFor(60, true);
+  ASSERT_EQ(rig_.fatal().size(), 1u);
+  rig_.Kill();
+  ASSERT_TRUE(rig_.Open().ok());
+  EXPECT_TRUE(rig_.recovered(kGroup).suspect);
+  EXPECT_FALSE(rig_.recovered(kOther).suspect);
+  ShrinkFor(5, true);
+  EXPECT_LE(rig_.log().Status().bytes, rig_.options().budget_bytes + rig_.options().segment_bytes);
+}
+
+TEST_F(LogUnreadableEntryTest, IsHarmlessOnceItIsCompacted) {
+  ShrinkFor(55, true);
+  ASSERT_TRUE(rig_.Append(kGroup, Compact(1)));
+  ShrinkFor(120, true);
+  EXPECT_TRUE(rig_.fatal().empty());
+}
+
+TEST_F(LogUnreadableEntryTest, IsHarmlessWhileTheLogStaysNearItsBudget) {
+  while (rig_.log().GroupsPinningOldest().empty()) ShrinkFor(1, true);
+  for (int second = 0; second < 120; ++second) {
+    ASSERT_TRUE(rig_.Rewrite(kGroup));
+    rig_.RunFor(std::chrono::seconds(1));
+  }
+  EXPECT_TRUE(rig_.fatal().empty());
+}
+
 TEST_F(LogFaultsTest, TheFolderOfAnotherNodeOrLifeIsRefused) {
   Start();
   rig_.Kill();
