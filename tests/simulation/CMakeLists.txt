@@ -123,6 +123,7 @@ flotilla_library(simulation_worlds
     cluster/oracle/watched_engine.cc
     cluster/oracle/watched_node.cc
     cluster/promptness.cc
+    cluster/refused_sends.cc
     cluster/world/cluster_run.cc
     cluster/world/cluster_world_options.cc
     cluster/world/convergence_check.cc
@@ -133,6 +134,7 @@ flotilla_library(simulation_worlds
     cluster/world/leftover_check.cc
     cluster/world/library_clients.cc
     cluster/world/liveness_faults.cc
+    cluster/world/log_audit.cc
     cluster/world/machine_loss.cc
     cluster/world/member_changer.cc
     cluster/world/operation_requester.cc
@@ -140,6 +142,7 @@ flotilla_library(simulation_worlds
     cluster/world/removal_check.cc
     cluster/world/replica_facts.cc
     cluster/world/shard_splitter.cc
+    cluster/world/slow_log_reads.cc
     cluster/world/standstill_check.cc
     cluster/world/supervisor.cc
     faults/fault_chain.cc
@@ -182,6 +185,7 @@ flotilla_library(simulation_worlds
     cluster/oracle/watched_node.h
     cluster/oracle/watched_transport.h
     cluster/promptness.h
+    cluster/refused_sends.h
     cluster/world/cluster_run.h
     cluster/world/cluster_world_options.h
     cluster/world/convergence_check.h
@@ -192,6 +196,7 @@ flotilla_library(simulation_worlds
     cluster/world/leftover_check.h
     cluster/world/library_clients.h
     cluster/world/liveness_faults.h
+    cluster/world/log_audit.h
     cluster/world/machine_loss.h
     cluster/world/member_changer.h
     cluster/world/operation_requester.h
@@ -199,6 +204,7 @@ flotilla_library(simulation_worlds
     cluster/world/removal_check.h
     cluster/world/replica_facts.h
     cluster/world/shard_splitter.h
+    cluster/world/slow_log_reads.h
     cluster/world/standstill_check.h
     cluster/world/supervisor.h
     faults/fault_chain.h

@@ -73,6 +73,10 @@ constexpr std::string_view kClusterMarks[] = {
     "client.scan_resumed",
     "client.session_lost",
     "client.txn",
+    "check.hand_over",
+    "check.read_at_replica",
+    "check.refused_write",
+    "check.rewritten_entries",
     "cluster.any_replica_read",
     "cluster.fatal",
     "cluster.leader_elected",
@@ -94,6 +98,7 @@ constexpr std::string_view kClusterMarks[] = {
     "cluster.promptness_judged",
     "cluster.restarted_in_turn",
     "cluster.states_compared",
+    "cluster.stopped_amid_write",
     "cluster.stopped_in_order",
     "cluster.lost_for_good",
     "cluster.lost_minority",
@@ -108,6 +113,7 @@ constexpr std::string_view kClusterMarks[] = {
     "disk.no_space",
     "disk.read_error",
     "disk.short_write",
+    "disk.slow_log_read",
     "disk.sync_failed",
     "disk.torn",
     "disk.unsynced_lost",
@@ -149,6 +155,10 @@ constexpr std::string_view kClusterMarks[] = {
     "oracle.quorum_checked",
     "oracle.states_compared",
     "oracle.vote",
+    "refused.forwarded_write",
+    "refused.report",
+    "refused.snapshot",
+    "refused.write_answer",
 };
 
 double Seconds(Duration time) { return static_cast<double>(time.count()) * 1e-9; }

@@ -12,6 +12,7 @@
 #include "tests/simulation/cluster/fault_atlas.h"
 #include "tests/simulation/cluster/oracle/state_witness.h"
 #include "tests/simulation/cluster/promptness.h"
+#include "tests/simulation/cluster/world/log_audit.h"
 #include "tests/simulation/cluster/world/removal_check.h"
 #include "tests/simulation/faults/fault_chain.h"
 #include "tests/simulation/faults/nemesis.h"
@@ -87,10 +88,13 @@ ClusterWorld::ClusterWorld(uint64_t seed, const ClusterWorldOptions& options, st
       std::make_unique<Promptness>(run_.world, *run_.host, run_.options.client.workload.AllKeys(),
                                    [this] { return supervisor_.core(); });
   CheckStateRemovals(run_);
+  AuditLogs(run_);
   run_.faults.Add("loss", run_.options.loss_interval,
                   [this](Random& random) { loss_.LoseSomeMachine(random); });
   run_.faults.Add("client", run_.options.client_fault_interval,
                   [this](Random& random) { clients_.DisturbClient(random); });
+  run_.faults.Add("refused sends", run_.options.refused_sends_interval,
+                  [this](Random& random) { callers_.RefuseSendsUnderLoad(random); });
 }
 
 ClusterWorld::~ClusterWorld() {
@@ -105,6 +109,7 @@ RunResult ClusterWorld::Run() {
   if (!run_.record.failed()) {
     clients_.StartClients();
     callers_.StartCallers();
+    slow_log_reads_.Start(run_.world.now() + run_.options.safety_time);
     run_.faults.Start();
     EachTime(run_.options.transfer_interval, [this] { member_changer_.OneTransfer(); });
     EachTime(run_.options.membership_interval, [this] { member_changer_.ChangeSomeMembership(); });
@@ -125,11 +130,11 @@ RunResult ClusterWorld::Run() {
   if (run_.options.atlas.beyond) {
     AwaitHaltOrRecovery();
   } else if (liveness_faults_.LoseMinority() && clients_.AwaitFinalCalls() &&
-             convergence_.AwaitConvergence() && liveness_faults_.RestartInTurn() &&
-             liveness_faults_.OutliveMore() && operations_.CarryOutOperations() &&
-             convergence_.AwaitShortLogs() && standstill_.AwaitStandstill() &&
-             operations_.AwaitOperations() && clients_.AwaitFinalReads() &&
-             leftovers_.AwaitTidiness()) {
+             convergence_.AwaitConvergence() && convergence_.AwaitReadsAtEveryReplica() &&
+             liveness_faults_.RestartInTurn() && liveness_faults_.OutliveMore() &&
+             operations_.CarryOutOperations() && convergence_.AwaitShortLogs() &&
+             standstill_.AwaitStandstill() && operations_.AwaitOperations() &&
+             clients_.AwaitFinalReads() && leftovers_.AwaitTidiness()) {
     standstill_.StopSteadyLoad();
     CheckArcs();
     convergence_.CompareStates();

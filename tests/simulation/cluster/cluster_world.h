@@ -28,6 +28,7 @@
 #include "tests/simulation/cluster/world/operation_requester.h"
 #include "tests/simulation/cluster/world/promptness_judge.h"
 #include "tests/simulation/cluster/world/shard_splitter.h"
+#include "tests/simulation/cluster/world/slow_log_reads.h"
 #include "tests/simulation/cluster/world/standstill_check.h"
 #include "tests/simulation/cluster/world/supervisor.h"
 #include "tests/simulation/history/history.h"
@@ -71,6 +72,7 @@ class ClusterWorld {
   OperationRequester operations_{run_, shards_, supervisor_, runner_, convergence_, splitter_};
   LibraryClients clients_{run_, shards_, supervisor_, runner_, convergence_};
   DirectCallers callers_{run_, shards_};
+  SlowLogReads slow_log_reads_{run_, shards_};
   CoreHealer healer_{run_, shards_, supervisor_, promptness_judge_, clients_};
   LivenessFaults liveness_faults_{run_,         supervisor_,       runner_, loss_,
                                   convergence_, promptness_judge_, clients_};

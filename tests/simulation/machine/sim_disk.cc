@@ -39,6 +39,7 @@ class SimDisk::OpenFile : public File {
 
   absl::StatusOr<std::string> Read(uint64_t offset, size_t size) const override {
     FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kRead));
+    if (disk_.read_delay_) disk_.latency_ += disk_.read_delay_(path_);
     if (disk_.DrawFault(disk_.fail_next_read_, disk_.options_.read_error)) {
       ++disk_.counts_.read_errors;
       return IoError("read");
@@ -56,6 +57,7 @@ class SimDisk::OpenFile : public File {
 
   absl::Status Write(uint64_t offset, std::string_view data) override {
     FLOTILLA_RETURN_IF_ERROR(BeginWrite());
+    if (disk_.write_watcher_) disk_.write_watcher_(path_, offset, data);
     if (disk_.DrawFault(disk_.fail_next_write_, disk_.options_.write_error)) {
       ++disk_.counts_.write_errors;
       node_->image.Write(offset, data.substr(0, DrawShortWrite(disk_.random_, data.size())));

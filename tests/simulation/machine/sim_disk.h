@@ -128,6 +128,15 @@ class SimDisk : public Disk {
     tree_watcher_ = std::move(watcher);
   }
 
+  // `watcher` is shown each write to a file, also one that is about to fail.
+  using WriteWatcher =
+      std::function<void(const std::string& path, uint64_t offset, std::string_view bytes)>;
+  void WatchWrites(WriteWatcher watcher) { write_watcher_ = std::move(watcher); }
+  // `delay` is asked before each read of a file, and says what it costs on top of its latency.
+  void DelayReads(std::function<Duration(const std::string& path)> delay) {
+    read_delay_ = std::move(delay);
+  }
+
   // The time that calls cost since it was last asked.
   Duration TakeLatency();
   // Of all files that have a name.
@@ -179,6 +188,8 @@ class SimDisk : public Disk {
   Omen omen_;
   std::function<void()> died_;
   std::function<void(const std::string&)> tree_watcher_;
+  WriteWatcher write_watcher_;
+  std::function<Duration(const std::string&)> read_delay_;
   bool dead_ = false;
   bool fail_next_read_ = false;
   bool fail_next_write_ = false;

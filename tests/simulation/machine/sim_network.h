@@ -63,6 +63,10 @@ class SimNetwork {
   using Filter =
       std::function<bool(NodeIndex from, NodeIndex to, Channel channel, std::string& bytes)>;
 
+  // Stands for the queues of a node's transport: false refuses the envelope, and the node is told.
+  using SendGate =
+      std::function<bool(NodeIndex from, NodeIndex to, Channel channel, std::string_view envelope)>;
+
   // The world outlives the network.
   SimNetwork(SimWorld& world, NodeIndex nodes);
 
@@ -81,6 +85,11 @@ class SimNetwork {
   void SetLink(NodeIndex from, NodeIndex to, const LinkOptions& options);
   void SetAllLinks(const LinkOptions& options);
   void SetFilter(Filter filter) { filter_ = std::move(filter); }
+  void SetSendGate(SendGate gate) { gate_ = std::move(gate); }
+  // A transport asks this before it sends an envelope.
+  bool Accepts(NodeIndex from, NodeIndex to, Channel channel, std::string_view envelope) const {
+    return !gate_ || gate_(from, to, channel, envelope);
+  }
 
   // One direction of one link: messages vanish silently, those in flight too.
   void Block(NodeIndex from, NodeIndex to, bool blocked);
@@ -144,6 +153,7 @@ class SimNetwork {
   std::map<NodeIndex, Doom> doomed_;
   std::vector<Link> links_;
   Filter filter_;
+  SendGate gate_;
   NetworkCounts counts_;
 };
 

@@ -98,6 +98,7 @@ bool SimTransport::Send(NodeId to, node::PeerChannel channel, std::string bytes)
   const auto found = peers_.find(to);
   if (found == peers_.end() || !found->second.connected) return false;
   Peer& peer = found->second;
+  if (!network_.Accepts(self_, peer.machine, static_cast<Channel>(channel), bytes)) return false;
   std::string framed;
   framed.reserve(bytes.size() + 16);
   PutVarint(framed, peer.dial);

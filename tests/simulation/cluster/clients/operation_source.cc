@@ -38,6 +38,19 @@ Question OperationSource::Next() {
   return OfGroup(random_.Pick(options_.groups));
 }
 
+Question OperationSource::NextOfAllShards() {
+  if (std::exchange(verifies_delete_, false)) {
+    return {.operation = client::BatchGet{options_.registers}};
+  }
+  const uint64_t draw = random_.Below(6);
+  if (draw == 0) return ReadMany();
+  if (draw == 1) return Scan();
+  if (draw == 2) return {.operation = client::Scan{}};
+  verifies_delete_ = true;
+  const auto [first, last] = std::ranges::minmax(options_.registers);
+  return {.operation = client::DeleteRange{.range = {first, last + "~"}}};
+}
+
 ReadLevel OperationSource::DrawLevel() {
   return random_.Chance(1, 4) ? ReadLevel::kStale : ReadLevel::kLinearizable;
 }

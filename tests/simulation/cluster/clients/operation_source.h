@@ -30,6 +30,9 @@ class OperationSource {
       : options_(options), history_(history), random_(random), name_(name) {}
 
   Question Next();
+  // A call that goes to all shards. The one after a delete reads whether the keys are gone.
+  Question NextOfAllShards();
+  bool has_delete_to_verify() const { return verifies_delete_; }
 
   // One of a kind.
   Question Read(const std::string& key);
@@ -75,6 +78,7 @@ class OperationSource {
   Random random_;
   const uint32_t name_;
   uint32_t values_ = 0;
+  bool verifies_delete_ = false;
   // What was seen last of each key; nullopt: absent.
   std::map<std::string, std::optional<Seen>> seen_;
   std::optional<client::Operation> next_page_;

@@ -45,9 +45,20 @@ void SimClientWorker::Next() {
   resting_ = stopped_ && demands_.empty();
   if (resting_) return;
   if (stopped_) return Ask(Meet(demands_.front()));
+  if (surroundings_.options.idle_mean > Duration::zero() && !unsure_) {
+    return NextWhenIdleTimeIsOver();
+  }
   // Whoever writes on and on while nobody answers leaves a history behind that tells little.
   const bool waits = unsure_ && !random_.Chance(1, 20);
   Ask(waits ? source_.Read(random_.Pick(surroundings_.options.registers)) : source_.Next());
+}
+
+// The worker idles in short rests, so that it soon notices a stop.
+void SimClientWorker::NextWhenIdleTimeIsOver() {
+  const Duration now = surroundings_.world.now();
+  if (now < idle_until_ && !source_.has_delete_to_verify()) return Rest();
+  idle_until_ = now + random_.Exponential(surroundings_.options.idle_mean);
+  Ask(source_.NextOfAllShards());
 }
 
 Question SimClientWorker::Meet(const Demand& demand) {

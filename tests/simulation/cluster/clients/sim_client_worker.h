@@ -65,6 +65,7 @@ class SimClientWorker {
 
  private:
   void Next();
+  void NextWhenIdleTimeIsOver();
   void Rest();
   Question Meet(const Demand& demand);
 
@@ -86,6 +87,7 @@ class SimClientWorker {
 
   std::optional<Question> asked_;  // and not answered yet
   Duration invoked_{};
+  Duration idle_until_{};
   std::deque<Demand> demands_;
   // It does not know what became of its last write, and has heard nothing since.
   bool unsure_ = false;

@@ -32,6 +32,8 @@ struct WorkloadOptions {
   // Of what is written, now and then: some writes take several sectors of a disk.
   uint64_t long_value_bytes = 0;
   Duration think_mean = std::chrono::milliseconds(20);
+  // If set, the client is idle this long on average between calls, which all span shards.
+  Duration idle_mean{};
   Duration timeout = std::chrono::seconds(5);  // of a call, all tries together
 
   // What the cluster accepts; clients ask for more now and then, and must be refused.

@@ -12,7 +12,13 @@ ClusterRun::ClusterRun(uint64_t seed, const ClusterWorldOptions& run_options, st
       record(world, trace),
       network(world, options.machines() + options.clients),
       random(world.Stream("cluster world")),
-      faults(world, record, options.skipped_faults) {}
+      faults(world, record, options.skipped_faults),
+      sends({.world = world,
+             .network = network,
+             .machines = options.machines(),
+             .faults = faults,
+             .record = record,
+             .now = [this](NodeIndex node) { return host->machine(node).clock().Now(); }}) {}
 
 void ClusterRun::After(Duration delay, std::function<void()> task) {
   world.After(delay, EventKind::kWorld, kWorldNode, std::move(task));

@@ -15,6 +15,7 @@
 #include "tests/simulation/cluster/cut_at_snapshot.h"
 #include "tests/simulation/cluster/fault_atlas.h"
 #include "tests/simulation/cluster/promptness.h"
+#include "tests/simulation/cluster/refused_sends.h"
 #include "tests/simulation/cluster/world/cluster_world_options.h"
 #include "tests/simulation/faults/fault_chain.h"
 #include "tests/simulation/faults/fault_schedule.h"
@@ -45,6 +46,7 @@ struct ClusterRun {
   // ClusterWorld sets the host in its constructor and resets it in its destructor.
   std::unique_ptr<ClusterHost> host;
   FaultSchedule faults;
+  RefusedSends sends;
   // These six are valid once ClusterWorld is constructed.
   std::unique_ptr<Nemesis> nemesis;
   std::unique_ptr<FaultAtlas> atlas;

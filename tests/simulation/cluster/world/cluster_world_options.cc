@@ -167,6 +167,22 @@ void DrawEndings(Random& random, ClusterWorldOptions& options) {
   if (random.Chance(1, 3)) options.loss_interval = milliseconds(random.Between(500, 5'000));
 }
 
+// Draws what makes rare timings of the log, of sends and of shard maps common.
+void DrawRareTimings(Random& random, ClusterWorldOptions& options) {
+  if (random.Chance(1, 3)) {
+    options.refused_sends_interval = milliseconds(random.Between(300, 3'000));
+    options.refused_sends_mean = milliseconds(random.Between(100, 1'500));
+  }
+  if (random.Chance(1, 3)) {
+    options.slow_log_read_interval = milliseconds(random.Between(300, 2'000));
+    // A log rewrites its groups only while it is beyond its budget.
+    options.node.log.segment_bytes = random.Between(4, 12) * 4096;
+    options.node.log.budget_bytes = 4 * options.node.log.segment_bytes;
+  }
+  options.has_idle_client = options.split_interval > Duration::zero() || options.node.balance;
+  if (options.has_idle_client) ++options.clients;
+}
+
 }  // namespace
 
 bool ClusterWorldOptions::HasDiskFaults() const {
@@ -245,6 +261,7 @@ ClusterWorldOptions ClusterWorldOptions::Draw(Random& random) {
   if (random.Chance(1, 2)) options.node_scan_interval = milliseconds(random.Between(50, 2'000));
   if (random.Chance(1, 2)) options.repeating_callers = static_cast<uint32_t>(random.Between(1, 3));
   DrawEndings(random, options);
+  DrawRareTimings(random, options);
   return options;
 }
 

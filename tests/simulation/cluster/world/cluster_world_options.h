@@ -25,6 +25,8 @@ struct ClusterWorldOptions {
   uint32_t nodes = 3;   // These found the cluster.
   uint32_t spares = 0;  // These may become members later.
   uint32_t clients = 4;
+  // The last client calls so seldom that splits outdate its shard map.
+  bool has_idle_client = false;
   LinkOptions links;
   SimMachineOptions machine;
   NemesisOptions nemesis;
@@ -66,6 +68,10 @@ struct ClusterWorldOptions {
   FaultChainOptions chain;
   // This paces the attempts to lose a machine for good in the safety phase.
   Duration loss_interval{};
+  // A transport refuses sends at this interval, for refused_sends_mean on average.
+  Duration refused_sends_interval{};
+  Duration refused_sends_mean = std::chrono::seconds(1);
+  Duration slow_log_read_interval{};
   Duration safety_time = std::chrono::seconds(20);
   Duration liveness_limit = std::chrono::seconds(120);
 

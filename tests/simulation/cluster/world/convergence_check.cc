@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <sstream>
 #include <utility>
@@ -37,6 +38,47 @@ bool ConvergenceCheck::AwaitConvergence() {
     runner_.RunUntil(run_.world.now() + milliseconds(100));
   }
   return !run_.record.failed();
+}
+
+bool ConvergenceCheck::AwaitReadsAtEveryReplica() {
+  const Duration end = run_.world.now() + run_.options.liveness_limit;
+  // The loop walks a copy, because a split may add a shard meanwhile.
+  const std::vector<sharding::ShardDescriptor> shards = shards_.all();
+  for (const NodeIndex node : supervisor_.core()) {
+    for (const sharding::ShardDescriptor& shard : shards) {
+      while (!run_.record.failed()) {
+        const std::string why = WhyReadFails(node, shard.shard);
+        if (why.empty()) break;
+        if (run_.world.now() >= end) {
+          run_.record.Fail("liveness: node " + ToString(NodeOf(node)) +
+                           " serves no read of shard " + ToString(shard.shard) + ": " + why);
+        }
+        runner_.RunUntil(run_.world.now() + milliseconds(100));
+      }
+    }
+  }
+  return !run_.record.failed();
+}
+
+std::string ConvergenceCheck::WhyReadFails(NodeIndex node, ShardId shard) {
+  const auto replica = run_.host->ReplicaOf(node, shard);
+  if (!replica.has_value() || replica->failed) return "";
+  node::ReadRequest request;
+  request.target.shard = shard;
+  request.context.deadline = run_.host->machine(node).clock().Now() + seconds(1);
+  request.read.operation = kv::ScanPage{};
+  // A node that stops itself never answers.
+  const auto error = std::make_shared<std::optional<node::Error>>();
+  run_.host->node(node)->Read(std::move(request),
+                              [error](const node::ReadReply& reply) { *error = reply.error; });
+  const Duration end = run_.world.now() + seconds(2);
+  while (!error->has_value() && !run_.record.failed() && run_.world.now() < end) {
+    runner_.RunUntil(run_.world.now() + milliseconds(2));
+  }
+  if (!error->has_value()) return "it does not answer";
+  if (!(*error)->ok()) return std::string(ToString((*error)->reason)) + ", " + (*error)->message;
+  run_.record.Mark("check.read_at_replica");
+  return "";
 }
 
 bool ConvergenceCheck::AwaitShortLogs() {

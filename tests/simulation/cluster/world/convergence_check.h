@@ -22,6 +22,9 @@ class ConvergenceCheck {
 
   // Waits until members have applied what their leaders hold now, and all shard maps are current.
   bool AwaitConvergence();
+  // Waits until each replica has served a linearizable read itself. Callers who leave the routing
+  // to a node would be served by another replica, and never notice one that has stopped reading.
+  bool AwaitReadsAtEveryReplica();
   // Waits until every log is within its budget.
   bool AwaitShortLogs();
   // Fails the run if two replicas of a shard differ at the same applied index.
@@ -31,6 +34,8 @@ class ConvergenceCheck {
 
  private:
   void NoteGoals();
+  // Asks once, and returns an empty text if the replica has served or has no need to.
+  std::string WhyReadFails(NodeIndex node, ShardId shard);
   // These two return an empty text if all is well.
   std::string WhatMapsLack() const;
   std::string WhatLogHoldsTooMuch() const;

@@ -1,5 +1,6 @@
 #include "tests/simulation/cluster/world/direct_callers.h"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -87,15 +88,20 @@ void DirectCallers::AskAnyReplica() {
       [node, request, done]() mutable { node->Read(std::move(request), std::move(done)); });
 }
 
-// The request names no shard, so the node must find the data.
 void DirectCallers::AskAnyNode() {
-  const auto machine = static_cast<NodeIndex>(run_.random.Below(run_.options.machines()));
+  Ask(static_cast<NodeIndex>(run_.random.Below(run_.options.machines())));
+}
+
+// The request names no shard, so the node must find the data.
+void DirectCallers::Ask(NodeIndex machine) {
   node::Node* node = run_.host->node(machine);
   if (node == nullptr) return;
   if (run_.random.Chance(1, 2)) {
-    WriteTo(machine, *node);
-  } else {
     ReadFrom(machine, *node);
+  } else if (run_.random.Chance(1, 2)) {
+    WriteTo(machine, *node, NewIncrement());
+  } else {
+    WriteTo(machine, *node, NewAppend(run_.random.Pick(run_.options.client.workload.lists)));
   }
 }
 
@@ -125,8 +131,47 @@ void DirectCallers::StopUnderLoad(NodeIndex machine, Duration limit) {
   for (uint64_t left = run_.safety_phase ? run_.random.Below(10) : 0; left > 0; --left) {
     AskAnyNode();
   }
+  if (run_.safety_phase && run_.random.Chance(1, 2) && StopAmidForwardedWrite(machine, limit)) {
+    return;
+  }
   run_.After(run_.random.Exponential(std::chrono::milliseconds(3)),
              [this, machine, limit] { run_.host->StopInOrder(machine, limit); });
+}
+
+// The leader's time to stop runs out just after it has sent the write to its followers. The next
+// leader will commit it, and the node that forwarded it cannot know.
+bool DirectCallers::StopAmidForwardedWrite(NodeIndex machine, Duration limit) {
+  const std::vector<std::string>& lists = run_.options.client.workload.lists;
+  const auto key = std::ranges::find_if(lists, [&](const std::string& list) {
+    return run_.host->LeaderOf(shards_.ShardOf(list)) == machine;
+  });
+  const NodeIndex other = (machine + 1) % run_.options.nodes;
+  if (key == lists.end() || other == machine || run_.host->node(other) == nullptr) return false;
+  const auto stop = [this, machine, life = run_.host->machine(machine).life()](Duration within) {
+    if (!run_.safety_phase || run_.host->machine(machine).life() != life) return;
+    run_.host->StopInOrder(machine, within);
+  };
+  Operation write = NewAppend(*key);
+  run_.sends.WhenSent(machine, write.argument, [this, stop] {
+    run_.record.Mark("cluster.stopped_amid_write");
+    stop(Duration::zero());
+  });
+  WriteTo(other, *run_.host->node(other), std::move(write));
+  // The write may never arrive.
+  run_.After(std::chrono::milliseconds(200), [stop, limit] { stop(limit); });
+  return true;
+}
+
+// Some of the requests leave and others are refused while those await their answers.
+void DirectCallers::RefuseSendsUnderLoad(Random& random) {
+  const std::optional<NodeIndex> machine =
+      run_.sends.FillQueues(random, run_.options.refused_sends_mean);
+  if (!machine.has_value()) return;
+  for (uint64_t left = random.Below(8); left > 0; --left) {
+    run_.After(random.Exponential(std::chrono::milliseconds(10)), [this, machine] {
+      if (run_.safety_phase) Ask(*machine);
+    });
+  }
 }
 
 // A node that died never answers.
@@ -186,35 +231,58 @@ void DirectCallers::NoteRead(const std::vector<std::string>& keys, Duration invo
   }
 }
 
+Operation DirectCallers::NewIncrement() {
+  return {.process = run_.next_process++,
+          .key = run_.random.Pick(run_.options.client.workload.counters),
+          .kind = OpKind::kIncrement,
+          .argument = "1"};
+}
+
+Operation DirectCallers::NewAppend(const std::string& key) {
+  const uint32_t process = run_.next_process++;
+  return {.process = process,
+          .key = key,
+          .kind = OpKind::kAppend,
+          .argument = "<" + std::to_string(process) + ".1>"};
+}
+
 // The write has no session, and the node may forward it. Only a later read can show that it took
 // effect twice.
-void DirectCallers::WriteTo(NodeIndex machine, node::Node& node) {
-  const WorkloadOptions& workload = run_.options.client.workload;
-  Operation write;
-  write.process = run_.next_process++;
+void DirectCallers::WriteTo(NodeIndex machine, node::Node& node, Operation write) {
   write.invoked = run_.world.now();
   kv::Command command;
-  if (run_.random.Chance(1, 2)) {
-    write.kind = OpKind::kIncrement;
-    write.key = run_.random.Pick(workload.counters);
-    write.argument = std::to_string(1);
+  if (write.kind == OpKind::kIncrement) {
     command.operation = kv::Increment{.key = write.key, .delta = 1};
   } else {
-    write.kind = OpKind::kAppend;
-    write.key = run_.random.Pick(workload.lists);
-    write.argument = "<" + std::to_string(write.process) + ".1>";
     command.operation = kv::Append{.key = write.key, .value = write.argument};
   }
+  const std::string id = "direct " + std::to_string(write.process);
   node::WriteRequest request;
   request.context.deadline = run_.host->machine(machine).clock().Now() + kDirectCallTimeout;
   request.command = MakeBytes(kv::EncodeCommand(command));
-  auto done = [this, process = write.process](const node::WriteReply& reply) {
+  request.context.request_id = MakeBytes(id);
+  auto done = [this, id, process = write.process](const node::WriteReply& reply) {
+    CheckRefusalIsNoticed(id, reply);
     if (Unawait(process, reply.error)) NoteWritten(process, reply);
   };
   Await(machine, write.process);
   unanswered_[write.process] = std::move(write);
   run_.host->machine(machine).executor().Post(
       [&node, request, done]() mutable { node.Write(std::move(request), std::move(done)); });
+}
+
+// A write that never left its node has not happened, so the node must try again or say so.
+void DirectCallers::CheckRefusalIsNoticed(const std::string& request_id,
+                                          const node::WriteReply& reply) {
+  const std::optional<MonoTime> refused = run_.sends.LastRefusalOf(request_id);
+  if (!refused.has_value()) return;
+  run_.record.Mark("check.refused_write");
+  const bool of_last_try =
+      !reply.milestones.forwarded_to.is_none() && reply.milestones.begun <= *refused;
+  if (of_last_try && reply.error.reason == node::Reason::kDeadlineExceeded &&
+      reply.error.outcome == node::Outcome::kUnknown) {
+    run_.record.Fail("a node awaits the answer to a write that its transport has refused");
+  }
 }
 
 void DirectCallers::NoteWritten(uint32_t process, const node::WriteReply& reply) {

@@ -38,6 +38,8 @@ class DirectCallers {
   void ReadSlowly();
   // Sends a few requests, then stops the node in order within `limit`.
   void StopUnderLoad(NodeIndex machine, Duration limit);
+  // A fault of the schedule: has a node's sends refused, and gives it a few requests to forward.
+  void RefuseSendsUnderLoad(Random& random);
   // Records the unanswered writes with an unknown outcome.
   void GiveUpUnanswered();
 
@@ -47,11 +49,17 @@ class DirectCallers {
     Question question;
   };
 
+  void Ask(NodeIndex machine);
+  // Returns false if the machine leads no shard that suits.
+  bool StopAmidForwardedWrite(NodeIndex machine, Duration limit);
   void NoteStaleRead(const std::string& key, Duration invoked, const node::ReadReply& reply);
   void ReadFrom(NodeIndex machine, node::Node& node);
   void NoteRead(const std::vector<std::string>& keys, Duration invoked,
                 const node::ReadReply& reply);
-  void WriteTo(NodeIndex machine, node::Node& node);
+  Operation NewIncrement();
+  Operation NewAppend(const std::string& key);
+  void WriteTo(NodeIndex machine, node::Node& node, Operation write);
+  void CheckRefusalIsNoticed(const std::string& request_id, const node::WriteReply& reply);
   void NoteWritten(uint32_t process, const node::WriteReply& reply);
   void AddSingle(Operation operation, Refusal refusal = Refusal::kNone);
 

@@ -18,13 +18,17 @@ constexpr int64_t kTrueRate = 1'000'000;
 }  // namespace
 
 void LibraryClients::StartClients() {
+  idle_client_.workers = 1;
+  idle_client_.workload.idle_mean = milliseconds(500);
   for (size_t i = 0; i < run_.options.clients; ++i) {
     const auto self = static_cast<NodeIndex>(run_.options.machines() + i);
     for (NodeIndex node = 0; node < run_.options.machines(); ++node) {
       run_.network.SetLink(self, node, run_.options.client_links);
       run_.network.SetLink(node, self, run_.options.client_links);
     }
-    clients_.push_back(std::make_unique<SimClient>(run_.options.client, client_surroundings_, self,
+    const bool idle = run_.options.has_idle_client && i + 1 == run_.options.clients;
+    clients_.push_back(std::make_unique<SimClient>(idle ? idle_client_ : run_.options.client,
+                                                   client_surroundings_, self,
                                                    [this, i] { OnClientDeath(i); }));
     const auto wrong =
         static_cast<int64_t>(client_random_.Between(0, 2 * run_.options.client_clock_error_ppm));

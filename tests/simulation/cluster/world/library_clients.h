@@ -63,6 +63,7 @@ class LibraryClients {
   ConvergenceCheck& convergence_;
   Random client_random_ = run_.world.Stream("clients");
   const SimClient::Surroundings client_surroundings_ = MakeSurroundings();
+  SimClientOptions idle_client_ = run_.options.client;
   // The clients exist from StartClients until DestroyClients.
   std::vector<std::unique_ptr<SimClient>> clients_;
 };

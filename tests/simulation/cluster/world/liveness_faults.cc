@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <iterator>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace flotilla::simulation {
@@ -84,6 +86,11 @@ bool LivenessFaults::LoseForGood(const std::function<bool(const std::set<NodeInd
 // The node hands over its shards, so requests are served without waiting for an election or the
 // restart.
 bool LivenessFaults::RestartInOrder(NodeIndex node) {
+  // With very small limits a leader is often refused its hand-over.
+  const bool hands_over =
+      run_.options.node.raft.max_transfer_lag >= raft::RaftOptions().max_transfer_lag;
+  std::map<ShardId, Term> led;
+  if (hands_over && !run_.HasBadDisk(node)) led = AwaitHeartbeats(node);
   promptness_judge_.NoteChange("a server was stopped");
   run_.record.Mark("cluster.restarted_in_turn");
   run_.record.Trace("stops in order: node " + std::to_string(node));
@@ -96,13 +103,66 @@ bool LivenessFaults::RestartInOrder(NodeIndex node) {
     }
     if (run_.record.failed()) return false;
     runner_.RunUntil(run_.world.now() + milliseconds(20));
+    CheckHandOvers(node, led);
   }
   promptness_judge_.NoteChange("a server began again");
-  // With very small limits a leader is often refused its hand-over.
-  const raft::RaftOptions& raft = run_.options.node.raft;
-  if (raft.max_transfer_lag < raft::RaftOptions().max_transfer_lag) return true;
-  promptness_judge_.JudgeOrderlyStop(node, begin);
+  if (hands_over) promptness_judge_.JudgeOrderlyStop(node, begin);
   return !run_.record.failed();
+}
+
+std::map<ShardId, Term> LivenessFaults::ReadyForHandOver(NodeIndex node) const {
+  std::map<ShardId, Term> ready;
+  if (run_.host->node(node) == nullptr) return ready;
+  const auto is_connected = [this](NodeIndex from, NodeIndex to) {
+    const node::Node* const sender = run_.host->node(from);
+    return sender != nullptr && std::ranges::count(sender->Status().connected, NodeOf(to)) > 0;
+  };
+  node::NodeStatus status = run_.host->node(node)->Status();
+  if (status.directory.replica.has_value()) status.replicas.push_back(*status.directory.replica);
+  for (const node::ReplicaStatus& replica : status.replicas) {
+    const raft::RaftStatus& leader = replica.raft;
+    const auto keeps_up = [&](const raft::PeerProgress& peer) {
+      const NodeIndex other = MachineOf(peer.member.node);
+      return !peer.is_voter ||
+             (peer.recently_active && !peer.snapshot_pending && peer.match >= leader.commit &&
+              !run_.HasBadDisk(other) && is_connected(node, other) && is_connected(other, node));
+    };
+    if (!replica.failed && leader.role == raft::Role::kLeader && leader.configuration_committed &&
+        !leader.configuration.IsJoint() && leader.configuration.voters.size() > 1 &&
+        std::ranges::all_of(leader.peers, keeps_up)) {
+      ready[replica.shard] = leader.term;
+    }
+  }
+  return ready;
+}
+
+// A leader hands over only to a voter that has answered on its present connection.
+std::map<ShardId, Term> LivenessFaults::AwaitHeartbeats(NodeIndex node) {
+  const std::map<ShardId, Term> before = ReadyForHandOver(node);
+  if (before.empty()) return {};
+  const node::NodeOptions& options = run_.options.node;
+  runner_.RunUntil(run_.world.now() + milliseconds(100) +
+                   2 * options.tick * options.raft.heartbeat_ticks);
+  std::map<ShardId, Term> ready;
+  std::ranges::set_intersection(before, ReadyForHandOver(node), std::inserter(ready, ready.end()));
+  return ready;
+}
+
+// The peers elect a leader soon after the process has gone, so the probe's waits seldom show this.
+void LivenessFaults::CheckHandOvers(NodeIndex node, std::map<ShardId, Term>& led) {
+  std::erase_if(led, [&](const std::pair<const ShardId, Term>& group) {
+    if (run_.host->ReplicaOf(node, group.first).has_value()) return false;
+    run_.record.Mark("check.hand_over");
+    const bool succeeded = std::ranges::any_of(supervisor_.core(), [&](NodeIndex other) {
+      const auto replica = run_.host->ReplicaOf(other, group.first);
+      return replica.has_value() && replica->raft.term > group.second;
+    });
+    if (!succeeded) {
+      run_.record.Fail("promptness: node " + std::to_string(node) +
+                       " stops in order without handing over shard " + ToString(group.first));
+    }
+    return true;
+  });
 }
 
 }  // namespace flotilla::simulation

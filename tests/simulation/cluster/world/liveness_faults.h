@@ -5,6 +5,7 @@
 #define FLOTILLA_TESTS_SIMULATION_CLUSTER_WORLD_LIVENESS_FAULTS_H_
 
 #include <functional>
+#include <map>
 #include <set>
 
 #include "tests/simulation/cluster/world/cluster_run.h"
@@ -43,6 +44,12 @@ class LivenessFaults {
   // Cuts off as many random machines of the core as `can_go` allows, and returns whether any went.
   bool LoseForGood(const std::function<bool(const std::set<NodeIndex>&)>& can_go);
   bool RestartInOrder(NodeIndex node);
+  // Returns the groups that the node leads and could hand to any other voter, with their terms.
+  std::map<ShardId, Term> ReadyForHandOver(NodeIndex node) const;
+  // The same for groups that stay so while the leader exchanges a few heartbeats.
+  std::map<ShardId, Term> AwaitHeartbeats(NodeIndex node);
+  // Judges and removes the groups in `led` whose replica the stopping node has closed.
+  void CheckHandOvers(NodeIndex node, std::map<ShardId, Term>& led);
 
   ClusterRun& run_;
   Supervisor& supervisor_;
