@@ -37,6 +37,9 @@ absl::StatusOr<uint64_t> DecodeNote(std::string_view note) {
   return number;
 }
 
+// All files that end in their plain CRC have the same CRC, by which a backup tells files apart.
+uint32_t ChecksumOf(std::string_view body) { return Crc32c(body) * 0x9e3779b1U; }
+
 absl::Status Gone(const std::string& folder) {
   return absl::DataLossError(folder + ": a state that was durable is gone");
 }
@@ -52,14 +55,14 @@ std::string EncodeMapState(const MapState& state) {
     PutString(out, key);
     PutString(out, value);
   }
-  PutFixed32(out, Crc32c(out));
+  PutFixed32(out, ChecksumOf(out));
   return out;
 }
 
 absl::StatusOr<MapState> DecodeMapState(std::string_view bytes) {
   if (bytes.size() < sizeof(uint32_t)) return absl::DataLossError("map state is cut short");
   const std::string_view body = bytes.substr(0, bytes.size() - sizeof(uint32_t));
-  if (LoadFixed32(bytes.data() + body.size()) != Crc32c(body)) {
+  if (LoadFixed32(bytes.data() + body.size()) != ChecksumOf(body)) {
     return absl::DataLossError("map state has a wrong checksum");
   }
   Decoder in(body);
