@@ -276,6 +276,8 @@ absl::StatusOr<Pruned> Prune(FolderStore& store, const Workshop& workshop,
   FLOTILLA_ASSIGN_OR_RETURN(Catalog catalog, Catalog::Load(store));
   FLOTILLA_RETURN_IF_ERROR(catalog.damage());
   if (catalog.points().empty()) return absl::NotFoundError("the folder holds no complete backup");
+  // A run that was killed may have left a first point that a power cut would take back.
+  if (!options.dry_run) FLOTILLA_RETURN_IF_ERROR(store.Sync(kPointsFolder));
   return Pruner(store, workshop, options, std::move(catalog)).Run();
 }
 

@@ -35,7 +35,14 @@ absl::Status FolderStore::Create(const Waiter& wait) {
 }
 
 absl::Status FolderStore::Put(const std::string& name, std::string_view bytes) {
+  // A point may reuse a table whose writer was killed before it had synced the name.
+  if (ParentFolder(name) == kPointsFolder) FLOTILLA_RETURN_IF_ERROR(Sync(kTablesFolder));
   return ReplaceFileDurably(disk_, JoinPath(root_, name), bytes);
+}
+
+absl::Status FolderStore::Sync(const char* folder) {
+  absl::Status synced = disk_.SyncDir(JoinPath(root_, folder));
+  return absl::IsNotFound(synced) ? absl::OkStatus() : synced;
 }
 
 absl::StatusOr<std::string> FolderStore::Get(const std::string& name) {

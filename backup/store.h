@@ -47,7 +47,7 @@ class Store {
 absl::StatusOr<std::unique_ptr<FileLock>> AwaitLock(Store& store, const char* name,
                                                     Duration patience, const Waiter& wait);
 
-// Each file is durable when Put returns.
+// Each file is durable when Put returns, and a point only after all tables.
 class FolderStore final : public Store {
  public:
   FolderStore(Disk& disk, std::string root) : disk_(disk), root_(std::move(root)) {}
@@ -62,6 +62,8 @@ class FolderStore final : public Store {
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const char* name) override;
 
   absl::StatusOr<uint64_t> SizeOf(const std::string& name);
+  // Makes the names in one of the three folders durable, whichever process has put them there.
+  absl::Status Sync(const char* folder);
   // A crash may bring the file back.
   absl::Status Remove(const std::string& name);
 
