@@ -233,6 +233,38 @@ flotilla_library(simulation_worlds
     flotilla::proto_kv
 )
 
+# Backups, restores and recoveries, on the parts of the cluster world.
+flotilla_library(simulation_backup
+  SOURCES
+    backup/backup_tool.cc
+    backup/backup_world.cc
+    backup/faulty_cluster.cc
+    backup/folder_judge.cc
+    backup/ledger_writers.cc
+    backup/recovery_drill.cc
+    backup/served_check.cc
+    backup/sim_backup_cluster.cc
+    backup/tool_faults.cc
+    backup/write_ledger.cc
+  HEADERS
+    backup/backup_tool.h
+    backup/backup_world.h
+    backup/faulty_cluster.h
+    backup/folder_judge.h
+    backup/ledger_writers.h
+    backup/recovery_drill.h
+    backup/served_check.h
+    backup/sim_backup_cluster.h
+    backup/tool_faults.h
+    backup/write_ledger.h
+  DEPS
+    flotilla::backup
+    flotilla::node_recovery
+    flotilla::simulation_worlds
+  PRIVATE_DEPS
+    absl::strings
+)
+
 # Expiring keys and Redis connections, on the parts of the cluster world.
 flotilla_library(simulation_expiry
   SOURCES
@@ -313,6 +345,7 @@ endif()
 flotilla_test(flotilla_simulation
   SOURCES
     regression_seeds.h
+    backup/backup_sweep_test.cc
     cluster/cluster_sweep_test.cc
     expiry/expiry_sweep_test.cc
     raft/raft_sweep_test.cc
@@ -320,6 +353,7 @@ flotilla_test(flotilla_simulation
     scrub/scrub_world.h
   DEPS
     ${allocator}
+    flotilla::simulation_backup
     flotilla::simulation_expiry
     flotilla::simulation_worlds
   LABEL simulation
@@ -382,6 +416,7 @@ flotilla_executable(simulate
   DEPS
     CLI11::CLI11
     ${allocator}
+    flotilla::simulation_backup
     flotilla::simulation_expiry
     flotilla::simulation_worlds
 )

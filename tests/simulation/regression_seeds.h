@@ -61,6 +61,10 @@ inline constexpr RegressionSeed kExpiryRegressions[] = {
     {1798202764279, "a child that restarted before its first flush did not count the outage"},
 };
 
+inline constexpr RegressionSeed kBackupRegressions[] = {
+    {698, "a point reused a table whose name a killed backup had not synced"},
+};
+
 inline constexpr RegressionSeed kRaftRegressions[] = {
     {1795247561326, "a snapshot that was refused because all of it was there was offered for ever"},
 };

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "CLI/CLI.hpp"
+#include "tests/simulation/backup/backup_world.h"
 #include "tests/simulation/cluster/cluster_world.h"
 #include "tests/simulation/expiry/expiry_world.h"
 #include "tests/simulation/raft/raft_world.h"
@@ -72,6 +73,7 @@ int RunMany(const World& world, const SweepOptions& options) {
 
 int Main(int argc, char** argv) {
   const std::map<std::string, World> worlds = {
+      {"backup", {RunBackupWorld, RequiredBackupMarks()}},
       {"cluster", {RunClusterWorld, RequiredClusterMarks()}},
       {"expiry", {RunExpiryWorld, RequiredExpiryMarks()}},
       {"raft", {RunRaftWorld, RequiredRaftMarks()}},

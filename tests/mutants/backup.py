@@ -1,0 +1,64 @@
+"""Backups, restores and recoveries (decisions 28 and 32)."""
+
+from mutants import Change, Mutant
+
+BROKEN = ("cannot be restored", "backup create fails", "backup prune fails")
+# The judge names the nearest explanation, and a key may have had the same contents twice.
+WRONG = ("lost write", "write from the future", "wrong contents")
+VERSION = ("version given out twice",)
+
+ARCHIVER = "backup/archiver.cc"
+CUT = "backup/log_cut.cc"
+PRUNE = "backup/prune.cc"
+RESTORE = "backup/restore.cc"
+REVIVED = "node/recovery/revived_state.cc"
+
+
+def mutant(name: str, wrong: str, file: str, old: str, new: str,
+           expected: tuple[str, ...]) -> Mutant:
+    return Mutant(name, wrong, (Change(file, old, new),), expected, worlds=("backup",))
+
+
+MUTANTS = [
+    mutant("backup_trusts_earlier_files", "A new point builds on a file that is missing.",
+           ARCHIVER, "FLOTILLA_RETURN_IF_ERROR(CheckFiles(shards));", "", BROKEN),
+    mutant("copied_writes_count_as_idle", "Writes that are in no point yet leave the backup idle.",
+           ARCHIVER, "change->second <= mark.end",
+           "change->second <= catalog_.Position(mark.shard)", WRONG),
+    mutant("restore_believes_every_stamp", "One stamp of a wrong clock moves the restored time.",
+           CUT, "is_outside || stamp < greatest_ - kClockTolerance", "false", WRONG),
+    mutant("restore_runs_to_the_next_point", "A restore has writes from after its time.",
+           CUT, "(is_wrong ? entry.index <= before_.end : stamp <= time_)",
+           "(is_wrong ? entry.index <= before_.end : stamp <= until_)", WRONG),
+    mutant("prune_removes_later_logs", "Only the log of the first kept point counts as used.",
+           PRUNE, "point->pieces", "first_.pieces", BROKEN),
+    mutant("prune_keeps_one_point_less", "The oldest of the points to keep is removed.",
+           PRUNE, "std::clamp<uint64_t>(options.keep_last, 1, points.size())",
+           "std::clamp<uint64_t>(options.keep_last - 1, 1, points.size())", BROKEN),
+    mutant("restored_hashes_share_ids", "Hashes of two old shards get each other's fields.",
+           RESTORE, "head.id = ++hashes_;", "", WRONG),
+    mutant("restore_drops_sessions", "A retry finds no session in the restored cluster.",
+           RESTORE, "FLOTILLA_RETURN_IF_ERROR(sender_.Send(sessions_));", "", ("lost session",)),
+    mutant("restores_share_versions", "Two restores of a backup begin at the same version.",
+           RESTORE, "options_.now()", "WallTime()", VERSION),
+    mutant("restore_takes_unswept_rows", "The rows that a split has left behind are restored.",
+           "backup/rebuilt_shard.cc", "!applied().descriptor.arc.Contains(sharding::SlotOf(key))",
+           "false", BROKEN + WRONG),
+    mutant("recovery_reuses_versions", "A recovered shard gives out the lost writes' versions.",
+           REVIVED, "std::max(state.revision + kRecoveryLeap, plan.index.value())",
+           "state.revision + 1", VERSION),
+    mutant("revived_state_is_not_synced", "A power cut takes the state that the log names.",
+           REVIVED, "FLOTILLA_RETURN_IF_ERROR(storage::SyncFolderAndParents(disk, path));", "",
+           ("stopped itself", "recovery fails", "liveness")),
+    mutant("recovery_reports_greatest_stamp", "A clock that was ahead once dates the report.",
+           "node/recovery/folder_survey.cc", "has_passed ? committed_time_ : WallTime()",
+           "has_passed ? applied().log_time : WallTime()", WRONG),
+    mutant("recovery_takes_shortest_log", "The survivor that lags most is taken for the best.",
+           "node/recovery/survivors.cc", "rank(replica) > rank(*best.survey)",
+           "rank(replica) < rank(*best.survey)", WRONG),
+    mutant("recovery_promises_every_write", "The report says that nothing is missing.",
+           "node/recovery/recovery_plan.cc", "survivors_.HoldEveryCommit(source)", "true", WRONG),
+    mutant("repeated_recovery_plans_anew", "A second run surveys half recovered folders.",
+           "node/recovery/offline_recovery.cc",
+           "FLOTILLA_RETURN_IF_ERROR(recovery.AdoptPendingSurveys());", "", ("recovery fails",)),
+]

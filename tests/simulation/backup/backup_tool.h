@@ -1,0 +1,52 @@
+// Runs `backup create`, `prune` and `restore` as cli/backup/ does, on a machine with one disk. A
+// command may fail only for a fault that it has met.
+#ifndef FLOTILLA_TESTS_SIMULATION_BACKUP_BACKUP_TOOL_H_
+#define FLOTILLA_TESTS_SIMULATION_BACKUP_BACKUP_TOOL_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tests/simulation/backup/faulty_cluster.h"
+#include "tests/simulation/backup/folder_judge.h"
+#include "tests/simulation/backup/write_ledger.h"
+
+namespace flotilla::simulation {
+
+class BackupTool {
+ public:
+  // The references outlive this object.
+  BackupTool(FaultyCluster& source, const WriteLedger& ledger);
+
+  // Takes backups and prunes them for as long as the source has faults.
+  void WorkUnderFaults();
+  // The source has healed, so a backup must succeed.
+  void TakeLastBackup();
+  // A backup on top of a damaged or missing file must fail, or do without that file.
+  void TakeBackupOnDamage();
+  // The source has been recovered, and its history must not be added to the folder.
+  void ExpectOtherCluster();
+  // Cuts the power, checks the folder, and returns the times that it can restore.
+  std::vector<FolderJudge::Choice> CheckFolder();
+  // Repeats the restore until it has ended.
+  void Restore(FaultyCluster& target, WallTime time);
+
+ private:
+  // Adds more than one point as `--follow` does. Returns the result of the last attempt.
+  absl::Status Create(uint64_t points, bool has_faults);
+  // Returns false if it was interrupted.
+  bool Prune();
+  absl::Status RestoreOnce(FaultyCluster& target, WallTime time);
+  void EndProcess(RunRecord& record);
+
+  FaultyCluster& source_;
+  Random random_;
+  SimDisk disk_;
+  storage::MapEngineSource engines_;
+  FolderJudge judge_;
+  const Duration interval_mean_;
+};
+
+}  // namespace flotilla::simulation
+
+#endif  // FLOTILLA_TESTS_SIMULATION_BACKUP_BACKUP_TOOL_H_

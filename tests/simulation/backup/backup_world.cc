@@ -1,0 +1,121 @@
+#include "tests/simulation/backup/backup_world.h"
+
+#include <chrono>
+#include <numeric>
+#include <optional>
+#include <vector>
+
+#include "tests/simulation/backup/backup_tool.h"
+#include "tests/simulation/backup/faulty_cluster.h"
+#include "tests/simulation/backup/ledger_writers.h"
+#include "tests/simulation/backup/recovery_drill.h"
+#include "tests/simulation/backup/served_check.h"
+
+namespace flotilla::simulation {
+
+namespace {
+
+constexpr std::string_view kBackupMarks[] = {
+    "backup.clock_jumped_far",  "backup.damage_noticed",  "backup.idle_point",
+    "backup.prune_interrupted", "backup.pruned",          "backup.restore_resumed",
+    "backup.split_followed",    "backup.time_checked",    "backup.time_beside_wrong_clock",
+    "backup.tool_died",         "backup.tool_disk_full",  "backup.write_retried",
+    "recovery.by_surveys",      "recovery.interrupted",   "recovery.kept",
+    "recovery.lacks_nothing",   "recovery.time_promised",
+};
+
+class BackupWorld {
+ public:
+  explicit BackupWorld(const RunRequest& request)
+      : request_(request), random_(SimWorld(request.seed).Stream("options")), ledger_(random_) {}
+
+  RunResult Run() {
+    const bool loses_majority = random_.Chance(1, 2);
+    const uint32_t nodes = loses_majority ? random_.Pick<uint32_t>({3, 3, 4, 5}) : 3;
+    const Duration fault_time = std::chrono::milliseconds(random_.Between(2'000, 12'000));
+    FaultyCluster source(
+        request_.seed, DrawCluster(nodes, fault_time), request_.trace,
+        [this](ShardId, const auto& batch, const auto&) { ledger_.Witness(batch); });
+    LedgerWriters writers(source, ledger_);
+    BackupTool tool(source, ledger_);
+    source.Start(loses_majority ? std::optional(DrawSurvivors(nodes)) : std::nullopt);
+    writers.Start();
+    tool.WorkUnderFaults();
+    if (!loses_majority) {
+      tool.TakeLastBackup();
+      tool.TakeBackupOnDamage();
+    }
+    writers.Stop();
+    const std::vector<FolderJudge::Choice> choices = tool.CheckFolder();
+    if (loses_majority && !source.failed() && RecoverAndCheck(source, ledger_)) {
+      tool.ExpectOtherCluster();
+    }
+    AddToResult(source);
+    // A second restore must not give out the versions of the first.
+    for (uint64_t day = 1; day <= 2 && !choices.empty() && !result_.failed(); ++day) {
+      if (day == 1 || random_.Chance(1, 4)) RestoreAndCheck(tool, random_.Pick(choices), day);
+    }
+    result_.seed = request_.seed;
+    result_.ops = ledger_.CountWrites(false);
+    result_.acked = ledger_.CountWrites(true);
+    return result_;
+  }
+
+ private:
+  // The faults of a later cluster have the numbers behind those of the earlier ones.
+  FaultyClusterOptions DrawCluster(uint32_t nodes, Duration fault_time) {
+    FaultyClusterOptions options = FaultyClusterOptions::Draw(random_, nodes, fault_time);
+    for (const uint64_t number : request_.skipped_faults) {
+      if (number >= result_.faults) options.world.skipped_faults.insert(number - result_.faults);
+    }
+    return options;
+  }
+
+  std::vector<NodeIndex> DrawSurvivors(uint32_t nodes) {
+    std::vector<NodeIndex> survivors(nodes);
+    std::iota(survivors.begin(), survivors.end(), 0);
+    random_.Shuffle(survivors);
+    survivors.resize(random_.Chance(1, 4) ? 1 : nodes / 2);
+    return survivors;
+  }
+
+  void RestoreAndCheck(BackupTool& tool, const FolderJudge::Choice& choice, uint64_t day) {
+    const uint32_t nodes = random_.Chance(1, 3) ? 1 : 3;
+    const Duration fault_time = std::chrono::milliseconds(random_.Between(500, 2'000));
+    FaultyClusterOptions options = DrawCluster(nodes, fault_time);
+    options.wall_offset = std::chrono::hours(24 * day);
+    FaultyCluster target(random_.Next(), options, request_.trace,
+                         [](ShardId, const auto&, const auto&) {});
+    target.record().Trace("a new cluster starts");
+    target.Start();
+    // Some faults are under way when the restore begins.
+    target.RunFor(fault_time / 2);
+    tool.Restore(target, choice.time);
+    while (target.has_faults()) target.RunFor(std::chrono::milliseconds(100));
+    CheckServedKeys(target, ledger_, [&choice](const std::string&) { return choice.bounds; });
+    AddToResult(target);
+  }
+
+  void AddToResult(FaultyCluster& cluster) {
+    const ClusterRun& run = cluster.run();
+    result_.failure = run.record.failure();
+    result_.hash = result_.hash * 31 + run.world.hash();
+    result_.events += run.world.events();
+    result_.faults += run.faults.count();
+    result_.virtual_time += run.world.now();
+    for (const auto& [mark, count] : run.record.marks()) result_.marks[mark] += count;
+  }
+
+  const RunRequest& request_;
+  Random random_;
+  WriteLedger ledger_;
+  RunResult result_;
+};
+
+}  // namespace
+
+RunResult RunBackupWorld(const RunRequest& request) { return BackupWorld(request).Run(); }
+
+std::span<const std::string_view> RequiredBackupMarks() { return kBackupMarks; }
+
+}  // namespace flotilla::simulation

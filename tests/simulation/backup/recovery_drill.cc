@@ -1,0 +1,142 @@
+#include "tests/simulation/backup/recovery_drill.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
+#include "node/recovery/offline_recovery.h"
+#include "node/state/recovery_marks.h"
+#include "tests/simulation/backup/served_check.h"
+#include "tests/simulation/backup/tool_faults.h"
+
+namespace flotilla::simulation {
+
+namespace {
+
+class RecoveryDrill {
+ public:
+  explicit RecoveryDrill(FaultyCluster& cluster)
+      : cluster_(cluster), random_(cluster.run().world.Stream("recovery")) {}
+
+  bool Run(WriteLedger& ledger) {
+    if (cluster_.nodes().size() > 1 && random_.Chance(1, 2)) {
+      RecoverEachMachine();
+    } else {
+      Recover(cluster_.nodes(), {});
+    }
+    if (cluster_.failed()) return false;
+    cluster_.StartSurvivors();
+    CheckServedKeys(cluster_, ledger, [this](const std::string& key) { return BoundsOf(key); });
+    if (!plan_->ChangesAnything()) return false;
+    if (!plan_->lost.empty() && !cluster_.failed()) {
+      cluster_.ExpectRefusal(MachineOf(*plan_->lost.begin()), "a lost node comes back and stays");
+    }
+    return true;
+  }
+
+ private:
+  SimDisk& DiskOf(NodeIndex node) { return cluster_.run().host->machine(node).disk(); }
+
+  // The result is valid until the next call.
+  absl::StatusOr<node::OfflineRecovery> Prepare(const std::vector<NodeIndex>& nodes,
+                                                const std::vector<node::NodeSurvey>& surveys) {
+    std::vector<node::FolderPlace> places;
+    engines_.clear();
+    for (const NodeIndex node : nodes) {
+      engines_.push_back(ToolEngines(DiskOf(node)));
+      places.push_back(
+          {"/data", DiskOf(node), cluster_.true_clock(), engines_.back(), pool_, random_});
+    }
+    return node::OfflineRecovery::Prepare(places, surveys, [](const std::string&) {});
+  }
+
+  void RecoverEachMachine() {
+    std::vector<node::NodeSurvey> surveys;
+    for (const NodeIndex node : cluster_.nodes()) {
+      const absl::StatusOr<node::OfflineRecovery> look = Prepare({node}, {});
+      if (!look.ok()) return cluster_.record().Fail("recovery fails: " + look.status().ToString());
+      surveys.push_back(look->surveys().front());
+    }
+    cluster_.record().Mark("recovery.by_surveys");
+    for (const NodeIndex node : cluster_.nodes()) Recover({node}, surveys);
+  }
+
+  void Recover(const std::vector<NodeIndex>& nodes, const std::vector<node::NodeSurvey>& surveys) {
+    while (!cluster_.failed()) {
+      SimDisk& disk = DiskOf(random_.Pick(nodes));
+      const DiskCounts before = disk.counts();
+      const absl::Status applied = RecoverOnce(nodes, surveys, disk);
+      cluster_.record().Trace("tool: recover: " + applied.ToString());
+      // The log sees a full disk without a failed write.
+      const bool is_full =
+          absl::IsResourceExhausted(applied) && disk.options().capacity_bytes != UINT64_MAX;
+      if (!applied.ok() && !is_full && !HasFailedSince(disk, before)) {
+        cluster_.record().Fail("recovery fails: " + applied.ToString());
+      }
+      for (const NodeIndex node : nodes) {
+        EndToolProcess(DiskOf(node), cluster_.run().options.nemesis.crash, random_,
+                       cluster_.record());
+        if (DiskOf(node).Peek(JoinPath("/data", node::kPendingRecoveryFile)).empty()) continue;
+        if (applied.ok()) cluster_.record().Fail("recovery fails: it ends and stays unfinished");
+        cluster_.record().Mark("recovery.interrupted");
+        cluster_.ExpectRefusal(node, "a half recovered node starts");
+      }
+      if (applied.ok()) return;
+    }
+  }
+
+  absl::Status RecoverOnce(const std::vector<NodeIndex>& nodes,
+                           const std::vector<node::NodeSurvey>& surveys, SimDisk& faulty) {
+    FLOTILLA_ASSIGN_OR_RETURN(node::OfflineRecovery recovery, Prepare(nodes, surveys));
+    // A run that finds all work done reports on the recovered cluster, which has lost nothing more.
+    if (!plan_.has_value() || recovery.plan().former_cluster == plan_->former_cluster) {
+      plan_ = recovery.plan();
+    }
+    if (random_.Chance(2, 3)) ArmToolFault(faulty, random_);
+    return recovery.Apply();
+  }
+
+  CopyBounds BoundsOf(const std::string& key) {
+    using Fate = node::ShardPlan::Fate;
+    const node::ShardPlan& shard = *std::ranges::find_if(plan_->shards, [&key](const auto& one) {
+      return one.descriptor.arc.Contains(sharding::SlotOf(key));
+    });
+    RunRecord& record = cluster_.record();
+    CopyBounds bounds{Duration::min(), Duration::max(), /*has_only_applied=*/false};
+    if (shard.fate == Fate::kEmptied) {
+      record.Mark("recovery.emptied");
+      bounds.lacks_sent_after = Duration::min();
+    } else if (shard.fate == Fate::kKept || shard.lacks_nothing) {
+      record.Mark(shard.lacks_nothing ? "recovery.lacks_nothing" : "recovery.kept");
+      bounds.has_acknowledged_before = Duration::max();
+    } else if (!cluster_.has_drifting_clocks() && shard.from.committed_time != WallTime()) {
+      // A clock that is ahead by hours gives a time that the tool must drop.
+      record.Mark("recovery.time_promised");
+      bounds.has_acknowledged_before = cluster_.WhenWas(shard.from.committed_time);
+    }
+    if (shard.fate == Fate::kRevived && shard.from.descriptor.shard != shard.descriptor.shard) {
+      record.Mark("recovery.from_parent");
+    }
+    return bounds;
+  }
+
+  FaultyCluster& cluster_;
+  Random random_;
+  DeferredBackgroundPool pool_;
+  std::deque<storage::MapEngineSource> engines_;
+  std::optional<node::RecoveryPlan> plan_;
+};
+
+}  // namespace
+
+bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger) {
+  return RecoveryDrill(cluster).Run(ledger);
+}
+
+}  // namespace flotilla::simulation

@@ -1,0 +1,16 @@
+// Runs node/recovery/ on the disks of a cluster's survivors, and checks the cluster afterwards.
+#ifndef FLOTILLA_TESTS_SIMULATION_BACKUP_RECOVERY_DRILL_H_
+#define FLOTILLA_TESTS_SIMULATION_BACKUP_RECOVERY_DRILL_H_
+
+#include "tests/simulation/backup/faulty_cluster.h"
+#include "tests/simulation/backup/write_ledger.h"
+
+namespace flotilla::simulation {
+
+// The cluster is down. The tool is interrupted and run again until it succeeds, and the started
+// survivors must then hold what its report has promised. Returns whether the cluster has a new id.
+bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger);
+
+}  // namespace flotilla::simulation
+
+#endif  // FLOTILLA_TESTS_SIMULATION_BACKUP_RECOVERY_DRILL_H_
