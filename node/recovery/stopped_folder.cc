@@ -43,6 +43,8 @@ absl::StatusOr<std::unique_ptr<StoppedFolder>> StoppedFolder::Open(const FolderP
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<DataFolder> data,
                             DataFolder::Open(place.disk, place.path, node, place.random));
   FLOTILLA_RETURN_IF_ERROR(data->CheckLogIsThere());
+  // A recovery that was killed at its last step looks finished, until a power cut undoes that step.
+  FLOTILLA_RETURN_IF_ERROR(place.disk.SyncDir(place.path));
   std::unique_ptr<StoppedFolder> folder(new StoppedFolder(place, std::move(data)));
   FLOTILLA_ASSIGN_OR_RETURN(folder->log_, storage::ReadLog(folder->LogOptions(), place.disk));
   if (folder->log().groups.empty() && folder->log().tombstones.empty()) {
