@@ -22,7 +22,7 @@ void ArmToolFault(SimDisk& disk, Random& random) {
     // These calls begin and end the steps that belong together.
     const DiskCall call = random.Pick<DiskCall>(
         {DiskCall::kName, DiskCall::kName, DiskCall::kSyncFolder, DiskCall::kRemove});
-    const uint64_t count = random.Between(1, 8);
+    const uint64_t count = random.Between(1, random.Chance(3, 4) ? 8 : 24);
     disk.DieAfterCall(call, count, random.Chance(2, 3) ? 0 : random.Below(4));
   }
 }
