@@ -57,6 +57,14 @@ struct SnapshotRecord {
   Generation generation;
   raft::HardState hard_state;
   std::string engine_note;
+  // Says where the state came from, and is opaque to the log. It must be empty below cluster
+  // version 3.
+  std::string descent{};
+};
+
+// Replaces SnapshotRecord::descent. Preconditions: as for AppendRecord.
+struct DescentRecord {
+  std::string descent;
 };
 
 // Forbids this node to run a replica of the group with an id below `lowest_allowed`, and drops the
@@ -70,8 +78,8 @@ struct TombstoneRecord {
 // that it acknowledged. Preconditions: as for AppendRecord.
 struct SuspectRecord {};
 
-using LogRecord =
-    std::variant<AppendRecord, CompactRecord, SnapshotRecord, TombstoneRecord, SuspectRecord>;
+using LogRecord = std::variant<AppendRecord, CompactRecord, SnapshotRecord, DescentRecord,
+                               TombstoneRecord, SuspectRecord>;
 
 // --- What is found at start. --------------------------------------------------------------------
 
@@ -90,6 +98,7 @@ struct RecoveredGroup {
   // another replica id. The state may be older than what was acknowledged; `generation` is none if
   // its only record was lost.
   bool suspect = false;
+  std::string descent{};
 };
 
 // A group may have both a tombstone and a newer replica with a higher id.

@@ -134,6 +134,12 @@ void GroupCommitLog::Record(ShardId id, SnapshotRecord record, Task durable) {
   Replaced(id, std::move(durable));
 }
 
+void GroupCommitLog::Record(ShardId id, DescentRecord record, Task durable) {
+  WriteDescent(id, std::move(record), groups_[id], writer_.queue());
+  superseded_ = true;
+  writer_.AddSynced(std::move(durable), 1);
+}
+
 void GroupCommitLog::Record(ShardId id, const TombstoneRecord& record, Task durable) {
   WriteTombstone(id, record, groups_[id], writer_.queue());
   Replaced(id, std::move(durable));

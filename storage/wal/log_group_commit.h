@@ -49,6 +49,7 @@ class GroupCommitLog : public Log {
   void Record(ShardId id, const AppendRecord& record, Task durable);
   void Record(ShardId id, CompactRecord record, Task durable);
   void Record(ShardId id, SnapshotRecord record, Task durable);
+  void Record(ShardId id, DescentRecord record, Task durable);
   void Record(ShardId id, const TombstoneRecord& record, Task durable);
   void Record(ShardId id, const SuspectRecord& record, Task durable);
   // After a record that replaces everything of the group.

@@ -12,7 +12,7 @@ namespace flotilla::storage {
 
 namespace {
 
-constexpr uint8_t kItemFlags = 0;
+constexpr uint8_t kItemHasDescent = 0x80;
 // The length field counts the bytes that follow it.
 constexpr size_t kLengthOffset = 2;
 constexpr size_t kLengthEnd = kLengthOffset + 4;
@@ -33,7 +33,7 @@ std::optional<raft::HardState> TakeHardState(Decoder& in) {
   return hard_state;
 }
 
-absl::StatusOr<GroupState> TakeGroupState(Decoder& in) {
+absl::StatusOr<GroupState> TakeGroupState(Decoder& in, bool has_descent) {
   GroupState state;
   state.replica = ReplicaId(in.Varint());
   state.lowest_allowed = ReplicaId(in.Varint());
@@ -41,6 +41,7 @@ absl::StatusOr<GroupState> TakeGroupState(Decoder& in) {
   state.hard_state = TakeHardState(in).value_or(raft::HardState());
   FLOTILLA_ASSIGN_OR_RETURN(state.snapshot, raft::DecodeSnapshotMeta(in.String()));
   state.engine_note = std::string(in.String());
+  if (has_descent) state.descent = std::string(in.String());
   return state;
 }
 
@@ -95,6 +96,10 @@ bool ReplacesEverything(ItemKind kind) {
   return kind != ItemKind::kAppend && kind != ItemKind::kCompact && kind != ItemKind::kCensus;
 }
 
+bool HasGroupState(ItemKind kind) {
+  return kind != ItemKind::kAppend && kind != ItemKind::kTombstone && kind != ItemKind::kCensus;
+}
+
 bool IsLifecycle(ItemKind kind) {
   return kind == ItemKind::kReplicaCreated || kind == ItemKind::kTombstone;
 }
@@ -102,7 +107,7 @@ bool IsLifecycle(ItemKind kind) {
 size_t BeginItem(const ItemHeader& header, std::string& batch) {
   const size_t began = batch.size();
   PutFixed8(batch, static_cast<uint8_t>(header.kind));
-  PutFixed8(batch, kItemFlags);
+  PutFixed8(batch, header.has_descent ? kItemHasDescent : 0);
   PutFixed32(batch, 0);  // the length's place
   PutVarint(batch, header.group.value());
   PutVarint(batch, header.sequence);
@@ -131,6 +136,7 @@ void PutGroupState(const GroupState& state, std::string& batch) {
   PutHardState(state.hard_state, batch);
   PutString(batch, raft::EncodeSnapshotMeta(state.snapshot));
   PutString(batch, state.engine_note);
+  if (!state.descent.empty()) PutString(batch, state.descent);
 }
 
 void PutCensusLine(const CensusLine& line, std::string& batch) {
@@ -191,10 +197,11 @@ absl::StatusOr<Item> DecodeItem(std::string_view batch, Decoder& in) {
       kind > static_cast<uint8_t>(ItemKind::kCensus)) {
     return absl::UnimplementedError("log item is of unknown kind " + std::to_string(kind));
   }
-  if (flags != kItemFlags) {
+  item.header.kind = static_cast<ItemKind>(kind);
+  item.header.has_descent = flags == kItemHasDescent && HasGroupState(item.header.kind);
+  if (flags != 0 && !item.header.has_descent) {
     return absl::UnimplementedError("log item has unknown flags " + std::to_string(flags));
   }
-  item.header.kind = static_cast<ItemKind>(kind);
   item.header.group = ShardId(body.Varint());
   item.header.sequence = body.Varint();
   item.header.replica = ReplicaId(body.Varint());
@@ -206,7 +213,7 @@ absl::StatusOr<Item> DecodeItem(std::string_view batch, Decoder& in) {
   } else if (item.header.kind == ItemKind::kCensus) {
     TakeCensus(body, item.census);
   } else {
-    FLOTILLA_ASSIGN_OR_RETURN(item.state, TakeGroupState(body));
+    FLOTILLA_ASSIGN_OR_RETURN(item.state, TakeGroupState(body, item.header.has_descent));
   }
   if (item.header.kind == ItemKind::kAppend || item.header.kind == ItemKind::kRewrite) {
     FLOTILLA_RETURN_IF_ERROR(TakeEntries(batch, item.header.group, body, item.entries));

@@ -34,6 +34,8 @@ std::string_view ItemKindName(ItemKind kind);
 
 // Whether the item alone says all about the group, so that a loss before it does not matter.
 bool ReplacesEverything(ItemKind kind);
+// Whether the item holds a GroupState.
+bool HasGroupState(ItemKind kind);
 // Whether the item counts in BatchHeader::lifecycle_items.
 bool IsLifecycle(ItemKind kind);
 
@@ -45,6 +47,7 @@ struct GroupState {
   raft::HardState hard_state;
   raft::SnapshotMeta snapshot;  // the entries begin behind it
   std::string engine_note;
+  std::string descent{};
 
   friend bool operator==(const GroupState&, const GroupState&) = default;
 };
@@ -55,6 +58,8 @@ struct ItemHeader {
   uint64_t sequence = 0;  // of the group, from 1
   // Repeated in every item: a replica can be named suspect even when its state was lost.
   ReplicaId replica;
+  // The item has a state whose descent is not empty.
+  bool has_descent = false;
 };
 
 // Writers append to a batch. An item is

@@ -19,7 +19,8 @@ class ItemInBatch {
     began_ = BeginItem({.kind = kind,
                         .group = id,
                         .sequence = group.NextSequence(),
-                        .replica = group.state().replica},
+                        .replica = group.state().replica,
+                        .has_descent = HasGroupState(kind) && !group.state().descent.empty()},
                        batch_.bytes);
   }
   ~ItemInBatch() {
@@ -102,11 +103,20 @@ void WriteSnapshot(ShardId id, SnapshotRecord record, LogGroup& group, BatchQueu
                    .generation = record.generation,
                    .hard_state = record.hard_state,
                    .snapshot = std::move(record.meta),
-                   .engine_note = std::move(record.engine_note)};
+                   .engine_note = std::move(record.engine_note),
+                   .descent = std::move(record.descent)};
   group.DropAll(state.snapshot.index.next());
   group.SetSuspect(false);
   PutState(created ? ItemKind::kReplicaCreated : ItemKind::kSnapshot, id, std::move(state), group,
            queue);
+}
+
+// A compaction that drops nothing carries the new state.
+void WriteDescent(ShardId id, DescentRecord record, LogGroup& group, BatchQueue& queue) {
+  CheckRunning(group);
+  GroupState state = group.state();
+  state.descent = std::move(record.descent);
+  PutState(ItemKind::kCompact, id, std::move(state), group, queue);
 }
 
 void WriteSuspect(ShardId id, LogGroup& group, BatchQueue& queue) {

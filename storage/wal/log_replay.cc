@@ -27,7 +27,8 @@ RecoveredGroup ToRecovered(ShardId id, const LogGroup& group) {
           .snapshot = state.snapshot,
           .engine_note = state.engine_note,
           .entries = {},
-          .suspect = group.suspect()};
+          .suspect = group.suspect(),
+          .descent = state.descent};
 }
 
 absl::Status LogReplay::ApplyBatch(const BatchView& batch, std::string_view batch_bytes) {

@@ -24,6 +24,7 @@ struct ModelGroup {
   std::string engine_note;
   std::vector<raft::Entry> entries;
   bool suspect = false;
+  std::string descent{};
 
   LogIndex last_index() const { return snapshot.index + entries.size(); }
 };

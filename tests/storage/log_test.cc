@@ -180,6 +180,25 @@ TEST_F(LogTest, CompactionForgetsEntriesAndKeepsTheNote) {
   EXPECT_EQ(group.hard_state.vote, ReplicaId(2)) << "a compaction forgets no vote";
 }
 
+TEST_F(LogTest, ADescentLastsUntilItIsReplaced) {
+  SnapshotRecord created = Create();
+  created.descent = "first";
+  rig_.Append(kGroup, created);
+  rig_.Append(kGroup, Append(1, 5));
+  rig_.Append(kGroup, Compact(3));
+  Restart();
+  EXPECT_EQ(rig_.recovered(kGroup).descent, "first");
+
+  rig_.Append(kGroup, DescentRecord{"second"});
+  Restart();
+  EXPECT_EQ(rig_.recovered(kGroup).descent, "second");
+  EXPECT_EQ(Describe(rig_.recovered(kGroup).entries), "4@1 5@1");
+
+  rig_.Append(kGroup, Create());
+  Restart();
+  EXPECT_EQ(rig_.recovered(kGroup).descent, "");
+}
+
 TEST_F(LogTest, ATombstoneOutlivesTheReplicaAndBindsTheNextOne) {
   rig_.Append(kGroup, Create(4));
   rig_.Append(kGroup, TombstoneRecord{ReplicaId(5)});
