@@ -18,6 +18,7 @@ flotilla_library(node
     api/status.cc
     api/transfer_meter.cc
     peer/address_codec.cc
+    peer/descent.cc
     peer/directory_messages.cc
     peer/envelope.cc
     peer/load_sample.cc
@@ -103,6 +104,7 @@ flotilla_library(node
     api/transfer_meter.h
     api/upgrade_report.h
     peer/address_codec.h
+    peer/descent.h
     peer/directory_messages.h
     peer/envelope.h
     peer/load_sample.h

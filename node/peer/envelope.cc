@@ -39,6 +39,9 @@ enum class ItemKind : uint8_t {
   kDirectoryReportOfLowDisk = 22,  // with load
   kDigestReport = 23,
   kScrubVerdict = 24,
+  kSnapshotOfferWithAncestors = 30,
+  kDigestReportWithAncestors = 31,
+  kScrubVerdictOfPass = 32,
 };
 
 ItemKind KindOf(const DirectoryReport& report) {
@@ -110,13 +113,15 @@ class ItemEncoder {
     EncodeReadReply(item.reply, out_);
   }
   void operator()(const SnapshotOffer& item) {
-    PutKind(out_, ItemKind::kSnapshotOffer);
+    PutKind(out_, item.ancestors.has_value() ? ItemKind::kSnapshotOfferWithAncestors
+                                             : ItemKind::kSnapshotOffer);
     PutVarint(out_, item.transfer);
     PutVarint(out_, item.group.value());
     PutMember(out_, item.from);
     PutMember(out_, item.to);
     PutVarint(out_, item.term.value());
     PutString(out_, item.manifest);
+    if (item.ancestors.has_value()) PutAncestors(out_, *item.ancestors);
   }
   void operator()(const SnapshotData& item) {
     PutKind(out_, ItemKind::kSnapshotData);
@@ -171,12 +176,16 @@ class ItemEncoder {
     PutVarint(out_, item.durable.value());
   }
   void operator()(const DigestReport& item) {
-    PutKind(out_, ItemKind::kDigestReport);
+    PutKind(out_, item.ancestors.has_value() ? ItemKind::kDigestReportWithAncestors
+                                             : ItemKind::kDigestReport);
     PutDigestReport(out_, item);
+    if (item.ancestors.has_value()) PutAncestors(out_, *item.ancestors);
   }
   void operator()(const ScrubVerdict& item) {
-    PutKind(out_, ItemKind::kScrubVerdict);
+    const bool of_pass = !item.pass_began.is_none();
+    PutKind(out_, of_pass ? ItemKind::kScrubVerdictOfPass : ItemKind::kScrubVerdict);
     PutScrubVerdict(out_, item);
+    if (of_pass) PutVarint(out_, item.pass_began.value());
   }
   void operator()(const DirectoryReport& item) {
     const ItemKind kind = KindOf(item);
@@ -226,7 +235,7 @@ void TakeHeartbeatReplies(Decoder& in, const Visit& visit) {
   }
 }
 
-SnapshotOffer TakeSnapshotOffer(Decoder& in) {
+SnapshotOffer TakeSnapshotOffer(ItemKind kind, Decoder& in) {
   SnapshotOffer offer;
   offer.transfer = in.Varint();
   offer.group = ShardId(in.Varint());
@@ -234,6 +243,7 @@ SnapshotOffer TakeSnapshotOffer(Decoder& in) {
   offer.to = TakeMember(in);
   offer.term = Term(in.Varint());
   offer.manifest = in.String();
+  if (kind == ItemKind::kSnapshotOfferWithAncestors) offer.ancestors = TakeAncestors(in);
   return offer;
 }
 
@@ -277,6 +287,23 @@ MembershipAnswer TakeMembershipAnswer(ItemKind kind, Decoder& in) {
     answer.origin = {.parent = ShardId(in.Varint()), .split = LogIndex(in.Varint())};
   }
   return answer;
+}
+
+PeerItem TakeSnapshotItem(ItemKind kind, Decoder& in) {
+  if (kind == ItemKind::kSnapshotData) return TakeSnapshotData(in);
+  if (kind == ItemKind::kSnapshotAnswer) return TakeSnapshotAnswer(in);
+  return TakeSnapshotOffer(kind, in);
+}
+
+PeerItem TakeScrubItem(ItemKind kind, Decoder& in) {
+  if (kind == ItemKind::kDigestReport || kind == ItemKind::kDigestReportWithAncestors) {
+    DigestReport report = TakeDigestReport(in);
+    if (kind == ItemKind::kDigestReportWithAncestors) report.ancestors = TakeAncestors(in);
+    return report;
+  }
+  ScrubVerdict verdict = TakeScrubVerdict(in);
+  if (kind == ItemKind::kScrubVerdictOfPass) verdict.pass_began = LogIndex(in.Varint());
+  return verdict;
 }
 
 absl::Status TakeDirectoryItem(ItemKind kind, Decoder& in, const Visit& give) {
@@ -324,19 +351,16 @@ absl::Status TakeItem(ItemKind kind, Decoder& in, MonoTime now, const Visit& vis
       give(ReadAnswer{.id = in.Varint(), .reply = DecodeReadReply(in)});
       return absl::OkStatus();
     case ItemKind::kSnapshotOffer:
-      give(TakeSnapshotOffer(in));
-      return absl::OkStatus();
+    case ItemKind::kSnapshotOfferWithAncestors:
     case ItemKind::kSnapshotData:
-      give(TakeSnapshotData(in));
-      return absl::OkStatus();
     case ItemKind::kSnapshotAnswer:
-      give(TakeSnapshotAnswer(in));
+      give(TakeSnapshotItem(kind, in));
       return absl::OkStatus();
     case ItemKind::kDigestReport:
-      give(TakeDigestReport(in));
-      return absl::OkStatus();
+    case ItemKind::kDigestReportWithAncestors:
     case ItemKind::kScrubVerdict:
-      give(TakeScrubVerdict(in));
+    case ItemKind::kScrubVerdictOfPass:
+      give(TakeScrubItem(kind, in));
       return absl::OkStatus();
     case ItemKind::kRepairRequest:
       give(RepairRequest{.group = ShardId(in.Varint()), .failed = TakeMember(in)});

@@ -18,6 +18,7 @@
 #include "kv/read.h"
 #include "kv/result.h"
 #include "node/api/request.h"
+#include "node/peer/descent.h"
 #include "node/peer/directory_messages.h"
 #include "node/peer/scrub_messages.h"
 #include "node/peer/shard_order.h"
@@ -55,6 +56,7 @@ struct SnapshotOffer {
   Term term;
   std::string manifest;  // storage::EncodeSnapshotManifest
   ShardId group;
+  Ancestors ancestors{};  // of the copy, the sender included
 };
 struct SnapshotData {
   uint64_t transfer = 0;

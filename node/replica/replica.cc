@@ -34,6 +34,15 @@ void DiscardAsDivergent(ReplicaShared& shared) {
   shared.fail(absl::DataLossError("its rows differ from the majority's; it must be replaced"));
 }
 
+void MakeIndependent(ReplicaShared& shared) {
+  // A snapshot is about to replace the rows that were compared.
+  if (!shared.phase.is_running()) return;
+  shared.descent.ancestors.emplace();
+  shared.context.log.Enqueue(shared.shard, storage::DescentRecord{EncodeDescent(shared.descent)},
+                             [] {});
+  shared.RequestTurn();
+}
+
 Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaRequests& requests) {
   ReplicaContext& context = shared.context;
   return {
@@ -42,6 +51,8 @@ Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaRequests& requests) {
       .metrics = context.metrics,
       .core = shared.core,
       .applier = shared.applier,
+      .descent = shared.descent,
+      .cluster_version = context.node.cluster_version,
       .may_propose = [&shared] { return MayScrub(shared); },
       .reserve = [&context](uint64_t bytes) { return context.pacing.scrub_rate.Reserve(bytes); },
       .propose =
@@ -49,7 +60,8 @@ Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaRequests& requests) {
             requests.RunCommand(std::move(page), shared.Alive(std::move(done)));
           },
       .send = [&context](NodeId to, const PeerItem& item) { context.Send(to, item); },
-      .discard = [&shared] { DiscardAsDivergent(shared); }};
+      .discard = [&shared] { DiscardAsDivergent(shared); },
+      .make_independent = [&shared] { MakeIndependent(shared); }};
 }
 
 }  // namespace
@@ -73,7 +85,7 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
       requests_(shared_, start.seed, start.split_at),
       membership_(shared_),
       sender_(
-          shared_.shard, shared_.self, shared_.applier, context,
+          shared_.shard, shared_.self, shared_.applier, shared_.descent, context,
           [this](raft::Member to, Term term, bool ok, LogIndex index) {
             if (ok) context_.metrics.snapshots_sent.Add();
             shared_.core.SnapshotFinished(to, term, ok, index);
@@ -85,6 +97,7 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
       splitter_(shared_, requests_, membership_, trimmer_),
       scrubber_(shared_.shard, shared_.self, ScrubberPort(shared_, requests_)),
       installer_(shared_, requests_, membership_, trimmer_, splitter_, start.generation) {
+  shared_.descent = std::move(start.descent);
   if (HasState()) shared_.applied = shared_.applier.state();
 }
 
@@ -208,10 +221,7 @@ void Replica::CarryOut(raft::Outputs outputs) {
   }
   for (const raft::ReadReady& ready : outputs.reads) requests_.OnReadReady(ready);
   for (const raft::FetchRequest& fetch : outputs.fetches) Fetch(fetch);
-  for (const raft::SnapshotRequest& request : outputs.snapshots) {
-    scrubber_.OnSnapshotBegun();
-    sender_.Start(request);
-  }
+  for (const raft::SnapshotRequest& request : outputs.snapshots) sender_.Start(request);
 }
 
 void Replica::Persist(raft::PersistRequest request) {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "node/peer/descent.h"
 #include "node/replica/replica_context.h"
 #include "node/replica/replica_phase.h"
 #include "node/state/applier.h"
@@ -56,6 +57,8 @@ struct ReplicaShared {
   uint64_t fields_written = 0;
   // The latest batch began at this time.
   MonoTime apply_started;
+  // Of the applier's state. The log has it too.
+  Descent descent{};
 };
 
 }  // namespace flotilla::node

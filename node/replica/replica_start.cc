@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "kv/directory/directory.h"
 
 namespace flotilla::node {
@@ -136,6 +137,9 @@ class Founding : public std::enable_shared_from_this<Founding> {
     ReplicaStart start;
     start.generation = generation_;
     start.engine_note = note;
+    if (context_.node.cluster_version >= kv::kVersionWithDescent) {
+      start.descent = Descent::Independent();
+    }
     start.raft.group = state_.descriptor.shard;
     start.raft.self = OwnMember(state_.configuration, context_.options.node);
     start.raft.hard_state = {.term = kFoundingTerm, .vote = {}, .commit = kFoundingIndex};
@@ -206,6 +210,7 @@ ReplicaStart StartFrom(const storage::RecoveredGroup& group, ReplicaState state,
   ReplicaStart start;
   start.generation = group.generation;
   start.engine_note = group.engine_note;
+  start.descent = DecodeDescent(group.descent, group.snapshot.index);
   start.raft.group = group.group;
   start.raft.self = {node, group.replica};
   start.raft.hard_state = group.hard_state;
@@ -285,7 +290,8 @@ void NameInLog(ReplicaStart start, ReplicaContext& context, ReplicaStarted done)
                                  .meta = start.raft.snapshot,
                                  .generation = start.generation,
                                  .hard_state = start.raft.hard_state,
-                                 .engine_note = start.engine_note};
+                                 .engine_note = start.engine_note,
+                                 .descent = EncodeDescent(start.descent)};
   context.log.Enqueue(
       shard, std::move(record),
       [start = std::move(start), done = std::move(done)]() mutable { done(std::move(start)); });

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "node/peer/descent.h"
 #include "node/replica/replica_context.h"
 #include "node/state/replica_state.h"
 #include "raft/raft_core.h"
@@ -23,6 +24,7 @@ struct ReplicaStart {
   Generation generation;
   ReplicaState state;  // empty: it waits for its first snapshot
   std::string engine_note;
+  Descent descent{};
   uint64_t seed = 0;
   // The keys of a new child have aged since its parent applied the split.
   std::optional<MonoTime> split_at;

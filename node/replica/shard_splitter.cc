@@ -247,6 +247,8 @@ ReplicaStart ShardSplitter::StartOfChild(Generation generation) const {
   ReplicaStart start;
   start.generation = generation;
   start.split_at = split_at_;
+  // The child has whatever damage the parent has, and shares it with the same replicas.
+  start.descent = shared_.descent;
   start.raft.group = shared_.applied.last_split->child.shard;
   start.raft.self = shared_.self;
   start.raft.hard_state = {

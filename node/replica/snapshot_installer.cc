@@ -99,13 +99,15 @@ void SnapshotInstaller::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied
   splitter_.OnStateReplaced();
   trimmer_.OnStateReplaced();
   const raft::SnapshotMeta& meta = shared_.phase.snapshot().manifest.meta;
+  shared_.descent = {.ancestors = shared_.phase.snapshot().ancestors, .copied_at = meta.index};
   const raft::RaftStatus status = shared_.core.Status();
   storage::SnapshotRecord record{
       .replica = shared_.self.replica,
       .meta = meta,
       .generation = shared_.phase.snapshot().generation,
       .hard_state = {status.term, status.vote, std::max(status.commit, meta.index)},
-      .engine_note = trimmer_.durable().note};
+      .engine_note = trimmer_.durable().note,
+      .descent = EncodeDescent(shared_.descent)};
   context_.log.Enqueue(
       shared_.shard, std::move(record),
       shared_.Alive([this, replaced = generation_] { OnSnapshotDurable(replaced); }));

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 
 namespace flotilla::node {
 
@@ -65,6 +66,9 @@ void SnapshotReceiver::OnOffer(const SnapshotOffer& offer,
   transfer.from = offer.from.node;
   transfer.term = offer.term;
   transfer.manifest = manifest;
+  // A node that has yet to store the version must keep its log readable for older builds.
+  if (context_.node.cluster_version >= kv::kVersionWithDescent)
+    transfer.ancestors = offer.ancestors;
   transfer.generation = context_.NewGeneration();
   transfer.heard = context_.env.clock.Now();
   transfer_ = std::move(transfer);
@@ -156,7 +160,7 @@ void SnapshotReceiver::FinishWriting() {
                  Discard(SnapshotAnswer::Kind::kRefused);
                  return;
                }
-               received_({transfer_->manifest, transfer_->generation});
+               received_({transfer_->manifest, transfer_->generation, transfer_->ancestors});
              }));
 }
 

@@ -25,6 +25,7 @@ namespace flotilla::node {
 struct ReceivedSnapshot {
   storage::SnapshotManifest manifest;
   Generation generation;
+  Ancestors ancestors{};
 };
 
 class SnapshotReceiver {
@@ -55,6 +56,7 @@ class SnapshotReceiver {
     NodeId from;
     Term term;
     storage::SnapshotManifest manifest;
+    Ancestors ancestors;
     Generation generation;
     // One of the node's receive slots, or a place in their queue; empty after a timeout.
     TransferSlots::Ticket ticket;

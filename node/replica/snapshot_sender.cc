@@ -20,9 +20,11 @@ constexpr int kAttempts = 3;
 }  // namespace
 
 SnapshotSender::SnapshotSender(ShardId group, raft::Member self, Applier& applier,
-                               ReplicaContext& context, Finished finished, Damaged damaged)
+                               const Descent& descent, ReplicaContext& context, Finished finished,
+                               Damaged damaged)
     : group_(group),
       self_(self),
+      descent_(descent),
       context_(context),
       finished_(std::move(finished)),
       damaged_(std::move(damaged)),
@@ -103,6 +105,7 @@ void SnapshotSender::OnMade(uint64_t id, absl::StatusOr<storage::SnapshotManifes
     return;
   }
   transfer->manifest = *std::move(manifest);
+  transfer->ancestors = AncestorsOfCopy(self_.replica, descent_.ancestors);
   transfer->reader = std::make_shared<storage::SnapshotReader>(context_.env.disk, transfer->folder,
                                                                *transfer->manifest);
   Begin(*transfer);
@@ -117,7 +120,8 @@ void SnapshotSender::Offer(Transfer& transfer) {
                                     .to = transfer.to,
                                     .term = transfer.term,
                                     .manifest = EncodeSnapshotManifest(*transfer.manifest),
-                                    .group = group_});
+                                    .group = group_,
+                                    .ancestors = transfer.ancestors});
   context_.host.RequestTurn(group_);
 }
 

@@ -42,8 +42,9 @@ class SnapshotSender {
   // This node's own state could not be read, for several transfers in a row.
   using Damaged = std::function<void(const absl::Status& why)>;
 
-  SnapshotSender(ShardId group, raft::Member self, Applier& applier, ReplicaContext& context,
-                 Finished finished, Damaged damaged);
+  // `descent` is that of the applier's state, and outlives the sender.
+  SnapshotSender(ShardId group, raft::Member self, Applier& applier, const Descent& descent,
+                 ReplicaContext& context, Finished finished, Damaged damaged);
   ~SnapshotSender();
 
   // Resumes a transfer that a term change or a timeout interrupted, if it is still useful.
@@ -77,6 +78,8 @@ class SnapshotSender {
     std::shared_ptr<bool> wanted;
     // Set when the checkpoint has been made and described; the peer is offered it then.
     std::optional<storage::SnapshotManifest> manifest;
+    // Set with the manifest, because a paused transfer may outlast the state that it has copied.
+    Ancestors ancestors;
     // On the bulk sequence only; shared with the job that reads.
     std::shared_ptr<storage::SnapshotReader> reader;
     // Invariant: acknowledged <= next <= total bytes.
@@ -113,6 +116,7 @@ class SnapshotSender {
 
   const ShardId group_;
   const raft::Member self_;
+  const Descent& descent_;
   ReplicaContext& context_;
   const Finished finished_;
   const Damaged damaged_;

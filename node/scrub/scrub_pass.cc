@@ -49,8 +49,17 @@ std::vector<std::string> EndsOf(const PageDigests& digests) {
 
 }  // namespace
 
-ScrubPass::ScrubPass(const raft::Configuration& configuration) {
+ScrubPass::ScrubPass(const raft::Configuration& configuration) : is_unanimous_(true) {
   for (const raft::Member& member : configuration.AllMembers()) witnesses_.insert(member.replica);
+}
+
+void ScrubPass::NoteAncestors(ReplicaId replica, const Ancestors& ancestors) {
+  Ancestors& all = ancestors_.try_emplace(replica, ancestors).first->second;
+  if (all.has_value() && ancestors.has_value()) {
+    all->insert(ancestors->begin(), ancestors->end());
+  } else {
+    all.reset();
+  }
 }
 
 std::optional<Divergence> ScrubPass::Judge(const raft::Configuration& configuration,
@@ -58,13 +67,16 @@ std::optional<Divergence> ScrubPass::Judge(const raft::Configuration& configurat
   FLOTILLA_CHECK(!has_ended_);
   FLOTILLA_CHECK(!digests.empty());
   const std::set<ReplicaId> majority = FindMajority(configuration, digests);
-  std::erase_if(witnesses_, [&](ReplicaId id) { return !majority.contains(id); });
+  const auto is_outside = [&](ReplicaId id) { return !majority.contains(id); };
+  if (std::erase_if(witnesses_, is_outside) > 0) is_unanimous_ = false;
   const std::vector<std::string> ends = EndsOf(digests);
   Divergence found{.has_majority = !majority.empty(), .from = from_, .to = ends.back()};
   for (const auto& [member, digest] : digests) {
     if (majority.contains(member.replica)) continue;
     found.nodes.push_back(member.node);
-    if (found.has_majority) dissenters_.insert(member);
+    if (!found.has_majority) continue;
+    dissenters_.insert(member);
+    if (digest.is_readable()) contradicting_.insert(member);
   }
   // Only the rows before the earliest end have been read by all.
   from_ = ends.front();
@@ -72,6 +84,7 @@ std::optional<Divergence> ScrubPass::Judge(const raft::Configuration& configurat
   ++pages_;
   if (found.nodes.empty()) return std::nullopt;
   ++divergent_pages_;
+  is_unanimous_ = false;
   return found;
 }
 
@@ -81,9 +94,41 @@ bool ScrubPass::AllAgree(const raft::Configuration& configuration) const {
   });
 }
 
-std::set<raft::Member> ScrubPass::Outvoted(const raft::Configuration& configuration) const {
+std::set<raft::Member> ScrubPass::Dissenters(const raft::Configuration& configuration) const {
   if (!AreMajority(witnesses_, configuration)) return {};
   return dissenters_;
+}
+
+std::set<raft::Member> ScrubPass::Outvoted(const raft::Configuration& configuration) const {
+  std::set<raft::Member> outvoted = Dissenters(configuration);
+  if (AreWitnessesIndependent(configuration)) return outvoted;
+  for (const raft::Member& member : contradicting_) outvoted.erase(member);
+  return outvoted;
+}
+
+// A witness counts unless it has a replica in its line that an earlier one has too. Each other
+// voter counts against them, copy or not, which can only prevent a repair.
+bool ScrubPass::AreWitnessesIndependent(const raft::Configuration& configuration) const {
+  std::set<ReplicaId> counted;
+  size_t independent = 0;
+  size_t others = 0;
+  for (const raft::Member& member : configuration.AllMembers()) {
+    if (!configuration.IsVoter(member.replica)) continue;
+    if (!VouchesFor(member.replica)) {
+      ++others;
+      continue;
+    }
+    const auto noted = ancestors_.find(member.replica);
+    Ancestors line = noted == ancestors_.end() ? Ancestors() : noted->second;
+    if (!line.has_value()) continue;
+    line->insert(member.replica);
+    if (std::ranges::none_of(*line, [&](ReplicaId id) { return counted.contains(id); })) {
+      ++independent;
+    }
+    counted.merge(*line);
+  }
+  // One witness proves nothing against a learner either.
+  return independent > std::max<size_t>(others, 1);
 }
 
 }  // namespace flotilla::node

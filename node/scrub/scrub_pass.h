@@ -2,7 +2,7 @@
 // in the end who is to be replaced. A plain value.
 //
 // The judgement waits for the end because a replacement is a copy of the leader. A leader that is
-// damaged on a later page would pass its damage on, and the two copies would outvote the sound one.
+// damaged on a later page would pass its damage on.
 #ifndef FLOTILLA_NODE_SCRUB_SCRUB_PASS_H_
 #define FLOTILLA_NODE_SCRUB_SCRUB_PASS_H_
 
@@ -15,6 +15,7 @@
 
 #include "base/ids.h"
 #include "kv/rows/digest.h"
+#include "node/peer/descent.h"
 #include "raft/types.h"
 
 namespace flotilla::node {
@@ -45,28 +46,43 @@ class ScrubPass {
   uint64_t pages() const { return pages_; }
   uint64_t divergent_pages() const { return divergent_pages_; }
 
+  // Takes the ancestors that a member has reported with a page. Without any, they are unknown.
+  void NoteAncestors(ReplicaId replica, const Ancestors& ancestors);
   // Judges the current page and turns to the next. Precondition: a majority has answered.
   std::optional<Divergence> Judge(const raft::Configuration& configuration,
                                   const PageDigests& digests);
 
-  // These three judge a pass that has ended.
+  // These judge a pass that has ended.
   //
   // Whether the replica has sided with a majority on every page.
   bool VouchesFor(ReplicaId replica) const { return witnesses_.contains(replica); }
   // Whether every member has agreed on every page.
   bool AllAgree(const raft::Configuration& configuration) const;
+  // Whether all who were members at the beginning have. Unlike AllAgree, it cannot come true by the
+  // removal of a member, which may yet be rolled back.
+  bool IsUnanimous() const { return is_unanimous_; }
   // The members that have differed, provided that a majority has agreed on every page.
+  std::set<raft::Member> Dissenters(const raft::Configuration& configuration) const;
+  // The dissenters that are to be replaced. These are all of them if the majority still is one when
+  // copies count once, and otherwise those whose only fault is that they cannot read their rows.
   std::set<raft::Member> Outvoted(const raft::Configuration& configuration) const;
 
  private:
+  bool AreWitnessesIndependent(const raft::Configuration& configuration) const;
+
   std::string from_;
   bool has_ended_ = false;
+  bool is_unanimous_ = false;
   uint64_t pages_ = 0;
   uint64_t divergent_pages_ = 0;
   // These have sided with a majority on every page from the first on.
   std::set<ReplicaId> witnesses_;
   // These have differed from a majority on some page.
   std::set<raft::Member> dissenters_;
+  // These have read some page, and found it to differ from a majority's.
+  std::set<raft::Member> contradicting_;
+  // Over all pages, since a snapshot may replace a member's rows between two of them.
+  std::map<ReplicaId, Ancestors> ancestors_;
 };
 
 }  // namespace flotilla::node

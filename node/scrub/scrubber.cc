@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "raft/quorum.h"
 
 namespace flotilla::node {
@@ -25,13 +26,6 @@ std::string ListOf(const std::vector<NodeId>& nodes) {
   return list;
 }
 
-// A replica that cannot read its page says nothing about the others' rows.
-bool IsContested(const kv::PageDigest& own, const PageDigests& all) {
-  return !own.is_readable() || std::ranges::any_of(all, [&own](const auto& other) {
-    return other.second.is_readable() && other.second != own;
-  });
-}
-
 }  // namespace
 
 Scrubber::Scrubber(ShardId shard, raft::Member self, Port port)
@@ -47,6 +41,7 @@ void Scrubber::OnPage(std::unique_ptr<PinnedPage> page) {
   if (page->term != port_.core.term()) return;
   if (page->page.from.empty()) schedule_.OnBegun();
   waiting_ = std::move(page);
+  ancestors_of_waiting_ = port_.descent.ancestors;
   DigestNext();
 }
 
@@ -54,16 +49,18 @@ void Scrubber::DigestNext() {
   if (is_digesting_ || waiting_ == nullptr) return;
   is_digesting_ = true;
   const LogIndex index = waiting_->index;
-  port_.applier.Digest(std::move(waiting_), [this, index](const auto& digest) {
-    is_digesting_ = false;
-    OnDigested(index, digest);
-    DigestNext();
-  });
+  port_.applier.Digest(std::move(waiting_),
+                       [this, index, ancestors = ancestors_of_waiting_](const auto& digest) {
+                         is_digesting_ = false;
+                         OnDigested(index, ancestors, digest);
+                         DigestNext();
+                       });
 }
 
 // A replica with damaged rows says so and serves on, because only the leader can tell whether the
 // shard can spare it.
-void Scrubber::OnDigested(LogIndex index, const absl::StatusOr<kv::PageDigest>& digest) {
+void Scrubber::OnDigested(LogIndex index, const Ancestors& ancestors,
+                          const absl::StatusOr<kv::PageDigest>& digest) {
   if (digest.ok()) {
     resume_from_ = digest->next;
   } else {
@@ -71,9 +68,13 @@ void Scrubber::OnDigested(LogIndex index, const absl::StatusOr<kv::PageDigest>& 
         "scrub_read_failed",
         {{"shard", shard_}, {"error", std::string(StdView(digest.status().message()))}});
     if (!absl::IsDataLoss(digest.status())) return;
+    damaged_at_ = index;
   }
-  const DigestReport report{
-      .group = shard_, .from = self_, .index = index, .digest = digest.value_or(kv::PageDigest())};
+  const DigestReport report{.group = shard_,
+                            .from = self_,
+                            .index = index,
+                            .digest = digest.value_or(kv::PageDigest()),
+                            .ancestors = ancestors};
   if (IsLeader()) {
     OnReport(report);
   } else if (const NodeId leader = port_.core.leader().node; !leader.is_none()) {
@@ -85,18 +86,31 @@ void Scrubber::OnVerdict(NodeId from, const ScrubVerdict& verdict) {
   // The majority behind the verdict of an earlier leader may be gone by now.
   const bool is_current = verdict.term == port_.core.term() && from == port_.core.leader().node;
   if (!is_current || verdict.to != self_) return;
+  Obey(verdict);
+}
+
+bool Scrubber::KnowsDescent() const { return port_.cluster_version >= kv::kVersionWithDescent; }
+
+void Scrubber::Obey(const ScrubVerdict& verdict) {
+  const Descent& descent = port_.descent;
+  // A pass says nothing about a snapshot that came after its first page.
+  const bool was_compared = descent.copied_at < verdict.pass_began;
   if (verdict.kind == ScrubVerdict::Kind::kAgreed) {
     resume_from_.clear();
-    return EndAlarm();
+    EndAlarm();
+    const bool may_be_copy = descent.ancestors != Descent::Independent().ancestors;
+    if (was_compared && may_be_copy && KnowsDescent()) port_.make_independent();
+    return;
   }
-  const bool is_undecidable = verdict.kind == ScrubVerdict::Kind::kUndecidable;
-  alarm_ = std::max(alarm_, is_undecidable ? Alarm::kUndecidable : Alarm::kDivergent);
-  // A new leader may have missed what this member has heard from the last one.
-  if (verdict.kind == ScrubVerdict::Kind::kOutvoted && alarm_ == Alarm::kDivergent) port_.discard();
+  is_divergent_ = true;
+  // A leader that names no pass may have counted copies. Damage that this replica has seen for
+  // itself needs no witnesses.
+  const bool is_proven = was_compared || descent.copied_at < damaged_at_;
+  if (verdict.kind == ScrubVerdict::Kind::kOutvoted && is_proven) port_.discard();
 }
 
 void Scrubber::EndAlarm() {
-  alarm_ = Alarm::kNone;
+  is_divergent_ = false;
   schedule_.OnResolved();
 }
 
@@ -105,7 +119,7 @@ void Scrubber::EndAlarm() {
 void Scrubber::Tick() {
   if (!IsLeader() || !schedule_.is_on()) return leader_.reset();
   EnsureLeaderState();
-  if (is_divergent() && Now() >= leader_->remind_at) Announce();
+  if (is_divergent_ && Now() >= leader_->remind_at) Announce();
   if (leader_->pending_page.has_value()) JudgeWhenAnswered();
   if (!leader_->pass.has_value()) {
     if (schedule_.IsDue()) BeginPass();
@@ -119,21 +133,12 @@ void Scrubber::Tick() {
 void Scrubber::EnsureLeaderState() {
   FLOTILLA_CHECK(IsLeader());
   if (HasLeaderStateFor(port_.core.term())) return;
-  leader_ = LeaderState{.term = port_.core.term(), .doubts_own_rows = is_divergent()};
-  if (is_divergent()) {
+  leader_ = LeaderState{.term = port_.core.term()};
+  if (is_divergent_) {
     BeginPass();
   } else if (!resume_from_.empty()) {
     leader_->pass.emplace(resume_from_);
   }
-}
-
-void Scrubber::OnSnapshotBegun() {
-  if (alarm_ != Alarm::kDivergent || !IsLeader()) return;
-  EnsureLeaderState();
-  // EnsureLeaderState has cleared the alarm if this is the only replica.
-  if (!is_divergent() || !leader_->doubts_own_rows) return;
-  alarm_ = Alarm::kUndecidable;
-  Announce();
 }
 
 void Scrubber::BeginPass() {
@@ -141,10 +146,11 @@ void Scrubber::BeginPass() {
   const raft::Configuration& configuration = port_.core.configuration();
   // A single replica has nobody to differ from.
   if (configuration.AllMembers().size() == 1) {
-    alarm_ = Alarm::kNone;
+    is_divergent_ = false;
     return;
   }
   leader_->pass.emplace(configuration);
+  leader_->pass_began = LogIndex();
   leader_->reports.clear();
   leader_->silent.clear();
 }
@@ -195,21 +201,23 @@ void Scrubber::JudgeWhenAnswered() {
   const bool are_all = std::ranges::includes(leader_->silent, missing);
   if (!(are_enough && are_all) && Now() < leader_->pending_page->deadline) return;
   leader_->silent = std::move(missing);
+  const LogIndex index = leader_->pending_page->index;
   leader_->pending_page.reset();
   // The leader then asks for the same page again.
   if (!are_enough) return;
   port_.metrics.scrub_pages.Add();
+  if (leader_->pass_began.is_none()) leader_->pass_began = index;
+  for (const auto& [member, digest] : digests) {
+    leader_->pass->NoteAncestors(member.replica, leader_->reports[member].ancestors);
+  }
   const std::optional<Divergence> divergence = leader_->pass->Judge(configuration, digests);
-  if (!divergence.has_value()) return;
-  const bool is_outside_a_majority = std::ranges::count(divergence->nodes, self_.node) > 0;
-  leader_->doubts_own_rows |= is_outside_a_majority && IsContested(digests[self_], digests);
-  RaiseAlarm(*divergence);
+  if (divergence.has_value()) RaiseAlarm(*divergence);
 }
 
 void Scrubber::RaiseAlarm(const Divergence& divergence) {
   port_.metrics.divergences.Add();
-  if (!is_divergent()) {
-    alarm_ = Alarm::kDivergent;
+  if (!is_divergent_) {
+    is_divergent_ = true;
     Announce();
   }
   if (leader_->pass->divergent_pages() > kLoggedPagesMax) return;
@@ -231,34 +239,49 @@ void Scrubber::EndPass() {
   port_.env.logger.Info(
       "scrub_finished",
       {{"shard", shard_}, {"pages", pass.pages()}, {"divergent_pages", pass.divergent_pages()}});
-  if (is_divergent() && pass.AllAgree(configuration)) {
+  if (is_divergent_ && pass.AllAgree(configuration)) {
     EndAlarm();
     port_.env.logger.Info("divergence_resolved", {{"shard", shard_}});
   }
-  if (is_divergent()) schedule_.Repeat();
-  if (pass.VouchesFor(self_.replica)) leader_->doubts_own_rows = false;
-  std::set<raft::Member> outvoted = pass.Outvoted(configuration);
-  if (alarm_ == Alarm::kUndecidable && !outvoted.empty()) {
-    port_.env.logger.Error("divergence_undecidable", {{"shard", shard_}});
-    outvoted.clear();
+  if (is_divergent_) schedule_.Repeat();
+  const std::set<raft::Member> dissenters = pass.Dissenters(configuration);
+  const std::set<raft::Member> outvoted = pass.Outvoted(configuration);
+  if (outvoted != dissenters) {
+    std::vector<NodeId> kept;
+    for (const raft::Member& member : dissenters) {
+      if (!outvoted.contains(member)) kept.push_back(member.node);
+    }
+    port_.env.logger.Error("divergence_undecidable", {{"shard", shard_}, {"nodes", ListOf(kept)}});
   }
-  Announce(outvoted);
-  if (outvoted.contains(self_)) port_.discard();
+  const auto verdict_on = [&](const raft::Member& member) {
+    ScrubVerdict verdict = StandingVerdict(member);
+    const bool is_outvoted = outvoted.contains(member);
+    if (is_outvoted) verdict.kind = ScrubVerdict::Kind::kOutvoted;
+    const bool is_cleared = !is_divergent_ && pass.IsUnanimous() && pass.VouchesFor(member.replica);
+    if (KnowsDescent() && (is_outvoted || is_cleared)) verdict.pass_began = leader_->pass_began;
+    return verdict;
+  };
+  // A lost verdict costs time only: the next pass brings another.
+  for (const raft::Member& member : configuration.AllMembers()) {
+    if (member != self_) port_.send(member.node, verdict_on(member));
+  }
+  Obey(verdict_on(self_));
 }
 
-// A lost verdict costs time only: the alarm stands, so another pass follows.
-void Scrubber::Announce(const std::set<raft::Member>& outvoted) {
+ScrubVerdict Scrubber::StandingVerdict(const raft::Member& to) const {
   using Kind = ScrubVerdict::Kind;
+  // A member of release 0.2.0 would count copies when it comes to lead.
+  const Kind alarm = KnowsDescent() ? Kind::kDivergent : Kind::kUndecidable;
+  return {.group = shard_,
+          .to = to,
+          .term = leader_->term,
+          .kind = is_divergent_ ? alarm : Kind::kAgreed};
+}
+
+void Scrubber::Announce() {
   leader_->remind_at = Now() + kBetweenReminders;
-  Kind of_shard = is_divergent() ? Kind::kDivergent : Kind::kAgreed;
-  if (alarm_ == Alarm::kUndecidable) of_shard = Kind::kUndecidable;
   for (const raft::Member& member : port_.core.configuration().AllMembers()) {
-    if (member == self_) continue;
-    port_.send(member.node,
-               ScrubVerdict{.group = shard_,
-                            .to = member,
-                            .term = leader_->term,
-                            .kind = outvoted.contains(member) ? Kind::kOutvoted : of_shard});
+    if (member != self_) port_.send(member.node, StandingVerdict(member));
   }
 }
 

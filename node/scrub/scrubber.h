@@ -5,7 +5,8 @@
 //   leader <--DigestReport---- members; it judges, and proposes the next page
 //   leader --ScrubVerdict----> members, after the last page; an outvoted one stops for good
 //
-// All of this lives in memory. Followers keep the place and the alarm, in case they come to lead.
+// Only a replica's descent is durable. Followers keep the place and the alarm in memory, in case
+// they come to lead.
 #ifndef FLOTILLA_NODE_SCRUB_SCRUBBER_H_
 #define FLOTILLA_NODE_SCRUB_SCRUBBER_H_
 
@@ -21,6 +22,7 @@
 #include "node/api/node_metrics.h"
 #include "node/api/options.h"
 #include "node/api/request.h"
+#include "node/peer/descent.h"
 #include "node/peer/envelope.h"
 #include "node/scrub/scrub_pass.h"
 #include "node/scrub/scrub_schedule.h"
@@ -38,6 +40,8 @@ class Scrubber {
     NodeMetrics& metrics;
     const raft::RaftCore& core;
     Applier& applier;
+    const Descent& descent;
+    const uint32_t& cluster_version;
     // Whether a page may be proposed now.
     std::function<bool()> may_propose;
     // Draws on the node's rate, and returns when so many bytes may be read.
@@ -47,6 +51,8 @@ class Scrubber {
     std::function<void(NodeId to, const PeerItem& item)> send;
     // Stops the replica for good, so that the shard's leader replaces it.
     std::function<void()> discard;
+    // Clears the ancestors in `descent`, durably.
+    std::function<void()> make_independent;
   };
 
   Scrubber(ShardId shard, raft::Member self, Port port);
@@ -58,21 +64,11 @@ class Scrubber {
   void OnReport(const DigestReport& report);
   // May discard the replica.
   void OnVerdict(NodeId from, const ScrubVerdict& verdict);
-  // This replica leads, and begins to send its state to another.
-  void OnSnapshotBegun();
 
   // Whether this replica leads and knows of a difference that is unresolved.
-  bool ReportsDivergence() const { return is_divergent() && IsLeader() && schedule_.is_on(); }
+  bool ReportsDivergence() const { return is_divergent_ && IsLeader() && schedule_.is_on(); }
 
  private:
-  // What is known of differences between the replicas, in ascending order of severity.
-  enum class Alarm : uint8_t {
-    kNone,
-    kDivergent,
-    // A leader in doubt has been copied. Its copy would side with it, right or wrong, so nobody is
-    // outvoted until all replicas agree again.
-    kUndecidable,
-  };
   // The page whose digests the leader collects.
   struct PendingPage {
     LogIndex index;
@@ -81,9 +77,9 @@ class Scrubber {
   // What a leader keeps, and loses with its term.
   struct LeaderState {
     Term term;
-    // A difference is known, and no majority has shown that the leader's rows are the sound ones.
-    bool doubts_own_rows = false;
     std::optional<ScrubPass> pass;
+    // The index of the first page that was judged in that pass.
+    LogIndex pass_began{};
     // The next page has drawn on the node's rate, and may be proposed at this time.
     std::optional<MonoTime> propose_at;
     std::optional<PendingPage> pending_page;
@@ -96,12 +92,14 @@ class Scrubber {
 
   bool IsLeader() const { return port_.core.role() == raft::Role::kLeader; }
   bool HasLeaderStateFor(Term term) const { return leader_.has_value() && leader_->term == term; }
-  bool is_divergent() const { return alarm_ != Alarm::kNone; }
+  bool KnowsDescent() const;
   MonoTime Now() const { return port_.env.clock.Now(); }
 
   void DigestNext();
-  void OnDigested(LogIndex index, const absl::StatusOr<kv::PageDigest>& digest);
+  void OnDigested(LogIndex index, const Ancestors& ancestors,
+                  const absl::StatusOr<kv::PageDigest>& digest);
 
+  void Obey(const ScrubVerdict& verdict);
   void EndAlarm();
 
   // Starts afresh in a new term of leadership.
@@ -111,7 +109,8 @@ class Scrubber {
   void JudgeWhenAnswered();
   void RaiseAlarm(const Divergence& divergence);
   void EndPass();
-  void Announce(const std::set<raft::Member>& outvoted = {});
+  ScrubVerdict StandingVerdict(const raft::Member& to) const;
+  void Announce();
 
   const ShardId shard_;
   const raft::Member self_;
@@ -121,9 +120,13 @@ class Scrubber {
   // One page is digested at a time, and only the newest waits.
   bool is_digesting_ = false;
   std::unique_ptr<PinnedPage> waiting_;
+  Ancestors ancestors_of_waiting_;
+  // The index of the last page that this replica found damaged.
+  LogIndex damaged_at_;
   // The pass under way goes on at this row key. Empty: none is known.
   std::string resume_from_;
-  Alarm alarm_ = Alarm::kNone;
+  // The alarm: a difference is known and unresolved.
+  bool is_divergent_ = false;
 
   std::optional<LeaderState> leader_;
   // A proposal awaits its outcome, maybe from an earlier term.

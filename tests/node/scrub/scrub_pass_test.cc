@@ -1,6 +1,9 @@
 // Who is outvoted, and when nobody is.
 #include "node/scrub/scrub_pass.h"
 
+#include <initializer_list>
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,8 +40,22 @@ PageDigests Answers(std::string_view letters, const std::string& next = "") {
   return digests;
 }
 
-ScrubPass PassOver(const raft::Configuration& group, const std::vector<std::string>& pages) {
+// The ancestors of some replicas. The others are independent.
+using Copies = std::map<uint64_t, Ancestors>;
+
+Ancestors CopyOf(std::initializer_list<uint64_t> replicas) {
+  std::set<ReplicaId> ancestors;
+  for (const uint64_t replica : replicas) ancestors.insert(ReplicaId(replica));
+  return ancestors;
+}
+
+ScrubPass PassOver(const raft::Configuration& group, const std::vector<std::string>& pages,
+                   const Copies& copies = {}) {
   ScrubPass pass(group);
+  for (const raft::Member& member : group.AllMembers()) {
+    const auto copy = copies.find(member.replica.value());
+    pass.NoteAncestors(member.replica, copy == copies.end() ? CopyOf({}) : copy->second);
+  }
   for (size_t i = 1; i <= pages.size(); ++i) {
     EXPECT_FALSE(pass.has_ended());
     pass.Judge(group, Answers(pages[i - 1], i == pages.size() ? "" : std::to_string(i)));
@@ -47,9 +64,10 @@ ScrubPass PassOver(const raft::Configuration& group, const std::vector<std::stri
   return pass;
 }
 
-std::set<raft::Member> OutvotedAfter(const std::vector<std::string>& pages) {
+std::set<raft::Member> OutvotedAfter(const std::vector<std::string>& pages,
+                                     const Copies& copies = {}) {
   const raft::Configuration group = Voters(pages[0].size());
-  return PassOver(group, pages).Outvoted(group);
+  return PassOver(group, pages, copies).Outvoted(group);
 }
 
 TEST(ScrubPass, AMinorityIsOutvoted) {
@@ -67,6 +85,70 @@ TEST(ScrubPass, NobodyIsOutvotedUnlessOneMajorityAgreesOnEveryPage) {
   EXPECT_THAT(OutvotedAfter({"aab", "baa"}), IsEmpty());
   EXPECT_THAT(OutvotedAfter({"aab", "a-a"}), IsEmpty());
   EXPECT_THAT(OutvotedAfter({"aab", "abc"}), IsEmpty());
+}
+
+TEST(ScrubPass, CopiesAreOneWitness) {
+  EXPECT_THAT(OutvotedAfter({"aab"}, {{2, CopyOf({1})}}), IsEmpty());
+  EXPECT_THAT(OutvotedAfter({"aab"}, {{1, CopyOf({2})}}), IsEmpty());
+  EXPECT_THAT(OutvotedAfter({"aab"}, {{1, CopyOf({7})}, {2, CopyOf({7, 8})}}), IsEmpty());
+  EXPECT_THAT(OutvotedAfter({"aab"}, {{1, CopyOf({3})}, {2, CopyOf({3})}}), IsEmpty());
+  EXPECT_THAT(OutvotedAfter({"aaabb"}, {{2, CopyOf({1})}}), IsEmpty());
+}
+
+TEST(ScrubPass, CopiesOfDifferentReplicasAreSeveralWitnesses) {
+  EXPECT_THAT(OutvotedAfter({"aab"}, {{2, CopyOf({3})}}), ElementsAre(MemberOn(3)));
+  EXPECT_THAT(OutvotedAfter({"aab"}, {{1, CopyOf({7})}, {2, CopyOf({8})}}),
+              ElementsAre(MemberOn(3)));
+  EXPECT_THAT(OutvotedAfter({"aaaab"}, {{2, CopyOf({1})}, {3, CopyOf({1})}}),
+              ElementsAre(MemberOn(5)));
+}
+
+TEST(ScrubPass, AReplicaOfUnknownDescentIsNoWitness) {
+  EXPECT_THAT(OutvotedAfter({"aab"}, {{1, std::nullopt}}), IsEmpty());
+  EXPECT_THAT(OutvotedAfter({"aab"}, {{3, std::nullopt}}), ElementsAre(MemberOn(3)));
+}
+
+TEST(ScrubPass, ACopyMadeDuringThePassCounts) {
+  const raft::Configuration group = Voters(3);
+  for (const Ancestors& later : {CopyOf({1}), Ancestors()}) {
+    ScrubPass pass = PassOver(group, {"aab"});
+    pass.NoteAncestors(ReplicaId(2), later);
+    pass.NoteAncestors(ReplicaId(2), CopyOf({}));
+    EXPECT_THAT(pass.Outvoted(group), IsEmpty());
+    EXPECT_THAT(pass.Dissenters(group), ElementsAre(MemberOn(3)));
+  }
+}
+
+TEST(ScrubPass, CopiesMayReplaceAReplicaOnlyForRowsThatItCannotRead) {
+  EXPECT_THAT(OutvotedAfter({"aa!", "aaa"}, {{2, CopyOf({1})}}), ElementsAre(MemberOn(3)));
+  EXPECT_THAT(OutvotedAfter({"aa!", "aab"}, {{2, CopyOf({1})}}), IsEmpty());
+}
+
+TEST(ScrubPass, OneWitnessDoesNotOutvoteALearner) {
+  raft::Configuration group = Voters(1);
+  group.learners = {MemberOn(2)};
+  EXPECT_THAT(PassOver(group, {"ab"}).Outvoted(group), IsEmpty());
+}
+
+TEST(ScrubPass, ARemovalDoesNotMakeAPassUnanimous) {
+  EXPECT_TRUE(PassOver(Voters(3), {"aaa", "bbb"}).IsUnanimous());
+  for (const char* page : {"aab", "aa-"}) {
+    const ScrubPass pass = PassOver(Voters(3), {page, "bbb"});
+    EXPECT_TRUE(pass.AllAgree(Voters(2)));
+    EXPECT_FALSE(pass.IsUnanimous());
+  }
+}
+
+TEST(Descent, AChainOfCopiesIsBounded) {
+  Ancestors ancestors = CopyOf({});
+  for (uint64_t source = 1; source <= 64; ++source) {
+    ancestors = AncestorsOfCopy(ReplicaId(source), ancestors);
+  }
+  const Descent longest{.ancestors = ancestors, .copied_at = LogIndex(5)};
+  EXPECT_EQ(ancestors.value().size(), 64u);
+  EXPECT_EQ(DecodeDescent(EncodeDescent(longest), LogIndex(9)), longest);
+  EXPECT_EQ(AncestorsOfCopy(ReplicaId(65), ancestors), std::nullopt);
+  EXPECT_EQ(AncestorsOfCopy(ReplicaId(1), std::nullopt), std::nullopt);
 }
 
 TEST(ScrubPass, LearnersAreComparedAndHaveNoVote) {
@@ -150,6 +232,42 @@ TEST(ScrubSchedule, RepetitionsComeLaterEachTime) {
     EXPECT_TRUE(schedule.IsDue());
     schedule.OnBegun();
   }
+}
+
+TEST(GoldenFormats, Descent) {
+  const Descent descent{.ancestors = CopyOf({2, 5}), .copied_at = LogIndex(300)};
+  const std::string golden = tests::ReadGoldenFile("scrub/descent.hex");
+  EXPECT_EQ(tests::ToHex(EncodeDescent(descent)), tests::ToHex(golden));
+  EXPECT_EQ(DecodeDescent(golden, LogIndex(400)), descent);
+
+  const Descent unknown{.copied_at = LogIndex(400)};
+  EXPECT_EQ(EncodeDescent(unknown), "");
+  for (size_t size = 0; size < golden.size(); ++size) {
+    EXPECT_EQ(DecodeDescent(golden.substr(0, size), LogIndex(400)), unknown);
+  }
+}
+
+TEST(GoldenFormats, MessagesWithDescent) {
+  const raft::Member member{NodeId(2), ReplicaId(3)};
+  const SnapshotOffer offer{9,          {NodeId(1), ReplicaId(1)}, member, Term(5), "m", ShardId(7),
+                            CopyOf({1})};
+  const DigestReport report{ShardId(7), member, LogIndex(300), {"hash", "next"}, CopyOf({1, 4})};
+  const ScrubVerdict verdict{ShardId(7), member, Term(5), ScrubVerdict::Kind::kAgreed,
+                             LogIndex(300)};
+  const std::string golden = tests::ReadGoldenFile("scrub/messages_with_descent.hex");
+  EnvelopeWriter writer;
+  writer.Add(offer, MonoTime());
+  writer.Add(report, MonoTime());
+  writer.Add(verdict, MonoTime());
+  EXPECT_EQ(tests::ToHex(writer.Take(3)), tests::ToHex(golden));
+
+  std::vector<PeerItem> items;
+  const auto keep = [&](PeerItem item) { items.push_back(std::move(item)); };
+  ASSERT_TRUE(ReadEnvelope(golden, MonoTime(), keep).ok());
+  ASSERT_EQ(items.size(), 3u);
+  EXPECT_EQ(std::get<SnapshotOffer>(items[0]).ancestors, offer.ancestors);
+  EXPECT_EQ(std::get<DigestReport>(items[1]), report);
+  EXPECT_EQ(std::get<ScrubVerdict>(items[2]), verdict);
 }
 
 TEST(GoldenFormats, MessagesOfAComparison) {

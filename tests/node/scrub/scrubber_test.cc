@@ -2,6 +2,7 @@
 #include <optional>
 #include <string>
 
+#include "kv/cluster_version.h"
 #include "kv/rows/rows.h"
 #include "node/peer/envelope.h"
 #include "tests/node/node_rig.h"
@@ -23,7 +24,8 @@ class Scrub : public ::testing::Test {
  protected:
   void Start(Duration interval = seconds(20), uint64_t bytes_per_second = 0) {
     rig_.emplace(30, 3, 3, [=, this](NodeOptions& options) {
-      options.scrub_interval = interval;
+      options.scrub_interval = compares_ ? interval : Duration::zero();
+      options.supported_version = version_;
       options.scrub_page_bytes = 300;  // four keys
       options.scrub_bytes_per_second = bytes_per_second;
       if (trims_logs_) options.flush_log_entries = options.compact_log_entries = 4;
@@ -96,7 +98,32 @@ class Scrub : public ::testing::Test {
     ASSERT_TRUE(rig_->RunUntil([&] { return Leader() == to; }));
   }
 
+  // The node misses so many writes that it comes back as a copy of the leader.
+  void MakeCopyOfLeader(uint64_t id) {
+    const int installed = Logged("snapshot_installed");
+    rig_->Kill(id);
+    for (int i = 0; i < 100; ++i) {
+      (void)rig_->Put(Leader(), "busy", std::to_string(i));
+      rig_->world().RunFor(std::chrono::milliseconds(50));
+    }
+    rig_->Start(id);
+    ASSERT_TRUE(rig_->RunUntil([&] { return Logged("snapshot_installed") > installed; }));
+    ASSERT_TRUE(rig_->RunUntil([&] { return rig_->Converged(); }));
+  }
+
+  // The nodes keep their rows, and compare them or not from now on.
+  void RestartAll(bool compares) {
+    compares_ = compares;
+    rig_->world().RunFor(seconds(2));
+    for (const uint64_t id : {1, 2, 3}) rig_->PowerOff(id);
+    rig_->StartAll();
+    ASSERT_TRUE(rig_->AwaitLeader());
+    ASSERT_TRUE(rig_->RunUntil([&] { return rig_->Converged(); }));
+  }
+
   bool trims_logs_ = false;
+  bool compares_ = true;
+  uint32_t version_ = kv::kNewestClusterVersion;
   std::optional<NodeRig> rig_;
 };
 
@@ -217,6 +244,42 @@ TEST_F(Scrub, ACopyOfALeaderInDoubtOutvotesNobody) {
   ASSERT_TRUE(AwaitLogged("divergence_resolved"));
 }
 
+TEST_F(Scrub, DamageThatWasCopiedUnnoticedOutvotesNobodyAfterRestarts) {
+  trims_logs_ = true;
+  compares_ = false;
+  Start();
+  const uint64_t source = Leader();
+  const uint64_t sound = Follower(1);
+  const uint64_t copy = Follower(2);
+  Tamper(source, Key(9), "wrong");
+  MakeCopyOfLeader(copy);
+  // The source becomes a copy of its own copy.
+  HandOver(copy);
+  MakeCopyOfLeader(source);
+  RestartAll(/*compares=*/true);
+  ExpectAlarmAndNoRepair();
+  EXPECT_GT(Logged("divergence_undecidable nodes=" + std::to_string(sound)), 0);
+  EXPECT_EQ(OwnValue(source, Key(9)), "wrong");
+  EXPECT_EQ(OwnValue(sound, Key(9)), "sound");
+}
+
+TEST_F(Scrub, AVerdictOnAnEarlierStateOrWithoutAPassStopsNobody) {
+  trims_logs_ = true;
+  Start();
+  const uint64_t id = Follower();
+  const LogIndex before_copy = ReplicaOn(id).raft.applied;
+  MakeCopyOfLeader(id);
+  const raft::RaftStatus raft = ReplicaOn(id).raft;
+  for (const LogIndex began : {LogIndex(), before_copy, raft.applied.next()}) {
+    EnvelopeWriter writer;
+    writer.Add(
+        ScrubVerdict{kScrubbedShard, raft.self, raft.term, ScrubVerdict::Kind::kOutvoted, began},
+        MonoTime());
+    rig_->node(id)->OnPeerMessage(NodeId(Leader()), PeerChannel::kAppend, writer.Take());
+    EXPECT_EQ(ReplicaOn(id).failed, began > raft.applied);
+  }
+}
+
 TEST_F(Scrub, TheAlarmOutlastsRestartsAndLeaders) {
   Start(minutes(1));
   Tamper(Leader(), Key(9), "one");
@@ -246,7 +309,8 @@ TEST_F(Scrub, OnlyTheVerdictOfTheCurrentLeaderCounts) {
   const raft::RaftStatus raft = ReplicaOn(id).raft;
   const auto is_stopped_by = [&](uint64_t from, raft::Member to, Term term) {
     EnvelopeWriter writer;
-    writer.Add(ScrubVerdict{kScrubbedShard, to, term, ScrubVerdict::Kind::kOutvoted}, MonoTime());
+    writer.Add(ScrubVerdict{kScrubbedShard, to, term, ScrubVerdict::Kind::kOutvoted, raft.applied},
+               MonoTime());
     rig_->node(id)->OnPeerMessage(NodeId(from), PeerChannel::kAppend, writer.Take());
     return ReplicaOn(id).failed;
   };
