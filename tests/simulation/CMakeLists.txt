@@ -285,6 +285,21 @@ flotilla_library(simulation_expiry
     absl::strings
 )
 
+# Replicas that are compared, and whose rows are damaged.
+flotilla_library(simulation_scrub
+  SOURCES
+    scrub/row_damage.cc
+    scrub/scrub_world.cc
+  HEADERS
+    scrub/row_damage.h
+    scrub/scrub_world.h
+  DEPS
+    flotilla::simulation_worlds
+  PRIVATE_DEPS
+    absl::strings
+    flotilla::simulation_expiry
+)
+
 flotilla_test(simulation
   SOURCES
     shrink_test.cc
@@ -350,11 +365,11 @@ flotilla_test(flotilla_simulation
     expiry/expiry_sweep_test.cc
     raft/raft_sweep_test.cc
     scrub/scrub_sweep_test.cc
-    scrub/scrub_world.h
   DEPS
     ${allocator}
     flotilla::simulation_backup
     flotilla::simulation_expiry
+    flotilla::simulation_scrub
     flotilla::simulation_worlds
   LABEL simulation
 )
@@ -418,6 +433,7 @@ flotilla_executable(simulate
     ${allocator}
     flotilla::simulation_backup
     flotilla::simulation_expiry
+    flotilla::simulation_scrub
     flotilla::simulation_worlds
 )
 

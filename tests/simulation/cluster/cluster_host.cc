@@ -49,9 +49,6 @@ class ClusterHost::MarkingLogger : public Logger {
       std::visit([&mark](const auto& value) { mark << value; }, field.value);
       record_.Mark(mark.str());
     }
-    if (event == "replica_diverged") {
-      record_.Fail("scrub: node " + std::to_string(node_) + " says that replicas differ");
-    }
     logged_(event);
     if (!record_.tracing()) return;
     std::ostringstream os;
@@ -128,8 +125,13 @@ void ClusterHost::Start(NodeIndex node) {
     processes_[node] = {};
     events_.died(node);
   });
-  process.logger = std::make_unique<MarkingLogger>(
-      record_, node, [this, node](std::string_view event) { events_.logged(node, event); });
+  process.logger =
+      std::make_unique<MarkingLogger>(record_, node, [this, node](std::string_view event) {
+        if (event == "replica_diverged" && !events_.damage_rows) {
+          record_.Fail("scrub: node " + std::to_string(node) + " says that replicas differ");
+        }
+        events_.logged(node, event);
+      });
   const auto on_fatal = [this, node](const absl::Status& why) { events_.stopped(node, why); };
   process.transport = std::make_unique<SimTransport>(network_, node, machine.clock(),
                                                      machine.executor(), MachineAt);
@@ -142,16 +144,18 @@ void ClusterHost::Start(NodeIndex node) {
                                                                     .on_fatal = on_fatal,
                                                                     .healed = &engines_healed_},
                                             machine.ProcessRandom().Split()));
-  node::NodeEnvironment environment{.clock = machine.clock(),
-                                    .executor = machine.executor(),
-                                    .sequences = machine.sequences(),
-                                    .disk = machine.disk(),
-                                    .engines = *process.engines,
-                                    .transport = *process.watched_transport,
-                                    .logger = *process.logger,
-                                    .authorizer = authorizer_,
-                                    .seed = machine.ProcessRandom().Next(),
-                                    .on_fatal = on_fatal};
+  if (events_.damage_rows) process.damaged_engines = events_.damage_rows(node, *process.engines);
+  node::NodeEnvironment environment{
+      .clock = machine.clock(),
+      .executor = machine.executor(),
+      .sequences = machine.sequences(),
+      .disk = machine.disk(),
+      .engines = events_.damage_rows ? *process.damaged_engines : *process.engines,
+      .transport = *process.watched_transport,
+      .logger = *process.logger,
+      .authorizer = authorizer_,
+      .seed = machine.ProcessRandom().Next(),
+      .on_fatal = on_fatal};
   auto started = node::Node::Start(OptionsOf(node), std::move(environment));
   if (!started.ok()) return events_.stopped(node, started.status());
   process.node = std::make_unique<WatchedNode>(*std::move(started), record_);

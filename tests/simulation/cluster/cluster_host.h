@@ -56,6 +56,10 @@ class ClusterHost {
                                                                        std::string_view) {};
     ClusterOracle::OnNewest newest = [](ShardId, const storage::WriteBatch&,
                                         const storage::StateReader&) {};
+    // Decorates the engines of a process, so that replicas may differ. Without it, a node that
+    // finds a difference fails the run.
+    std::function<std::unique_ptr<storage::EngineSource>(NodeIndex, storage::EngineSource&)>
+        damage_rows{};
   };
 
   // World, network and record outlive the host.
@@ -101,6 +105,7 @@ class ClusterHost {
     std::unique_ptr<SimTransport> transport;
     std::unique_ptr<node::PeerTransport> watched_transport;
     std::unique_ptr<WatchedEngineSource> engines;
+    std::unique_ptr<storage::EngineSource> damaged_engines;
     std::unique_ptr<SimFrontDoor> front_door;
     std::unique_ptr<WatchedNode> node;
     bool stopping = false;

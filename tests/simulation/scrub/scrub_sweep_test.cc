@@ -9,9 +9,9 @@
 namespace flotilla::simulation {
 namespace {
 
-TEST(ScrubSweep, NoSeedRaisesAnAlarm) {
+TEST(ScrubSweep, NoSeedFails) {
   SweepOptions options = SweepSettings();
-  options.seeds = (options.seeds + 9) / 10;
+  options.seeds = (options.seeds + 4) / 5;
   options.replay_command = "make sim WORLD=scrub";
   const SweepSummary summary = Sweep(RunScrubWorld, options, stdout);
   std::printf("%s\n", summary.ToJson(RequiredScrubMarks()).c_str());
