@@ -38,11 +38,12 @@ struct ShardSplit {
 struct AppliedState {
   LogIndex index;
   Term term;
-  // The greatest stamp of an applied entry; never goes back.
+  // The greatest stamp of an applied entry. It never goes back, so one wrong clock can leave it in
+  // the future: it bounds the stamps, and does not tell the time.
   WallTime log_time{};
-  // Log time as sessions count it: however far the log time jumps from one entry to the next, this
-  // goes on by a tenth of SessionLimits::idle_expiry at most. Without that, one leader whose wall
-  // clock is an hour ahead, or the first write after an outage, would end every session at once.
+  // Sessions age by the time that leaders have measured, and below cluster version 3 by log_time.
+  // One entry adds a tenth of SessionLimits::idle_expiry at most. Without that, the first write
+  // after an outage would end every session at once.
   Duration session_time{0};
   uint64_t revision = 0;  // the newest version given out; only grows
   ExpiryState expiry;

@@ -11,6 +11,7 @@ namespace {
 constexpr std::string_view kTokenName = "session token";
 constexpr std::string_view kPayloadName = "entry payload";
 constexpr uint8_t kPayloadWithElapsed = 2;
+constexpr uint8_t kPayloadWithMajority = 3;
 
 }  // namespace
 
@@ -38,16 +39,22 @@ absl::StatusOr<SessionToken> DecodeSessionToken(std::string_view bytes) {
 
 std::string EncodeEntryPayload(WallTime log_time, const std::vector<std::string_view>& commands,
                                Elapsed elapsed) {
-  size_t size = 40;
+  size_t size = 64;
   for (const std::string_view command : commands) size += command.size() + 5;
   std::string out;
   out.reserve(size);
-  if (elapsed.measured_ms == 0 && elapsed.outage_ms_max == 0) {
+  const std::optional<MajorityTime>& majority = elapsed.majority;
+  if (elapsed.measured_ms == 0 && elapsed.outage_ms_max == 0 && !majority.has_value()) {
     PutFormat(out, Format::kEntryPayload);
   } else {
-    PutFormatHeader(out, static_cast<uint8_t>(Format::kEntryPayload), kPayloadWithElapsed);
+    PutFormatHeader(out, static_cast<uint8_t>(Format::kEntryPayload),
+                    majority.has_value() ? kPayloadWithMajority : kPayloadWithElapsed);
     PutVarint(out, elapsed.measured_ms);
     PutVarint(out, elapsed.outage_ms_max);
+  }
+  if (majority.has_value()) {
+    PutVarint(out, majority->earliest_ms);
+    PutVarint(out, majority->latest_ms);
   }
   PutFixed64(out, static_cast<uint64_t>(log_time.time_since_epoch().count()));
   PutVarint(out, commands.size());
@@ -59,10 +66,12 @@ absl::StatusOr<EntryPayload> DecodeEntryPayload(std::string_view bytes) {
   Decoder in(bytes);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kEntryPayload),
-                                            kPayloadWithElapsed, kPayloadName, &header));
+                                            kPayloadWithMajority, kPayloadName, &header));
   EntryPayload payload;
-  if (header.version == kPayloadWithElapsed)
+  if (header.version >= kPayloadWithElapsed)
     payload.elapsed = {.measured_ms = in.Varint(), .outage_ms_max = in.Varint()};
+  if (header.version >= kPayloadWithMajority)
+    payload.elapsed.majority = MajorityTime{.earliest_ms = in.Varint(), .latest_ms = in.Varint()};
   payload.log_time = WallTime(Duration(static_cast<int64_t>(in.Fixed64())));
   const uint64_t count = in.Varint();
   // Every command takes a byte at least, so a damaged count cannot make us reserve more.

@@ -92,8 +92,8 @@ std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes);
 
 // The payload of an EntryKind::kCommand.
 //
-// The leader stamps `log_time` with its wall clock. The state machine keeps the greatest stamp so
-// far, so the shard's time never goes back.
+// The leader stamps `log_time` with its wall clock. That clock may be wrong, so keys and sessions
+// age by `elapsed`.
 std::string EncodeEntryPayload(WallTime log_time, const std::vector<std::string_view>& commands,
                                Elapsed elapsed = {});
 struct EntryPayload {

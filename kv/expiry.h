@@ -7,8 +7,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 #include "base/clock.h"
+#include "base/ids.h"
 
 namespace flotilla::kv {
 
@@ -19,12 +21,22 @@ inline uint64_t UnixMillis(WallTime time) {
   return time < WallTime() ? 0 : time.time_since_epoch() / std::chrono::milliseconds(1);
 }
 
+// Bounds the true time, in milliseconds since 1970, unless most of the wall clocks of a shard's
+// voters are wrong. A bound of 0 is unknown.
+struct MajorityTime {
+  uint64_t earliest_ms = 0;
+  uint64_t latest_ms = 0;
+};
+
 // How far an entry moves the shard's clock.
 struct Elapsed {
   // The leader's monotonic clock has shown this much since the entry before.
   uint64_t measured_ms = 0;
-  // The leader has restarted meanwhile. The wall clock may add this much for the outage.
+  // The leader has restarted meanwhile. Its own wall clock may add this much for the outage.
   uint64_t outage_ms_max = 0;
+  // The time of the entry, from cluster version 3 on. With an earliest time, the entry counts all
+  // that has passed since the latest time of the entry before.
+  std::optional<MajorityTime> majority{};
 };
 
 struct Expiry {
@@ -36,6 +48,17 @@ struct Expiry {
   bool HasPassed(uint64_t clock_ms) const { return is_set() && clock_ms > deadline_ms; }
 };
 
+// The last entry that has moved a shard's clock, from which an outage counts. It is empty without
+// deadlines, and below cluster version 3.
+struct LastTick {
+  Term term;
+  uint64_t latest_ms = 0;  // MajorityTime::latest_ms
+  // The greatest stamp so far, unless both this entry's leader and the majority were behind it.
+  uint64_t stamp_ms = 0;
+
+  friend bool operator==(const LastTick&, const LastTick&) = default;
+};
+
 // A shard's clock, and what it knows about the rows that it must reap.
 struct ExpiryState {
   uint64_t clock_ms = 0;           // it runs only while there is a deadline
@@ -45,6 +68,7 @@ struct ExpiryState {
   // The hashes with numbers in [dropped_begin, dropped_end) have left their fields behind.
   uint64_t dropped_begin = 0;
   uint64_t dropped_end = 0;
+  LastTick last_tick{};
 
   bool HasDeadlines() const { return first_deadline_ms != 0; }
   bool HasExpiredRows() const { return HasDeadlines() && clock_ms > first_deadline_ms; }

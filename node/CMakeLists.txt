@@ -23,6 +23,7 @@ flotilla_library(node
     peer/envelope.cc
     peer/load_sample.cc
     peer/outbox.cc
+    peer/peer_clocks.cc
     peer/request_codec.cc
     peer/scrub_messages.cc
     peer/shard_order.cc
@@ -70,6 +71,7 @@ flotilla_library(node
     state/child_draft.cc
     state/data_folder.cc
     state/reap_pace.cc
+    state/outage_watch.cc
     state/recovery_marks.cc
     state/replica_state.cc
     state/retired_states.cc
@@ -109,6 +111,7 @@ flotilla_library(node
     peer/envelope.h
     peer/load_sample.h
     peer/outbox.h
+    peer/peer_clocks.h
     peer/request_codec.h
     peer/scrub_messages.h
     peer/shard_order.h
@@ -161,6 +164,7 @@ flotilla_library(node
     state/data_folder.h
     state/leaving_folders.h
     state/reap_pace.h
+    state/outage_watch.h
     state/recovery_marks.h
     state/replica_state.h
     state/retired_states.h

@@ -95,6 +95,7 @@ absl::Status NodeImpl::Open() {
   retired_ = std::make_unique<RetiredStates>(env_.disk, env_.sequences, env_.executor);
   reclaimer_ = std::make_unique<SpaceReclaimer>(env_.clock, env_.sequences, env_.executor);
   context_ = std::make_unique<ReplicaContext>(MakeContext(newest.next()));
+  state_.peer_clocks = PeerClocks(options_.node, env_.seed);
   metrics_.supported_version.Set(options_.supported_version);
   OnClusterVersion(folder_->identity().cluster_version);
   MakeParts();
@@ -195,6 +196,7 @@ void NodeImpl::Tick() {
   // The loop walks a copy, because a tick may remove a replica.
   const std::map<ShardId, std::shared_ptr<Replica>> replicas = replicas_->running();
   for (const auto& [shard, replica] : replicas) replica->Tick();
+  for (const auto& [peer, since] : peers_->connected()) AskForClock(peer);
   retired_->Tick();
   directory_->Tick();
   replicas_->ReopenFailed();

@@ -132,6 +132,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void Fatal(absl::Status status);
   void StopWhenIdle(MonoTime limit, Task done);
 
+  // Asks for the wall clock of a peer, if that is due.
+  void AskForClock(NodeId peer);
   // Hands one item of a peer's message to the part that it is for (node_peers.cc).
   void Deliver(NodeId from, PeerItem item);
   // Returns the running replica, or calls `refuse` and returns null.

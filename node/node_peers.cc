@@ -1,4 +1,5 @@
 // What a node hears from its peers: handshakes, connections and messages.
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
@@ -55,8 +56,16 @@ std::string NodeImpl::LocalHello() { return EncodeHello(join_->LocalHello()); }
 void NodeImpl::OnPeerConnected(NodeId node) {
   peers_->OnConnected(node, env_.clock.Now());
   env_.logger.Info("peer_connected", {{"peer", node}});
+  state_.peer_clocks.OnConnected(node);
+  AskForClock(node);
   for (const auto& [shard, replica] : replicas_->running()) replica->OnPeerConnected(node);
   retries_.Wake();
+}
+
+void NodeImpl::AskForClock(NodeId peer) {
+  if (state_.cluster_version < kv::kVersionWithMajorityTime) return;
+  const std::optional<ClockQuestion> question = state_.peer_clocks.Ask(peer, env_.clock.Now());
+  if (question.has_value()) context_->Send(peer, *question);
 }
 
 void NodeImpl::OnPeerLost(NodeId node) {
@@ -131,6 +140,10 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     if (Replica* replica = replicas_->Find(verdict->group)) {
       replica->scrubber().OnVerdict(from, *verdict);
     }
+  } else if (auto* asked = std::get_if<ClockQuestion>(&item)) {
+    context_->Send(from, ClockAnswer{*asked, kv::UnixMillis(env_.clock.WallNow())});
+  } else if (auto* reading = std::get_if<ClockAnswer>(&item)) {
+    state_.peer_clocks.OnAnswer(from, *reading, env_.clock.Now());
   } else if (auto* report = std::get_if<DirectoryReport>(&item)) {
     directory_->OnReport(from, std::move(*report));
   } else if (auto* update = std::get_if<DirectoryUpdate>(&item)) {

@@ -1,6 +1,7 @@
 #include "kv/state_machine.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
@@ -35,6 +36,10 @@ constexpr uint64_t kMaxBytesPerSweep = 1 << 20;
 // entries into calls does not change their effect.
 constexpr uint64_t kMaxBytesPerApply = 8 << 20;
 
+uint64_t MillisFrom(uint64_t begin_ms, uint64_t end_ms) {
+  return end_ms - std::min(begin_ms, end_ms);
+}
+
 class KvStateMachine final : public StateMachine {
  public:
   explicit KvStateMachine(AppliedState applied)
@@ -67,7 +72,9 @@ class KvStateMachine final : public StateMachine {
   absl::Status ApplyCommands(const raft::Entry& entry, Scope scope,
                              std::vector<CommandResult>* results);
   void AdvanceClock(const EntryPayload& payload);
-  void AdvanceTime(WallTime stamp);
+  void AdvanceTime(const EntryPayload& payload);
+  absl::Status FindFirstDeadline(Scope scope);
+  void NoteTick(const std::optional<MajorityTime>& majority);
 
   absl::StatusOr<CommandResult> ApplyCommand(const Command& command, uint32_t position,
                                              Scope scope);
@@ -99,6 +106,7 @@ class KvStateMachine final : public StateMachine {
   Sessions sessions_;
   EntryBudget budget_;
   WallTime stamp_;                            // of the entry that is being applied
+  bool has_majority_time_ = false;            // of that entry
   std::optional<DigestPage> page_to_digest_;  // by that entry
 };
 
@@ -173,7 +181,7 @@ absl::Status KvStateMachine::ApplyCommands(const raft::Entry& entry, Scope scope
                                            std::vector<CommandResult>* results) {
   FLOTILLA_ASSIGN_OR_RETURN(const EntryPayload payload, DecodeEntryPayload(View(entry.payload)));
   AdvanceClock(payload);
-  AdvanceTime(payload.log_time);
+  AdvanceTime(payload);
   sessions_.BeginEntry(entry.index, applied_.session_time, scope.rows);
   results->reserve(payload.commands.size());
   for (uint32_t position = 0; position < payload.commands.size(); ++position) {
@@ -182,22 +190,48 @@ absl::Status KvStateMachine::ApplyCommands(const raft::Entry& entry, Scope scope
     results->push_back(std::move(result));
   }
   sessions_.EndEntry(scope.rows);
+  NoteTick(payload.elapsed.majority);
   return absl::OkStatus();
 }
 
 void KvStateMachine::AdvanceClock(const EntryPayload& payload) {
   stamp_ = payload.log_time;
+  has_majority_time_ = payload.elapsed.majority.has_value();
   if (!applied_.expiry.HasDeadlines()) return;
-  const auto [measured, outage_max] = payload.elapsed;
-  const uint64_t by_wall = UnixMillis(stamp_) - UnixMillis(std::min(stamp_, applied_.log_time));
-  applied_.expiry.clock_ms += std::max(measured, std::min(by_wall, measured + outage_max));
+  const auto& [measured, outage_max, majority] = payload.elapsed;
+  const LastTick& last = applied_.expiry.last_tick;
+  const bool has_tick = majority.has_value() && last != LastTick();
+  const uint64_t since = has_tick ? last.stamp_ms : UnixMillis(applied_.log_time);
+  const uint64_t by_wall = MillisFrom(since, UnixMillis(stamp_));
+  uint64_t passed = std::max(measured, std::min(by_wall, measured + outage_max));
+  if (has_tick && last.latest_ms != 0) {
+    passed = std::max(passed, MillisFrom(last.latest_ms, majority->earliest_ms));
+  }
+  applied_.expiry.clock_ms += passed;
 }
 
-void KvStateMachine::AdvanceTime(WallTime stamp) {
-  if (stamp <= applied_.log_time) return;
+void KvStateMachine::AdvanceTime(const EntryPayload& payload) {
   const Duration step = applied_.session_limits.idle_expiry / kSessionTimeSteps;
-  applied_.session_time += std::min(stamp - applied_.log_time, step);
-  applied_.log_time = stamp;
+  const WallTime greatest = std::max(applied_.log_time, payload.log_time);
+  Duration passed = greatest - applied_.log_time;
+  if (payload.elapsed.majority.has_value()) {
+    // The bound keeps the conversion from overflowing.
+    const uint64_t most_ms = step / std::chrono::milliseconds(1) + 1;
+    passed = std::chrono::milliseconds(std::min(payload.elapsed.measured_ms, most_ms));
+  }
+  applied_.session_time += std::min(passed, step);
+  applied_.log_time = greatest;
+}
+
+// This follows the entry's commands, which may have set the shard's first deadline.
+void KvStateMachine::NoteTick(const std::optional<MajorityTime>& majority) {
+  LastTick& last = applied_.expiry.last_tick;
+  last = {};
+  if (!majority.has_value() || !applied_.expiry.HasDeadlines()) return;
+  const uint64_t credible = std::max(UnixMillis(stamp_), majority->latest_ms);
+  last = {.term = applied_.term,
+          .latest_ms = majority->latest_ms,
+          .stamp_ms = std::min(UnixMillis(applied_.log_time), credible)};
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::ApplyCommand(const Command& command,
@@ -313,7 +347,23 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const Reap& reap, const Contex
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
   FLOTILLA_RETURN_IF_ERROR(KeyRows(scope).Reap(reap.rows));
+  if (has_majority_time_) FLOTILLA_RETURN_IF_ERROR(FindFirstDeadline(context.scope));
   return CommandResult{};
+}
+
+// A deadline that was removed would keep the shard ticking, and waiting for clocks after an outage,
+// until its time had come. Older builds go on like that, so their entries must not get here.
+absl::Status KvStateMachine::FindFirstDeadline(Scope scope) {
+  ExpiryState& expiry = applied_.expiry;
+  if (!expiry.HasDeadlines() || expiry.HasExpiredRows()) return absl::OkStatus();
+  const std::string from = DeadlineRowKey({.deadline_ms = expiry.first_deadline_ms});
+  expiry.first_deadline_ms = 0;
+  budget_.SpendOnWalk();
+  const auto visit = [&expiry](std::string_view row_key, std::string_view) {
+    expiry.first_deadline_ms = DecodeDeadlineRowKey(row_key).deadline_ms;
+    return false;
+  };
+  return scope.rows.Walk(scope.engine, from, DeadlineRowsEnd(), visit);
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::Run(const RestorePage& page, const Context& context) {

@@ -20,6 +20,7 @@ constexpr uint8_t kShardRowWithSplits = 2;
 constexpr uint8_t kShardRowWithRestore = 3;
 constexpr uint8_t kAppliedRowWithBytes = 2;
 constexpr uint8_t kAppliedRowWithExpiry = 3;
+constexpr uint8_t kAppliedRowWithLastTick = 4;
 constexpr uint64_t ExpiryState::*kExpiryFields[] = {
     &ExpiryState::clock_ms, &ExpiryState::first_deadline_ms, &ExpiryState::owning_keys,
     &ExpiryState::dropped_begin, &ExpiryState::dropped_end};
@@ -73,6 +74,8 @@ void TakeSplits(Decoder& in, AppliedState& state) {
 std::string EncodeAppliedRow(const AppliedState& state) {
   uint8_t version = state.owned_bytes_max ? kAppliedRowWithBytes : kFormatVersion;
   if (state.expiry != ExpiryState()) version = kAppliedRowWithExpiry;
+  const LastTick& tick = state.expiry.last_tick;
+  if (tick != LastTick()) version = kAppliedRowWithLastTick;
   std::string out;
   PutFormatHeader(out, static_cast<uint8_t>(Format::kAppliedRow), version);
   PutVarint(out, state.index.value());
@@ -80,11 +83,15 @@ std::string EncodeAppliedRow(const AppliedState& state) {
   PutVarint(out, static_cast<uint64_t>(state.log_time.time_since_epoch().count()));
   PutVarint(out, static_cast<uint64_t>(state.session_time.count()));
   PutVarint(out, state.revision);
-  if (version == kAppliedRowWithExpiry) {
+  if (version >= kAppliedRowWithExpiry) {
     for (const auto field : kExpiryFields) PutVarint(out, state.expiry.*field);
     PutFixed8(out, state.owned_bytes_max ? 1 : 0);
   }
   if (state.owned_bytes_max) PutVarint(out, *state.owned_bytes_max);
+  if (version < kAppliedRowWithLastTick) return out;
+  PutVarint(out, tick.term.value());
+  PutVarint(out, tick.latest_ms);
+  PutVarint(out, tick.stamp_ms);
   return out;
 }
 
@@ -92,18 +99,22 @@ absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state) {
   Decoder in(row);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kAppliedRow),
-                                            kAppliedRowWithExpiry, kAppliedName, &header));
+                                            kAppliedRowWithLastTick, kAppliedName, &header));
   state->index = LogIndex(in.Varint());
   state->term = Term(in.Varint());
   state->log_time = WallTime(TakeDuration(in));
   state->session_time = TakeDuration(in);
   state->revision = in.Varint();
   bool has_bytes = header.version == kAppliedRowWithBytes;
-  if (header.version == kAppliedRowWithExpiry) {
+  if (header.version >= kAppliedRowWithExpiry) {
     for (const auto field : kExpiryFields) state->expiry.*field = in.Varint();
     has_bytes = in.Bool();
   }
   if (has_bytes) state->owned_bytes_max = in.Varint();
+  if (header.version >= kAppliedRowWithLastTick) {
+    state->expiry.last_tick = {
+        .term = Term(in.Varint()), .latest_ms = in.Varint(), .stamp_ms = in.Varint()};
+  }
   return in.Finish(kAppliedName);
 }
 

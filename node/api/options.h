@@ -3,6 +3,7 @@
 #define FLOTILLA_NODE_API_OPTIONS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -78,8 +79,9 @@ struct NodeOptions {
   // A follower gathers committed puts up to either limit, and applies them as one batch.
   Duration gather_for = std::chrono::milliseconds(200);
   size_t gather_bytes = 128 << 10;
-  // After a restart, a leader counts at most this much downtime towards the expiry of keys.
-  Duration expiry_outage_max = std::chrono::minutes(1);
+  // After a restart, a leader counts at most this much downtime towards the expiry of keys, by its
+  // own wall clock. nullopt: it counts all that the wall clocks of a majority vouch for.
+  std::optional<Duration> expiry_outage_max;
   // A replica flushes its engine when the log after the durable index exceeds either limit.
   uint64_t flush_log_bytes = 64 << 20;
   uint64_t flush_log_entries = 200'000;

@@ -39,6 +39,8 @@ enum class ItemKind : uint8_t {
   kDirectoryReportOfLowDisk = 22,  // with load
   kDigestReport = 23,
   kScrubVerdict = 24,
+  kClockQuestion = 25,
+  kClockAnswer = 26,
   kSnapshotOfferWithAncestors = 30,
   kDigestReportWithAncestors = 31,
   kScrubVerdictOfPass = 32,
@@ -61,6 +63,15 @@ raft::Member TakeMember(Decoder& in) {
   member.node = NodeId(in.Varint());
   member.replica = ReplicaId(in.Varint());
   return member;
+}
+
+void PutClockQuestion(std::string& out, const ClockQuestion& question) {
+  PutFixed64(out, question.process);
+  PutSignedVarint(out, question.asked.time_since_epoch().count());
+}
+
+ClockQuestion TakeClockQuestion(Decoder& in) {
+  return {.process = in.Fixed64(), .asked = MonoTime(Duration(in.SignedVarint()))};
 }
 
 // The part that heartbeats and their replies share.
@@ -187,6 +198,15 @@ class ItemEncoder {
     PutScrubVerdict(out_, item);
     if (of_pass) PutVarint(out_, item.pass_began.value());
   }
+  void operator()(const ClockQuestion& item) {
+    PutKind(out_, ItemKind::kClockQuestion);
+    PutClockQuestion(out_, item);
+  }
+  void operator()(const ClockAnswer& item) {
+    PutKind(out_, ItemKind::kClockAnswer);
+    PutClockQuestion(out_, item.question);
+    PutVarint(out_, item.unix_ms);
+  }
   void operator()(const DirectoryReport& item) {
     const ItemKind kind = KindOf(item);
     PutKind(out_, kind);
@@ -276,6 +296,16 @@ SplitPreparationRequest TakeSplitPreparationRequest(ItemKind kind, Decoder& in) 
     request.shard_version = in.Varint();
   }
   return request;
+}
+
+SplitPreparationAnswer TakeSplitPreparationAnswer(Decoder& in) {
+  return {.group = ShardId(in.Varint()), .from = TakeMember(in), .durable = LogIndex(in.Varint())};
+}
+
+PeerItem TakeClockItem(ItemKind kind, Decoder& in) {
+  const ClockQuestion question = TakeClockQuestion(in);
+  if (kind == ItemKind::kClockQuestion) return question;
+  return ClockAnswer{.question = question, .unix_ms = in.Varint()};
 }
 
 MembershipAnswer TakeMembershipAnswer(ItemKind kind, Decoder& in) {
@@ -377,8 +407,11 @@ absl::Status TakeItem(ItemKind kind, Decoder& in, MonoTime now, const Visit& vis
       give(TakeSplitPreparationRequest(kind, in));
       return absl::OkStatus();
     case ItemKind::kSplitPreparationAnswer:
-      give(SplitPreparationAnswer{
-          .group = ShardId(in.Varint()), .from = TakeMember(in), .durable = LogIndex(in.Varint())});
+      give(TakeSplitPreparationAnswer(in));
+      return absl::OkStatus();
+    case ItemKind::kClockQuestion:
+    case ItemKind::kClockAnswer:
+      give(TakeClockItem(kind, in));
       return absl::OkStatus();
     case ItemKind::kDirectoryReport:
     case ItemKind::kDirectoryUpdate:

@@ -20,6 +20,7 @@
 #include "node/api/request.h"
 #include "node/peer/descent.h"
 #include "node/peer/directory_messages.h"
+#include "node/peer/peer_clocks.h"
 #include "node/peer/scrub_messages.h"
 #include "node/peer/shard_order.h"
 #include "raft/messages.h"
@@ -115,11 +116,11 @@ struct SplitPreparationAnswer {
   LogIndex durable;
 };
 
-using PeerItem =
-    std::variant<raft::Message, ForwardedWrite, ForwardedRead, WriteAnswer, ReadAnswer,
-                 SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest, MembershipQuestion,
-                 MembershipAnswer, SplitPreparationRequest, SplitPreparationAnswer, DirectoryReport,
-                 DirectoryUpdate, ShardOrder, DigestReport, ScrubVerdict>;
+using PeerItem = std::variant<raft::Message, ForwardedWrite, ForwardedRead, WriteAnswer, ReadAnswer,
+                              SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest,
+                              MembershipQuestion, MembershipAnswer, SplitPreparationRequest,
+                              SplitPreparationAnswer, DirectoryReport, DirectoryUpdate, ShardOrder,
+                              DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.

@@ -13,6 +13,10 @@ PeerChannel ChannelOf(const PeerItem& item) {
                         std::holds_alternative<raft::AppendResponse>(message->body);
     return append ? PeerChannel::kAppend : PeerChannel::kUrgent;
   }
+  // Behind appends, a reading would be less exact.
+  if (std::holds_alternative<ClockQuestion>(item) || std::holds_alternative<ClockAnswer>(item)) {
+    return PeerChannel::kUrgent;
+  }
   const bool snapshot = std::holds_alternative<SnapshotOffer>(item) ||
                         std::holds_alternative<SnapshotData>(item) ||
                         std::holds_alternative<SnapshotAnswer>(item);

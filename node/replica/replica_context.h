@@ -17,6 +17,7 @@
 #include "node/api/options.h"
 #include "node/api/status.h"
 #include "node/peer/outbox.h"
+#include "node/peer/peer_clocks.h"
 #include "node/replica/replica_host.h"
 #include "node/replica/round_pacer.h"
 #include "node/requests/forwarder.h"
@@ -42,6 +43,7 @@ struct HostState {
   bool disk_low = false;
   // While it is, changes of expiry may write this many bytes of values between two checks.
   uint64_t rewrite_bytes_max = 0;
+  PeerClocks peer_clocks{};
 };
 
 // Paces the work of all replicas together, so that none of them crowds out the others.

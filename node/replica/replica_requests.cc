@@ -24,6 +24,8 @@ constexpr Duration kIdleReadRounds = std::chrono::milliseconds(200);
 constexpr Duration kLongBehind = std::chrono::seconds(1);
 // A command of the shard's own has this long to be committed and applied.
 constexpr Duration kCommandLimit = std::chrono::seconds(10);
+// Without a majority's time, a leader trusts its own wall clock for this much of an outage.
+constexpr Duration kOutageMaxOfOneClock = std::chrono::minutes(1);
 
 ReadReply ToReadReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Duration lag) {
   if (!result.ok()) {
@@ -39,7 +41,8 @@ ReadReply ToReadReply(absl::StatusOr<kv::ReadResult> result, const Route& route,
 // A new replica, such as the child of a split, has had no outage.
 Duration OutageMax(const ReplicaShared& shared, bool is_new_child) {
   const bool is_new = !shared.applier.has_state() || is_new_child;
-  return is_new ? Duration::zero() : shared.context.options.expiry_outage_max;
+  return is_new ? Duration::zero()
+                : shared.context.options.expiry_outage_max.value_or(kOutageMaxOfOneClock);
 }
 
 }  // namespace
@@ -153,8 +156,9 @@ void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
 }
 
 void ReplicaRequests::ReapWhenDue() {
+  const MonoTime earliest = reap_pace_.earliest();
   const std::optional<MonoTime> due =
-      clock_.NextReapAt(shared_.applied.expiry, reap_pace_.earliest());
+      AwaitsFirstTick() ? earliest : clock_.NextReapAt(shared_.applied.expiry, earliest);
   if (!due.has_value() || reaping_ || !shared_.IsLeader()) return;
   const MonoTime now = shared_.Now();
   if (*due <= now) {
@@ -174,6 +178,38 @@ void ReplicaRequests::OnAppended(const std::vector<raft::Entry>& entries) {
     return entry.kind == raft::EntryKind::kCommand && entry.term != own_term;
   };
   if (std::ranges::any_of(entries, is_received)) clock_.OnReceived(shared_.Now());
+  outage_.OnAppended(entries, shared_.core.term());
+}
+
+// A leader's first entry has no command, and so leaves the shard's clock where it stood.
+bool ReplicaRequests::AwaitsFirstTick() const {
+  const kv::AppliedState& applied = shared_.applied;
+  return applied.expiry.HasDeadlines() && applied.expiry.last_tick.term < applied.term &&
+         context_.node.cluster_version >= kv::kVersionWithMajorityTime;
+}
+
+LogIndex ReplicaRequests::ReadableIndex() const {
+  return AwaitsFirstTick() ? LogIndex() : shared_.applied.index;
+}
+
+std::optional<kv::Elapsed> ReplicaRequests::ElapsedToLog(MonoTime now, WallTime stamp) const {
+  // Version 1 has no deadlines, and its entries have no place for the time.
+  if (context_.node.cluster_version < kv::kVersionWithElapsedTime) return kv::Elapsed();
+  kv::Elapsed elapsed = clock_.ElapsedAt(now);
+  if (context_.node.cluster_version < kv::kVersionWithMajorityTime) return elapsed;
+  const PeerClocks::Verdict verdict =
+      context_.node.peer_clocks.Consult(shared_.core.configuration(), now, stamp);
+  elapsed.majority = kv::MajorityTime{.latest_ms = verdict.time.latest_ms};
+  if (context_.options.expiry_outage_max.has_value()) return elapsed;
+  elapsed.outage_ms_max = 0;
+  if (!outage_.suspects_outage()) return elapsed;
+  // Only this entry can count the outage: a later one would age the keys written in between, too.
+  // Entries that are yet to be applied may set deadlines.
+  const bool may_owe_tick = shared_.applied.term < shared_.core.term() || AwaitsFirstTick();
+  if (!may_owe_tick) return elapsed;
+  if (!verdict.is_final) return std::nullopt;
+  elapsed.majority = verdict.time;
+  return elapsed;
 }
 
 void ReplicaRequests::ProposeOrForwardWrites() {
@@ -200,22 +236,21 @@ void ReplicaRequests::ProposeWaiting() {
   const MonoTime now = shared_.Now();
   const WallTime log_time = context_.env.clock.WallNow();
   while (writes_.has_waiting()) {
+    const std::optional<kv::Elapsed> logged = ElapsedToLog(now, log_time);
+    // Each tick of the node brings another try.
+    if (!logged.has_value()) return;
     std::vector<PendingWrite> batch = writes_.TakeBatch(context_.options.max_entry_bytes);
     std::vector<std::string_view> commands;
     commands.reserve(batch.size());
     for (const PendingWrite& write : batch) commands.push_back(View(write.request.command));
-    const kv::Elapsed elapsed = clock_.ElapsedAt(now);
-    // Version 1 has no deadlines, and its entries have no place for the time.
-    const kv::Elapsed logged =
-        context_.node.cluster_version >= kv::kVersionWithElapsedTime ? elapsed : kv::Elapsed();
     const absl::StatusOr<raft::Position> position =
-        shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands, logged)));
+        shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands, *logged)));
     if (!position.ok()) {
       // Too much is uncommitted, or leadership is on its way elsewhere: both pass.
       writes_.ReturnBatch(std::move(batch));
       return;
     }
-    clock_.OnProposed(elapsed);
+    clock_.OnProposed(clock_.ElapsedAt(now));
     context_.metrics.entries_proposed.Add();
     context_.metrics.commands_proposed.Add(batch.size());
     writes_.Proposed(*position, std::move(batch));
@@ -227,7 +262,12 @@ void ReplicaRequests::ProposeWaiting() {
 }
 
 void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
-  freshness_.Applied(shared_.applied.index);
+  freshness_.Applied(ReadableIndex());
+  // The reads of the followers wait for a leader's first tick as well.
+  const Term ticked = shared_.applied.expiry.last_tick.term;
+  if (ticked > std::exchange(last_tick_term_, ticked) && shared_.IsLeader()) {
+    shared_.core.AnnounceCommit();
+  }
   MarkStage(Stage::kApplied, shared_.applied.index);
   for (kv::EntryResult& result : results) writes_.Applied(std::move(result));
   if (writes_.in_flight() == 0) context_.pacing.write_rounds.OnAnswered(shared_.shard);
@@ -235,8 +275,9 @@ void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
 
 void ReplicaRequests::OnSnapshotInstalled(LogIndex index) {
   writes_.AppliedWithoutResults(index);
-  freshness_.Applied(index);
+  freshness_.Applied(ReadableIndex());
   clock_.OnReceived(shared_.Now());
+  outage_.OnSnapshotInstalled();
 }
 
 void ReplicaRequests::MarkStage(Stage stage, LogIndex upto) {
@@ -303,14 +344,16 @@ void ReplicaRequests::RegisterReads() {
 void ReplicaRequests::OnReadReady(const raft::ReadReady& ready) {
   if (ready.index.is_none()) reads_wait_for_tick_ = true;
   if (const auto registered = reads_.Confirmed(ready, shared_.Now()); registered.has_value()) {
-    freshness_.Confirmed(*registered, ready.index, shared_.applied.index);
+    freshness_.Confirmed(*registered, ready.index, ReadableIndex());
   }
   if (!reads_.has_registered()) context_.pacing.read_rounds.OnAnswered(shared_.shard);
 }
 
 void ReplicaRequests::ServeReads() {
+  // Stale reads wait for the tick only while it is on its way. They must work without a majority.
+  if (AwaitsFirstTick() && shared_.HasLeader() && !shared_.applier.waits_for_space()) return;
   while (reads_.executing() < kReadBatches) {
-    std::optional<ReadBatch> batch = reads_.TakeReady(shared_.applied.index);
+    std::optional<ReadBatch> batch = reads_.TakeReady(ReadableIndex());
     if (!batch.has_value()) return;
     reads_.Executing(
         batch->id, shared_.applier.Read(
@@ -401,6 +444,9 @@ void ReplicaRequests::OnDeadline() {
 
 // Returns the reason that a caller gets at its deadline.
 std::string_view ReplicaRequests::WhyWaiting() const {
+  if (shared_.HasLeader() && AwaitsFirstTick()) {
+    return "the shard's new leader has yet to find out which keys have expired";
+  }
   if (shared_.HasLeader() || shared_.IsLeader()) return {};
   return "no majority of the nodes that have the data could be reached, or they were electing a "
          "leader";

@@ -17,6 +17,7 @@
 #include "node/requests/pending_reads.h"
 #include "node/requests/pending_writes.h"
 #include "node/requests/request_rate.h"
+#include "node/state/outage_watch.h"
 #include "node/state/reap_pace.h"
 #include "node/state/shard_clock.h"
 
@@ -69,6 +70,12 @@ class ReplicaRequests {
   void Queue(PendingWrite write);
   void CountServed(LoadMeter::SlotOf slot_of);
   LeaderTerm CurrentLeaderTerm() const;
+  // Whether the applied state has deadlines, and lacks the time since its newest leader took over.
+  bool AwaitsFirstTick() const;
+  // The index up to which the applied state can answer linearizable reads.
+  LogIndex ReadableIndex() const;
+  // Returns the time for the next entry, or nullopt while this leader waits for its peers' clocks.
+  std::optional<kv::Elapsed> ElapsedToLog(MonoTime now, WallTime stamp) const;
   void ProposeInRound();
   void ProposeWaiting();
   void ForwardWaitingWrites();
@@ -92,6 +99,8 @@ class ReplicaRequests {
   LoadMeter meter_;
 
   ShardClock clock_;
+  OutageWatch outage_;
+  Term last_tick_term_;  // as of the last batch that was applied
   ReapPace reap_pace_{shared_.Now()};
   bool reaping_ = false;
   TimerId reap_timer_ = 0;

@@ -17,7 +17,8 @@ namespace flotilla::node {
 
 class ShardClock {
  public:
-  // The replica may have been down for a while before `now`, of which `outage_max` can count.
+  // The replica may have been down for a while before `now`, of which its own wall clock can
+  // count `outage_max`.
   ShardClock(MonoTime now, Duration outage_max) : counted_until_(now), outage_max_(outage_max) {}
 
   // Call this when commands or a snapshot have come from a leader.

@@ -4,6 +4,7 @@
 #define FLOTILLA_SERVER_CONFIG_SERVER_OPTIONS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,7 +30,7 @@ struct ServerOptions {
   Duration dead_after = std::chrono::minutes(10);
   ByteSize split_bytes{0};
   uint64_t split_load = 0;
-  Duration expiry_outage_max = std::chrono::minutes(1);
+  std::optional<Duration> expiry_outage_max;
 
   Address listen_client{"127.0.0.1", 6170};
   Address listen_peer{"127.0.0.1", 6171};

@@ -3,6 +3,7 @@
 #define FLOTILLA_SERVER_CONFIG_VALUE_TEXT_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,16 +36,18 @@ absl::Status ParseValue(std::string_view text, bool* value);         // "true", 
 absl::Status ParseValue(std::string_view text, std::string* value);  // not empty
 absl::Status ParseValue(std::string_view text, ByteSize* value);
 absl::Status ParseValue(std::string_view text, Duration* value);  // "250ms", "1.5s", "10m", "2h"
+absl::Status ParseValue(std::string_view text, std::optional<Duration>* value);
 absl::Status ParseValue(std::string_view text, Address* value);
 absl::Status ParseValue(std::string_view text, std::vector<Address>* value);  // comma-separated
 absl::Status ParseValue(std::string_view text, LogLevel* value);
 
-// What ParseValue reads back as the same value; an empty address is "".
+// What ParseValue reads back as the same value; an empty address or time is "".
 std::string FormatValue(uint64_t value);
 std::string FormatValue(bool value);
 std::string FormatValue(const std::string& value);
 std::string FormatValue(ByteSize value);
 std::string FormatValue(Duration value);
+std::string FormatValue(const std::optional<Duration>& value);
 std::string FormatValue(const Address& value);
 std::string FormatValue(const std::vector<Address>& value);
 std::string FormatValue(LogLevel value);

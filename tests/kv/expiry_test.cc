@@ -65,6 +65,51 @@ TEST(Expiry, TheWallClockCountsOnlyForAnOutage) {
   }
 }
 
+TEST(Expiry, AnOutageCountsFromTheLatestTimeOfOneEntryToTheEarliestOfTheNext) {
+  TestShard shard;
+  shard.Do(Put{"k", "v", 100'000});
+  const auto clock_after = [&](uint64_t earliest_ms, uint64_t latest_ms) {
+    Pass(shard, {.measured_ms = 1, .majority = MajorityTime{earliest_ms, latest_ms}});
+    shard.Restart();
+    return shard.applied().expiry.clock_ms;
+  };
+  EXPECT_EQ(clock_after(1000, 1010), 1) << "the entry before has no time";
+  EXPECT_EQ(clock_after(3010, 3020), 2001);
+  EXPECT_EQ(clock_after(3010, 3020), 2002) << "it counts once";
+  EXPECT_EQ(clock_after(0, 900'000), 2003) << "a jump is no outage";
+  EXPECT_EQ(clock_after(0, 4000), 2004);
+  EXPECT_EQ(clock_after(5000, 5000), 3004) << "the jump is forgotten";
+  EXPECT_EQ(clock_after(0, 0), 3005);
+  EXPECT_EQ(clock_after(9000, 9000), 3006);
+}
+
+TEST(Expiry, ATickStopsTheClockOnceTheLastDeadlineIsRemoved) {
+  TestShard shard;
+  Redis(shard, {"hset", "h", "f", "v"});
+  shard.Do(Put{"a", "v", 1000});
+  shard.Do(Put{"b", "v", 2000});
+  const auto first_deadline_after_tick = [&](Elapsed elapsed) {
+    EXPECT_TRUE(shard.TryApply({shard.MakeEntry({{.operation = Reap{.rows = 3}}}, elapsed)}).ok());
+    return shard.applied().expiry.first_deadline_ms;
+  };
+  shard.Do(Delete{"a"});
+  EXPECT_EQ(first_deadline_after_tick({}), 1000) << "an older entry replays as before";
+  EXPECT_EQ(first_deadline_after_tick({.majority = MajorityTime()}), 2000);
+  shard.Do(Delete{"b"});
+  EXPECT_EQ(first_deadline_after_tick({.majority = MajorityTime()}), 0);
+}
+
+TEST(Expiry, SessionsAgeAfterAStampFromTheFuture) {
+  TestShard shard;
+  const Elapsed second{.measured_ms = 1000, .majority = MajorityTime()};
+  for (const int days : {1000, -1000, 0}) {
+    const Duration before = shard.applied().session_time;
+    shard.PassTime(std::chrono::hours(24 * days));
+    Pass(shard, second);
+    EXPECT_EQ(shard.applied().session_time - before, std::chrono::seconds(1));
+  }
+}
+
 TEST(Expiry, PutsAreBlindWhileNoKeyOwnsRows) {
   TestShard shard;
   const auto is_blind = [&] {

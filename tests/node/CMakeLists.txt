@@ -13,6 +13,7 @@ flotilla_test(node
     transfer_meter_test.cc
     peer/envelope_test.cc
     peer/golden_test.cc
+    peer/peer_clocks_test.cc
     placement/balancer_rig.cc
     placement/balancer_rig.h
     placement/balancer_test.cc
@@ -33,6 +34,7 @@ flotilla_test(node
     replica/membership_test.cc
     replica/memtable_budget_test.cc
     replica/node_freshness_test.cc
+    replica/outage_test.cc
     replica/repairs_test.cc
     replica/replica_phase_test.cc
     replica/replica_reopen_test.cc
@@ -57,6 +59,7 @@ flotilla_test(node
     scrub/scrubber_test.cc
     state/applier_test.cc
     state/data_folder_test.cc
+    state/outage_watch_test.cc
     state/retired_states_test.cc
     state/space_reclaimer_test.cc
   DEPS

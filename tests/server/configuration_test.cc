@@ -60,6 +60,15 @@ TEST(Configuration, FlagsGoBeforeTheEnvironmentBeforeTheFileBeforeDefaults) {
   EXPECT_EQ(configuration.options.stop_timeout, ServerOptions().stop_timeout);
 }
 
+TEST(Configuration, TellsAnOutageLimitOfZeroFromNone) {
+  EXPECT_FALSE(ServerOptions().expiry_outage_max.has_value());
+  for (const auto& source : {*ReadConfigText("expiry.max-outage: 0s", "f"),
+                             *ReadEnvironment({"FLOTILLA_EXPIRY_MAX_OUTAGE=0s"}),
+                             ParseCommandLine({"--expiry.max-outage=0s"})->flags}) {
+    EXPECT_EQ(Merged({source}).options.expiry_outage_max, milliseconds(0));
+  }
+}
+
 TEST(Configuration, SaysWhereEachValueComesFrom) {
   const std::string text = PrintConfiguration(Merged({
       *ReadConfigText("\nlog-level: debug", "f.yaml"),

@@ -53,6 +53,8 @@ struct ItemKind {
   MessageKind operator()(const node::ShardOrder&) { return MessageKind::kShardOrder; }
   MessageKind operator()(const node::DigestReport&) { return MessageKind::kDigestReport; }
   MessageKind operator()(const node::ScrubVerdict&) { return MessageKind::kScrubVerdict; }
+  MessageKind operator()(const node::ClockQuestion&) { return MessageKind::kClockQuestion; }
+  MessageKind operator()(const node::ClockAnswer&) { return MessageKind::kClockAnswer; }
 };
 
 // The directory's group has traffic of its own, which is not what scenarios are about.

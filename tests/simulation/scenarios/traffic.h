@@ -43,6 +43,8 @@ enum class MessageKind : uint8_t {
   kShardOrder,
   kDigestReport,
   kScrubVerdict,
+  kClockQuestion,
+  kClockAnswer,
 };
 MessageKind KindOf(const node::PeerItem& item);
 
