@@ -272,11 +272,13 @@ flotilla_library(simulation_expiry
     expiry/key_callers.cc
     expiry/key_judge.cc
     expiry/key_port.cc
+    expiry/outage_drill.cc
   HEADERS
     expiry/expiry_world.h
     expiry/key_callers.h
     expiry/key_judge.h
     expiry/key_port.h
+    expiry/outage_drill.h
     expiry/promised_time.h
   DEPS
     flotilla::server_redis

@@ -11,6 +11,7 @@
 #include "tests/simulation/cluster/world/member_changer.h"
 #include "tests/simulation/cluster/world/shard_splitter.h"
 #include "tests/simulation/expiry/key_callers.h"
+#include "tests/simulation/expiry/outage_drill.h"
 #include "tests/simulation/expiry/promised_time.h"
 
 namespace flotilla::simulation {
@@ -21,9 +22,22 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr std::string_view kMarks[] = {
-    "cluster.shard_split",    "cluster.transferred", "expiry.leader_lost",   "expiry.outage",
-    "expiry.read_done",       "expiry.write_done",   "expiry.write_refused", "expiry.write_unknown",
-    "log.snapshot_installed", "nemesis.clock",
+    "cluster.shard_split",
+    "cluster.transferred",
+    "expiry.leader_lost",
+    "expiry.outage",
+    "expiry.read_done",
+    "expiry.write_done",
+    "expiry.write_refused",
+    "expiry.write_unknown",
+    "log.snapshot_installed",
+    "nemesis.clock",
+    "expiry.long_outage",
+    "expiry.corrected_jump",
+    "expiry.first_leader_lost",
+    "expiry.node_stays_down",
+    "expiry.wrong_clock_before_outage",
+    "expiry.wrong_clock_after_outage",
 };
 
 // Takes the cluster world's options, with sound disks and fixed members.
@@ -43,10 +57,22 @@ ClusterWorldOptions DrawOptions(const RunRequest& request) {
   options.node.split_bytes = options.node.split_load = 0;
   options.node.limits = {};
   options.node.snapshot_bytes_per_second *= 16;
-  // With wall clocks that jump, a long outage would excuse any early expiry.
-  if (options.nemesis.clock > Duration::zero())
+  if (random.Chance(3, 4)) {
+    options.nemesis.clock = random.Chance(3, 4) ? seconds(2) : seconds(0);
+  } else if (options.nemesis.clock > Duration::zero()) {
+    // With wall clocks that jump, a long outage would excuse any early expiry.
     options.node.expiry_outage_max = milliseconds(random.Chance(1, 2) ? 0 : 50);
+  } else {
+    options.node.expiry_outage_max = std::chrono::hours(24 * 30);
+  }
   return options;
+}
+
+// The nemesis would make a majority of the clocks wrong.
+NemesisOptions OptionsOfNemesis(const ClusterWorldOptions& options) {
+  NemesisOptions nemesis = options.nemesis;
+  if (!options.node.expiry_outage_max.has_value()) nemesis.clock = {};
+  return nemesis;
 }
 
 // Describes what a replica should have removed once all deadlines have passed.
@@ -100,6 +126,7 @@ class ExpiryWorld {
   MemberChanger member_changer_{run_, shards_, supervisor_};
   ShardSplitter splitter_{run_, shards_, runner_};
   PromisedTime time_{run_};
+  OutageDrill drill_{run_, shards_, runner_, supervisor_, time_};
   KeyCallers callers_{run_, time_};
 };
 
@@ -129,7 +156,7 @@ ExpiryWorld::ExpiryWorld(const RunRequest& request)
           .restart = [this](NodeIndex node) { supervisor_.Restart(node); },
           .leaders = [this] { return shards_.Leaders(); },
           .stop = [this](NodeIndex node, Duration limit) { run_.host->StopInOrder(node, limit); }},
-      options.nemesis);
+      OptionsOfNemesis(options));
   // The runner asks the atlas about damage. This one does none.
   run_.atlas = std::make_unique<FaultAtlas>(FaultAtlas::World{.world = run_.world,
                                                               .machines = run_.host->machines(),
@@ -139,6 +166,10 @@ ExpiryWorld::ExpiryWorld(const RunRequest& request)
                                             FaultAtlasOptions());
   AddChange("split", options.split_interval, [this] { splitter_.SplitSomeShard(); });
   AddChange("hand-over", options.transfer_interval, [this] { member_changer_.OneTransfer(); });
+  if (time_.GoesByMajority()) {
+    run_.faults.Add("wrong clock", options.nemesis.clock,
+                    [this](Random& random) { drill_.JumpWrongClock(random); });
+  }
 }
 
 RunResult ExpiryWorld::Run() {
@@ -227,16 +258,14 @@ void ExpiryWorld::Settle() {
 // The shards' clocks must count the time that each of these takes.
 void ExpiryWorld::Disturb() {
   time_.OnDisturbed();
-  const uint64_t choice = run_.random.Below(4);
+  const uint64_t choice = run_.random.Below(6);
   const std::vector<NodeIndex> leaders = shards_.Leaders();
   if (choice == 0) {
     splitter_.SplitSomeShard();
   } else if (choice == 1 || leaders.empty()) {
     member_changer_.OneTransfer();
-  } else if (choice == 2 && time_.HasTrueClocks()) {
-    run_.record.Mark("expiry.outage");
-    for (NodeIndex node = 0; node < run_.host->size(); ++node) run_.nemesis->Crash(node, true);
-    RunFor(seconds(1));
+  } else if (choice > 2 && (time_.HasTrueClocks() || time_.GoesByMajority())) {
+    drill_.Run();
   } else {
     run_.record.Mark("expiry.leader_lost");
     run_.nemesis->Crash(run_.random.Pick(leaders), true);

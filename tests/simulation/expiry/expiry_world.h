@@ -1,7 +1,8 @@
 // The expiry world runs three whole nodes with callers of expiring counters and hashes.
 //
 //   1. Under random faults, splits and hand-overs, keys must live out their time.
-//   2. In the healed cluster they must also go promptly, even across one more disturbance.
+//   2. In the healed cluster they must also go promptly, even across one more disturbance, such as
+//      an outage of all nodes (outage_drill.h).
 //   3. In the end, every row that an expired key or a dropped hash owned must be gone.
 #ifndef FLOTILLA_TESTS_SIMULATION_EXPIRY_EXPIRY_WORLD_H_
 #define FLOTILLA_TESTS_SIMULATION_EXPIRY_EXPIRY_WORLD_H_

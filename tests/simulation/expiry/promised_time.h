@@ -23,6 +23,8 @@ class PromisedTime {
   }
   // Keys may outstay their deadlines until the cluster has settled again.
   void OnDisturbed() { settled_ = false; }
+  // This much time has passed at once, while all machines were off.
+  void OnSkipped(Duration time) { skipped_ += time; }
 
   ClockBounds AtSending() const { return {Fast(), settled_ ? Slow() : Duration::zero()}; }
   // Each node may have restarted just before the write, and add its outage behind it.
@@ -31,29 +33,36 @@ class PromisedTime {
   }
 
   bool HasTrueClocks() const { return run_.options.nemesis.clock == Duration::zero(); }
+  // Outages count by the majority of the wall clocks. At most one is wrong, and none drifts.
+  bool GoesByMajority() const { return !run_.options.node.expiry_outage_max.has_value(); }
 
  private:
   // This covers the pause between two reaps, and the simulated delays of a commit and a split.
   static constexpr Duration kLatenessMax = std::chrono::milliseconds(300);
 
-  // A true wall clock errs only by rounding.
+  // A true wall clock, or a majority, errs only by rounding.
   Duration GainOfRestart() const {
-    const Duration most = run_.options.node.expiry_outage_max;
-    return HasTrueClocks() ? std::min<Duration>(most, std::chrono::milliseconds(1)) : most;
+    constexpr Duration kRounding = std::chrono::milliseconds(1);
+    const Duration most = run_.options.node.expiry_outage_max.value_or(kRounding);
+    return HasTrueClocks() ? std::min(most, kRounding) : most;
   }
 
   Duration Fast() const {
     Duration time = run_.world.now();
-    if (!HasTrueClocks()) time += time * run_.options.nemesis.clock_error_ppm / 1'000'000;
+    if (!HasTrueClocks() && !GoesByMajority())
+      time += time * run_.options.nemesis.clock_error_ppm / 1'000'000;
     for (const auto& machine : run_.host->machines())
       time += GainOfRestart() * static_cast<int64_t>(machine->life());
-    return time;
+    return time + skipped_;
   }
 
-  Duration Slow() const { return run_.world.now() - counts_since_.value_or(run_.world.now()); }
+  Duration Slow() const {
+    return run_.world.now() - counts_since_.value_or(run_.world.now()) + skipped_;
+  }
 
   const ClusterRun& run_;
   std::optional<Duration> counts_since_;
+  Duration skipped_{0};
   bool settled_ = false;
 };
 
