@@ -29,6 +29,24 @@ class ArchiverTest : public BackupRig {
   }
 };
 
+TEST_F(ArchiverTest, APointThatReusesTheTablesOfAKilledRunSurvivesAPowerCut) {
+  cluster_.Put("a", "v");
+  for (uint64_t renames = 1;; ++renames) {
+    ASSERT_TRUE(disk_.RemoveTree("backup").ok());
+    bool has_finished = false;
+    {
+      Writer killed(cluster_, disk_);
+      disk_.DieAfterCall(simulation::DiskCall::kName, renames, 0);
+      has_finished = killed.AddPoint().ok();
+    }
+    disk_.KillProcess();
+    const Moment newest = Create();
+    disk_.Crash(simulation::CrashModel::LoseAllUnsynced());
+    EXPECT_TRUE(Restores(newest)) << renames;
+    if (has_finished) break;
+  }
+}
+
 TEST_F(ArchiverTest, NoPointIsBuiltOnAFileThatIsMissingShortOrDamaged) {
   MakeThreePoints();
   const std::map<std::string, uint64_t> files = Files();

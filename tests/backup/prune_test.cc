@@ -181,6 +181,20 @@ TEST_F(PruneTest, ACrashAtAnyStepKeepsAllAndTheNextRunFinishes) {
   }
 }
 
+TEST_F(PruneTest, NothingIsRemovedForAFirstPointThatAPowerCutTakesBack) {
+  MakeHistory();
+  disk_.DieAfterCall(simulation::DiskCall::kName, 1, 0);
+  ASSERT_FALSE(TryPrune({.keep_last = 2}).ok());
+  disk_.KillProcess();
+  disk_.DieAfterCall(simulation::DiskCall::kRemove, 1, 0);
+  ASSERT_FALSE(TryPrune({.keep_last = 2}).ok());
+  disk_.KillProcess();
+  // The system writes the removal back, and not the other folders.
+  ASSERT_TRUE(store_.Sync(kTablesFolder).ok());
+  disk_.Crash(simulation::CrashModel::LoseAllUnsynced());
+  EXPECT_EQ(Verify(Load(), workshop(), {.time = At(5).time}).status(), absl::OkStatus());
+}
+
 TEST_F(PruneTest, AFollowerGoesOnBesideIt) {
   MakeHistory();
   Writer follower(cluster_, disk_);
