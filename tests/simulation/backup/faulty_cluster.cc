@@ -134,6 +134,7 @@ void FaultyCluster::Start(std::optional<std::vector<NodeIndex>> survivors) {
   });
   run_.network.SetAllLinks(run_.options.links);
   run_.faults.Start();
+  if (survivors.has_value()) LetLag(*survivors);
   run_.After(run_.options.safety_time, [this, left = std::move(survivors)] {
     EndFaults();
     if (left.has_value()) return LoseAllBut(*left);
@@ -143,6 +144,19 @@ void FaultyCluster::Start(std::optional<std::vector<NodeIndex>> survivors) {
       supervisor_.StartSoon(node);
     }
   });
+}
+
+// Survivors that have every write would bear out any report.
+void FaultyCluster::LetLag(const std::vector<NodeIndex>& survivors) {
+  for (const NodeIndex survivor : survivors) {
+    if (run_.random.Chance(1, 3)) continue;
+    const Duration time = std::chrono::milliseconds(run_.random.Between(1, 2'000));
+    run_.After(run_.options.safety_time - time, [this, survivor] {
+      for (const NodeIndex peer : nodes_) {
+        if (peer != survivor) run_.network.Block(peer, survivor, true);
+      }
+    });
+  }
 }
 
 void FaultyCluster::EndFaults() {

@@ -89,6 +89,7 @@ class FaultyCluster {
  private:
   void AddFaults(Duration far_jump_interval);
   void JumpFar(Random& random);
+  void LetLag(const std::vector<NodeIndex>& survivors);
   void EndFaults();
   void LoseAllBut(const std::vector<NodeIndex>& survivors);
   void OnDeath(NodeIndex node);
