@@ -24,7 +24,10 @@ absl::Status FolderStore::Create(const Waiter& wait) {
   if (!names.empty() && std::ranges::count(names, kPointsFolder) == 0) {
     return absl::FailedPreconditionError(root_ + " holds other files than a backup's");
   }
-  for (const char* folder : {kPointsFolder, kTablesFolder, kLogFolder}) {
+  // This name marks the folder as a backup's, so a power cut must not leave the others without it.
+  FLOTILLA_RETURN_IF_ERROR(disk_.CreateFolder(JoinPath(root_, kPointsFolder)));
+  FLOTILLA_RETURN_IF_ERROR(disk_.SyncDir(root_));
+  for (const char* folder : {kTablesFolder, kLogFolder}) {
     FLOTILLA_RETURN_IF_ERROR(disk_.CreateFolder(JoinPath(root_, folder)));
   }
   // `prune` takes these for a moment, to see who writes.

@@ -29,6 +29,16 @@ class ArchiverTest : public BackupRig {
   }
 };
 
+TEST_F(ArchiverTest, APowerCutDuringTheFirstRunLeavesAFolderThatTheNextTakes) {
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    simulation::SimDisk disk(seed);
+    disk.DieAtCall(1 + seed % 10);
+    FolderStore(disk, "backup").Create().IgnoreError();
+    disk.Crash({});
+    EXPECT_EQ(FolderStore(disk, "backup").Create(), absl::OkStatus()) << seed;
+  }
+}
+
 TEST_F(ArchiverTest, APointThatReusesTheTablesOfAKilledRunSurvivesAPowerCut) {
   cluster_.Put("a", "v");
   for (uint64_t renames = 1;; ++renames) {

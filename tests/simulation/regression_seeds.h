@@ -63,6 +63,7 @@ inline constexpr RegressionSeed kExpiryRegressions[] = {
 
 inline constexpr RegressionSeed kBackupRegressions[] = {
     {698, "a point reused a table whose name a killed backup had not synced"},
+    {1357, "a power cut left a new folder without the name that marks it as a backup"},
 };
 
 inline constexpr RegressionSeed kRaftRegressions[] = {
