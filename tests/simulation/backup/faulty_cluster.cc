@@ -35,6 +35,7 @@ FaultyClusterOptions FaultyClusterOptions::Draw(Random& random, uint32_t nodes,
   // The judge counts on every session, and clocks jump by hours.
   options.node.session_limits = {.idle_expiry = std::chrono::hours(1'000)};
   options.node.snapshot_bytes_per_second *= 16;
+  if (random.Chance(1, 2)) options.node.log.budget_bytes = kAmpleLogBytes;
   if (nodes > 3 && random.Chance(1, 2)) options.node.replicas = 3;
   if (random.Chance(1, 2)) options.split_interval = milliseconds(random.Between(300, 3'000));
   if (random.Chance(1, 4)) options.nemesis.disk_full = milliseconds(random.Between(500, 5'000));
