@@ -76,6 +76,7 @@ flotilla_library(node
     state/replica_state.cc
     state/retired_states.cc
     state/space_reclaimer.cc
+    state/space_watch.cc
     transfer/byte_rate.cc
     transfer/transfer_slots.cc
   HEADERS
@@ -170,6 +171,7 @@ flotilla_library(node
     state/retired_states.h
     state/shard_clock.h
     state/space_reclaimer.h
+    state/space_watch.h
     transfer/byte_rate.h
     transfer/transfer_slots.h
   DEPS

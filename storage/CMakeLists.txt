@@ -14,6 +14,7 @@ flotilla_library(storage
     leveldb/leveldb_engine_source.cc
     leveldb/leveldb_env.cc
     leveldb/leveldb_files.cc
+    leveldb/leveldb_garbage.cc
     leveldb/leveldb_manifest.cc
     leveldb/leveldb_reader.cc
     leveldb/leveldb_recovery.cc
@@ -58,6 +59,7 @@ flotilla_library(storage
     leveldb/leveldb_engine_source.h
     leveldb/leveldb_env.h
     leveldb/leveldb_files.h
+    leveldb/leveldb_garbage.h
     leveldb/leveldb_manifest.h
     leveldb/leveldb_reader.h
     leveldb/leveldb_recovery.h

@@ -124,6 +124,15 @@ struct EngineStats {
   bool stalled = false;  // a Write would wait for compaction, so the owner should admit less
 };
 
+// What some rows take on disk.
+struct SpaceUse {
+  uint64_t bytes = 0;
+  // The part of `bytes` that holds deleted and replaced rows, and the deletions themselves.
+  uint64_t garbage_bytes = 0;
+  // For a range: the key at which the next one begins, or nullopt after the last.
+  std::optional<std::string> next{};
+};
+
 class Engine : public StateReader {
  public:
   // Applies the batch, which readers see on return. The engine stores the log index `applied`
@@ -168,10 +177,18 @@ class Engine : public StateReader {
   // parents. After an error other than kAlreadyExists, the folder holds garbage.
   virtual absl::StatusOr<std::string> Checkpoint(const std::string& folder) = 0;
 
+  // These estimate the space of all flushed rows, or of the range that ReclaimSpace(from) would
+  // compact. They read a bounded number of rows, and may run beside all other calls.
+  virtual absl::StatusOr<SpaceUse> MeasureSpace() const { return SpaceUse(); }
+  virtual absl::StatusOr<SpaceUse> MeasurePart(const std::string& /*from*/) const {
+    return SpaceUse();
+  }
+
   // Compacts one range of rows, beginning at key `from`, to free the space of deleted and replaced
   // rows. Returns the key at which the next range begins, nullopt after the last range, or `from`
   // if the caller should try again later. It is slow, and may run beside all other calls. A range
-  // that fails stays as it is.
+  // that fails stays as it is. It takes account of all writes before the last MeasureSpace, and
+  // with an empty `from` of all writes so far.
   virtual std::optional<std::string> ReclaimSpace(const std::string& /*from*/) {
     return std::nullopt;
   }

@@ -87,10 +87,14 @@ struct NodeOptions {
   uint64_t flush_log_entries = 200'000;
   // The approximate limit on unflushed writes of all replicas (node/replica/memtable_budget.h).
   uint64_t memtable_budget_bytes = 32 << 20;
-  // A replica that has had no writes for this long frees its cached log entries. It also flushes
-  // its engine if at least `rest_flush_bytes` are unflushed.
+  // A replica rests once it has applied less than `rest_flush_bytes` in this time: it frees its
+  // cached log entries, and flushes its engine if at least that much is unflushed.
   Duration rest_after = std::chrono::seconds(10);
   uint64_t rest_flush_bytes = 1 << 20;
+  // A replica whose state changes measures its garbage at this interval, and lets this many bytes
+  // of it pass in any case (node/state/space_watch.h).
+  Duration reclaim_interval = std::chrono::seconds(5);
+  uint64_t reclaim_slack_bytes = 256 << 10;
   // A group's log is compacted once at least this many entries can be dropped.
   uint64_t compact_log_entries = 10'000;
   // With less free space than this, the node refuses writes that need space, and the balancer moves

@@ -28,13 +28,20 @@ void LogTrimmer::Tick() {
   // A peer that held the log may have been given up since the engine last reported.
   MaybeCompact();
   ForgetDelivered();
-  ReleaseMemoryIfIdle();
-  ReclaimDeleted();
+  if (!shared_.phase.is_running() || !shared_.applier.has_state()) return;
+  MaybeRest();
+  ContinueReleasingLog();
+  MaybeReclaimSpace();
 }
 
 void LogTrimmer::OnApplied(const Applier::Applied& applied) {
-  memory_released_ = false;
-  deleted_rows_ += applied.deleted_rows;
+  context_.pacing.applied_log_bytes += applied.log_bytes;
+  recent_bytes_ += applied.log_bytes;
+  if (recent_bytes_ >= context_.options.rest_flush_bytes) {
+    recent_from_ = shared_.Now();
+    recent_bytes_ = 0;
+  }
+  space_.OnWritten(applied.batch_bytes);
   bytes_since_flush_ += applied.log_bytes;
   MaybeFlush();
 }
@@ -45,8 +52,14 @@ bool LogTrimmer::OnDurable(storage::DurablePoint point) {
   }
   durable_ = std::move(point);
   flush_failed_ = false;
+  space_.OnTablesChanged();
   MaybeCompact();
   return true;
+}
+
+void LogTrimmer::OnStateReplaced() {
+  durable_ = shared_.applier.durable();
+  space_.OnTablesChanged();
 }
 
 void LogTrimmer::OnSnapshotInstalled(LogIndex index) {
@@ -139,35 +152,84 @@ void LogTrimmer::ForgetDelivered() {
   shared_.core.ForgetApplied(std::min(hint, std::exchange(last_hint_, hint)));
 }
 
-// A node has many replicas, of which few are written to at a time: what the others keep for speed
-// would add up to gigabytes.
-void LogTrimmer::ReleaseMemoryIfIdle() {
+// A node has many replicas, of which few are written to much at a time: what the others keep for
+// speed would add up to gigabytes. A trickle of entries, as from expiring keys, allows a rest.
+void LogTrimmer::MaybeRest() {
   // A load leaves many replicas at the same moment; they flush one after the other.
   constexpr Duration kBetweenFlushes = std::chrono::milliseconds(200);
-  if (memory_released_ || shared_.phase.is_applying() || shared_.phase.holds_snapshot() ||
-      !shared_.applier.has_state())
-    return;
-  if (shared_.Now() < shared_.apply_started + context_.options.rest_after) return;
+  if (shared_.Now() < recent_from_ + context_.options.rest_after) return;
   if (bytes_since_flush_ >= context_.options.rest_flush_bytes) {
     if (IsFlushing() || shared_.Now() < context_.pacing.next_idle_flush) return;
     context_.pacing.next_idle_flush = shared_.Now() + kBetweenFlushes;
     RequestFlush();
   }
   shared_.core.ForgetApplied();
-  memory_released_ = true;
+  BeginReleasingLog();
+  recent_from_ = shared_.Now();
+  recent_bytes_ = 0;
 }
 
-// Deletes free space only when the engine rewrites its tables. A full disk takes none of the writes
-// that would cause that.
-void LogTrimmer::ReclaimDeleted() {
-  constexpr Duration kMoreMayCome = std::chrono::seconds(1);
-  constexpr Duration kBetween = std::chrono::seconds(10);
-  if (!context_.node.disk_low) deleted_rows_ = 0;
-  if (deleted_rows_ == 0 || shared_.phase.is_applying() || !shared_.applier.has_state()) return;
-  if (shared_.Now() < std::max(shared_.apply_started + kMoreMayCome, next_reclaim_)) return;
-  deleted_rows_ = 0;
-  next_reclaim_ = shared_.Now() + kBetween;
-  context_.reclaimer.Add(shared_.applier.StateInUse());
+uint64_t LogTrimmer::EntryBytes() const {
+  const std::optional<storage::RecalledGroup> log = context_.log.Recall(shared_.shard);
+  return log.has_value() ? log->entry_bytes : 0;
+}
+
+// So few entries of every shard fit into half a segment.
+bool LogTrimmer::HasFewEntries() const {
+  return EntryBytes() <= context_.options.log.segment_bytes / 8192;
+}
+
+// Deleted values also lie in the log, where one old record holds all later segments up to the log's
+// budget. Entries stay if they spare a returning peer a snapshot that is larger than they are.
+void LogTrimmer::BeginReleasingLog() {
+  const uint64_t segment = context_.options.log.segment_bytes;
+  const uint64_t applied = context_.pacing.applied_log_bytes;
+  // Moved records fill segments too, so only new entries are a reason to move them again.
+  if (released_at_bytes_.has_value() && applied < *released_at_bytes_ + segment / 2) return;
+  if (context_.log.Status().bytes <= 2 * segment) return;
+  if (HasFewEntries()) {
+    releasing_upto_ = compacted_;
+  } else if (shared_.engine_stats.bytes <= std::max(EntryBytes(), segment / 16)) {
+    // A peer that catches up by the log also stays a witness of its own for the scrubber.
+    const auto lags = [this](const raft::PeerProgress& peer) {
+      return peer.match < shared_.applied.index;
+    };
+    if (shared_.IsLeader() && std::ranges::any_of(shared_.core.Status().peers, lags)) return;
+    releasing_upto_ = shared_.applied.index;
+  } else {
+    return;
+  }
+  released_at_bytes_ = applied;
+}
+
+void LogTrimmer::ContinueReleasingLog() {
+  // On a full disk the node shrinks the whole log.
+  if (context_.node.disk_low) releasing_upto_.reset();
+  if (!releasing_upto_.has_value()) return;
+  const LogIndex upto = std::min(*releasing_upto_, SpareableByPeers());
+  if (upto > compacted_) {
+    if (durable_.index >= upto) return Compact(upto);
+    if (!IsFlushing() && !flush_failed_) RequestFlush();
+    return;
+  }
+  releasing_upto_.reset();
+  if (EntryBytes() < kMovedBytesMax / 16) context_.log.Rewrite(shared_.shard, [] {});
+}
+
+void LogTrimmer::MaybeReclaimSpace() {
+  const std::optional<GarbageLimit> limit =
+      space_.BeginPass(shared_.Now(), shared_.engine_stats.bytes, context_.node.disk_low);
+  if (!limit.has_value()) return;
+  context_.reclaimer.Add(
+      shared_.applier.StateInUse(), *limit, shared_.Alive([this](ReclaimResult result) {
+        space_.EndPass(shared_.Now(), result);
+        if (!shared_.phase.is_running()) return;
+        // The engine may have failed, which only a write or a flush reports.
+        if (result.kind == ReclaimResult::Kind::kInVain) RequestFlush();
+        // Operators and the balancer see the space come back without another write.
+        shared_.applier.RenewStats(
+            shared_.Alive([this](storage::EngineStats stats) { shared_.engine_stats = stats; }));
+      }));
 }
 
 // A peer that was sent the state and finds that the log behind it is gone is sent the next state,

@@ -1,5 +1,5 @@
 // Keeps one replica's log short: it has the engine flush, and the log forget what the engine has
-// proven durable. It also gives back the memory of an idle replica and the space of deleted rows.
+// proven durable. It also gives back the memory of a resting replica and the space of deleted rows.
 #ifndef FLOTILLA_NODE_REPLICA_LOG_TRIMMER_H_
 #define FLOTILLA_NODE_REPLICA_LOG_TRIMMER_H_
 
@@ -8,6 +8,7 @@
 
 #include "node/replica/replica_shared.h"
 #include "node/replica/snapshot_sender.h"
+#include "node/state/space_watch.h"
 
 namespace flotilla::node {
 
@@ -35,7 +36,7 @@ class LogTrimmer {
   // Returns false if it ignores the report, which may be late or about a state that is leaving.
   bool OnDurable(storage::DurablePoint point);
   // A snapshot first replaces the engine, and then the log up to `index`.
-  void OnStateReplaced() { durable_ = shared_.applier.durable(); }
+  void OnStateReplaced();
   void OnSnapshotInstalled(LogIndex index);
 
  private:
@@ -47,8 +48,12 @@ class LogTrimmer {
   void MaybeCompact();
   void Compact(LogIndex upto);
   void ForgetDelivered();
-  void ReleaseMemoryIfIdle();
-  void ReclaimDeleted();
+  void MaybeRest();
+  void BeginReleasingLog();
+  void ContinueReleasingLog();
+  uint64_t EntryBytes() const;
+  bool HasFewEntries() const;
+  void MaybeReclaimSpace();
 
   ReplicaShared& shared_;
   ReplicaContext& context_;
@@ -69,11 +74,16 @@ class LogTrimmer {
   bool compacting_ = false;
   std::optional<LogIndex> backed_up_;
 
-  // The memory was given back after the last applied batch.
-  bool memory_released_ = false;
-  // Counts the rows deleted since the last reclaim, while the disk is low.
-  uint64_t deleted_rows_ = 0;
-  MonoTime next_reclaim_{};
+  // The replica has applied `recent_bytes_` since this time, which is too little to keep it from
+  // resting.
+  MonoTime recent_from_ = shared_.Now();
+  uint64_t recent_bytes_ = 0;
+  // The resting replica compacts its log up to this entry, and then moves the rest.
+  std::optional<LogIndex> releasing_upto_;
+  // NodePacing::applied_log_bytes when it last began that.
+  std::optional<uint64_t> released_at_bytes_;
+
+  SpaceWatch space_{context_.options, shared_.Now()};
 };
 
 }  // namespace flotilla::node

@@ -290,7 +290,6 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   splitter_.OnApplied(std::move(applied->draft));
   if (applied->page != nullptr) scrubber_.OnPage(std::move(applied->page));
   trimmer_.OnApplied(*applied);
-  splitter_.MaybeReclaimSpace();
   if (membership_.IsRemoved()) context_.host.OnRemoved(shared_.shard, shared_.self.replica);
   shared_.RequestTurn();
 }

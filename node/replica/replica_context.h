@@ -68,8 +68,10 @@ struct NodePacing {
   size_t in_place_bytes = 0;
   // What the replicas have taken of HostState::rewrite_bytes_max since the last check.
   uint64_t rewritten_bytes = 0;
-  // The next idle replica may flush at this time.
+  // The next resting replica may flush at this time.
   MonoTime next_idle_flush{};
+  // The size of the entries that all replicas have applied since the node's start.
+  uint64_t applied_log_bytes = 0;
 };
 
 struct ReplicaContext {

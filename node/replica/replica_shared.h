@@ -1,5 +1,5 @@
 // What all parts of one replica look at: its consensus core and its applied state. Replica owns it.
-// Only Replica and SnapshotInstaller assign to its fields.
+// Only Replica and SnapshotInstaller assign to its fields, and LogTrimmer renews `engine_stats`.
 #ifndef FLOTILLA_NODE_REPLICA_REPLICA_SHARED_H_
 #define FLOTILLA_NODE_REPLICA_REPLICA_SHARED_H_
 

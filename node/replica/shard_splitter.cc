@@ -306,16 +306,4 @@ void ShardSplitter::MaybeSweep() {
                        }));
 }
 
-// Swept rows stay in the engine's tables until it rewrites them. This asks for that once a split.
-void ShardSplitter::MaybeReclaimSpace() {
-  const sharding::Arc& arc = shared_.applied.descriptor.arc;
-  const bool swept =
-      shared_.applied.owned_bytes_max.has_value() && !shared_.applied.sweep_from.has_value();
-  if (!swept || reclaimed_arc_ == arc) return;
-  reclaimed_arc_ = arc;
-  if (shared_.engine_stats.bytes / 2 > *shared_.applied.owned_bytes_max) {
-    context_.reclaimer.Add(shared_.applier.StateInUse());
-  }
-}
-
 }  // namespace flotilla::node

@@ -70,9 +70,8 @@ class ShardSplitter {
   bool blocks_apply() const { return split_at_.has_value(); }
   // `draft` is null unless the batch has ended at a split that was drafted.
   void OnApplied(std::unique_ptr<ChildDraft> draft);
-  void MaybeReclaimSpace();
   void DropDraft() { child_.Drop(); }
-  void OnStateReplaced() { reclaimed_arc_.reset(); }
+  void OnStateReplaced() { sweep_pace_ = {}; }
 
   // Whether this member has to make its replica of a child before it applies anything more.
   bool OwesChild() const;
@@ -122,8 +121,6 @@ class ShardSplitter {
   // One page of the sweep waits for its answer.
   bool sweeping_ = false;
   SweepPace sweep_pace_;
-  // The shard had this arc when its engine's size was last checked after a sweep.
-  std::optional<sharding::Arc> reclaimed_arc_;
 };
 
 }  // namespace flotilla::node

@@ -14,13 +14,6 @@ namespace flotilla::node {
 
 namespace {
 
-uint64_t CountDeletedData(const storage::WriteBatch& batch) {
-  static const std::string kFirst = kv::AllDataRowsBegin();
-  return static_cast<uint64_t>(std::count_if(
-      batch.operations().begin(), batch.operations().end(),
-      [](const auto& each) { return !each.value.has_value() && each.key >= kFirst; }));
-}
-
 uint64_t CountWrittenFields(const storage::WriteBatch& batch) {
   static const std::string kFirst = kv::DeadlineRowsEnd();
   return static_cast<uint64_t>(std::ranges::count_if(batch.operations(), [](const auto& each) {
@@ -115,7 +108,7 @@ Applier::Applied Applier::TakeApplied(Holder& holder) {
   const kv::AppliedState& state = holder.machine->applied();
   holder.applied.state = state;
   holder.applied.stats = holder.stats;
-  holder.applied.deleted_rows = CountDeletedData(holder.batch);
+  holder.applied.batch_bytes = holder.batch.bytes();
   if (state.expiry.owning_keys > 0 || state.expiry.HasDroppedFields()) {
     holder.applied.fields_written = CountWrittenFields(holder.batch);
   }
@@ -196,6 +189,14 @@ void Applier::Flush(absl::AnyInvocable<void(absl::Status)> on_error) {
               lifetime_.Guard([result, on_error = std::move(on_error)]() mutable {
                 if (!result->ok()) on_error(*result);
               }));
+}
+
+void Applier::RenewStats(absl::AnyInvocable<void(storage::EngineStats)> done) {
+  FLOTILLA_CHECK(has_state());
+  FLOTILLA_CHECK(next_state_.second == nullptr);
+  auto stats = std::make_shared<storage::EngineStats>();
+  apply_->Run([holder = holder_, stats] { *stats = holder->stats = holder->engine->Stats(); },
+              lifetime_.Guard([stats, done = std::move(done)]() mutable { done(*stats); }));
 }
 
 // Reads the applied state from the copy, because the engine advances while the copy is made.

@@ -72,7 +72,7 @@ class Applier {
     std::vector<kv::EntryResult> results;
     kv::AppliedState state;  // after the last entry
     storage::EngineStats stats;
-    uint64_t deleted_rows = 0;      // of users' data
+    uint64_t batch_bytes = 0;       // written to the engine
     uint64_t fields_written = 0;    // of hashes
     uint64_t log_bytes = 0;         // of the entries that were applied
     std::vector<raft::Entry> rest;  // did not fit in the batch; apply these next
@@ -127,6 +127,9 @@ class Applier {
 
   // Success is reported only to the durable listener; an error goes to `on_error`.
   void Flush(absl::AnyInvocable<void(absl::Status)> on_error);
+
+  // Asks the engine for its figures, which otherwise only a batch renews.
+  void RenewStats(absl::AnyInvocable<void(storage::EngineStats)> done);
 
   // A copy of a durable state: where it stands, and the note that it must be opened with.
   struct Copy {

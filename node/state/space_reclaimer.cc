@@ -1,17 +1,27 @@
 #include "node/state/space_reclaimer.h"
 
-#include <chrono>
-#include <optional>
 #include <utility>
+
+#include "base/status_macros.h"
 
 namespace flotilla::node {
 
 namespace {
 
-// The pause after a part, as a multiple of the time that the part took.
+// The pause after a step, as a multiple of the time that the step took.
 constexpr int kPause = 3;
-// The delay before a failed part is retried.
-constexpr Duration kLater = std::chrono::seconds(10);
+
+bool ExceedsLimit(const storage::SpaceUse& use, const GarbageLimit& limit) {
+  const uint64_t live = use.bytes - use.garbage_bytes;
+  return use.garbage_bytes > live / 2 + limit.slack_bytes + limit.for_writes_bytes;
+}
+
+// The share is well below the limit of the whole state, so that one pass does for a long time. It
+// also bounds the work: about four bytes at most are written for each that is freed.
+bool IsWorthRewriting(const storage::SpaceUse& part, const GarbageLimit& limit) {
+  const uint64_t least = part.bytes / (limit.is_urgent ? 64 : 5);
+  return part.garbage_bytes > least && part.garbage_bytes > limit.slack_bytes / 16;
+}
 
 }  // namespace
 
@@ -20,31 +30,59 @@ SpaceReclaimer::SpaceReclaimer(Clock& clock, SequenceSource& sequences, Executor
 
 SpaceReclaimer::~SpaceReclaimer() { home_.Cancel(pause_); }
 
-void SpaceReclaimer::Add(State state) {
-  queue_.push_back({.state = std::move(state), .from = {}});
-  BeginPart();
+void SpaceReclaimer::Add(State state, GarbageLimit limit, Done done) {
+  queue_.push_back(std::make_shared<Pass>(
+      Pass{.state = std::move(state), .limit = limit, .done = std::move(done)}));
+  BeginStep();
 }
 
-void SpaceReclaimer::BeginPart() {
+absl::Status SpaceReclaimer::TakeStep(storage::Engine& engine, Pass& pass) {
+  using Kind = ReclaimResult::Kind;
+  if (!pass.before.has_value()) {
+    FLOTILLA_ASSIGN_OR_RETURN(pass.before, engine.MeasureSpace());
+    pass.from.emplace();
+    if (!pass.limit.is_urgent && !ExceedsLimit(*pass.before, pass.limit)) {
+      pass.end = Kind::kWithinLimit;
+    }
+  } else if (pass.from.has_value()) {
+    FLOTILLA_ASSIGN_OR_RETURN(storage::SpaceUse part, engine.MeasurePart(*pass.from));
+    if (IsWorthRewriting(part, pass.limit)) {
+      part.next = engine.ReclaimSpace(*pass.from);
+      if (part.next == pass.from) pass.end = Kind::kPutOff;
+      pass.has_rewritten = true;
+    }
+    pass.from = std::move(part.next);
+  } else {
+    FLOTILLA_ASSIGN_OR_RETURN(const storage::SpaceUse after, engine.MeasureSpace());
+    if (!ExceedsLimit(after, pass.limit)) {
+      pass.end = pass.has_rewritten ? Kind::kReclaimed : Kind::kWithinLimit;
+    } else {
+      const bool has_shrunk = after.garbage_bytes < pass.before->garbage_bytes / 8 * 7;
+      pass.end = has_shrunk ? Kind::kReclaimed : Kind::kInVain;
+    }
+  }
+  return absl::OkStatus();
+}
+
+void SpaceReclaimer::BeginStep() {
   while (!busy_ && !queue_.empty()) {
-    Work work = std::move(queue_.front());
+    const std::shared_ptr<Pass> pass = std::move(queue_.front());
     queue_.pop_front();
-    std::shared_ptr<storage::Engine> state = work.state();
+    std::shared_ptr<storage::Engine> state = pass->state();
     if (state == nullptr) continue;
     busy_ = true;
-    auto next = std::make_shared<std::optional<std::string>>();
-    const std::string from = work.from;
     bulk_->Run(
-        [state = std::move(state), from, next]() mutable {
-          *next = state->ReclaimSpace(from);
+        [state = std::move(state), pass]() mutable {
+          // Damage is for the reads and writes to report, which rely on the rows.
+          if (!TakeStep(*state, *pass).ok()) pass->end = ReclaimResult::Kind::kPutOff;
           state.reset();
         },
-        [this, next, from, state = std::move(work.state), began = clock_.Now()]() mutable {
-          const bool later = *next == from;
-          // A state that waits for room lets the others go first, which may free some.
-          const auto place = later ? queue_.end() : queue_.begin();
-          if (next->has_value()) queue_.insert(place, {.state = std::move(state), .from = **next});
-          Pause(later ? kLater : kPause * (clock_.Now() - began));
+        [this, pass, is_first = !pass->before.has_value(), began = clock_.Now()] {
+          const Duration took = clock_.Now() - began;
+          if (is_first) pass->measuring = took;
+          Pause(kPause * took);
+          if (pass->end.has_value()) return pass->done({*pass->end, pass->measuring});
+          queue_.push_back(pass);
         });
   }
 }
@@ -53,7 +91,7 @@ void SpaceReclaimer::Pause(Duration time) {
   pause_ = home_.PostAt(clock_.Now() + time, [this] {
     pause_ = 0;
     busy_ = false;
-    BeginPart();
+    BeginStep();
   });
 }
 

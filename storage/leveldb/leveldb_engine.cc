@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "storage/leveldb/leveldb_checkpoint.h"
+#include "storage/leveldb/leveldb_garbage.h"
 #include "storage/leveldb/leveldb_reader.h"
 #include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
@@ -21,6 +22,10 @@ constexpr int kLevel0SlowdownFiles = 8;
 constexpr int kLevel0StopFiles = 12;
 // The smallest rows take about this many times their size in a memtable.
 constexpr uint64_t kGrowthMax = 8;
+// With so many samples, the share of garbage errs by less than 0.045 (one standard deviation).
+constexpr uint64_t kGarbageSamples = 128;
+// So many are enough to see that there is little, which is the rule.
+constexpr uint64_t kFewGarbageSamples = 24;
 
 // Sorts after every row key, because row keys have a bounded length.
 const std::string& TopKey() {
@@ -161,6 +166,7 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
   FLOTILLA_RETURN_IF_ERROR(ReopenWhenManifestIsLarge());
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
   FillRows(batch, applied);
+  MutexLock writing(write_mu_);
   FLOTILLA_RETURN_IF_ERROR(WriteNow(*open, &rows_));
   RowsWritten(*open, applied);
   return absl::OkStatus();
@@ -202,8 +208,12 @@ bool LevelDBEngine::NeedsWriterThread(LevelDBDatabase& open) const {
 absl::Status LevelDBEngine::Flush() {
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
   const LevelDBDurability known = open->env->durability();
-  if (known.durable().batches == known.written().batches) return absl::OkStatus();
+  // Without writes, this is how the owner learns of a compaction that has failed.
+  if (known.durable().batches == known.written().batches) {
+    return FailedInBackground(open->env->CheckWritable());
+  }
   FLOTILLA_RETURN_IF_ERROR(CheckSpaceToFlush(known));
+  MutexLock writing(write_mu_);
   return WriteNow(*open, nullptr);
 }
 
@@ -322,9 +332,51 @@ absl::StatusOr<std::string> LevelDBEngine::Checkpoint(const std::string& folder)
   return EncodeManifestPosition(position);
 }
 
+// --- Space.
+
+absl::StatusOr<ManifestContents> LevelDBEngine::ReadTables(const LevelDBDatabase& open) const {
+  const ManifestPosition position = open.env->manifest();
+  FLOTILLA_ASSIGN_OR_RETURN(
+      const std::string manifest,
+      ReadWholeFile(opener_.world.disk, JoinPath(folder_, LevelDBManifestName(position.number))));
+  return ReadManifest(manifest, position.synced_bytes);
+}
+
+// The part is written anew before it goes; the less space there is, the smaller it must be.
+uint64_t LevelDBEngine::PartBytes() const {
+  constexpr uint64_t kPartBytes = 16 << 20;
+  return std::min(kPartBytes, opener_.world.disk.FreeBytes(folder_).value_or(0) / 4);
+}
+
+absl::StatusOr<SpaceUse> LevelDBEngine::MeasureSpace() const {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
+  measured_index_ = open->env->durability().written().index.value();
+  const LevelDBEnv::RemovalPause pause(*open->env);
+  FLOTILLA_ASSIGN_OR_RETURN(const ManifestContents contents, ReadTables(*open));
+  const std::vector<uint64_t> tables = contents.TablesOfPart("", std::nullopt);
+  SpaceUse use;
+  for (const uint64_t table : tables) use.bytes += contents.tables.at(table).bytes;
+  GarbageSampler sampler(*open, opener_.world.files, folder_, contents);
+  FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kFewGarbageSamples));
+  if (use.garbage_bytes < use.bytes / 10) return use;
+  FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kGarbageSamples));
+  return use;
+}
+
+absl::StatusOr<SpaceUse> LevelDBEngine::MeasurePart(const std::string& from) const {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
+  const LevelDBEnv::RemovalPause pause(*open->env);
+  FLOTILLA_ASSIGN_OR_RETURN(const ManifestContents contents, ReadTables(*open));
+  SpaceUse use{.next = contents.EndOfPart(from, PartBytes())};
+  const std::vector<uint64_t> tables = contents.TablesOfPart(from, use.next);
+  for (const uint64_t table : tables) use.bytes += contents.tables.at(table).bytes;
+  GarbageSampler sampler(*open, opener_.world.files, folder_, contents);
+  FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kGarbageSamples));
+  return use;
+}
+
 // Works in parts, because it blocks LevelDB's other compactions, which writes may be waiting for.
 std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) {
-  constexpr uint64_t kPartBytes = 16 << 20;
   MutexLock reclaiming(reclaim_mu_);
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   if (!open.ok()) return std::nullopt;
@@ -332,30 +384,72 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
     if (FlushNewDeletions(**open)) opener_.world.compaction_room.AllowEarlyTry(folder_);
     return from;
   }
-  // The part is written anew before it goes; the less space there is, the smaller it must be.
-  const uint64_t free = opener_.world.disk.FreeBytes(folder_).value_or(0);
-  const uint64_t part_bytes = std::min(kPartBytes, free / 4);
+  const uint64_t part_bytes = PartBytes();
   if (part_bytes < options_.table_bytes / 4) return from;
   // The latest deletions are still in the memtable.
-  if (from.empty()) {
+  if (from.empty() || Durable().index < LogIndex(measured_index_.load())) {
     if (!CheckSpaceToFlush((*open)->env->durability()).ok()) return from;
     // The deletions go first, so that a compaction that was put off has less to write.
     if (!FlushNewDeletions(**open)) WriteNow(**open, nullptr).IgnoreError();
     FlushAndWait(**open);
   }
-  const ManifestPosition position = (*open)->env->manifest();
-  const auto manifest =
-      ReadWholeFile(opener_.world.disk, JoinPath(folder_, LevelDBManifestName(position.number)));
-  if (!manifest.ok()) return std::nullopt;
-  const auto contents = ReadManifest(*manifest, position.synced_bytes);
+  const absl::StatusOr<ManifestContents> contents = ReadTables(**open);
   if (!contents.ok()) return std::nullopt;
   std::optional<std::string> end = contents->EndOfPart(from, part_bytes);
+  CompactPart(**open, from, end);
+  if (TouchTablesWithGarbage(**open, contents->TablesOfPart(from, end)).value_or(false)) {
+    FlushAndWait(**open);
+    CompactPart(**open, from, end);
+  }
+  return end;
+}
+
+void LevelDBEngine::CompactPart(LevelDBDatabase& open, const std::string& from,
+                                const std::optional<std::string>& end) {
   const leveldb::Slice first = from;
   const leveldb::Slice last = end.has_value() ? leveldb::Slice(*end) : leveldb::Slice();
-  const LevelDBEnv::MemtableHold hold(*(*open)->env);
-  const LevelDBEnv::CompactionNeed need(*(*open)->env);
-  (*open)->db->CompactRange(&first, end.has_value() ? &last : nullptr);
-  return end;
+  const LevelDBEnv::MemtableHold hold(*open.env);
+  const LevelDBEnv::CompactionNeed need(*open.env);
+  open.db->CompactRange(&first, end.has_value() ? &last : nullptr);
+}
+
+// LevelDB rewrites a table of the deepest level only to merge another into it. Such a table holds
+// garbage if a flush has put it there, or if a view was open when it was written.
+absl::StatusOr<bool> LevelDBEngine::TouchTablesWithGarbage(LevelDBDatabase& open,
+                                                           const std::vector<uint64_t>& tables) {
+  std::vector<std::string> keys;
+  {
+    const LevelDBEnv::RemovalPause pause(*open.env);
+    FLOTILLA_ASSIGN_OR_RETURN(const ManifestContents contents, ReadTables(open));
+    GarbageSampler sampler(open, opener_.world.files, folder_, contents);
+    for (const uint64_t number : tables) {
+      const auto table = contents.tables.find(number);
+      if (table == contents.tables.end()) continue;
+      FLOTILLA_ASSIGN_OR_RETURN(const uint64_t garbage,
+                                sampler.Estimate({number}, kGarbageSamples));
+      if (garbage > 0) keys.push_back(table->second.last_key);
+    }
+  }
+  if (keys.empty()) return false;
+  FLOTILLA_RETURN_IF_ERROR(CheckSpaceToCompact());
+  FLOTILLA_RETURN_IF_ERROR(CheckSpaceToFlush(open.env->durability()));
+  for (const std::string& key : keys) FLOTILLA_RETURN_IF_ERROR(Touch(open, key));
+  return true;
+}
+
+// It changes no row, so it need not count as a batch, and a crash may lose it.
+absl::Status LevelDBEngine::Touch(LevelDBDatabase& open, const std::string& key) {
+  // GetRow hides this row, and TablesOfPart leaves out a table that ends with it.
+  FLOTILLA_CHECK(key != kAppliedKey);
+  MutexLock writing(write_mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> value, GetRow(open, nullptr, key));
+  leveldb::WriteBatch again;
+  if (value.has_value()) {
+    again.Put(key, *value);
+  } else {
+    again.Delete(key);
+  }
+  return WriteNow(open, &again);
 }
 
 // Holds no CompactionNeed, which would start the compaction ahead of the flush.

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "base/mutex.h"
@@ -55,6 +56,8 @@ class LevelDBEngine : public Engine {
   void SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listener) override;
   DurablePoint Durable() const override;
   absl::StatusOr<std::string> Checkpoint(const std::string& folder) override;
+  absl::StatusOr<SpaceUse> MeasureSpace() const override;
+  absl::StatusOr<SpaceUse> MeasurePart(const std::string& from) const override;
   std::optional<std::string> ReclaimSpace(const std::string& from) override;
   EngineStats Stats() const override;
 
@@ -81,6 +84,17 @@ class LevelDBEngine : public Engine {
   absl::Status CheckSpaceToCompact() const;
   // Null rows begin a new memtable. Errors: as Write.
   absl::Status WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows) const;
+  absl::StatusOr<ManifestContents> ReadTables(const LevelDBDatabase& open) const;
+  // The size of the next range to compact.
+  uint64_t PartBytes() const;
+  static void CompactPart(LevelDBDatabase& open, const std::string& from,
+                          const std::optional<std::string>& end);
+  // Makes those of the tables that still exist and hold garbage part of the next compaction of
+  // their range. Returns whether there were any.
+  absl::StatusOr<bool> TouchTablesWithGarbage(LevelDBDatabase& open,
+                                              const std::vector<uint64_t>& tables);
+  // Writes the row again as it is, or deletes it again.
+  absl::Status Touch(LevelDBDatabase& open, const std::string& key);
   // True if rows were deleted since it last returned true, and the next compaction will see that.
   bool FlushNewDeletions(LevelDBDatabase& open) ABSL_EXCLUSIVE_LOCKS_REQUIRED(reclaim_mu_);
   static void FlushAndWait(LevelDBDatabase& open);
@@ -106,6 +120,10 @@ class LevelDBEngine : public Engine {
 
   // ReclaimSpace holds this, because it may make LevelDB's writers and readers wait for the disk.
   Mutex reclaim_mu_;
+  // Keeps the writer's batches and flushes apart from a Touch.
+  Mutex write_mu_;
+  // The applied index at the last MeasureSpace.
+  mutable std::atomic<uint64_t> measured_index_ = 0;
   // The applied index of the last batch that deleted a row, and of the last such batch that
   // FlushNewDeletions has reported.
   std::atomic<uint64_t> last_deletion_ = 0;

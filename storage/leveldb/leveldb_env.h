@@ -84,6 +84,8 @@ class LevelDBEnv final : public leveldb::Env {
   ManifestPosition manifest() const;
   // The first error of the disk, the reason of LevelDB's IOError. OK when there was none.
   absl::Status failure() const;
+  // Not OK after a fatal error or a failed write: no table is written any more.
+  absl::Status CheckWritable() const;
 
   // While one exists, tables stay; the last one removes those that LevelDB gave up meanwhile.
   class RemovalPause {
@@ -164,8 +166,6 @@ class LevelDBEnv final : public leveldb::Env {
   leveldb::Status Remember(const absl::Status& status);
   // Not OK after a fatal error: nothing may change any more.
   absl::Status CheckAlive() const;
-  // The same, and also after a failed write.
-  absl::Status CheckWritable() const;
   // Returns `status` for LevelDB. `bytes`: as WritableFileEvents::write_failed.
   leveldb::Status WriteFailed(const std::string& path, const absl::Status& status, uint64_t bytes);
   // Forgets the table. Returns true if its removal must wait for the end of a checkpoint.

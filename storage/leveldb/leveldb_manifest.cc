@@ -113,17 +113,23 @@ enum EditTag : uint64_t {
   kPrevLogNumber = 9,
 };
 
+// Behind a key there are its sequence number and kind.
+std::string WithoutTrailer(std::string_view key) {
+  return std::string(key.substr(0, key.size() - std::min(key.size(), kKeyTrailerBytes)));
+}
+
 void ApplyNewFile(Decoder& in, std::map<uint64_t, ManifestTable>& tables) {
-  in.Varint();  // level
+  const uint64_t level = in.Varint();
   const uint64_t number = in.Varint();
   const uint64_t size = in.Varint();
   const std::string_view smallest = in.String();
-  std::string_view largest = in.String();
-  // Behind a key there are its sequence number and kind.
-  largest.remove_suffix(std::min(largest.size(), kKeyTrailerBytes));
+  const std::string_view largest = in.String();
   if (!in.ok()) return;
-  tables[number] = {
-      .bytes = size, .last_key = std::string(largest), .first_key_crc32c = Crc32c(smallest)};
+  tables[number] = {.bytes = size,
+                    .level = level,
+                    .first_key = WithoutTrailer(smallest),
+                    .last_key = WithoutTrailer(largest),
+                    .first_key_crc32c = Crc32c(smallest)};
 }
 
 void ApplyDeletedFile(Decoder& in, std::vector<uint64_t>& deleted) {
@@ -180,6 +186,17 @@ std::optional<std::string> ManifestContents::EndOfPart(std::string_view from,
     if (before >= bytes) return std::string(last_key);
   }
   return std::nullopt;
+}
+
+std::vector<uint64_t> ManifestContents::TablesOfPart(std::string_view from,
+                                                     const std::optional<std::string>& end) const {
+  std::vector<uint64_t> numbers;
+  for (const auto& [number, table] : tables) {
+    if (table.last_key > from && (!end.has_value() || table.last_key <= *end)) {
+      numbers.push_back(number);
+    }
+  }
+  return numbers;
 }
 
 std::string EncodeManifestPosition(const ManifestPosition& position) {

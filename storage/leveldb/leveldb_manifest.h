@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -28,7 +29,10 @@ absl::StatusOr<ManifestPosition> DecodeManifestPosition(std::string_view note);
 
 struct ManifestTable {
   uint64_t bytes = 0;
-  std::string last_key;           // the user key, without LevelDB's trailer
+  uint64_t level = 0;
+  // These two are user keys, without LevelDB's trailer.
+  std::string first_key;
+  std::string last_key;
   uint32_t first_key_crc32c = 0;  // of the key with its trailer
 
   friend bool operator==(const ManifestTable&, const ManifestTable&) = default;
@@ -41,6 +45,9 @@ struct ManifestContents {
   // Returns the end of a range of about `bytes` that starts after the key `from`. The end is a
   // table's last key, or nullopt if the range covers the rest of the database.
   std::optional<std::string> EndOfPart(std::string_view from, uint64_t bytes) const;
+  // Returns the numbers of the tables that end in such a range.
+  std::vector<uint64_t> TablesOfPart(std::string_view from,
+                                     const std::optional<std::string>& end) const;
 };
 
 // Reads what of `bytes` is sound. An invalid end is left out when it is one record that starts at

@@ -94,6 +94,7 @@ MUTANTS = [
                    "  if (upto >= compacted_ + context_.options.compact_log_entries) "
                    "Compact(upto);\n",
                    "  if (upto < compacted_) Compact(upto);\n"),
+            Change("node/replica/log_trimmer.cc", "  BeginReleasingLog();\n", ""),
             Change("node/replica/log_trimmer.cc",
                    "  if (compacted_ < upto) {\n",
                    "  if (upto < compacted_) {\n"),

@@ -61,7 +61,9 @@ flotilla_test(node
     state/data_folder_test.cc
     state/outage_watch_test.cc
     state/retired_states_test.cc
+    state/reap_pace_test.cc
     state/space_reclaimer_test.cc
+    state/space_watch_test.cc
   DEPS
     flotilla::map_engine
     flotilla::node

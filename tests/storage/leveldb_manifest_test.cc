@@ -211,7 +211,12 @@ TEST(LevelDBManifest, KeysAreTheUsers) {
 
 TEST(LevelDBManifest, APartEndsWithATable) {
   ManifestContents contents;
-  contents.tables = {{1, {30, "d"}}, {2, {10, "b"}}, {3, {10, "h"}}, {4, {10, "b"}}};
+  contents.tables = {{1, {30, 0, "a", "d"}},
+                     {2, {10, 0, "a", "b"}},
+                     {3, {10, 0, "a", "h"}},
+                     {4, {10, 0, "a", "b"}}};
+  EXPECT_EQ(contents.TablesOfPart("", "d"), (std::vector<uint64_t>{1, 2, 4}));
+  EXPECT_EQ(contents.TablesOfPart("d", std::nullopt), std::vector<uint64_t>{3});
   EXPECT_EQ(contents.EndOfPart("", 20), "b");
   EXPECT_EQ(contents.EndOfPart("", 21), "d");
   EXPECT_EQ(contents.EndOfPart("b", 20), "d");

@@ -1,5 +1,7 @@
 #include "tests/support/map_engine.h"
 
+#include <iterator>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
@@ -42,8 +44,8 @@ class FixedMapState : public StateReader {
   MapRows::SharedPin pin_;
 };
 
-MapState StateAt(const MapRows::SharedPin& pin, LogIndex applied) {
-  MapState state{.applied = applied, .rows = {}};
+MapState StateAt(const MapRows::SharedPin& pin, LogIndex applied, const MapGarbage& garbage) {
+  MapState state{.applied = applied, .rows = {}, .garbage = garbage};
   const std::unique_ptr<RowIterator> it = MapRows::NewIterator(pin);
   for (it->Seek(""); it->Valid(); it->Next()) state.rows.emplace_back(it->key(), it->value());
   return state;
@@ -58,6 +60,7 @@ absl::StatusOr<std::unique_ptr<Engine>> MapEngine::Open(const MapEngineOptions& 
   std::unique_ptr<MapEngine> engine(new MapEngine(options, world, std::move(random), folder));
   FLOTILLA_ASSIGN_OR_RETURN(MapState state, engine->store_.Open(note, create));
   engine->applied_ = state.applied;
+  engine->garbage_ = std::move(state.garbage);
   engine->durable_ = {.index = state.applied, .note = engine->store_.Note()};
   for (auto& [key, value] : state.rows) engine->rows_->Append(std::move(key), std::move(value));
   return engine;
@@ -113,6 +116,13 @@ bool MapEngine::MissesMemory() {
 
 void MapEngine::Apply(const WriteBatch& batch, LogIndex applied) {
   FLOTILLA_CHECK_GE(applied, applied_);
+  std::set<std::string_view> seen;
+  for (const WriteBatch::Operation& operation : batch.operations()) {
+    if (!seen.insert(operation.key).second) continue;
+    const uint64_t deletion = operation.value.has_value() ? 0 : operation.key.size();
+    const uint64_t bytes = rows_->BytesOfRow(operation.key) + deletion;
+    if (bytes > 0) garbage_[static_cast<uint8_t>(operation.key.front())] += bytes;
+  }
   rows_->Apply(batch);
   ++written_batches_;
   unsaved_bytes_ += batch.bytes();
@@ -163,7 +173,10 @@ void MapEngine::BeginFlush() {
     flush_again_ = pending_->batches < written_batches_;
     return;
   }
-  pending_ = {.pin = rows_->PinNow(), .applied = applied_, .batches = written_batches_};
+  pending_ = {.pin = rows_->PinNow(),
+              .applied = applied_,
+              .batches = written_batches_,
+              .garbage = garbage_};
   Later(options_.flush_delay_mean, [this] { CompleteFlush(); });
 }
 
@@ -173,7 +186,7 @@ void MapEngine::CompleteFlush() {
   const bool fails = !healed && options_.fail_one_in_flushes > 0 &&
                      random_.Chance(1, options_.fail_one_in_flushes);
   const absl::Status saved = fails ? absl::ResourceExhaustedError("a flush failed")
-                                   : store_.Save(StateAt(flush.pin, flush.applied));
+                                   : store_.Save(StateAt(flush.pin, flush.applied, flush.garbage));
   if (!saved.ok()) {
     failure_ = absl::UnavailableError("the engine must be opened again: " +
                                       std::string(StdView(saved.message())));
@@ -203,6 +216,41 @@ void MapEngine::SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listen
 absl::StatusOr<std::string> MapEngine::Checkpoint(const std::string& folder) {
   FLOTILLA_RETURN_IF_ERROR(store_.CopyTo(folder));
   return store_.Note();
+}
+
+// --- Space.
+
+absl::StatusOr<SpaceUse> MapEngine::MeasureSpace() const {
+  SpaceUse use;
+  for (const auto& [part, bytes] : garbage_) use.garbage_bytes += bytes;
+  use.bytes = rows_->bytes() + use.garbage_bytes;
+  return use;
+}
+
+MapGarbage::const_iterator MapEngine::PartFrom(const std::string& from) const {
+  return garbage_.lower_bound(from.empty() ? 0 : static_cast<uint8_t>(from.front()));
+}
+
+std::optional<std::string> MapEngine::KeyBehind(MapGarbage::const_iterator part) const {
+  if (std::next(part) == garbage_.end()) return std::nullopt;
+  return std::string(1, static_cast<char>(std::next(part)->first));
+}
+
+absl::StatusOr<SpaceUse> MapEngine::MeasurePart(const std::string& from) const {
+  const auto part = PartFrom(from);
+  if (part == garbage_.end()) return SpaceUse();
+  return SpaceUse{.bytes = rows_->BytesOfPart(part->first) + part->second,
+                  .garbage_bytes = part->second,
+                  .next = KeyBehind(part)};
+}
+
+std::optional<std::string> MapEngine::ReclaimSpace(const std::string& from) {
+  const auto part = PartFrom(from);
+  if (part == garbage_.end() || !failure_.ok()) return std::nullopt;
+  if (world_.disk.FreeBytes(folder_).value_or(0) < options_.reserved_disk_bytes) return from;
+  std::optional<std::string> next = KeyBehind(part);
+  garbage_.erase(part);
+  return next;
 }
 
 EngineStats MapEngine::Stats() const {

@@ -2,7 +2,9 @@
 // LevelDB: flushes begin by themselves and complete at drawn times, a checkpoint holds what was
 // flushed, writes stall, a crash forgets batches back to some point that is not before the last
 // reported one, and after a failed flush nothing can be written until it is opened again.
-// Deterministic. One thread: that of the executor.
+// Deleted and replaced rows count as garbage until ReclaimSpace, also after a restart and in a
+// copy. Only their size is kept, so they take no room on the disk and none in Stats. Deterministic.
+// One thread: that of the executor.
 #ifndef FLOTILLA_TESTS_SUPPORT_MAP_ENGINE_H_
 #define FLOTILLA_TESTS_SUPPORT_MAP_ENGINE_H_
 
@@ -64,6 +66,10 @@ class MapEngine : public Engine {
   void SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listener) override;
   DurablePoint Durable() const override { return durable_; }
   absl::StatusOr<std::string> Checkpoint(const std::string& folder) override;
+  // A part has the keys with one first byte.
+  absl::StatusOr<SpaceUse> MeasureSpace() const override;
+  absl::StatusOr<SpaceUse> MeasurePart(const std::string& from) const override;
+  std::optional<std::string> ReclaimSpace(const std::string& from) override;
   EngineStats Stats() const override;
 
  private:
@@ -72,6 +78,7 @@ class MapEngine : public Engine {
     MapRows::SharedPin pin;
     LogIndex applied;
     uint64_t batches;
+    MapGarbage garbage;
   };
 
   MapEngine(const MapEngineOptions& options, const MapEngineWorld& world, Random random,
@@ -83,6 +90,9 @@ class MapEngine : public Engine {
         store_(world.disk, folder, world.on_fatal) {}
 
   absl::Status CheckSpace(size_t batch_bytes);
+  // Returns the first part with garbage from this key on.
+  MapGarbage::const_iterator PartFrom(const std::string& from) const;
+  std::optional<std::string> KeyBehind(MapGarbage::const_iterator part) const;
   void BeginFlush();
   void CompleteFlush();
   void Report(uint64_t batches, DurablePoint point);
@@ -108,6 +118,7 @@ class MapEngine : public Engine {
   std::optional<PendingFlush> pending_;
   bool flush_again_ = false;
   absl::Status failure_;
+  MapGarbage garbage_;
   uint64_t unsaved_bytes_ = 0;
   uint64_t bytes_until_space_check_ = 0;
   bool stalled_ = false;

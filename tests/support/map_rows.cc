@@ -83,6 +83,22 @@ std::optional<std::string> MapRows::GetAt(uint64_t batch, std::string_view key) 
   return value == nullptr ? std::nullopt : std::optional<std::string>(*value);
 }
 
+uint64_t MapRows::BytesOfRow(std::string_view key) const {
+  const auto row = rows_.find(key);
+  const std::string* value = row == rows_.end() ? nullptr : row->second.back().value.get();
+  return value == nullptr ? 0 : key.size() + value->size();
+}
+
+uint64_t MapRows::BytesOfPart(uint8_t part) const {
+  const std::string prefix(1, static_cast<char>(part));
+  uint64_t bytes = 0;
+  for (auto row = rows_.lower_bound(prefix); row != rows_.end() && row->first.starts_with(prefix);
+       ++row) {
+    bytes += BytesOfRow(row->first);
+  }
+  return bytes;
+}
+
 void MapRows::Append(std::string key, std::string value) {
   FLOTILLA_CHECK(rows_.empty() || rows_.rbegin()->first < key);
   bytes_ += key.size() + value.size();

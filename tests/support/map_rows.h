@@ -52,6 +52,10 @@ class MapRows {
 
   // Bytes of the newest keys and values.
   uint64_t bytes() const { return bytes_; }
+  // The same for the keys that begin with this byte.
+  uint64_t BytesOfPart(uint8_t part) const;
+  // The same for one key; 0 if it is absent.
+  uint64_t BytesOfRow(std::string_view key) const;
 
  private:
   class Iterator;

@@ -55,6 +55,10 @@ std::string EncodeMapState(const MapState& state) {
     PutString(out, key);
     PutString(out, value);
   }
+  for (const auto& [part, bytes] : state.garbage) {
+    PutFixed8(out, part);
+    PutVarint(out, bytes);
+  }
   PutFixed32(out, ChecksumOf(out));
   return out;
 }
@@ -73,6 +77,10 @@ absl::StatusOr<MapState> DecodeMapState(std::string_view bytes) {
     std::string key(in.String());
     std::string value(in.String());
     state.rows.emplace_back(std::move(key), std::move(value));
+  }
+  while (in.ok() && !in.done()) {
+    const uint8_t part = in.Fixed8();
+    state.garbage[part] = in.Varint();
   }
   FLOTILLA_RETURN_IF_ERROR(in.Finish("map state"));
   return state;

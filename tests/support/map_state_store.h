@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,9 +19,13 @@
 
 namespace flotilla::storage {
 
+// The bytes of deleted and replaced rows, by the first byte of their keys.
+using MapGarbage = std::map<uint8_t, uint64_t>;
+
 struct MapState {
   LogIndex applied;
   std::vector<std::pair<std::string, std::string>> rows;  // ascending
+  MapGarbage garbage{};
 };
 std::string EncodeMapState(const MapState& state);
 absl::StatusOr<MapState> DecodeMapState(std::string_view bytes);

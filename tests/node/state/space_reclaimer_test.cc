@@ -1,7 +1,9 @@
 #include "node/state/space_reclaimer.h"
 
+#include <array>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,26 +19,48 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Has three parts, and notes which were asked for.
+using Kind = ReclaimResult::Kind;
+using Parts = std::vector<std::string>;
+
+// Has the parts "", "b" and "c", each with 1,000 live bytes, and notes which it has rewritten.
 class EngineInParts : public FailingEngine {
  public:
-  EngineInParts(std::string name, std::vector<std::string>& parts)
-      : FailingEngine(nullptr, kOk), name_(std::move(name)), parts_(parts) {}
+  EngineInParts(std::string name, std::array<uint64_t, 3> garbage, Parts& parts)
+      : FailingEngine(nullptr, kOk), name_(std::move(name)), garbage_(garbage), parts_(parts) {}
 
+  absl::StatusOr<storage::SpaceUse> MeasureSpace() const override {
+    if (!error.ok()) return error;
+    const uint64_t garbage = garbage_[0] + garbage_[1] + garbage_[2];
+    return storage::SpaceUse{.bytes = 3'000 + garbage, .garbage_bytes = garbage};
+  }
+  absl::StatusOr<storage::SpaceUse> MeasurePart(const std::string& from) const override {
+    const uint64_t garbage = garbage_.at(NumberOf(from));
+    return storage::SpaceUse{1'000 + garbage, garbage, Behind(from)};
+  }
   std::optional<std::string> ReclaimSpace(const std::string& from) override {
-    if (parts_.size() == busy_at) return from;
+    if (lacks_room) return from;
     parts_.push_back(name_ + from);
+    if (!keeps_garbage) garbage_.at(NumberOf(from)) = 0;
+    return Behind(from);
+  }
+
+  bool lacks_room = false;
+  bool keeps_garbage = false;
+  absl::Status error;
+
+ private:
+  static size_t NumberOf(const std::string& from) {
+    return from.empty() ? 0 : static_cast<size_t>(from[0] - 'a');
+  }
+  static std::optional<std::string> Behind(const std::string& from) {
     if (from == "c") return std::nullopt;
     return from.empty() ? "b" : "c";
   }
 
-  // After so many parts of all it is no time for more.
-  size_t busy_at = SIZE_MAX;
-
- private:
   static inline const absl::Status kOk;
   const std::string name_;
-  std::vector<std::string>& parts_;
+  std::array<uint64_t, 3> garbage_;
+  Parts& parts_;
 };
 
 class SpaceReclaimerTest : public ::testing::Test {
@@ -48,23 +72,53 @@ class SpaceReclaimerTest : public ::testing::Test {
   }
   ~SpaceReclaimerTest() override { machine_.Kill(); }
 
-  std::shared_ptr<EngineInParts> NewEngine(const std::string& name) {
-    return std::make_shared<EngineInParts>(name, parts_);
+  std::shared_ptr<EngineInParts> NewEngine(const std::string& name,
+                                           std::array<uint64_t, 3> garbage = {900, 900, 900}) {
+    return std::make_shared<EngineInParts>(name, garbage, parts_);
+  }
+  void Add(SpaceReclaimer::State state, GarbageLimit limit = {}) {
+    reclaimer_->Add(std::move(state), limit,
+                    [this](ReclaimResult result) { ends_.push_back(result.kind); });
+  }
+  Kind RunPass(const std::shared_ptr<EngineInParts>& engine, GarbageLimit limit = {}) {
+    ends_.clear();
+    Add([&] { return engine; }, limit);
+    rig_.world().RunFor(std::chrono::seconds(1));
+    return ends_.at(0);
   }
 
   NodeRig rig_{8};
   simulation::SimMachine& machine_ = rig_.machine(1);
   std::unique_ptr<SpaceReclaimer> reclaimer_;
-  std::vector<std::string> parts_;
+  Parts parts_;
+  std::vector<Kind> ends_;
 };
 
-TEST_F(SpaceReclaimerTest, OneStateIsDoneAfterTheOther) {
+TEST_F(SpaceReclaimerTest, StatesTakeTurns) {
   auto one = NewEngine("1");
   auto two = NewEngine("2");
-  reclaimer_->Add([&] { return one; });
-  reclaimer_->Add([&] { return two; });
+  Add([&] { return one; });
+  Add([&] { return two; });
   rig_.world().RunFor(std::chrono::seconds(1));
-  EXPECT_EQ(parts_, (std::vector<std::string>{"1", "1b", "1c", "2", "2b", "2c"}));
+  EXPECT_EQ(parts_, (Parts{"1", "2", "1b", "2b", "1c", "2c"}));
+  EXPECT_EQ(ends_, (std::vector{Kind::kReclaimed, Kind::kReclaimed}));
+}
+
+TEST_F(SpaceReclaimerTest, AStateWithinItsLimitIsNotRewritten) {
+  const GarbageLimit limit{.slack_bytes = 100, .for_writes_bytes = 200};
+  EXPECT_EQ(RunPass(NewEngine("1", {1'800, 0, 0}), limit), Kind::kWithinLimit);
+  EXPECT_EQ(RunPass(NewEngine("2", {1'801, 0, 0}), limit), Kind::kReclaimed);
+  EXPECT_EQ(parts_, Parts{"2"});
+}
+
+TEST_F(SpaceReclaimerTest, OnlyPartsWithMuchGarbageAreRewritten) {
+  EXPECT_EQ(RunPass(NewEngine("1", {100, 5'000, 0})), Kind::kReclaimed);
+  EXPECT_EQ(parts_, Parts{"1b"});
+}
+
+TEST_F(SpaceReclaimerTest, OnAFullDiskLittleGarbageIsEnough) {
+  EXPECT_EQ(RunPass(NewEngine("1", {0, 0, 50}), {.is_urgent = true}), Kind::kReclaimed);
+  EXPECT_EQ(parts_, Parts{"1c"});
 }
 
 // Somebody may hold it still, to close it.
@@ -72,33 +126,31 @@ TEST_F(SpaceReclaimerTest, AStateThatIsUsedNoMoreIsLeftAlone) {
   auto one = NewEngine("1");
   auto two = NewEngine("2");
   bool in_use = true;
-  reclaimer_->Add([&] { return in_use ? one : nullptr; });
-  reclaimer_->Add([&] { return two; });
+  Add([&] { return in_use ? one : nullptr; });
+  Add([&] { return two; });
   in_use = false;
   rig_.world().RunFor(std::chrono::seconds(1));
-  EXPECT_EQ(parts_, (std::vector<std::string>{"1", "2", "2b", "2c"}));
+  EXPECT_EQ(parts_, (Parts{"2", "2b", "2c"}));
   EXPECT_EQ(one.use_count(), 1);
 }
 
-TEST_F(SpaceReclaimerTest, WhatCannotBeDoneNowIsDoneLater) {
-  auto engine = NewEngine("1");
-  engine->busy_at = 1;
-  reclaimer_->Add([&] { return engine; });
-  rig_.world().RunFor(std::chrono::minutes(1));
-  EXPECT_EQ(parts_, (std::vector<std::string>{"1"}));
-  engine->busy_at = SIZE_MAX;
-  rig_.world().RunFor(std::chrono::seconds(11));
-  EXPECT_EQ(parts_, (std::vector<std::string>{"1", "1b", "1c"}));
-}
-
-TEST_F(SpaceReclaimerTest, AStateThatMustWaitLetsTheOthersGoFirst) {
+TEST_F(SpaceReclaimerTest, AStateThatLacksRoomDelaysNoOther) {
   auto one = NewEngine("1");
   auto two = NewEngine("2");
-  one->busy_at = 0;
-  reclaimer_->Add([&] { return one; });
-  reclaimer_->Add([&] { return two; });
-  rig_.world().RunFor(std::chrono::seconds(11));
-  EXPECT_EQ(parts_, (std::vector<std::string>{"2", "2b", "2c", "1", "1b", "1c"}));
+  one->lacks_room = true;
+  Add([&] { return one; });
+  Add([&] { return two; });
+  rig_.world().RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(parts_, (Parts{"2", "2b", "2c"}));
+  EXPECT_EQ(ends_, (std::vector{Kind::kPutOff, Kind::kReclaimed}));
+}
+
+TEST_F(SpaceReclaimerTest, APassThatAchievesNothingSaysSo) {
+  auto engine = NewEngine("1");
+  engine->keeps_garbage = true;
+  EXPECT_EQ(RunPass(engine), Kind::kInVain);
+  engine->error = absl::UnavailableError("no descriptor");
+  EXPECT_EQ(RunPass(engine), Kind::kPutOff);
 }
 
 TEST(SweepPaceTest, PagesAreAsLargeAsTakesAFewMilliseconds) {

@@ -99,6 +99,23 @@ std::string StrangeRow(const storage::Engine& engine, ShardId shard) {
 
 }  // namespace
 
+std::string GarbageCheck::WhatIsKept(NodeIndex node) {
+  std::string kept;
+  for (const auto& [folder, engine] : run_.host->engines(node).open()) {
+    if (within_rule_.contains({node, folder})) continue;
+    const absl::StatusOr<storage::SpaceUse> use = engine->MeasureSpace();
+    if (!use.ok()) return "a state that cannot be measured: " + use.status().ToString();
+    const uint64_t live = use->bytes - use->garbage_bytes;
+    if (use->garbage_bytes <= live + run_.options.node.reclaim_slack_bytes) {
+      within_rule_.emplace(node, folder);
+    } else {
+      kept = std::to_string(use->garbage_bytes) + " bytes of garbage beside " +
+             std::to_string(live) + " of rows in " + folder;
+    }
+  }
+  return kept;
+}
+
 bool LeftoverCheck::AwaitTidiness() {
   // The probe writes for a while, because only applied entries delete expired sessions.
   run_.promptness->Start(milliseconds(20));
@@ -120,7 +137,7 @@ bool LeftoverCheck::AwaitTidiness() {
   return !run_.record.failed();
 }
 
-std::string LeftoverCheck::WhatIsLeftOver(NodeIndex node) const {
+std::string LeftoverCheck::WhatIsLeftOver(NodeIndex node) {
   const WatchedNode* const process = run_.host->node(node);
   if (process == nullptr) return "a process that does not run";
   const MonoTime due = run_.host->machine(node).clock().Now() - milliseconds(100);
@@ -149,7 +166,7 @@ std::string LeftoverCheck::WhatIsLeftOver(NodeIndex node) const {
     const std::string strange = StrangeRow(*engine, shard);
     if (!strange.empty()) return strange + " in shard " + ToString(shard);
   }
-  return "";
+  return garbage_.WhatIsKept(node);
 }
 
 }  // namespace flotilla::simulation
