@@ -163,13 +163,18 @@ std::string AuthContext::Seal(std::string_view token) const {
   return std::string(1, kSealMark).append(signature, 0, kSignatureBytes).append(token);
 }
 
-std::optional<std::string_view> AuthContext::Unseal(const std::string& sealed) {
+absl::StatusOr<std::string_view> AuthContext::Unseal(const std::string& sealed) {
   const bool has_seal = sealed.size() > kSignatureBytes && sealed[0] == kSealMark;
   const std::string_view token =
       std::string_view(sealed).substr(has_seal ? 1 + kSignatureBytes : 0);
-  if (guard_ == nullptr || !guard_->policy().enabled || verified_seals_.contains(sealed))
-    return token;
-  if (!has_seal || !AreSameSecret(Seal(token), sealed)) return std::nullopt;
+  if (guard_ == nullptr) return token;
+  // An old policy may have access control off. Nothing later would stop a request that closes
+  // another user's session, because it names no key.
+  FLOTILLA_RETURN_IF_ERROR(guard_->CheckCertain());
+  if (!guard_->policy().enabled || verified_seals_.contains(sealed)) return token;
+  if (!has_seal || !AreSameSecret(Seal(token), sealed)) {
+    return absl::FailedPreconditionError("this user has no such session; open another");
+  }
   if (verified_seals_.size() >= kVerifiedSealsMax) verified_seals_.clear();
   verified_seals_.insert(sealed);
   return token;

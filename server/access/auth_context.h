@@ -59,7 +59,7 @@ class AuthContext final : public SessionSeal, public std::enable_shared_from_thi
   // A shard's session tokens are easy to guess, and a session holds its user's answers. So a caller
   // gets them with a signature that holds for this user alone.
   std::string Seal(std::string_view token) const;
-  std::optional<std::string_view> Unseal(const std::string& sealed) override;
+  absl::StatusOr<std::string_view> Unseal(const std::string& sealed) override;
 
  private:
   bool Authenticate();

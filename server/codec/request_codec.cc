@@ -1,7 +1,7 @@
 #include "server/codec/request_codec.h"
 
 #include <algorithm>
-#include <optional>
+#include <chrono>
 #include <utility>
 #include <variant>
 
@@ -27,8 +27,9 @@ class EffectiveHeader {
   const std::string& session_token() const {
     return Pick(own_.session_token(), shared_.session_token());
   }
-  std::optional<std::string_view> unsealed_token() const {
-    return seal_ == nullptr ? session_token() : seal_->Unseal(session_token());
+  absl::StatusOr<std::string_view> unsealed_token() const {
+    if (seal_ == nullptr) return std::string_view(session_token());
+    return seal_->Unseal(session_token());
   }
   uint64_t sequence() const { return Pick(own_.sequence(), shared_.sequence()); }
   uint64_t acknowledged_below() const {
@@ -116,10 +117,8 @@ absl::StatusOr<kv::WriteIdentity> IdentityOf(const EffectiveHeader& header, uint
   if (header.session_token().size() > kMaxTokenBytes) {
     return absl::InvalidArgumentError("the session token is longer than any that a node issues");
   }
-  const std::optional<std::string_view> token = header.unsealed_token();
-  if (!token.has_value())
-    return absl::FailedPreconditionError("this user has no such session; open another");
-  FLOTILLA_ASSIGN_OR_RETURN(identity.session, kv::DecodeSessionToken(*token));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string_view token, header.unsealed_token());
+  FLOTILLA_ASSIGN_OR_RETURN(identity.session, kv::DecodeSessionToken(token));
   if (sequence == 0 && !about_session) {
     return absl::InvalidArgumentError("a session token without a sequence number, from 1");
   }
@@ -131,8 +130,12 @@ absl::StatusOr<kv::WriteIdentity> IdentityOf(const EffectiveHeader& header, uint
 node::Error Refusal(const absl::Status& status) {
   node::Error error;
   error.code = status.code();
-  error.reason = absl::IsFailedPrecondition(status) ? node::Reason::kSessionUnknown
-                                                    : node::Reason::kInvalidRequest;
+  error.reason = node::Reason::kInvalidRequest;
+  if (absl::IsFailedPrecondition(status)) error.reason = node::Reason::kSessionUnknown;
+  if (absl::IsUnavailable(status)) {
+    error.reason = node::Reason::kNotReady;
+    error.retry_after = std::chrono::milliseconds(20);
+  }
   error.message = std::string(StdView(status.message()));
   return error;
 }

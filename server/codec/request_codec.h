@@ -3,8 +3,8 @@
 #ifndef FLOTILLA_SERVER_CODEC_REQUEST_CODEC_H_
 #define FLOTILLA_SERVER_CODEC_REQUEST_CODEC_H_
 
-#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -41,8 +41,9 @@ inline constexpr Duration kWayToCaller = std::chrono::milliseconds(100);
 class SessionSeal {
  public:
   virtual ~SessionSeal() = default;
-  // Returns the shard's token as a view into the caller's, or nullopt if that is another's.
-  virtual std::optional<std::string_view> Unseal(const std::string& sealed) = 0;
+  // Returns the shard's token as a view into the caller's. kFailedPrecondition: it is another's.
+  // kUnavailable: the node cannot tell now.
+  virtual absl::StatusOr<std::string_view> Unseal(const std::string& sealed) = 0;
 };
 
 // What is known of a call besides its message.

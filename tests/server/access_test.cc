@@ -114,6 +114,15 @@ TEST_F(AccessTest, AnOldPolicyServesOperatorsButNoKeys) {
   EXPECT_TRUE(guard_.Authorize("root", node::Action::kAdministrate, {}).ok());
 }
 
+TEST_F(AccessTest, AnOldPolicyWithAccessControlOffAcceptsNoSession) {
+  ASSERT_EQ(Change(Request(v1::ACCESS_CHANGE_DISABLE)), absl::OkStatus());
+  AuthContext anybody(&guard_, {});
+  const std::string token = "of another user";
+  EXPECT_TRUE(anybody.Unseal(token).ok());
+  time_ += seconds(1);
+  EXPECT_EQ(anybody.Unseal(token).status().code(), absl::StatusCode::kUnavailable);
+}
+
 TEST_F(AccessTest, NobodySeesTheStatusUntilTheNodeHasReadTheUsers) {
   Guard guard(*this, *this, hashing_, audit_, seconds(1));
   AuthContext anybody(&guard, {});
