@@ -109,7 +109,7 @@ class Change {
       return absl::AlreadyExistsError("the user " + request_.user() + " exists");
     if (stored_.accounts().empty()) {
       stored_.set_guarded_since(stored_.revision());
-      stored_.set_session_key(RandomBytes(32));
+      stored_.set_session_key(context_.random(32));
     }
     account_ = stored_.add_accounts();
     account_->set_name(request_.user());
@@ -168,7 +168,7 @@ class Change {
     }
     response_.mutable_token()->set_id(stored_.revision());
     response_.mutable_token()->set_expire_time_ms(now + request_.token_ttl_ms());
-    response_.set_token_secret(NewTokenSecret());
+    response_.set_token_secret(NewTokenSecret(context_.random));
     internal::v1::StoredToken& token = *account_->add_tokens();
     *token.mutable_token() = response_.token();
     token.set_digest(Sha256(response_.token_secret()));

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "server/access/policy.h"
+#include "server/access/secrets.h"
 
 namespace flotilla::v1 {
 class ChangeAccessRequest;
@@ -18,6 +19,7 @@ struct ChangeContext {
   std::string caller;
   std::string password_hash;  // of the request's password, if it has one
   WallTime now;
+  RandomSource random = RandomBytes;
 };
 
 // kPermissionDenied unless access control is off or the caller has the right.

@@ -83,8 +83,11 @@ void PolicyEditor::Change(const std::string& caller, const v1::ChangeAccessReque
     return done(
         absl::InvalidArgumentError("a password has at most 1024 bytes, and a change 64 KiB"));
   }
-  const auto edit = std::make_shared<Edit>(Edit{
-      request, response, {.caller = caller, .now = guard_.clock().WallNow()}, std::move(done)});
+  const auto edit = std::make_shared<Edit>(
+      Edit{request,
+           response,
+           {.caller = caller, .now = guard_.clock().WallNow(), .random = random_},
+           std::move(done)});
   if (request.password().empty()) return Apply(edit);
   guard_.passwords().Hash(request.password(), [this, edit](std::string hash) {
     edit->context.password_hash = std::move(hash);

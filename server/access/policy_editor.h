@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <utility>
 
 #include "server/access/policy_changes.h"
 #include "server/access/policy_watch.h"
@@ -17,8 +18,9 @@ class PolicyEditor {
   // kUnavailable is worth a retry. kUnknown is too, and says that the change may have taken effect.
   using Done = std::function<void(absl::Status)>;
 
-  PolicyEditor(Guard& guard, SystemRows& rows, const node::Node& node)
-      : guard_(guard), rows_(rows), node_(node) {}
+  PolicyEditor(Guard& guard, SystemRows& rows, const node::Node& node,
+               RandomSource random = RandomBytes)
+      : guard_(guard), rows_(rows), node_(node), random_(std::move(random)) {}
 
   // Requests and responses stay until `done` runs.
   void Change(const std::string& caller, const v1::ChangeAccessRequest& request,
@@ -43,6 +45,7 @@ class PolicyEditor {
   Guard& guard_;
   SystemRows& rows_;
   const node::Node& node_;
+  const RandomSource random_;
 };
 
 }  // namespace flotilla::server

@@ -45,8 +45,8 @@ bool AreSameSecret(std::string_view a, std::string_view b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
-std::string NewTokenSecret() {
-  return std::string(kTokenPrefix) + absl::WebSafeBase64Escape(RandomBytes(30));
+std::string NewTokenSecret(const RandomSource& random) {
+  return std::string(kTokenPrefix) + absl::WebSafeBase64Escape(random(30));
 }
 
 std::string HashPassword(std::string_view password) {
