@@ -40,6 +40,14 @@ Hello HelloOf(const NodeOptions& options, const DataFolder& folder) {
   return hello;
 }
 
+// A node that stands in for an older release refuses the folders that the release cannot decode.
+absl::Status CheckIsSupported(const Identity& identity, const NodeOptions& options) {
+  if (identity.cluster_version <= options.supported_version) return absl::OkStatus();
+  return absl::UnimplementedError("the data folder is at cluster version " +
+                                  std::to_string(identity.cluster_version) +
+                                  "; start this node with a newer release");
+}
+
 absl::Status NoReplicaOf(ShardId shard) {
   return absl::NotFoundError("this node has no replica of shard " + ToString(shard));
 }
@@ -70,6 +78,7 @@ NodeImpl::~NodeImpl() { env_.executor.Cancel(tick_timer_); }
 absl::Status NodeImpl::Open() {
   FLOTILLA_ASSIGN_OR_RETURN(
       folder_, DataFolder::Open(env_.disk, options_.data_folder, options_.node, random_));
+  FLOTILLA_RETURN_IF_ERROR(CheckIsSupported(folder_->identity(), options_));
   FLOTILLA_RETURN_IF_ERROR(CheckNoRecoveryIsPending(env_.disk, options_.data_folder));
   FLOTILLA_RETURN_IF_ERROR(folder_->CheckLogIsThere());
   options_.log.folder = folder_->LogPath();
