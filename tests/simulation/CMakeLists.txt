@@ -302,6 +302,44 @@ flotilla_library(simulation_scrub
     flotilla::simulation_expiry
 )
 
+# Nodes of several releases, and users with changing rights.
+flotilla_library(simulation_operated
+  SOURCES
+    cluster/healing_cluster.cc
+    upgrade/newer_requests.cc
+    upgrade/released_formats.cc
+    upgrade/upgrade_world.cc
+    upgrade/upgrader.cc
+    upgrade/version_judge.cc
+    users/access_judge.cc
+    users/administrator.cc
+    users/guarded_port.cc
+    users/rights.cc
+    users/user_callers.cc
+    users/users_world.cc
+  HEADERS
+    cluster/healing_cluster.h
+    upgrade/newer_requests.h
+    upgrade/released_formats.h
+    upgrade/upgrade_world.h
+    upgrade/upgrader.h
+    upgrade/version_judge.h
+    users/access_judge.h
+    users/administrator.h
+    users/guarded_port.h
+    users/rights.h
+    users/user_callers.h
+    users/users_world.h
+  DEPS
+    flotilla::proto_access_policy
+    flotilla::proto_kv
+    flotilla::simulation_worlds
+  PRIVATE_DEPS
+    absl::strings
+)
+# The stored policy and the client library each have a namespace `internal`.
+set_source_files_properties(users/rights.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
 flotilla_test(simulation
   SOURCES
     shrink_test.cc
@@ -367,10 +405,13 @@ flotilla_test(flotilla_simulation
     expiry/expiry_sweep_test.cc
     raft/raft_sweep_test.cc
     scrub/scrub_sweep_test.cc
+    upgrade/upgrade_sweep_test.cc
+    users/users_sweep_test.cc
   DEPS
     ${allocator}
     flotilla::simulation_backup
     flotilla::simulation_expiry
+    flotilla::simulation_operated
     flotilla::simulation_scrub
     flotilla::simulation_worlds
   LABEL simulation
@@ -435,6 +476,7 @@ flotilla_executable(simulate
     ${allocator}
     flotilla::simulation_backup
     flotilla::simulation_expiry
+    flotilla::simulation_operated
     flotilla::simulation_scrub
     flotilla::simulation_worlds
 )

@@ -66,6 +66,10 @@ inline constexpr RegressionSeed kBackupRegressions[] = {
     {1357, "a power cut left a new folder without the name that marks it as a backup"},
 };
 
+inline constexpr RegressionSeed kUsersRegressions[] = {
+    {71, "a node with an old policy let a caller into another user's session"},
+};
+
 inline constexpr RegressionSeed kRaftRegressions[] = {
     {1795247561326, "a snapshot that was refused because all of it was there was offered for ever"},
 };

@@ -21,6 +21,8 @@
 #include "tests/simulation/scrub/scrub_world.h"
 #include "tests/simulation/shrink.h"
 #include "tests/simulation/sweep.h"
+#include "tests/simulation/upgrade/upgrade_world.h"
+#include "tests/simulation/users/users_world.h"
 
 namespace flotilla::simulation {
 namespace {
@@ -76,6 +78,8 @@ int Main(int argc, char** argv) {
       {"backup", {RunBackupWorld, RequiredBackupMarks()}},
       {"cluster", {RunClusterWorld, RequiredClusterMarks()}},
       {"expiry", {RunExpiryWorld, RequiredExpiryMarks()}},
+      {"upgrade", {RunUpgradeWorld, RequiredUpgradeMarks()}},
+      {"users", {RunUsersWorld, RequiredUsersMarks()}},
       {"raft", {RunRaftWorld, RequiredRaftMarks()}},
       {"scrub", {RunScrubWorld, RequiredScrubMarks()}}};
   CLI::App app("Runs Flotilla in a simulated world, from a seed.");

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "kv/directory/directory.h"
+#include "tests/simulation/cluster/oracle/watched_transport.h"
 
 namespace flotilla::simulation {
 
@@ -135,7 +136,11 @@ void ClusterHost::Start(NodeIndex node) {
   const auto on_fatal = [this, node](const absl::Status& why) { events_.stopped(node, why); };
   process.transport = std::make_unique<SimTransport>(network_, node, machine.clock(),
                                                      machine.executor(), MachineAt);
-  process.watched_transport = oracle_.Watch(node, *process.transport);
+  process.watched_transport =
+      std::make_unique<WatchedTransport>(*process.transport, [this, node](std::string_view bytes) {
+        oracle_.OnSent(node, bytes);
+        events_.sent(node, bytes);
+      });
   process.engines = oracle_.Watch(node, std::make_unique<storage::MapEngineSource>(
                                             options_.engine,
                                             storage::MapEngineWorld{.disk = machine.disk(),
@@ -144,6 +149,8 @@ void ClusterHost::Start(NodeIndex node) {
                                                                     .on_fatal = on_fatal,
                                                                     .healed = &engines_healed_},
                                             machine.ProcessRandom().Split()));
+  node::NodeOptions options = OptionsOf(node);
+  node::Authorizer* const guard = events_.starting(node, options);
   if (events_.damage_rows) process.damaged_engines = events_.damage_rows(node, *process.engines);
   node::NodeEnvironment environment{
       .clock = machine.clock(),
@@ -153,13 +160,14 @@ void ClusterHost::Start(NodeIndex node) {
       .engines = events_.damage_rows ? *process.damaged_engines : *process.engines,
       .transport = *process.watched_transport,
       .logger = *process.logger,
-      .authorizer = authorizer_,
+      .authorizer = guard != nullptr ? *guard : authorizer_,
       .seed = machine.ProcessRandom().Next(),
       .on_fatal = on_fatal};
-  auto started = node::Node::Start(OptionsOf(node), std::move(environment));
+  auto started = node::Node::Start(std::move(options), std::move(environment));
   if (!started.ok()) return events_.stopped(node, started.status());
   process.node = std::make_unique<WatchedNode>(*std::move(started), record_);
   OpenFrontDoor(node);
+  events_.started(node);
 }
 
 void ClusterHost::StopInOrder(NodeIndex node, Duration limit) {

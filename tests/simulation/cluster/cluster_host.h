@@ -60,6 +60,14 @@ class ClusterHost {
     // finds a difference fails the run.
     std::function<std::unique_ptr<storage::EngineSource>(NodeIndex, storage::EngineSource&)>
         damage_rows{};
+    // A process is about to start its node. This may change the options, and may return an
+    // authorizer, which must stay until `died`. With null, everybody may do everything.
+    std::function<node::Authorizer*(NodeIndex, node::NodeOptions&)> starting =
+        [](NodeIndex, node::NodeOptions&) { return nullptr; };
+    std::function<void(NodeIndex)> started = [](NodeIndex) {};
+    // A node has handed an envelope to the network.
+    std::function<void(NodeIndex, std::string_view envelope)> sent = [](NodeIndex,
+                                                                        std::string_view) {};
   };
 
   // World, network and record outlive the host.

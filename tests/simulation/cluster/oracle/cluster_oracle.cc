@@ -7,7 +7,6 @@
 
 #include "node/peer/envelope.h"
 #include "tests/simulation/cluster/oracle/watched_engine.h"
-#include "tests/simulation/cluster/oracle/watched_transport.h"
 
 namespace flotilla::simulation {
 
@@ -33,12 +32,6 @@ ShardId ShardOfState(std::string_view folder) {
 
 ClusterOracle::ClusterOracle(SimWorld& world, StatusOf status_of, RunRecord& record)
     : world_(world), status_of_(std::move(status_of)), record_(record) {}
-
-std::unique_ptr<node::PeerTransport> ClusterOracle::Watch(NodeIndex machine,
-                                                          node::PeerTransport& transport) {
-  return std::make_unique<WatchedTransport>(
-      transport, [this, machine](std::string_view bytes) { OnSent(machine, bytes); });
-}
 
 std::unique_ptr<WatchedEngineSource> ClusterOracle::Watch(
     NodeIndex machine, std::unique_ptr<storage::EngineSource> engines) {

@@ -15,7 +15,6 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "base/ids.h"
-#include "node/api/peer_transport.h"
 #include "node/peer/shard_order.h"
 #include "raft/messages.h"
 #include "raft/raft_core.h"
@@ -38,8 +37,7 @@ class ClusterOracle {
   // World and record outlive the oracle.
   ClusterOracle(SimWorld& world, StatusOf status_of, RunRecord& record);
 
-  // Decorations for the ports of a process on a machine. The oracle outlives them.
-  std::unique_ptr<node::PeerTransport> Watch(NodeIndex machine, node::PeerTransport& transport);
+  // Decorates the engines of a process on a machine. The oracle outlives them.
   std::unique_ptr<WatchedEngineSource> Watch(NodeIndex machine,
                                              std::unique_ptr<storage::EngineSource> engines);
 

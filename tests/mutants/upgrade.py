@@ -1,0 +1,37 @@
+"""Nodes of several releases, and the raise of the cluster version (decision 29)."""
+
+from mutants import Change, Mutant
+
+UNSUPPORTED = ("without the support of all members",)
+TOO_NEW = ("what needs version", "a newer row")
+
+UPGRADE = "node/cluster_upgrade.cc"
+NODE = "node/node_impl.cc"
+
+
+def mutant(name, wrong, file, old, new, expected):
+    return Mutant(name, wrong, (Change(file, old, new),), expected, worlds=("upgrade",))
+
+
+MUTANTS = [
+    mutant("silent_member_allows_raise", "A member that does not answer is no obstacle.",
+           UPGRADE, "if (versions.obstacle.empty()) continue;",
+           "if (versions.obstacle.empty() || versions.supported_version == 0) continue;",
+           UNSUPPORTED),
+    mutant("older_build_allows_raise", "A member only has to support the present version.",
+           UPGRADE, "said->protocol_newest < own.protocol_newest",
+           "said->protocol_newest < own.protocol_oldest", UNSUPPORTED),
+    mutant("envelope_does_not_raise", "A node takes entries of a version that it has not stored.",
+           "node/node_peers.cc", "join_->RaiseVersion(ClusterVersionOf(bytes))",
+           "absl::OkStatus()", ("an entry that needs", *TOO_NEW)),
+    mutant("census_follows_the_build", "A newer build writes censuses before the raise.",
+           NODE, "folder_->identity().cluster_version >= kv::kVersionWithCensus",
+           "options_.supported_version >= kv::kVersionWithCensus", ("stores a census",)),
+    mutant("redis_address_follows_the_build", "A newer build reports its Redis port to older ones.",
+           "node/cluster_directory.cc",
+           "context_.node.cluster_version >= kv::kVersionWithRedisAddress",
+           "context_.options.supported_version >= kv::kVersionWithRedisAddress", TOO_NEW),
+    mutant("reads_ignore_the_version", "A node takes reads that its cluster version lacks.",
+           "node/request_router.cc", "context_.RefuseIfTooNew(request.read)",
+           "std::optional<Error>()", ("that its version lacks", *TOO_NEW)),
+]

@@ -1,0 +1,41 @@
+"""Users, their rights and their sessions (decision 27)."""
+
+from mutants import Change, Mutant
+
+FORBIDDEN = ("no policy in force allows", "every policy in force allows")
+FOREIGN = ("in another's session",)
+
+AUTH = "server/access/auth_context.cc"
+EDITOR = "server/access/policy_editor.cc"
+WATCH = "server/access/policy_watch.cc"
+
+
+def mutant(name, wrong, file, old, new, expected=FORBIDDEN):
+    return Mutant(name, wrong, (Change(file, old, new),), expected, worlds=("users",))
+
+
+MUTANTS = [
+    mutant("lease_lasts_twice_as_long", "A node that is cut off serves by its policy for too long.",
+           "server/access/guard.cc", "confirmed_ + max_age_", "confirmed_ + 2 * max_age_"),
+    mutant("saved_policy_counts_as_confirmed", "A restarted node serves by the policy in its file.",
+           WATCH, "Adopt(*saved)) unsaved_.clear();",
+           "Adopt(*saved)) guard_.Confirm(guard_.clock().Now());"),
+    mutant("open_connection_keeps_its_login", "A revoked token works on where it was used before.",
+           AUTH, "checked_adoption_ == guard_->adoptions() && !has_ended",
+           "checked_adoption_.has_value() && !user_.empty() && !has_ended"),
+    mutant("seal_fits_every_user", "A session's signature leaves out its user.",
+           AUTH, "(user_ + ' ').append(token)", "std::string(token)", FOREIGN),
+    mutant("old_policy_opens_sessions", "A node that has missed `auth enable` checks no seals.",
+           AUTH, "FLOTILLA_RETURN_IF_ERROR(guard_->CheckCertain());", "", FOREIGN),
+    mutant("policy_is_replaced_blindly", "Of two changes at once, the later undoes the earlier.",
+           EDITOR, "before == 0 ? kv::Condition::Kind::kAbsent : kv::Condition::Kind::kValue",
+           "before == 0 ? kv::Condition::Kind::kAbsent : kv::Condition::Kind::kExists",
+           ("replaces revision",)),
+    mutant("overtaken_change_is_acknowledged", "A change that has lost a race is reported as made.",
+           EDITOR, "if (!reply.result.conditions_held) return Apply(edit);", "",
+           ("an acknowledged change is lost", *FORBIDDEN)),
+    mutant("retried_change_is_made_again", "A change's retry undoes what came after its first try.",
+           "server/access/policy_changes.cc",
+           "if (Contains(recent, request.change_id())) return absl::OkStatus();", "",
+           ("makes a change again",)),
+]

@@ -1,0 +1,194 @@
+#include "tests/simulation/cluster/healing_cluster.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <numeric>
+#include <utility>
+#include <vector>
+
+namespace flotilla::simulation {
+
+ClusterWorldOptions HealingCluster::DrawOptions(const RunRequest& request) {
+  Random random = SimWorld(request.seed).Stream("options");
+  ClusterWorldOptions options = ClusterWorldOptions::Draw(random);
+  options.skipped_faults = request.skipped_faults;
+  options.atlas = {};
+  options.safety_time = options.safety_time / 2 + std::chrono::seconds(2);
+  // Without lasting damage, more runs can bear a disk that fails or fills up.
+  for (Duration* interval : {&options.nemesis.disk_errors, &options.nemesis.disk_full}) {
+    if (random.Chance(1, 5)) *interval = std::chrono::milliseconds(random.Between(500, 8'000));
+  }
+  return options;
+}
+
+HealingCluster::HealingCluster(const RunRequest& request, const ClusterWorldOptions& options,
+                               ClusterHost::Events events, MayStop may_stop)
+    : may_stop_(std::move(may_stop)), run_(request.seed, options, request.trace) {
+  MakeHost(std::move(events));
+  MakeFaults();
+  AddChange("split", options.split_interval, [this] { splitter_.SplitSomeShard(); });
+  AddChange("hand-over", options.transfer_interval, [this] { member_changer_.OneTransfer(); });
+  AddChange("change of members", options.membership_interval,
+            [this] { member_changer_.ChangeSomeMembership(); });
+}
+
+void HealingCluster::MakeHost(ClusterHost::Events events) {
+  events.died = [this, died = events.died](NodeIndex node) {
+    if (died != nullptr) died(node);
+    run_.nemesis->OnDeath(node);
+    run_.chain->OnDeath(node);
+    supervisor_.StartAgainInCore(node);
+  };
+  events.stopped = [this](NodeIndex node, const absl::Status& why) { OnStopped(node, why); };
+  events.logged = [this, logged = events.logged](NodeIndex node, std::string_view event) {
+    logged(node, event);
+    run_.crash_at_line->OnLine(node, event);
+    run_.cut_at_snapshot->OnLine(node, event);
+    run_.chain->OnLine(node, event);
+  };
+  const ClusterWorldOptions& options = run_.options;
+  run_.host = std::make_unique<ClusterHost>(run_.world, run_.network, run_.record,
+                                            ClusterHostOptions{.founders = options.nodes,
+                                                               .spares = options.spares,
+                                                               .machine = options.machine,
+                                                               .node = options.node,
+                                                               .engine = options.engine,
+                                                               .gateway = options.gateway},
+                                            std::move(events));
+}
+
+void HealingCluster::MakeFaults() {
+  const SimMachines& machines = run_.host->machines();
+  const auto restart = [this](NodeIndex node) { supervisor_.Restart(node); };
+  run_.nemesis = std::make_unique<Nemesis>(
+      Nemesis::World{
+          .world = run_.world,
+          .network = run_.network,
+          .machines = machines,
+          .faults = run_.faults,
+          .record = run_.record,
+          .restart = restart,
+          .leaders = [this] { return shards_.Leaders(); },
+          .stop = [this](NodeIndex node, Duration limit) { run_.host->StopInOrder(node, limit); }},
+      run_.options.nemesis);
+  // The runner asks the atlas about damage. This one does none.
+  run_.atlas = std::make_unique<FaultAtlas>(
+      FaultAtlas::World{run_.world, machines, *run_.nemesis, run_.faults, run_.record},
+      FaultAtlasOptions());
+  run_.crash_at_line = std::make_unique<CrashAtLine>(
+      CrashAtLine::World{run_.world, machines, *run_.nemesis, run_.faults, run_.record},
+      run_.options.crash_at_line);
+  run_.cut_at_snapshot = std::make_unique<CutAtSnapshot>(
+      CutAtSnapshot::World{run_.world, run_.network, run_.host->size(), run_.faults, run_.record},
+      run_.options.cut_at_snapshot);
+  run_.chain = std::make_unique<FaultChain>(
+      FaultChain::World{run_.world, run_.network, machines, *run_.nemesis, run_.faults, run_.record,
+                        restart},
+      run_.options.chain);
+}
+
+void HealingCluster::AddChange(const std::string& name, Duration interval,
+                               const std::function<void()>& change) {
+  run_.faults.Add(name, interval, [this, name, change](Random&) {
+    if (run_.faults.Begin(name)) change();
+  });
+}
+
+void HealingCluster::OnStopped(NodeIndex node, const absl::Status& why) {
+  const std::string what = "node " + std::to_string(node) + " stopped itself: " + why.ToString();
+  run_.record.Trace(what);
+  if (!may_stop_(node, why) && !run_.HasBadDisk(node)) run_.record.Fail(what);
+  run_.world.AtEndOfEvent([this, node, life = run_.host->machine(node).life()] {
+    if (run_.host->machine(node).life() != life) return;
+    run_.nemesis->Crash(node, run_.random.Chance(1, 4));
+  });
+}
+
+void HealingCluster::Form(NodeIndex count) {
+  for (NodeIndex node = 0; node < count; ++node) supervisor_.StartSoon(node);
+  Await([this, count] {
+    shards_.LearnFirstShards();
+    return !shards_.all().empty() && KnowEachOther(count) ? "" : "liveness: no cluster is formed";
+  });
+  run_.network.SetAllLinks(run_.options.links);
+}
+
+bool HealingCluster::KnowEachOther(NodeIndex count) const {
+  for (NodeIndex node = 0; node < count; ++node) {
+    const node::Node* const running = run_.host->node(node);
+    if (running == nullptr || running->Status().directory.nodes.size() < count) return false;
+  }
+  return true;
+}
+
+void HealingCluster::InjectFaults() {
+  if (run_.record.failed()) return;
+  run_.faults.Start();
+  runner_.RunUntil(run_.world.now() + run_.options.safety_time);
+}
+
+void HealingCluster::Heal() {
+  run_.safety_phase = false;
+  run_.nemesis->Stop();
+  if (run_.record.failed()) return;
+  run_.nemesis->HealNetwork();
+  run_.network.SetAllLinks(LinkOptions());
+  run_.host->HealEngines();
+  std::vector<NodeIndex> all(run_.host->size());
+  std::iota(all.begin(), all.end(), NodeIndex{0});
+  supervisor_.SetCore(all);
+  SimDiskOptions disk = run_.options.machine.disk;
+  disk.stall = 0;
+  for (const NodeIndex node : all) {
+    SimMachine& machine = run_.host->machine(node);
+    machine.clock().SetRate(1'000'000);
+    machine.SurviveCalls();
+    // A replica that a disk error has stopped needs a restart of its process.
+    if (run_.options.HasDiskFaults() && HasFailedReplica(node)) run_.nemesis->Crash(node, false);
+    if (machine.running()) machine.executor().Stall(run_.world.now());
+    machine.disk().SetOptions(disk);
+    supervisor_.StartSoon(node);
+  }
+  run_.record.Trace("healed");
+}
+
+bool HealingCluster::HasFailedReplica(NodeIndex node) const {
+  return std::ranges::any_of(shards_.Groups(), [this, node](ShardId group) {
+    const auto replica = run_.host->ReplicaOf(node, group);
+    return replica.has_value() && replica->failed;
+  });
+}
+
+RunResult HealingCluster::Finish(uint64_t calls, uint64_t acknowledged) {
+  for (const auto& machine : run_.host->machines()) machine->Kill();
+  return {.seed = run_.world.seed(),
+          .failure = run_.record.failure(),
+          .hash = run_.world.hash(),
+          .events = run_.world.events(),
+          .faults = run_.faults.count(),
+          .virtual_time = run_.world.now(),
+          .ops = calls,
+          .acked = acknowledged,
+          .marks = run_.record.marks()};
+}
+
+void HealingCluster::Repeat(Duration interval, const std::function<void()>& act) {
+  run_.After(run_.random.Exponential(interval), [this, interval, act] {
+    if (!run_.safety_phase) return;
+    act();
+    Repeat(interval, act);
+  });
+}
+
+void HealingCluster::Await(const std::function<std::string()>& lack) {
+  const Duration end = run_.world.now() + run_.options.liveness_limit;
+  while (!run_.record.failed()) {
+    const std::string what = lack();
+    if (what.empty()) return;
+    if (run_.world.now() >= end) return run_.record.Fail(what);
+    runner_.RunUntil(run_.world.now() + std::chrono::milliseconds(100));
+  }
+}
+
+}  // namespace flotilla::simulation

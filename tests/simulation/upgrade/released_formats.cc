@@ -1,0 +1,121 @@
+#include "tests/simulation/upgrade/released_formats.h"
+
+#include <algorithm>
+#include <array>
+#include <variant>
+
+#include "base/coding.h"
+#include "kv/cluster_version.h"
+#include "kv/command.h"
+#include "kv/formats.h"
+
+namespace flotilla::simulation {
+
+namespace {
+
+// The greatest number that each released cluster version knows.
+using Released = std::array<uint8_t, kv::kNewestClusterVersion - 1>;
+constexpr Released kEnvelopeItems = {22, 24};
+constexpr Released kOperationTags = {15, 21};
+constexpr Released kResultCodes = {13, 14};
+constexpr Released kPayloadVersions = {1, 2};
+constexpr Released kAppliedAndShardRowVersions = {2, 3};
+constexpr Released kFirstVersionOnly = {1, 1};
+
+uint32_t FirstWith(const Released& released, uint8_t number) {
+  return 1 + std::ranges::count_if(released, [number](uint8_t last) { return last < number; });
+}
+
+// The bytes begin with a format's kind and version.
+uint32_t FirstWithHeader(const Released& released, std::string_view bytes) {
+  Decoder in(bytes);
+  in.Fixed8();
+  return FirstWith(released, in.Fixed8());
+}
+
+// The head is read here, so that a wrong tag table in the store shows.
+uint32_t VersionOfCommand(std::string_view command) {
+  constexpr int kNumbersOfASession = 5;
+  Decoder in(command);
+  in.Fixed8();
+  const uint32_t of_format = FirstWith(kFirstVersionOnly, in.Fixed8());
+  const uint32_t of_keyspace = in.Varint() == 0 ? 1 : 2;
+  in.Varint();
+  for (int left = in.Fixed8() == 0 ? 0 : kNumbersOfASession; left > 0; --left) in.Varint();
+  const uint32_t of_tag = FirstWith(kOperationTags, in.Fixed8());
+  return std::max({of_format, of_keyspace, of_tag, kv::VersionNeededBy(command)});
+}
+
+uint32_t VersionOfRecord(const sharding::NodeRecord& record) {
+  return record.redis_address.empty() ? 1 : 2;
+}
+
+uint32_t VersionOfContents(const node::PeerItem& item) {
+  if (const auto* write = std::get_if<node::ForwardedWrite>(&item)) {
+    return VersionOfCommand(View(write->request.command));
+  }
+  if (const auto* read = std::get_if<node::ForwardedRead>(&item)) {
+    return kv::VersionNeededBy(read->request.read);
+  }
+  if (const auto* answer = std::get_if<node::WriteAnswer>(&item)) {
+    return FirstWith(kResultCodes, static_cast<uint8_t>(answer->reply.result.code));
+  }
+  if (const auto* offer = std::get_if<node::SnapshotOffer>(&item)) {
+    return FirstWithHeader(kFirstVersionOnly, offer->manifest);
+  }
+  if (const auto* report = std::get_if<node::DirectoryReport>(&item)) {
+    return VersionOfRecord(report->self);
+  }
+  uint32_t version = 1;
+  const auto* update = std::get_if<node::DirectoryUpdate>(&item);
+  if (update == nullptr || !update->news.has_value()) return version;
+  for (const auto& record : update->news->nodes)
+    version = std::max(version, VersionOfRecord(record));
+  return version;
+}
+
+}  // namespace
+
+uint32_t VersionOfEntry(const raft::Entry& entry) {
+  if (entry.kind != raft::EntryKind::kCommand) return 1;
+  const auto payload = kv::DecodeEntryPayload(View(entry.payload));
+  if (!payload.ok()) return kv::kNewestClusterVersion;
+  uint32_t version = FirstWithHeader(kPayloadVersions, View(entry.payload));
+  for (const std::string_view command : payload->commands) {
+    version = std::max(version, VersionOfCommand(command));
+  }
+  return version;
+}
+
+uint32_t VersionOfItem(const node::PeerItem& item) {
+  if (const auto* message = std::get_if<raft::Message>(&item)) {
+    uint32_t version = 1;
+    const auto* append = std::get_if<raft::AppendRequest>(&message->body);
+    if (append == nullptr) return version;
+    for (const auto& entry : append->entries) version = std::max(version, VersionOfEntry(entry));
+    return version;
+  }
+  // An item's kind depends on its fields. It follows the two bytes of the envelope's header.
+  node::EnvelopeWriter alone;
+  alone.Add(item, MonoTime());
+  const auto kind = static_cast<uint8_t>(alone.Take()[2]);
+  return std::max(FirstWith(kEnvelopeItems, kind), VersionOfContents(item));
+}
+
+uint32_t VersionOfRow(std::string_view key, std::string_view value) {
+  if (key == "\1a" || key == "\1s") return FirstWithHeader(kAppliedAndShardRowVersions, value);
+  const bool is_hash = value.starts_with(static_cast<char>(kv::Format::kHashRow));
+  switch (key.front()) {
+    case 0x02:  // a session
+    case 0x10:  // a key
+      return std::max<uint32_t>(FirstWithHeader(kFirstVersionOnly, value), is_hash ? 2 : 1);
+    case 0x14:  // a deadline
+    case 0x15:  // a field
+    case 0x16:  // a dropped hash
+      return 2;
+    default:
+      return kv::kNewestClusterVersion;
+  }
+}
+
+}  // namespace flotilla::simulation

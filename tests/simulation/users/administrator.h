@@ -1,0 +1,58 @@
+// The Administrator changes users, roles and tokens at any node, with many changes under way at
+// once. It repeats a change at another node as the client library does. Some changes come from
+// users who lack the right to them, or are about to lose it.
+#ifndef FLOTILLA_TESTS_SIMULATION_USERS_ADMINISTRATOR_H_
+#define FLOTILLA_TESTS_SIMULATION_USERS_ADMINISTRATOR_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "tests/simulation/cluster/healing_cluster.h"
+#include "tests/simulation/users/access_judge.h"
+#include "tests/simulation/users/guarded_port.h"
+
+namespace flotilla::simulation {
+
+// Every key begins with one of these, and grants name them.
+inline constexpr const char* kKeyPrefixes[] = {"a/", "b/", "c/"};
+
+class Administrator {
+ public:
+  // All references outlive the administrator.
+  Administrator(HealingCluster& cluster, GuardedPorts& ports, AccessJudge& judge);
+
+  void ChangeSomething();
+  // Makes changes until access control is on, and has at least `count` of them acknowledged.
+  void AwaitAccessControl(uint64_t count);
+
+  // Everything that a caller may show: nothing, certificates, and tokens, also revoked ones.
+  const std::vector<Login>& logins() const { return logins_; }
+
+ private:
+  v1::ChangeAccessRequest NextChange();
+  v1::ChangeAccessRequest ChangeOfUser(const std::string& user);
+  v1::ChangeAccessRequest ChangeOfRole(const std::string& role);
+  std::string NextCaller();
+  void Send(v1::ChangeAccessRequest request);
+  void Try(const std::string& caller, const v1::ChangeAccessRequest& request, int tries_left);
+
+  HealingCluster& cluster_;
+  ClusterRun& run_;
+  GuardedPorts& ports_;
+  AccessJudge& judge_;
+  Random random_;
+  const std::vector<std::string> users_{"root", "ada", "bob", "eve"};
+  const std::vector<std::string> roles_{"red", "green", "blue"};
+  // One change in this many switches access control off.
+  const uint64_t disabling_rarity_;
+  // The administrator is removing all users, which makes nodes serve without a lease again.
+  bool is_clearing_ = false;
+  std::vector<Login> logins_{Login()};
+  uint64_t acknowledged_ = 0;
+};
+
+}  // namespace flotilla::simulation
+
+#endif  // FLOTILLA_TESTS_SIMULATION_USERS_ADMINISTRATOR_H_
