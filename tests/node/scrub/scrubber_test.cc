@@ -121,6 +121,12 @@ class Scrub : public ::testing::Test {
     ASSERT_TRUE(rig_->RunUntil([&] { return rig_->Converged(); }));
   }
 
+  // Each interval also has a pass over the directory.
+  void AwaitPasses(int count) {
+    const int wanted = Logged("scrub_finished") + 2 * count + 1;
+    ASSERT_TRUE(rig_->RunUntil([&] { return Logged("scrub_finished") >= wanted; }, minutes(5)));
+  }
+
   bool trims_logs_ = false;
   bool compares_ = true;
   uint32_t version_ = kv::kNewestClusterVersion;
@@ -261,6 +267,65 @@ TEST_F(Scrub, DamageThatWasCopiedUnnoticedOutvotesNobodyAfterRestarts) {
   EXPECT_GT(Logged("divergence_undecidable nodes=" + std::to_string(sound)), 0);
   EXPECT_EQ(OwnValue(source, Key(9)), "wrong");
   EXPECT_EQ(OwnValue(sound, Key(9)), "sound");
+}
+
+TEST_F(Scrub, TheChildOfASplitKnowsWhichOfItsReplicasAreCopies) {
+  trims_logs_ = true;
+  compares_ = false;
+  Start();
+  Tamper(Leader(), Key(9), "wrong");
+  MakeCopyOfLeader(Follower());
+  const kv::SplitShard split{.child = ShardId(2),
+                             .at = sharding::SlotOf(Key(9)),
+                             .shard_version = ReplicaOn(Leader()).shard_version};
+  rig_->node(Leader())->SplitShard(kScrubbedShard, split, [](const absl::Status&) {});
+  ASSERT_TRUE(rig_->RunUntil([&] { return Logged("shard_split") == 3; }));
+  RestartAll(/*compares=*/true);
+  ASSERT_TRUE(AwaitLogged("divergence_undecidable"));
+  rig_->world().RunFor(minutes(1));
+  EXPECT_FALSE(IsAlarmOn()) << "the row is the child's alone";
+  EXPECT_EQ(Logged("replica_failed"), 0);
+}
+
+TEST_F(Scrub, CopiesOfOneReplicaAreIndependentOnceAllHaveAgreed) {
+  trims_logs_ = true;
+  Start();
+  MakeCopyOfLeader(Follower(1));
+  MakeCopyOfLeader(Follower(2));
+  AwaitPasses(2);
+  RestartAll(/*compares=*/true);
+  const uint64_t damaged = Follower();
+  Tamper(damaged, Key(9), "wrong");
+  ExpectOnlyReplaced(damaged);
+}
+
+TEST_F(Scrub, NobodyIsOutvotedBeforeTheClusterVersionKnowsDescent) {
+  version_ = kv::kVersionWithScrubbing;
+  Start();
+  AwaitPasses(1);
+  Tamper(Follower(), Key(9), "wrong");
+  ExpectAlarmAndNoRepair();
+}
+
+TEST_F(Scrub, ReplicasOfAnOlderVersionAreWitnessesOnceAllHaveAgreed) {
+  version_ = kv::kVersionWithScrubbing;
+  Start();
+  version_ = kv::kNewestClusterVersion;
+  RestartAll(/*compares=*/true);
+  const uint64_t damaged = Follower();
+  Tamper(damaged, Key(9), "wrong");
+  // The node refuses until it has heard from the directory.
+  for (int tries = 0; Logged("cluster_version_raised") < 3; ++tries) {
+    ASSERT_LT(tries, 20);
+    rig_->node(Leader())->UpgradeCluster(UpgradeMode::kRaise, [](const auto&) {});
+    rig_->world().RunFor(seconds(1));
+  }
+  ExpectAlarmAndNoRepair();
+
+  ASSERT_TRUE(rig_->Put(Leader(), Key(9), "sound").error.ok());
+  AwaitPasses(2);
+  Tamper(damaged, Key(9), "wrong");
+  EXPECT_TRUE(rig_->RunUntil([&] { return IsReplaced(damaged); }, minutes(2)));
 }
 
 TEST_F(Scrub, AVerdictOnAnEarlierStateOrWithoutAPassStopsNobody) {
