@@ -63,6 +63,8 @@ std::string LogAudit::WhatChanges(const storage::Item& item, const Group& group)
   storage::GroupState expected = group.state.value_or(written);
   expected.hard_state = group.hard_state.value_or(expected.hard_state);
   if (compacts) {
+    // A new descent comes as a compaction that drops nothing.
+    if (written.snapshot == expected.snapshot) expected.descent = written.descent;
     expected.snapshot = written.snapshot;
     expected.engine_note = written.engine_note;
   }
