@@ -95,6 +95,8 @@ ClusterWorld::ClusterWorld(uint64_t seed, const ClusterWorldOptions& options, st
                   [this](Random& random) { clients_.DisturbClient(random); });
   run_.faults.Add("refused sends", run_.options.refused_sends_interval,
                   [this](Random& random) { callers_.RefuseSendsUnderLoad(random); });
+  run_.faults.Add("stop amid write", run_.options.stop_amid_write_interval,
+                  [this](Random& random) { callers_.StopAmidForwardedWrite(random); });
 }
 
 ClusterWorld::~ClusterWorld() {

@@ -179,6 +179,9 @@ void DrawRareTimings(Random& random, ClusterWorldOptions& options) {
     options.node.log.segment_bytes = random.Between(4, 12) * 4096;
     options.node.log.budget_bytes = 4 * options.node.log.segment_bytes;
   }
+  if (random.Chance(1, 4)) {
+    options.stop_amid_write_interval = milliseconds(random.Between(1'000, 6'000));
+  }
   options.has_idle_client = options.split_interval > Duration::zero() || options.node.balance;
   if (options.has_idle_client) ++options.clients;
 }

@@ -72,6 +72,7 @@ struct ClusterWorldOptions {
   Duration refused_sends_interval{};
   Duration refused_sends_mean = std::chrono::seconds(1);
   Duration slow_log_read_interval{};
+  Duration stop_amid_write_interval{};
   Duration safety_time = std::chrono::seconds(20);
   Duration liveness_limit = std::chrono::seconds(120);
 

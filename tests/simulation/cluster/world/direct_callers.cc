@@ -1,6 +1,5 @@
 #include "tests/simulation/cluster/world/direct_callers.h"
 
-#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -131,35 +130,26 @@ void DirectCallers::StopUnderLoad(NodeIndex machine, Duration limit) {
   for (uint64_t left = run_.safety_phase ? run_.random.Below(10) : 0; left > 0; --left) {
     AskAnyNode();
   }
-  if (run_.safety_phase && run_.random.Chance(1, 2) && StopAmidForwardedWrite(machine, limit)) {
-    return;
-  }
   run_.After(run_.random.Exponential(std::chrono::milliseconds(3)),
              [this, machine, limit] { run_.host->StopInOrder(machine, limit); });
 }
 
 // The leader's time to stop runs out just after it has sent the write to its followers. The next
 // leader will commit it, and the node that forwarded it cannot know.
-bool DirectCallers::StopAmidForwardedWrite(NodeIndex machine, Duration limit) {
-  const std::vector<std::string>& lists = run_.options.client.workload.lists;
-  const auto key = std::ranges::find_if(lists, [&](const std::string& list) {
-    return run_.host->LeaderOf(shards_.ShardOf(list)) == machine;
-  });
-  const NodeIndex other = (machine + 1) % run_.options.nodes;
-  if (key == lists.end() || other == machine || run_.host->node(other) == nullptr) return false;
-  const auto stop = [this, machine, life = run_.host->machine(machine).life()](Duration within) {
-    if (!run_.safety_phase || run_.host->machine(machine).life() != life) return;
-    run_.host->StopInOrder(machine, within);
-  };
-  Operation write = NewAppend(*key);
-  run_.sends.WhenSent(machine, write.argument, [this, stop] {
+void DirectCallers::StopAmidForwardedWrite(Random& random) {
+  const std::string& key = random.Pick(run_.options.client.workload.lists);
+  const uint64_t distance = random.Between(1, 2);
+  if (!run_.faults.Begin("stop a leader amid a forwarded write")) return;
+  const std::optional<NodeIndex> leader = run_.host->LeaderOf(shards_.ShardOf(key));
+  if (!leader.has_value()) return;
+  const auto other = static_cast<NodeIndex>((*leader + distance) % run_.options.nodes);
+  if (other == *leader || run_.host->node(other) == nullptr) return;
+  Operation write = NewAppend(key);
+  run_.sends.WhenSent(*leader, write.argument, [this, machine = *leader] {
     run_.record.Mark("cluster.stopped_amid_write");
-    stop(Duration::zero());
+    run_.host->StopInOrder(machine, Duration::zero());
   });
   WriteTo(other, *run_.host->node(other), std::move(write));
-  // The write may never arrive.
-  run_.After(std::chrono::milliseconds(200), [stop, limit] { stop(limit); });
-  return true;
 }
 
 // Some of the requests leave and others are refused while those await their answers.

@@ -40,6 +40,8 @@ class DirectCallers {
   void StopUnderLoad(NodeIndex machine, Duration limit);
   // A fault of the schedule: has a node's sends refused, and gives it a few requests to forward.
   void RefuseSendsUnderLoad(Random& random);
+  // A fault of the schedule: stops a leader at once when it has proposed a forwarded write.
+  void StopAmidForwardedWrite(Random& random);
   // Records the unanswered writes with an unknown outcome.
   void GiveUpUnanswered();
 
@@ -50,8 +52,6 @@ class DirectCallers {
   };
 
   void Ask(NodeIndex machine);
-  // Returns false if the machine leads no shard that suits.
-  bool StopAmidForwardedWrite(NodeIndex machine, Duration limit);
   void NoteStaleRead(const std::string& key, Duration invoked, const node::ReadReply& reply);
   void ReadFrom(NodeIndex machine, node::Node& node);
   void NoteRead(const std::vector<std::string>& keys, Duration invoked,
