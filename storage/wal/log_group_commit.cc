@@ -330,8 +330,12 @@ void GroupCommitLog::FinishRewrite(Rewrites::Ready rewrite,
     if (writer_.failed()) return;
   }
   for (Task& durable : rewrites_.Finish(rewrite.group)) {
-    writer_.queue().Open();
-    writer_.AddSynced(std::move(durable), 0);
+    // A batch for each failed try would make the log grow by itself.
+    if (read.ok()) {
+      writer_.AddSynced(std::move(durable), 0);
+    } else {
+      writer_.AddUnsynced(std::move(durable));
+    }
   }
   Submit();
 }
