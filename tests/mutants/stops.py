@@ -50,5 +50,5 @@ MUTANTS = [
                    "  if (refusal.reason == Reason::kShuttingDown) return true;\n"
                    "  return MayRetry(refusal, "),
         ),
-        expected=("not linearizable", "versions", "growth")),
+        expected=("forwarded again", "not linearizable", "versions", "growth")),
 ]

@@ -1,5 +1,6 @@
 #include "tests/simulation/cluster/refused_sends.h"
 
+#include <chrono>
 #include <utility>
 #include <variant>
 
@@ -39,6 +40,7 @@ void RefusedSends::WhenSent(NodeIndex machine, std::string text, std::function<v
 bool RefusedSends::Accepts(NodeIndex from, NodeIndex to, Channel channel,
                            std::string_view envelope) {
   if (world_.faults.stopped()) return true;
+  if (channel == static_cast<Channel>(node::PeerChannel::kAppend)) CheckRepeats(envelope);
   if (IsFull(from, to, channel)) {
     NoteRefusal(from, envelope);
     return false;
@@ -57,6 +59,29 @@ bool RefusedSends::IsFull(NodeIndex from, NodeIndex to, Channel channel) {
   const FullQueues& full = found->second;
   return world_.world.now() < full.until && full.peer.value_or(to) == to &&
          (full.channels >> channel & 1) != 0 && random_.Below(100) < full.percent;
+}
+
+// The history seldom shows such a repeat, because it mostly goes to a node that is about to end.
+void RefusedSends::CheckRepeats(std::string_view envelope) {
+  if (envelope.find(kSentOnce) != std::string_view::npos) {
+    watched_until_ = world_.world.now() + std::chrono::milliseconds(300);
+  }
+  if (world_.world.now() >= watched_until_) return;
+  const auto check = [this](const node::PeerItem& item) {
+    if (const auto* write = std::get_if<node::ForwardedWrite>(&item)) {
+      const std::string id(View(write->request.context.request_id));
+      if (id.starts_with(kSentOnce)) forwarded_[write->id] = id;
+      if (unknown_.contains(id))
+        world_.record.Fail("a write of unknown outcome is forwarded again");
+    } else if (const auto* answer = std::get_if<node::WriteAnswer>(&item)) {
+      const auto asked = forwarded_.extract(answer->id);
+      const node::Error& error = answer->reply.error;
+      if (asked.empty() || error.ok() || error.outcome != node::Outcome::kUnknown) return;
+      world_.record.Mark("check.unknown_outcome_forwarded");
+      unknown_.insert(asked.mapped());
+    }
+  };
+  (void)node::ReadEnvelope(envelope, MonoTime(), check);
 }
 
 void RefusedSends::NoteRefusal(NodeIndex from, std::string_view envelope) {

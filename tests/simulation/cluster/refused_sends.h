@@ -1,5 +1,6 @@
 // A transport refuses what a node sends while its queue for a peer is full, although the connection
-// stays up. RefusedSends causes that, and tells the harness of the sends that it waits for.
+// stays up. RefusedSends causes that, and tells the harness of the sends that it waits for. It also
+// fails the run if a node forwards a write again whose outcome was reported as unknown.
 #ifndef FLOTILLA_TESTS_SIMULATION_CLUSTER_REFUSED_SENDS_H_
 #define FLOTILLA_TESTS_SIMULATION_CLUSTER_REFUSED_SENDS_H_
 
@@ -7,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -18,6 +20,9 @@
 #include "tests/simulation/run_record.h"
 
 namespace flotilla::simulation {
+
+// Begins the request id of a write that has no session and that its caller sends once.
+inline constexpr std::string_view kSentOnce = "sent once ";
 
 class RefusedSends {
  public:
@@ -58,6 +63,7 @@ class RefusedSends {
 
   bool Accepts(NodeIndex from, NodeIndex to, Channel channel, std::string_view envelope);
   bool IsFull(NodeIndex from, NodeIndex to, Channel channel);
+  void CheckRepeats(std::string_view envelope);
   void NoteRefusal(NodeIndex from, std::string_view envelope);
 
   const World world_;
@@ -65,6 +71,11 @@ class RefusedSends {
   std::map<NodeIndex, FullQueues> full_;
   std::map<NodeIndex, Awaited> awaited_;
   std::map<std::string, MonoTime> refused_writes_;
+  // Request ids that begin with kSentOnce: by forward id, and those of unknown outcome.
+  std::map<uint64_t, std::string> forwarded_;
+  std::set<std::string> unknown_;
+  // Envelopes are decoded only until then, while an answer to such a write may come.
+  Duration watched_until_{};
 };
 
 }  // namespace flotilla::simulation

@@ -246,7 +246,7 @@ void DirectCallers::WriteTo(NodeIndex machine, node::Node& node, Operation write
   } else {
     command.operation = kv::Append{.key = write.key, .value = write.argument};
   }
-  const std::string id = "direct " + std::to_string(write.process);
+  const std::string id = std::string(kSentOnce) + std::to_string(write.process);
   node::WriteRequest request;
   request.context.deadline = run_.host->machine(machine).clock().Now() + kDirectCallTimeout;
   request.command = MakeBytes(kv::EncodeCommand(command));
