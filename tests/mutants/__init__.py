@@ -10,7 +10,7 @@ import importlib
 AREAS = ("election", "log", "commit", "reads", "membership", "snapshots", "sessions",
          "wal_recovery", "disk", "apply", "operations", "limits", "splits", "directory", "scans",
          "liveness", "callers", "client", "stops", "restarts", "losses", "promptness", "leftovers",
-         "in_place", "rewrites", "sends", "expiry", "outage", "backup", "scrub",
+         "in_place", "rewrites", "sends", "expiry", "commands", "outage", "backup", "scrub",
          "upgrade", "users", "harness")
 
 

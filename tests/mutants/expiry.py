@@ -6,7 +6,7 @@ EARLY = ("expires early",)
 LATE = ("expires late",)
 # The judge blames the time wherever another time would explain the answer.
 WRONG = ("impossible answer", *EARLY, *LATE)
-LEFT = ("leftover",)
+LEFT = ("leftover", "rows:")
 
 REQUESTS = "node/replica/replica_requests.cc"
 CALLER = "server/gateway/shard_caller.cc"

@@ -268,23 +268,46 @@ flotilla_library(simulation_backup
 # Expiring keys and Redis connections, on the parts of the cluster world.
 flotilla_library(simulation_expiry
   SOURCES
+    expiry/call_draws.cc
+    expiry/command_draws.cc
     expiry/expiry_world.cc
+    expiry/key_call.cc
     expiry/key_callers.cc
     expiry/key_judge.cc
+    expiry/key_model.cc
     expiry/key_port.cc
+    expiry/native_model.cc
     expiry/outage_drill.cc
+    expiry/redis_model.cc
+    expiry/resp_text.cc
+    expiry/row_audit.cc
   HEADERS
+    expiry/call_draws.h
+    expiry/command_draws.h
     expiry/expiry_world.h
+    expiry/key_call.h
     expiry/key_callers.h
     expiry/key_judge.h
+    expiry/key_model.h
     expiry/key_port.h
+    expiry/key_step.h
     expiry/outage_drill.h
     expiry/promised_time.h
+    expiry/resp_text.h
+    expiry/row_audit.h
   DEPS
     flotilla::server_redis
     flotilla::simulation_worlds
   PRIVATE_DEPS
+    absl::str_format
     absl::strings
+)
+
+flotilla_test(key_judge
+  SOURCES
+    expiry/key_judge_test.cc
+  DEPS
+    flotilla::simulation_expiry
 )
 
 # Replicas that are compared, and whose rows are damaged.

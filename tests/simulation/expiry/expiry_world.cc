@@ -55,7 +55,7 @@ ClusterWorldOptions DrawOptions(const RunRequest& request) {
   options.nemesis.clock_error_ppm >>= random.Below(10);
   options.node.balance = false;
   options.node.split_bytes = options.node.split_load = 0;
-  options.node.limits = {};
+  options.node.limits = {.max_value_bytes = kModelValueBytesMax};
   options.node.snapshot_bytes_per_second *= 16;
   if (random.Chance(3, 4)) {
     options.nemesis.clock = random.Chance(3, 4) ? seconds(2) : seconds(0);
@@ -141,11 +141,12 @@ ExpiryWorld::ExpiryWorld(const RunRequest& request)
     if (run_.host->machine(node).disk().dead()) return;  // its power is failing
     run_.record.Fail("node " + std::to_string(node) + " stopped itself: " + why.ToString());
   };
+  const auto logged = std::bind_front(&KeyCallers::OnLine, &callers_);
   run_.host = std::make_unique<ClusterHost>(
       run_.world, run_.network, run_.record,
       ClusterHostOptions{
           .machine = options.machine, .node = options.node, .engine = options.engine},
-      ClusterHost::Events{.died = died, .stopped = stopped});
+      ClusterHost::Events{.died = died, .stopped = stopped, .logged = logged});
   run_.nemesis = std::make_unique<Nemesis>(
       Nemesis::World{
           .world = run_.world,

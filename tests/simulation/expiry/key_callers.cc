@@ -1,28 +1,33 @@
 #include "tests/simulation/expiry/key_callers.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "tests/simulation/cluster/oracle/cluster_oracle.h"
+#include "tests/simulation/expiry/row_audit.h"
 
 namespace flotilla::simulation {
 
 namespace {
 
-using enum KeyCommand::Kind;
-using Fate = KeyAnswer::Fate;
 using std::chrono::milliseconds;
 
-constexpr size_t kKeysInUse = 3;
-constexpr int kFields = 2;
-// A key with this many writes of unknown outcome is only read, which keeps its judge quick.
-constexpr size_t kEnoughUnknown = 2;
+constexpr size_t kGroupsInUse = 2;
+// A group gets no write that could become one more of unknown outcome. This keeps its judge quick.
+constexpr size_t kUnknownWritesMax = 3;
+// With more states than this, a group is read in full, which rules most of them out.
+constexpr size_t kManyStates = 12;
 
-std::string NameOf(Fate fate) {
-  if (fate == Fate::kDone) return "done";
-  return fate == Fate::kRefused ? "refused" : "unknown";
+size_t WritesLeft(const JudgedGroup& group) {
+  return group.is_given_up ? 0 : kUnknownWritesMax - group.judge.unknown_writes();
+}
+
+std::string NameOf(KeyFate fate) {
+  if (fate == KeyFate::kDone) return "done";
+  return fate == KeyFate::kRefused ? "refused" : "unknown";
 }
 
 }  // namespace
@@ -31,134 +36,305 @@ KeyCallers::KeyCallers(ClusterRun& run, const PromisedTime& time)
     : run_(run),
       time_(time),
       random_(run.world.Stream("key callers")),
-      think_mean_(milliseconds(random_.Between(20, 200))),
+      think_mean_(milliseconds(random_.Between(40, 250))),
       timeout_(milliseconds(100 << random_.Below(7))),
-      callers_(random_.Between(2, 5)) {}
+      leads_from_snapshots_(random_.Chance(1, 2)),
+      callers_(random_.Between(2, 4)) {}
 
 void KeyCallers::Start() {
-  for (size_t caller = 0; caller < callers_.size(); ++caller) {
-    for (size_t i = 0; i < kKeysInUse; ++i) AddKey(callers_[caller]);
-    CallSoon(caller);
+  if (time_.HasTrueClocks())
+    wall_at_start_ = run_.host->machine(0).clock().WallNow() - run_.world.now();
+  for (size_t i = 0; i < callers_.size(); ++i) {
+    Caller& caller = callers_[i];
+    caller.prefix = absl::StrCat(i, ":");
+    while (caller.in_use.size() < kGroupsInUse) caller.in_use.push_back(&AddGroupOfThree(caller));
+    BeginRoundSoon(caller);
   }
+  if (random_.Chance(1, 3)) AddCrowd(callers_[0]);
+  AuditSoon();
+}
+
+void KeyCallers::Finish() {
+  finishing_ = true;
+  for (NodeIndex node = 0; node < run_.host->size(); ++node) Audit(node, /*every_replica=*/true);
 }
 
 bool KeyCallers::HaveFinished() const {
-  return std::ranges::all_of(callers_, [](const Caller& caller) { return caller.keys.empty(); });
+  return std::ranges::all_of(
+      callers_, [](const Caller& caller) { return caller.reads_last && caller.unread.empty(); });
 }
 
 void KeyCallers::OnDeath(NodeIndex node) {
   ports_.erase(node);
-  for (size_t caller = 0; caller < callers_.size(); ++caller) {
-    const std::optional<Call>& call = callers_[caller].call;
-    if (!call.has_value() || call->node != node) continue;
-    OnAnswers(caller, std::vector(call->commands.size(), KeyAnswer{.fate = Fate::kUnknown}));
+  for (JudgedGroup& group : groups_) {
+    if (group.watching_at == node) group.watching_at.reset();
+  }
+  for (Caller& caller : callers_) {
+    std::vector<KeyCall*> lost;
+    for (KeyCall& call : caller.round) {
+      if (call.node == node && call.answered.order == 0) lost.push_back(&call);
+    }
+    for (KeyCall* call : lost) {
+      call->is_lost = true;
+      OnAnswer(caller, *call);
+    }
   }
 }
 
-void KeyCallers::AddKey(Caller& caller) {
-  caller.keys.push_back({.key = {absl::StrCat("{", ++keys_, "}"), random_.Chance(1, 3)}});
+// The new leader's first entry tells how much time it has counted. That is at stake only if no
+// entry has followed the snapshot, so the callers hold their writes back.
+void KeyCallers::OnLine(NodeIndex node, std::string_view event) {
+  if (!leads_from_snapshots_ || !run_.safety_phase) return;
+  if (event == "snapshot_send_started") quiet_until_ = run_.world.now() + milliseconds(600);
+  if (event == "snapshot_installed") run_.After({}, [this, node] { HandOverTo(node); });
 }
 
-KeyCommand KeyCallers::DrawCommand(const ExpiringKey& key, bool may_write) {
-  KeyCommand command{.field = key.is_hash ? static_cast<int>(random_.Below(kFields)) : 0,
-                     .number = static_cast<int64_t>(random_.Between(1, 1'000'000))};
-  if (!may_write || random_.Chance(1, 2)) {
-    command.kind = random_.Chance(2, 3) ? kGet : kExists;
-  } else if (random_.Chance(1, 8)) {
-    command.kind = random_.Pick<KeyCommand::Kind>({kPersist, kDelete, key.is_hash ? kFill : kSet});
-  } else if (key.is_hash) {
-    command.kind = random_.Pick<KeyCommand::Kind>({kAdd, kAdd, kExpire, kDeleteField});
-  } else {
-    command.kind = random_.Pick<KeyCommand::Kind>({kAdd, kAdd, kExpire, kSet, kSetIfAbsent});
+void KeyCallers::HandOverTo(NodeIndex node) {
+  for (const sharding::ShardDescriptor& shard : run_.host->Shards()) {
+    const std::optional<NodeIndex> leader = run_.host->LeaderOf(shard.shard);
+    if (!leader.has_value() || leader == node) continue;
+    run_.host->node(*leader)->TransferLeadership(shard.shard, NodeOf(node),
+                                                 [this](const absl::Status& status) {
+                                                   if (status.ok())
+                                                     run_.record.Mark("expiry.led_after_snapshot");
+                                                 });
   }
-  const bool sets = command.kind == kSet || command.kind == kSetIfAbsent;
-  if (command.kind == kExpire || (sets && random_.Chance(3, 4))) {
-    command.ttl = milliseconds(random_.Between(1, kTtlMax / milliseconds(1) >> random_.Below(5)));
-  }
-  return command;
 }
 
-// A burst meets its key expired and still stored: after the first round the leader pauses between
-// two reaps, while writes move the clock on.
-std::deque<KeyCommand> KeyCallers::DrawBurst(const ExpiringKey& key) {
-  const KeyCommand expire{.kind = kExpire, .ttl = milliseconds(1)};
-  std::deque<KeyCommand> burst;
-  for (int round = 0; round < 3; ++round) {
-    burst.insert(burst.end(), {{.kind = kAdd, .number = 1},
-                               expire,
-                               DrawCommand(key, false),
-                               expire,
-                               DrawCommand(key, false)});
-  }
-  return burst;
+JudgedGroup& KeyCallers::AddGroup(Caller& caller, std::vector<std::string> keys) {
+  groups_.push_back({.id = groups_.size(), .keys = std::move(keys)});
+  caller.all.push_back(&groups_.back());
+  return groups_.back();
 }
 
-KeyCallers::Call KeyCallers::DrawCall(Caller& caller, NodeIndex node) {
-  Call call{
-      .node = node, .on = &caller.keys.back(), .sent = time_.AtSending(), .is_last = finishing_};
-  if (finishing_) {
-    for (int field = 0; field < (call.on->key.is_hash ? kFields : 1); ++field)
-      call.commands.push_back({.kind = kGet, .field = field});
-    return call;
-  }
-  if (random_.Chance(1, 50)) caller.burst = DrawBurst(call.on->key);
-  if (!may_write_ || call.on->judge.unknown_writes() >= kEnoughUnknown) caller.burst.clear();
-  if (!caller.burst.empty()) {
-    call.commands = {caller.burst.front()};
-    caller.burst.pop_front();
-    return call;
-  }
-  call.on = &caller.keys[caller.keys.size() - random_.Between(1, kKeysInUse)];
-  const bool is_worn = call.on->judge.unknown_writes() >= kEnoughUnknown;
-  if (is_worn && random_.Chance(1, 4)) AddKey(caller);
-  call.commands.resize(random_.Chance(1, 4) ? random_.Between(2, 3) : 1);
-  for (KeyCommand& command : call.commands)
-    command = DrawCommand(call.on->key, may_write_ && !is_worn);
-  return call;
+JudgedGroup& KeyCallers::AddGroupOfThree(Caller& caller) {
+  const std::string stem = absl::StrCat(caller.prefix, "{", groups_.size(), "}");
+  return AddGroup(caller, {stem + "a", stem + "b", stem + "c"});
 }
 
-void KeyCallers::CallSoon(size_t caller) {
-  const bool hurries = finishing_ || !callers_[caller].burst.empty();
+// In one slot, a crowd expires in more than one page. In many, it fills several entries of a round.
+void KeyCallers::AddCrowd(Caller& caller) {
+  const uint64_t tags = random_.Chance(1, 2) ? 1 : random_.Between(2, 30);
+  for (uint64_t left = random_.Between(70, 160); left > 0; --left) {
+    const std::string key = absl::StrCat(caller.prefix, "{x", left % tags, "}", left);
+    caller.crowd.push_back(&AddGroup(caller, {key}));
+  }
+  caller.crowd_calls_left = 12;
+}
+
+void KeyCallers::BeginRoundSoon(Caller& caller) {
+  const bool hurries = finishing_ || caller.hurried_rounds > 0 || holder_ == &caller;
   run_.After(random_.Exponential(hurries ? milliseconds(1) : think_mean_),
-             [this, caller] { Send(caller); });
+             [this, &caller] { BeginRound(caller); });
 }
 
-void KeyCallers::Send(size_t caller) {
-  const auto node = static_cast<NodeIndex>(random_.Below(run_.host->size()));
-  if (run_.host->node(node) == nullptr) return CallSoon(caller);
-  KeyPort& port =
-      ports_.try_emplace(node, run_.host->machine(node), *run_.host->node(node), timeout_)
-          .first->second;
-  callers_[caller].call = DrawCall(callers_[caller], node);
-  const Call& call = *callers_[caller].call;
-  const auto done = [this, caller](const auto& answers) { OnAnswers(caller, answers); };
-  const ExpiringKey& key = call.on->key;
-  if (call.commands.size() == 1 && HasNativeForm(key, call.commands[0]) && random_.Chance(1, 2)) {
-    return port.SendNative(key, call.commands[0], done);
+void KeyCallers::BeginRound(Caller& caller) {
+  if (holder_ != nullptr && holder_ != &caller) {
+    return run_.After(milliseconds(20), [this, &caller] { BeginRound(caller); });
   }
-  port.SendRedis(caller, key, call.commands, done);
+  if (BeginRoundOnAllKeys(caller)) return;
+  if (finishing_) return BeginLastRound(caller);
+  for (JudgedGroup*& group : caller.in_use) {
+    if (group->is_given_up || (!group->IsAtRest() && random_.Chance(1, 1 + 3 * WritesLeft(*group))))
+      group = &AddGroupOfThree(caller);
+  }
+  if (caller.hurried_rounds > 0) return BeginRoundOnGroup(caller);
+  if (BeginRoundOnCrowd(caller)) return;
+  const uint64_t choice = random_.Below(50);
+  if (choice == 0) {
+    Launch(caller, {}, false,
+           [&caller](CallDraws&& draws) { return draws.Listing(caller.all, caller.prefix); });
+  } else if (choice <= 4) {
+    const auto has_room = [](const JudgedGroup* group) { return WritesLeft(*group) > 0; };
+    Launch(caller, {}, std::ranges::all_of(caller.in_use, has_room),
+           [&caller](CallDraws&& draws) { return draws.AcrossGroups(caller.in_use); });
+  } else {
+    if (choice == 5 && may_write_) caller.hurried_rounds = 12;
+    BeginRoundOnGroup(caller);
+  }
 }
 
-void KeyCallers::OnAnswers(size_t caller, const std::vector<KeyAnswer>& answers) {
-  const Call call = *std::exchange(callers_[caller].call, std::nullopt);
-  for (size_t i = 0; i < answers.size(); ++i) Judge(call, call.commands[i], answers[i]);
-  std::deque<JudgedKey>& keys = callers_[caller].keys;
-  if (call.is_last && answers.back().fate == Fate::kDone) keys.pop_back();
-  if (!keys.empty()) CallSoon(caller);
+bool KeyCallers::BeginRoundOnAllKeys(Caller& caller) {
+  if (holder_ == nullptr) {
+    // Later on, the world may write keys of its own.
+    if (!run_.safety_phase || !random_.Chance(1, 60)) return false;
+    holder_ = &caller;
+    holder_gives_up_ = run_.world.now() + milliseconds(100);
+  }
+  if (std::ranges::all_of(callers_, [](const Caller& other) { return other.unanswered == 0; })) {
+    Launch(caller, {}, true, [this](CallDraws&& draws) {
+      Groups all;
+      for (JudgedGroup& group : groups_) all.push_back(&group);
+      return draws.OnAllKeys(all);
+    });
+    return true;
+  }
+  if (run_.world.now() > holder_gives_up_) holder_ = nullptr;
+  BeginRoundSoon(caller);
+  return true;
 }
 
-void KeyCallers::Judge(const Call& call, const KeyCommand& command, const KeyAnswer& answer) {
-  ++commands_;
-  if (answer.fate == Fate::kDone) ++acknowledged_;
-  run_.world.Note(static_cast<uint64_t>(answer.number));
-  run_.record.Mark((command.writes() ? "expiry.write_" : "expiry.read_") + NameOf(answer.fate));
-  const std::string broken = call.on->judge.Judge(command, answer, call.sent, time_.AtAnswer());
-  if (broken.empty() && !run_.record.tracing()) return;
-  const std::string line = absl::StrCat(
-      absl::StrJoin(RedisWords(call.on->key, command), " ").substr(0, 40), " at node ", call.node,
-      " -> ", answer.fate == Fate::kDone ? std::to_string(answer.number) : NameOf(answer.fate));
-  run_.record.Trace(line);
-  if (!broken.empty()) run_.record.Fail(broken + ": " + line);
+bool KeyCallers::BeginRoundOnCrowd(Caller& caller) {
+  if (caller.crowd_calls_left == 0 || !random_.Chance(1, 10)) return false;
+  std::erase_if(caller.crowd, [](const JudgedGroup* group) { return WritesLeft(*group) == 0; });
+  if (caller.crowd.empty()) return false;
+  const bool sets = caller.crowd_calls_left-- % 3 == 0;
+  Launch(caller, {}, true, [&caller, sets, this](CallDraws&& draws) {
+    if (!sets || !may_write_) return draws.AcrossGroups(caller.crowd);
+    run_.record.Mark("expiry.mass_expiry");
+    return draws.MassExpiry(caller.crowd);
+  });
+  return true;
+}
+
+void KeyCallers::BeginRoundOnGroup(Caller& caller) {
+  const bool hurries = caller.hurried_rounds > 0;
+  JudgedGroup& group = *(hurries ? caller.in_use[0] : random_.Pick(caller.in_use));
+  if (group.judge.states() > kManyStates || random_.Chance(1, 12))
+    return Launch(caller, {}, false, [&group](CallDraws&& draws) { return draws.Survey(group); });
+  if (group.IsAtRest() && random_.Chance(1, 25)) {
+    return Launch(caller, {}, false,
+                  [&group](CallDraws&& draws) { return draws.WalkOfHash(group); });
+  }
+  const size_t members = random_.Chance(2, 3) ? 1 : random_.Between(2, CallDraws::kMembers);
+  const size_t first = random_.Chance(2, 3) ? 0 : random_.Below(CallDraws::kMembers);
+  for (size_t i = 0; i < members; ++i) {
+    const size_t member = (first + i) % CallDraws::kMembers;
+    Launch(caller, i == 0 ? Duration() : random_.Exponential(milliseconds(2)),
+           i < WritesLeft(group),
+           [&group, member](CallDraws&& draws) { return draws.OnGroup(group, member); });
+  }
+}
+
+void KeyCallers::BeginLastRound(Caller& caller) {
+  if (!std::exchange(caller.reads_last, true)) caller.unread = caller.all;
+  std::erase_if(caller.unread, [](const JudgedGroup* group) { return group->is_given_up; });
+  if (caller.unread.empty()) return;
+  Groups singles;
+  std::ranges::copy_if(caller.unread, std::back_inserter(singles),
+                       [](const JudgedGroup* group) { return group->keys.size() == 1; });
+  Launch(caller, {}, false, [singles, &group = *caller.unread.back()](CallDraws&& draws) {
+    return singles.empty() ? draws.Survey(group) : draws.Values(singles);
+  });
+}
+
+void KeyCallers::Launch(Caller& caller, Duration delay, bool may_write, const Draw& draw) {
+  ++caller.unanswered;
+  run_.After(delay, [this, &caller, may_write, draw] { Send(caller, may_write, draw); });
+}
+
+void KeyCallers::Send(Caller& caller, bool may_write, const Draw& draw) {
+  const auto node = static_cast<NodeIndex>(random_.Below(run_.host->size()));
+  if (run_.host->node(node) == nullptr) {
+    return run_.After(milliseconds(20),
+                      [this, &caller, may_write, draw] { Send(caller, may_write, draw); });
+  }
+  const KeyMoment now = Now(time_.AtSending());
+  const CommandDraws::Mood mood{
+      .may_write = may_write && may_write_ && run_.world.now() >= quiet_until_,
+      .hurries = caller.hurried_rounds > 0,
+      .unix_ms = now.unix_ms};
+  KeyCall& call = caller.round.emplace_back(draw(CallDraws(random_, mood, node)));
+  call.sent = now;
+  ports_
+      .try_emplace(call.node, run_.host->machine(call.node), *run_.host->node(call.node), timeout_)
+      .first->second.Send(call, [this, &caller, &call] { OnAnswer(caller, call); });
+}
+
+void KeyCallers::OnAnswer(Caller& caller, KeyCall& call) {
+  call.answered = Now(time_.AtAnswer());
+  if (--caller.unanswered == 0) EndRound(caller);
+}
+
+void KeyCallers::EndRound(Caller& caller) {
+  const std::string broken = run_.record.failed() ? "" : JudgeRound(caller);
+  std::string story;
+  for (const KeyCall& call : caller.round) {
+    Remember(call);
+    if (run_.record.tracing()) run_.record.Trace(call.Describe());
+    if (!broken.empty()) absl::StrAppend(&story, story.empty() ? ": " : " | ", call.Describe());
+    for (const KeyCall::Part& part : call.parts) {
+      if (part.step.fate == KeyFate::kDone) std::erase(caller.unread, part.group);
+    }
+  }
+  if (!broken.empty()) run_.record.Fail(broken + story);
+  caller.round.clear();
+  if (caller.hurried_rounds > 0) --caller.hurried_rounds;
+  if (holder_ == &caller) holder_ = nullptr;
+  BeginRoundSoon(caller);
+}
+
+std::string KeyCallers::JudgeRound(Caller& caller) {
+  std::map<uint64_t, std::vector<const KeyStep*>> steps;
+  for (KeyCall& call : caller.round) {
+    if (std::string broken = call.DivideReplies(); !broken.empty()) return broken;
+    for (const KeyCall::Part& part : call.parts) steps[part.group->id].push_back(&part.step);
+  }
+  const KeyCall& first = caller.round.front();
+  if (first.form == KeyCall::Form::kFlush && first.Fate() != KeyFate::kRefused) {
+    // A flush deletes key by key, so only one that has met no other write has a known effect.
+    for (JudgedGroup& group : groups_)
+      group.is_given_up = !group.IsAtRest() || first.Fate() == KeyFate::kUnknown;
+  }
+  for (const auto& [id, of_group] : steps) {
+    if (groups_[id].is_given_up) continue;
+    const std::string broken = groups_[id].judge.Judge(of_group);
+    if (!broken.empty()) return absl::StrCat(broken, " in the group of ", groups_[id].keys[0]);
+  }
+  return first.form != KeyCall::Form::kSum || first.AddsUp() ? "" : "impossible answer";
+}
+
+void KeyCallers::Remember(const KeyCall& call) {
+  for (const std::string& reply : call.replies) run_.world.Note(reply.size());
+  if (call.form == KeyCall::Form::kFlush && call.Fate() == KeyFate::kDone)
+    run_.record.Mark("expiry.flushed");
+  if (call.cursor_at.has_value() && call.replies.size() > 1)
+    run_.record.Mark(call.form == KeyCall::Form::kFields ? "expiry.hash_paged"
+                                                         : "expiry.keys_paged");
+  if (call.parts.empty()) return;
+  const auto& [group, step] = call.parts[0];
+  const bool is_done = step.fate == KeyFate::kDone;
+  const size_t count = std::max<size_t>(1, call.commands.size());
+  commands_ += count;
+  if (is_done) acknowledged_ += count;
+  run_.record.Mark((step.writes ? "expiry.write_" : "expiry.read_") + NameOf(step.fate));
+  if (!is_done) {
+    if (!step.commands.empty() && step.commands.back()[0] == "watch") group->watch_failed = true;
+    return;
+  }
+  if (step.is_guarded)
+    run_.record.Mark(step.is_aborted ? "expiry.watch_broke" : "expiry.watch_held");
+  if (step.write_result.failed_operation > 0U) run_.record.Mark("expiry.batch_undone");
+  for (const std::optional<kv::Row>& row : step.read_result.rows) {
+    if (row.has_value()) group->versions[row->key] = row->version;
+  }
+}
+
+KeyMoment KeyCallers::Now(ClockBounds clocks) {
+  for (const auto& machine : run_.host->machines()) {
+    if (machine->clock().WallNow() - run_.world.now() != wall_at_start_) wall_at_start_.reset();
+  }
+  const WallTime wall = wall_at_start_ ? *wall_at_start_ + run_.world.now() : WallTime();
+  return {++moments_, clocks, wall.time_since_epoch() / milliseconds(1)};
+}
+
+// All deadlines have passed by the end of a run, so their index is audited along the way.
+void KeyCallers::AuditSoon() {
+  run_.After(random_.Exponential(milliseconds(500)), [this] {
+    Audit(static_cast<NodeIndex>(random_.Below(run_.host->size())), /*every_replica=*/false);
+    if (!finishing_) AuditSoon();
+  });
+}
+
+void KeyCallers::Audit(NodeIndex node, bool every_replica) {
+  if (run_.host->node(node) == nullptr) return;
+  for (const auto& [folder, engine] : run_.host->engines(node).open()) {
+    if (!every_replica && random_.Chance(1, 2)) continue;
+    const auto view = engine->OpenView();
+    const std::string misfit = view.ok() ? AuditRows(**view, ShardOfState(folder)) : "";
+    if (!misfit.empty())
+      run_.record.Fail(absl::StrCat("rows: ", folder, " of node ", node, " has ", misfit));
+  }
 }
 
 }  // namespace flotilla::simulation

@@ -1,94 +1,88 @@
 #include "tests/simulation/expiry/key_judge.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace flotilla::simulation {
 
-std::string KeyJudge::Judge(const KeyCommand& command, const KeyAnswer& answer, ClockBounds sent,
-                            ClockBounds answered) {
-  if (answer.fate == KeyAnswer::Fate::kUnknown && command.writes()) {
-    unknown_.push_back({command, sent.fast, std::nullopt});
+namespace {
+
+void AddIfNew(std::vector<GroupState>& states, GroupState state) {
+  if (std::ranges::find(states, state) == states.end()) states.push_back(std::move(state));
+}
+
+}  // namespace
+
+std::string KeyJudge::Judge(const std::vector<const KeyStep*>& steps) {
+  std::vector<const KeyStep*> done;
+  for (const KeyStep* step : steps) {
+    if (step->fate == KeyFate::kDone) done.push_back(step);
+    if (step->fate == KeyFate::kUnknown && step->writes) unknown_.push_back(*step);
   }
-  if (answer.fate != KeyAnswer::Fate::kDone) return "";
-  const Call call{command, sent.fast, answered.slow};
-  if (std::set<State> next = Explain(call, answer.number, {answered.fast, sent.slow});
-      !next.empty()) {
-    states_ = std::move(next);
+  count_ = {INT64_MAX, INT64_MIN};
+  for (const LiftedBound lifted : {LiftedBound::kNone, LiftedBound::kLate, LiftedBound::kEarly}) {
+    lifted_ = lifted;
+    States after;
+    Explain(states_, done, after);
+    if (after.empty()) continue;
+    if (lifted != LiftedBound::kNone)
+      return lifted == LiftedBound::kLate ? "expires late" : "expires early";
+    states_ = std::move(after);
     return "";
   }
-  if (!Explain(call, answer.number, {answered.fast, Duration::min()}).empty())
-    return "expires late";
-  if (!Explain(call, answer.number, {Duration::max(), sent.slow}).empty()) return "expires early";
   return "impossible answer";
 }
 
-std::set<KeyJudge::State> KeyJudge::Explain(const Call& call, int64_t number,
-                                            ClockBounds now) const {
-  std::set<State> next;
-  for (State state : Reachable(now.fast)) {
-    if (now.slow <= state.must_go && Apply(call, state) == number) next.insert(std::move(state));
+void KeyJudge::Explain(const States& before, const std::vector<const KeyStep*>& steps,
+                       States& after) {
+  if (steps.empty()) {
+    for (const GroupState& state : before) AddIfNew(after, state);
   }
-  return next;
+  for (const KeyStep* first : steps) {
+    const auto precedes = [first](const KeyStep* other) {
+      return other->answered.order < first->sent.order;
+    };
+    if (std::ranges::any_of(steps, precedes)) continue;
+    States next;
+    for (const GroupState& state : WithUnknownWrites(before, first->answered))
+      Run(*first, first->answered, state, next);
+    std::vector<const KeyStep*> rest = steps;
+    std::erase(rest, first);
+    if (!next.empty()) Explain(next, rest, after);
+  }
 }
 
-std::set<KeyJudge::State> KeyJudge::Reachable(Duration fast_now) const {
-  std::set<State> reached;
-  std::vector<State> open(states_.begin(), states_.end());
-  while (!open.empty()) {
-    const auto [state, is_new] = reached.insert(std::move(open.back()));
-    open.pop_back();
-    if (!is_new) continue;
-    if (fast_now > state->may_go) open.push_back(state->Emptied());
+KeyJudge::States KeyJudge::WithUnknownWrites(States states, const KeyMoment& latest) {
+  for (size_t at = 0; at < states.size(); ++at) {
     for (size_t i = 0; i < unknown_.size(); ++i) {
-      if ((state->applied >> i & 1) != 0) continue;
-      State& next = open.emplace_back(*state);
-      next.applied |= 1U << i;
-      Apply(unknown_[i], next);
+      if ((states[at].applied >> i & 1) != 0 || unknown_[i].sent.order > latest.order) continue;
+      GroupState before = states[at];
+      before.applied |= 1U << i;
+      Run(unknown_[i], latest, before, states);
     }
   }
-  return reached;
+  return states;
 }
 
-int64_t KeyJudge::Apply(const Call& call, State& state) {
-  using enum KeyCommand::Kind;
-  constexpr int kFiller = -1;
-  const KeyCommand& command = call.command;
-  const bool exists = !state.fields.empty();
-  switch (command.kind) {
-    case kGet:
-      return state.fields.contains(command.field) ? state.fields[command.field] : 0;
-    case kExists:
-      return exists ? 1 : 0;
-    case kAdd:
-      return state.fields[command.field] += command.number;
-    case kFill:
-      return state.fields.emplace(kFiller, 1).second ? KeyCommand::kFilledFields : 0;
-    case kDelete:
-      state = state.Emptied();
-      return exists ? 1 : 0;
-    case kDeleteField:
-      if (state.fields.erase(command.field) == 0) return 0;
-      if (state.fields.empty()) state = state.Emptied();
-      return 1;
-    case kSetIfAbsent:
-      if (exists) return 0;
-      [[fallthrough]];
-    case kSet:
-      state.fields = {{0, command.number}};
-      break;
-    case kExpire:
-      if (!exists) return 0;
-      break;
-    case kPersist:
-      if (state.may_go == Duration::max()) return 0;
-      break;
+void KeyJudge::Run(const KeyStep& step, const KeyMoment& latest, const GroupState& before,
+                   States& after) {
+  std::vector<bool> choices;
+  while (true) {
+    StepRun run(step, latest, lifted_, before, choices);
+    if (step.commands.empty()) {
+      RunNativeStep(run);
+    } else {
+      RunRedisStep(run);
+    }
+    if (std::optional<GroupState> state = run.Finish()) {
+      AddIfNew(after, *std::move(state));
+      if (run.is_seen())
+        count_ = {std::min(count_.min, run.count()), std::max(count_.max, run.count())};
+    }
+    while (!choices.empty() && choices.back()) choices.pop_back();
+    if (choices.empty()) return;
+    choices.back() = true;
   }
-  // The commands that get here replace the deadline.
-  const bool expires = command.ttl > Duration::zero();
-  state.may_go = expires ? call.sent + command.ttl : Duration::max();
-  state.must_go =
-      expires && call.answered.has_value() ? *call.answered + command.ttl : Duration::max();
-  return 1;
 }
 
 }  // namespace flotilla::simulation

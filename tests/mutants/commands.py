@@ -1,0 +1,54 @@
+"""Redis commands and native operations on keys with deadlines and on hashes."""
+
+from mutants import Change, Mutant
+from mutants.expiry import EARLY, LEFT, WRONG
+
+ROWS = (*LEFT, *WRONG)
+
+STRINGS = "kv/redis/string_commands.cc"
+KEYS = "kv/redis/key_commands.cc"
+REQUESTS = "node/replica/replica_requests.cc"
+TRANSACTIONS = "server/redis/transaction_commands.cc"
+
+
+def mutant(name: str, wrong: str, file: str, old: str, new: str,
+           expected: tuple[str, ...] = WRONG) -> Mutant:
+    return Mutant(name, wrong, (Change(file, old, new),), expected, worlds=("expiry",))
+
+
+MUTANTS = [
+    mutant("keepttl_needs_another_option", "SET with KEEPTTL alone clears the deadline.",
+           STRINGS, "options.get || keeps || !options", "options.get || !options"),
+    mutant("msetnx_checks_one_key", "MSETNX overwrites every key but its first.",
+           STRINGS, "only_new && i < words.size(); i += 2", "only_new && i < 2; i += 2"),
+    mutant("rename_drops_the_fields", "A renamed hash loses its fields to the reaper.",
+           KEYS, "item->hash.value_or(HashHead()).id);", "0);", ROWS),
+    mutant("expire_gt_takes_an_equal_time", "EXPIRE with GT accepts the deadline that the key has.",
+           KEYS, "std::is_gt(order)", "std::is_gteq(order)"),
+    mutant("erased_field_keeps_its_bytes", "A hash goes on counting the names of deleted fields.",
+           "kv/apply/redis_calls.cc", "hash.bytes -= key.size() + old->size();",
+           "hash.bytes -= old->size();", ROWS),
+    mutant("swap_matches_a_hash", "A condition on the empty value holds for a hash.",
+           "kv/apply/data_operations.cc", "!row->is_hash && row->value == condition.value",
+           "row->plain_value() == condition.value"),
+    mutant("range_delete_counts_expired_keys", "A range delete counts keys that have expired.",
+           "kv/apply/data_operations.cc", "DecodeLiveRow(value, scope_.expiry.clock_ms)",
+           "DecodeLiveRow(value, 0)"),
+    mutant("watch_misses_a_delete", "EXEC runs although a watched key is gone.",
+           "kv/redis/commands.cc", "store.Find(watched.key).value_or(Item()).version",
+           "store.Find(watched.key).value_or(Item{.version = watched.version}).version"),
+    mutant("second_watch_forgets_a_change", "Watching a key again takes its newer version.",
+           TRANSACTIONS,
+           "if (std::ranges::count(client.watched, keys[i], &kv::redis::WatchedKey::key) > 0)\n"
+           "            continue;",
+           "std::erase_if(client.watched, [&](const auto& one) { return one.key == keys[i]; });"),
+    mutant("values_come_in_the_order_of_slots", "MGET over several slots mixes up its values.",
+           "server/redis/slot_routing.cc", "part.places.push_back((i - 1) / step);",
+           "part.places.push_back(found->second * words.size() + i);"),
+    mutant("snapshot_does_not_restart_the_count", "A leader adds the time before its snapshot.",
+           REQUESTS, "  freshness_.Applied(index);\n  clock_.OnReceived(shared_.Now());\n",
+           "  freshness_.Applied(index);\n", EARLY),
+    mutant("each_entry_of_a_round_counts_its_time", "A round of several entries ages keys early.",
+           REQUESTS, "    clock_.OnProposed(elapsed);\n",
+           "    if (!writes_.has_waiting()) clock_.OnProposed(elapsed);\n", EARLY),
+]

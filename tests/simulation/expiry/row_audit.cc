@@ -1,0 +1,113 @@
+#include "tests/simulation/expiry/row_audit.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string_view>
+
+#include "base/coding.h"
+#include "kv/applied_state.h"
+#include "kv/rows/rows.h"
+
+namespace flotilla::simulation {
+
+namespace {
+
+class RowAudit {
+ public:
+  explicit RowAudit(const kv::AppliedState& applied) : applied_(applied) {}
+
+  // Takes the rows in their order. Each of these returns the misfit, or null.
+  const char* Take(std::string_view key, std::string_view value) {
+    if (key < data_end_) return TakeKey(key, value);
+    if (key < deadlines_end_)
+      return deadlines_.erase(std::string(key)) == 0 ? "a deadline that no key has" : nullptr;
+    if (key < dropped_begin_) return TakeField(key, value);
+    if (key != kv::DroppedRowKey(applied_.expiry.dropped_begin + dropped_++))
+      return "a dropped hash out of turn";
+    const uint64_t hash = kv::DecodeFieldRowKey(value).hash;
+    if (hashes_.contains(hash)) return "a hash that is both dropped and in use";
+    if (const auto left = unowned_.find(hash); left != unowned_.end() && left->second >= value)
+      unowned_.erase(left);
+    return nullptr;
+  }
+
+  const char* Finish() const {
+    const kv::ExpiryState& expiry = applied_.expiry;
+    if (!deadlines_.empty()) return "a key whose deadline is not in the index";
+    if (!unowned_.empty()) return "fields that nothing will reap";
+    if (owning_keys_ != expiry.owning_keys) return "a wrong count of the keys that own rows";
+    if (dropped_ != expiry.dropped_end - expiry.dropped_begin)
+      return "a wrong count of dropped hashes";
+    for (const auto& [id, hash] : hashes_) {
+      if (hash.orders.size() != hash.head.fields) return "a hash with a wrong count of fields";
+      if (hash.bytes != hash.head.bytes) return "a hash with a wrong count of bytes";
+    }
+    return nullptr;
+  }
+
+ private:
+  struct Hash {
+    kv::redis::HashHead head;
+    std::set<uint64_t> orders;
+    uint64_t bytes = 0;
+  };
+
+  const char* TakeKey(std::string_view key, std::string_view value) {
+    const absl::StatusOr<kv::DataRow> row = kv::DecodeDataRow(value);
+    if (!row.ok()) return "a row that cannot be read";
+    if (row->expiry.is_set() || row->is_hash) ++owning_keys_;
+    if (row->expiry.is_set()) {
+      deadlines_.insert(kv::DeadlineRowKey({row->expiry.deadline_ms, key}));
+      const uint64_t first = applied_.expiry.first_deadline_ms;
+      if (first == 0 || row->expiry.deadline_ms < first) return "a deadline before the first one";
+    }
+    if (!row->is_hash) return nullptr;
+    const auto head = kv::DecodeHashHead(row->value).value_or(kv::redis::HashHead());
+    if (head.fields == 0) return "an empty hash";
+    if (head.id > applied_.revision) return "a hash whose id is still to be given out";
+    return hashes_.emplace(head.id, Hash{.head = head}).second ? nullptr : "two keys of one hash";
+  }
+
+  const char* TakeField(std::string_view key, std::string_view value) {
+    const uint64_t id = kv::DecodeFieldRowKey(key).hash;
+    const auto found = hashes_.find(id);
+    if (found == hashes_.end()) {
+      unowned_.try_emplace(id, key);
+      return nullptr;
+    }
+    Hash& hash = found->second;
+    hash.bytes += key.size() + value.size();
+    const uint64_t order = Decoder(value).Varint();
+    return order < hash.head.added && hash.orders.insert(order).second ? nullptr
+                                                                       : "a field out of order";
+  }
+
+  const kv::AppliedState& applied_;
+  const std::string data_end_ = kv::AllDataRowsEnd();
+  const std::string deadlines_end_ = kv::DeadlineRowsEnd();
+  const std::string dropped_begin_ = kv::DroppedRowKey(0);
+  std::set<std::string> deadlines_;  // the rows that are still to come
+  std::map<uint64_t, Hash> hashes_;
+  std::map<uint64_t, std::string> unowned_;  // the first field of each hash without a key
+  uint64_t owning_keys_ = 0;
+  uint64_t dropped_ = 0;
+};
+
+}  // namespace
+
+std::string AuditRows(const storage::StateReader& state, ShardId shard) {
+  const absl::StatusOr<kv::AppliedState> applied = kv::LoadApplied(state, shard);
+  // The draft of a split's child still holds its parent's state.
+  if (!applied.ok()) return "";
+  RowAudit audit(*applied);
+  const auto rows = state.NewIterator();
+  for (rows->Seek(kv::AllDataRowsBegin()); rows->Valid(); rows->Next()) {
+    if (const char* const misfit = audit.Take(rows->key(), rows->value())) return misfit;
+  }
+  const char* const misfit = rows->status().ok() ? audit.Finish() : nullptr;
+  return misfit == nullptr ? "" : misfit;
+}
+
+}  // namespace flotilla::simulation
