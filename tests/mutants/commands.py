@@ -46,9 +46,8 @@ MUTANTS = [
            "server/redis/slot_routing.cc", "part.places.push_back((i - 1) / step);",
            "part.places.push_back(found->second * words.size() + i);"),
     mutant("snapshot_does_not_restart_the_count", "A leader adds the time before its snapshot.",
-           REQUESTS, "  freshness_.Applied(index);\n  clock_.OnReceived(shared_.Now());\n",
-           "  freshness_.Applied(index);\n", EARLY),
+           REQUESTS, "freshness_.Applied(ReadableIndex());\n  clock_.OnReceived(shared_.Now());\n",
+           "freshness_.Applied(ReadableIndex());\n", EARLY),
     mutant("each_entry_of_a_round_counts_its_time", "A round of several entries ages keys early.",
-           REQUESTS, "    clock_.OnProposed(elapsed);\n",
-           "    if (!writes_.has_waiting()) clock_.OnProposed(elapsed);\n", EARLY),
+           REQUESTS, "clock_.OnProposed(", "if (!writes_.has_waiting()) clock_.OnProposed(", EARLY),
 ]

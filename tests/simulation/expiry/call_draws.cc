@@ -31,7 +31,7 @@ KeyCall CallDraws::OnGroup(JudgedGroup& group, size_t member) {
     AddWatch(group);
   } else if (mood_.may_write && random_.Chance(1, is_watching ? 2 : 8)) {
     AddTransaction(group, member == 0);
-  } else if (random_.Chance(1, 3)) {
+  } else if (random_.Chance(1, mood_.hurries ? 2 : 3)) {
     call_.form = Form::kNative;
     call_.in_session = random_.Chance(1, 2);
     KeyStep& step = call_.parts.emplace_back(KeyCall::Part{.group = &group}).step;

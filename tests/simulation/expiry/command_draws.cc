@@ -91,6 +91,9 @@ CommandDraws::CommandDraws(Random& random, Mood mood) : random_(random), mood_(m
 
 std::vector<KeyWords> CommandDraws::Commands(const JudgedGroup& group) {
   std::vector<KeyWords> commands;
+  if (mood_.hurries && mood_.may_write && random_.Chance(1, 2))
+    return {Expand(group, "set A V px M"), Expand(group, "hset H F V"),
+            Expand(group, "pexpire H M")};
   // Alone, these have paths of their own.
   if (random_.Chance(1, 10))
     return {Expand(group, mood_.may_write ? "get,A|get,K|set,A,V|mset,A,V" : "get A")};

@@ -1,4 +1,4 @@
-// The expiry world runs three whole nodes with callers of expiring counters and hashes.
+// The expiry world runs three whole nodes with callers of every command on keys (key_callers.h).
 //
 //   1. Under random faults, splits and hand-overs, keys must live out their time.
 //   2. In the healed cluster they must also go promptly, even across one more disturbance, such as

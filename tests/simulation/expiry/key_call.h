@@ -28,6 +28,7 @@ struct JudgedGroup {
   // The connection of the group's first member to this node watches keys.
   std::optional<NodeIndex> watching_at;
   bool watch_failed = false;
+  bool was_filled = false;                   // with a large hash, which is still to be walked
   std::map<std::string, uint64_t> versions;  // the last ones seen
 
   // Nothing but expiry can change it while its caller waits.

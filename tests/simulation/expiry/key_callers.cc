@@ -51,6 +51,8 @@ void KeyCallers::Start() {
     BeginRoundSoon(caller);
   }
   if (random_.Chance(1, 3)) AddCrowd(callers_[0]);
+  run_.faults.Add("fall behind", milliseconds(leads_from_snapshots_ ? 2500 : 0),
+                  [this](Random& random) { FallBehind(random); });
   AuditSoon();
 }
 
@@ -81,15 +83,37 @@ void KeyCallers::OnDeath(NodeIndex node) {
   }
 }
 
+// A node that is cut off while the others write often needs a snapshot. Its messages are lost, so
+// its last entry is as old as the cut.
+void KeyCallers::FallBehind(Random& random) {
+  const auto node = static_cast<NodeIndex>(random.Below(run_.host->size()));
+  const Duration time = milliseconds(random.Between(1000, 3000));
+  if (!run_.faults.Begin(absl::StrCat("cut off ", node)) || has_cut_) return;
+  const auto set_cut = [this, node](bool is_cut) {
+    has_cut_ = is_cut;
+    for (NodeIndex peer = 0; peer < run_.host->size(); ++peer) {
+      if (peer == node) continue;
+      run_.network.Block(peer, node, is_cut);
+      run_.network.Block(node, peer, is_cut);
+    }
+  };
+  set_cut(true);
+  run_.After(time, [set_cut] { set_cut(false); });
+}
+
 // The new leader's first entry tells how much time it has counted. That is at stake only if no
 // entry has followed the snapshot, so the callers hold their writes back.
 void KeyCallers::OnLine(NodeIndex node, std::string_view event) {
   if (!leads_from_snapshots_ || !run_.safety_phase) return;
   if (event == "snapshot_send_started") quiet_until_ = run_.world.now() + milliseconds(600);
-  if (event == "snapshot_installed") run_.After({}, [this, node] { HandOverTo(node); });
+  if (event != "snapshot_installed") return;
+  // The leader refuses until it has heard that the node is up to date.
+  for (const int delay_ms : {2, 10, 40, 160})
+    run_.After(milliseconds(delay_ms), [this, node] { HandOverTo(node); });
 }
 
 void KeyCallers::HandOverTo(NodeIndex node) {
+  if (!run_.safety_phase) return;
   for (const sharding::ShardDescriptor& shard : run_.host->Shards()) {
     const std::optional<NodeIndex> leader = run_.host->LeaderOf(shard.shard);
     if (!leader.has_value() || leader == node) continue;
@@ -144,12 +168,12 @@ void KeyCallers::BeginRound(Caller& caller) {
   if (choice == 0) {
     Launch(caller, {}, false,
            [&caller](CallDraws&& draws) { return draws.Listing(caller.all, caller.prefix); });
-  } else if (choice <= 4) {
+  } else if (choice <= 6) {
     const auto has_room = [](const JudgedGroup* group) { return WritesLeft(*group) > 0; };
     Launch(caller, {}, std::ranges::all_of(caller.in_use, has_room),
            [&caller](CallDraws&& draws) { return draws.AcrossGroups(caller.in_use); });
   } else {
-    if (choice == 5 && may_write_) caller.hurried_rounds = 12;
+    if (choice <= 8 && may_write_) caller.hurried_rounds = 12;
     BeginRoundOnGroup(caller);
   }
 }
@@ -192,11 +216,12 @@ void KeyCallers::BeginRoundOnGroup(Caller& caller) {
   JudgedGroup& group = *(hurries ? caller.in_use[0] : random_.Pick(caller.in_use));
   if (group.judge.states() > kManyStates || random_.Chance(1, 12))
     return Launch(caller, {}, false, [&group](CallDraws&& draws) { return draws.Survey(group); });
-  if (group.IsAtRest() && random_.Chance(1, 25)) {
+  if (group.IsAtRest() && (std::exchange(group.was_filled, false) || random_.Chance(1, 40))) {
     return Launch(caller, {}, false,
                   [&group](CallDraws&& draws) { return draws.WalkOfHash(group); });
   }
-  const size_t members = random_.Chance(2, 3) ? 1 : random_.Between(2, CallDraws::kMembers);
+  const size_t members =
+      random_.Chance(hurries ? 1 : 2, 3) ? 1 : random_.Between(2, CallDraws::kMembers);
   const size_t first = random_.Chance(2, 3) ? 0 : random_.Below(CallDraws::kMembers);
   for (size_t i = 0; i < members; ++i) {
     const size_t member = (first + i) % CallDraws::kMembers;
@@ -302,6 +327,8 @@ void KeyCallers::Remember(const KeyCall& call) {
     if (!step.commands.empty() && step.commands.back()[0] == "watch") group->watch_failed = true;
     return;
   }
+  const auto fills = [](const KeyWords& words) { return words.size() > 200; };
+  if (std::ranges::any_of(step.commands, fills)) group->was_filled = true;
   if (step.is_guarded)
     run_.record.Mark(step.is_aborted ? "expiry.watch_broke" : "expiry.watch_held");
   if (step.write_result.failed_operation > 0U) run_.record.Mark("expiry.batch_undone");

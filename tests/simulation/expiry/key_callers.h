@@ -80,6 +80,7 @@ class KeyCallers {
 
   void AuditSoon();
   void Audit(NodeIndex node, bool every_replica);
+  void FallBehind(Random& random);
   void HandOverTo(NodeIndex node);
 
   ClusterRun& run_;
@@ -95,6 +96,7 @@ class KeyCallers {
   Caller* holder_ = nullptr;
   Duration holder_gives_up_{};
   std::optional<WallTime> wall_at_start_;  // while no wall clock has left the world's time
+  bool has_cut_ = false;
   Duration quiet_until_{};
   bool may_write_ = true;
   bool finishing_ = false;
