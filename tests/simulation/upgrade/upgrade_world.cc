@@ -29,6 +29,7 @@ constexpr std::string_view kUpgradeMarks[] = {
     "upgrade.obstacle",
     "upgrade.raised_under_faults",
     "upgrade.request_refused",
+    "upgrade.shut_out",
     "upgrade.went_back",
     "upgrade.write_read_back",
 };
@@ -117,6 +118,8 @@ void UpgradeWorld::OnRows(ShardId shard, const storage::WriteBatch& batch,
 
 RunResult UpgradeWorld::Run() {
   cluster_.Form(members_);
+  // A raise needs the new build on every node, which few runs reach under faults.
+  if (run_.random.Chance(1, 2)) upgrader_.RollOut(members_);
   if (!run_.record.failed()) StartCallers();
   cluster_.InjectFaults();
   cluster_.Heal();

@@ -130,6 +130,10 @@ void Upgrader::AwaitBuild(NodeIndex node, uint32_t build) {
   });
 }
 
+void Upgrader::RollOut(NodeIndex count) {
+  for (NodeIndex node = 0; node < count; ++node) AwaitBuild(node, goal_);
+}
+
 void Upgrader::AdmitAll() {
   cluster_.Await([this] { return judge_.IsRaising() ? "liveness: a raise gets no answer" : ""; });
   for (NodeIndex node = 0; node < installed_.size(); ++node) {

@@ -23,6 +23,8 @@ class Upgrader {
   uint32_t OnStarting(NodeIndex node);
   void OnLogged(NodeIndex node, std::string_view event);
 
+  // Restarts the first `count` nodes in turn with the build that is being rolled out.
+  void RollOut(NodeIndex count);
   // Replaces the builds that a raise has shut out, and leaves the others as they are.
   void AdmitAll();
   // Restarts all nodes in turn with the newest build, and raises the version.
