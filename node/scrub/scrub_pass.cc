@@ -78,6 +78,10 @@ std::optional<Divergence> ScrubPass::Judge(const raft::Configuration& configurat
     dissenters_.insert(member);
     if (digest.is_readable()) contradicting_.insert(member);
   }
+  // A silent member might have contradicted the others on this page.
+  for (const raft::Member& member : configuration.AllMembers()) {
+    if (!digests.contains(member)) contradicting_.insert(member);
+  }
   // Only the rows before the earliest end have been read by all.
   from_ = ends.front();
   has_ended_ = from_.empty();

@@ -79,7 +79,7 @@ class ScrubPass {
   std::set<ReplicaId> witnesses_;
   // These have differed from a majority on some page.
   std::set<raft::Member> dissenters_;
-  // These have read some page, and found it to differ from a majority's.
+  // These have missed some page, or have read it and differed from a majority.
   std::set<raft::Member> contradicting_;
   // Over all pages, since a snapshot may replace a member's rows between two of them.
   std::map<ReplicaId, Ancestors> ancestors_;

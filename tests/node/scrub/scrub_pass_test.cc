@@ -122,6 +122,7 @@ TEST(ScrubPass, ACopyMadeDuringThePassCounts) {
 TEST(ScrubPass, CopiesMayReplaceAReplicaOnlyForRowsThatItCannotRead) {
   EXPECT_THAT(OutvotedAfter({"aa!", "aaa"}, {{2, CopyOf({1})}}), ElementsAre(MemberOn(3)));
   EXPECT_THAT(OutvotedAfter({"aa!", "aab"}, {{2, CopyOf({1})}}), IsEmpty());
+  EXPECT_THAT(OutvotedAfter({"aa!", "aa-"}, {{2, CopyOf({1})}}), IsEmpty());
 }
 
 TEST(ScrubPass, OneWitnessDoesNotOutvoteALearner) {
