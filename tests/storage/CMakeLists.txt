@@ -11,6 +11,7 @@ flotilla_test(storage
     leveldb_engine_test.cc
     leveldb_env_test.cc
     leveldb_faults_test.cc
+    leveldb_garbage_test.cc
     leveldb_lost_files_test.cc
     leveldb_manifest_test.cc
     leveldb_memory_test.cc
