@@ -213,7 +213,9 @@ void LogTrimmer::ContinueReleasingLog() {
     return;
   }
   releasing_upto_.reset();
-  if (EntryBytes() < kMovedBytesMax / 16) context_.log.Rewrite(shared_.shard, [] {});
+  if (EntryBytes() < kMovedBytesMax / 16) return context_.log.Rewrite(shared_.shard, [] {});
+  // A backup or a snapshot holds the entries, so the next rest tries again.
+  released_at_bytes_.reset();
 }
 
 void LogTrimmer::MaybeReclaimSpace() {

@@ -74,7 +74,10 @@ void SpaceReclaimer::BeginStep() {
     bulk_->Run(
         [state = std::move(state), pass]() mutable {
           // Damage is for the reads and writes to report, which rely on the rows.
-          if (!TakeStep(*state, *pass).ok()) pass->end = ReclaimResult::Kind::kPutOff;
+          const absl::Status step = TakeStep(*state, *pass);
+          if (!step.ok()) pass->end = ReclaimResult::Kind::kPutOff;
+          // Waiting does not help an engine that must be opened again.
+          if (absl::IsAborted(step)) pass->end = ReclaimResult::Kind::kInVain;
           state.reset();
         },
         [this, pass, is_first = !pass->before.has_value(), began = clock_.Now()] {

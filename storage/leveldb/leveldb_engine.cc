@@ -350,6 +350,10 @@ uint64_t LevelDBEngine::PartBytes() const {
 
 absl::StatusOr<SpaceUse> LevelDBEngine::MeasureSpace() const {
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
+  // A compaction has failed, and no other will run. kAborted tells the owner to ask Flush why.
+  if (const absl::Status writable = open->env->CheckWritable(); !writable.ok()) {
+    return absl::AbortedError(writable.message());
+  }
   measured_index_ = open->env->durability().written().index.value();
   const LevelDBEnv::RemovalPause pause(*open->env);
   FLOTILLA_ASSIGN_OR_RETURN(const ManifestContents contents, ReadTables(*open));
