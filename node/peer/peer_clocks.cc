@@ -87,7 +87,8 @@ PeerClocks::Verdict PeerClocks::Consult(const raft::Configuration& configuration
   const kv::MajorityTime time{.earliest_ms = raft::QuorumValue(configuration, earliest_of),
                               .latest_ms = ~complement};
   const bool agree = time.latest_ms <= time.earliest_ms + kClockAgreementMs;
-  return {.time = time, .is_final = agree || raft::IsQuorum(configuration, has_waited)};
+  return {
+      .time = time, .agree = agree, .is_final = agree || raft::IsQuorum(configuration, has_waited)};
 }
 
 }  // namespace flotilla::node

@@ -38,6 +38,10 @@ ReadReply ToReadReply(absl::StatusOr<kv::ReadResult> result, const Route& route,
   return {.error = {}, .result = *std::move(result), .lag = lag};
 }
 
+bool WaitsForSpace(const ReplicaShared& shared) {
+  return shared.applier.waits_for_space() || shared.context.log.Status().disk_full;
+}
+
 // A new replica, such as the child of a split, has had no outage.
 Duration OutageMax(const ReplicaShared& shared, bool is_new_child) {
   const bool is_new = !shared.applier.has_state() || is_new_child;
@@ -202,13 +206,18 @@ std::optional<kv::Elapsed> ReplicaRequests::ElapsedToLog(MonoTime now, WallTime 
   elapsed.majority = kv::MajorityTime{.latest_ms = verdict.time.latest_ms};
   if (context_.options.expiry_outage_max.has_value()) return elapsed;
   elapsed.outage_ms_max = 0;
-  if (!outage_.suspects_outage()) return elapsed;
   // Only this entry can count the outage: a later one would age the keys written in between, too.
   // Entries that are yet to be applied may set deadlines.
   const bool may_owe_tick = shared_.applied.term < shared_.core.term() || AwaitsFirstTick();
   if (!may_owe_tick) return elapsed;
-  if (!verdict.is_final) return std::nullopt;
+  if (!verdict.is_final) return outage_.suspects_outage() ? std::nullopt : std::optional(elapsed);
+  // Even without a suspicion: a process that was paused takes an old entry for a recent one.
   elapsed.majority = verdict.time;
+  if (!verdict.agree && outage_.suspects_outage()) {
+    context_.env.logger.Warning(
+        "clocks_disagree", {{"shard", shared_.shard},
+                            {"difference_ms", verdict.time.latest_ms - verdict.time.earliest_ms}});
+  }
   return elapsed;
 }
 
@@ -351,7 +360,7 @@ void ReplicaRequests::OnReadReady(const raft::ReadReady& ready) {
 
 void ReplicaRequests::ServeReads() {
   // Stale reads wait for the tick only while it is on its way. They must work without a majority.
-  if (AwaitsFirstTick() && shared_.HasLeader() && !shared_.applier.waits_for_space()) return;
+  if (AwaitsFirstTick() && shared_.HasLeader() && !WaitsForSpace(shared_)) return;
   while (reads_.executing() < kReadBatches) {
     std::optional<ReadBatch> batch = reads_.TakeReady(ReadableIndex());
     if (!batch.has_value()) return;

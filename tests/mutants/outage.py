@@ -32,9 +32,10 @@ MUTANTS = [
            "passed += MillisFrom(last.latest_ms, majority->earliest_ms);", EARLY),
     mutant("reads_overtake_the_outage", "A new leader serves reads before its first tick.",
            REQUESTS, "  if (AwaitsFirstTick() && shared_.HasLeader() && "
-           "!shared_.applier.waits_for_space()) return;\n"
+           "!WaitsForSpace(shared_)) return;\n"
            "  while (reads_.executing() < kReadBatches) {\n"
            "    std::optional<ReadBatch> batch = reads_.TakeReady(ReadableIndex());",
+           "  (void)WaitsForSpace(shared_);\n"
            "  while (reads_.executing() < kReadBatches) {\n"
            "    std::optional<ReadBatch> batch = reads_.TakeReady(shared_.applied.index);", LATE),
     mutant("third_clock_is_not_awaited", "One clock that is behind hides an outage.",

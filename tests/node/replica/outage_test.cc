@@ -97,6 +97,23 @@ TEST_F(Outage, NoReadSeesAKeyThatHasEndedWhileTheLeaderWaitsForAThirdClock) {
   ExpectCounted(3 - rig_->LeaderOf());
 }
 
+TEST_F(Outage, CountsAlthoughAPausedFollowerHasJustReceivedAnOldEntry) {
+  Found();
+  Put("ends", kHour - kSecond);
+  Put("stays", kHour + 30 * kSecond);
+  const uint64_t leader = rig_->LeaderOf();
+  const uint64_t paused = leader % 3 + 1;
+  const uint64_t third = paused % 3 + 1;
+  rig_->PowerOff(third);
+  rig_->machine(paused).executor().Stall(rig_->world().now() + kHour);
+  (void)rig_->Write(leader, {.operation = kv::Put{"late", "v"}}, kSecond / 10);
+  rig_->PowerOff(leader);
+  rig_->world().RunFor(kHour + kSecond);
+  // Only the paused node has the last entry, so it leads.
+  rig_->Start(third);
+  ExpectCounted(paused);
+}
+
 TEST_F(Outage, AStaleReadNeedsNoMajority) {
   Found();
   GoDown(kHour, kHour);
