@@ -7,7 +7,7 @@ makes the replacements in a copy of the tree.
 import dataclasses
 import importlib
 
-AREAS = ("election", "log", "commit", "reads", "membership", "snapshots", "sessions",
+AREAS = ("election", "log", "commit", "reads", "membership", "snapshots", "space", "sessions",
          "wal_recovery", "disk", "apply", "operations", "limits", "splits", "directory", "scans",
          "liveness", "callers", "client", "stops", "restarts", "losses", "promptness", "leftovers",
          "in_place", "rewrites", "sends", "expiry", "commands", "outage", "backup", "scrub",

@@ -89,6 +89,15 @@ class WatchedEngine : public storage::Engine {
   absl::StatusOr<std::string> Checkpoint(const std::string& folder) override {
     return engine_->Checkpoint(folder);
   }
+  absl::StatusOr<storage::SpaceUse> MeasureSpace() const override {
+    return engine_->MeasureSpace();
+  }
+  absl::StatusOr<storage::SpaceUse> MeasurePart(const std::string& from) const override {
+    return engine_->MeasurePart(from);
+  }
+  std::optional<std::string> ReclaimSpace(const std::string& from) override {
+    return engine_->ReclaimSpace(from);
+  }
   storage::EngineStats Stats() const override { return engine_->Stats(); }
 
  private:

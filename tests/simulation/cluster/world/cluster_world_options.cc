@@ -75,6 +75,8 @@ node::NodeOptions DrawNodeOptions(Random& random) {
   node.compact_log_entries = random.Between(1, 100);
   node.rest_after = DrawDelay(random, seconds(10));
   node.rest_flush_bytes = random.Between(1, 10'000);
+  node.reclaim_interval = 20 * node.tick;
+  node.reclaim_slack_bytes = 500 + node.rest_flush_bytes / 4;
   DrawSnapshotOptions(random, node);
   DrawLimits(random, node.limits);
   DrawSessionLimits(random, node.session_limits);

@@ -1,0 +1,18 @@
+"""The space of deleted and replaced rows, which must come back."""
+
+from mutants import mutant
+
+GARBAGE = ("bytes of garbage",)
+
+MUTANTS = [
+    mutant("followers_keep_garbage", "Only leaders reclaim space.",
+           "node/replica/log_trimmer.cc",
+           "  MaybeReclaimSpace();\n", "  if (shared_.IsLeader()) MaybeReclaimSpace();\n", GARBAGE),
+    mutant("garbage_waits_for_a_full_disk", "Space comes back only when the disk is nearly full.",
+           "node/state/space_reclaimer.cc",
+           "!pass.limit.is_urgent && !ExceedsLimit", "!pass.limit.is_urgent || !ExceedsLimit",
+           GARBAGE),
+    mutant("allowance_outlasts_the_writes", "What the last writes excused is never looked at.",
+           "node/state/space_watch.cc",
+           "is_pass_owed_ = written > 0;", "is_pass_owed_ = false;", GARBAGE),
+]
