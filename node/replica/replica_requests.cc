@@ -148,6 +148,7 @@ void ReplicaRequests::Queue(PendingWrite write) {
 
 void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
   PendingWrite write;
+  write.ends_entry = std::holds_alternative<kv::Reap>(operation);
   write.request.context.deadline = shared_.Now() + kCommandLimit;
   write.request.target = {.shard = shared_.shard, .version = 0, .forwarded = true};
   write.request.command = MakeBytes(kv::EncodeCommand({.operation = std::move(operation)}));

@@ -30,6 +30,8 @@ struct PendingWrite {
   RequestBudget::Permit permit = {};
   RetryState retry = {};
   Milestones milestones = {};
+  // It may spend the whole budget of its entry, which would get the commands behind it refused.
+  bool ends_entry = false;
 
   bool answered() const { return done == nullptr; }
   // Call once. Frees the permit before the callback, which may send another request.

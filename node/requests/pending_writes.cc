@@ -34,6 +34,7 @@ std::vector<PendingWrite> PendingWrites::TakeBatch(size_t max_bytes) {
     bytes += size;
     batch.push_back(std::move(waiting_.front()));
     waiting_.pop_front();
+    if (batch.back().ends_entry) break;
   }
   FLOTILLA_CHECK_LE(bytes, waiting_bytes_);
   waiting_bytes_ -= bytes;

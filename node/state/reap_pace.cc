@@ -12,8 +12,8 @@ constexpr uint64_t kFewestReapRows = 64;
 constexpr uint64_t kMostBacklogRows = 4096;
 // An entry holds about 100,000 of the smallest fields.
 constexpr uint64_t kMostReapRows = 256 << 10;
-// A page that finishes about a thousand hashes spends the budget of its entry, and the commands of
-// clients behind it are refused.
+// A page that finishes about a thousand hashes spends the whole budget of its entry, and delays
+// the commands of clients.
 constexpr uint64_t kManyHashes = 256;
 
 }  // namespace

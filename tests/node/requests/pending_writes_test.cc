@@ -48,6 +48,15 @@ TEST_F(PendingWritesTest, ABatchHoldsWhatFitsAndAtLeastOne) {
   EXPECT_EQ(writes_.waiting_bytes(), 0u);
 }
 
+TEST_F(PendingWritesTest, NothingFollowsAWriteThatEndsItsEntry) {
+  Add('a');
+  writes_.Add(
+      {.request = {.command = MakeBytes("reap")}, .done = [](WriteReply) {}, .ends_entry = true});
+  Add('b');
+  EXPECT_EQ(writes_.TakeBatch(1 << 20).size(), 2u);
+  EXPECT_EQ(writes_.TakeBatch(1 << 20).size(), 1u);
+}
+
 TEST_F(PendingWritesTest, AReturnedBatchKeepsItsPlace) {
   Add('a');
   Add('b');
