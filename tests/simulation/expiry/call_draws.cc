@@ -168,6 +168,16 @@ KeyCall CallDraws::MassExpiry(const Groups& groups) {
   return std::move(call_);
 }
 
+KeyCall CallDraws::Renewal(const Groups& groups) {
+  Connect(*groups[0], kMembers);
+  const std::string ttl_ms = std::to_string(CommandDraws::kTtlMax.count());
+  for (JudgedGroup* group : groups) {
+    call_.Add(*group, {"pttl", group->keys[0]});
+    if (mood_.may_write) call_.Add(*group, {"set", group->keys[0], "1", "px", ttl_ms});
+  }
+  return std::move(call_);
+}
+
 // A walk is not atomic, so it says little about a group that a write may yet change.
 void CallDraws::AskFor(JudgedGroup& group, const KeyWords& words) {
   if (group.IsAtRest()) return call_.AddToStep(group, words);

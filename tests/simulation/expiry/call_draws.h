@@ -37,6 +37,8 @@ class CallDraws {
   KeyCall Values(const Groups& groups);
   // Gives many keys the same short life, and a few a longer one.
   KeyCall MassExpiry(const Groups& groups);
+  // Reads the TTLs of up to eight keys, and gives them the longest one again.
+  KeyCall Renewal(const Groups& groups);
   // `groups` has all keys that begin with the prefix.
   KeyCall Listing(const Groups& groups, const std::string& prefix);
   // `groups` has all keys.

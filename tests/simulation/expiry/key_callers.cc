@@ -163,7 +163,7 @@ void KeyCallers::BeginRound(Caller& caller) {
       group = &AddGroupOfThree(caller);
   }
   if (caller.hurried_rounds > 0) return BeginRoundOnGroup(caller);
-  if (BeginRoundOnCrowd(caller)) return;
+  if (BeginRoundOnLeases(caller) || BeginRoundOnCrowd(caller)) return;
   const uint64_t choice = random_.Below(50);
   if (choice == 0) {
     Launch(caller, {}, false,
@@ -195,6 +195,21 @@ bool KeyCallers::BeginRoundOnAllKeys(Caller& caller) {
   }
   if (run_.world.now() > holder_gives_up_) holder_ = nullptr;
   BeginRoundSoon(caller);
+  return true;
+}
+
+// The other runs leave shards without any deadline.
+bool KeyCallers::BeginRoundOnLeases(Caller& caller) {
+  constexpr size_t kLeases = 8;
+  if (!leads_from_snapshots_ || &caller != &callers_.back() || run_.world.now() < caller.leases_due)
+    return false;
+  caller.leases_due = run_.world.now() + milliseconds(1500);
+  std::erase_if(caller.leases, [](const JudgedGroup* group) { return !group->IsAtRest(); });
+  while (caller.leases.size() < kLeases) {
+    const std::string key = absl::StrCat(caller.prefix, "{", groups_.size(), "}0");
+    caller.leases.push_back(&AddGroup(caller, {key}));
+  }
+  Launch(caller, {}, true, [&caller](CallDraws&& draws) { return draws.Renewal(caller.leases); });
   return true;
 }
 

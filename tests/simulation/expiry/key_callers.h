@@ -52,6 +52,9 @@ class KeyCallers {
     Groups in_use;
     Groups crowd;  // of single keys, which it writes and reads all at once
     int crowd_calls_left = 0;
+    // Single keys in several shards that never run out, so every gain of a shard's clock shows.
+    Groups leases;
+    Duration leases_due{};
     // So many rounds follow each other at once, on the first group in use.
     int hurried_rounds = 0;
     std::list<KeyCall> round;
@@ -67,6 +70,7 @@ class KeyCallers {
   void BeginRoundSoon(Caller& caller);
   void BeginRound(Caller& caller);
   bool BeginRoundOnAllKeys(Caller& caller);
+  bool BeginRoundOnLeases(Caller& caller);
   bool BeginRoundOnCrowd(Caller& caller);
   void BeginRoundOnGroup(Caller& caller);
   void BeginLastRound(Caller& caller);
