@@ -142,23 +142,27 @@ def test_without_a_majority_even_readonly_ends(make_cluster: Callable[..., GrpcC
     assert wire("set", "k", 2).startswith(b"-CLUSTERDOWN")
 
 
+@pytest.mark.parametrize("flags, counted", [((), 24 * HOUR), (("--expiry.max-outage=1m",), 60)])
 def test_deadlines_ignore_the_wall_clock_and_survive_a_restart(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
-    cluster, clocks = make_cluster(1), WallClocks(tmp_path)
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, flags: tuple[str, ...],
+        counted: int) -> None:
+    cluster, clocks = make_cluster(1, flags), WallClocks(tmp_path)
     (node,), (port,) = cluster.nodes, add_redis_ports(cluster)
     environment = clocks.environment(node)
     wait_until(node.start(env=environment).is_ready, "it serves")
     wire = Wire(port)
-    wire("set", "long", 1, "ex", 1000)
+    wire("set", "long", 1, "ex", counted + 940)
     for jump in 5 * HOUR, -5 * HOUR:
         sent = time.monotonic()
         wire("set", "short", 1, "px", 500)
         clocks.set(node, jump)
         wait_until(lambda: wire("exists", "short") == b":0\r\n", "it expires")
         assert time.monotonic() - sent >= 0.5
+    clocks.set(node, 0)
+    wire("set", "{long}other", 0)  # the outage counts from the last entry of that shard
     node.kill()
     clocks.set(node, 24 * HOUR)
     wait_until(node.start(env=environment).is_ready, "it serves again")
     wire = Wire(port)
     wire("set", "other", 1)
-    assert 880 < int(wire("ttl", "long")[1:]) <= 940, "the outage counts as one minute"
+    assert 880 < int(wire("ttl", "long")[1:]) <= 940, "the outage counts once, up to its limit"
