@@ -149,12 +149,14 @@ TEST(MapEngine, OneSeedIsOneLife) {
 MapState SampleMapState() { return {.applied = LogIndex(7), .rows = {{"a", "1"}, {"b", ""}}}; }
 
 TEST(MapState, TheFormatIsTheGoldenOne) {
-  const std::string golden = tests::ReadGoldenFile("map_state.hex");
-  EXPECT_EQ(tests::ToHex(EncodeMapState(SampleMapState())), tests::ToHex(golden));
-  const auto decoded = DecodeMapState(golden);
-  ASSERT_TRUE(decoded.ok()) << decoded.status();
-  EXPECT_EQ(decoded->applied, LogIndex(7));
-  EXPECT_EQ(decoded->rows, SampleMapState().rows);
+  EXPECT_EQ(tests::ToHex(EncodeMapState(SampleMapState())),
+            tests::ToHex(tests::ReadGoldenFile("map_state_2.hex")));
+  for (const char* name : {"map_state.hex", "map_state_2.hex"}) {
+    const auto decoded = DecodeMapState(tests::ReadGoldenFile(name));
+    ASSERT_TRUE(decoded.ok()) << decoded.status();
+    EXPECT_EQ(decoded->applied, LogIndex(7));
+    EXPECT_EQ(decoded->rows, SampleMapState().rows);
+  }
 }
 
 TEST(MapState, WhatAFailedSyncLeftInMemoryIsNotReliedOn) {

@@ -38,7 +38,10 @@ absl::StatusOr<uint64_t> DecodeNote(std::string_view note) {
 }
 
 // All files that end in their plain CRC have the same CRC, by which a backup tells files apart.
-uint32_t ChecksumOf(std::string_view body) { return Crc32c(body) * 0x9e3779b1U; }
+uint32_t ChecksumOf(std::string_view body) {
+  const bool is_version_1 = body.size() > 1 && body[1] == 1;
+  return is_version_1 ? Crc32c(body) : Crc32c(body) * 0x9e3779b1U;
+}
 
 absl::Status Gone(const std::string& folder) {
   return absl::DataLossError(folder + ": a state that was durable is gone");
@@ -48,7 +51,7 @@ absl::Status Gone(const std::string& folder) {
 
 std::string EncodeMapState(const MapState& state) {
   std::string out;
-  PutFormatHeader(out, kMapStateKind, 1);
+  PutFormatHeader(out, kMapStateKind, 2);
   PutFixed64(out, state.applied.value());
   PutVarint(out, state.rows.size());
   for (const auto& [key, value] : state.rows) {
@@ -70,7 +73,7 @@ absl::StatusOr<MapState> DecodeMapState(std::string_view bytes) {
     return absl::DataLossError("map state has a wrong checksum");
   }
   Decoder in(body);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kMapStateKind, 1, "map state"));
+  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kMapStateKind, 2, "map state"));
   MapState state;
   state.applied = LogIndex(in.Fixed64());
   for (uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
