@@ -216,7 +216,7 @@ TEST_F(SimDiskTest, AFailedReadIsAnIoErrorOnce) {
 TEST_F(SimDiskTest, AFailedWriteMayHaveWrittenAPart) {
   const auto file = OpenFile(disk_, "f");
   std::set<uint64_t> sizes;
-  for (int i = 0; i < 50; ++i) {
+  for (int i = 0; i < 200; ++i) {
     ASSERT_TRUE(file->Truncate(0).ok());
     disk_.FailNextWrite();
     EXPECT_EQ(file->Write(0, "abcd").code(), absl::StatusCode::kDataLoss);
