@@ -64,6 +64,7 @@ inline constexpr RegressionSeed kExpiryRegressions[] = {
 inline constexpr RegressionSeed kBackupRegressions[] = {
     {698, "a point reused a table whose name a killed backup had not synced"},
     {1357, "a power cut left a new folder without the name that marks it as a backup"},
+    {200, "the judge took a deposed leader's log for a prefix of the writes"},
 };
 
 inline constexpr RegressionSeed kUsersRegressions[] = {

@@ -120,6 +120,8 @@ class RecoveryDrill {
       record.Mark("recovery.time_promised");
       bounds.has_acknowledged_before = cluster_.WhenWas(shard.from.committed_time);
     }
+    bounds.may_have_gaps =
+        shard.fate == Fate::kRevived && !shard.lacks_nothing && shard.from.commands_beyond > 0;
     if (shard.fate == Fate::kRevived && shard.from.descriptor.shard != shard.descriptor.shard) {
       record.Mark("recovery.from_parent");
     }

@@ -90,9 +90,11 @@ void CheckServedKeys(FaultyCluster& cluster, WriteLedger& ledger,
     std::optional<FoundKey> found;
     const auto read = [&] { return (found = ReadServedKey(cluster, key)).has_value(); };
     if (!cluster.Repeat(key + " cannot be read, or does not expire", read)) return;
-    const std::string wrong = ledger.Judge(key, *found, bounds_of(key));
+    const CopyBounds bounds = bounds_of(key);
+    const std::string wrong = ledger.Judge(key, *found, bounds);
     if (!wrong.empty()) return cluster.record().Fail(wrong);
-    if (WriteLedger::IsCounter(key) && found->contents.exists()) {
+    // After a gap, a counter's value does not tell which write was its last.
+    if (WriteLedger::IsCounter(key) && found->contents.exists() && !bounds.may_have_gaps) {
       CheckRetry(cluster, ledger, key, *found->contents.value);
     }
     const uint64_t highest = ledger.HighestVersion(key);

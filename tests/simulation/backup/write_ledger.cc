@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/decimal.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::simulation {
@@ -56,6 +57,22 @@ void DrawHashWrite(const std::string& key, const std::string& number, Random& ra
 bool CanLeave(const LedgerWrite& write, const FoundKey& found) {
   if (!found.contents.exists()) return !write.after.exists() || write.ttl == WriteLedger::kShortTtl;
   return found.contents == write.after && (found.expire_unix_ms != 0) == (write.ttl.count() > 0);
+}
+
+// Each field of a hash must be from a write that set it, and none later than the one in "last".
+bool CanLeaveWithGaps(const std::vector<LedgerWrite>& writes, size_t least, const FoundKey& found) {
+  const auto& fields = found.contents.fields;
+  const auto number_of = [](const std::string& value) {
+    return static_cast<size_t>(ParseDecimal(value).value_or(0));
+  };
+  const size_t last = fields.contains("last") ? number_of(fields.at("last")) : 0;
+  if (last <= least + 1 || last > writes.size()) return false;
+  return std::ranges::all_of(fields, [&](const auto& field) {
+    const size_t number = number_of(field.second);
+    if (number == 0 || number > last) return false;
+    const auto& written = writes[number - 1].after.fields;
+    return written.contains(field.first) && written.at(field.first) == field.second;
+  });
 }
 
 std::string DescribeFound(const FoundKey& found) {
@@ -137,6 +154,7 @@ std::string WriteLedger::Judge(const std::string& key, const FoundKey& found,
     return false;
   };
   if (fits(least, most)) return bounds.has_only_applied ? JudgeRow(key, found) : "";
+  if (bounds.may_have_gaps && CanLeaveWithGaps(writes, least, found)) return "";
   const char* verdict = "wrong contents";
   if (fits(most, writes.size())) verdict = "write from the future";
   if (fits(0, least)) verdict = "lost write";

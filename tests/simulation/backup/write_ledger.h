@@ -43,6 +43,8 @@ struct CopyBounds {
   Duration lacks_sent_after;
   // A recovery may keep another attempt of a write than the one that had been applied.
   bool has_only_applied = true;
+  // A deposed leader's log may end in a write that was sent after others which it lacks.
+  bool may_have_gaps = false;
 };
 
 class WriteLedger {
