@@ -320,7 +320,8 @@ void GroupCommitLog::FinishRewrite(Rewrites::Ready rewrite,
                                    absl::StatusOr<std::vector<raft::Entry>> read) {
   if (writer_.stopped() || !rewrites_.IsCurrent(rewrite)) return;
   LogGroup& group = groups_.at(rewrite.group);
-  if (read.ok()) {
+  const bool was_read = read.ok();
+  if (was_read) {
     const std::vector<raft::Entry> entries = rewrites_.Merge(rewrite, *std::move(read), group);
     WriteRewrite(rewrite.group, entries, group, writer_.queue());
     WantCensus();
@@ -331,7 +332,7 @@ void GroupCommitLog::FinishRewrite(Rewrites::Ready rewrite,
   }
   for (Task& durable : rewrites_.Finish(rewrite.group)) {
     // A batch for each failed try would make the log grow by itself.
-    if (read.ok()) {
+    if (was_read) {
       writer_.AddSynced(std::move(durable), 0);
     } else {
       writer_.AddUnsynced(std::move(durable));

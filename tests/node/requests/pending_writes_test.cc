@@ -50,8 +50,9 @@ TEST_F(PendingWritesTest, ABatchHoldsWhatFitsAndAtLeastOne) {
 
 TEST_F(PendingWritesTest, NothingFollowsAWriteThatEndsItsEntry) {
   Add('a');
-  writes_.Add(
-      {.request = {.command = MakeBytes("reap")}, .done = [](WriteReply) {}, .ends_entry = true});
+  writes_.Add({.request = {.command = MakeBytes("reap")},
+               .done = [](const WriteReply&) {},
+               .ends_entry = true});
   Add('b');
   EXPECT_EQ(writes_.TakeBatch(1 << 20).size(), 2u);
   EXPECT_EQ(writes_.TakeBatch(1 << 20).size(), 1u);
