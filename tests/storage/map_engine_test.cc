@@ -150,8 +150,8 @@ MapState SampleMapState() { return {.applied = LogIndex(7), .rows = {{"a", "1"},
 
 TEST(MapState, TheFormatIsTheGoldenOne) {
   EXPECT_EQ(tests::ToHex(EncodeMapState(SampleMapState())),
-            tests::ToHex(tests::ReadGoldenFile("map_state_2.hex")));
-  for (const char* name : {"map_state.hex", "map_state_2.hex"}) {
+            tests::ToHex(tests::ReadGoldenFile("map/map_state_2.hex")));
+  for (const char* name : {"map_state.hex", "map/map_state_2.hex"}) {
     const auto decoded = DecodeMapState(tests::ReadGoldenFile(name));
     ASSERT_TRUE(decoded.ok()) << decoded.status();
     EXPECT_EQ(decoded->applied, LogIndex(7));
