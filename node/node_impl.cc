@@ -40,24 +40,6 @@ Hello HelloOf(const NodeOptions& options, const DataFolder& folder) {
   return hello;
 }
 
-// A node that stands in for an older release refuses the folders that the release cannot decode.
-absl::Status CheckIsSupported(const Identity& identity, const NodeOptions& options) {
-  if (identity.cluster_version <= options.supported_version) return absl::OkStatus();
-  return absl::UnimplementedError("the data folder is at cluster version " +
-                                  std::to_string(identity.cluster_version) +
-                                  "; start this node with a newer release");
-}
-
-// Opening the folder may repair the copy of its IDENTITY, which that release would leave alone.
-absl::Status CheckIsSupportedBeforeOpening(Disk& disk, const NodeOptions& options) {
-  if (options.supported_version == kv::kNewestClusterVersion) return absl::OkStatus();
-  const absl::StatusOr<std::string> bytes =
-      ReadWholeFile(disk, JoinPath(options.data_folder, "IDENTITY"));
-  if (!bytes.ok()) return absl::IsNotFound(bytes.status()) ? absl::OkStatus() : bytes.status();
-  const absl::StatusOr<Identity> identity = DecodeIdentity(*bytes);
-  return identity.ok() ? CheckIsSupported(*identity, options) : absl::OkStatus();
-}
-
 absl::Status NoReplicaOf(ShardId shard) {
   return absl::NotFoundError("this node has no replica of shard " + ToString(shard));
 }
@@ -86,10 +68,9 @@ NodeImpl::NodeImpl(NodeOptions options, NodeEnvironment env)
 NodeImpl::~NodeImpl() { env_.executor.Cancel(tick_timer_); }
 
 absl::Status NodeImpl::Open() {
-  FLOTILLA_RETURN_IF_ERROR(CheckIsSupportedBeforeOpening(env_.disk, options_));
   FLOTILLA_ASSIGN_OR_RETURN(
-      folder_, DataFolder::Open(env_.disk, options_.data_folder, options_.node, random_));
-  FLOTILLA_RETURN_IF_ERROR(CheckIsSupported(folder_->identity(), options_));
+      folder_, DataFolder::Open(env_.disk, options_.data_folder, options_.node, random_,
+                                options_.supported_version));
   FLOTILLA_RETURN_IF_ERROR(CheckNoRecoveryIsPending(env_.disk, options_.data_folder));
   FLOTILLA_RETURN_IF_ERROR(folder_->CheckLogIsThere());
   options_.log.folder = folder_->LogPath();

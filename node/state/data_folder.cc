@@ -69,18 +69,40 @@ absl::StatusOr<Identity> Format(Disk& disk, const std::string& path, NodeId node
   return identity;
 }
 
-absl::StatusOr<Identity> ReadIdentity(Disk& disk, const std::string& file) {
+absl::StatusOr<Identity> DecodeIdentityUpTo(uint32_t version, std::string_view bytes) {
+  // Every version ends with a checksum. Check it first, so that a corrupt version byte is not
+  // mistaken for a newer format.
+  if (bytes.size() < 4 ||
+      LoadFixed32(bytes.data() + bytes.size() - 4) != Crc32c(bytes.substr(0, bytes.size() - 4))) {
+    return absl::DataLossError("IDENTITY is damaged: checksum mismatch");
+  }
+  Decoder in(bytes.substr(0, bytes.size() - 4));
+  FormatHeader header;
+  FLOTILLA_RETURN_IF_ERROR(
+      ReadFormatHeader(in, kIdentityKind, static_cast<uint8_t>(version), "IDENTITY", &header));
+  Identity identity;
+  identity.cluster_version = header.version;
+  identity.node = NodeId(in.Fixed64());
+  identity.incarnation = Incarnation(in.Fixed64());
+  identity.cluster = ClusterId(in.Fixed64());
+  identity.plan = TakeFoundingPlan(in);
+  identity.founders = DecodeAddresses(in);
+  FLOTILLA_RETURN_IF_ERROR(in.Finish("IDENTITY"));
+  return identity;
+}
+
+absl::StatusOr<Identity> ReadIdentity(Disk& disk, const std::string& file, uint32_t version) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(disk, file));
-  return DecodeIdentity(bytes);
+  return DecodeIdentityUpTo(version, bytes);
 }
 
 // Restores either file from the other. A failed restore, such as on a full disk, is ignored.
-absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path) {
+absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path, uint32_t version) {
   const std::string file = JoinPath(path, kIdentityFile);
   const std::string copy_file = JoinPath(path, kIdentityCopyFile);
-  absl::StatusOr<Identity> identity = ReadIdentity(disk, file);
+  absl::StatusOr<Identity> identity = ReadIdentity(disk, file, version);
   if (!identity.ok() && !absl::IsDataLoss(identity.status())) return identity;
-  const absl::StatusOr<Identity> copy = ReadIdentity(disk, copy_file);
+  const absl::StatusOr<Identity> copy = ReadIdentity(disk, copy_file, version);
   if (identity.ok()) {
     const std::string bytes = EncodeIdentity(*identity);
     if (!copy.ok() || EncodeIdentity(*copy) != bytes) {
@@ -123,25 +145,7 @@ std::string EncodeIdentity(const Identity& identity) {
 }
 
 absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
-  // Every version ends with a checksum. Check it first, so that a corrupt version byte is not
-  // mistaken for a newer format.
-  if (bytes.size() < 4 ||
-      LoadFixed32(bytes.data() + bytes.size() - 4) != Crc32c(bytes.substr(0, bytes.size() - 4))) {
-    return absl::DataLossError("IDENTITY is damaged: checksum mismatch");
-  }
-  Decoder in(bytes.substr(0, bytes.size() - 4));
-  FormatHeader header;
-  FLOTILLA_RETURN_IF_ERROR(
-      ReadFormatHeader(in, kIdentityKind, kv::kNewestClusterVersion, "IDENTITY", &header));
-  Identity identity;
-  identity.cluster_version = header.version;
-  identity.node = NodeId(in.Fixed64());
-  identity.incarnation = Incarnation(in.Fixed64());
-  identity.cluster = ClusterId(in.Fixed64());
-  identity.plan = TakeFoundingPlan(in);
-  identity.founders = DecodeAddresses(in);
-  FLOTILLA_RETURN_IF_ERROR(in.Finish("IDENTITY"));
-  return identity;
+  return DecodeIdentityUpTo(kv::kNewestClusterVersion, bytes);
 }
 
 DataFolder::DataFolder(Disk& disk, std::string path, std::unique_ptr<FileLock> lock,
@@ -149,7 +153,8 @@ DataFolder::DataFolder(Disk& disk, std::string path, std::unique_ptr<FileLock> l
     : disk_(disk), path_(std::move(path)), lock_(std::move(lock)), identity_(std::move(identity)) {}
 
 absl::StatusOr<std::unique_ptr<DataFolder>> DataFolder::Open(Disk& disk, const std::string& path,
-                                                             NodeId node, Random& random) {
+                                                             NodeId node, Random& random,
+                                                             uint32_t supported_version) {
   FLOTILLA_RETURN_IF_ERROR(Annotate(disk.CreateFolder(path), "cannot create the data folder"));
   auto lock = disk.Lock(JoinPath(path, kLockFile));
   if (!lock.ok()) return Annotate(lock.status(), "cannot lock data folder " + path);
@@ -158,7 +163,7 @@ absl::StatusOr<std::unique_ptr<DataFolder>> DataFolder::Open(Disk& disk, const s
   FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk.Exists(file));
   Identity identity;
   if (exists) {
-    FLOTILLA_ASSIGN_OR_RETURN(identity, ReadEitherIdentity(disk, path));
+    FLOTILLA_ASSIGN_OR_RETURN(identity, ReadEitherIdentity(disk, path, supported_version));
   } else {
     FLOTILLA_ASSIGN_OR_RETURN(identity, Format(disk, path, node, random));
   }

@@ -16,6 +16,7 @@
 #include "base/disk.h"
 #include "base/ids.h"
 #include "base/random.h"
+#include "kv/cluster_version.h"
 #include "node/api/peer_transport.h"
 
 namespace flotilla::node {
@@ -40,9 +41,10 @@ class DataFolder {
   // becomes `node`'s, under a fresh incarnation. Blocking.
   //
   // Errors, nothing changed: kFailedPrecondition (in use; another node's; not empty and without an
-  // IDENTITY), kUnimplemented (another format), kDataLoss, and as of the disk.
-  static absl::StatusOr<std::unique_ptr<DataFolder>> Open(Disk& disk, const std::string& path,
-                                                          NodeId node, Random& random);
+  // IDENTITY), kUnimplemented (a format beyond `supported_version`), kDataLoss, and as of the disk.
+  static absl::StatusOr<std::unique_ptr<DataFolder>> Open(
+      Disk& disk, const std::string& path, NodeId node, Random& random,
+      uint32_t supported_version = kv::kNewestClusterVersion);
 
   const Identity& identity() const { return identity_; }
   // Durable on return. Blocking: called when the node joins, and when the version rises.
