@@ -191,6 +191,7 @@ flotilla_library(simulation_worlds
     cluster/world/convergence_check.h
     cluster/world/core_healer.h
     cluster/world/direct_callers.h
+    cluster/world/durable_log.h
     cluster/world/inspecting_runner.h
     cluster/world/known_shards.h
     cluster/world/leftover_check.h

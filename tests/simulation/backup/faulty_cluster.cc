@@ -80,24 +80,9 @@ FaultyCluster::~FaultyCluster() {
 }
 
 void FaultyCluster::AddFaults(Duration far_jump_interval) {
-  run_.nemesis = std::make_unique<Nemesis>(
-      Nemesis::World{
-          .world = run_.world,
-          .network = run_.network,
-          .machines = run_.host->machines(),
-          .faults = run_.faults,
-          .record = run_.record,
-          .restart = [this](NodeIndex node) { supervisor_.Restart(node); },
-          .leaders = [this] { return shards_.Leaders(); },
-          .stop = [this](NodeIndex node, Duration limit) { run_.host->StopInOrder(node, limit); }},
-      run_.options.nemesis);
-  // The runner asks the atlas about damage. This one does none.
-  run_.atlas = std::make_unique<FaultAtlas>(FaultAtlas::World{.world = run_.world,
-                                                              .machines = run_.host->machines(),
-                                                              .nemesis = *run_.nemesis,
-                                                              .faults = run_.faults,
-                                                              .record = run_.record},
-                                            FaultAtlasOptions());
+  run_.MakeNemesis(
+      run_.options.nemesis, [this](NodeIndex node) { supervisor_.Restart(node); },
+      [this] { return shards_.Leaders(); });
   run_.faults.Add("split", run_.options.split_interval, [this](Random&) {
     if (run_.faults.Begin("split")) splitter_.SplitSomeShard();
   });

@@ -284,15 +284,7 @@ uint64_t ClusterWorld::Acknowledged() const {
 }
 
 RunResult ClusterWorld::Result() const {
-  return {.seed = run_.world.seed(),
-          .failure = run_.record.failure(),
-          .hash = run_.world.hash(),
-          .events = run_.world.events(),
-          .faults = run_.faults.count(),
-          .virtual_time = run_.world.now(),
-          .ops = run_.history.calls().size(),
-          .acked = Acknowledged(),
-          .marks = run_.record.marks()};
+  return run_.Result(run_.history.calls().size(), Acknowledged());
 }
 
 RunResult RunClusterWorld(const RunRequest& request) {

@@ -61,21 +61,7 @@ void HealingCluster::MakeHost(ClusterHost::Events events) {
 void HealingCluster::MakeFaults() {
   const SimMachines& machines = run_.host->machines();
   const auto restart = [this](NodeIndex node) { supervisor_.Restart(node); };
-  run_.nemesis = std::make_unique<Nemesis>(
-      Nemesis::World{
-          .world = run_.world,
-          .network = run_.network,
-          .machines = machines,
-          .faults = run_.faults,
-          .record = run_.record,
-          .restart = restart,
-          .leaders = [this] { return shards_.Leaders(); },
-          .stop = [this](NodeIndex node, Duration limit) { run_.host->StopInOrder(node, limit); }},
-      run_.options.nemesis);
-  // The runner asks the atlas about damage. This one does none.
-  run_.atlas = std::make_unique<FaultAtlas>(
-      FaultAtlas::World{run_.world, machines, *run_.nemesis, run_.faults, run_.record},
-      FaultAtlasOptions());
+  run_.MakeNemesis(run_.options.nemesis, restart, [this] { return shards_.Leaders(); });
   run_.crash_at_line = std::make_unique<CrashAtLine>(
       CrashAtLine::World{run_.world, machines, *run_.nemesis, run_.faults, run_.record},
       run_.options.crash_at_line);
@@ -162,15 +148,7 @@ bool HealingCluster::HasFailedReplica(NodeIndex node) const {
 
 RunResult HealingCluster::Finish(uint64_t calls, uint64_t acknowledged) {
   for (const auto& machine : run_.host->machines()) machine->Kill();
-  return {.seed = run_.world.seed(),
-          .failure = run_.record.failure(),
-          .hash = run_.world.hash(),
-          .events = run_.world.events(),
-          .faults = run_.faults.count(),
-          .virtual_time = run_.world.now(),
-          .ops = calls,
-          .acked = acknowledged,
-          .marks = run_.record.marks()};
+  return run_.Result(calls, acknowledged);
 }
 
 void HealingCluster::Repeat(Duration interval, const std::function<void()>& act) {

@@ -155,24 +155,9 @@ ExpiryWorld::ExpiryWorld(const RunRequest& request)
       ClusterHostOptions{
           .machine = options.machine, .node = options.node, .engine = options.engine},
       ClusterHost::Events{.died = died, .stopped = stopped, .logged = logged});
-  run_.nemesis = std::make_unique<Nemesis>(
-      Nemesis::World{
-          .world = run_.world,
-          .network = run_.network,
-          .machines = run_.host->machines(),
-          .faults = run_.faults,
-          .record = run_.record,
-          .restart = [this](NodeIndex node) { supervisor_.Restart(node); },
-          .leaders = [this] { return shards_.Leaders(); },
-          .stop = [this](NodeIndex node, Duration limit) { run_.host->StopInOrder(node, limit); }},
-      OptionsOfNemesis(options));
-  // The runner asks the atlas about damage. This one does none.
-  run_.atlas = std::make_unique<FaultAtlas>(FaultAtlas::World{.world = run_.world,
-                                                              .machines = run_.host->machines(),
-                                                              .nemesis = *run_.nemesis,
-                                                              .faults = run_.faults,
-                                                              .record = run_.record},
-                                            FaultAtlasOptions());
+  run_.MakeNemesis(
+      OptionsOfNemesis(options), [this](NodeIndex node) { supervisor_.Restart(node); },
+      [this] { return shards_.Leaders(); });
   AddChange("split", options.split_interval, [this] { splitter_.SplitSomeShard(); });
   AddChange("hand-over", options.transfer_interval, [this] { member_changer_.OneTransfer(); });
   if (time_.GoesByMajority()) {
@@ -195,15 +180,7 @@ RunResult ExpiryWorld::Run() {
   Await([this] { return callers_.HaveFinished() ? "" : "liveness: a caller gets no answer"; });
   // The processes end while the callers still exist.
   for (const auto& machine : run_.host->machines()) machine->Kill();
-  return {.seed = run_.world.seed(),
-          .failure = run_.record.failure(),
-          .hash = run_.world.hash(),
-          .events = run_.world.events(),
-          .faults = run_.faults.count(),
-          .virtual_time = run_.world.now(),
-          .ops = callers_.commands(),
-          .acked = callers_.acknowledged(),
-          .marks = run_.record.marks()};
+  return run_.Result(callers_.commands(), callers_.acknowledged());
 }
 
 void ExpiryWorld::Await(const std::function<std::string()>& lack) {

@@ -135,24 +135,9 @@ std::vector<uint64_t> DamageWorld::Settled::Ids() const {
 DamageWorld::DamageWorld(const RunRequest& request)
     : run_(request.seed, DrawDamageOptions(request), request.trace) {
   run_.host = MakeHost();
-  run_.nemesis = std::make_unique<Nemesis>(
-      Nemesis::World{
-          .world = run_.world,
-          .network = run_.network,
-          .machines = run_.host->machines(),
-          .faults = run_.faults,
-          .record = run_.record,
-          .restart = [this](NodeIndex node) { supervisor_.Restart(node); },
-          .leaders = [this] { return shards_.Leaders(); },
-          .stop = [this](NodeIndex node, Duration limit) { run_.host->StopInOrder(node, limit); }},
-      run_.options.nemesis);
-  // HasBadDisk asks the atlas about damage. This one does none.
-  run_.atlas = std::make_unique<FaultAtlas>(FaultAtlas::World{.world = run_.world,
-                                                              .machines = run_.host->machines(),
-                                                              .nemesis = *run_.nemesis,
-                                                              .faults = run_.faults,
-                                                              .record = run_.record},
-                                            FaultAtlasOptions());
+  run_.MakeNemesis(
+      run_.options.nemesis, [this](NodeIndex node) { supervisor_.Restart(node); },
+      [this] { return shards_.Leaders(); });
   AddFault("damage", run_.options.safety_time / 2, &DamageWorld::DamageAny);
   AddFault("move", run_.options.membership_interval, &DamageWorld::Move);
   AddFault("split", run_.options.safety_time / 3, &DamageWorld::Split);
@@ -200,15 +185,7 @@ RunResult DamageWorld::Run() {
   if (damage_.WasDamageCopied()) run_.record.Mark("scrub.damage_copied");
   // The processes end while all that they call still exists.
   for (const auto& machine : run_.host->machines()) machine->Kill();
-  return {.seed = run_.world.seed(),
-          .failure = run_.record.failure(),
-          .hash = run_.world.hash(),
-          .events = run_.world.events(),
-          .faults = run_.faults.count(),
-          .virtual_time = run_.world.now(),
-          .ops = writes_,
-          .acked = acknowledged_,
-          .marks = run_.record.marks()};
+  return run_.Result(writes_, acknowledged_);
 }
 
 void DamageWorld::RunFor(Duration time) {

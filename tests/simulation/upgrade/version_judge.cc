@@ -8,7 +8,7 @@
 #include "kv/cluster_version.h"
 #include "node/state/data_folder.h"
 #include "storage/wal/log_dump.h"
-#include "storage/wal/log_recovery.h"
+#include "tests/simulation/cluster/world/durable_log.h"
 #include "tests/simulation/upgrade/released_formats.h"
 
 namespace flotilla::simulation {
@@ -18,12 +18,6 @@ namespace {
 uint32_t VersionOfFolder(const SimDisk& disk) {
   const auto identity = node::DecodeIdentity(disk.Peek("/data/IDENTITY"));
   return identity.ok() ? identity->cluster_version : 1;
-}
-
-std::unique_ptr<SimDisk> DurablePartOf(const SimDisk& disk) {
-  std::unique_ptr<SimDisk> durable = disk.CloneAfterCrash(0, CrashModel::LoseAllUnsynced());
-  durable->SetOptions({});
-  return durable;
 }
 
 }  // namespace
@@ -192,12 +186,7 @@ void VersionJudge::CheckLogHasNoCensus(NodeIndex node) {
 }
 
 void VersionJudge::CheckLogHasNoDescent(NodeIndex node) {
-  const std::unique_ptr<SimDisk> durable = DurablePartOf(run_.host->machine(node).disk());
-  const auto identity = node::DecodeIdentity(durable->Peek("/data/IDENTITY"));
-  if (!identity.ok()) return;
-  const auto log = storage::ReadLog(
-      {.folder = "/data/log", .node = identity->node, .incarnation = identity->incarnation},
-      *durable);
+  const auto log = ReadDurableLog(run_.host->machine(node).disk());
   if (!log.ok()) return;
   for (const storage::RecoveredGroup& group : log->recovery.groups) {
     if (!group.descent.empty()) Fail(node, "stores a descent before version 3");

@@ -20,6 +20,36 @@ ClusterRun::ClusterRun(uint64_t seed, const ClusterWorldOptions& run_options, st
              .record = record,
              .now = [this](NodeIndex node) { return host->machine(node).clock().Now(); }}) {}
 
+void ClusterRun::MakeNemesis(const NemesisOptions& nemesis_options,
+                             std::function<void(NodeIndex)> restart,
+                             std::function<std::vector<NodeIndex>()> leaders) {
+  nemesis = std::make_unique<Nemesis>(
+      Nemesis::World{
+          .world = world,
+          .network = network,
+          .machines = host->machines(),
+          .faults = faults,
+          .record = record,
+          .restart = std::move(restart),
+          .leaders = std::move(leaders),
+          .stop = [this](NodeIndex node, Duration limit) { host->StopInOrder(node, limit); }},
+      nemesis_options);
+  atlas = std::make_unique<FaultAtlas>(
+      FaultAtlas::World{world, host->machines(), *nemesis, faults, record}, FaultAtlasOptions());
+}
+
+RunResult ClusterRun::Result(uint64_t calls, uint64_t acknowledged) const {
+  return {.seed = world.seed(),
+          .failure = record.failure(),
+          .hash = world.hash(),
+          .events = world.events(),
+          .faults = faults.count(),
+          .virtual_time = world.now(),
+          .ops = calls,
+          .acked = acknowledged,
+          .marks = record.marks()};
+}
+
 void ClusterRun::After(Duration delay, std::function<void()> task) {
   world.After(delay, EventKind::kWorld, kWorldNode, std::move(task));
 }

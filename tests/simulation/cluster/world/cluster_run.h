@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "base/random.h"
 #include "tests/simulation/cluster/cluster_host.h"
@@ -29,6 +30,12 @@ namespace flotilla::simulation {
 
 struct ClusterRun {
   ClusterRun(uint64_t seed, const ClusterWorldOptions& run_options, std::FILE* trace);
+
+  // For worlds without lasting damage: sets `nemesis`, and an `atlas` that does none.
+  // Precondition: `host` is set.
+  void MakeNemesis(const NemesisOptions& nemesis_options, std::function<void(NodeIndex)> restart,
+                   std::function<std::vector<NodeIndex>()> leaders);
+  RunResult Result(uint64_t calls, uint64_t acknowledged) const;
 
   // Posts an event of the world, which survives the death of any process.
   void After(Duration delay, std::function<void()> task);

@@ -1,11 +1,9 @@
 #include "tests/simulation/cluster/world/removal_check.h"
 
-#include <memory>
 #include <string>
 #include <string_view>
 
-#include "node/state/data_folder.h"
-#include "storage/wal/log_recovery.h"
+#include "tests/simulation/cluster/world/durable_log.h"
 
 namespace flotilla::simulation {
 
@@ -26,13 +24,7 @@ void CheckRemoval(ClusterRun& run, NodeIndex node, const std::string& folder) {
   if (!HoldsStates(disk, folder)) return;
   // The log of a bad disk may have lost the record that allowed the deletion.
   if (run.HasBadDisk(node)) return;
-  const std::unique_ptr<SimDisk> durable = disk.CloneAfterCrash(0, CrashModel::LoseAllUnsynced());
-  durable->SetOptions({});
-  const auto identity = node::DecodeIdentity(durable->Peek("/data/IDENTITY"));
-  if (!identity.ok()) return run.record.Fail("persistence: " + identity.status().ToString());
-  const auto log = storage::ReadLog(
-      {.folder = "/data/log", .node = identity->node, .incarnation = identity->incarnation},
-      *durable);
+  const auto log = ReadDurableLog(disk);
   if (!log.ok()) return run.record.Fail("persistence: " + log.status().ToString());
   run.record.Mark("check.state_removal");
   for (const storage::RecoveredGroup& group : log->recovery.groups) {
