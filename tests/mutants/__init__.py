@@ -49,9 +49,10 @@ NO_SELF_CHECK = Change(
 JUDGED = ("not linearizable", "versions")
 
 
-def mutant(name, wrong, file, old, new, expected=JUDGED):
+def mutant(name, wrong, file, old, new, expected=JUDGED, world="cluster"):
     """One that is a single change, noticed by the judge unless something else is expected."""
-    return Mutant(name=name, wrong=wrong, changes=(Change(file, old, new),), expected=expected)
+    return Mutant(name=name, wrong=wrong, changes=(Change(file, old, new),), expected=expected,
+                  worlds=(world,))
 
 
 def all_mutants():

@@ -1,6 +1,8 @@
 """Backups, restores and recoveries (decisions 28 and 32)."""
 
-from mutants import Change, Mutant
+import functools
+
+import mutants
 
 BROKEN = ("cannot be restored", "backup create fails", "backup prune fails")
 # The judge names the nearest explanation, and a key may have had the same contents twice.
@@ -13,11 +15,7 @@ PRUNE = "backup/prune.cc"
 RESTORE = "backup/restore.cc"
 REVIVED = "node/recovery/revived_state.cc"
 
-
-def mutant(name: str, wrong: str, file: str, old: str, new: str,
-           expected: tuple[str, ...]) -> Mutant:
-    return Mutant(name, wrong, (Change(file, old, new),), expected, worlds=("backup",))
-
+mutant = functools.partial(mutants.mutant, world="backup")
 
 MUTANTS = [
     mutant("backup_trusts_earlier_files", "A new point builds on a file that is missing.",

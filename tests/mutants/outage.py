@@ -1,6 +1,8 @@
 """Outages that count by the majority of the wall clocks (decision 25)."""
 
-from mutants import Change, Mutant
+import functools
+
+import mutants
 
 EARLY = ("expires early",)
 LATE = ("expires late",)
@@ -9,11 +11,7 @@ CLOCKS = "node/peer/peer_clocks.cc"
 MACHINE = "kv/apply/state_machine.cc"
 REQUESTS = "node/replica/replica_requests.cc"
 
-
-def mutant(name: str, wrong: str, file: str, old: str, new: str,
-           expected: tuple[str, ...]) -> Mutant:
-    return Mutant(name, wrong, (Change(file, old, new),), expected, worlds=("expiry",))
-
+mutant = functools.partial(mutants.mutant, world="expiry")
 
 MUTANTS = [
     mutant("outage_ends_by_the_leaders_clock", "A leader whose clock is ahead ends keys early.",

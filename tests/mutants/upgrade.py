@@ -1,6 +1,8 @@
 """Nodes of several releases, and the raise of the cluster version (decision 29)."""
 
-from mutants import Change, Mutant
+import functools
+
+import mutants
 
 UNSUPPORTED = ("without the support of all members",)
 TOO_NEW = ("what needs version", "a newer row")
@@ -8,10 +10,7 @@ TOO_NEW = ("what needs version", "a newer row")
 UPGRADE = "node/cluster_upgrade.cc"
 NODE = "node/node_impl.cc"
 
-
-def mutant(name, wrong, file, old, new, expected):
-    return Mutant(name, wrong, (Change(file, old, new),), expected, worlds=("upgrade",))
-
+mutant = functools.partial(mutants.mutant, world="upgrade")
 
 MUTANTS = [
     mutant("silent_member_allows_raise", "A member that does not answer is no obstacle.",

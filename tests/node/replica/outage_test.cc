@@ -38,6 +38,15 @@ class Outage : public testing::Test {
     for (uint64_t id = 1; id <= nodes_; ++id) rig_->PowerOff(id);
     rig_->world().RunFor(outage);
   }
+  void ComeBackWithTwoClocksThatDiffer() {
+    Found();
+    GoDown(kHour, kHour);
+    Jump(2, 5 * kHour);
+    rig_->Start(1);
+    rig_->Start(2);
+    ASSERT_TRUE(rig_->AwaitLeader());
+    rig_->world().RunFor(kSecond);
+  }
   bool Has(uint64_t id, const std::string& key) {
     const ReadReply reply =
         rig_->Read(id, {.operation = kv::Get{key}}, ReadLevel::kLinearizable, 10 * kSecond);
@@ -83,13 +92,7 @@ TEST_F(Outage, CountsOnceWhicheverClockIsWrongAtEitherEnd) {
 }
 
 TEST_F(Outage, NoReadSeesAKeyThatHasEndedWhileTheLeaderWaitsForAThirdClock) {
-  Found();
-  GoDown(kHour, kHour);
-  Jump(2, 5 * kHour);
-  rig_->Start(1);
-  rig_->Start(2);
-  ASSERT_TRUE(rig_->AwaitLeader());
-  rig_->world().RunFor(kSecond);
+  ASSERT_NO_FATAL_FAILURE(ComeBackWithTwoClocksThatDiffer());
   for (const uint64_t id : {1, 2}) {
     EXPECT_FALSE(
         rig_->Read(id, {.operation = kv::Get{"ends"}}, ReadLevel::kStale, kSecond / 2).error.ok());
@@ -115,13 +118,7 @@ TEST_F(Outage, CountsAlthoughAPausedFollowerHasJustReceivedAnOldEntry) {
 }
 
 TEST_F(Outage, AStaleReadNeedsNoMajority) {
-  Found();
-  GoDown(kHour, kHour);
-  Jump(2, 5 * kHour);
-  rig_->Start(1);
-  rig_->Start(2);
-  ASSERT_TRUE(rig_->AwaitLeader());
-  rig_->world().RunFor(kSecond);
+  ASSERT_NO_FATAL_FAILURE(ComeBackWithTwoClocksThatDiffer());
   rig_->PowerOff(2);
   const ReadReply reply = rig_->Read(1, {.operation = kv::Get{"ends"}}, ReadLevel::kStale);
   EXPECT_TRUE(reply.error.ok()) << reply.error.message;
