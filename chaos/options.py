@@ -42,7 +42,7 @@ class Options:
     folder: pathlib.Path = ROOT / "build" / "chaos"
 
     def node_flags(self) -> tuple[str, ...]:
-        """Wrong wall clocks at most nodes may expire keys early, unless outages count for 0s."""
+        """A majority of wrong wall clocks may expire keys early, unless the outage limit is 0s."""
         is_given = any(flag.startswith(_MAX_OUTAGE) for flag in self.flags)
         if is_given or not any(kind in self.faults for kind in CLOCK_FAULTS):
             return self.flags

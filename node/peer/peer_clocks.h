@@ -45,7 +45,7 @@ class PeerClocks {
 
   struct Verdict {
     kv::MajorityTime time;
-    bool agree = false;  // a majority does
+    bool agree = false;  // a majority of the clocks is within a second
     // A majority agrees, or the other voters have had their time to come back and settle it.
     bool is_final = false;
   };

@@ -24,7 +24,7 @@ constexpr Duration kIdleReadRounds = std::chrono::milliseconds(200);
 constexpr Duration kLongBehind = std::chrono::seconds(1);
 // A command of the shard's own has this long to be committed and applied.
 constexpr Duration kCommandLimit = std::chrono::seconds(10);
-// Without a majority's time, a leader trusts its own wall clock for this much of an outage.
+// Below cluster version 3, this much of an outage counts by default, by the leader's wall clock.
 constexpr Duration kOutageMaxOfOneClock = std::chrono::minutes(1);
 
 ReadReply ToReadReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Duration lag) {

@@ -58,7 +58,7 @@ constexpr Setting kSettings[] = {
     Of<&O::expiry_outage_max>(
         "expiry.max-outage",
         "How much of a restart counts against times to live, by the leader's wall clock. "
-        "Unset: all of it, as far as the wall clocks of a majority of the replicas agree."),
+        "If unset, the whole outage counts when most replicas' wall clocks agree."),
 
     Of<&O::listen_client>("listen-client", "Where clients are served (gRPC)."),
     Of<&O::listen_peer>("listen-peer", "Where other nodes are served (gRPC)."),
