@@ -208,7 +208,7 @@ kv::Condition CommandDraws::Condition(const JudgedGroup& group) {
   if (condition.kind == kVersion && seen != group.versions.end() && random_.Chance(3, 4))
     condition.version = seen->second;
   // A hash reads as an empty value.
-  if (condition.kind == kValue && random_.Chance(1, 2)) condition.value = "1";
+  if (condition.kind == kValue && random_.Chance(1, 2)) condition.value.push_back('1');
   return condition;
 }
 
