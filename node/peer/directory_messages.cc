@@ -72,6 +72,20 @@ void TakeLoadSamples(Decoder& in, DirectoryReport& report) {
   for (ShardReport& shard : report.shards) shard.load_sample = TakeLoadSample(in);
 }
 
+bool HasDivergentShard(const DirectoryReport& report) {
+  return std::ranges::any_of(report.shards, &ShardReport::divergent);
+}
+
+void PutAlarms(std::string& out, const DirectoryReport& report) {
+  PutFixed8(out, report.disk_low ? 1 : 0);
+  for (const ShardReport& shard : report.shards) PutFixed8(out, shard.divergent ? 1 : 0);
+}
+
+void TakeAlarms(Decoder& in, DirectoryReport& report) {
+  report.disk_low = in.Bool();
+  for (ShardReport& shard : report.shards) shard.divergent = in.Bool();
+}
+
 void PutDirectoryUpdate(std::string& out, const DirectoryUpdate& update) {
   PutVarint(out, update.leader.value());
   PutFixed8(out, update.news.has_value() ? 1 : 0);

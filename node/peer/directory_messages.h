@@ -26,6 +26,8 @@ struct ShardReport {
   std::vector<LearnerProgress> learners;
   // A sample of the requests in the claim's counters; empty if splitting by load is off.
   LoadSample load_sample;
+  // The rows of the replicas are known to differ. Reported from kv::kVersionWithDescent on.
+  bool divergent = false;
 
   friend bool operator==(const ShardReport&, const ShardReport&) = default;
 };
@@ -64,6 +66,10 @@ absl::StatusOr<DirectoryReport> TakeDirectoryReport(Decoder& in);
 bool HasLoadSamples(const DirectoryReport& report);
 void PutLoadSamples(std::string& out, const DirectoryReport& report);
 void TakeLoadSamples(Decoder& in, DirectoryReport& report);
+// The list of divergent shards follows the samples in the same way, with `disk_low`.
+bool HasDivergentShard(const DirectoryReport& report);
+void PutAlarms(std::string& out, const DirectoryReport& report);
+void TakeAlarms(Decoder& in, DirectoryReport& report);
 void PutDirectoryUpdate(std::string& out, const DirectoryUpdate& update);
 absl::StatusOr<DirectoryUpdate> TakeDirectoryUpdate(Decoder& in);
 

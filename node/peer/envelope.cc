@@ -44,9 +44,11 @@ enum class ItemKind : uint8_t {
   kSnapshotOfferWithAncestors = 30,
   kDigestReportWithAncestors = 31,
   kScrubVerdictOfPass = 32,
+  kDirectoryReportWithAlarms = 33,  // with load
 };
 
 ItemKind KindOf(const DirectoryReport& report) {
+  if (HasDivergentShard(report)) return ItemKind::kDirectoryReportWithAlarms;
   if (report.disk_low) return ItemKind::kDirectoryReportOfLowDisk;
   return HasLoadSamples(report) ? ItemKind::kDirectoryReportWithLoad : ItemKind::kDirectoryReport;
 }
@@ -212,6 +214,7 @@ class ItemEncoder {
     PutKind(out_, kind);
     PutDirectoryReport(out_, item);
     if (kind != ItemKind::kDirectoryReport) PutLoadSamples(out_, item);
+    if (kind == ItemKind::kDirectoryReportWithAlarms) PutAlarms(out_, item);
   }
   void operator()(const DirectoryUpdate& item) {
     PutKind(out_, ItemKind::kDirectoryUpdate);
@@ -346,6 +349,7 @@ absl::Status TakeDirectoryItem(ItemKind kind, Decoder& in, const Visit& give) {
     FLOTILLA_ASSIGN_OR_RETURN(DirectoryReport report, TakeDirectoryReport(in));
     if (kind != ItemKind::kDirectoryReport) TakeLoadSamples(in, report);
     report.disk_low = kind == ItemKind::kDirectoryReportOfLowDisk;
+    if (kind == ItemKind::kDirectoryReportWithAlarms) TakeAlarms(in, report);
     give(std::move(report));
   }
   return absl::OkStatus();
@@ -418,6 +422,7 @@ absl::Status TakeItem(ItemKind kind, Decoder& in, MonoTime now, const Visit& vis
     case ItemKind::kShardOrder:
     case ItemKind::kDirectoryReportWithLoad:
     case ItemKind::kDirectoryReportOfLowDisk:
+    case ItemKind::kDirectoryReportWithAlarms:
       return TakeDirectoryItem(kind, in, give);
   }
   return absl::UnimplementedError("peer envelope holds an item of an unknown kind");

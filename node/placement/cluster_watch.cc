@@ -44,7 +44,8 @@ sharding::ShardView ShardOf(const ShardReport& shard) {
   sharding::ShardView view{.shard = claim.descriptor.shard,
                            .arc = claim.descriptor.arc,
                            .bytes = claim.counters.bytes,
-                           .leader = claim.leader.node};
+                           .leader = claim.leader.node,
+                           .divergent = shard.divergent};
   bool learners = false;
   for (const sharding::ReplicaPlace& place : claim.configuration.replicas) {
     learners |= place.role == ReplicaRole::kLearner;
@@ -98,6 +99,7 @@ std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports) {
       shard->second.caught_up = said.caught_up;
       shard->second.learners = said.learners;
       shard->second.load_sample = said.load_sample;
+      shard->second.divergent = said.divergent;
     }
   }
   if (reports.directory_shard.has_value()) shards[kv::kDirectoryShard] = *reports.directory_shard;

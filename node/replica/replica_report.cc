@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "node/replica/replica.h"
 
 namespace flotilla::node {
@@ -78,6 +79,8 @@ std::vector<ShardReport> Replica::Report() const {
   report.claim.counters.load = load.per_second;
   report.claim.counters.report = load.window;
   report.load_sample = std::move(load.sample);
+  report.divergent = scrubber_.ReportsDivergence() &&
+                     shared_.context.node.cluster_version >= kv::kVersionWithDescent;
   for (const raft::Member& voter : status.configuration.voters) {
     if (HasCaughtUp(status, voter)) report.caught_up.push_back(voter.node);
   }

@@ -85,6 +85,9 @@ struct ShardView {
   bool kept_whole = false;
   // Load balancing leaves the leader in place, because it moved it recently.
   bool leader_settled = false;
+  // The rows of the replicas differ. Any one may be the only sound one, and a new replica is a copy
+  // of the leader. So the shard changes only for a repair or a drain.
+  bool divergent = false;
 
   bool Avoids(NodeId node) const {
     return std::find(avoided.begin(), avoided.end(), node) != avoided.end();

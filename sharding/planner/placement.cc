@@ -118,10 +118,11 @@ bool Placement::CanChange(const PlacedShard& shard) const {
 }
 
 bool Placement::IsHealthy(const PlacedShard& shard) const {
-  return CanChange(shard) && std::all_of(shard.replicas.begin(), shard.replicas.end(),
-                                         [this](const PlacedReplica& replica) {
-                                           return replica.IsVoter() && IsLive(replica);
-                                         });
+  const auto is_live_voter = [this](const PlacedReplica& replica) {
+    return replica.IsVoter() && IsLive(replica);
+  };
+  return CanChange(shard) && !shard.view->divergent &&
+         std::ranges::all_of(shard.replicas, is_live_voter);
 }
 
 bool Placement::KeepsQuorumWithout(const PlacedShard& shard, NodeIndex removed) const {

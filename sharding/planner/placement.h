@@ -85,7 +85,7 @@ class Placement {
 
   // Whether steps may be planned on the shard: no change is pending, and one could be committed.
   bool CanChange(const PlacedShard& shard) const;
-  // Whether it may be changed for mere balance: all its replicas are voters, and live.
+  // Whether it may be changed for mere balance: all its replicas are live voters that agree.
   bool IsHealthy(const PlacedShard& shard) const;
   // Whether a majority of the voters that are left is live when this replica is removed. A live one
   // that comes in addition, or in place of another, never costs a shard its quorum.
@@ -101,7 +101,7 @@ class Placement {
   bool MayLead(const PlacedShard& shard, NodeIndex to) const;
   // Like MayLead, for a transfer whose only purpose is balance.
   bool MayLeadForBalance(const PlacedShard& shard, NodeIndex to) const {
-    return MayLead(shard, to) && !nodes_[to].settling;
+    return MayLead(shard, to) && !nodes_[to].settling && !shard.view->divergent;
   }
 
   // Pairs of replicas in one zone, if the one on `from` went to `to`. Either may be kNobody.

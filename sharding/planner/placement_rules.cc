@@ -44,7 +44,7 @@ StepGroup NextRuleFix(const Placement& placement) {
   std::vector<Vacancy> crowded;
   for (ShardIndex i = 0; i < placement.shards().size(); ++i) {
     const PlacedShard& shard = placement.shards()[i];
-    if (!placement.CanChange(shard)) continue;
+    if (!placement.CanChange(shard) || shard.view->divergent) continue;
     if (HasSpare(placement, shard)) {
       const PlacedReplica* spare = LeastNeeded(placement, shard);
       if (spare != nullptr) return {RemoveReplica{shard.id, placement.nodes()[spare->node].id}};

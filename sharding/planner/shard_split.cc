@@ -72,7 +72,7 @@ StepGroup NextSplit(const Placement& placement, const PlannerOptions& options, S
   uint64_t worst = 100;
   StepGroup split;
   for (const PlacedShard& shard : placement.shards()) {
-    if (!placement.CanChange(shard) || shard.view->kept_whole) continue;
+    if (!placement.CanChange(shard) || shard.view->kept_whole || shard.view->divergent) continue;
     const uint64_t excess = by == SplitBy::kBytes
                                 ? Excess(shard.bytes, options.split_bytes)
                                 : Excess(shard.view->divisible_load, options.split_load);

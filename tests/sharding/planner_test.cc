@@ -417,6 +417,24 @@ TEST(PlannerBalance, WhereNobodyHasSpaceLeadersStay) {
   EXPECT_TRUE(MakePlan(cluster.view(), {}).steps.empty());
 }
 
+TEST(PlannerBalance, AShardWhoseReplicasDifferChangesOnlyForARepair) {
+  const PlannerOptions options;
+  ClusterModel cluster = Even(4, 12);
+  cluster.AddNode();
+  SetZones(cluster, 3);
+  for (ShardView& shard : cluster.view().shards) {
+    shard.divergent = true;
+    shard.leader = shard.replicas.front().node;
+    shard.bytes = 2 * options.split_bytes;
+  }
+  EXPECT_EQ(Texts(MakePlan(cluster.view(), options)), std::vector<std::string>());
+  cluster.KillNode(1, options.dead_after * 2);
+  cluster.ElectLeaders();
+  const Settled settled = cluster.Settle(options);
+  EXPECT_EQ(cluster.ReplicasOn(1), 0u);
+  for (const PlannedStep& planned : settled.steps) EXPECT_EQ(planned.cause, Cause::kRepair);
+}
+
 TEST(PlannerBalance, ExchangesLargeForSmall) {
   ClusterModel cluster = Even(4, 40);
   for (ShardView& shard : cluster.view().shards) {

@@ -63,6 +63,13 @@ DirectoryReport ReportOfLowDisk() {
   return report;
 }
 
+DirectoryReport ReportWithAlarm(bool disk_low) {
+  DirectoryReport report = ReportWithLoad();
+  report.disk_low = disk_low;
+  report.shards[1].divergent = true;
+  return report;
+}
+
 DirectoryUpdate WordFromTheDirectory() {
   sharding::ShardMap map;
   EXPECT_TRUE(map.Merge({{ReportToTheDirectory().shards[0].claim}}).ok());
@@ -104,6 +111,8 @@ std::string EveryKind() {
   writer.Add(WordFromTheDirectory(), kNow);
   writer.Add(ReportWithLoad(), kNow);
   writer.Add(ReportOfLowDisk(), kNow);
+  writer.Add(ReportWithAlarm(false), kNow);
+  writer.Add(ReportWithAlarm(true), kNow);
   return writer.Take();
 }
 
@@ -111,7 +120,7 @@ TEST(Envelope, EveryKindOfItemComesBack) {
   absl::Status status;
   const std::vector<PeerItem> items = Read(EveryKind(), &status);
   ASSERT_TRUE(status.ok()) << status;
-  ASSERT_EQ(items.size(), 14u);
+  ASSERT_EQ(items.size(), 16u);
   // Heartbeats come first: they were packed apart.
   EXPECT_EQ(std::get<raft::Heartbeat>(std::get<raft::Message>(items[0]).body).commit,
             LogIndex(100));
@@ -129,6 +138,8 @@ TEST(Envelope, EveryKindOfItemComesBack) {
   EXPECT_EQ(std::get<DirectoryUpdate>(items[11]), WordFromTheDirectory());
   EXPECT_EQ(std::get<DirectoryReport>(items[12]), ReportWithLoad());
   EXPECT_EQ(std::get<DirectoryReport>(items[13]), ReportOfLowDisk());
+  EXPECT_EQ(std::get<DirectoryReport>(items[14]), ReportWithAlarm(false));
+  EXPECT_EQ(std::get<DirectoryReport>(items[15]), ReportWithAlarm(true));
 }
 
 TEST(Envelope, ADeadlineTravelsAsTheTimeThatIsLeft) {

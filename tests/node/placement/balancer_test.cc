@@ -6,6 +6,7 @@
 
 #include "gtest/gtest.h"
 #include "kv/directory/directory.h"
+#include "kv/rows/rows.h"
 #include "node/node.h"
 #include "tests/node/node_rig.h"
 #include "tests/support/ring_halves.h"
@@ -97,6 +98,44 @@ TEST(NodeBalancer, ANewNodeGetsItsShareAndNoMore) {
   EXPECT_TRUE(rig.RunUntil([&] { return VotersByNode(rig, 4, kShards) == even; }, seconds(120)));
   EXPECT_TRUE(rig.RunUntil([&] { return LeadsEvenly(rig, 4, kShards); }, seconds(60)));
   EXPECT_EQ(rig.Get(4, Lower()), "kept");
+}
+
+// A move could remove the only sound replica.
+TEST(NodeBalancer, AShardStaysInPlaceWhileItsReplicasDiffer) {
+  constexpr uint32_t kShards = 4;
+  NodeRig rig(1, 4, 3, [](NodeOptions& options) {
+    Balanced(kShards)(options);
+    options.scrub_interval = seconds(20);
+  });
+  for (uint64_t id = 1; id <= 3; ++id) rig.Start(id);
+  ASSERT_TRUE(rig.RunUntil([&] { return VotersByNode(rig, 3, kShards).size() == 3; }));
+  const auto plant_rows = [&](bool equal) {
+    for (uint64_t id = 1; id <= 3; ++id) {
+      storage::WriteBatch batch;
+      const std::string value = equal ? "equal" : std::to_string(id);
+      batch.Put(kv::DataRowKey(0, "stray"),
+                kv::EncodeDataRow({.version = 1, .created_version = 1, .value = value}));
+      for (uint32_t shard = 1; shard <= kShards; ++shard) {
+        rig.WriteBehindNode(id, ShardId(shard), batch);
+      }
+    }
+  };
+  plant_rows(/*equal=*/false);
+  ASSERT_TRUE(rig.RunUntil(
+      [&] {
+        uint32_t alarms = 0;
+        for (uint64_t id = 1; id <= 3; ++id) {
+          alarms +=
+              std::ranges::count(rig.node(id)->Status().replicas, true, &ReplicaStatus::divergent);
+        }
+        return alarms == kShards;
+      },
+      seconds(120)));
+  rig.Start(4);
+  EXPECT_FALSE(rig.RunUntil([&] { return !rig.node(4)->Status().replicas.empty(); }, seconds(60)));
+  plant_rows(/*equal=*/true);
+  EXPECT_TRUE(
+      rig.RunUntil([&] { return VotersByNode(rig, 4, kShards).size() == 4; }, seconds(240)));
 }
 
 TEST(NodeBalancer, ADrainedNodeHasNothingLeftAndMayComeBack) {
