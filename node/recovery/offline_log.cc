@@ -49,8 +49,7 @@ class CallersThread : public Executor, public SequenceSource {
 }  // namespace
 
 absl::Status AppendOffline(const storage::LogOptions& options, Disk& disk, Clock& clock,
-                           Random random,
-                           const std::map<ShardId, storage::SnapshotRecord>& records) {
+                           Random random, const std::map<ShardId, storage::LogRecord>& records) {
   CallersThread thread;
   NullLogger logger;
   absl::Status failure;

@@ -12,8 +12,7 @@ namespace flotilla::node {
 // Writes the records as one batch, and closes the log. They are durable if it returns OK.
 // kResourceExhausted if the disk is full; other errors are those of the log.
 absl::Status AppendOffline(const storage::LogOptions& options, Disk& disk, Clock& clock,
-                           Random random,
-                           const std::map<ShardId, storage::SnapshotRecord>& records);
+                           Random random, const std::map<ShardId, storage::LogRecord>& records);
 
 }  // namespace flotilla::node
 

@@ -33,6 +33,22 @@ NodeSurvey WithoutCircumstances(NodeSurvey survey) {
   return survey;
 }
 
+// If only a damaged replica knew of a shard, the plan gives its slots to another. No leader will
+// remove that replica, and it would claim the slots should it become readable again.
+std::map<ShardId, storage::LogRecord> TombstonesFor(const StoppedFolder& folder,
+                                                    const NodeSurvey& survey,
+                                                    const RecoveryPlan& plan) {
+  std::map<ShardId, storage::LogRecord> tombstones;
+  for (const auto& [shard, replica] : survey.replicas) {
+    const bool is_planned = std::ranges::count(plan.shards, shard, [](const auto& one) {
+                              return one.descriptor.shard;
+                            }) > 0;
+    if (is_planned || replica.damage.empty() || folder.Find(shard) == nullptr) continue;
+    tombstones[shard] = storage::TombstoneRecord{ReplicaId(replica.replica.value() + 1)};
+  }
+  return tombstones;
+}
+
 }  // namespace
 
 absl::StatusOr<OfflineRecovery> OfflineRecovery::Prepare(const std::vector<FolderPlace>& folders,
@@ -136,7 +152,8 @@ absl::Status OfflineRecovery::Rewrite(StoppedFolder& folder) const {
   for (const storage::RecoveredGroup& group : folder.log().groups) {
     generation = std::max(generation, group.generation);
   }
-  std::map<ShardId, storage::SnapshotRecord> records;
+  std::map<ShardId, storage::LogRecord> records =
+      TombstonesFor(folder, *std::ranges::find(surveys_, identity.node, &NodeSurvey::node), plan_);
   for (const ShardPlan& shard : plan_.shards) {
     const ShardId id = shard.descriptor.shard;
     const storage::RecoveredGroup* const group = folder.Find(id);

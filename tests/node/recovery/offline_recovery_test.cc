@@ -315,6 +315,26 @@ TEST(OfflineRecovery, TheDirectoryAcceptsAChildThatIsMadeOfAParentFromBeforeTheS
   EXPECT_EQ(rig.logged().Count("directory_report_refused"), 0);
 }
 
+TEST(OfflineRecovery, AShardThatOnlyADamagedReplicaKnewStaysGoneWhenThatIsReadableAgain) {
+  NodeRig rig(10);
+  const ShardId child(100);
+  StartAndAwait(rig, {1, 2, 3});
+  rig.node(rig.LeaderOf())
+      ->SplitShard(kLostShard, {.child = child, .at = tests::kMiddle, .shard_version = 1},
+                   [](const absl::Status&) {});
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(1)->Status().replicas.size() == 2; }));
+  Wait(rig, seconds(1));
+  PowerOffAll(rig);
+  simulation::SimDisk& disk = rig.machine(1).disk();
+  ASSERT_TRUE(disk.Rename("/data/shards", "/away").ok());
+  ASSERT_TRUE(disk.CreateFolder("/data/shards").ok());
+  ASSERT_TRUE(Tool(rig, {1}).Apply().ok());
+  ASSERT_TRUE(disk.Rename("/away/100", "/data/shards/100").ok());
+  StartAndAwait(rig, {1});
+  EXPECT_EQ(rig.node(1)->Status().replicas.size(), 1u);
+  EXPECT_TRUE(rig.Put(1, Upper(), "new").error.ok());
+}
+
 TEST(OfflineRecovery, ANodeWithoutReplicasBeginsEverythingEmpty) {
   NodeRig rig(6, 4, 3, [](NodeOptions& options) { options.balance = false; });
   rig.StartAll();
