@@ -35,6 +35,8 @@ struct MapEngineOptions {
   Duration stall_mean = std::chrono::milliseconds(300);
   // Writes are refused while the disk has less free.
   uint64_t reserved_disk_bytes = 64 << 10;
+  // Every other ReclaimSpace is put off, as if the disk lacked room at that moment.
+  bool puts_off_reclaims = false;
 };
 
 // What the engines of one simulated node share; outlives them.
@@ -122,6 +124,7 @@ class MapEngine : public Engine {
   uint64_t unsaved_bytes_ = 0;
   uint64_t bytes_until_space_check_ = 0;
   bool stalled_ = false;
+  uint64_t reclaims_ = 0;
 
   DurablePoint durable_;
   absl::AnyInvocable<void(DurablePoint)> listener_;

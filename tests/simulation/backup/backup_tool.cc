@@ -1,6 +1,9 @@
 #include "tests/simulation/backup/backup_tool.h"
 
+#include <algorithm>
 #include <chrono>
+#include <memory>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "backup/archiver.h"
@@ -19,11 +22,20 @@ bool WaitingMayMend(const absl::Status& why) {
   return absl::IsUnavailable(why) || absl::IsAborted(why);
 }
 
+bool HasLogBeyondBudget(FaultyCluster& cluster) {
+  const ClusterRun& run = cluster.run();
+  return std::ranges::any_of(cluster.nodes(), [&run](NodeIndex node) {
+    const WatchedNode* const process = run.host->node(node);
+    return process != nullptr && process->Status().log.bytes > run.options.node.log.budget_bytes;
+  });
+}
+
 }  // namespace
 
 BackupTool::BackupTool(FaultyCluster& source, const WriteLedger& ledger)
     : source_(source),
       random_(source.run().world.Stream("backup tool")),
+      overlaps_(source.run().world.Stream("overlapping commands")),
       disk_(random_.Next()),
       engines_(ToolEngines(disk_)),
       judge_(source, ledger, disk_),
@@ -39,6 +51,7 @@ void BackupTool::WorkUnderFaults() {
     const bool has_faults = random_.Chance(1, 2);
     if (random_.Chance(1, 4)) {
       if (has_faults) ArmToolFault(disk_, random_);
+      if (!has_faults && overlaps_.Chance(1, 2)) PruneAroundCreate();
       // An operator repeats the command that was interrupted.
       while (!Prune() && random_.Chance(3, 4)) {
         EndProcess(source_.record());
@@ -91,7 +104,21 @@ absl::Status BackupTool::Create(uint64_t points, bool has_faults) {
   }
 }
 
-bool BackupTool::Prune() {
+// Prune waits for the lock that `create` holds, and then finds points that it has not seen.
+void BackupTool::PruneAroundCreate() {
+  backup::FolderStore store(disk_, kBackupFolder);
+  if (!store.List(backup::kPointsFolder).ok()) return;
+  absl::StatusOr<std::unique_ptr<FileLock>> lock = store.Lock(backup::kFilesLock);
+  if (!lock.ok()) return;
+  Prune([&](Duration) {
+    if (std::exchange(*lock, nullptr) == nullptr) return;
+    source_.RunFor(overlaps_.Exponential(interval_mean_));
+    if (Create(1, false).ok()) source_.record().Mark("backup.created_during_prune");
+  });
+  judge_.CheckNewest();
+}
+
+bool BackupTool::Prune(const backup::Waiter& wait) {
   const DiskCounts before = disk_.counts();
   backup::FolderStore store(disk_, kBackupFolder);
   const absl::StatusOr<backup::Catalog> catalog = backup::Catalog::Load(store);
@@ -100,7 +127,8 @@ bool BackupTool::Prune() {
   if (!disk_.RemoveTree(kBackupScratch).ok()) return false;
   backup::PruneOptions options{.keep_last = random_.Between(1, 3),
                                .now = source_.true_clock().WallNow(),
-                               .wait = [](Duration) {}};
+                               .patience = std::chrono::milliseconds(20),
+                               .wait = wait};
   if (random_.Chance(1, 3)) options.keep_within = random_.Exponential(std::chrono::seconds(2));
   judge_.OnPruneBegun(*catalog, options);
   const absl::StatusOr<backup::Pruned> pruned =
@@ -116,12 +144,13 @@ bool BackupTool::Prune() {
   return pruned.ok();
 }
 
-void BackupTool::TakeLastBackup() {
-  source_.Repeat("no backup of the healed cluster succeeds", [this] {
+void BackupTool::TakeLastBackup(const std::function<void()>& stop_load) {
+  source_.Repeat("no backup of the healed cluster succeeds", [&] {
     const absl::Status created = Create(1, false);
     if (!created.ok() && !WaitingMayMend(created)) {
       source_.record().Fail("backup create fails: " + created.ToString());
     }
+    if (!created.ok() && HasLogBeyondBudget(source_)) stop_load();
     return created.ok();
   });
 }

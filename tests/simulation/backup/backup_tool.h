@@ -4,9 +4,11 @@
 #define FLOTILLA_TESTS_SIMULATION_BACKUP_BACKUP_TOOL_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
+#include "backup/store.h"
 #include "tests/simulation/backup/faulty_cluster.h"
 #include "tests/simulation/backup/folder_judge.h"
 #include "tests/simulation/backup/write_ledger.h"
@@ -20,8 +22,9 @@ class BackupTool {
 
   // Takes backups and prunes them for as long as the source has faults.
   void WorkUnderFaults();
-  // The source has healed, so a backup must succeed.
-  void TakeLastBackup();
+  // The source has healed, so a backup must succeed. Under load that is promised only while the
+  // logs are within their budget, so an attempt that fails beyond it calls `stop_load`.
+  void TakeLastBackup(const std::function<void()>& stop_load);
   // A backup on top of a damaged or missing file must fail, or do without that file.
   void TakeBackupOnDamage();
   // The source has been recovered, and its history must not be added to the folder.
@@ -35,12 +38,14 @@ class BackupTool {
   // Adds more than one point as `--follow` does. Returns the result of the last attempt.
   absl::Status Create(uint64_t points, bool has_faults);
   // Returns false if it was interrupted.
-  bool Prune();
+  bool Prune(const backup::Waiter& wait = [](Duration) {});
+  void PruneAroundCreate();
   absl::Status RestoreOnce(FaultyCluster& target, WallTime time);
   void EndProcess(RunRecord& record);
 
   FaultyCluster& source_;
   Random random_;
+  Random overlaps_;
   SimDisk disk_;
   storage::MapEngineSource engines_;
   FolderJudge judge_;

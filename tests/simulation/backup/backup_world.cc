@@ -16,12 +16,25 @@ namespace flotilla::simulation {
 namespace {
 
 constexpr std::string_view kBackupMarks[] = {
-    "backup.clock_jumped_far",  "backup.damage_noticed",  "backup.idle_point",
-    "backup.prune_interrupted", "backup.pruned",          "backup.restore_resumed",
-    "backup.split_followed",    "backup.time_checked",    "backup.time_beside_wrong_clock",
-    "backup.tool_died",         "backup.tool_disk_full",  "backup.write_retried",
-    "recovery.by_surveys",      "recovery.interrupted",   "recovery.kept",
-    "recovery.lacks_nothing",   "recovery.time_promised",
+    "backup.clock_jumped_far",
+    "backup.damage_noticed",
+    "backup.idle_point",
+    "backup.prune_interrupted",
+    "backup.pruned",
+    "backup.restore_resumed",
+    "backup.split_followed",
+    "backup.time_checked",
+    "backup.time_beside_wrong_clock",
+    "backup.tool_died",
+    "backup.tool_disk_full",
+    "backup.write_retried",
+    "recovery.by_surveys",
+    "recovery.interrupted",
+    "recovery.kept",
+    "recovery.lacks_nothing",
+    "recovery.time_promised",
+    "recovery.replica_damaged",
+    "backup.created_during_prune",
 };
 
 class BackupWorld {
@@ -38,16 +51,20 @@ class BackupWorld {
         [this](ShardId, const auto& batch, const auto&) { ledger_.Witness(batch); });
     LedgerWriters writers(source, ledger_);
     BackupTool tool(source, ledger_);
-    source.Start(loses_majority ? std::optional(DrawSurvivors(nodes)) : std::nullopt);
+    // A damaged replica can cost a shard its majority although most nodes survive.
+    Random damage = SimWorld(request_.seed).Stream("damage");
+    const bool has_damage = damage.Chance(1, 3);
+    const uint32_t most = has_damage && damage.Chance(1, 2) ? nodes / 2 + 1 : nodes / 2;
+    source.Start(loses_majority ? std::optional(DrawSurvivors(nodes, most)) : std::nullopt);
     writers.Start();
     tool.WorkUnderFaults();
     if (!loses_majority) {
-      tool.TakeLastBackup();
+      tool.TakeLastBackup([&writers] { writers.Stop(); });
       tool.TakeBackupOnDamage();
     }
     writers.Stop();
     const std::vector<FolderJudge::Choice> choices = tool.CheckFolder();
-    if (loses_majority && !source.failed() && RecoverAndCheck(source, ledger_)) {
+    if (loses_majority && !source.failed() && RecoverAndCheck(source, ledger_, has_damage)) {
       tool.ExpectOtherCluster();
     }
     AddToResult(source);
@@ -71,11 +88,11 @@ class BackupWorld {
     return options;
   }
 
-  std::vector<NodeIndex> DrawSurvivors(uint32_t nodes) {
+  std::vector<NodeIndex> DrawSurvivors(uint32_t nodes, uint32_t most) {
     std::vector<NodeIndex> survivors(nodes);
     std::iota(survivors.begin(), survivors.end(), 0);
     random_.Shuffle(survivors);
-    survivors.resize(random_.Chance(1, 4) ? 1 : nodes / 2);
+    survivors.resize(random_.Chance(1, 4) ? 1 : most);
     return survivors;
   }
 

@@ -10,6 +10,8 @@ namespace {
 
 constexpr Duration kRequestTimeout = std::chrono::seconds(1);
 constexpr Duration kAnswerPatience = std::chrono::milliseconds(1'200);
+// A log with this budget has room for all that is written while a backup runs.
+constexpr uint64_t kAmpleLogBytes = 256 << 20;
 
 template <typename Reply>
 Reply OrUnavailable(std::optional<Reply> reply) {

@@ -22,9 +22,6 @@
 
 namespace flotilla::simulation {
 
-// A log with this budget has room for all that is written while a backup runs.
-inline constexpr uint64_t kAmpleLogBytes = 256 << 20;
-
 struct FaultyClusterOptions {
   ClusterWorldOptions world;
   // One wall clock at a time is wrong by hours at this interval, and is then set right again.

@@ -28,10 +28,6 @@ void LedgerWriters::ActAfter(Writer& writer, Duration delay) {
 }
 
 void LedgerWriters::Act(Writer& writer) {
-  // The healed cluster must allow a backup, which under load it promises only within its budget.
-  if (!cluster_.has_faults() && cluster_.run().options.node.log.budget_bytes < kAmpleLogBytes) {
-    return;
-  }
   const Duration now = cluster_.now();
   auto& writes = ledger_.WritesOf(writer.key);
   kv::Command command{.operation = kv::OpenSession()};

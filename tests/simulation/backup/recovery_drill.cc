@@ -9,11 +9,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "node/recovery/offline_recovery.h"
 #include "node/state/recovery_marks.h"
 #include "tests/simulation/backup/served_check.h"
 #include "tests/simulation/backup/tool_faults.h"
+#include "tests/simulation/cluster/world/leftover_check.h"
 
 namespace flotilla::simulation {
 
@@ -24,7 +26,8 @@ class RecoveryDrill {
   explicit RecoveryDrill(FaultyCluster& cluster)
       : cluster_(cluster), random_(cluster.run().world.Stream("recovery")) {}
 
-  bool Run(WriteLedger& ledger) {
+  bool Run(WriteLedger& ledger, bool with_damage) {
+    if (with_damage) DamageOneReplica();
     if (cluster_.nodes().size() > 1 && random_.Chance(1, 2)) {
       RecoverEachMachine();
     } else {
@@ -33,6 +36,7 @@ class RecoveryDrill {
     if (cluster_.failed()) return false;
     cluster_.StartSurvivors();
     CheckServedKeys(cluster_, ledger, [this](const std::string& key) { return BoundsOf(key); });
+    AwaitCleanUp();
     if (!plan_->ChangesAnything()) return false;
     if (!plan_->lost.empty() && !cluster_.failed()) {
       cluster_.ExpectRefusal(MachineOf(*plan_->lost.begin()), "a lost node comes back and stays");
@@ -42,6 +46,40 @@ class RecoveryDrill {
 
  private:
   SimDisk& DiskOf(NodeIndex node) { return cluster_.run().host->machine(node).disk(); }
+
+  void DamageOneReplica() {
+    const NodeIndex node = random_.Pick(cluster_.nodes());
+    SimDisk& disk = DiskOf(node);
+    // Otherwise a later power cut could bring back a sound file whose removal was not synced.
+    disk.Crash(cluster_.run().options.nemesis.crash);
+    const std::vector<std::string> files = disk.FilesBelow("/data/shards");
+    if (files.empty()) return;
+    const std::string shard = ParentFolder(ParentFolder(random_.Pick(files)));
+    cluster_.record().Trace("damage to " + shard);
+    for (const std::string& file : disk.FilesBelow(shard)) {
+      if (!disk.Peek(file).empty()) FLOTILLA_CHECK(disk.FlipBit(file, 0, 0).ok());
+    }
+    cluster_.run().atlas->NoteDamage(node);
+    cluster_.record().Mark("recovery.replica_damaged");
+  }
+
+  // At first a damaged replica may be left, and a shard that was revived from its parent has the
+  // rows of the other half.
+  void AwaitCleanUp() {
+    cluster_.Repeat("a failed replica or the rows of another shard outlast the recovery", [this] {
+      for (const NodeIndex node : cluster_.nodes()) {
+        const WatchedNode* const process = cluster_.run().host->node(node);
+        if (process == nullptr) return false;
+        if (std::ranges::any_of(process->Status().replicas, &node::ReplicaStatus::failed)) {
+          return false;
+        }
+        for (const auto& [folder, engine] : cluster_.run().host->engines(node).open()) {
+          if (!StrangeRow(*engine, ShardOfState(folder)).empty()) return false;
+        }
+      }
+      return true;
+    });
+  }
 
   // The result is valid until the next call.
   absl::StatusOr<node::OfflineRecovery> Prepare(const std::vector<NodeIndex>& nodes,
@@ -137,8 +175,8 @@ class RecoveryDrill {
 
 }  // namespace
 
-bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger) {
-  return RecoveryDrill(cluster).Run(ledger);
+bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger, bool with_damage) {
+  return RecoveryDrill(cluster).Run(ledger, with_damage);
 }
 
 }  // namespace flotilla::simulation

@@ -9,7 +9,8 @@ namespace flotilla::simulation {
 
 // The cluster is down. The tool is interrupted and run again until it succeeds, and the started
 // survivors must then hold what its report has promised. Returns whether the cluster has a new id.
-bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger);
+// `with_damage`: the state of one surviving replica is made unreadable first.
+bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger, bool with_damage);
 
 }  // namespace flotilla::simulation
 

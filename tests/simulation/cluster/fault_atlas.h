@@ -69,6 +69,8 @@ class FaultAtlas {
 
   // Its replicas may fail and its node may stop.
   bool damaged(NodeIndex node) const { return damaged_.contains(node); }
+  // For damage that a world does by itself.
+  void NoteDamage(NodeIndex node) { damaged_.insert(node); }
   // For good: what was damaged is not the state of a replica, which others have as well, but what
   // says which replicas there are.
   bool may_stay_down(NodeIndex node) const { return may_stay_down_.contains(node); }

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <iterator>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "kv/rows/rows.h"
@@ -30,6 +31,12 @@ NewerRequests::Request NewerRequests::Make(uint64_t kind, const std::string& key
   const kv::Condition never{.kind = kv::Condition::Kind::kExists, .key = key};
   const kv::Put far{key, "v", 200 * kYearMs};
   const uint64_t brief_ms = random_.Between(1, 2'000);
+  // The newer operation may stand anywhere in a list, and in either branch.
+  const auto beside_older = [&](const kv::Put& newer) {
+    std::vector<kv::SimpleOperation> operations{newer, kv::Delete{absl::StrCat("{", key, "}")}};
+    if (sent_ % 2 == 0) std::swap(operations.front(), operations.back());
+    return operations;
+  };
   const sharding::Slot slot = sharding::SlotOf(key);
   switch (kind) {
     case 0:
@@ -39,8 +46,14 @@ NewerRequests::Request NewerRequests::Make(uint64_t kind, const std::string& key
       return {2, CommandOf(kv::CompareAndSwap{never, "v", brief_ms})};
     case 2:
       return {3, CommandOf(kv::CompareAndSwap{never, "v", far.ttl_ms})};
-    case 3:
-      return {3, CommandOf(kv::Txn{.conditions = {never}, .then = {far}})};
+    case 3: {
+      const bool is_far = brief_ms % 2 == 0;
+      const auto branch = beside_older(is_far ? far : kv::Put{key, "v", brief_ms});
+      const kv::Condition always{.kind = kv::Condition::Kind::kAbsent, .key = key};
+      return {is_far ? 3U : 2U,
+              CommandOf(brief_ms % 4 < 2 ? kv::Txn{.conditions = {never}, .then = branch}
+                                         : kv::Txn{.conditions = {always}, .otherwise = branch})};
+    }
     case 4:
       return {2, kv::ReadRequest{.operation = kv::redis::ReadCall{{.commands = {{"get", key}}}}}};
     case 5:
@@ -50,7 +63,7 @@ NewerRequests::Request NewerRequests::Make(uint64_t kind, const std::string& key
     case 6:
       return {2, CommandOf(kv::Put{key, "v", brief_ms})};
     case 7:
-      return {2, CommandOf(kv::Batch{{kv::Put{key, "v", kYearMs}}}), true};
+      return {2, CommandOf(kv::Batch{beside_older({key, "v", kYearMs})}), true};
     case 8:
       return {3, CommandOf(far), true};
     case 9:

@@ -21,6 +21,15 @@ Right ToWrite(const std::string& prefix) { return {v1::PERMISSION_WRITE, prefix}
 // A prefix ends with a slash, which '0' follows.
 std::string EndOfKeysWith(const std::string& prefix) { return prefix.substr(0, 1) + "0"; }
 
+// Sometimes takes one bound off the range, and returns whether it has.
+template <typename RangeRequest>
+bool MaybeOpen(RangeRequest& range, Random& random) {
+  const uint64_t choice = random.Below(8);
+  if (choice == 0) range.clear_start_key();
+  if (choice == 1) range.clear_end_key();
+  return choice < 2;
+}
+
 void SetValues(v1::PipelineOperation& operation, const std::string& value) {
   if (operation.has_put()) operation.mutable_put()->set_value(value);
   if (!operation.has_txn()) return;
@@ -82,8 +91,8 @@ UserCallers::Request UserCallers::AnyRead() {
     scan.set_start_key(std::min(prefix, other));
     scan.set_end_key(EndOfKeysWith(std::max(prefix, other)));
     scan.set_consistency(level);
-    // Only a grant of all keys covers those between two prefixes.
-    if (other != prefix) request.call.needs = {ToRead("")};
+    // Only a grant of all keys covers those between two prefixes, or an open range.
+    if (MaybeOpen(scan, random_) || other != prefix) request.call.needs = {ToRead("")};
   } else {
     request.operation.mutable_get()->set_key(prefix + AnyTag());
     request.operation.mutable_get()->set_consistency(level);
@@ -103,9 +112,11 @@ UserCallers::Request UserCallers::AnyWrite() {
     request.operation.mutable_increment()->set_key(prefix + tag);
     request.call.needs.push_back(ToRead(prefix));
   } else if (choice == 2) {
-    request.operation.mutable_delete_range()->set_start_key(prefix);
-    request.operation.mutable_delete_range()->set_end_key(EndOfKeysWith(prefix));
-    request.call.needs.push_back(ToRead(prefix));
+    v1::DeleteRangeRequest& range = *request.operation.mutable_delete_range();
+    range.set_start_key(prefix);
+    range.set_end_key(EndOfKeysWith(prefix));
+    const std::string covering = MaybeOpen(range, random_) ? "" : prefix;
+    request.call.needs = {ToWrite(covering), ToRead(covering)};
   } else if (choice == 3) {
     const std::string compared = AnyPrefix();
     const std::string other = AnyPrefix();

@@ -220,6 +220,7 @@ ClusterWorldOptions ClusterWorldOptions::Draw(Random& random) {
   if (random.Chance(1, 2)) {
     options.engine.fail_one_in_flushes = static_cast<uint32_t>(random.Between(10, 200));
   }
+  options.engine.puts_off_reclaims = true;
   options.client = DrawClient(random);
   options.client.workload.key_bytes_max = options.node.limits.max_key_bytes;
   options.client.workload.value_bytes_max = options.node.limits.max_value_bytes;

@@ -79,7 +79,8 @@ std::string StrangeSession(const storage::StateReader& view, const kv::AppliedSt
   return any_expired ? "a session that has expired" : "";
 }
 
-// Looks for a row that belongs to another shard or to an expired session.
+}  // namespace
+
 std::string StrangeRow(const storage::Engine& engine, ShardId shard) {
   const auto view = engine.OpenView();
   const auto state = view.ok() ? kv::LoadApplied(**view, shard) : view.status();
@@ -96,8 +97,6 @@ std::string StrangeRow(const storage::Engine& engine, ShardId shard) {
   }
   return StrangeSession(**view, *state);
 }
-
-}  // namespace
 
 std::string GarbageCheck::WhatIsKept(NodeIndex node) {
   std::string kept;
