@@ -1,6 +1,6 @@
 """The library: a write takes effect once, and its caller hears what is known of it."""
 
-from mutants import Change, Mutant
+from mutants import Change, Mutant, mutant
 
 MUTANTS = [
     Mutant(
@@ -90,4 +90,8 @@ MUTANTS = [
                    "  (void)link;\n"),
         ),
         expected=("requests are not answered",)),
+    mutant("broken_link_write_not_ambiguous",
+           "A write on a broken connection counts as not applied.",
+           "client/client_core_events.cc",
+           "    call->ambiguous = call->ambiguous || call->is_write;\n", ""),
 ]

@@ -60,4 +60,8 @@ MUTANTS = [
            "SessionPool::Release(write->ticket);", WRONG),
     mutant("redis_error_tells_of_the_last_try", "A refused retry hides that a write took effect.",
            CALLER, "write->may_be_applied |= ", "write->may_be_applied = ", WRONG),
+    mutant("earlier_deadline_not_noted", "The reaper starts behind a new, earlier deadline.",
+           "kv/rows/key_rows.cc",
+           "if (!expiry_.HasDeadlines() || deadline < expiry_.first_deadline_ms)",
+           "if (!expiry_.HasDeadlines())", LEFT),
 ]

@@ -1,6 +1,6 @@
 """Who belongs to a group (Raft thesis 4), and whom a node may take itself for."""
 
-from mutants import Change, Mutant
+from mutants import Change, Mutant, mutant
 
 MUTANTS = [
     Mutant(
@@ -109,4 +109,11 @@ MUTANTS = [
                    "  if (self != nullptr && self->incarnation.is_none()) {"),
         ),
         expected=("persistence", "votes twice in term", "leader completeness")),
+    mutant("lagging_peer_calls_new_member_removed",
+           "A replica calls a member that it has yet to hear of removed.",
+           "node/replica/replica_membership.cc",
+           "  const bool removed =\n"
+           "      !committed.IsMember(member.replica) && member.replica < "
+           "committed.next_replica_id;",
+           "  const bool removed = !committed.IsMember(member.replica);", ("liveness",)),
 ]

@@ -41,4 +41,13 @@ MUTANTS = [
            "agree || !raft::IsQuorum(configuration, has_waited)", (*LATE, "liveness")),
     mutant("third_clock_is_awaited_for_ever", "Each reading begins the wait for more clocks anew.",
            CLOCKS, "last == nullptr ? now : last->heard_since", "now", ("liveness",)),
+    mutant("snapshot_keeps_old_clock_base", "The time that a snapshot covers counts twice.",
+           "node/replica/replica_requests.cc",
+           "  clock_.OnReceived(shared_.Now());\n"
+           "  outage_.OnSnapshotInstalled();",
+           "  outage_.OnSnapshotInstalled();", EARLY),
+    mutant("outage_uncounted_after_noop", "A new leader's first tick leaves the outage out.",
+           "node/replica/replica_requests.cc",
+           "shared_.applied.term < shared_.core.term() || AwaitsFirstTick();",
+           "shared_.applied.term < shared_.core.term();", LATE),
 ]

@@ -37,4 +37,9 @@ MUTANTS = [
            "  return state_lsn_.is_none() ? entry : std::min(state_lsn_, entry);\n",
            "  return entry;\n",
            expected=("persistence", *AUDITED)),
+    mutant("wal_releases_segments_ahead_of_queue",
+           "A segment goes before its records are rewritten.",
+           "storage/wal/log_writer.cc",
+           "if (queue_.size() == 1) first_needed_ = events_.first_needed();",
+           "first_needed_ = events_.first_needed();", AUDITED),
 ]

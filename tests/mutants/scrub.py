@@ -39,4 +39,9 @@ MUTANTS = [
                     "    PutString(out, value);\n",
                     "    PutVarint(out, value.size());\n"),
              ("no alarm for the differing replicas", "is not repaired")),
+    of_scrub("copy_forgets_older_ancestors", "A copy knows only its direct source.",
+             Change("node/peer/descent.cc",
+                    "  of_source->insert(source);\n  return of_source;",
+                    "  return std::set<ReplicaId>{source};"),
+             OUTVOTED),
 ]

@@ -1,6 +1,6 @@
 """Exactly-once writes (Raft thesis 6.3)."""
 
-from mutants import Change, Mutant
+from mutants import Change, Mutant, mutant
 
 MUTANTS = [
     Mutant(
@@ -118,4 +118,10 @@ MUTANTS = [
                    "    case v1::REASON_SESSION_UNKNOWN:\n      return true;\n"),
         ),
         expected=("not linearizable", "versions", "growth")),
+    mutant("loaded_answers_not_sorted", "A loaded session cannot find all its answers.",
+           "kv/sessions/sessions.cc",
+           "    std::sort(answers.begin(), answers.end(),\n"
+           "              [](const auto& a, const auto& b) { return a.sequence < b.sequence; "
+           "});\n",
+           "", ("differ",)),
 ]

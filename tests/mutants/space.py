@@ -15,4 +15,7 @@ MUTANTS = [
     mutant("allowance_outlasts_the_writes", "What the last writes excused is never looked at.",
            "node/state/space_watch.cc",
            "is_pass_owed_ = written > 0;", "is_pass_owed_ = false;", GARBAGE),
+    mutant("put_off_reclaim_is_not_retried", "A pass that lacked room is never repeated.",
+           "node/state/space_watch.cc", "if (result.kind != Kind::kWithinLimit) {",
+           "if (result.kind == Kind::kReclaimed || result.kind == Kind::kInVain) {", GARBAGE),
 ]

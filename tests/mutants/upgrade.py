@@ -33,4 +33,9 @@ MUTANTS = [
     mutant("reads_ignore_the_version", "A node takes reads that its cluster version lacks.",
            "node/request_router.cc", "context_.RefuseIfTooNew(request.read)",
            "std::optional<Error>()", ("that its version lacks", *TOO_NEW)),
+    mutant("txn_version_ignores_else_branch",
+           "Only one branch decides the version of a transaction.",
+           "kv/commands/operations.cc",
+           "return std::max(VersionOfAll(then), VersionOfAll(otherwise));",
+           "return VersionOfAll(then);", ("its version lacks",)),
 ]

@@ -38,4 +38,15 @@ MUTANTS = [
            "server/access/policy_changes.cc",
            "if (Contains(recent, request.change_id())) return absl::OkStatus();", "",
            ("makes a change again",)),
+    mutant("open_range_authorized_as_one_key",
+           "A range without an end needs the rights of its first key.",
+           "node/requests/permission_check.cc",
+           "  const KeyRange range{use.key, use.range_end == nullptr ? successor : "
+           "*use.range_end};",
+           "  const bool is_one_key = use.range_end == nullptr || use.range_end->empty();\n"
+           "  const KeyRange range{use.key, is_one_key ? successor : *use.range_end};"),
+    mutant("failed_poll_renews_lease", "A poll that fails confirms the policy.",
+           "server/access/policy_watch.cc", "if (!revision.ok() || asked_at < confirmed_) return;",
+           "if (asked_at < confirmed_) return;\n"
+           "  if (!revision.ok()) return Confirm(asked_at);"),
 ]
