@@ -355,6 +355,16 @@ absl::Status TakeDirectoryItem(ItemKind kind, Decoder& in, const Visit& give) {
   return absl::OkStatus();
 }
 
+PeerItem TakeMembershipItem(ItemKind kind, Decoder& in) {
+  if (kind == ItemKind::kRepairRequest) {
+    return RepairRequest{.group = ShardId(in.Varint()), .failed = TakeMember(in)};
+  }
+  if (kind == ItemKind::kMembershipQuestion) {
+    return MembershipQuestion{.group = ShardId(in.Varint()), .member = TakeMember(in)};
+  }
+  return TakeMembershipAnswer(kind, in);
+}
+
 // Designated initialisers evaluate in order, so the id is read first.
 absl::Status TakeItem(ItemKind kind, Decoder& in, MonoTime now, const Visit& visit) {
   const auto give = [&](PeerItem item) {
@@ -397,14 +407,10 @@ absl::Status TakeItem(ItemKind kind, Decoder& in, MonoTime now, const Visit& vis
       give(TakeScrubItem(kind, in));
       return absl::OkStatus();
     case ItemKind::kRepairRequest:
-      give(RepairRequest{.group = ShardId(in.Varint()), .failed = TakeMember(in)});
-      return absl::OkStatus();
     case ItemKind::kMembershipQuestion:
-      give(MembershipQuestion{.group = ShardId(in.Varint()), .member = TakeMember(in)});
-      return absl::OkStatus();
     case ItemKind::kMembershipAnswer:
     case ItemKind::kMembershipAnswerOfChild:
-      give(TakeMembershipAnswer(kind, in));
+      give(TakeMembershipItem(kind, in));
       return absl::OkStatus();
     case ItemKind::kSplitPreparationRequest:
     case ItemKind::kSplitPreparationRequestOfChild:
