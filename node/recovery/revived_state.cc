@@ -67,7 +67,15 @@ absl::StatusOr<Draft> BeginEmpty(StoppedFolder& folder, const ShardPlan& shard,
   return draft;
 }
 
-void LeadAlone(const Identity& self, const RecoveryPlan& plan, const ShardPlan& shard,
+// A restore sets versions to the microseconds since 1970 (backup/restore.cc). No leap reaches those
+// from a state that is empty or has missed the restore's end, but the clock does.
+uint64_t FirstRevision(const kv::AppliedState& state, const RecoveryPlan& plan, WallTime now) {
+  const uint64_t leapt = std::max(state.revision + kRecoveryLeap, plan.index.value());
+  if (state.descriptor.shard == kv::kDirectoryShard) return leapt;
+  return std::max(leapt, kv::UnixMillis(now) * 1000);
+}
+
+void LeadAlone(const Identity& self, const RecoveryPlan& plan, const ShardPlan& shard, WallTime now,
                kv::AppliedState& state) {
   if (state.descriptor.arc != shard.descriptor.arc) {
     // The leader sweeps the rows of other shards away, as after a split.
@@ -79,7 +87,7 @@ void LeadAlone(const Identity& self, const RecoveryPlan& plan, const ShardPlan& 
   // Session tokens and the versions of system rows are made of log indexes.
   state.index = plan.index;
   state.term = plan.term;
-  state.revision = std::max(state.revision + kRecoveryLeap, plan.index.value());
+  state.revision = FirstRevision(state, plan, now);
   state.configuration = {};
   state.configuration.voters = {{self.node, plan.replica}};
   state.configuration.incarnations[self.node] = self.incarnation;
@@ -113,7 +121,7 @@ absl::StatusOr<storage::SnapshotRecord> WriteRevivedState(StoppedFolder& folder,
   FLOTILLA_ASSIGN_OR_RETURN(Draft draft, shard.fate == ShardPlan::Fate::kRevived
                                              ? CopyAndReplay(folder, shard.from, path)
                                              : BeginEmpty(folder, shard, path));
-  LeadAlone(folder.data().identity(), plan, shard, draft.state);
+  LeadAlone(folder.data().identity(), plan, shard, folder.place().clock.WallNow(), draft.state);
   FLOTILLA_RETURN_IF_ERROR(
       draft.engine->Write(kv::StateMachine::InitialRows(draft.state), plan.index));
   FLOTILLA_ASSIGN_OR_RETURN(std::string note,
