@@ -43,6 +43,17 @@ TEST(Expiry, AKeyIsGoneForEveryoneBeforeItsRowIs) {
   EXPECT_EQ(shard.Value("k"), "1");
 }
 
+TEST(Expiry, AReapThatSpendsTheBudgetOfItsEntryLeavesTheRestToTheNext) {
+  constexpr int kKeys = 40;
+  TestShard shard;
+  for (int i = 0; i < kKeys; ++i) shard.Do(Put{std::to_string(i), std::string(1'000'000, 'v'), 10});
+  Pass(shard, {11});
+  shard.Do(Reap{.rows = kKeys});
+  EXPECT_GT(RowsOfKeys(shard), 0);
+  ReapAll(shard);
+  EXPECT_EQ(RowsOfKeys(shard), 0);
+}
+
 TEST(Expiry, APutEndsADeadlineAndAnIncrementKeepsIt) {
   TestShard shard;
   for (const char* key : {"put", "counted"}) shard.Do(Put{key, "1", 10});

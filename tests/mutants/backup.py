@@ -43,8 +43,10 @@ MUTANTS = [
            "backup/rebuilt_shard.cc", "!applied().descriptor.arc.Contains(sharding::SlotOf(key))",
            "false", BROKEN + WRONG),
     mutant("recovery_reuses_versions", "A recovered shard gives out the lost writes' versions.",
-           REVIVED, "std::max(state.revision + kRecoveryLeap, plan.index.value())",
-           "state.revision + 1", VERSION),
+           REVIVED, "state.revision = FirstRevision(state, plan, now);",
+           "if (FirstRevision(state, plan, now) > 0) ++state.revision;", VERSION),
+    mutant("recovery_only_leaps", "A state that has missed a restore stays below its versions.",
+           REVIVED, "kv::UnixMillis(now) * 1000", "kv::UnixMillis(now)", VERSION),
     mutant("revived_state_is_not_synced", "A power cut takes the state that the log names.",
            REVIVED, "FLOTILLA_RETURN_IF_ERROR(storage::SyncFolderAndParents(disk, path));", "",
            ("stopped itself", "recovery fails", "liveness")),
@@ -87,4 +89,48 @@ MUTANTS = [
            "A damaged replica of a forgotten shard is left on its node.",
            "node/recovery/offline_recovery.cc", "is_planned || replica.damage.empty()",
            "is_planned || !replica.damage.empty()", ("outlast the recovery",)),
+    mutant("point_ignores_split_while_marking", "A point lacks the child of a split in its midst.",
+           "backup/archiver.cc", "    if (probe.arc != mark.arc) return std::nullopt;\n", "",
+           BROKEN),
+    mutant("follow_forgets_pending_pieces_after_prune", "A prune leaves a gap in a followed log.",
+           "backup/archiver.cc",
+           "  for (const LogPiece& piece : next_.pieces) pruned.Add(piece);\n", "",
+           ("adds no more points",)),
+    mutant("cut_starts_at_end_of_earlier_point",
+           "A restore has all entries that the point before has.",
+           "backup/log_cut.cc", "cut_(std::max(before_.floor, recipe.legs.back().start)),",
+           "cut_(std::max(before_.end, recipe.legs.back().start)),", WRONG),
+    mutant("restore_end_is_not_stored", "A restart forgets that the restore has ended.",
+           "kv/restore/restoring.cc", "if (applied.restore != before) scope",
+           "if (applied.restore.id != before.id) scope", ("differ",)),
+    mutant("prune_removes_before_first_point",
+           "Prune removes files before their replacement is there.",
+           "backup/prune.cc",
+           "    if (position > 0) FLOTILLA_RETURN_IF_ERROR(WriteFirstPoint());\n"
+           "    FLOTILLA_RETURN_IF_ERROR(RemoveUnusedFiles());\n",
+           "    FLOTILLA_RETURN_IF_ERROR(RemoveUnusedFiles());\n"
+           "    if (position > 0) FLOTILLA_RETURN_IF_ERROR(WriteFirstPoint());\n",
+           BROKEN),
+    mutant("recovery_prefers_longer_log",
+           "A deposed leader's long log wins over one of a newer term.",
+           "node/recovery/survivors.h",
+           "std::tuple<Term, LogIndex, bool>;\n"
+           "  static Rank RankOf(const ReplicaSurvey& replica, LogIndex last) {\n"
+           "    return {replica.last_term, last, replica.damage.empty()};",
+           "std::tuple<LogIndex, Term, bool>;\n"
+           "  static Rank RankOf(const ReplicaSurvey& replica, LogIndex last) {\n"
+           "    return {last, replica.last_term, replica.damage.empty()};",
+           WRONG),
+    mutant("recovery_finishes_before_new_identity",
+           "A folder counts as recovered under its former cluster id.",
+           "node/recovery/offline_recovery.cc",
+           "  FLOTILLA_RETURN_IF_ERROR(folder.data().SaveIdentity(std::move(identity)));\n"
+           "  FLOTILLA_RETURN_IF_ERROR(\n"
+           "      place.disk.Rename(PendingPath(folder), JoinPath(place.path, "
+           "kFinishedRecoveryFile)));\n",
+           "  FLOTILLA_RETURN_IF_ERROR(\n"
+           "      place.disk.Rename(PendingPath(folder), JoinPath(place.path, "
+           "kFinishedRecoveryFile)));\n"
+           "  FLOTILLA_RETURN_IF_ERROR(folder.data().SaveIdentity(std::move(identity)));\n",
+           ("recovery fails",)),
 ]

@@ -42,4 +42,9 @@ MUTANTS = [
            "storage/wal/log_writer.cc",
            "if (queue_.size() == 1) first_needed_ = events_.first_needed();",
            "first_needed_ = events_.first_needed();", AUDITED),
+    mutant("segment_retry_keeps_its_timer", "The log never tries again after a full disk.",
+           "storage/wal/log_segment_pool.cc",
+           "    retry_ = 0;\n"
+           "    Prepare();\n",
+           "    Prepare();\n", ("liveness",)),
 ]

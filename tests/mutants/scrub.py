@@ -44,4 +44,11 @@ MUTANTS = [
                     "  of_source->insert(source);\n  return of_source;",
                     "  return std::set<ReplicaId>{source};"),
              OUTVOTED),
+    of_scrub("keys_not_digested", "A digest covers the values of rows without their keys.",
+             Change("kv/rows/digest.cc", "    PutString(content, key);\n", ""),
+             ("no alarm for the differing replicas", "is not repaired")),
+    of_scrub("tie_of_witnesses_outvotes", "A replica and its copy outvote a third.",
+             Change("node/scrub/scrub_pass.cc",
+                    "return independent > std::max", "return independent >= std::max"),
+             OUTVOTED),
 ]

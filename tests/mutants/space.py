@@ -18,4 +18,17 @@ MUTANTS = [
     mutant("put_off_reclaim_is_not_retried", "A pass that lacked room is never repeated.",
            "node/state/space_watch.cc", "if (result.kind != Kind::kWithinLimit) {",
            "if (result.kind == Kind::kReclaimed || result.kind == Kind::kInVain) {", GARBAGE),
+    mutant("tombstone_pins_oldest_segment", "A removed replica's tombstone holds the whole log.",
+           "node/replica_table.cc",
+           "  } else {\n"
+           "    // Only its tombstone is left, which nobody else moves out of the oldest "
+           "segments.\n",
+           "  } else if (failed_.contains(shard)) {\n", ("its budget is",)),
+    mutant("batch_dropped_when_engine_is_full", "A batch that a full engine refuses is lost.",
+           "node/state/applier.cc",
+           "  FLOTILLA_RETURN_IF_ERROR(holder.engine->Write(holder.batch, state.index));\n",
+           "  const absl::Status written = holder.engine->Write(holder.batch, state.index);\n"
+           "  if (!written.ok()) holder.batch = {};\n"
+           "  FLOTILLA_RETURN_IF_ERROR(written);\n",
+           ("differ",)),
 ]

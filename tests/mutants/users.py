@@ -49,4 +49,21 @@ MUTANTS = [
            "server/access/policy_watch.cc", "if (!revision.ok() || asked_at < confirmed_) return;",
            "if (asked_at < confirmed_) return;\n"
            "  if (!revision.ok()) return Confirm(asked_at);"),
+    mutant("set_get_counts_as_blind_write", "SET with GET needs only the right to write.",
+           "kv/redis/commands.cc",
+           "return Is(option, \"get\") || Is(option, \"nx\") || Is(option, \"xx\");",
+           "return Is(option, \"nx\") || Is(option, \"xx\");"),
+    mutant("removed_role_stays_with_its_users", "Users keep the name of a removed role.",
+           "server/access/policy_changes.cc",
+           "    for (auto& account : *stored_.mutable_accounts()) {\n"
+           "      EraseIf(account.mutable_roles(), [&](const auto& one) { return one == "
+           "name; });\n"
+           "    }\n",
+           "", ("is not the one before",)),
+    mutant("open_connection_outlives_its_token",
+           "An open connection ignores the expiry of its token.",
+           "server/access/auth_context.cc",
+           "  user_ = user;\n"
+           "  until_ = until;\n",
+           "  user_ = user;\n"),
 ]

@@ -65,6 +65,7 @@ inline constexpr RegressionSeed kBackupRegressions[] = {
     {698, "a point reused a table whose name a killed backup had not synced"},
     {1357, "a power cut left a new folder without the name that marks it as a backup"},
     {200, "the judge took a deposed leader's log for a prefix of the writes"},
+    {433, "a recovery from a replica that had missed a restore's end reused versions"},
     {3446, "the load kept a log of four small segments beyond its budget, so no backup ended"},
     {9396, "a damaged replica of a shard that the recovery had forgotten stayed on its node"},
 };

@@ -248,7 +248,7 @@ std::optional<std::string> MapEngine::ReclaimSpace(const std::string& from) {
   const auto part = PartFrom(from);
   if (part == garbage_.end() || !failure_.ok()) return std::nullopt;
   if (world_.disk.FreeBytes(folder_).value_or(0) < options_.reserved_disk_bytes) return from;
-  if (options_.puts_off_reclaims && ++reclaims_ % 2 == 1) return from;
+  if (options_.puts_off_reclaims && Random(++reclaims_).Chance(1, 3)) return from;
   std::optional<std::string> next = KeyBehind(part);
   garbage_.erase(part);
   return next;

@@ -35,7 +35,7 @@ struct MapEngineOptions {
   Duration stall_mean = std::chrono::milliseconds(300);
   // Writes are refused while the disk has less free.
   uint64_t reserved_disk_bytes = 64 << 10;
-  // Every other ReclaimSpace is put off, as if the disk lacked room at that moment.
+  // One ReclaimSpace in three is put off, as if the disk lacked room at that moment.
   bool puts_off_reclaims = false;
 };
 

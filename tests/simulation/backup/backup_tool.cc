@@ -155,6 +155,28 @@ void BackupTool::TakeLastBackup(const std::function<void()>& stop_load) {
   });
 }
 
+void BackupTool::FollowIdleCluster() {
+  if (source_.failed() || !overlaps_.Chance(1, 4)) return;
+  SimBackupCluster cluster(source_, disk_, overlaps_.Split());
+  cluster.WatchClocks([this](WallTime time) { judge_.OnClock(time); });
+  backup::FolderStore store(disk_, kBackupFolder);
+  FLOTILLA_CHECK(store.Create().ok());
+  backup::Catalog catalog = backup::Catalog::Load(store).value();
+  backup::Archiver archiver(cluster, store, catalog, {});
+  for (int point = 0; point < 4; ++point) {
+    source_.Repeat("backup create --follow adds no more points", [&] {
+      judge_.OnAttemptBegun();
+      const bool added = archiver.AddPoint().ok();
+      judge_.OnAttemptEnded();
+      if (added) judge_.OnPointAdded(catalog);
+      return added;
+    });
+    if (overlaps_.Chance(1, 2)) Prune();
+    source_.HandOverSomeShard();
+    source_.RunFor(std::chrono::milliseconds(200));
+  }
+}
+
 void BackupTool::TakeBackupOnDamage() {
   const char* folder = random_.Chance(1, 2) ? backup::kTablesFolder : backup::kLogFolder;
   const std::vector<std::string> files = disk_.FilesBelow(JoinPath(kBackupFolder, folder));

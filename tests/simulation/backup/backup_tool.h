@@ -25,6 +25,9 @@ class BackupTool {
   // The source has healed, so a backup must succeed. Under load that is promised only while the
   // logs are within their budget, so an attempt that fails beyond it calls `stop_load`.
   void TakeLastBackup(const std::function<void()>& stop_load);
+  // The writers have stopped. One `--follow` must go on through prunes, and while the logs grow by
+  // entries that change no key.
+  void FollowIdleCluster();
   // A backup on top of a damaged or missing file must fail, or do without that file.
   void TakeBackupOnDamage();
   // The source has been recovered, and its history must not be added to the folder.

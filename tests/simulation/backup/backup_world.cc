@@ -63,6 +63,7 @@ class BackupWorld {
       tool.TakeBackupOnDamage();
     }
     writers.Stop();
+    if (!loses_majority) tool.FollowIdleCluster();
     const std::vector<FolderJudge::Choice> choices = tool.CheckFolder();
     if (loses_majority && !source.failed() && RecoverAndCheck(source, ledger_, has_damage)) {
       tool.ExpectOtherCluster();
@@ -110,6 +111,9 @@ class BackupWorld {
     tool.Restore(target, choice.time);
     while (target.has_faults()) target.RunFor(std::chrono::milliseconds(100));
     CheckServedKeys(target, ledger_, [&choice](const std::string&) { return choice.bounds; });
+    if (nodes == 3 && !target.failed() && target.run().random.Chance(1, 4)) {
+      CheckVersionsAfterRecovery(target, ledger_.keys().front());
+    }
     AddToResult(target);
   }
 

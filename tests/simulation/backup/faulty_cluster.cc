@@ -122,7 +122,14 @@ void FaultyCluster::Start(std::optional<std::vector<NodeIndex>> survivors) {
   });
   run_.network.SetAllLinks(run_.options.links);
   run_.faults.Start();
-  if (survivors.has_value()) LetLag(*survivors);
+  if (survivors.has_value()) {
+    Random random = run_.world.Stream("deposed survivor");
+    if (survivors->size() > 1 && random.Chance(1, 2)) {
+      DeposeWithLongLog(survivors->front());
+    } else {
+      LetLag(*survivors);
+    }
+  }
   run_.After(run_.options.safety_time, [this, left = std::move(survivors)] {
     EndFaults();
     if (left.has_value()) return LoseAllBut(*left);
@@ -144,6 +151,33 @@ void FaultyCluster::LetLag(const std::vector<NodeIndex>& survivors) {
         if (peer != survivor) run_.network.Block(peer, survivor, true);
       }
     });
+  }
+}
+
+// The node is cut off and goes on appending as a leader. Its log ends up longer than that of a
+// survivor who has the writes of the next term.
+void FaultyCluster::DeposeWithLongLog(NodeIndex node) {
+  const Duration cut = run_.options.safety_time - std::chrono::milliseconds(1'900);
+  run_.After(cut, [this, node] {
+    for (const NodeIndex peer : nodes_) {
+      if (peer == node) continue;
+      run_.network.Block(peer, node, true);
+      run_.network.Block(node, peer, true);
+    }
+  });
+  const auto append = [this, node](node::Node& asked) {
+    const kv::Command nothing{.operation = kv::DeleteRange{.from = "~", .to = "~~", .limit = 1}};
+    for (const node::ReplicaStatus& replica : asked.Status().replicas) {
+      if (replica.raft.role != raft::Role::kLeader) continue;
+      asked.Write({.context = NewContext(node),
+                   .target = {.shard = replica.shard},
+                   .command = MakeBytes(kv::EncodeCommand(nothing))},
+                  [](const node::WriteReply&) {});
+    }
+  };
+  for (int i = 1; i <= 60; ++i) {
+    run_.After(cut + std::chrono::milliseconds(3 * i),
+               [this, node, append] { Post(node, append); });
   }
 }
 

@@ -46,7 +46,10 @@ class FaultyCluster {
   void Start(std::optional<std::vector<NodeIndex>> survivors = std::nullopt);
   bool has_faults() const { return run_.safety_phase && !failed(); }
   bool is_down() const { return is_down_ || failed(); }
+  // Ends all processes at once. Only the survivors' machines may start again.
+  void LoseAllBut(const std::vector<NodeIndex>& survivors);
   void StartSurvivors();
+  void HandOverSomeShard() { member_changer_.OneTransfer(); }
   // Starts a node that must stop itself, and fails the run with `otherwise` if it does not.
   void ExpectRefusal(NodeIndex node, const std::string& otherwise);
 
@@ -90,8 +93,8 @@ class FaultyCluster {
   void AddFaults(Duration far_jump_interval);
   void JumpFar(Random& random);
   void LetLag(const std::vector<NodeIndex>& survivors);
+  void DeposeWithLongLog(NodeIndex node);
   void EndFaults();
-  void LoseAllBut(const std::vector<NodeIndex>& survivors);
   void OnDeath(NodeIndex node);
   void OnStopped(NodeIndex node, const absl::Status& why);
   void AwaitAnswer(NodeIndex node, const std::function<bool()>& has_come);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/status_macros.h"
@@ -42,6 +43,36 @@ class RecoveryDrill {
       cluster_.ExpectRefusal(MachineOf(*plan_->lost.begin()), "a lost node comes back and stays");
     }
     return true;
+  }
+
+  void CheckVersions(const std::string& key) {
+    const auto put = [&](NodeIndex node) {
+      node::WriteReply reply;
+      cluster_.Repeat(key + " cannot be written", [&] {
+        reply = cluster_.Write(node, {.operation = kv::Put{key, "new"}});
+        // A survivor that has only a part of the restore rightly serves nothing.
+        return reply.error.ok() ||
+               (node == 0 && absl::StrContains(reply.error.message, "is being restored"));
+      });
+      return reply.error.ok() ? reply.result.version : UINT64_MAX;
+    };
+    // The other two nodes must be a majority.
+    for (const sharding::ShardDescriptor& each : cluster_.run().host->Shards()) {
+      const std::optional<node::ReplicaStatus> replica =
+          cluster_.run().host->ReplicaOf(1, each.shard);
+      if (!replica.has_value() || !replica->raft.configuration_committed ||
+          replica->raft.configuration.IsJoint() || replica->raft.configuration.voters.size() < 3) {
+        return;
+      }
+    }
+    cluster_.run().network.Block(1, 0, true);
+    cluster_.run().network.Block(2, 0, true);
+    const uint64_t lost = put(1);
+    cluster_.LoseAllBut({0});
+    Recover({0}, {});
+    if (cluster_.failed()) return;
+    cluster_.StartSurvivors();
+    if (put(0) <= lost) cluster_.record().Fail("version given out twice: " + key + ", if restored");
   }
 
  private:
@@ -135,9 +166,21 @@ class RecoveryDrill {
     // A run that finds all work done reports on the recovered cluster, which has lost nothing more.
     if (!plan_.has_value() || recovery.plan().former_cluster == plan_->former_cluster) {
       plan_ = recovery.plan();
+      surveys_ = recovery.surveys();
     }
     if (random_.Chance(2, 3)) ArmToolFault(faulty, random_);
     return recovery.Apply();
+  }
+
+  // The chosen replica has every entry that any survivor knows to be committed.
+  WallTime NewestTimeOf(const node::ShardPlan& shard) const {
+    WallTime newest = shard.from.committed_time;
+    for (const node::NodeSurvey& survey : surveys_) {
+      const auto replica = survey.replicas.find(shard.descriptor.shard);
+      if (replica == survey.replicas.end() || replica->second.states.empty()) continue;
+      newest = std::max(newest, replica->second.states.back().committed_time);
+    }
+    return newest;
   }
 
   CopyBounds BoundsOf(const std::string& key) {
@@ -156,7 +199,7 @@ class RecoveryDrill {
     } else if (!cluster_.has_drifting_clocks() && shard.from.committed_time != WallTime()) {
       // A clock that is ahead by hours gives a time that the tool must drop.
       record.Mark("recovery.time_promised");
-      bounds.has_acknowledged_before = cluster_.WhenWas(shard.from.committed_time);
+      bounds.has_acknowledged_before = cluster_.WhenWas(NewestTimeOf(shard));
     }
     bounds.may_have_gaps =
         shard.fate == Fate::kRevived && !shard.lacks_nothing && shard.from.commands_beyond > 0;
@@ -171,12 +214,17 @@ class RecoveryDrill {
   DeferredBackgroundPool pool_;
   std::deque<storage::MapEngineSource> engines_;
   std::optional<node::RecoveryPlan> plan_;
+  std::vector<node::NodeSurvey> surveys_;
 };
 
 }  // namespace
 
 bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger, bool with_damage) {
   return RecoveryDrill(cluster).Run(ledger, with_damage);
+}
+
+void CheckVersionsAfterRecovery(FaultyCluster& cluster, const std::string& key) {
+  RecoveryDrill(cluster).CheckVersions(key);
 }
 
 }  // namespace flotilla::simulation

@@ -2,6 +2,8 @@
 #ifndef FLOTILLA_TESTS_SIMULATION_BACKUP_RECOVERY_DRILL_H_
 #define FLOTILLA_TESTS_SIMULATION_BACKUP_RECOVERY_DRILL_H_
 
+#include <string>
+
 #include "tests/simulation/backup/faulty_cluster.h"
 #include "tests/simulation/backup/write_ledger.h"
 
@@ -11,6 +13,10 @@ namespace flotilla::simulation {
 // survivors must then hold what its report has promised. Returns whether the cluster has a new id.
 // `with_damage`: the state of one surviving replica is made unreadable first.
 bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger, bool with_damage);
+
+// Makes a running cluster of three nodes lose two, and with them a write of `key`. The recovered
+// cluster must not give out that write's version again, however high a restore has set it.
+void CheckVersionsAfterRecovery(FaultyCluster& cluster, const std::string& key);
 
 }  // namespace flotilla::simulation
 

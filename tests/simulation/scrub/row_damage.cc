@@ -67,6 +67,7 @@ class DamagedView final : public storage::StateReader {
         rows_->erase(found);
       } else {
         rows_->emplace(key + "+", found->second);
+        if (kind == RowDamage::Kind::kRenamed) rows_->erase(found);
       }
     }
   }

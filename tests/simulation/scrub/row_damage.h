@@ -22,7 +22,7 @@ namespace flotilla::simulation {
 
 class RowDamage {
  public:
-  enum class Kind : uint8_t { kChanged, kLost, kFollowedByStray };
+  enum class Kind : uint8_t { kChanged, kLost, kFollowedByStray, kRenamed };
   // By row key. Damage has an effect while the state has that row.
   using Damage = std::map<std::string, Kind>;
 

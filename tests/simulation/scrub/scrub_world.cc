@@ -260,8 +260,9 @@ bool DamageWorld::Damage(State& state, Random& random) {
   const auto row =
       std::ranges::find_if(undamaged_rows_, [&](const std::string& key) { return state.Has(key); });
   if (row == undamaged_rows_.end()) return false;
-  damage_.Add(state, *row,
-              random.Pick<Kind>({Kind::kChanged, Kind::kLost, Kind::kFollowedByStray}));
+  damage_.Add(
+      state, *row,
+      random.Pick<Kind>({Kind::kChanged, Kind::kLost, Kind::kFollowedByStray, Kind::kRenamed}));
   run_.record.Trace("damage to " + std::string(kv::UserKey(*row)) + " in shard " +
                     ToString(state.shard) + " on node " + std::to_string(state.node));
   undamaged_rows_.erase(row);

@@ -4,6 +4,7 @@
 
 #include "flotilla/v1/auth.pb.h"
 #include "flotilla/v1/kv.pb.h"
+#include "server/codec/error_codec.h"
 #include "server/gateway/unary_call.h"
 
 namespace flotilla::simulation {
@@ -27,6 +28,7 @@ void GuardedPort::Attach(node::Node& node) {
   });
   gateway_.emplace(node, machine_.executor(), machine_.clock(), logger_, metrics_,
                    server::Gateway::Options{.guard = &guard_});
+  shards_ = std::make_shared<server::ShardCaller>(node, *gateway_);
 }
 
 std::shared_ptr<server::AuthContext> GuardedPort::Identify(const Login& login) {
@@ -55,6 +57,21 @@ void GuardedPort::Call(const Login& login, v1::PipelineOperation operation,
         done(result);
         sent(true);
       });
+}
+
+void GuardedPort::CallRedis(const Login& login, kv::redis::Call call,
+                            std::function<void(const v1::PipelineResult&)> done) {
+  const auto answer = [done = std::move(done)](const node::WriteReply& reply) {
+    v1::PipelineResult result;
+    if (!reply.error.ok()) {
+      server::EncodeError(reply.error, server::Effect::kWrite, result.mutable_error());
+    }
+    done(result);
+  };
+  const std::shared_ptr<server::AuthContext> auth = Identify(login);
+  if (!auth->refusal().ok()) return answer({.error = auth->refusal()});
+  const sharding::Slot slot = sharding::SlotOf(*call.FirstKey());
+  shards_->Write({redis_policy_, *auth, nullptr}, slot, std::move(call), answer);
 }
 
 void GuardedPort::Change(

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_TESTS_SIMULATION_USERS_GUARDED_PORT_H_
 #define FLOTILLA_TESTS_SIMULATION_USERS_GUARDED_PORT_H_
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -16,6 +17,7 @@
 #include "base/metrics.h"
 #include "server/access/policy_editor.h"
 #include "server/gateway/gateway.h"
+#include "server/gateway/shard_caller.h"
 #include "tests/simulation/machine/sim_machine.h"
 
 namespace flotilla::v1 {
@@ -45,6 +47,8 @@ class GuardedPort {
   // Each login keeps its connection, so that changes must reach connections that are open.
   void Call(const Login& login, v1::PipelineOperation operation,
             std::function<void(const v1::PipelineResult&)> done);
+  void CallRedis(const Login& login, kv::redis::Call call,
+                 std::function<void(const v1::PipelineResult&)> done);
   void Change(const Login& login, const v1::ChangeAccessRequest& request,
               std::function<void(const absl::Status&, const v1::ChangeAccessResponse&)> done);
 
@@ -76,6 +80,10 @@ class GuardedPort {
   std::optional<server::PolicyWatch> watch_;
   std::optional<server::PolicyEditor> editor_;
   std::optional<server::Gateway> gateway_;
+  const server::CallPolicy redis_policy_{.read_kind = server::kKindOf<kv::redis::ReadCall>,
+                                         .write_kind = server::kKindOf<kv::redis::Call>,
+                                         .timeout = std::chrono::seconds(2)};
+  std::shared_ptr<server::ShardCaller> shards_;
   std::map<std::pair<std::string, uint64_t>, std::shared_ptr<server::AuthContext>> connections_;
 };
 

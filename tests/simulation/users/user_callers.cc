@@ -15,6 +15,9 @@ namespace flotilla::simulation {
 
 namespace {
 
+// Stands for the call's number in a Redis command.
+constexpr const char* kAnyValue = "?";
+
 Right ToRead(const std::string& prefix) { return {v1::PERMISSION_READ, prefix}; }
 Right ToWrite(const std::string& prefix) { return {v1::PERMISSION_WRITE, prefix}; }
 
@@ -44,6 +47,8 @@ void SetValues(v1::PipelineOperation& operation, const std::string& value) {
 struct UserCallers::Request {
   v1::PipelineOperation operation;
   UserCall call;
+  // If it has commands, it is sent instead of the operation.
+  kv::redis::Call redis;
 };
 
 UserCallers::UserCallers(HealingCluster& cluster, GuardedPorts& ports, AccessJudge& judge,
@@ -69,6 +74,7 @@ void UserCallers::CallSomeNode() {
   const auto ignore = [](const v1::PipelineResult&) {};
   if (choice < 4 && !sessions_.empty())
     return Send(node, login, AnyUseOfSession(login.user), ignore);
+  if (choice >= 14) return Send(node, login, AnyRedisWrite(), ignore);
   Send(node, login, choice < 10 ? AnyRead() : AnyWrite(), ignore);
 }
 
@@ -133,6 +139,32 @@ UserCallers::Request UserCallers::AnyWrite() {
   return request;
 }
 
+UserCallers::Request UserCallers::AnyRedisWrite() {
+  const std::string prefix = AnyPrefix();
+  const std::string other = AnyPrefix();
+  const std::string tag = AnyTag();
+  const std::string key = prefix + tag;
+  const std::string second = other + tag;
+  const Right read = ToRead(prefix);
+  const Right write = ToWrite(prefix);
+  const std::string option = random_.Pick<std::string>({"GET", "nx", "xx"});
+  const auto make = [](std::vector<Right> needs, kv::redis::Call call) {
+    return Request{.call = {.needs = std::move(needs)}, .redis = std::move(call)};
+  };
+  return random_.Pick<Request>({
+      make({write}, {.commands = {{"set", key, kAnyValue}}}),
+      make({write}, {.commands = {{"del", key}}}),
+      make({write, ToWrite(other)}, {.commands = {{"mset", key, kAnyValue, second, kAnyValue}}}),
+      make({read, write}, {.commands = {{"set", key, kAnyValue, option}}}),
+      make({read, write}, {.commands = {{"getset", key, kAnyValue}}}),
+      make({read, write}, {.commands = {{"setnx", key, kAnyValue}}}),
+      make({read, write}, {.commands = {{"getdel", key}}}),
+      make({read, write, ToRead(other), ToWrite(other)}, {.commands = {{"rename", key, second}}}),
+      make({write, ToRead(other)}, {.commands = {{"set", key, kAnyValue}, {"get", second}}}),
+      make({write, ToRead(other)}, {.commands = {{"del", key}}, .watched = {{.key = second}}}),
+  });
+}
+
 UserCallers::Request UserCallers::AnyUseOfSession(const std::string& user) {
   Session& session = sessions_[random_.Below(sessions_.size())];
   Request request{.call = {.uses_foreign_session = session.user != user}};
@@ -178,12 +210,17 @@ void UserCallers::Send(NodeIndex node, const Login& login, Request request, Done
       [this, &machine, shown = login, sent = std::move(request), told = std::move(done)]() mutable {
         sent.call.token_has_ended = machine.clock().WallNow() >= shown.end;
         const uint64_t number = judge_.OnCall(std::move(sent.call));
+        const auto answer = [this, number, told](const v1::PipelineResult& result) {
+          judge_.OnAnswer(number, result);
+          told(result);
+        };
+        GuardedPort& port = *ports_[machine.node()];
+        for (kv::redis::Words& words : sent.redis.commands) {
+          std::ranges::replace(words, std::string(kAnyValue), std::to_string(number));
+        }
+        if (!sent.redis.commands.empty()) return port.CallRedis(shown, sent.redis, answer);
         SetValues(sent.operation, std::to_string(number));
-        ports_[machine.node()]->Call(shown, std::move(sent.operation),
-                                     [this, number, told](const v1::PipelineResult& result) {
-                                       judge_.OnAnswer(number, result);
-                                       told(result);
-                                     });
+        port.Call(shown, std::move(sent.operation), answer);
       });
 }
 

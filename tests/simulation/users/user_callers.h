@@ -37,6 +37,7 @@ class UserCallers {
   std::string AnyTag();
   Request AnyRead();
   Request AnyWrite();
+  Request AnyRedisWrite();
   Request AnyUseOfSession(const std::string& user);
   void OpenSession(NodeIndex node, const Login& login);
   void Send(NodeIndex node, const Login& login, Request request, Done done);
