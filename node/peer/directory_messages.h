@@ -66,7 +66,7 @@ absl::StatusOr<DirectoryReport> TakeDirectoryReport(Decoder& in);
 bool HasLoadSamples(const DirectoryReport& report);
 void PutLoadSamples(std::string& out, const DirectoryReport& report);
 void TakeLoadSamples(Decoder& in, DirectoryReport& report);
-// The list of divergent shards follows the samples in the same way, with `disk_low`.
+// If a shard is divergent, `disk_low` and one byte for each shard follow the samples.
 bool HasDivergentShard(const DirectoryReport& report);
 void PutAlarms(std::string& out, const DirectoryReport& report);
 void TakeAlarms(Decoder& in, DirectoryReport& report);

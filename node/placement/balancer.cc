@@ -99,6 +99,7 @@ void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
   Measure(shards, reports.now);
   loads_.Note(shards, reports.now);
   NoteUnmeasured(reports, shards);
+  NoteDivergent(shards, reports.now);
   EndSteps(reports, shards);
   // Plan only when all ends are recorded, or the view would count an abandoned step as done.
   if (options_.plans && !recording_ && news_.empty()) {
@@ -243,8 +244,20 @@ sharding::ClusterView Balancer::View(const ClusterReports& reports, const Shards
   for (const auto& [tried, until] : avoided_) {
     if (auto* shard = FindIn(view, tried.first)) shard->avoided.push_back(tried.second);
   }
+  for (const auto& [id, until] : divergent_) {
+    if (auto* shard = FindIn(view, id)) shard->divergent = true;
+  }
   Weigh(view);
   return view;
+}
+
+// Nobody reports the alarm while a shard changes its leader, so it is remembered for longer.
+void Balancer::NoteDivergent(const Shards& shards, MonoTime now) {
+  constexpr Duration kRemembered = std::chrono::minutes(1);
+  std::erase_if(divergent_, [now](const auto& alarm) { return now >= alarm.second; });
+  for (const auto& [id, shard] : shards) {
+    if (shard.divergent) divergent_[id] = now + kRemembered;
+  }
 }
 
 void Balancer::NoteUnmeasured(const ClusterReports& reports, const Shards& shards) {

@@ -97,6 +97,7 @@ class Balancer {
   sharding::ClusterView View(const ClusterReports& reports, const Shards& shards,
                              uint32_t replicas) const;
   void NoteUnmeasured(const ClusterReports& reports, const Shards& shards);
+  void NoteDivergent(const Shards& shards, MonoTime now);
   // Leaders are weighed when the load of every shard is known, and not before.
   void Weigh(sharding::ClusterView& view) const;
   void AdoptLearners(const ClusterReports& reports, const Shards& shards,
@@ -127,6 +128,8 @@ class Balancer {
   // Shards whose leader was moved because of load, and when it may be moved again. This keeps
   // fluctuating load from stalling a shard's writes often. Every pass drops the expired entries.
   std::map<ShardId, MonoTime> settled_;
+  // Until then, these shards count as having replicas that differ.
+  std::map<ShardId, MonoTime> divergent_;
   MonoTime next_look_;
   Lifetime lifetime_;
 };

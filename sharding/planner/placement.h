@@ -85,7 +85,7 @@ class Placement {
 
   // Whether steps may be planned on the shard: no change is pending, and one could be committed.
   bool CanChange(const PlacedShard& shard) const;
-  // Whether it may be changed for mere balance: all its replicas are live voters that agree.
+  // Whether it may be changed for mere balance: it has only live voters, and is not divergent.
   bool IsHealthy(const PlacedShard& shard) const;
   // Whether a majority of the voters that are left is live when this replica is removed. A live one
   // that comes in addition, or in place of another, never costs a shard its quorum.

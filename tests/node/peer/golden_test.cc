@@ -164,5 +164,16 @@ TEST(GoldenFormats, ReportsToTheDirectory) {
   EXPECT_EQ(std::get<DirectoryReport>(items[0]), report);
 }
 
+TEST(GoldenFormats, AReportWithAnAlarm) {
+  ShardReport shard;
+  shard.claim.descriptor = {.shard = ShardId(7), .arc = {}, .version = 2};
+  DirectoryReport report{.self = {.node = NodeId(2)}, .shards = {shard, shard}, .disk_low = true};
+  report.shards[1].divergent = true;
+  EnvelopeWriter writer;
+  writer.Add(report, kGoldenTime);
+  EXPECT_EQ(tests::ToHex(writer.Take()),
+            tests::ToHex(tests::ReadGoldenFile("scrub/report_with_alarm.hex")));
+}
+
 }  // namespace
 }  // namespace flotilla::node

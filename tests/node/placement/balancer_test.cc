@@ -132,7 +132,15 @@ TEST(NodeBalancer, AShardStaysInPlaceWhileItsReplicasDiffer) {
       },
       seconds(120)));
   rig.Start(4);
-  EXPECT_FALSE(rig.RunUntil([&] { return !rig.node(4)->Status().replicas.empty(); }, seconds(60)));
+  // The alarm must also hold between two leaders.
+  for (uint32_t turn = 0; turn < 6 * kShards; ++turn) {
+    const ShardId shard(1 + turn % kShards);
+    const uint64_t leader = rig.LeaderOf(shard);
+    ASSERT_NE(leader, 0u);
+    rig.node(leader)->TransferLeadership(shard, NodeId(leader % 3 + 1), [](const absl::Status&) {});
+    ASSERT_FALSE(rig.RunUntil([&] { return !rig.node(4)->Status().replicas.empty(); },
+                              std::chrono::milliseconds(2'530)));
+  }
   plant_rows(/*equal=*/true);
   EXPECT_TRUE(
       rig.RunUntil([&] { return VotersByNode(rig, 4, kShards).size() == 4; }, seconds(240)));
