@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/status_macros.h"
@@ -33,16 +34,30 @@ NodeSurvey WithoutCircumstances(NodeSurvey survey) {
   return survey;
 }
 
-// If only a damaged replica knew of a shard, the plan gives its slots to another. No leader will
-// remove that replica, and it would claim the slots should it become readable again.
-std::map<ShardId, storage::LogRecord> TombstonesFor(const StoppedFolder& folder,
-                                                    const NodeSurvey& survey,
-                                                    const RecoveryPlan& plan) {
+// The planned shards, and the children that kept shards may still make.
+std::set<ShardId> ShardsThatGoOn(const RecoveryPlan& plan, const std::vector<NodeSurvey>& surveys) {
+  std::set<ShardId> shards;
+  for (const ShardPlan& shard : plan.shards) {
+    shards.insert(shard.descriptor.shard);
+    if (shard.fate != ShardPlan::Fate::kKept) continue;
+    for (const NodeSurvey& survey : surveys) {
+      const auto replica = survey.replicas.find(shard.descriptor.shard);
+      if (replica == survey.replicas.end()) continue;
+      shards.insert(replica->second.owed_children.begin(), replica->second.owed_children.end());
+    }
+  }
+  return shards;
+}
+
+// If only a damaged replica knew of a shard, its slots belong to another one in the plan. No leader
+// will remove that replica, and it would claim the slots should it become readable again.
+std::map<ShardId, storage::LogRecord> TombstonesFor(StoppedFolder& folder, const RecoveryPlan& plan,
+                                                    const std::vector<NodeSurvey>& surveys) {
+  const std::set<ShardId> going_on = ShardsThatGoOn(plan, surveys);
+  const auto own = std::ranges::find(surveys, folder.data().identity().node, &NodeSurvey::node);
   std::map<ShardId, storage::LogRecord> tombstones;
-  for (const auto& [shard, replica] : survey.replicas) {
-    const bool is_planned = std::ranges::count(plan.shards, shard, [](const auto& one) {
-                              return one.descriptor.shard;
-                            }) > 0;
+  for (const auto& [shard, replica] : own->replicas) {
+    const bool is_planned = going_on.contains(shard);
     if (is_planned || replica.damage.empty() || folder.Find(shard) == nullptr) continue;
     tombstones[shard] = storage::TombstoneRecord{ReplicaId(replica.replica.value() + 1)};
   }
@@ -152,8 +167,7 @@ absl::Status OfflineRecovery::Rewrite(StoppedFolder& folder) const {
   for (const storage::RecoveredGroup& group : folder.log().groups) {
     generation = std::max(generation, group.generation);
   }
-  std::map<ShardId, storage::LogRecord> records =
-      TombstonesFor(folder, *std::ranges::find(surveys_, identity.node, &NodeSurvey::node), plan_);
+  std::map<ShardId, storage::LogRecord> records = TombstonesFor(folder, plan_, surveys_);
   for (const ShardPlan& shard : plan_.shards) {
     const ShardId id = shard.descriptor.shard;
     const storage::RecoveredGroup* const group = folder.Find(id);

@@ -72,7 +72,8 @@ class RecoveryDrill {
     Recover({0}, {});
     if (cluster_.failed()) return;
     cluster_.StartSurvivors();
-    if (put(0) <= lost) cluster_.record().Fail("version given out twice: " + key + ", if restored");
+    if (put(0) <= lost)
+      cluster_.record().Fail("version given out twice: " + key + " in a restored cluster");
   }
 
  private:
