@@ -42,7 +42,10 @@ class ShardClock {
     if (outage_max_ > Duration::zero()) return earliest;
     const uint64_t wait =
         std::min(expiry.first_deadline_ms + 1 - expiry.clock_ms, Millis(kv::kLongestTick));
-    return std::max(earliest, counted_until_ + std::chrono::milliseconds(wait));
+    // Other entries serve as ticks, but only a reap notices that the last deadline was removed.
+    constexpr Duration kBetweenReapsMax = std::chrono::seconds(10);
+    return std::clamp(counted_until_ + std::chrono::milliseconds(wait), earliest,
+                      earliest + kBetweenReapsMax);
   }
 
  private:

@@ -61,6 +61,10 @@ inline constexpr RegressionSeed kExpiryRegressions[] = {
     {1798202764279, "a child that restarted before its first flush did not count the outage"},
 };
 
+inline constexpr RegressionSeed kScrubRegressions[] = {
+    {556, "a shard that logged an entry each second never noticed that it had no deadline left"},
+};
+
 inline constexpr RegressionSeed kBackupRegressions[] = {
     {698, "a point reused a table whose name a killed backup had not synced"},
     {1357, "a power cut left a new folder without the name that marks it as a backup"},

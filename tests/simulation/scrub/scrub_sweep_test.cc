@@ -1,6 +1,7 @@
 // Replicas that are compared under faults, for many seeds.
 #include <cstdio>
 
+#include "tests/simulation/regression_seeds.h"
 #include "tests/simulation/scrub/scrub_world.h"
 #include "tests/simulation/sweep.h"
 #include "tests/simulation/sweep_settings.h"
@@ -18,6 +19,12 @@ TEST(ScrubSweep, NoSeedFails) {
   EXPECT_EQ(summary.seeds, options.seeds);
   EXPECT_TRUE(summary.failures.empty());
   EXPECT_GT(summary.Count("log.scrub_finished"), 0u);
+}
+
+TEST(ScrubSweep, SeedsThatFailedOncePass) {
+  for (const RegressionSeed& known : kScrubRegressions) {
+    EXPECT_EQ(RunScrubWorld({.seed = known.seed}).failure, "") << known.seed << ": " << known.found;
+  }
 }
 
 }  // namespace
