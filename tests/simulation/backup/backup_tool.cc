@@ -145,14 +145,19 @@ bool BackupTool::Prune(const backup::Waiter& wait) {
 }
 
 void BackupTool::TakeLastBackup(const std::function<void()>& stop_load) {
-  source_.Repeat("no backup of the healed cluster succeeds", [&] {
-    const absl::Status created = Create(1, false);
+  const std::string failure = "no backup of the healed cluster succeeds";
+  absl::Status created;
+  const auto create = [&] {
+    created = Create(1, false);
     if (!created.ok() && !WaitingMayMend(created)) {
       source_.record().Fail("backup create fails: " + created.ToString());
     }
-    if (!created.ok() && HasLogBeyondBudget(source_)) stop_load();
     return created.ok();
-  });
+  };
+  source_.Repeat(failure, [&] { return create() || HasLogBeyondBudget(source_); });
+  if (created.ok()) return;
+  stop_load();
+  source_.Repeat(failure, create);
 }
 
 void BackupTool::FollowIdleCluster() {
