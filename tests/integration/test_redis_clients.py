@@ -125,7 +125,9 @@ def test_cluster_clients_find_their_way(make_cluster: MakeCluster, program: path
             f"redis-cli -p {port} cluster info").stdout, "every running node leads, and no other")
 
     await_masters(3)
-    client = redis.RedisCluster(HOST, port, cluster_error_retry_attempts=20)
+    # redis-py 4.3 raises "cannot pickle" if the first node that it asks for the slots has died.
+    client = redis.RedisCluster(HOST, port, cluster_error_retry_attempts=20,
+                                dynamic_startup_nodes=False)
     # The tools end when a node that they are connected to dies, as they do with Redis.
     load, tools = Load(port), Load(port)
 
