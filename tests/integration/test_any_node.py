@@ -5,7 +5,6 @@ import collections
 import contextlib
 import json
 import signal
-import statistics
 import subprocess
 import threading
 import time
@@ -230,22 +229,22 @@ def test_the_deadline_of_a_scan_is_that_of_all_its_pages(make_cluster):
     fill(node, 20_000)
     request = api.kv.ScanRequest(page_size=1)
     request.header.timeout_ms = 50
-    durations = []
+    conclusive = []
 
     def five_scans_ended_between_pages():
         rows, began = 0, time.monotonic()
         with pytest.raises(grpc.RpcError) as caught:
             for page in node.kv.Scan(request):
                 rows += len(page.rows)
+        assert time.monotonic() - began < 0.2
         assert error_of(caught.value).reason == api.error.REASON_DEADLINE_EXCEEDED
         assert rows < 20_000
         # On a busy machine the first page alone may miss the deadline, which shows nothing.
         if rows > 0:
-            durations.append(time.monotonic() - began)
-        return len(durations) == 5
+            conclusive.append(rows)
+        return len(conclusive) == 5
 
     wait_until(five_scans_ended_between_pages, "scans that end between their pages")
-    assert statistics.median(durations) < 0.2
     # A scan without a timeout takes as long as it needs.
     request = api.kv.ScanRequest(page_size=500)
     assert sum(len(page.rows) for page in node.kv.Scan(request)) == 20_000
