@@ -17,4 +17,14 @@ void RunRecord::Trace(std::string_view line) const {
   std::fprintf(trace_, "%11.6f  %.*s\n", seconds, static_cast<int>(line.size()), line.data());
 }
 
+RunResult ResultOf(const SimWorld& world, const RunRecord& record, uint64_t faults) {
+  return {.seed = world.seed(),
+          .failure = record.failure(),
+          .hash = world.hash(),
+          .events = world.events(),
+          .faults = faults,
+          .virtual_time = world.now(),
+          .marks = record.marks()};
+}
+
 }  // namespace flotilla::simulation

@@ -72,6 +72,9 @@ struct RunResult {
   bool failed() const { return !failure.empty(); }
 };
 
+// Fills in all but the counts of operations and what a sweep adds.
+RunResult ResultOf(const SimWorld& world, const RunRecord& record, uint64_t faults);
+
 }  // namespace flotilla::simulation
 
 #endif  // FLOTILLA_TESTS_SIMULATION_RUN_RECORD_H_

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "backup/archiver.h"
 #include "backup/prune.h"
 #include "backup/restore.h"
 #include "base/check.h"
@@ -90,18 +89,23 @@ absl::Status BackupTool::Create(uint64_t points, bool has_faults) {
     } else if (point == faulty_point) {
       ArmToolFault(disk_, random_);
     }
-    judge_.OnAttemptBegun();
-    absl::Status added = archiver.AddPoint().status();
-    judge_.OnAttemptEnded();
-    source_.record().Trace(
-        absl::StrCat("tool: create: ", added.ToString(), ", ", catalog.points().size(), " points"));
-    if (added.ok()) judge_.OnPointAdded(catalog);
+    absl::Status added = AddPoint(archiver, catalog);
     if (added.ok() && catalog.idle_point().has_value()) source_.record().Mark("backup.idle_point");
     const bool goes_on = added.ok() || (!catalog.points().empty() && WaitingMayMend(added));
     if (!goes_on || point + 1 == points || disk_.dead() || !source_.has_faults()) return added;
     source_.RunFor(random_.Exponential(interval_mean_));
     if (random_.Chance(1, 6)) Prune();
   }
+}
+
+absl::Status BackupTool::AddPoint(backup::Archiver& archiver, const backup::Catalog& catalog) {
+  judge_.OnAttemptBegun();
+  absl::Status added = archiver.AddPoint().status();
+  judge_.OnAttemptEnded();
+  source_.record().Trace(
+      absl::StrCat("tool: create: ", added.ToString(), ", ", catalog.points().size(), " points"));
+  if (added.ok()) judge_.OnPointAdded(catalog);
+  return added;
 }
 
 // Prune waits for the lock that `create` holds, and then finds points that it has not seen.
@@ -169,13 +173,8 @@ void BackupTool::FollowIdleCluster() {
   backup::Catalog catalog = backup::Catalog::Load(store).value();
   backup::Archiver archiver(cluster, store, catalog, {});
   for (int point = 0; point < 4; ++point) {
-    source_.Repeat("backup create --follow adds no more points", [&] {
-      judge_.OnAttemptBegun();
-      const bool added = archiver.AddPoint().ok();
-      judge_.OnAttemptEnded();
-      if (added) judge_.OnPointAdded(catalog);
-      return added;
-    });
+    source_.Repeat("backup create --follow adds no more points",
+                   [&] { return AddPoint(archiver, catalog).ok(); });
     if (overlaps_.Chance(1, 2)) Prune();
     source_.HandOverSomeShard();
     source_.RunFor(std::chrono::milliseconds(200));

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "backup/archiver.h"
 #include "backup/store.h"
 #include "tests/simulation/backup/faulty_cluster.h"
 #include "tests/simulation/backup/folder_judge.h"
@@ -40,6 +41,8 @@ class BackupTool {
  private:
   // Adds more than one point as `--follow` does. Returns the result of the last attempt.
   absl::Status Create(uint64_t points, bool has_faults);
+  // Makes one attempt, and tells the judge of it.
+  absl::Status AddPoint(backup::Archiver& archiver, const backup::Catalog& catalog);
   // Returns false if it was interrupted.
   bool Prune(const backup::Waiter& wait = [](Duration) {});
   void PruneAroundCreate();

@@ -112,17 +112,7 @@ RunResult RaftWorld::Run() {
     HideLeader(core);
     RequireStandstill(core);
   }
-  return Result();
-}
-
-RunResult RaftWorld::Result() const {
-  return {.seed = world_.seed(),
-          .failure = record_.failure(),
-          .hash = world_.hash(),
-          .events = world_.events(),
-          .faults = faults_.count(),
-          .virtual_time = world_.now(),
-          .marks = record_.marks()};
+  return ResultOf(world_, record_, faults_.count());
 }
 
 void RaftWorld::Form() {

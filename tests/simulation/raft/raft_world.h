@@ -59,7 +59,6 @@ class RaftWorld {
   void Form();
   void StartMachine(NodeIndex node);
   void Repeat(Duration mean, void (RaftWorld::*action)());
-  RunResult Result() const;
 
   void OneRequest();
   void OneChange();

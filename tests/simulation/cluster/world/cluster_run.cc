@@ -39,15 +39,10 @@ void ClusterRun::MakeNemesis(const NemesisOptions& nemesis_options,
 }
 
 RunResult ClusterRun::Result(uint64_t calls, uint64_t acknowledged) const {
-  return {.seed = world.seed(),
-          .failure = record.failure(),
-          .hash = world.hash(),
-          .events = world.events(),
-          .faults = faults.count(),
-          .virtual_time = world.now(),
-          .ops = calls,
-          .acked = acknowledged,
-          .marks = record.marks()};
+  RunResult result = ResultOf(world, record, faults.count());
+  result.ops = calls;
+  result.acked = acknowledged;
+  return result;
 }
 
 void ClusterRun::After(Duration delay, std::function<void()> task) {
