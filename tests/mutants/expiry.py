@@ -1,6 +1,8 @@
 """Keys that expire (decision 25), and the retries of Redis writes."""
 
-from mutants import Change, Mutant
+import functools
+
+import mutants
 
 EARLY = ("expires early",)
 LATE = ("expires late",)
@@ -11,10 +13,7 @@ LEFT = ("leftover", "rows:")
 REQUESTS = "node/replica/replica_requests.cc"
 CALLER = "server/gateway/shard_caller.cc"
 
-
-def mutant(name, wrong, file, old, new, expected):
-    return Mutant(name, wrong, (Change(file, old, new),), expected, worlds=("expiry",))
-
+mutant = functools.partial(mutants.mutant, world="expiry")
 
 MUTANTS = [
     mutant("wall_clock_ages_keys", "A wall clock that jumps ahead takes the shard's clock along.",
