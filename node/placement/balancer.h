@@ -128,7 +128,7 @@ class Balancer {
   // Shards whose leader was moved because of load, and when it may be moved again. This keeps
   // fluctuating load from stalling a shard's writes often. Every pass drops the expired entries.
   std::map<ShardId, MonoTime> settled_;
-  // Until then, these shards count as having replicas that differ.
+  // Shards that were reported as divergent, and when the planner may change them again.
   std::map<ShardId, MonoTime> divergent_;
   MonoTime next_look_;
   Lifetime lifetime_;

@@ -67,9 +67,8 @@ absl::StatusOr<Draft> BeginEmpty(StoppedFolder& folder, const ShardPlan& shard,
   return draft;
 }
 
-// A restore sets versions to the microseconds since 1970 (backup/restore.cc). A state that is
-// empty, or has missed the restore's end, stays below them even after the leap. So the clock counts
-// too.
+// A restore sets versions to the microseconds since 1970 (backup/restore.cc). kRecoveryLeap alone
+// would leave a shard below them if its state is empty or has missed the end of the restore.
 uint64_t FirstRevision(const kv::AppliedState& state, const RecoveryPlan& plan, WallTime now) {
   const uint64_t leapt = std::max(state.revision + kRecoveryLeap, plan.index.value());
   if (state.descriptor.shard == kv::kDirectoryShard) return leapt;

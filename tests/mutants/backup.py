@@ -89,7 +89,7 @@ MUTANTS = [
            "A damaged replica of a forgotten shard is left on its node.",
            "node/recovery/offline_recovery.cc", "is_planned || replica.damage.empty()",
            "is_planned || !replica.damage.empty()", ("outlast the recovery",)),
-    mutant("point_ignores_split_while_marking", "A point lacks the child of a split in its midst.",
+    mutant("point_ignores_split_while_marking", "A point ignores a split while it is being taken.",
            "backup/archiver.cc", "    if (probe.arc != mark.arc) return std::nullopt;\n", "",
            BROKEN),
     mutant("follow_forgets_pending_pieces_after_prune", "A prune leaves a gap in a followed log.",

@@ -67,7 +67,7 @@ MUTANTS = [
            "kv/apply/data_operations.cc",
            "return Write(append.key, value, before, before->expiry);",
            "return Write(append.key, value, before, Expiry());"),
-    mutant("expire_gt_on_persistent_key", "EXPIRE GT takes no TTL for a short one.",
+    mutant("expire_gt_on_persistent_key", "EXPIRE GT sets a TTL on a key that has none.",
            "kv/redis/key_commands.cc", "if (!old.has_value()) return !xx && !gt;",
            "if (!old.has_value()) return !xx;"),
     mutant("redis_read_skips_ownership", "A parent answers Redis reads for its child.",

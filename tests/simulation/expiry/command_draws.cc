@@ -207,7 +207,7 @@ kv::Condition CommandDraws::Condition(const JudgedGroup& group) {
   const auto seen = group.versions.find(condition.key);
   if (condition.kind == kVersion && seen != group.versions.end() && random_.Chance(3, 4))
     condition.version = seen->second;
-  // A hash reads as an empty value.
+  // A hash reads as an empty value. GCC 12 wrongly warns if a literal is assigned here.
   if (condition.kind == kValue && random_.Chance(1, 2)) condition.value.push_back('1');
   return condition;
 }
