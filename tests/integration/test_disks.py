@@ -1,6 +1,5 @@
 """Disks that are full or cannot be read."""
 
-import contextlib
 import os
 import pathlib
 import shutil
@@ -12,6 +11,7 @@ import grpc
 import pytest
 
 from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.live_files import inspect_files
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
@@ -186,8 +186,7 @@ def test_a_replica_whose_tables_are_removed_is_repaired_once_a_backup_meets_the_
     # A backup asks each shard's leader first.
     victim = max(cluster.nodes, key=lambda n: sum(
         replica.role == api.cluster.REPLICA_ROLE_LEADER for replica in n.status().replicas))
-    for table in victim.data.glob("shards/*/[0-9]*/*.ldb"):
-        table.unlink(missing_ok=True)
+    inspect_files(victim.data, "shards/*/[0-9]*/*.ldb", pathlib.Path.unlink)
     shell.run("flotilla backup create second && flotilla backup verify second")
     assert victim.has_logged("replica_failed")
     wait_until(lambda: victim.has_logged("snapshot_installed"), "a peer has repaired it")
@@ -197,11 +196,8 @@ def test_a_replica_whose_tables_are_removed_is_repaired_once_a_backup_meets_the_
 
 
 def modes_below(path: pathlib.Path) -> set[int]:
-    modes = set()
-    for one in (path, *path.rglob("*")):
-        with contextlib.suppress(FileNotFoundError):
-            modes.add(stat.S_IMODE(one.stat().st_mode))
-    return modes
+    found = [path.stat(), *inspect_files(path, "**", pathlib.Path.stat).values()]
+    return {stat.S_IMODE(one.st_mode) for one in found}
 
 
 def test_data_backups_and_bundles_are_private_and_exports_follow_the_umask(

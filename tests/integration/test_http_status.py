@@ -13,6 +13,7 @@ import pytest
 
 from chaos.clusters.grpc_cluster import ONE_SHARD, SHARDS, GrpcCluster
 from chaos.clusters.node import Node
+from chaos.clusters.live_files import inspect_files
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 from web import call, healthy_view, tool
@@ -28,8 +29,9 @@ def entry_of(other: Node, asked: Node) -> Any:
 def freeze(node: Node) -> None:
     node.process.send_signal(signal.SIGSTOP)
     threads = pathlib.Path(f"/proc/{node.process.pid}/task")
-    wait_until(lambda: all("\nState:\tT" in status.read_text()
-                           for status in threads.glob("*/status")), "it is frozen")
+    wait_until(lambda: all("\nState:\tT" in status for status in
+                           inspect_files(threads, "*/status", pathlib.Path.read_text).values()),
+               "it is frozen")
 
 
 def test_every_node_shows_the_whole_cluster_as_the_tool_does(cluster: GrpcCluster) -> None:

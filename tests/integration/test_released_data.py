@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 
 from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster, retry
+from chaos.clusters.live_files import inspect_files
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import SOURCE, api
 from resp import Wire, add_redis_ports
@@ -128,7 +129,8 @@ def answers_of(store: Store, sessions: dict[str, str]) -> dict[str, Any]:
 def record(store: Store, recording: pathlib.Path) -> None:
     """The early rows end up only in tables, and the late ones only in the log."""
     def is_logged(text: bytes) -> bool:
-        return any(text in file.read_bytes() for file in store.node.data.glob("log/segment-*"))
+        segments = inspect_files(store.node.data, "log/segment-*", pathlib.Path.read_bytes)
+        return any(text in content for content in segments.values())
 
     store.run("flotilla user add root --role admin <<< password-of-root")
     store.administer("auth enable")

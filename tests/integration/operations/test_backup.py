@@ -17,6 +17,7 @@ from typing import Any
 import pytest
 
 from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, open_session, retry
+from chaos.clusters.live_files import file_sizes
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 from resp import Wire, add_redis_ports
@@ -236,7 +237,7 @@ def test_a_throttled_backup_outlives_its_node(
     ended.append(old.begin("backup create b --rate 3MB"))
 
     def source() -> Any:
-        return [node for node in old.cluster.nodes if list(node.data.glob("*/1/checkpoint-*"))]
+        return [node for node in old.cluster.nodes if file_sizes(node.data, "*/1/checkpoint-*")]
 
     wait_until(source, "a node has made a checkpoint")[0].kill()
     assert ended[0].wait(120) == 0
@@ -328,7 +329,7 @@ def test_a_signal_takes_the_scratch_folder_along(site: MakeSite) -> None:
     old = site("--shards=1", size=1)
     with subprocess.Popen(["flotilla", "backup", "verify", "-"], env=old.environment,
                           stdin=subprocess.PIPE) as verify:
-        wait_until(lambda: list(old.folder.glob("flotilla-backup.*/unpacked/LOCK")), "it reads")
+        wait_until(lambda: file_sizes(old.folder, "flotilla-backup.*/unpacked/LOCK"), "it reads")
         verify.terminate()
         assert verify.wait(30) == -signal.SIGTERM
     assert not list(old.folder.glob("flotilla-backup.*"))
@@ -380,7 +381,7 @@ def test_an_idle_follower_adds_no_files_and_is_pruned_while_it_runs(
             pass
 
     def files() -> dict[pathlib.Path, int]:
-        return {file: file.stat().st_size for file in folder.glob("*/[0-9]*")
+        return {file: size for file, size in file_sizes(folder, "*/[0-9]*").items()
                 if file.suffix != ".tmp"}
 
     def five_idle_intervals_add_nothing() -> bool:
@@ -400,7 +401,7 @@ def test_an_idle_follower_adds_no_files_and_is_pruned_while_it_runs(
     assert old.backup("prune b --keep-last 1 --dry-run")["removed_bytes"] > 1_500_000
     assert files() == before
     assert old.backup("prune b --keep-last 1")["kept_points"] == 1
-    assert sum(file.stat().st_size for file in folder.glob("[lt]*/*")) < 100_000
+    assert sum(file_sizes(folder, "[lt]*/*").values()) < 100_000
     old.run("flotilla del lease")
     catch_up()
     assert old.backup("prune b --keep-within 7d")["removed_points"] == 0

@@ -7,6 +7,7 @@ from collections.abc import Callable
 import redis
 
 from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
+from chaos.clusters.live_files import file_sizes
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from resp import add_redis_ports
@@ -19,13 +20,7 @@ SECONDS = 90
 
 
 def table_bytes(node: Node, shards: str = "*") -> int:
-    total = 0
-    for table in node.data.glob(f"shards/{shards}/*/*.ldb"):
-        try:
-            total += table.stat().st_size
-        except FileNotFoundError:
-            pass  # a compaction has just replaced it
-    return total
+    return sum(file_sizes(node.data, f"shards/{shards}/*/*.ldb").values())
 
 
 def reported_bytes(node: Node) -> int:
