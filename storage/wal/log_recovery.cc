@@ -72,9 +72,12 @@ absl::Status LogScan::ScanSegment(SegmentNumber number, bool is_last) {
   if (expected_.is_none()) {
     FLOTILLA_RETURN_IF_ERROR(Annotate(FindBeginning(reader, number), path));
   }
+  if (expected_.is_none() && is_last) {
+    return Annotate(absl::DataLossError("the beginning of the log cannot be read"), path);
+  }
   log_.segments.AddSegment(number, reader.file_bytes(), expected_);
   absl::Status scanned;
-  if (reader.salt().has_value()) {
+  if (reader.salt().has_value() && !expected_.is_none()) {
     scanned = ScanBatches(reader, number, is_last);
   } else {
     NoteDamage(number);
@@ -110,15 +113,18 @@ absl::Status LogScan::FindBeginning(SegmentReader& reader, SegmentNumber number)
   if (!first.has_value()) return FindLaterBeginning(reader);
   const BatchHeader& header = first->view.header;
   expected_ = header.kind == BatchKind::kFooter ? header.lsn.next() : header.lsn;
+  // The last batch of the unreadable segment before this one counts as lost.
+  if (damage_ && expected_ > Lsn(1)) expected_ = expected_.prev();
   return absl::OkStatus();
 }
 
 // Finds the first batch that has a successor, because an image of the log inside a value stands
-// alone. The batch before it counts as lost; the number of earlier ones is irrelevant.
+// alone. The batch before it counts as lost; the number of earlier ones is irrelevant. If there is
+// no such batch, the whole segment counts as lost and the search goes on in the next one.
 absl::Status LogScan::FindLaterBeginning(SegmentReader& reader) {
   for (uint64_t offset = kLogBlockBytes;; offset += kLogBlockBytes) {
     FLOTILLA_ASSIGN_OR_RETURN(std::optional<FoundBatch> batch, reader.NextBatch(offset, Lsn(1)));
-    if (!batch.has_value()) return absl::DataLossError("the beginning of the log cannot be read");
+    if (!batch.has_value()) return absl::OkStatus();
     offset = batch->offset;
     const Lsn lsn = batch->view.header.lsn;
     FLOTILLA_ASSIGN_OR_RETURN(batch, reader.BatchAt(batch->End()));

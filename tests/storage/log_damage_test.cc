@@ -2,6 +2,7 @@
 // it is not. The last batch without a later one that vouches for it is the one exception, because a
 // flipped bit there cannot be told from a torn write.
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <memory>
 #include <string>
@@ -178,6 +179,36 @@ TEST_F(LogDamageTest, AnUnreadableSectorCostsNoMoreThanTheGroupsInIt) {
   }
   EXPECT_GT(suspect[kGroup], 0);
   EXPECT_GT(suspect[kOther], 0);
+}
+
+// Found by the simulator: the node could not start, because no two batches of that segment were
+// left to tell where the log begins.
+TEST_F(LogDamageTest, DamageToTheOnlyBatchOfTheOldestSegmentCostsOnlyItsGroup) {
+  ASSERT_TRUE(rig_.Open().ok());
+  Write(kGroup, Create());
+  const size_t whole_segment = rig_.options().segment_bytes - 3 * kLogBlockBytes;
+  for (uint64_t i = 1; i <= 3; ++i) Write(kGroup, Append(i, i, 1, whole_segment));
+  Write(kGroup, Compact(1));
+  Write(kOther, Create(2));
+  Write(kOther, Append(1, 1));
+  StopVouched();
+  const std::vector<BatchPlace> batches = Batches();
+  const std::string oldest = batches[0].path;
+  ASSERT_FALSE(oldest.ends_with(SegmentFileName(SegmentNumber(1))));
+  ASSERT_EQ(batches[1].header.kind, BatchKind::kFooter);
+  const Recovery truth = Undamaged();
+
+  ASSERT_TRUE(rig_.disk().FlipBit(oldest, 3 * kLogBlockBytes, 0).ok());
+  const auto log = ReadLog(rig_.options(), rig_.disk());
+  ASSERT_TRUE(log.ok()) << log.status();
+  EXPECT_EQ(SilentLoss(log, truth), "");
+  EXPECT_EQ(Suspects(*log), 1);
+
+  // The log goes on, and drops the damaged segment.
+  ASSERT_TRUE(rig_.Open().ok());
+  ASSERT_TRUE(rig_.Append(kOther, Append(2, 2)));
+  rig_.RunFor(std::chrono::seconds(1));
+  EXPECT_NE(rig_.Segments().front(), oldest);
 }
 
 // Found by the simulator: a bad sector was taken for a disk in trouble when the one that was read
