@@ -228,6 +228,11 @@ void SnapshotSender::Tick(const raft::Configuration& members) {
       if (now - *transfer.paused_since > context_.options.snapshot_keep) forgotten.push_back(id);
       continue;
     }
+    if (!transfer.ticket.granted() && !context_.host.CanAsk(transfer.to.node)) {
+      // Otherwise each transfer to a dead node would take a slot and hold it until its timeout.
+      silent.push_back(id);
+      continue;
+    }
     if (!transfer.running()) continue;
     if (now - transfer.silent_since > kGiveUpAfter) {
       silent.push_back(id);

@@ -54,6 +54,8 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1798198010920, "the directory's hand-over lost the repairs planned with it, each time"},
     {1798268776972, "an idle node kept the segments that it had emptied just before a crash"},
     {632, "a group without a leader got no goal, so a slow learner chased the probe's writes"},
+    {1798311002330, "queued snapshots for a dead node held the only slot for 15 seconds each"},
+    {1798311002738, "damage to the only batch of the oldest segment kept the node from starting"},
 };
 
 inline constexpr RegressionSeed kExpiryRegressions[] = {

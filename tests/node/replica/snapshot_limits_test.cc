@@ -273,6 +273,27 @@ TEST(SnapshotLimits, SendsBeyondTheLimitWaitForEachOther) {
   ExpectOneAfterTheOther(busiest->second);
 }
 
+// Found by the simulator: each of them kept the only slot for 15 seconds.
+TEST(SnapshotLimits, QueuedSendsToADeadNodeTakeNoSlot) {
+  NodeRig rig(8, 3, 3, [](NodeOptions& options) {
+    SlowSnapshots(options);
+    options.initial_shards = 5;
+    options.snapshot_max_sends = 1;
+    options.snapshot_keep = Duration::zero();
+  });
+  const uint64_t follower = LeaveAFollowerBehind(rig);
+  const SnapshotWatch watch(rig);
+  rig.Start(follower);
+  ASSERT_TRUE(rig.RunUntil([&] { return watch.bytes() > 2 * kWindow; }));
+  rig.PowerOff(follower);
+  rig.world().RunFor(seconds(17));
+  for (const uint64_t id : {1, 2, 3}) {
+    for (const std::string& file : rig.machine(id).disk().FilesBelow("/data/shards")) {
+      EXPECT_EQ(file.find("checkpoint-"), std::string::npos) << id << " " << file;
+    }
+  }
+}
+
 TEST(SnapshotLimits, AReceiverTakesNoMoreThanItsLimitAndForgetsNobody) {
   NodeRig rig(8, 3, 3, [](NodeOptions& options) {
     SlowSnapshots(options);
