@@ -10,21 +10,15 @@ import pathlib
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterable
+from collections.abc import Mapping, Sequence
 
 from tests.suite import sources
 from tests.suite.counts import Counts
+from tests.suite.header_groups import LARGE_HEADERS, Headers, groups
 from tests.suite.job import ROOT
 
 CLANG = ["clang++-16", "-std=c++20", "-Wno-everything", "-Wthread-safety", "-Werror"]
 INCLUDE_FOLDERS = ["-I.", "-Iclient/include", f"-isystem{sources.BUILD}/generated"]
-
-# Parsing these takes most of a small file's time, so they are precompiled. A file gets only those
-# that it includes anyway.
-LARGE_HEADERS = frozenset([
-    "absl/container/flat_hash_map.h", "absl/status/statusor.h", "chrono", "gmock/gmock.h",
-    "grpcpp/grpcpp.h", "gtest/gtest.h", "nlohmann/json.hpp", "CLI/CLI.hpp"])
-FILES_PER_PRECOMPILED_MIN = 4
 
 UNGUARDED_ACCESS = """
 #include "base/mutex.h"
@@ -45,37 +39,47 @@ def analysis_works() -> Counts:
     return Counts(failed=1)
 
 
-def precompile(sets: Iterable[frozenset[str]], scratch: str) -> dict[frozenset[str], str]:
-    """Returns a precompiled header for each set that is frequent enough."""
-    precompiled, commands = {}, {}
-    for number, (headers, count) in enumerate(collections.Counter(sets).items()):
-        if headers and count >= FILES_PER_PRECOMPILED_MIN:
-            text = pathlib.Path(scratch, f"{number}.h")
+def may_precompile(path: str) -> Headers:
+    """A source must read its own header before anything that this header does not include."""
+    own = f"{path[:-3]}.h"
+    if not path.endswith(".cc") or own not in sources.includes(path):
+        return sources.includes(path)
+    return sources.includes(own) | (sources.includes(path) & LARGE_HEADERS)
+
+
+def check(flags: Mapping[str, Sequence[str]], scratch: pathlib.Path) -> Counts:
+    """Compiles each file with its flags. Only files with the same macros can share headers."""
+    by_macros: dict[frozenset[str], dict[str, Headers]] = collections.defaultdict(dict)
+    for path, words in flags.items():
+        macros = frozenset(word for word in words if word.startswith("-D"))
+        by_macros[macros][path] = may_precompile(path)
+    precompile: dict[str, list[str]] = {}
+    commands = {}
+    for headers, members in (group for files in by_macros.values() for group in groups(files)):
+        use = []
+        if headers:
+            text = scratch / f"{len(precompile)}.h"
             text.write_text("".join(f"#include <{header}>\n" for header in sorted(headers)))
-            precompiled[headers] = f"{text}.pch"
-            commands[str(text)] = [*CLANG, "-fpch-instantiate-templates", "-xc++-header", str(text),
-                                   "-o", precompiled[headers]]
-    sources.run_all(commands)
-    return precompiled
+            precompile[f"the headers of {members[0]}"] = [
+                *CLANG, *flags[members[0]], "-fpch-instantiate-templates", "-xc++-header",
+                str(text), "-o", f"{text}.pch"]
+            use = ["-include-pch", f"{text}.pch"]
+        for path in members:
+            commands[path] = [*CLANG, *flags[path], *use, "-fsyntax-only", "-xc++", path]
+    # If this fails, it prints the error, and the files of that group fail too.
+    sources.run_all(precompile)
+    return sources.run_all(commands)
 
 
 def main() -> int:
     compiled = sources.compiled_sources()
     changed = sources.changed_files()
-    files = [path for path in sources.cpp_files()
+    flags = {path: compiled[path].flags if path in compiled else INCLUDE_FOLDERS
+             for path in sources.cpp_files()
              if (path in compiled or path.endswith(".h") and f"{path[:-2]}.cc" not in compiled)
-             and not changed.isdisjoint([path, *sources.includes(path)])]
-    large = {path: sources.includes(path) & LARGE_HEADERS for path in files}
+             and not changed.isdisjoint([path, *sources.includes(path)])}
     with tempfile.TemporaryDirectory(prefix="flotilla-includes.") as scratch:
-        precompiled = precompile(large.values(), scratch)
-        commands = {}
-        for path in files:
-            best = max((each for each in precompiled if each <= large[path]), key=len, default=None)
-            commands[path] = [
-                *CLANG, *(compiled[path].flags if path in compiled else INCLUDE_FOLDERS),
-                *(["-include-pch", precompiled[best]] if best else []), "-fsyntax-only", "-xc++",
-                path]
-        counts = analysis_works() + sources.run_all(commands)
+        counts = analysis_works() + check(flags, pathlib.Path(scratch))
     print(counts)
     return 1 if counts.failed else 0
 
