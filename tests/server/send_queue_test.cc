@@ -113,12 +113,14 @@ class Line {
   uint64_t Run(Duration time) {
     const MonoTime end = now_ + time;
     const uint64_t before = arrived_;
-    for (; now_ < end; now_ += milliseconds(1)) {
-      while (queue_.Push(std::string(256 << 10, 'a'))) {
-      }
+    for (bool full = false; now_ < end; now_ += milliseconds(1)) {
+      while (!full) full = !queue_.Push(std::string(256 << 10, 'a'));
       Deliver();
       internal::v1::StreamRequest request;
-      while (queue_.Fill(request, now_)) Send(request);
+      while (queue_.Fill(request, now_)) {
+        Send(request);
+        full = false;
+      }
     }
     return arrived_ - before;
   }

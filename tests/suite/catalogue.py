@@ -17,8 +17,12 @@ INTEGRATION_SECONDS_MAX = 300
 
 # The simulator's seeds are fixed, so that a result is about the tree and not about luck.
 SEEDS = {"release": 1000, "asan": 100, "tsan": 20}
+ASAN_OPTIONS = "detect_stack_use_after_return=1:strict_string_checks=1"
+# Recording a whole stack for each allocation costs a tenth of the time. A simulation is
+# deterministic, so running the failed test alone gives the same report with whole stacks.
+SIMULATION_OPTIONS = {"ASAN_OPTIONS": f"{ASAN_OPTIONS}:malloc_context_size=2"}
 SANITIZER_OPTIONS = {
-    "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1",
+    "ASAN_OPTIONS": ASAN_OPTIONS,
     "UBSAN_OPTIONS": "print_stacktrace=1",
     "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:"
                     f"suppressions={ROOT}/tests/tsan_suppressions.txt",
@@ -45,14 +49,15 @@ def gtests(preset: str, labels: Sequence[str], built: Job, seeds: str | None) ->
         if label not in labels:
             continue
         binary = pathlib.Path(path)
-        lane, shards = (Lane.BACKGROUND, 4 * CORES) if label == "simulation" else (
-            Lane.FOREGROUND, 1)
+        lane, shards, options = Lane.FOREGROUND, 1, environment
+        if label == "simulation":
+            lane, shards, options = Lane.BACKGROUND, 4 * CORES, environment | SIMULATION_OPTIONS
         for shard in range(shards):
             number = f" {shard + 1}/{shards}" if shards > 1 else ""
             yield Job(label + suffix, binary.name + number + suffix,
                       [binary, "--gtest_brief=1", f"--gtest_output=xml:{REPORT}"], Result.JUNIT,
                       lane, needs=[built], folder=binary.parent,
-                      environment={**environment, "GTEST_TOTAL_SHARDS": str(shards),
+                      environment={**options, "GTEST_TOTAL_SHARDS": str(shards),
                                    "GTEST_SHARD_INDEX": str(shard)})
 
 
