@@ -56,6 +56,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {632, "a group without a leader got no goal, so a slow learner chased the probe's writes"},
     {1798311002330, "queued snapshots for a dead node held the only slot for 15 seconds each"},
     {1798311002738, "damage to the only batch of the oldest segment kept the node from starting"},
+    {1798319200768, "the probe's writes filled a budget of four small segments between two checks"},
 };
 
 inline constexpr RegressionSeed kExpiryRegressions[] = {

@@ -34,6 +34,10 @@ class ConvergenceCheck {
 
  private:
   void NoteGoals();
+  // Returns what is still too long at the liveness limit, or an empty text.
+  std::string AwaitLogsWithinBudget();
+  bool DoLongLogsReplaceAllSegments();
+  bool IsLogOverBudget(NodeIndex node) const;
   // Asks once, and returns an empty text if the replica has served or has no need to.
   std::string WhyReadFails(NodeIndex node, ShardId shard);
   // These two return an empty text if all is well.
