@@ -469,6 +469,11 @@ Judgement CheckLinearizable(const History::Calls& calls, const JudgeOptions& opt
   for (size_t idle_max = 1;; idle_max *= 4) {
     Search search(calls, options, idle_max);
     Judgement judgement = search.Run();
+    // A limit between the last one and this one may be enough, and leaves far fewer orders.
+    if (judgement.verdict == Verdict::kUnknown && idle_max > 1 &&
+        Search(calls, options, idle_max / 2).Run().verdict == Verdict::kValid) {
+      return {};
+    }
     if (judgement.verdict != Verdict::kInvalid || !search.left_out()) return judgement;
   }
 }
