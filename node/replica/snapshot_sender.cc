@@ -228,8 +228,8 @@ void SnapshotSender::Tick(const raft::Configuration& members) {
       if (now - *transfer.paused_since > context_.options.snapshot_keep) forgotten.push_back(id);
       continue;
     }
-    if (!transfer.ticket.granted() && !context_.host.CanAsk(transfer.to.node)) {
-      // Otherwise each transfer to a dead node would take a slot and hold it until its timeout.
+    if (context_.pacing.snapshot_sends.has_waiting() && !context_.host.CanAsk(transfer.to.node)) {
+      // Otherwise each transfer to a dead node would hold a slot until its timeout.
       silent.push_back(id);
       continue;
     }

@@ -53,7 +53,7 @@ class SnapshotSender {
   void OnAnswer(const SnapshotAnswer& answer);
   // Repeats the offers, which also serve as keepalives, and pauses transfers whose peer has timed
   // out. Time that this node spends reading its state or waiting for its turn does not count. Ends
-  // transfers to removed members and takes those to disconnected peers out of the queue, because
+  // transfers to removed members and, while slots are short, pauses those to disconnected peers:
   // both would only keep others waiting.
   void Tick(const raft::Configuration& members);
   // Call when this node loses leadership. The transfers can resume if it leads again.

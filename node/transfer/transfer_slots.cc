@@ -51,6 +51,8 @@ TransferSlots::Ticket TransferSlots::Join(Task granted) {
   return Ticket(state_, std::move(claim));
 }
 
+bool TransferSlots::has_waiting() const { return !state_->waiting.empty(); }
+
 TransferSlots::Ticket::Ticket(std::shared_ptr<State> state, std::shared_ptr<Claim> claim)
     : state_(std::move(state)), claim_(std::move(claim)) {}
 

@@ -45,6 +45,7 @@ class TransferSlots {
   // The ticket is granted at once if a slot is free. Otherwise `granted` runs when one becomes
   // free, unless the ticket is given back first.
   Ticket Join(Task granted);
+  bool has_waiting() const;
 
  private:
   // Shared with the tickets, so that it does not matter who is destroyed first.
