@@ -53,6 +53,7 @@ void SnapshotInstaller::OnOffer(const SnapshotOffer& offer) {
     answer.kind = SnapshotAnswer::Kind::kInstalled;
   } else {
     receiver_.OnOffer(offer, *manifest);
+    requests_.OnSnapshotOffered();
     return;
   }
   context_.outbox.Add(offer.from.node, answer);

@@ -130,6 +130,23 @@ std::vector<PendingRead> PendingReads::TakeRetriedByForwarder() {
   return taken;
 }
 
+std::vector<PendingRead> PendingReads::TakeRetriedByNode() {
+  std::vector<PendingRead> taken;
+  const auto take = [&taken](std::vector<PendingRead>& from) {
+    const auto retried = std::ranges::stable_partition(from, [](const PendingRead& read) {
+      return read.retry.queue == nullptr || read.request.level == ReadLevel::kStale;
+    });
+    std::ranges::move(retried, std::back_inserter(taken));
+    from.erase(retried.begin(), retried.end());
+  };
+  take(waiting_);
+  for (auto& [id, round] : registered_) take(round.reads);
+  for (auto& [index, reads] : confirmed_) take(reads);
+  FLOTILLA_CHECK_LE(taken.size(), size_);
+  size_ -= taken.size();
+  return taken;
+}
+
 void PendingReads::Extract(std::vector<PendingRead>& from, MonoTime now,
                            std::vector<PendingRead>& out) {
   const auto expired = std::stable_partition(from.begin(), from.end(), [&](const PendingRead& r) {

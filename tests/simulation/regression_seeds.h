@@ -57,6 +57,9 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1798311002330, "queued snapshots for a dead node held the only slot for 15 seconds each"},
     {1798311002738, "damage to the only batch of the oldest segment kept the node from starting"},
     {1798319200768, "the probe's writes filled a budget of four small segments between two checks"},
+    {1798319900377, "the checker gave up on runs of four unknown writes where two were enough"},
+    {1798319902912, "a read waited at a replica for two snapshots while the leader could serve it"},
+    {1798320001089, "a snapshot for a dead node kept the slot that a shard needed for a majority"},
 };
 
 inline constexpr RegressionSeed kExpiryRegressions[] = {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -177,6 +178,37 @@ TEST(SnapshotLimits, AfterACutATransferGoesOnWhereItWas) {
   }
 }
 
+// Found by the simulator: the read waited until the whole snapshot had arrived.
+TEST(SnapshotLimits, AReadThatWaitsAtTheReceiverIsServedElsewhere) {
+  NodeRig rig(8, 3, 3, SlowSnapshots);
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader());
+  const uint64_t leader = rig.LeaderOf();
+  const uint64_t follower = leader == 1 ? 2 : 1;
+  ASSERT_TRUE(rig.Put(leader, "k", "v").error.ok());
+  ASSERT_EQ(rig.Get(follower, "k"), "v");
+  rig.world().RunFor(seconds(1));
+
+  CutOff(rig, follower, true);
+  std::optional<ReadReply> reply;
+  ReadRequest read;
+  read.context.deadline = rig.machine(follower).clock().Now() + minutes(1);
+  read.read.operation = kv::Get{.key = "k"};
+  rig.node(follower)->Read(std::move(read), [&](ReadReply answer) { reply = std::move(answer); });
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_TRUE(rig.Put(leader, "k" + std::to_string(i), std::string(50, 'x')).error.ok());
+  }
+  rig.world().RunFor(seconds(1));
+  const SnapshotWatch watch(rig);
+  CutOff(rig, follower, false);
+
+  ASSERT_TRUE(rig.RunUntil([&] { return reply.has_value(); }));
+  EXPECT_TRUE(reply->error.ok()) << reply->error.message;
+  const uint64_t sent_before_reply = watch.bytes();
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
+  EXPECT_LT(sent_before_reply, watch.size_of(ShardId(1)) / 2);
+}
+
 TEST(SnapshotLimits, ALeaderThatLeadsAgainGoesOnWhereItWas) {
   NodeRig rig(8, 3, 3, SlowSnapshots);
   const uint64_t follower = LeaveAFollowerBehind(rig);
@@ -292,6 +324,23 @@ TEST(SnapshotLimits, QueuedSendsToADeadNodeTakeNoSlot) {
       EXPECT_EQ(file.find("checkpoint-"), std::string::npos) << id << " " << file;
     }
   }
+}
+
+// Found by the simulator: the living peer waited for the other transfer's timeout.
+TEST(SnapshotLimits, ASendToADeadNodeGivesItsSlotToOneThatWaits) {
+  NodeRig rig(8, 4, 3, [](NodeOptions& options) {
+    SlowSnapshots(options);
+    options.snapshot_max_sends = 1;
+  });
+  const uint64_t follower = LeaveAFollowerBehind(rig);
+  const SnapshotWatch watch(rig);
+  rig.Start(follower);
+  ASSERT_TRUE(rig.RunUntil([&] { return watch.bytes() > 2 * kWindow; }));
+  rig.PowerOff(follower);
+  const uint64_t first = watch.pieces().back().transfer;
+  rig.node(rig.LeaderOf())
+      ->ChangeMembership(ShardId(1), {.add_learners = {NodeId(4)}}, [](const absl::Status&) {});
+  EXPECT_TRUE(rig.RunUntil([&] { return watch.pieces().back().transfer != first; }, seconds(3)));
 }
 
 TEST(SnapshotLimits, AReceiverTakesNoMoreThanItsLimitAndForgetsNobody) {
