@@ -243,6 +243,10 @@ absl::Status SimDisk::SyncDir(const std::string& folder) {
 
 absl::StatusOr<uint64_t> SimDisk::FreeBytes(const std::string&) {
   FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kRead));
+  return UnusedBytes();
+}
+
+uint64_t SimDisk::UnusedBytes() const {
   return options_.capacity_bytes - std::min(options_.capacity_bytes, UsedBytes());
 }
 

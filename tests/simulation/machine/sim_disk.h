@@ -141,6 +141,8 @@ class SimDisk : public Disk {
   Duration TakeLatency();
   // Of all files that have a name.
   uint64_t UsedBytes() const;
+  // As FreeBytes, for checks: this is no call to the disk, so it cannot fail.
+  uint64_t UnusedBytes() const;
 
  private:
   class OpenFile;

@@ -61,8 +61,7 @@ bool ClusterRun::HasBadDisk(NodeIndex node) const {
 bool ClusterRun::HasFullDisk(NodeIndex node) const {
   // A node reports a refused write a moment later, and by then the space may be back.
   if (nemesis->ReturnedSpaceSince(node, world.now() - std::chrono::seconds(1))) return true;
-  const absl::StatusOr<uint64_t> free = host->machine(node).disk().FreeBytes("/");
-  return free.ok() && *free < node::NodeOptions().disk_reserve_bytes / 2;
+  return host->machine(node).disk().UnusedBytes() < node::NodeOptions().disk_reserve_bytes / 2;
 }
 
 }  // namespace flotilla::simulation
