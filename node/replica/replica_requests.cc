@@ -272,7 +272,6 @@ void ReplicaRequests::ProposeWaiting() {
 }
 
 void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
-  awaits_snapshot_ = false;
   freshness_.Applied(ReadableIndex());
   // The reads of the followers wait for a leader's first tick as well.
   const Term ticked = shared_.applied.expiry.last_tick.term;
@@ -284,16 +283,7 @@ void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
   if (writes_.in_flight() == 0) context_.pacing.write_rounds.OnAnswered(shared_.shard);
 }
 
-// A transfer may take minutes. The router retries these reads at another member.
-void ReplicaRequests::OnSnapshotOffered() {
-  awaits_snapshot_ = true;
-  for (PendingRead& read : reads_.TakeRetriedByNode()) {
-    read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
-  }
-}
-
 void ReplicaRequests::OnSnapshotInstalled(LogIndex index) {
-  awaits_snapshot_ = false;
   writes_.AppliedWithoutResults(index);
   freshness_.Applied(ReadableIndex());
   clock_.OnReceived(shared_.Now());
@@ -407,13 +397,19 @@ void ReplicaRequests::OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of,
 
 bool ReplicaRequests::IsBehind() const {
   if (shared_.IsLeader()) return false;
-  return awaits_snapshot_ || shared_.Now() - freshness_.fresh_as_of() > kLongBehind;
+  return shared_.applied.index < offered_index_ ||
+         shared_.Now() - freshness_.fresh_as_of() > kLongBehind;
 }
 
 void ReplicaRequests::Tick() {
   load_.Tick(shared_.Now());
   meter_.Tick(shared_.Now(), CurrentLeaderTerm());
   reads_wait_for_tick_ = false;
+  if (!IsBehind()) return;
+  // Catching up may take minutes. The router retries these reads at another member.
+  for (PendingRead& read : reads_.TakeRetriedByNode(shared_.applied.index)) {
+    read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
+  }
 }
 
 void ReplicaRequests::OnRoleChange() {

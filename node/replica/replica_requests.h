@@ -50,7 +50,7 @@ class ReplicaRequests {
   void OnReadReady(const raft::ReadReady& ready);
   // Answers the writes of these entries.
   void OnApplied(std::vector<kv::EntryResult> results);
-  void OnSnapshotOffered();
+  void OnSnapshotOffered(LogIndex index) { offered_index_ = index; }
   void OnSnapshotInstalled(LogIndex index);
   // Records that the writes up to this entry have reached a stage, and tells the stage observer.
   void MarkStage(Stage stage, LogIndex upto);
@@ -94,8 +94,8 @@ class ReplicaRequests {
   bool reads_wait_for_tick_ = false;
   MonoTime last_read_round_;
   Freshness freshness_;
-  // Set from the offer of a snapshot until the state next advances.
-  bool awaits_snapshot_ = false;
+  // Of the last snapshot that this replica needed.
+  LogIndex offered_index_;
 
   RequestRate load_;
   // Counts only while this replica leads.

@@ -53,7 +53,7 @@ void SnapshotInstaller::OnOffer(const SnapshotOffer& offer) {
     answer.kind = SnapshotAnswer::Kind::kInstalled;
   } else {
     receiver_.OnOffer(offer, *manifest);
-    requests_.OnSnapshotOffered();
+    requests_.OnSnapshotOffered(manifest->meta.index);
     return;
   }
   context_.outbox.Add(offer.from.node, answer);

@@ -15,6 +15,8 @@ constexpr Duration kResendAfter = std::chrono::milliseconds(500);
 // A peer that has not answered two offers may have missed more than it knows.
 constexpr Duration kInterruptedAfter = 3 * kResendAfter;
 constexpr Duration kGiveUpAfter = std::chrono::seconds(15);
+// A broken connection to a living peer is back sooner than this.
+constexpr Duration kReconnectGrace = std::chrono::milliseconds(400);
 constexpr int kAttempts = 3;
 
 }  // namespace
@@ -74,6 +76,7 @@ SnapshotSender::Transfer* SnapshotSender::FindTo(NodeId node) {
 }
 
 void SnapshotSender::Queue(Transfer& transfer) {
+  transfer.last_connected = context_.env.clock.Now();
   transfer.ticket =
       context_.pacing.snapshot_sends.Join([this, id = transfer.id] { Begin(*Find(id)); });
   if (transfer.ticket.granted()) return Begin(transfer);
@@ -228,8 +231,8 @@ void SnapshotSender::Tick(const raft::Configuration& members) {
       if (now - *transfer.paused_since > context_.options.snapshot_keep) forgotten.push_back(id);
       continue;
     }
-    if (context_.pacing.snapshot_sends.has_waiting() && !context_.host.CanAsk(transfer.to.node)) {
-      // Otherwise each transfer to a dead node would hold a slot until its timeout.
+    if (context_.host.CanAsk(transfer.to.node)) transfer.last_connected = now;
+    if (ShouldYieldSlot(transfer, now)) {
       silent.push_back(id);
       continue;
     }
@@ -245,6 +248,13 @@ void SnapshotSender::Tick(const raft::Configuration& members) {
   }
   for (const uint64_t id : silent) Pause(id);
   for (const uint64_t id : forgotten) Finish(id, /*ok=*/false);
+}
+
+// Otherwise each transfer to a dead node would hold a slot until its timeout. Queued transfers
+// leave first, so that a running one yields only to those for other peers.
+bool SnapshotSender::ShouldYieldSlot(const Transfer& transfer, MonoTime now) const {
+  const Duration grace = transfer.ticket.granted() ? 2 * kReconnectGrace : kReconnectGrace;
+  return now - transfer.last_connected > grace && context_.pacing.snapshot_sends.has_waiting();
 }
 
 void SnapshotSender::Resume(Transfer& transfer, Term term) {

@@ -6,7 +6,7 @@
 //   queued ------------------> making -----> running --> installed, refused: removed
 //      ^                                     |     ^
 //      | asked for again                     |     | its turn, as queued
-//      |                 peer silent, leadership lost
+//      |                 peer silent or gone, leadership lost
 //      '------------------ paused <----------'
 //                            '--> removed, when nobody came back for it
 //
@@ -92,6 +92,7 @@ class SnapshotSender {
     // Since when the peer has owed a reply.
     MonoTime silent_since;
     MonoTime last_sent;
+    MonoTime last_connected;
     // The receiver's offset may differ from the last one it reported.
     bool interrupted = false;
     std::optional<MonoTime> paused_since;
@@ -110,6 +111,7 @@ class SnapshotSender {
   void Pump(Transfer& transfer);
   void OnChunk(uint64_t id, absl::StatusOr<storage::SnapshotChunk> chunk);
   void Send(uint64_t id, storage::SnapshotChunk chunk);
+  bool ShouldYieldSlot(const Transfer& transfer, MonoTime now) const;
   void Resume(Transfer& transfer, Term term);
   void Pause(uint64_t id);
   void Finish(uint64_t id, bool ok);

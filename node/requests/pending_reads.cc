@@ -130,18 +130,14 @@ std::vector<PendingRead> PendingReads::TakeRetriedByForwarder() {
   return taken;
 }
 
-std::vector<PendingRead> PendingReads::TakeRetriedByNode() {
+std::vector<PendingRead> PendingReads::TakeRetriedByNode(LogIndex applied) {
   std::vector<PendingRead> taken;
-  const auto take = [&taken](std::vector<PendingRead>& from) {
-    const auto retried = std::ranges::stable_partition(from, [](const PendingRead& read) {
-      return read.retry.queue == nullptr || read.request.level == ReadLevel::kStale;
-    });
+  for (auto it = confirmed_.upper_bound(applied); it != confirmed_.end(); ++it) {
+    const auto retried = std::ranges::stable_partition(
+        it->second, [](const PendingRead& read) { return read.retry.queue == nullptr; });
     std::ranges::move(retried, std::back_inserter(taken));
-    from.erase(retried.begin(), retried.end());
-  };
-  take(waiting_);
-  for (auto& [id, round] : registered_) take(round.reads);
-  for (auto& [index, reads] : confirmed_) take(reads);
+    it->second.erase(retried.begin(), retried.end());
+  }
   FLOTILLA_CHECK_LE(taken.size(), size_);
   size_ -= taken.size();
   return taken;

@@ -58,8 +58,8 @@ class PendingReads {
 
   // Takes the unregistered reads that a forwarding node will retry.
   std::vector<PendingRead> TakeRetriedByForwarder();
-  // Takes the linearizable reads that have yet to execute and that this node may send elsewhere.
-  std::vector<PendingRead> TakeRetriedByNode();
+  // Takes the reads that wait for an index beyond `applied` and that this node may send elsewhere.
+  std::vector<PendingRead> TakeRetriedByNode(LogIndex applied);
   // Fails the reads that are past their deadline. `why` gives the cause of the delay, if known.
   void Expire(MonoTime now, std::string_view why = {});
   std::optional<MonoTime> EarliestDeadline() const { return earliest_deadline_; }

@@ -73,7 +73,8 @@ absl::Status LogScan::ScanSegment(SegmentNumber number, bool is_last) {
     FLOTILLA_RETURN_IF_ERROR(Annotate(FindBeginning(reader, number), path));
   }
   if (expected_.is_none() && is_last) {
-    return Annotate(absl::DataLossError("the beginning of the log cannot be read"), path);
+    return absl::DataLossError("the beginning of the log in " + options_.folder +
+                               " cannot be read");
   }
   log_.segments.AddSegment(number, reader.file_bytes(), expected_);
   absl::Status scanned;

@@ -183,7 +183,7 @@ TEST_F(LogDamageTest, AnUnreadableSectorCostsNoMoreThanTheGroupsInIt) {
 
 // Found by the simulator: the node could not start, because no two batches of that segment were
 // left to tell where the log begins.
-TEST_F(LogDamageTest, DamageToTheOnlyBatchOfTheOldestSegmentCostsOnlyItsGroup) {
+TEST_F(LogDamageTest, DamageToTheOnlyBatchOfTheOldestSegmentCostsNoNode) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
   const size_t whole_segment = rig_.options().segment_bytes - 3 * kLogBlockBytes;
@@ -204,11 +204,12 @@ TEST_F(LogDamageTest, DamageToTheOnlyBatchOfTheOldestSegmentCostsOnlyItsGroup) {
   EXPECT_EQ(SilentLoss(log, truth), "");
   EXPECT_EQ(Suspects(*log), 1);
 
-  // The log goes on, and drops the damaged segment.
+  // Even an idle log drops the damaged segment.
   ASSERT_TRUE(rig_.Open().ok());
-  ASSERT_TRUE(rig_.Append(kOther, Append(2, 2)));
+  rig_.Submit();
   rig_.RunFor(std::chrono::seconds(1));
   EXPECT_NE(rig_.Segments().front(), oldest);
+  EXPECT_TRUE(rig_.Append(kOther, Append(2, 2)));
 }
 
 // Found by the simulator: a bad sector was taken for a disk in trouble when the one that was read

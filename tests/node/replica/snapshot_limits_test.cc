@@ -43,6 +43,12 @@ void CutOff(NodeRig& rig, uint64_t id, bool cut) {
   }
 }
 
+std::set<uint64_t> Transfers(const std::vector<SnapshotWatch::Piece>& pieces) {
+  std::set<uint64_t> transfers;
+  for (const SnapshotWatch::Piece& piece : pieces) transfers.insert(piece.transfer);
+  return transfers;
+}
+
 class ExecutorOfNow : public Executor {
  public:
   void Post(Task task) override { tasks_.push_back(std::move(task)); }
@@ -317,6 +323,7 @@ TEST(SnapshotLimits, QueuedSendsToADeadNodeTakeNoSlot) {
   const SnapshotWatch watch(rig);
   rig.Start(follower);
   ASSERT_TRUE(rig.RunUntil([&] { return watch.bytes() > 2 * kWindow; }));
+  ASSERT_LE(Transfers(watch.pieces()).size(), 2u) << "the other shards are queued";
   rig.PowerOff(follower);
   rig.world().RunFor(seconds(17));
   for (const uint64_t id : {1, 2, 3}) {
@@ -324,6 +331,27 @@ TEST(SnapshotLimits, QueuedSendsToADeadNodeTakeNoSlot) {
       EXPECT_EQ(file.find("checkpoint-"), std::string::npos) << id << " " << file;
     }
   }
+}
+
+TEST(SnapshotLimits, ARunningSendKeepsItsSlotWhenOnlySendsToTheSamePeerWait) {
+  NodeRig rig(8, 3, 3, [](NodeOptions& options) {
+    SlowSnapshots(options);
+    options.initial_shards = 5;
+    options.snapshot_max_sends = 1;
+    options.snapshot_keep = Duration::zero();  // so that a pause would remove the checkpoint
+  });
+  const uint64_t follower = LeaveAFollowerBehind(rig);
+  const SnapshotWatch watch(rig);
+  rig.Start(follower);
+  ASSERT_TRUE(rig.RunUntil([&] { return watch.bytes() > 2 * kWindow; }));
+  const std::set<uint64_t> running = Transfers(watch.pieces());
+  CutOff(rig, follower, true);
+  rig.world().RunFor(seconds(5));
+  const auto sent = static_cast<std::ptrdiff_t>(watch.pieces().size());
+  CutOff(rig, follower, false);
+  ASSERT_TRUE(rig.RunUntil([&] { return AllCaughtUp(rig, follower); }, minutes(1)));
+  const std::set<uint64_t> later = Transfers({watch.pieces().begin() + sent, watch.pieces().end()});
+  EXPECT_TRUE(std::ranges::includes(later, running));
 }
 
 // Found by the simulator: the living peer waited for the other transfer's timeout.

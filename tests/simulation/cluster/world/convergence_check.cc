@@ -92,7 +92,8 @@ std::string ConvergenceCheck::WhyReadFails(NodeIndex node, ShardId shard) {
 // checks. Such a log must replace all its segments promptly, and fit once the probe has stopped.
 bool ConvergenceCheck::AwaitShortLogs() {
   std::string excess = AwaitLogsWithinBudget();
-  if (!excess.empty() && DoLongLogsReplaceAllSegments()) {
+  const bool is_tiny = run_.options.node.log.budget_bytes <= 128 << 10;
+  if (!excess.empty() && is_tiny && DoLongLogsReplaceAllSegments()) {
     run_.promptness->Stop();
     excess = AwaitLogsWithinBudget();
   }

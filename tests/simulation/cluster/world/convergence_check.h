@@ -34,7 +34,7 @@ class ConvergenceCheck {
 
  private:
   void NoteGoals();
-  // Returns what is still too long at the liveness limit, or an empty text.
+  // Describes a log that is still over its budget at the liveness limit, if there is one.
   std::string AwaitLogsWithinBudget();
   bool DoLongLogsReplaceAllSegments();
   bool IsLogOverBudget(NodeIndex node) const;
