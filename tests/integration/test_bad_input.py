@@ -7,7 +7,7 @@ import re
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import open_session
+from chaos.clusters.grpc_cluster import open_session, retry
 from chaos.clusters.python_api import api, error_of
 
 INVALID = grpc.StatusCode.INVALID_ARGUMENT
@@ -16,8 +16,8 @@ INVALID = grpc.StatusCode.INVALID_ARGUMENT
 @pytest.fixture
 def node(shared_node):
     yield shared_node
-    # Whatever the test sent, the node still serves.
-    shared_node.kv.Put(api.kv.PutRequest(key=b"alive", value=b"yes"), timeout=5)
+    # Whatever the test sent, the node still serves. A change of leader may abort one try.
+    retry(lambda: shared_node.kv.Put(api.kv.PutRequest(key=b"alive", value=b"yes"), timeout=5))
 
 
 def refusal_of(call, request):

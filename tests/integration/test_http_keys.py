@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
@@ -27,9 +27,10 @@ ALL_BYTES = bytes(range(256))
 
 @pytest.fixture(scope="module")
 def nodes(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
-    # Patient followers keep a busy machine from causing elections.
+    # HTTP has no sessions, so a change of leader could leave a write's outcome unknown. Patient
+    # followers keep a busy machine from causing elections.
     cluster = GrpcCluster(program, tmp_path_factory.mktemp("keys"), flags=[
-        "--http.keys", "--http.hosts=db.example.org", "--raft.election-ticks=60"])
+        *NO_BALANCER, "--http.keys", "--http.hosts=db.example.org", "--raft.election-ticks=60"])
     try:
         healthy_view(cluster.start().nodes[0])
         yield cluster.nodes
@@ -317,7 +318,8 @@ def test_users_have_their_rights_and_limits(make_cluster: MakeCluster) -> None:
             ("GET", "/other", {}), ("GET", "", {}), ("GET", "?prefix=shop", {})):
         denied = call(node, method, "/v1/keys" + path, None, ada | condition)
         assert denied.failure[:2] == (403, "PERMISSION_DENIED"), (method, path)
-    assert '"permission_denied"' in wait_until((node.data / "audit.jsonl").read_text, "a line")
+    wait_until(lambda: '"permission_denied"' in (node.data / "audit.jsonl").read_text(),
+               "the denial is audited")
     everything = call(node, "GET", "/v1/keys", None, root).json["keys"]
     assert [entry["key"] for entry in everything] == ["prices/a", "shop/a"]
 

@@ -12,8 +12,8 @@ import grpc
 import pytest
 
 from chaos.clusters.grpc_cluster import ONE_SHARD, SHARDS, GrpcCluster
-from chaos.clusters.node import Node
 from chaos.clusters.live_files import inspect_files
+from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 from web import call, healthy_view, tool

@@ -155,7 +155,13 @@ def test_health_tells_of_a_death_and_of_the_recovery(program, balanced):
     victim = balanced.nodes[2]
     victim.kill()
     wait_until(lambda: operator.listed()[3]["state"] == "down", "it is known to be down", 30)
-    health = operator.health()
+
+    def health_after_the_elections():
+        health = operator.health()
+        kinds = {problem["kind"] for problem in health["problems"]}
+        return not kinds & {"shard_without_leader", "directory_unknown"} and health
+
+    health = wait_until(health_after_the_elections, "the others have taken over", 30)
     assert health["state"] == "degraded"
     assert health["failures_tolerated"] == 0
     kinds = {problem["kind"] for problem in health["problems"]}

@@ -13,9 +13,10 @@ from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import SOURCE, api, error_of
 
 
-def increment(token: bytes, sequence: int, first_try: Optional[bool] = None) -> Any:
-    """Of b"n" by one; nodes are given half a second for it."""
-    header = api.kv.RequestHeader(session_token=token, sequence=sequence, timeout_ms=500,
+def increment(token: bytes, sequence: int, first_try: Optional[bool] = None,
+              timeout_ms: int = 0) -> Any:
+    """Of b"n" by one. `timeout_ms` shortens the wait for a node that has no majority."""
+    header = api.kv.RequestHeader(session_token=token, sequence=sequence, timeout_ms=timeout_ms,
                                   first_try=first_try)
     return api.kv.IncrementRequest(header=header, key=b"n", delta=1)
 
@@ -52,7 +53,7 @@ def test_an_applied_write_is_never_denied_when_it_is_repeated(cluster: GrpcClust
     knew = False
     while not knew:
         knew = knows_no_leader(lonely)
-        error = error_from(lonely, increment(token, 1))
+        error = error_from(lonely, increment(token, 1, timeout_ms=500))
         assert error.outcome == api.error.OUTCOME_UNKNOWN, error
 
     cluster.nodes[1].start()
@@ -65,10 +66,10 @@ def test_a_first_try_that_came_to_nothing_was_not_applied(cluster: GrpcCluster) 
     lonely = cluster.nodes[0]
     token = open_session(lonely, b"n")
     leave_alone(cluster, lonely)
-    error = error_from(lonely, increment(token, 1, first_try=True))
+    error = error_from(lonely, increment(token, 1, first_try=True, timeout_ms=500))
     assert error.outcome == api.error.OUTCOME_NOT_APPLIED, error
     # Nobody can tell this one from a repeated one.
-    error = error_from(lonely, increment(token, 2))
+    error = error_from(lonely, increment(token, 2, timeout_ms=500))
     assert error.outcome == api.error.OUTCOME_UNKNOWN, error
 
     cluster.nodes[1].start()

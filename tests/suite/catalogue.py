@@ -6,6 +6,7 @@ import subprocess
 from collections.abc import Iterator, Sequence
 
 from tests.suite.job import CORES, REPORT, ROOT, Job, Lane, Result
+from tests.suite.scheduler import SLOTS
 
 PYTHON = ["/usr/bin/python3", "-B"]
 PYTEST = [*PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"--junitxml={REPORT}"]
@@ -14,6 +15,8 @@ INTEGRATION = ROOT / "tests" / "integration"
 # It compiles the client a second time, so it belongs to test-all.
 FETCH_CONTENT = INTEGRATION / "test_dependency.py"
 INTEGRATION_SECONDS_MAX = 300
+# These hold answers to bounds of 100 ms to a second, so no other cluster runs beside them.
+TIMED = ("test_any_node.py", "test_failover.py")
 
 # The simulator's seeds are fixed, so that a result is about the tree and not about luck.
 SEEDS = {"release": 1000, "asan": 100, "tsan": 20}
@@ -63,7 +66,8 @@ def gtests(preset: str, labels: Sequence[str], built: Job, seeds: str | None) ->
 
 def integration(file: pathlib.Path, built: Job) -> Job:
     return Job("integration", file.name, [*PYTEST, file, f"--flotillad={RELEASE}/bin/flotillad"],
-               Result.JUNIT, needs=[built], seconds_max=INTEGRATION_SECONDS_MAX)
+               Result.JUNIT, slots=SLOTS[Lane.FOREGROUND] if file.name in TIMED else 1,
+               needs=[built], seconds_max=INTEGRATION_SECONDS_MAX)
 
 
 def python_tests(built: Job) -> Iterator[Job]:
@@ -91,8 +95,10 @@ class Catalogue:
                     needs=[self.everything], may_skip=True,
                     environment={"MINUTES": "0.7", "SEED": "1", "REPORTS": str(self.scratch),
                                  "FAULTS": "kill: leader,partition: leader,pause,transfer"})
-        # A larger file tends to take longer, and should not be the last to start.
-        files = sorted(INTEGRATION.rglob("test_*.py"), key=lambda file: -file.stat().st_size)
+        # A larger file tends to take longer, and should not be the last to start. A job has its
+        # lane to itself only if it starts before the others.
+        files = sorted(INTEGRATION.rglob("test_*.py"),
+                       key=lambda file: (file.name not in TIMED, -file.stat().st_size))
         return [
             self.programs, self.everything,
             Job("style", "tests/tidy", [*PYTHON, "tests/tidy/run_tidy.py"], Result.LAST_LINE),

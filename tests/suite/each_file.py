@@ -40,7 +40,7 @@ def analysis_works() -> Counts:
 
 
 def may_precompile(path: str) -> Headers:
-    """A source must read its own header before anything that this header does not include."""
+    """A source tests its own header, so only the large library headers may be read before it."""
     own = f"{path[:-3]}.h"
     if not path.endswith(".cc") or own not in sources.includes(path):
         return sources.includes(path)

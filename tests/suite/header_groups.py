@@ -1,7 +1,7 @@
 """Divides files into groups, each of which shares one precompiled header.
 
 Parsing headers takes four fifths of the time in which a file is checked. A group's precompiled
-header holds only what every member includes, so it hides no missing include.
+header holds only what every member includes anyway.
 """
 
 import collections

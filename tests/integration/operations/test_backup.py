@@ -232,7 +232,8 @@ def test_a_replica_that_is_cut_off_gives_no_second_checkpoint(site: MakeSite) ->
 def test_a_throttled_backup_outlives_its_node(
         site: MakeSite, ended: list["subprocess.Popen[str]"]) -> None:
     old = site(*ONE_SHARD)
-    old.run(BALLAST)
+    # The first MiB passes the throttle at once.
+    old.run(f"{BALLAST} && head -c 1000000 /dev/urandom | flotilla put extra")
     began = datetime.datetime.now()
     ended.append(old.begin("backup create b --rate 3MB"))
 
@@ -242,7 +243,7 @@ def test_a_throttled_backup_outlives_its_node(
     wait_until(source, "a node has made a checkpoint")[0].kill()
     assert ended[0].wait(120) == 0
     assert datetime.datetime.now() - began > datetime.timedelta(seconds=1.9)
-    assert old.backup("verify b")["keys"] == 2000
+    assert old.backup("verify b")["keys"] == 2001
     wait_until(lambda: not [node for node in source() if node.running], "the checkpoints are gone")
 
 
@@ -394,6 +395,9 @@ def test_an_idle_follower_adds_no_files_and_is_pruned_while_it_runs(
     for _ in range(3):
         old.run("head -c 500000 /dev/urandom | flotilla put large")
         catch_up()
+    # Pruning keeps the state at the last point's floors, which may lie before that point's write.
+    old.run("flotilla put large small")
+    catch_up()
     old.run("flotilla put large small")
     wait_until(five_idle_intervals_add_nothing, "the folder has stopped growing")
     idle, rows, before = now(), old.rows(), files()
