@@ -336,7 +336,7 @@ TEST(SnapshotLimits, QueuedSendsToADeadNodeTakeNoSlot) {
 TEST(SnapshotLimits, ARunningSendKeepsItsSlotWhenOnlySendsToTheSamePeerWait) {
   NodeRig rig(8, 3, 3, [](NodeOptions& options) {
     SlowSnapshots(options);
-    options.initial_shards = 5;
+    options.initial_shards = 3;
     options.snapshot_max_sends = 1;
     options.snapshot_keep = Duration::zero();  // so that a pause would remove the checkpoint
   });
