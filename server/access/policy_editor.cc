@@ -23,6 +23,11 @@ kv::Txn Replacing(uint64_t before, uint64_t revision, const std::string& bytes) 
                    kv::Put{revision_key, RevisionText(revision)}}};
 }
 
+// The caller was identified by this node's copy, which may have missed a revocation.
+absl::Status CallerUnconfirmed() {
+  return absl::UnavailableError("this node cannot confirm the cluster's users now");
+}
+
 absl::Status PolicyTooLarge() {
   return absl::FailedPreconditionError("all users and roles together would exceed 1 MiB");
 }
@@ -65,6 +70,7 @@ void PolicyEditor::Load(StoredPolicy& stored, Done done) {
 }
 
 void PolicyEditor::Describe(const std::string& caller, v1::GetAccessResponse& response, Done done) {
+  if (!guard_.IsCertain()) return done(CallerUnconfirmed());
   const auto stored = std::make_shared<StoredPolicy>();
   Load(*stored, [stored, caller, &response, done = std::move(done)](const absl::Status& loaded) {
     if (loaded.ok()) DescribePolicy(*stored, caller, response);
@@ -76,9 +82,7 @@ void PolicyEditor::Change(const std::string& caller, const v1::ChangeAccessReque
                           v1::ChangeAccessResponse& response, Done done) {
   // This early check keeps strangers from costing a hash. ApplyChange has the last word.
   if (absl::Status may = MayChange(guard_.policy(), caller, request); !may.ok()) return done(may);
-  // The caller was identified by this node's copy, which may have missed a revocation.
-  if (!guard_.IsCertain())
-    return done(absl::UnavailableError("this node cannot confirm the cluster's users now"));
+  if (!guard_.IsCertain()) return done(CallerUnconfirmed());
   if (request.password().size() > 1024 || request.ByteSizeLong() > 64 << 10) {
     return done(
         absl::InvalidArgumentError("a password has at most 1024 bytes, and a change 64 KiB"));

@@ -19,6 +19,8 @@
 
 namespace flotilla::server {
 
+class AuthContext;
+
 // Numbers the kinds of reads and then the operations of kv/commands/, from 1. The numbers stay
 // within the process. Name one as kKindOf<kv::Put>.
 enum class OperationKind : uint8_t {
@@ -75,6 +77,9 @@ struct ClientOperation {
   // It counts as so many requests towards its user's limit.
   size_t weight = 1;
   std::shared_ptr<JointAdmission> joint;  // null unless it is one of several parts
+  // The caller, if the sink serves many. It must outlive the answer. The gateway then fills in the
+  // request's principal.
+  AuthContext* auth = nullptr;
 };
 
 struct ClientAnswer {

@@ -41,6 +41,12 @@ void Replace(ClientAnswer& answer, node::Error error) {
   answer.bytes = EstimateBytes(answer);
 }
 
+ClientAnswer RefusalOf(const AnswerContext& context, node::Error why) {
+  ClientAnswer answer{context, node::Error()};
+  Replace(answer, std::move(why));
+  return answer;
+}
+
 }  // namespace
 
 const node::Error& ErrorOf(const ClientAnswer& answer) {
@@ -75,7 +81,15 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
   }
   auto* const write = std::get_if<node::WriteRequest>(&operation.request);
   auto* const read = std::get_if<node::ReadRequest>(&operation.request);
-  const node::RequestContext& of_request = write != nullptr ? write->context : read->context;
+  node::RequestContext& of_request = write != nullptr ? write->context : read->context;
+  // The login is checked in the same turn as the rights. Otherwise a token that an old policy has
+  // accepted could be used under the new one that revokes it.
+  if (operation.auth != nullptr) {
+    operation.auth->Check();
+    if (!operation.auth->refusal().ok())
+      return Finish(RefusalOf(context, operation.auth->refusal()), {}, *sink);
+    of_request.principal = operation.auth->user();
+  }
   InFlight request{of_request.request_id, of_request.traceparent};
   if (guard() != nullptr) request.quota = guard()->LimitedQuotaOf(of_request.principal);
   if (request.quota != nullptr) {
@@ -114,8 +128,7 @@ void Gateway::RefuseAfterDelay(const AnswerContext& context, MonoTime deadline, 
   constexpr Duration kPause = std::chrono::milliseconds(40);
   // Delays end at multiples of the pause, so that many refusals share a message.
   const MonoTime due((context.received.time_since_epoch() / kPause + 2) * kPause);
-  ClientAnswer answer{context, node::Error()};
-  Replace(answer, std::move(why));
+  ClientAnswer answer = RefusalOf(context, std::move(why));
   ++sink->delayed_refusals_;
   executor_.PostAt(std::min(deadline, due), [this, answer = std::move(answer), sink]() mutable {
     --sink->delayed_refusals_;

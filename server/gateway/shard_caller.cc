@@ -17,12 +17,6 @@ constexpr std::array<Duration, 4> kAttemptLimits = {
     std::chrono::seconds(1), std::chrono::seconds(2), std::chrono::seconds(8),
     std::chrono::seconds(32)};
 
-// Each attempt checks anew, since a retry or a long walk may outlast the credentials.
-const std::string& CurrentUserOf(AuthContext& auth) {
-  auth.Check();
-  return auth.user();
-}
-
 size_t CommandsIn(const kv::Operation& operation) {
   const auto* call = std::get_if<kv::redis::Call>(&operation);
   return call == nullptr ? 1 : std::max<size_t>(1, call->commands.size());
@@ -98,12 +92,12 @@ void ShardCaller::Send(std::unique_ptr<WriteCall> write) {
   if (attempts.policy->broken.no_sessions) write->command.identity.session.reset();
   const MonoTime limit = gateway_.clock().Now() +
                          kAttemptLimits[std::min(attempts.timed_out, kAttemptLimits.size() - 1)];
-  node::WriteRequest request{.context = {.principal = CurrentUserOf(*attempts.auth),
-                                         .deadline = std::min(attempts.deadline, limit)},
+  node::WriteRequest request{.context = {.deadline = std::min(attempts.deadline, limit)},
                              .command = MakeBytes(kv::EncodeCommand(write->command))};
   ClientOperation operation{.request = std::move(request),
                             .weight = CommandsIn(write->command.operation),
-                            .joint = attempts.joint};
+                            .joint = attempts.joint,
+                            .auth = attempts.auth.get()};
   Submit(attempts.policy->write_kind, std::move(operation), std::move(write));
 }
 
@@ -111,12 +105,11 @@ void ShardCaller::Send(std::unique_ptr<ReadCall> read) {
   const Attempts& attempts = read->attempts;
   if (attempts.policy->broken.stale_reads) read->level = node::ReadLevel::kStale;
   node::ReadRequest request{
-      .context = {.principal = CurrentUserOf(*attempts.auth), .deadline = attempts.deadline},
-      .level = read->level,
-      .read = read->read};
+      .context = {.deadline = attempts.deadline}, .level = read->level, .read = read->read};
   ClientOperation operation{.request = std::move(request),
                             .weight = CommandsIn(read->read.operation),
-                            .joint = attempts.joint};
+                            .joint = attempts.joint,
+                            .auth = attempts.auth.get()};
   Submit(attempts.policy->read_kind, std::move(operation), std::move(read));
 }
 

@@ -10,6 +10,7 @@
 #include "server/access/auth_context.h"
 #include "server/access/input_budget.h"
 #include "server/access/policy_changes.h"
+#include "server/access/policy_editor.h"
 #include "server/access/secrets.h"
 #include "server/gateway/storage_meter.h"
 #include "tests/server/fake_node.h"
@@ -100,6 +101,23 @@ TEST(KeySet, CoversExactlyTheRangesWhoseKeysAllHaveAPrefix) {
     }
   }
   EXPECT_TRUE(KeySet({"a", "b"}).Covers({"a", "c"}));
+}
+
+TEST_F(AccessTest, OnlyANodeThatHasConfirmedItsPolicyListsTheUsers) {
+  FakeNode node;
+  node.on_read = [this](const node::ReadRequest&, node::ReadDone done) {
+    done({.result = {.rows = {kv::Row{.value = EncodePolicy(stored_)}}}});
+  };
+  SystemRows rows(node, *this);
+  PolicyEditor editor(guard_, rows, node);
+  const auto listed_users = [&editor] {
+    v1::GetAccessResponse response;
+    editor.Describe("root", response, [](const absl::Status&) {});
+    return response.users_size();
+  };
+  EXPECT_EQ(listed_users(), 2);
+  time_ += seconds(2);
+  EXPECT_EQ(listed_users(), 0);
 }
 
 TEST_F(AccessTest, AShardsOwnCommandsAreNotForUsers) {

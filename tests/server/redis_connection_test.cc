@@ -230,6 +230,30 @@ TEST_F(RedisConnectionTest, OnlyAConnectionWithoutAValidLoginTimesOut) {
   EXPECT_THAT(Wait(pooled, 100), Optional(StartsWith("-NOAUTH"))) << "the token has expired";
 }
 
+TEST_F(RedisConnectionTest, NoCommandReachesTheNodeOnceItsTokenIsRevoked) {
+  const std::string login = EnableUsers();
+  Policy revoking = Policy::Of(stored_);
+  revoking.tokens.clear();
+  node_.on_read = [this](const node::ReadRequest&, node::ReadDone done) {
+    EXPECT_FALSE(guard_.policy().tokens.empty());
+    done({.result = {.rows = {kv::Row{.value = "v"}}}});
+  };
+  std::vector<std::string> replies;
+  for (int turns = 0; turns < 6; ++turns) {
+    guard_.Adopt(Policy::Of(stored_));
+    const Connection connection = Connect();
+    ASSERT_EQ(Ask(connection, login), kOk);
+    Task revoke = [&] { guard_.Adopt(revoking); };
+    for (int i = 0; i < turns; ++i) {
+      revoke = [this, later = std::move(revoke)]() mutable { executor_.Post(std::move(later)); };
+    }
+    executor_.Post(std::move(revoke));
+    replies.push_back(Ask(connection, "get k\n"));
+  }
+  EXPECT_THAT(replies.front(), StartsWith("-NOAUTH"));
+  EXPECT_EQ(replies.back(), Bulk("v"));
+}
+
 TEST_F(RedisConnectionTest, AHandshakeTimesOutAlsoWithoutUsers) {
   const Connection connection = Connect();
   for (int i = 0; i < RedisConnection::kLoginSeconds; ++i)

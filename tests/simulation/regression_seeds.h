@@ -83,6 +83,7 @@ inline constexpr RegressionSeed kBackupRegressions[] = {
 
 inline constexpr RegressionSeed kUsersRegressions[] = {
     {71, "a node with an old policy let a caller into another user's session"},
+    {1798326700365, "a Redis write took its login from an old policy and its rights from the next"},
 };
 
 inline constexpr RegressionSeed kRaftRegressions[] = {
