@@ -20,13 +20,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-std::vector<std::string> SegmentsOf(const SimDisk& disk) {
-  std::vector<std::string> files = disk.FilesBelow("/data/log");
-  std::erase_if(files,
-                [](const std::string& file) { return !file.starts_with("/data/log/segment-"); });
-  return files;
-}
-
 }  // namespace
 
 bool ConvergenceCheck::AwaitConvergence() {
@@ -88,40 +81,16 @@ std::string ConvergenceCheck::WhyReadFails(NodeIndex node, ShardId shard) {
   return "";
 }
 
-// With the smallest segments, the probe's writes fill a whole budget between two of a node's
-// checks. Such a log must replace all its segments promptly, and fit once the probe has stopped.
 bool ConvergenceCheck::AwaitShortLogs() {
-  std::string excess = AwaitLogsWithinBudget();
-  const bool is_tiny = run_.options.node.log.budget_bytes <= 128 << 10;
-  if (!excess.empty() && is_tiny && DoLongLogsReplaceAllSegments()) {
-    run_.promptness->Stop();
-    excess = AwaitLogsWithinBudget();
-  }
-  if (!excess.empty() && !run_.record.failed()) run_.record.Fail("liveness: " + excess);
-  return !run_.record.failed();
-}
-
-std::string ConvergenceCheck::AwaitLogsWithinBudget() {
   const Duration end = run_.world.now() + run_.options.liveness_limit;
   std::string excess = WhatLogHoldsTooMuch();
-  while (!run_.record.failed() && !excess.empty() && run_.world.now() < end) {
+  while (!run_.record.failed() && !excess.empty()) {
     run_.record.Mark("cluster.log_over_budget");
+    if (run_.world.now() >= end) run_.record.Fail("liveness: " + excess);
     runner_.RunUntil(run_.world.now() + milliseconds(100));
     excess = WhatLogHoldsTooMuch();
   }
-  return excess;
-}
-
-bool ConvergenceCheck::DoLongLogsReplaceAllSegments() {
-  std::map<NodeIndex, std::vector<std::string>> before;
-  for (const NodeIndex node : supervisor_.core()) {
-    if (IsLogOverBudget(node)) before[node] = SegmentsOf(run_.host->machine(node).disk());
-  }
-  runner_.RunUntil(run_.world.now() + seconds(2));
-  return std::ranges::all_of(before, [this](const auto& log) {
-    const std::vector<std::string> now = SegmentsOf(run_.host->machine(log.first).disk());
-    return std::ranges::find_first_of(now, log.second) == now.end();
-  });
+  return !run_.record.failed();
 }
 
 // Stale scans show what each replica holds. Scans at the same applied index must be equal.
@@ -276,18 +245,13 @@ std::string ConvergenceCheck::WhatMapsLack() const {
   return "";
 }
 
-bool ConvergenceCheck::IsLogOverBudget(NodeIndex node) const {
-  const storage::LogOptions& log = run_.options.node.log;
-  return run_.host->node(node) != nullptr &&
-         run_.host->node(node)->Status().log.bytes > log.budget_bytes + log.segment_bytes;
-}
-
-// Every log must shrink to its budget once the core is healthy.
+// Every log must shrink to its budget once the core is healthy and idle.
 std::string ConvergenceCheck::WhatLogHoldsTooMuch() const {
   const storage::LogOptions& log = run_.options.node.log;
   for (const NodeIndex node : supervisor_.core()) {
-    if (!IsLogOverBudget(node)) continue;
+    if (run_.host->node(node) == nullptr) continue;
     const uint64_t bytes = run_.host->node(node)->Status().log.bytes;
+    if (bytes <= log.budget_bytes + log.segment_bytes) continue;
     return "the log of node " + ToString(NodeOf(node)) + " holds " + std::to_string(bytes) +
            " bytes, its budget is " + std::to_string(log.budget_bytes);
   }

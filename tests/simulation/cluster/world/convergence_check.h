@@ -34,10 +34,6 @@ class ConvergenceCheck {
 
  private:
   void NoteGoals();
-  // Describes a log that is still over its budget at the liveness limit, if there is one.
-  std::string AwaitLogsWithinBudget();
-  bool DoLongLogsReplaceAllSegments();
-  bool IsLogOverBudget(NodeIndex node) const;
   // Asks once, and returns an empty text if the replica has served or has no need to.
   std::string WhyReadFails(NodeIndex node, ShardId shard);
   // These two return an empty text if all is well.

@@ -81,11 +81,15 @@ Duration PromptnessJudge::DisksHealed() const {
 Duration PromptnessJudge::SettlingTime() const { return kSettling + kElections * ElectionTime(); }
 
 // Each write takes a block of every log. A replica that is far behind catches up only if it
-// receives data faster than clients write.
+// receives data faster than clients write, and a log fits its budget only if clients do not fill
+// the budget between two of the node's checks.
 Duration PromptnessJudge::SpareWrites() const {
-  const uint64_t bytes_per_second = run_.options.node.snapshot_bytes_per_second;
-  if (bytes_per_second == 0) return {};
-  return 8 * storage::kLogBlockBytes * seconds(1) / bytes_per_second;
+  const auto time_for = [](uint64_t blocks, uint64_t bytes_per_second) -> Duration {
+    if (bytes_per_second == 0) return {};
+    return blocks * storage::kLogBlockBytes * Duration(seconds(1)) / bytes_per_second;
+  };
+  const node::NodeOptions& node = run_.options.node;
+  return std::max(time_for(8, node.snapshot_bytes_per_second), time_for(4, node.log.budget_bytes));
 }
 
 void PromptnessJudge::LookForMajorities(size_t change) {
