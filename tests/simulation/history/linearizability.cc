@@ -466,14 +466,9 @@ History::Calls ToCalls(const std::vector<Operation>& operations) {
 
 Judgement CheckLinearizable(const History::Calls& calls, const JudgeOptions& options) {
   // Most histories need no more than one at a time, and orders with many are very many.
-  for (size_t idle_max = 1;; idle_max *= 4) {
+  for (size_t idle_max = 1;; idle_max *= 2) {
     Search search(calls, options, idle_max);
     Judgement judgement = search.Run();
-    // A limit between the last one and this one may be enough, and leaves far fewer orders.
-    if (judgement.verdict == Verdict::kUnknown && idle_max > 1 &&
-        Search(calls, options, idle_max / 2).Run().verdict == Verdict::kValid) {
-      return {};
-    }
     if (judgement.verdict != Verdict::kInvalid || !search.left_out()) return judgement;
   }
 }
