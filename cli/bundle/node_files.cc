@@ -3,6 +3,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <thread>
 #include <utility>
 
 #include "client/shell/grpc_connection.h"
@@ -32,9 +33,15 @@ struct NodeQuery {
   std::unique_ptr<v1::DebugService::Stub> debug;
   NodeRpc<v1::GetClusterStatusResponse> status;
   NodeRpc<v1::GetDiagnosticsResponse> diagnostics;
-  bool leads_directory = false;
-  NodeRpc<v1::ListOperationsResponse> operations;
 };
+
+void Prepare(grpc::ClientContext& context, const client::NodeContact& contact,
+             const client::Login& login, std::chrono::milliseconds timeout) {
+  login.Sign(context);
+  contact.Address(context);
+  context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                                    gpr_time_from_millis(timeout.count(), GPR_TIMESPAN)));
+}
 
 void Begin(NodeQuery& query, const client::Login& login, std::chrono::milliseconds timeout,
            grpc::CompletionQueue& queue) {
@@ -43,16 +50,11 @@ void Begin(NodeQuery& query, const client::Login& login, std::chrono::millisecon
   query.cluster = v1::ClusterService::NewStub(channel);
   query.debug = v1::DebugService::NewStub(channel);
   const auto begin = [&](auto& stub, auto method, auto& call) {
-    login.Sign(call.context);
-    query.contact.Address(call.context);
-    call.context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                                           gpr_time_from_millis(timeout.count(), GPR_TIMESPAN)));
+    Prepare(call.context, query.contact, login, timeout);
     (stub.*method)(&call.context, {}, &queue)->Finish(&call.response, &call.status, &call);
   };
   begin(*query.cluster, &v1::ClusterService::Stub::AsyncGetClusterStatus, query.status);
   begin(*query.debug, &v1::DebugService::Stub::AsyncGetDiagnostics, query.diagnostics);
-  if (!query.leads_directory) return;
-  begin(*query.cluster, &v1::ClusterService::Stub::AsyncListOperations, query.operations);
 }
 
 Status ResultOfQuery(const grpc::Status& call, const client::NodeContact& contact) {
@@ -70,6 +72,29 @@ StatusOr<std::string> JsonOf(const NodeRpc<Response>& call, const client::NodeCo
   const auto printed = google::protobuf::util::MessageToJsonString(call.response, &json, options);
   if (!printed.ok()) return Status(StatusCode::kInternal, printed.ToString());
   return json;
+}
+
+// Only the directory's leader answers, and it may have changed since the cluster was described.
+StatusOr<std::string> AskForOperations(const std::deque<NodeQuery>& queries,
+                                       const client::Login& login,
+                                       std::chrono::milliseconds timeout) {
+  constexpr std::chrono::milliseconds kRetryDelay{50};
+  constexpr std::chrono::seconds kRetryPeriod{1};
+  const auto deadline = std::chrono::steady_clock::now() + kRetryPeriod;
+  do {
+    for (const NodeQuery& query : queries) {
+      if (query.cluster == nullptr || !query.status.status.ok()) continue;
+      NodeRpc<v1::ListOperationsResponse> call;
+      Prepare(call.context, query.contact, login, timeout);
+      call.status = query.cluster->ListOperations(&call.context, {}, &call.response);
+      const grpc::StatusCode code = call.status.error_code();
+      if (code != grpc::FAILED_PRECONDITION && code != grpc::UNAVAILABLE) {
+        return JsonOf(call, query.contact);
+      }
+    }
+    std::this_thread::sleep_for(kRetryDelay);
+  } while (std::chrono::steady_clock::now() < deadline);
+  return Status(StatusCode::kUnavailable, "the directory has no leader that answers");
 }
 
 std::string SettingsText(const google::protobuf::Map<std::string, std::string>& settings) {
@@ -100,13 +125,11 @@ void AddFiles(const NodeQuery& query, std::vector<BundleFile>& files) {
 
 std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const client::Login& login,
                                          std::chrono::milliseconds timeout) {
-  const uint64_t leader = cluster.directory().leader_node_id;
   std::deque<NodeQuery> queries;
   std::vector<client::NodeAddress> nodes;
   for (const NodeStatus& node : cluster.nodes) {
     if (!node.status.ok()) continue;
     queries.emplace_back().node = node.node_id;
-    queries.back().leads_directory = node.node_id == leader;
     nodes.push_back({node.endpoint, node.node_id});
   }
   std::vector<client::NodeContact> contacts = client::ContactNodes(nodes, {{}, login, timeout});
@@ -120,15 +143,8 @@ std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const cli
   bool ok = false;
   while (queue.Next(&tag, &ok)) {
   }
-  std::vector<BundleFile> files = {
-      {"operations.json",
-       Status(StatusCode::kUnavailable, "the directory has no leader that answers")}};
-  for (const NodeQuery& query : queries) {
-    if (query.leads_directory) {
-      files.front().contents = JsonOf(query.operations, query.contact);
-    }
-    AddFiles(query, files);
-  }
+  std::vector<BundleFile> files = {{"operations.json", AskForOperations(queries, login, timeout)}};
+  for (const NodeQuery& query : queries) AddFiles(query, files);
   return files;
 }
 

@@ -16,9 +16,9 @@ struct BundleFile {
   StatusOr<std::string> contents;  // or why it is missing
 };
 
-// Asks every node that has answered for its status, settings, metrics and log, and the directory's
-// leader for the operations. All nodes are asked at once. Connecting may take `timeout`, and so may
-// the calls.
+// Asks all nodes that have answered, at once, for their status, settings, metrics and log. Then
+// asks the directory's leader for the operations. Each of these steps may take `timeout`, and so
+// may connecting.
 std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const client::Login& login,
                                          std::chrono::milliseconds timeout);
 

@@ -10,7 +10,7 @@ import tarfile
 import time
 from collections.abc import Callable
 
-from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster, knows_no_leader, retry
+from chaos.clusters.grpc_cluster import GrpcCluster, knows_no_leader, retry
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
@@ -37,10 +37,8 @@ def missing_in(files: dict[str, str]) -> set[str]:
 
 
 def test_a_bundle_describes_every_node_from_one_address(
-        program: pathlib.Path, make_cluster: MakeCluster, tmp_path: pathlib.Path) -> None:
-    # After the split a balancer might hand over the directory, whose leader is asked only once.
-    cluster = make_cluster(flags=NO_BALANCER).start()
-    shell = Shell(program, cluster.nodes[0], tmp_path)
+        program: pathlib.Path, shared_cluster: GrpcCluster, tmp_path: pathlib.Path) -> None:
+    shell = Shell(program, shared_cluster.nodes[0], tmp_path)
     shell.run("flotilla shard split 1")
     summary = json.loads(shell.run("flotilla debug bundle --json").stdout)
     assert summary["nodes"] == 3 and summary["missing"] == []
@@ -51,7 +49,7 @@ def test_a_bundle_describes_every_node_from_one_address(
     assert json.loads(files["manifest.json"])["node_versions"] == dict.fromkeys("123", version)
     assert len(json.loads(files["operations.json"])["operations"]) == 1
     assert len(json.loads(files["nodes.json"])["nodes"]) == 3
-    for node in cluster.nodes:
+    for node in shared_cluster.nodes:
         own = f"nodes/{node.number}/"
         assert json.loads(files[own + "status.json"])["node_id"] == str(node.number)
         assert f"\nlisten-peer={node.peer}\n" in files[own + "settings.txt"]
