@@ -94,7 +94,7 @@ class ReplicaRequests {
   bool reads_wait_for_tick_ = false;
   MonoTime last_read_round_;
   Freshness freshness_;
-  // Of the last snapshot that this replica needed.
+  // The index of the last snapshot that this replica needed.
   LogIndex offered_index_;
 
   RequestRate load_;

@@ -250,8 +250,8 @@ void SnapshotSender::Tick(const raft::Configuration& members) {
   for (const uint64_t id : forgotten) Finish(id, /*ok=*/false);
 }
 
-// Otherwise each transfer to a dead node would hold a slot until its timeout. Queued transfers
-// leave first, so that a running one yields only to those for other peers.
+// A transfer to a disconnected peer gives up its slot, which it would otherwise hold until its
+// timeout. Queued transfers leave first, so a running one yields only to those for other peers.
 bool SnapshotSender::ShouldYieldSlot(const Transfer& transfer, MonoTime now) const {
   const Duration grace = transfer.ticket.granted() ? 2 * kReconnectGrace : kReconnectGrace;
   return now - transfer.last_connected > grace && context_.pacing.snapshot_sends.has_waiting();

@@ -1,6 +1,7 @@
 #include "node/requests/pending_reads.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -15,6 +16,13 @@ void MoveAll(std::vector<PendingRead>& from, std::vector<PendingRead>& to) {
   if (to.empty()) return to.swap(from);
   to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
   from.clear();
+}
+
+template <typename Predicate>
+void MoveIf(std::vector<PendingRead>& from, std::vector<PendingRead>& to, Predicate moves) {
+  const auto moved = std::stable_partition(from.begin(), from.end(), std::not_fn(moves));
+  std::move(moved, from.end(), std::back_inserter(to));
+  from.erase(moved, from.end());
 }
 
 void FailRead(std::vector<PendingRead>& reads, const Error& error) {
@@ -119,12 +127,9 @@ std::vector<PendingRead> PendingReads::Executed(uint64_t batch, size_t count) {
 }
 
 std::vector<PendingRead> PendingReads::TakeRetriedByForwarder() {
-  const auto retried = std::stable_partition(
-      waiting_.begin(), waiting_.end(),
-      [](const PendingRead& read) { return !read.request.target.IsRetriedByForwarder(); });
-  std::vector<PendingRead> taken(std::make_move_iterator(retried),
-                                 std::make_move_iterator(waiting_.end()));
-  waiting_.erase(retried, waiting_.end());
+  std::vector<PendingRead> taken;
+  MoveIf(waiting_, taken,
+         [](const PendingRead& read) { return read.request.target.IsRetriedByForwarder(); });
   FLOTILLA_CHECK_LE(taken.size(), size_);
   size_ -= taken.size();
   return taken;
@@ -133,10 +138,7 @@ std::vector<PendingRead> PendingReads::TakeRetriedByForwarder() {
 std::vector<PendingRead> PendingReads::TakeRetriedByNode(LogIndex applied) {
   std::vector<PendingRead> taken;
   for (auto it = confirmed_.upper_bound(applied); it != confirmed_.end(); ++it) {
-    const auto retried = std::ranges::stable_partition(
-        it->second, [](const PendingRead& read) { return read.retry.queue == nullptr; });
-    std::ranges::move(retried, std::back_inserter(taken));
-    it->second.erase(retried.begin(), retried.end());
+    MoveIf(it->second, taken, [](const PendingRead& read) { return read.retry.queue != nullptr; });
   }
   FLOTILLA_CHECK_LE(taken.size(), size_);
   size_ -= taken.size();
@@ -145,11 +147,8 @@ std::vector<PendingRead> PendingReads::TakeRetriedByNode(LogIndex applied) {
 
 void PendingReads::Extract(std::vector<PendingRead>& from, MonoTime now,
                            std::vector<PendingRead>& out) {
-  const auto expired = std::stable_partition(from.begin(), from.end(), [&](const PendingRead& r) {
-    return r.request.context.deadline > now;
-  });
-  std::move(expired, from.end(), std::back_inserter(out));
-  from.erase(expired, from.end());
+  MoveIf(from, out,
+         [now](const PendingRead& read) { return read.request.context.deadline <= now; });
   for (const PendingRead& read : from) NoteDeadline(read);
 }
 
