@@ -2,7 +2,8 @@
 
 import pathlib
 
-from chaos.drills.security.doors import OK, Guest
+from chaos.clusters.processes import wait_until
+from chaos.drills.security.doors import OK, Guest, visit_grpc
 from chaos.drills.stage import Stage, require
 
 
@@ -34,7 +35,16 @@ class House(Stage):
 
     def add_user(self, name: str, role: str) -> Guest:
         self.run("user", "add", name, f"--role={role}", stdin=f"secret-of-{name}\n")
-        return Guest(self.trust, user=name, secret=f"secret-of-{name}")
+        return self.await_login(Guest(self.trust, user=name, secret=f"secret-of-{name}"))
+
+    def await_login(self, guest: Guest) -> Guest:
+        """A node that knows these credentials also knows every earlier change of the policy."""
+        def is_known() -> bool:
+            return all(visit_grpc(node, guest) in (OK, "PERMISSION_DENIED")
+                       for node in self.nodes.values())
+
+        wait_until(is_known, "all nodes know the new credentials", 20, 0.1)
+        return guest
 
     def variables_of(self, guest: Guest) -> dict[str, str]:
         return {"ca_file": str(self.trust), "user": guest.user, "password": guest.secret}

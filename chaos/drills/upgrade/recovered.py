@@ -3,6 +3,7 @@
 import pathlib
 
 from chaos.clusters import processes
+from chaos.clusters.python_api import api
 from chaos.drills.stage import Stage, require
 from chaos.drills.upgrade.fleet import FLAGS
 
@@ -12,7 +13,9 @@ def require_release_opens_recovered_folder(folder: pathlib.Path, released: pathl
         stage.start_all(*FLAGS, programs=released)
         stage.run("put", "kept", "value")
         stage.endpoints = stage.nodes[1].client
-        processes.wait_until(lambda: stage.attempt("get", "kept", "--stale").returncode == 0,
+        # The CLI would ask the leader, and a node answers a stale read from its own replica.
+        stale = api.kv.GetRequest(key=b"kept", consistency=api.kv.READ_CONSISTENCY_STALE)
+        processes.wait_until(lambda: stage.nodes[1].kv.Get(stale, timeout=20).HasField("row"),
                              "node 1 has the key", 20, 0.1)
         for number in stage.nodes:
             stage.kill(number)
