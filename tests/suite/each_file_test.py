@@ -1,4 +1,4 @@
-"""Precompiled headers are shared among files, and hide no missing include."""
+"""Precompiled headers are shared among files, and hide no missing include of our own headers."""
 
 import pathlib
 from collections.abc import Iterator
