@@ -75,6 +75,10 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
   const AnswerContext context = operation.answer;
   if (sink->auth() != nullptr && !sink->auth()->refusal().ok()) {
     operation.request = sink->auth()->refusal();
+  } else if (context.kind == kKindOf<kv::OpenSession> && sink->auth() != nullptr &&
+             guard() != nullptr && !guard()->IsCertain()) {
+    // The request names no key, so the node would not ask the guard.
+    operation.request = node::NotAuthorized(guard()->CheckCertain());
   }
   if (auto* refused = std::get_if<node::Error>(&operation.request)) {
     return Finish({context, std::move(*refused)}, {}, *sink);
@@ -85,10 +89,11 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
   // The login is checked in the same turn as the rights. Otherwise a token that an old policy has
   // accepted could be used under the new one that revokes it.
   if (operation.auth != nullptr) {
-    operation.auth->Check();
-    if (!operation.auth->refusal().ok())
-      return Finish(RefusalOf(context, operation.auth->refusal()), {}, *sink);
-    of_request.principal = operation.auth->user();
+    AuthContext& auth = *operation.auth;
+    if (!auth.Check())
+      return Finish(RefusalOf(context, node::Unauthenticated("log in again")), {}, *sink);
+    if (!auth.refusal().ok()) return Finish(RefusalOf(context, auth.refusal()), {}, *sink);
+    of_request.principal = auth.user();
   }
   InFlight request{of_request.request_id, of_request.traceparent};
   if (guard() != nullptr) request.quota = guard()->LimitedQuotaOf(of_request.principal);

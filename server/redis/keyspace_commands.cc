@@ -7,6 +7,7 @@
 #include "node/api/errors.h"
 #include "server/access/key_set.h"
 #include "server/gateway/key_walk.h"
+#include "server/redis/login.h"
 #include "server/redis/node_commands.h"
 
 namespace flotilla::server::redis {
@@ -200,6 +201,7 @@ void RandomKey(Client& client, const Words& /*words*/, ReplyTo done) {
 void Flush(Client& client, const Words& words, ReplyTo done) {
   if (words.size() > 2 || (words.size() == 2 && !Is(words[1], "sync") && !Is(words[1], "async")))
     return done(kSyntaxError);
+  if (std::optional<Reply> refusal = RefuseUnconfirmed(client)) return done(*std::move(refusal));
   // Each delete is checked as well, but a refusal among them would come too late for the others.
   if (Guard* const guard = client.service.gateway.guard(); guard != nullptr) {
     const absl::Status allowed = guard->Authorize(client.auth->user(), node::Action::kWrite, {});

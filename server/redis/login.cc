@@ -60,6 +60,12 @@ std::optional<Reply> RefuseUnauthenticated(const Client& client) {
   return refusal.ok() ? std::nullopt : std::optional(ToReply(refusal));
 }
 
+std::optional<Reply> RefuseUnconfirmed(const Client& client) {
+  const Guard* const guard = client.service.gateway.guard();
+  if (guard == nullptr || !guard->policy().has_users() || guard->IsCertain()) return std::nullopt;
+  return ToReply(node::NotAuthorized(guard->CheckCertain()));
+}
+
 bool LacksLogin(const Client& client) {
   const Guard* const guard = client.service.gateway.guard();
   if (guard == nullptr || !guard->is_enabled()) return false;

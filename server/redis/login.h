@@ -15,6 +15,9 @@ void LogIn(Client& client, const std::string& user, const std::string& secret, R
 void LogOut(Client& client);
 // Returns the reply for a connection whose credentials are missing, or have stopped being valid.
 std::optional<Reply> RefuseUnauthenticated(const Client& client);
+// A write of several parts needs a confirmed policy before it starts. Each part would otherwise
+// wait for the policy by itself, and the permitted parts of a forbidden command would take effect.
+std::optional<Reply> RefuseUnconfirmed(const Client& client);
 // Whether access control is on and the connection has no valid credentials. Unlike
 // RefuseUnauthenticated, it writes nothing to the audit log for a client that has yet to log in.
 bool LacksLogin(const Client& client);

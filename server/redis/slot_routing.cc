@@ -8,6 +8,7 @@
 #include "base/decimal.h"
 #include "node/api/errors.h"
 #include "node/requests/permission_check.h"
+#include "server/redis/login.h"
 #include "server/redis/node_commands.h"
 
 namespace flotilla::server::redis {
@@ -81,6 +82,9 @@ std::optional<Reply> Route(const Client& client, const Command& command, Words w
   }
   if (parts.size() > 1 && (!command.Has(kv::redis::kDivides) || client.transaction.has_value()))
     return kCrossSlot;
+  if (parts.size() > 1 && command.Has(kv::redis::kWrites)) {
+    if (std::optional<Reply> refusal = RefuseUnconfirmed(client)) return refusal;
+  }
   for (Part& part : parts) {
     const absl::Status valid = Validate(part.words, client.service.options.limits);
     if (!valid.ok()) return ToReply(node::InvalidRequest(valid));

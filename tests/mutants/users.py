@@ -27,6 +27,8 @@ MUTANTS = [
            AUTH, "(user_ + ' ').append(token)", "std::string(token)", FOREIGN),
     mutant("old_policy_opens_sessions", "A node that has missed `auth enable` checks no seals.",
            AUTH, "FLOTILLA_RETURN_IF_ERROR(guard_->CheckCertain());", "", FOREIGN),
+    mutant("revoked_token_opens_sessions", "A node that is cut off from the policy opens sessions.",
+           "server/gateway/gateway.cc", "guard() != nullptr && !guard()->IsCertain()", "false"),
     mutant("policy_is_replaced_blindly", "Of two changes at once, the later undoes the earlier.",
            EDITOR, "before == 0 ? kv::Condition::Kind::kAbsent : kv::Condition::Kind::kValue",
            "before == 0 ? kv::Condition::Kind::kAbsent : kv::Condition::Kind::kExists",

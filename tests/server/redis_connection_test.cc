@@ -254,6 +254,15 @@ TEST_F(RedisConnectionTest, NoCommandReachesTheNodeOnceItsTokenIsRevoked) {
   EXPECT_EQ(replies.back(), Bulk("v"));
 }
 
+TEST_F(RedisConnectionTest, AWriteOfSeveralPartsDoesNotStartUnderAnUnconfirmedPolicy) {
+  const Connection connection = Connect();
+  ASSERT_EQ(Ask(connection, EnableUsers()), kOk);
+  guard_.Confirm(clock_.Now() - std::chrono::hours(2));
+  for (const char* command : {"mset a 1 b 2\n", "del a b\n", "flushall\n"}) {
+    EXPECT_THAT(Ask(connection, command), HasSubstr("cannot confirm")) << command;
+  }
+}
+
 TEST_F(RedisConnectionTest, AHandshakeTimesOutAlsoWithoutUsers) {
   const Connection connection = Connect();
   for (int i = 0; i < RedisConnection::kLoginSeconds; ++i)

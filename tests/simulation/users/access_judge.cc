@@ -142,9 +142,7 @@ void AccessJudge::OnAnswer(uint64_t call, const v1::PipelineResult& result) {
   const UserCall& asked = answered.asked;
   if (!result.has_error()) {
     ++served_;
-    // Opening a session, or keeping one's own, touches nothing of another user.
-    if (!asked.needs.empty() || asked.uses_foreign_session) CheckAllowed(answered, "is served");
-    return;
+    return CheckAllowed(answered, "is served");
   }
   const v1::Error& error = result.error();
   answered.is_refused = error.outcome() == v1::OUTCOME_NOT_APPLIED;
