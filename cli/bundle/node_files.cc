@@ -88,7 +88,8 @@ StatusOr<std::string> AskForOperations(const std::deque<NodeQuery>& queries,
       Prepare(call.context, query.contact, login, timeout);
       call.status = query.cluster->ListOperations(&call.context, {}, &call.response);
       const grpc::StatusCode code = call.status.error_code();
-      if (code != grpc::FAILED_PRECONDITION && code != grpc::UNAVAILABLE) {
+      if (code != grpc::FAILED_PRECONDITION && code != grpc::UNAVAILABLE &&
+          code != grpc::DEADLINE_EXCEEDED) {
         return JsonOf(call, query.contact);
       }
     }
