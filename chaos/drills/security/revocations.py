@@ -56,7 +56,7 @@ def try_open_connections(house: House) -> None:
     unknown = ("UNAUTHENTICATED", "NOAUTH")
     revoke(house, house.add_user("bob", "shop"), "user passwd bob", *unknown)
     token = json.loads(house.run("user", "token", "create", "bob", "--json"))
-    revoke(house, Guest(house.trust, secret=token["token"]),
+    revoke(house, house.await_login(Guest(house.trust, secret=token["token"])),
            f"user token revoke bob {token['id']}", *unknown)
     house.cert("client", "bob")
     revoke(house, Guest(house.trust, house.certs / "client-bob"), "user remove bob", *unknown)

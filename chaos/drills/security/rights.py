@@ -47,8 +47,8 @@ def switch_on(house: House) -> None:
 
 
 def try_credentials(house: House, ada: Guest) -> None:
-    token = house.run("user", "token", "create", "ada")
     expired = house.run("user", "token", "create", "ada", "--ttl=1ms")
+    token = house.run("user", "token", "create", "ada")
     house.await_login(Guest(house.trust, secret=token))
     house.cert("client", "nobody")
     trust, node = house.trust, house.nodes[2]
