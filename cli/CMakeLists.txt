@@ -117,6 +117,7 @@ flotilla_library(cli_commands
 # The parser of the command line, apart from main so that tests can run it.
 flotilla_library(cli
   SOURCES
+    arguments.cc
     backup_options.cc
     command_line.cc
     security_options.cc

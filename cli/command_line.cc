@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "cli/arguments.h"
 #include "cli/bundle/bundle_command.h"
 #include "cli/command_tree.h"
 #include "cli/commands/cluster_commands.h"
@@ -451,10 +452,11 @@ bool HasCommands(const CLI::App& app) {
 }
 
 ExitCode CommandLine::Run(std::vector<std::string> args) {
-  // CLI11 takes the arguments in reverse.
-  std::reverse(args.begin(), args.end());
   Environment& environment = context_.environment();
   try {
+    args = CorrectArguments(app_, std::move(args));
+    // CLI11 takes the arguments in reverse.
+    std::reverse(args.begin(), args.end());
     app_.parse(std::move(args));
     return exit_code_;
   } catch (const CLI::Success& asked) {

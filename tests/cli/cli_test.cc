@@ -279,6 +279,25 @@ TEST_F(CliTest, DelOfEverythingIsAskedForByName) {
   EXPECT_EQ(Run({"del", "--all"}).out, "2\n");
 }
 
+TEST_F(CliTest, AnEmptyValueAfterAnEqualsSignIsEmpty) {
+  for (const char* key : {"a", "b", "c"}) (void)Run({"put", key, ""});
+  EXPECT_EQ(Run({"del", "--from=", "--to=b"}).out, "1\n");
+  EXPECT_EQ(Run({"del", "--prefix="}).code, 2);
+  EXPECT_EQ(Run({"del", "--all="}).code, 2);
+  EXPECT_EQ(Run({"cas", "b", "--if-value=", "new"}).code, 0);
+  EXPECT_EQ(Run({"get", "b"}).out, "new\n");
+  EXPECT_EQ(Run({"scan", "--count"}).out, "2\n");
+}
+
+TEST_F(CliTest, NoArgumentIsDroppedOrChanged) {
+  EXPECT_EQ(Run({"put", "k", "++"}).code, 2);
+  for (const std::string value : {"++", "--from=", "--if-value"}) {
+    EXPECT_EQ(Run({"put", "--", "k", value}).code, 0);
+    EXPECT_EQ(Run({"get", "k"}).out, value + "\n");
+    EXPECT_EQ(Run({"cas", "k", "--if-value", value, "new"}).code, 0) << value;
+  }
+}
+
 TEST_F(CliTest, DelThatFailsHalfwayDoesNotSayThatNothingHappened) {
   for (int i = 0; i < 1500; ++i) {
     ASSERT_TRUE(store_.Put("k" + std::to_string(i), "v").ok());
