@@ -20,12 +20,12 @@ void AddBackupPrune(CommandTree& tree, CLI::App& backup,
       ->required()
       ->type_name("FOLDER");
   const auto malformed = [](const std::string& text) {
-    return ParseTtl(text).has_value() ? "" : "\"" + text + "\" " + kMalformedTtl;
+    return ParseValidity(text).has_value() ? "" : "\"" + text + "\" " + kMalformedValidity;
   };
   command
       ->add_option_function<std::string>(
           "--keep-within",
-          [given](const std::string& text) { given->keep_within = ParseTtl(text); },
+          [given](const std::string& text) { given->keep_within = ParseValidity(text); },
           "Keep this much time before the newest point, as 7d")
       ->check(CLI::Validator(malformed, ""))
       ->type_name("TIME");

@@ -65,10 +65,16 @@ absl::Status Unpack(std::istream& in, backup::Store& store) {
       return absl::DataLossError("this is no tar archive, or it is compressed or damaged");
     }
     const uint64_t size = OctalIn(header.substr(124, 12));
-    FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, ReadExactly(in, size));
-    FLOTILLA_RETURN_IF_ERROR(ReadExactly(in, -size % kTarBlockBytes).status());
+    const uint64_t padding = -size % kTarBlockBytes;
     const std::string name = NameInBackup(header.substr(0, 100));
-    if (header[156] == '0' && !name.empty()) FLOTILLA_RETURN_IF_ERROR(store.Put(name, bytes));
+    if (header[156] != '0' || name.empty()) {
+      // If the archive ends here, reading the next header fails.
+      in.ignore(static_cast<std::streamsize>(size + padding));
+      continue;
+    }
+    FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, ReadExactly(in, size));
+    FLOTILLA_RETURN_IF_ERROR(ReadExactly(in, padding).status());
+    FLOTILLA_RETURN_IF_ERROR(store.Put(name, bytes));
   }
   // The writer of a pipe would otherwise fail on its last blocks.
   in.ignore(1 << 20);

@@ -124,6 +124,7 @@ def test_a_pipe_and_a_prefix(site: MakeSite) -> None:
     old.run(f"{FILL} && flotilla backup create - >b.tar && mkdir b && tar xf b.tar -C b")
     assert old.backup("verify b")["keys"] == 2000
     assert "cut off" in new.run("head -c -1100 b.tar | flotilla backup restore -", 1).stderr
+    new.run("truncate -s 1500M big && tar c big b | (ulimit -d 1000000; flotilla backup list -)")
     new.run("set -o pipefail; tar c b | flotilla backup restore - --prefix k19")
     assert new.records() == old.records("flotilla scan k19")
 
@@ -408,7 +409,9 @@ def test_an_idle_follower_adds_no_files_and_is_pruned_while_it_runs(
     assert sum(file_sizes(folder, "[lt]*/*").values()) < 100_000
     old.run("flotilla del lease")
     catch_up()
-    assert old.backup("prune b --keep-within 7d")["removed_points"] == 0
+    assert "century" in old.refusal("prune b --keep-within 999999d", 2)
+    for period in ("7d", "36525d"):
+        assert old.backup(f"prune b --keep-within {period}")["removed_points"] == 0
     assert old.backup("verify b")["keys"] == 1
     new.backup(f"restore b --at {idle}")
     assert new.rows() == rows
