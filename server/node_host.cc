@@ -1,6 +1,7 @@
 #include "server/node_host.h"
 
 #include <condition_variable>
+#include <filesystem>
 #include <future>
 #include <optional>
 #include <random>
@@ -170,7 +171,10 @@ class Host : public NodeHost {
       return Failure{ExitCode::kUsage, what, std::string(StdView(why.message())), remedy};
     };
     // A new data folder must stay empty until the node has formatted it.
-    if (!options_.audit_file.empty() && !options_.audit_file.starts_with(options_.data_dir)) {
+    const std::filesystem::path audit_file(options_.audit_file);
+    const bool is_in_data_dir = audit_file.lexically_normal() ==
+                                (options_.data_dir / audit_file.filename()).lexically_normal();
+    if (!audit_file.empty() && !is_in_data_dir) {
       const absl::Status writable = audit_.Probe();
       if (!writable.ok())
         return refuse("cannot keep the audit log", writable, "check --audit.file");

@@ -170,7 +170,11 @@ absl::StatusOr<std::shared_ptr<const NodeCertificate>> CheckCertificate(
 CertifiedClient ClientOf(const X509& certificate) {
   CertifiedClient client{.end = ExpiryOf(certificate).end};
   const X509_NAME* subject = X509_get_subject_name(&certificate);
-  const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  // The last common name is the most specific one, as in /CN=Users/CN=ada.
+  int at = -1;
+  for (int next = -1; (next = X509_NAME_get_index_by_NID(subject, NID_commonName, next)) >= 0;) {
+    at = next;
+  }
   if (at < 0) return client;
   unsigned char* name = nullptr;
   const int size =

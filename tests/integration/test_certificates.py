@@ -163,6 +163,13 @@ def test_a_node_refuses_what_its_peers_would(flawed: Issuer, program: pathlib.Pa
     assert cause in refusal_of_node(program, tmp_path, flags)
 
 
+@pytest.mark.parametrize("folder", ["data-audit", "data/audit"])
+def test_an_audit_file_in_a_missing_folder_is_refused(program: pathlib.Path, folder: str,
+                                                      tmp_path: pathlib.Path) -> None:
+    file = loopback_node(tmp_path, 1).data.parent / folder / "audit.jsonl"
+    assert "the audit log" in refusal_of_node(program, tmp_path, [f"--audit.file={file}"])
+
+
 def test_a_key_in_place_of_its_name_is_never_shown(issuer: Issuer, program: pathlib.Path,
                                                    tmp_path: pathlib.Path) -> None:
     key = (issuer.folder / "team.key").read_text()
@@ -251,3 +258,11 @@ def test_secrets_may_end_in_a_line_end(mounted: tuple[Mount, Node, Shell]) -> No
     for login in ("FLOTILLA_USER=$'ada\\n' FLOTILLA_PASSWORD=$'open sesame\\r\\n' flotilla",
                   "flotilla --user ada --password-file <(echo open sesame)"):
         assert "ada" in shell.run(f"{login} {status}").stdout
+
+
+def test_the_last_common_name_is_the_user(mounted: tuple[Mount, Node, Shell]) -> None:
+    mount, _, shell = mounted
+    mount.issuer.issue("grace", "extendedKeyUsage=clientAuth\n", subject="/CN=Users/CN=grace")
+    shell.run("flotilla --timeout 30s user add grace --role admin --no-password")
+    login = "FLOTILLA_CERT_FILE=grace.crt FLOTILLA_KEY_FILE=grace.key"
+    assert "grace" in shell.run(f"{login} flotilla --timeout 30s auth status").stdout
