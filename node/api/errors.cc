@@ -8,6 +8,8 @@ namespace flotilla::node {
 
 namespace {
 
+// A forwarded error has no result code, so this text identifies it in every release.
+constexpr const char* kSessionFull = "too many unacknowledged writes in the session";
 // Short enough that a client waits no longer than it must, long enough to let a queue drain.
 constexpr Duration kRetrySoon = std::chrono::milliseconds(20);
 constexpr Duration kRetryLater = std::chrono::milliseconds(500);
@@ -165,6 +167,10 @@ bool IsNotForThisNode(const absl::Status& status) {
   return status.GetPayload(kNotForThisNode).has_value();
 }
 
+bool IsSessionFull(const Error& error) {
+  return error.reason == Reason::kOverloaded && error.message == kSessionFull;
+}
+
 WriteReply ToReply(kv::CommandResult result) {
   WriteReply reply;
   switch (result.code) {
@@ -181,7 +187,7 @@ WriteReply ToReply(kv::CommandResult result) {
                          "the session was opened with a parent of this shard, after the split");
       break;
     case kv::ResultCode::kWindowFull:
-      reply.error = Overloaded("too many unacknowledged writes in the session");
+      reply.error = Overloaded(kSessionFull);
       break;
     case kv::ResultCode::kEntryFull:
       reply.error = Overloaded("too many large values are read or written at once");

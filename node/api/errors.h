@@ -40,6 +40,8 @@ Error NeedsUpgrade(uint32_t needed, uint32_t cluster_version);
 // not. Unlike a leader's final refusal, it is worth a retry, elsewhere or later.
 absl::Status NotForThisNode(std::string_view why);
 bool IsNotForThisNode(const absl::Status& status);
+// Whether the shard has no room for another answer in the write's session.
+bool IsSessionFull(const Error& error);
 
 // Turns the state machine's result into a reply. Refusals that a client must act on become errors.
 WriteReply ToReply(kv::CommandResult result);

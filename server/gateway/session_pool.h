@@ -40,7 +40,7 @@ class SessionPool {
   static kv::WriteIdentity IdentityOf(const Ticket& ticket);
   // The write will not be sent again under this ticket. Empties the ticket.
   static void Release(Ticket& ticket);
-  // The shard does not know the session, so later writes open a new one.
+  // Later writes open a new session.
   void Discard(const Session& session);
 
  private:

@@ -145,7 +145,10 @@ void ShardCaller::OnReply(std::unique_ptr<WriteCall> write, ClientAnswer& answer
   write->may_be_applied |= reply.error.outcome != node::Outcome::kNotApplied;
   // No attempt in such a session can have reached the key (kv::ResultCode::kSessionOfParent).
   if (reply.error.reason == node::Reason::kSessionOfParent) write->may_be_applied = false;
-  if (reply.error.reason == node::Reason::kSessionUnknown)
+  // A write in doubt keeps all later answers in its session. Once they fill it, the other writes
+  // need a new one.
+  const bool is_stuck = write->may_be_applied && node::IsSessionFull(reply.error);
+  if (is_stuck || reply.error.reason == node::Reason::kSessionUnknown)
     sessions_.Discard(*write->ticket.session);
   RetryOrFail(std::move(write), std::move(reply.error));
 }

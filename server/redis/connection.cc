@@ -218,10 +218,18 @@ Reply RedisConnection::Refuse(const Parsed& parsed, const Reply& error) {
   const auto is_named = [&](std::string_view name) {
     return !parsed.words.empty() && Is(parsed.words[0], name);
   };
-  if (client_.transaction.has_value()) client_.transaction->has_error = true;
+  if (client_.transaction.has_value()) {
+    client_.transaction->has_error = true;
+    // The client takes the transaction for ended, and would get QUEUED for its next commands.
+    if (is_named("exec") || (is_named("discard") && parsed.words.size() == 1)) {
+      client_.transaction.reset();
+      client_.watched.clear();
+      client_.watch_failed = false;
+    }
+  }
   // The client may have sent its EXEC already, which must not run unguarded.
-  const bool was_too_large = !parsed.error.empty() || error == kNoMemoryForInput;
-  client_.watch_failed |= was_too_large && is_named("watch");
+  const bool names_keys = !parsed.error.empty() || parsed.words.size() > 1;
+  client_.watch_failed |= names_keys && is_named("watch");
   // A web page can make a browser send commands to loopback, in the body of a request.
   const bool is_http = is_named("post") || is_named("host:");
   client_.quits = parsed.is_fatal || is_http;

@@ -57,7 +57,12 @@ void Watch(Client& client, const Words& words, ReplyTo done) {
 
 Reply Aborted(const Client& client) { return client.resp3 ? Null(true) : "*-1\r\n"; }
 
-// An empty command stands for the shard's next reply. The others run now.
+// The shard's words for a lost reply advise a retry, which would repeat a write.
+constexpr const char* kWriteReplyTooLarge =
+    "-UNKNOWN the write has run, but the replies exceed 10 MiB\r\n";
+
+// Of the commands on keys only the names remain, and the shard has their replies. The others run
+// now.
 Reply Conclude(Client& client, std::vector<Words>& commands, const kv::CommandResult& result) {
   if (result.code != kv::ResultCode::kOk)
     return Error("EXECABORT Transaction discarded because it handles too much data.");
@@ -65,8 +70,10 @@ Reply Conclude(Client& client, std::vector<Words>& commands, const kv::CommandRe
   Reply reply = ArrayHead(commands.size());
   size_t next = 0;
   for (Words& words : commands) {
-    if (words.empty()) {
-      reply += *result.nested[next++].value;
+    if (const kv::redis::Command* on_keys = kv::redis::FindCommand(words[0])) {
+      const Reply& own = *result.nested[next++].value;
+      const bool is_lost = own == kv::redis::kReplyTooLarge && on_keys->Has(kv::redis::kWrites);
+      reply.append(is_lost ? kWriteReplyTooLarge : std::string_view(own));
     } else {
       const bool has_room = reply.size() <= kv::redis::kReplyBytesMax;
       reply += has_room ? LookUp(words).on_node->answer(client, words) : kv::redis::kReplyTooLarge;
@@ -92,7 +99,7 @@ void Exec(Client& client, const Words& /*words*/, ReplyTo done) {
   if (watch_failed) return done(Aborted(client));
   for (Words& words : transaction.commands) {
     if (kv::redis::FindCommand(words[0]) != nullptr)
-      call.commands.push_back(std::exchange(words, {}));
+      call.commands.push_back(std::exchange(words, Words{words[0]}));
   }
   if (call.FirstKey() == nullptr)
     return done(Conclude(client, transaction.commands, {.conditions_held = true}));

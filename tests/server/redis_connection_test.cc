@@ -263,6 +263,25 @@ TEST_F(RedisConnectionTest, AWriteOfSeveralPartsDoesNotStartUnderAnUnconfirmedPo
   }
 }
 
+TEST_F(RedisConnectionTest, ARefusedExecOrDiscardEndsTheTransaction) {
+  const Connection connection = Connect();
+  const std::string login = EnableUsers();
+  for (const char* end : {"exec\n", "discard\n"}) {
+    EXPECT_EQ(Ask(connection, login + "multi\n"), "+OK\r\n+OK\r\n");
+    Policy revoking = Policy::Of(stored_);
+    revoking.tokens.clear();
+    guard_.Adopt(revoking);
+    EXPECT_THAT(Ask(connection, end), StartsWith("-NOAUTH"));
+    guard_.Adopt(Policy::Of(stored_));
+    EXPECT_EQ(Ask(connection, "get k\n"), Bulk(value_));
+  }
+}
+
+TEST_F(RedisConnectionTest, ARefusedWatchAbortsTheNextTransaction) {
+  EXPECT_THAT(Ask(Connect(), "watch k\n" + EnableUsers() + "multi\nincr k\nexec\n"),
+              EndsWith("+QUEUED\r\n*-1\r\n"));
+}
+
 TEST_F(RedisConnectionTest, AHandshakeTimesOutAlsoWithoutUsers) {
   const Connection connection = Connect();
   for (int i = 0; i < RedisConnection::kLoginSeconds; ++i)
@@ -394,6 +413,18 @@ TEST_F(RedisConnectionTest, ClientsThatNeverReadStayWithinTheBudgetAndAreDropped
   EXPECT_GT(gateway_.budget().used(), kAnswerBytes / 4) << "no more are dropped than needed";
 }
 
+TEST_F(RedisConnectionTest, AWriteWhoseReplyDoesNotFitIsNotAnsweredAsRefused) {
+  const Connection connection = Connect();
+  ASSERT_EQ(Ask(connection, "set k v\n"), kOk);
+  node_.on_write = [](const node::WriteRequest&, node::WriteDone done) {
+    node::WriteReply reply{.result = {.conditions_held = true}};
+    reply.result.nested.assign(2, {.value = kv::redis::kReplyTooLarge});
+    done(std::move(reply));
+  };
+  EXPECT_THAT(Ask(connection, "multi\nget k\ngetdel k\nexec\n"),
+              HasSubstr(std::string(kv::redis::kReplyTooLarge) + "-UNKNOWN"));
+}
+
 TEST_F(RedisConnectionTest, TheFirstWriteSucceedsWhenEachCommitTakesSeconds) {
   commit_time_ = std::chrono::seconds(4);
   const Connection connection = Connect();
@@ -407,6 +438,25 @@ TEST_F(RedisConnectionTest, ALostOpeningOfASessionIsRepeatedAfterASecond) {
   EXPECT_EQ(Ask(Connect(), "set k v\n"), kOk);
   EXPECT_LT(clock_.Now() - began, std::chrono::milliseconds(1100));
   world_.RunFor(std::chrono::minutes(1));
+}
+
+TEST_F(RedisConnectionTest, ALostWriteWhoseSessionHasFilledUpHoldsUpNoOther) {
+  const Connection connection = Connect();
+  ASSERT_EQ(Ask(connection, "set k v\n"), kOk);
+  lost_writes_ = 1;
+  Send(connection, "set k lost\n");
+  bool is_full = true;
+  node_.on_write = [&, serve = std::move(node_.on_write)](node::WriteRequest request,
+                                                          node::WriteDone done) mutable {
+    const kv::Command command = kv::DecodeCommand(*request.command).value();
+    is_full &= !std::holds_alternative<kv::OpenSession>(command.operation);
+    if (!is_full) return serve(std::move(request), std::move(done));
+    done({.error = node::ToReply({.code = kv::ResultCode::kWindowFull}).error});
+  };
+  const MonoTime began = clock_.Now();
+  EXPECT_EQ(Ask(Connect(), "set k v\n"), kOk);
+  EXPECT_LT(clock_.Now() - began, std::chrono::seconds(2));
+  ReadReplies(connection);
 }
 
 TEST_F(RedisConnectionTest, AWriteWithoutASessionFailsNearItsDeadline) {
