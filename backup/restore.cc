@@ -39,9 +39,13 @@ uint8_t NewEpoch(uint8_t restored, ClusterId cluster) {
 }
 
 // An idle point lacks the entries that have removed expired keys.
+bool HasExpired(const kv::DataRow& row, const RestoreOptions& options) {
+  return row.expiry.is_set() && row.expiry.unix_ms < kv::UnixMillis(options.time);
+}
+
 void CountKey(std::string_view key, const kv::DataRow& row, const RestoreOptions& options,
               RestoreProgress& progress) {
-  if (row.expiry.is_set() && row.expiry.unix_ms < kv::UnixMillis(options.time)) return;
+  if (HasExpired(row, options)) return;
   ++progress.keys;
   progress.bytes += key.size() + row.value.size();
   if (row.is_hash) {
@@ -132,6 +136,9 @@ class Restorer {
     }));
     return shard.ForEachKey(
         options_.prefix, [&](std::string_view key, const kv::DataRow& row) -> absl::Status {
+          // A repeated restore must give each hash the same id, also once the backup has gained the
+          // entry that removes this one.
+          if (row.is_hash && HasExpired(row, options_)) return absl::OkStatus();
           kv::RestorePage::Key restored{std::string(key),    std::string(row.value), row.version,
                                         row.created_version, row.expiry.unix_ms,     row.is_hash};
           if (row.is_hash) FLOTILLA_RETURN_IF_ERROR(SendFields(shard, restored));

@@ -176,6 +176,20 @@ TEST_F(ArchiverTest, AKeyThatExpiredInAnIdleTimeIsNotCounted) {
   EXPECT_EQ(Verify(Load(), workshop(), {.time = expired})->keys, 0);
 }
 
+TEST_F(ArchiverTest, AHashThatExpiredInAnIdleTimeIsNotSent) {
+  cluster_.Do(cluster_.GetLayout()->shards.front().shard,
+              kv::redis::Call{.commands = {{"hset", "h", "f", "v"}, {"pexpire", "h", "20000"}}});
+  Writer follower(cluster_, disk_);
+  const WallTime alive = Idle(follower, 2);
+  const WallTime expired = Idle(follower, 5);
+  for (const WallTime time : {alive, expired}) {
+    // Its clock is before the expiry, so it keeps all that it gets.
+    FakeCluster target(ClusterId(12));
+    ASSERT_EQ(RestoreInto(target, time), absl::OkStatus());
+    EXPECT_EQ(target.Keys().size(), time == alive ? 1U : 0U);
+  }
+}
+
 }  // namespace
 
 }  // namespace flotilla::backup
