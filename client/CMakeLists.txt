@@ -115,6 +115,7 @@ flotilla_library(client
     shell/grpc_kv_channel.h
     shell/login.h
     shell/node_contact.h
+    shell/timeouts.h
   DEPS
     flotilla::client_core
     gRPC::grpc++

@@ -6,6 +6,7 @@
 
 #include "client/admin/cluster_admin.h"
 #include "client/endpoints.h"
+#include "client/shell/timeouts.h"
 #include <grpcpp/client_context.h>
 
 namespace flotilla::client {
@@ -15,7 +16,7 @@ StatusOr<AnyNode> AnyNode::Of(std::string_view endpoints, const AdminOptions& op
   if (!parsed.ok()) return parsed.status();
   auto login = Login::Of(endpoints, options.credentials);
   if (!login.ok()) return login.status();
-  return AnyNode{*std::move(parsed), *std::move(login), options.timeout};
+  return AnyNode{*std::move(parsed), *std::move(login), AtMostAYear(options.timeout)};
 }
 
 Status AnyNode::Call(const Try& call) const {

@@ -16,6 +16,7 @@
 #include "client/shell/grpc_cluster.h"
 #include "client/shell/grpc_event_loop.h"
 #include "client/shell/grpc_kv_channel.h"
+#include "client/shell/timeouts.h"
 #include "client/shell/ttl_checks.h"
 
 namespace flotilla {
@@ -119,7 +120,8 @@ class Client::Impl {
     client::Call call;
     call.operation = std::move(operation);
     call.level = level;
-    call.deadline = clock_.Now() + (timeout.count() > 0 ? timeout : options_.timeout);
+    call.deadline =
+        clock_.Now() + client::AtMostAYear(timeout.count() > 0 ? timeout : options_.timeout);
     call.traceparent = std::move(traceparent);
     call.cost = payload + kCallOverheadBytes;
     call.done = [promise = std::move(promise)](StatusOr<client::Result> result) mutable {
@@ -188,11 +190,12 @@ class Client::Impl {
   std::vector<client::Call> inbox_ ABSL_GUARDED_BY(mu_);
 };
 
-// NOLINTBEGIN(performance-unnecessary-value-param): the signature is released.
 StatusOr<std::unique_ptr<Client>> Client::Connect(std::string_view endpoints,
                                                   ClientOptions options) {
-  // NOLINTEND(performance-unnecessary-value-param)
   if (Status refused = CheckOptions(options); !refused.ok()) return refused;
+  for (auto* time : {&options.attempt_timeout, &options.backoff_min, &options.backoff_max}) {
+    *time = client::AtMostAYear(*time);
+  }
   auto parsed = client::ParseEndpoints(endpoints);
   if (!parsed.ok()) return parsed.status();
   auto login = client::Login::Of(endpoints, options.credentials);
@@ -205,7 +208,7 @@ Client::Client(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Client::~Client() = default;
 
 ClusterStatus Client::DescribeCluster(std::chrono::milliseconds timeout) {
-  return client::AskAllNodes(impl_->endpoints(), impl_->login(), timeout);
+  return client::AskAllNodes(impl_->endpoints(), impl_->login(), client::AtMostAYear(timeout));
 }
 
 Future<StatusOr<GetResult>> Client::DoGet(std::string key, ReadOptions options) {

@@ -16,6 +16,7 @@
 #include "client/shell/grpc_connection.h"
 #include "client/shell/login.h"
 #include "client/shell/node_contact.h"
+#include "client/shell/timeouts.h"
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "health/status_codec.h"
@@ -184,6 +185,8 @@ StatusOr<std::unique_ptr<Admin>> Admin::Connect(std::string_view endpoints, Admi
     return Status(StatusCode::kInvalidArgument, "AdminOptions: timeouts must be positive",
                   reason::kInvalidRequest);
   }
+  options.timeout = client::AtMostAYear(options.timeout);
+  options.attempt_timeout = client::AtMostAYear(options.attempt_timeout);
   auto login = client::Login::Of(endpoints, options.credentials);
   if (!login.ok()) return login.status();
   auto channel = std::make_unique<client::GrpcAdminChannel>(*std::move(parsed), *std::move(login),

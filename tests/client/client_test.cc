@@ -57,6 +57,16 @@ TEST(Client, ACallMaySetItsOwnTimeout) {
   EXPECT_LT(steady_clock::now() - start, seconds(2));
 }
 
+TEST(Client, TheLongestTimeoutDoesNotOverflow) {
+  FakeServer server;
+  ClientOptions options;
+  options.timeout = options.attempt_timeout = options.backoff_max = milliseconds::max();
+  auto client = *Client::Connect(server.endpoint(), options);
+  auto put = client->PutAsync("k", "v");
+  ASSERT_TRUE(put.wait_for(milliseconds::max()));
+  EXPECT_TRUE(put.get().ok());
+}
+
 TEST(Client, CallsOfManyThreadsShareMessages) {
   FakeServer server;
   auto client = *Client::Connect(server.endpoint());

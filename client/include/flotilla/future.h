@@ -144,8 +144,16 @@ class [[nodiscard]] Future {
   bool valid() const { return static_cast<bool>(state_); }
   // Whether get() would return at once.
   bool ready() const { return state_->ready(); }
-  // Returns whether the result came within `limit`.
-  bool wait_for(std::chrono::nanoseconds limit) const { return state_->WaitFor(limit); }
+  // Returns whether the result came within `limit`, or within a year if the limit is longer.
+  bool wait_for(std::chrono::nanoseconds limit) const {
+    return wait_for<std::chrono::nanoseconds::rep, std::nano>(limit);
+  }
+  template <typename Rep, typename Period>
+  bool wait_for(std::chrono::duration<Rep, Period> limit) const {
+    constexpr std::chrono::hours kYear{24 * 365};
+    if (std::chrono::duration<double>(limit) > kYear) return state_->WaitFor(kYear);
+    return state_->WaitFor(std::chrono::duration_cast<std::chrono::nanoseconds>(limit));
+  }
 
   // Waits for the result and takes it. Call at most once. A continuation must not call it, because
   // the thread would wait for itself.
