@@ -123,6 +123,7 @@ flotilla_library(cli
     security_options.cc
     transfer_options.cc
   HEADERS
+    arguments.h
     command_tree.h
     option_kinds.h
   DEPS

@@ -1,37 +1,55 @@
 #include "cli/arguments.h"
 
+#include "absl/strings/str_cat.h"
+
 namespace flotilla::cli {
 
 namespace {
 
 // A command also accepts the options of the commands above it.
-bool TakesValue(const CLI::App* command, const std::string& name) {
+const CLI::Option* FindOption(const CLI::App* command, const std::string& name) {
   for (; command != nullptr; command = command->get_parent()) {
-    const CLI::Option* option = command->get_option_no_throw(name);
-    if (option != nullptr) return option->get_items_expected_max() > 0;
+    if (const CLI::Option* option = command->get_option_no_throw(name)) return option;
   }
-  return false;
+  return nullptr;
+}
+
+bool TakesValue(const CLI::App* command, const std::string& name) {
+  const CLI::Option* option = FindOption(command, name);
+  return option != nullptr && option->get_items_expected_max() > 0;
+}
+
+// An unset variable without quotes leaves an option without its value. A stored value may be any
+// text, and comparing with the wrong one changes nothing.
+bool LacksValue(const CLI::App* command, const std::string& name, const std::string& next) {
+  return name != "--if-value" && next.starts_with("--") &&
+         FindOption(command, next.substr(0, next.find('='))) != nullptr;
 }
 
 }  // namespace
 
-std::vector<std::string> CorrectArguments(const CLI::App& app, std::vector<std::string> arguments) {
+absl::Status CorrectArguments(const CLI::App& app, std::vector<std::string>& arguments) {
   const CLI::App* command = &app;
   for (auto word = arguments.begin(); word != arguments.end() && *word != "--"; ++word) {
-    if (*word == "++") throw CLI::ValidationError("write -- before the arguments if one is ++");
+    if (*word == "++")
+      return absl::InvalidArgumentError("write -- before the arguments if one is ++");
     if (!word->starts_with('-')) {
       const auto named = command->get_subcommands(
           [&word](const CLI::App* each) { return !word->empty() && each->check_name(*word); });
       if (!named.empty()) command = named.front();
     } else if (word->starts_with("--") && word->find('=') == word->size() - 1) {
       word->pop_back();
-      if (!TakesValue(command, *word)) throw CLI::ValidationError(*word + "= is not expected");
+      if (!TakesValue(command, *word))
+        return absl::InvalidArgumentError(*word + "= is not expected");
       word = arguments.emplace(word + 1);
     } else if (TakesValue(command, *word) && word + 1 != arguments.end()) {
-      ++word;
+      const std::string& name = *word++;
+      if (!LacksValue(command, name, *word)) continue;
+      return absl::InvalidArgumentError(
+          absl::StrCat(name, " needs a value; to give this one, write ", name, "=", *word));
     }
   }
-  return arguments;
+  return absl::OkStatus();
 }
 
 }  // namespace flotilla::cli

@@ -5,14 +5,15 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include <CLI/CLI.hpp>
 
 namespace flotilla::cli {
 
-// An unset shell variable leaves `--name=`. CLI11 would take the next argument as that option's
-// value, or set that flag. It would also drop the argument `++`. Returns the arguments with each
-// empty value as an argument of its own, and throws CLI::ParseError in the other two cases.
-std::vector<std::string> CorrectArguments(const CLI::App& app, std::vector<std::string> arguments);
+// An unset shell variable leaves `--name=` or a bare `--name`, and CLI11 would take the next
+// argument for the value. This makes each empty value an argument of its own. It refuses an option
+// in place of a value, `--flag=`, which CLI11 would set, and `++`, which it would drop.
+absl::Status CorrectArguments(const CLI::App& app, std::vector<std::string>& arguments);
 
 }  // namespace flotilla::cli
 

@@ -453,10 +453,12 @@ bool HasCommands(const CLI::App& app) {
 
 ExitCode CommandLine::Run(std::vector<std::string> args) {
   Environment& environment = context_.environment();
+  if (const absl::Status corrected = CorrectArguments(app_, args); !corrected.ok()) {
+    return ReportUsageError(environment.err, std::string(corrected.message()), "flotilla --help");
+  }
+  // CLI11 takes the arguments in reverse.
+  std::reverse(args.begin(), args.end());
   try {
-    args = CorrectArguments(app_, std::move(args));
-    // CLI11 takes the arguments in reverse.
-    std::reverse(args.begin(), args.end());
     app_.parse(std::move(args));
     return exit_code_;
   } catch (const CLI::Success& asked) {

@@ -112,7 +112,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
       value = argument.substr(equals + 1);
     } else if (setting != nullptr && setting->is_switch) {
       value = "true";
-    } else if (i + 1 < arguments.size()) {
+    } else if (i + 1 < arguments.size() && !std::string_view(arguments[i + 1]).starts_with("--")) {
       value = arguments[++i];
     } else {
       return absl::InvalidArgumentError(absl::StrCat(flag, " needs a value"));

@@ -281,12 +281,21 @@ TEST_F(CliTest, DelOfEverythingIsAskedForByName) {
 
 TEST_F(CliTest, AnEmptyValueAfterAnEqualsSignIsEmpty) {
   for (const char* key : {"a", "b", "c"}) (void)Run({"put", key, ""});
-  EXPECT_EQ(Run({"del", "--from=", "--to=b"}).out, "1\n");
-  EXPECT_EQ(Run({"del", "--prefix="}).code, 2);
-  EXPECT_EQ(Run({"del", "--all="}).code, 2);
+  EXPECT_EQ(Run({"scan", "--count", "--from=", "--to=b"}).out, "1\n");
   EXPECT_EQ(Run({"cas", "b", "--if-value=", "new"}).code, 0);
   EXPECT_EQ(Run({"get", "b"}).out, "new\n");
-  EXPECT_EQ(Run({"scan", "--count"}).out, "2\n");
+}
+
+TEST_F(CliTest, AnUnsetShellVariableDeletesNothing) {
+  (void)Run({"put", "a", "v"});
+  for (const auto& arguments : std::vector<std::vector<std::string>>{{"del", "--from", "--to"},
+                                                                     {"del", "--from", "--to=b"},
+                                                                     {"del", "--from=", "--to="},
+                                                                     {"del", "--prefix="},
+                                                                     {"del", "--all="}}) {
+    EXPECT_EQ(Run(arguments).code, 2) << ::testing::PrintToString(arguments);
+  }
+  EXPECT_EQ(Run({"del", "--from", "a"}).out, "1\n");
 }
 
 TEST_F(CliTest, NoArgumentIsDroppedOrChanged) {
