@@ -28,7 +28,7 @@ bool LacksValue(const CLI::App* command, const std::string& name, const std::str
 
 }  // namespace
 
-absl::Status CorrectArguments(const CLI::App& app, std::vector<std::string>& arguments) {
+absl::Status CheckArguments(const CLI::App& app, const std::vector<std::string>& arguments) {
   const CLI::App* command = &app;
   for (auto word = arguments.begin(); word != arguments.end() && *word != "--"; ++word) {
     if (*word == "++")
@@ -38,10 +38,10 @@ absl::Status CorrectArguments(const CLI::App& app, std::vector<std::string>& arg
           [&word](const CLI::App* each) { return !word->empty() && each->check_name(*word); });
       if (!named.empty()) command = named.front();
     } else if (word->starts_with("--") && word->find('=') == word->size() - 1) {
-      word->pop_back();
-      if (!TakesValue(command, *word))
-        return absl::InvalidArgumentError(*word + "= is not expected");
-      word = arguments.emplace(word + 1);
+      const std::string name = word->substr(0, word->size() - 1);
+      if (!TakesValue(command, name)) return absl::InvalidArgumentError(*word + " is not expected");
+      return absl::InvalidArgumentError(
+          absl::StrCat(name, " needs a value; to give an empty one, write ", name, " ''"));
     } else if (TakesValue(command, *word) && word + 1 != arguments.end()) {
       const std::string& name = *word++;
       if (!LacksValue(command, name, *word)) continue;

@@ -453,8 +453,8 @@ bool HasCommands(const CLI::App& app) {
 
 ExitCode CommandLine::Run(std::vector<std::string> args) {
   Environment& environment = context_.environment();
-  if (const absl::Status corrected = CorrectArguments(app_, args); !corrected.ok()) {
-    return ReportUsageError(environment.err, std::string(corrected.message()), "flotilla --help");
+  if (const absl::Status checked = CheckArguments(app_, args); !checked.ok()) {
+    return ReportUsageError(environment.err, std::string(checked.message()), "flotilla --help");
   }
   // CLI11 takes the arguments in reverse.
   std::reverse(args.begin(), args.end());

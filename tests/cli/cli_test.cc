@@ -279,16 +279,20 @@ TEST_F(CliTest, DelOfEverythingIsAskedForByName) {
   EXPECT_EQ(Run({"del", "--all"}).out, "2\n");
 }
 
-TEST_F(CliTest, AnEmptyValueAfterAnEqualsSignIsEmpty) {
+TEST_F(CliTest, AnEmptyValueIsAnArgumentOfItsOwn) {
   for (const char* key : {"a", "b", "c"}) (void)Run({"put", key, ""});
-  EXPECT_EQ(Run({"scan", "--count", "--from=", "--to=b"}).out, "1\n");
-  EXPECT_EQ(Run({"cas", "b", "--if-value=", "new"}).code, 0);
+  EXPECT_EQ(Run({"scan", "--count", "--from", "", "--to=b"}).out, "1\n");
+  const Ran refused = Run({"cas", "b", "--if-value=", "new"});
+  EXPECT_EQ(refused.code, 2);
+  EXPECT_THAT(refused.err, HasSubstr("write --if-value ''"));
+  EXPECT_EQ(Run({"cas", "b", "--if-value", "", "new"}).code, 0);
   EXPECT_EQ(Run({"get", "b"}).out, "new\n");
 }
 
 TEST_F(CliTest, AnUnsetShellVariableDeletesNothing) {
   (void)Run({"put", "a", "v"});
   for (const auto& arguments : std::vector<std::vector<std::string>>{{"del", "--from", "--to"},
+                                                                     {"del", "--from=a", "--to="},
                                                                      {"del", "--from", "--to=b"},
                                                                      {"del", "--from=", "--to="},
                                                                      {"del", "--prefix="},
