@@ -62,7 +62,10 @@ std::optional<Reply> RefuseUnauthenticated(const Client& client) {
 
 std::optional<Reply> RefuseUnconfirmed(const Client& client) {
   const Guard* const guard = client.service.gateway.guard();
-  if (guard == nullptr || !guard->policy().has_users() || guard->IsCertain()) return std::nullopt;
+  if (guard == nullptr || guard->IsCertain()) return std::nullopt;
+  // A node that is still joining takes no password, so only a certificate can name a user.
+  if (!guard->knows_policy() && client.auth->credentials().certified_user.empty())
+    return std::nullopt;
   return ToReply(node::NotAuthorized(guard->CheckCertain()));
 }
 

@@ -51,10 +51,10 @@ class RedisConnectionTest : public testing::Test {
   static constexpr size_t kInputBytes = 2 << 20;
   static constexpr size_t kAnswerBytes = 4 << 20;
 
-  explicit RedisConnectionTest(size_t answer_bytes = kAnswerBytes)
+  explicit RedisConnectionTest(size_t answer_bytes = kAnswerBytes, bool knows_policy = true)
       : gateway_(node_, executor_, clock_, logger_, metrics_,
                  {.max_unsent_bytes = answer_bytes, .guard = &guard_}) {
-    guard_.Adopt(Policy::Of(stored_));
+    if (knows_policy) guard_.Adopt(Policy::Of(stored_));
     node_.shards.push_back(
         {{.shard = ShardId(1), .arc = {{0}, {sharding::kSlotCount - 1}}}, {.leader = NodeId(1)}});
     node_.on_read = [this](const node::ReadRequest& request, node::ReadDone done) {
@@ -280,6 +280,17 @@ TEST_F(RedisConnectionTest, ARefusedExecOrDiscardEndsTheTransaction) {
 TEST_F(RedisConnectionTest, ARefusedWatchAbortsTheNextTransaction) {
   EXPECT_THAT(Ask(Connect(), "watch k\n" + EnableUsers() + "multi\nincr k\nexec\n"),
               EndsWith("+QUEUED\r\n*-1\r\n"));
+}
+
+class RedisConnectionOfAJoiningNodeTest : public RedisConnectionTest {
+ protected:
+  RedisConnectionOfAJoiningNodeTest() : RedisConnectionTest(kAnswerBytes, /*knows_policy=*/false) {}
+};
+
+TEST_F(RedisConnectionOfAJoiningNodeTest, ACertifiedUserStartsNoWriteOfSeveralParts) {
+  const Connection connection = Connect();
+  connection->SetCertifiedUser("ada", WallTime::max());
+  EXPECT_THAT(Ask(connection, "mset a 1 b 2\n"), HasSubstr("cannot confirm"));
 }
 
 TEST_F(RedisConnectionTest, AHandshakeTimesOutAlsoWithoutUsers) {
