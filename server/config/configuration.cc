@@ -85,6 +85,11 @@ std::string WithoutLineEnd(std::string value) {
   return value;
 }
 
+// PEM text begins with five dashes, and is a value.
+bool IsFlag(std::string_view argument) {
+  return argument.starts_with("--") && !argument.starts_with("---");
+}
+
 }  // namespace
 
 absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arguments) {
@@ -112,7 +117,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
       value = argument.substr(equals + 1);
     } else if (setting != nullptr && setting->is_switch) {
       value = "true";
-    } else if (i + 1 < arguments.size() && !std::string_view(arguments[i + 1]).starts_with("--")) {
+    } else if (i + 1 < arguments.size() && !IsFlag(arguments[i + 1])) {
       value = arguments[++i];
     } else {
       return absl::InvalidArgumentError(absl::StrCat(flag, " needs a value"));
