@@ -17,8 +17,8 @@ struct BundleFile {
 };
 
 // Asks all nodes that have answered, at once, for their status, settings, metrics and log. Then
-// asks the directory's leader for the operations. Each of these steps may take `timeout`, and so
-// may connecting.
+// asks one node after another for the operations, until the directory's leader answers. Connecting
+// and each request may take `timeout`.
 std::vector<BundleFile> CollectNodeFiles(const ClusterStatus& cluster, const client::Login& login,
                                          std::chrono::milliseconds timeout);
 

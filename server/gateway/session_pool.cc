@@ -10,7 +10,7 @@
 namespace flotilla::server {
 
 struct SessionPool::Session {
-  // This stays below kv::SessionLimits, so that the retry of an old write always finds room.
+  // This stays below the number of results that a session keeps (kv::SessionLimits).
   static constexpr size_t kWindow = 2048;
   // The shard forgets a session after twice as long.
   static constexpr Duration kIdleLimit = std::chrono::minutes(5);
