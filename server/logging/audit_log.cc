@@ -1,6 +1,7 @@
 #include "server/logging/audit_log.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -21,6 +22,29 @@ constexpr off_t kLargeFile = 256 << 20;
 constexpr Duration kBurst = std::chrono::seconds(50);
 constexpr Duration kBetweenRefusals = std::chrono::milliseconds(50);
 constexpr Duration kBetweenRefusalsInLargeFile = std::chrono::seconds(10);
+
+// A crash or a full disk can cut a write short.
+bool EndsInsideALine(const std::string& path) {
+  struct stat status {};
+  if (::stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode) || status.st_size == 0)
+    return false;
+  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (file < 0) return false;
+  char last = '\n';
+  const bool is_read = ::pread(file, &last, 1, status.st_size - 1) == 1;
+  ::close(file);
+  return is_read && last != '\n';
+}
+
+// The write that follows a short one tells the cause in errno.
+bool WriteAll(int file, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t written = ::write(file, bytes.data(), bytes.size());
+    if (written < 0 && errno != EINTR) return false;
+    if (written > 0) bytes.remove_prefix(static_cast<size_t>(written));
+  }
+  return true;
+}
 
 }  // namespace
 
@@ -76,7 +100,7 @@ void AuditLog::WritePending() {
     MutexLock lock(mu_);
     lines.swap(pending_);
   }
-  const absl::Status written = Append(lines);
+  const absl::Status written = Append(EndsInsideALine(path_) ? "\n" + lines : lines);
   if (!written.ok()) lost_.Add(std::ranges::count(lines, '\n'));
   if (!std::exchange(has_failed_, !written.ok()) && !written.ok()) {
     errors_.Error("audit_log_failed", {{"why", StdView(written.message())}});
@@ -86,9 +110,8 @@ void AuditLog::WritePending() {
 absl::Status AuditLog::Append(const std::string& lines) {
   const int file = ::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
   // A pipe or terminal cannot be synced.
-  const bool written = file >= 0 &&
-                       ::write(file, lines.data(), lines.size()) == std::ssize(lines) &&
-                       (::fdatasync(file) == 0 || errno == EINVAL);
+  const bool written =
+      file >= 0 && WriteAll(file, lines) && (::fdatasync(file) == 0 || errno == EINVAL);
   const int error = errno;
   if (file >= 0) {
     is_large_ = ::lseek(file, 0, SEEK_END) >= kLargeFile;

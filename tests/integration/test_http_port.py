@@ -106,6 +106,14 @@ def test_all_else_needs_a_certificate(node: Node) -> None:
                            events_in(node.data / "audit.jsonl")) == 6, "each refusal is audited")
 
 
+def test_an_audit_line_that_was_cut_short_hides_no_later_event(node: Node) -> None:
+    audit = node.data / "audit.jsonl"
+    audit.write_text('{"ts":"2026')
+    assert call(node, "GET", "/metrics", tls=tls_of(node)).status == 403
+    wait_until(lambda: events_in(audit), "the refusal is audited")
+    assert [line["event"] for line in events_in(audit)] == ["connection_refused"]
+
+
 def test_one_connection_serves_many_requests_and_an_oversized_one_last(node: Node) -> None:
     tls = tls_of(node, True)
     with contextlib.closing(http.client.HTTPSConnection(node.http, timeout=30, context=tls)) as web:
