@@ -76,10 +76,9 @@ def role_changes(nodes: list[Node], begin: float, end: float) -> list[str]:
     """The roles that replicas took between two moments of time.time()."""
     roles = []
     for node in nodes:
-        for line in node.log.read_text(encoding="utf-8", errors="replace").splitlines():
-            if '"event":"role_changed"' not in line:
+        for event in node.log_events():
+            if event["event"] != "role_changed":
                 continue
-            event = json.loads(line)
             at = datetime.datetime.fromisoformat(event["ts"].replace("Z", "+00:00")).timestamp()
             if begin <= at <= end:
                 roles.append(event["role"])

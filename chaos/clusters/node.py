@@ -155,9 +155,9 @@ class Node:
 
 
 def events_in(log: pathlib.Path) -> list[dict[str, Any]]:
-    """Parses the JSON lines of a log. The last line is left out while it is incomplete."""
+    """Parses the JSON lines of a log. It leaves out lines that are unfinished or cut short."""
     lines = log.read_text().split("\n")[:-1] if log.exists() else []
-    return [json.loads(line) for line in lines if line.startswith("{")]
+    return [json.loads(line) for line in lines if line.startswith("{") and line.endswith("}")]
 
 
 def loopback_node(folder: pathlib.Path, number: int, host: str = addresses.LOOPBACK) -> Node:

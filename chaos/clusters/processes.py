@@ -25,12 +25,23 @@ def _die_with_parent():
             "sh", "-c", '[ "$PPID" = "$0" ] && exec "$@"', os.getpid()]
 
 
+def _end_last_line(log: pathlib.Path) -> None:
+    """SIGKILL can cut a write short, and the next program would continue that line."""
+    if not log.is_file() or log.stat().st_size == 0:
+        return
+    with log.open("ab+") as output:
+        output.seek(-1, os.SEEK_END)
+        if output.read(1) != b"\n":
+            output.write(b" (cut short)\n")
+
+
 def start(command, log, outlive=False, **kwargs):
     """Starts a program with its output appended to the file `log`.
 
     The kernel kills it when this process dies, however that happens, unless it shall `outlive` it:
     then it gets a session of its own, out of the reach of the terminal's Ctrl-C.
     """
+    _end_last_line(pathlib.Path(log))
     with open(log, "ab") as output:
         options = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output,
                    "start_new_session": True, **kwargs}

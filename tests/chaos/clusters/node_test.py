@@ -45,6 +45,13 @@ def test_a_line_that_is_still_being_written_is_no_event(tmp_path: pathlib.Path) 
     assert node.events_in(tmp_path / "log") == [{"event": "a"}]
 
 
+def test_a_line_that_a_kill_cut_short_hides_no_later_event(tmp_path: pathlib.Path) -> None:
+    log = tmp_path / "log"
+    log.write_text('{"event":"a"}\n{"event":"b","fields":{}')
+    assert processes.start(["echo", '{"event":"c"}'], log).wait() == 0
+    assert node.events_in(log) == [{"event": "a"}, {"event": "c"}]
+
+
 def test_the_demos_need_only_the_standard_library(tmp_path: pathlib.Path) -> None:
     imports = "from chaos.demos import demo, lasting_cluster, reshard_demo"
     python = processes.start([sys.executable, "-B", "-S", "-c", imports], tmp_path / "log",
