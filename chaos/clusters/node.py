@@ -156,7 +156,7 @@ class Node:
 
 def events_in(log: pathlib.Path) -> list[dict[str, Any]]:
     """Parses the JSON lines of a log. It leaves out lines that are unfinished or cut short."""
-    lines = log.read_text().split("\n")[:-1] if log.exists() else []
+    lines = log.read_text(errors="replace").split("\n")[:-1] if log.exists() else []
     return [json.loads(line) for line in lines if line.startswith("{") and line.endswith("}")]
 
 

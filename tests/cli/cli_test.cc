@@ -373,7 +373,7 @@ TEST_F(CliTest, AMalformedTransactionIsRefused) {
 TEST_F(CliTest, NumbersAreDecimalAndFit) {
   for (const char* by : {"99999999999999999999", "-99999999999999999999", "9223372036854775808",
                          "0x10", "", "1 ", "+1", "1.5"}) {
-    const Ran ran = Run({"incr", "n", std::string("--by=") + by});
+    const Ran ran = Run({"incr", "n", "--by", by});
     EXPECT_EQ(ran.code, 2) << by;
   }
   EXPECT_EQ(Run({"get", "n"}).code, 3);

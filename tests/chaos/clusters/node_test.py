@@ -47,9 +47,10 @@ def test_a_line_that_is_still_being_written_is_no_event(tmp_path: pathlib.Path) 
 
 def test_a_line_that_a_kill_cut_short_hides_no_later_event(tmp_path: pathlib.Path) -> None:
     log = tmp_path / "log"
-    log.write_text('{"event":"a"}\n{"event":"b","fields":{}')
-    assert processes.start(["echo", '{"event":"c"}'], log).wait() == 0
-    assert node.events_in(log) == [{"event": "a"}, {"event": "c"}]
+    for cut in (b'{"event":"b","fields":{}', b'{"event":"\xc3'):
+        log.write_bytes(b'{"event":"a"}\n' + cut)
+        assert processes.start(["echo", '{"event":"c"}'], log).wait() == 0
+        assert node.events_in(log) == [{"event": "a"}, {"event": "c"}]
 
 
 def test_the_demos_need_only_the_standard_library(tmp_path: pathlib.Path) -> None:
