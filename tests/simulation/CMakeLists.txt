@@ -143,6 +143,7 @@ flotilla_library(simulation_worlds
     cluster/world/replica_facts.cc
     cluster/world/shard_splitter.cc
     cluster/world/slow_log_reads.cc
+    cluster/world/snapshot_judge.cc
     cluster/world/standstill_check.cc
     cluster/world/supervisor.cc
     faults/fault_chain.cc
@@ -206,6 +207,7 @@ flotilla_library(simulation_worlds
     cluster/world/replica_facts.h
     cluster/world/shard_splitter.h
     cluster/world/slow_log_reads.h
+    cluster/world/snapshot_judge.h
     cluster/world/standstill_check.h
     cluster/world/supervisor.h
     faults/fault_chain.h

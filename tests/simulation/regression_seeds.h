@@ -61,6 +61,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1798319902912, "a read waited at a replica for two snapshots while the leader could serve it"},
     {1798320001089, "a snapshot for a dead node kept the slot that a shard needed for a majority"},
     {1798320004305, "a check asked the disk for its free space, and that call was made to fail"},
+    {1798349702383, "a busy node reported a refused snapshot long after its space had returned"},
 };
 
 inline constexpr RegressionSeed kExpiryRegressions[] = {

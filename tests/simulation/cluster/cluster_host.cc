@@ -36,7 +36,9 @@ std::optional<NodeIndex> MachineAt(const std::string& address) {
 // What nodes log are situations that a sweep has seen, and lines of the trace.
 class ClusterHost::MarkingLogger : public Logger {
  public:
-  MarkingLogger(RunRecord& record, NodeIndex node, std::function<void(std::string_view)> logged)
+  using Logged = std::function<void(std::string_view event, std::initializer_list<LogField>)>;
+
+  MarkingLogger(RunRecord& record, NodeIndex node, Logged logged)
       : record_(record), node_(node), logged_(std::move(logged)) {}
   bool Enabled(LogLevel level) const override {
     return record_.tracing() || level >= LogLevel::kInfo;
@@ -50,7 +52,7 @@ class ClusterHost::MarkingLogger : public Logger {
       std::visit([&mark](const auto& value) { mark << value; }, field.value);
       record_.Mark(mark.str());
     }
-    logged_(event);
+    logged_(event, fields);
     if (!record_.tracing()) return;
     std::ostringstream os;
     os << "node " << node_ << ": " << event;
@@ -64,7 +66,7 @@ class ClusterHost::MarkingLogger : public Logger {
  private:
   RunRecord& record_;
   const NodeIndex node_;
-  const std::function<void(std::string_view)> logged_;
+  const Logged logged_;
 };
 
 ClusterHost::ClusterHost(SimWorld& world, SimNetwork& network, RunRecord& record,
@@ -126,12 +128,13 @@ void ClusterHost::Start(NodeIndex node) {
     processes_[node] = {};
     events_.died(node);
   });
-  process.logger =
-      std::make_unique<MarkingLogger>(record_, node, [this, node](std::string_view event) {
+  process.logger = std::make_unique<MarkingLogger>(
+      record_, node, [this, node](std::string_view event, auto fields) {
         if (event == "replica_diverged" && !events_.damage_rows) {
           record_.Fail("scrub: node " + std::to_string(node) + " says that replicas differ");
         }
         events_.logged(node, event);
+        events_.logged_fields(node, event, fields);
       });
   const auto on_fatal = [this, node](const absl::Status& why) { events_.stopped(node, why); };
   process.transport = std::make_unique<SimTransport>(network_, node, machine.clock(),

@@ -4,6 +4,7 @@
 #define FLOTILLA_TESTS_SIMULATION_CLUSTER_CLUSTER_HOST_H_
 
 #include <functional>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -54,6 +55,9 @@ class ClusterHost {
     // A node has logged an event of this name.
     std::function<void(NodeIndex, std::string_view event)> logged = [](NodeIndex,
                                                                        std::string_view) {};
+    // The same, for a check that needs the event's fields.
+    std::function<void(NodeIndex, std::string_view event, std::initializer_list<LogField>)>
+        logged_fields = [](auto...) {};
     ClusterOracle::OnNewest newest = [](ShardId, const storage::WriteBatch&,
                                         const storage::StateReader&) {};
     // Decorates the engines of a process, so that replicas may differ. Without it, a node that

@@ -167,6 +167,7 @@ std::unique_ptr<ClusterHost> ClusterWorld::MakeHost() {
               },
           .stopped = [this](NodeIndex node, const absl::Status& why) { OnFatal(node, why); },
           .logged = [this](NodeIndex node, std::string_view event) { OnLogged(node, event); },
+          .logged_fields = std::bind_front(&SnapshotJudge::OnLogged, &snapshot_judge_),
           .newest =
               [this](ShardId shard, const auto& batch, const auto& state) {
                 for (HistoryCall& seen : WitnessesOf(shard, batch, state, run_.world.now())) {
@@ -208,11 +209,6 @@ void ClusterWorld::OnLogged(NodeIndex node, std::string_view event) {
   if (event == "step_begun") run_.record.Mark("cluster.step_begun");
   if (event == "operation_resumed") run_.record.Mark("cluster.operation_resumed");
   if (event == "node_forgotten") run_.record.Mark("cluster.node_forgotten");
-  // A node with a sound disk and enough space must receive each snapshot whole and as it was sent.
-  if (event == "snapshot_receive_failed" && run_.options.atlas.damage == Duration::zero() &&
-      !run_.HasBadDisk(node) && !run_.HasFullDisk(node)) {
-    run_.record.Fail("snapshot: node " + std::to_string(node) + " received what it cannot use");
-  }
   if (run_.crash_at_line != nullptr) run_.crash_at_line->OnLine(node, event);
   if (run_.cut_at_snapshot != nullptr) run_.cut_at_snapshot->OnLine(node, event);
   if (run_.chain != nullptr) run_.chain->OnLine(node, event);

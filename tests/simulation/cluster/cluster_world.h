@@ -29,6 +29,7 @@
 #include "tests/simulation/cluster/world/promptness_judge.h"
 #include "tests/simulation/cluster/world/shard_splitter.h"
 #include "tests/simulation/cluster/world/slow_log_reads.h"
+#include "tests/simulation/cluster/world/snapshot_judge.h"
 #include "tests/simulation/cluster/world/standstill_check.h"
 #include "tests/simulation/cluster/world/supervisor.h"
 #include "tests/simulation/history/history.h"
@@ -61,6 +62,7 @@ class ClusterWorld {
   // Each part refers only to those above it. All stay valid while the destructor ends the
   // processes, whose callbacks still reach them.
   ClusterRun run_;
+  SnapshotJudge snapshot_judge_{run_};
   KnownShards shards_{run_};
   Supervisor supervisor_{run_};
   InspectingRunner runner_{run_, shards_};

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "node/node.h"
-
 namespace flotilla::simulation {
 
 ClusterRun::ClusterRun(uint64_t seed, const ClusterWorldOptions& run_options, std::FILE* trace)
@@ -55,13 +53,6 @@ bool ClusterRun::HasBadDisk(NodeIndex node) const {
   const uint64_t errors =
       counts.read_errors + counts.write_errors + counts.sync_errors + counts.no_space;
   return errors > 0 || disk.dead() || atlas->damaged(node);
-}
-
-// A node refuses snapshots when it has less free space than this.
-bool ClusterRun::HasFullDisk(NodeIndex node) const {
-  // A node reports a refused write a moment later, and by then the space may be back.
-  if (nemesis->ReturnedSpaceSince(node, world.now() - std::chrono::seconds(1))) return true;
-  return host->machine(node).disk().UnusedBytes() < node::NodeOptions().disk_reserve_bytes / 2;
 }
 
 }  // namespace flotilla::simulation

@@ -42,7 +42,6 @@ struct ClusterRun {
   // Returns whether the disk has reported an error or damaged its data. The node and its replicas
   // may then stop themselves.
   bool HasBadDisk(NodeIndex node) const;
-  bool HasFullDisk(NodeIndex node) const;
 
   const ClusterWorldOptions options;
   SimWorld world;
