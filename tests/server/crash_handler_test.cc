@@ -54,6 +54,10 @@ TEST(CrashHandlerDeathTest, WhatWasSaidBeforeACrashComesOut) {
 #ifdef ABSL_HAVE_ADDRESS_SANITIZER
   // It takes SIGSEGV for itself, and exits.
   const auto signals = {SIGABRT, SIGQUIT};
+#elif defined(ABSL_HAVE_THREAD_SANITIZER)
+  // It gets SIGSEGV after our handler, and exits with its own code.
+  EXPECT_EXIT(die(SIGSEGV), testing::ExitedWithCode(66), "the_last_one");
+  const auto signals = {SIGABRT, SIGQUIT};
 #else
   const auto signals = {SIGSEGV, SIGABRT, SIGQUIT};
 #endif
