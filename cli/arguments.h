@@ -11,8 +11,8 @@
 namespace flotilla::cli {
 
 // An unset shell variable leaves `--name=` or a bare `--name`, and CLI11 would take the next
-// argument for the value. An empty value is no safe guess either: as a prefix it covers all keys.
-// CLI11 would also set `--flag=`, and drop `++`.
+// argument for the value. Assuming an empty value is unsafe too, because an empty prefix matches
+// all keys. CLI11 would also read `--flag=` as true, and drop `++`.
 absl::Status CheckArguments(const CLI::App& app, const std::vector<std::string>& arguments);
 
 }  // namespace flotilla::cli

@@ -36,7 +36,7 @@ bool EndsInsideALine(const std::string& path) {
   return is_read && last != '\n';
 }
 
-// The write that follows a short one tells the cause in errno.
+// A short write sets no errno, so this writes the rest until it succeeds or fails with one.
 bool WriteAll(int file, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t written = ::write(file, bytes.data(), bytes.size());
