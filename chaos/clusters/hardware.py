@@ -9,6 +9,8 @@ import subprocess
 
 _SOURCES = pathlib.Path(__file__).resolve().parents[1] / "hardware"
 FAILS_SYNC, FAILS_WRITE, FAILS_READ = 1, 2, 4
+HOUR = 3600
+DAY = 24 * HOUR
 
 
 class Hardware(ctypes.Structure):
@@ -43,3 +45,22 @@ def build(folder: pathlib.Path) -> pathlib.Path:
     subprocess.run(["cc", "-D_GNU_SOURCE", "-O2", "-shared", "-fPIC", "-o", library,
                     *sorted(_SOURCES.glob("*.c"))], check=True)
     return library
+
+
+class WallClock:
+    """A wall clock for child processes. It can be set while they run."""
+
+    def __init__(self, folder: pathlib.Path, seconds_ahead: int = 0) -> None:
+        folder.mkdir(parents=True, exist_ok=True)
+        orders = folder / "hardware"
+        self._hardware = Hardware.at(orders)
+        self.variables = {"LD_PRELOAD": str(build(folder)), "CHAOS_HARDWARE": str(orders)}
+        self.set(seconds_ahead)
+
+    @property
+    def wrapper(self) -> list[str]:
+        """The words that make a command run by this clock."""
+        return ["env", *(f"{name}={value}" for name, value in self.variables.items())]
+
+    def set(self, seconds_ahead: int) -> None:
+        self._hardware.clock_ahead_ns = seconds_ahead * 10**9

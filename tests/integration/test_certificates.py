@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import dataclasses
+import functools
 import http.client
 import os
 import pathlib
@@ -14,6 +15,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.hardware import DAY, HOUR, WallClock
 from chaos.clusters.node import Node, loopback_node
 from chaos.clusters.processes import wait_until
 from shell import Shell
@@ -33,18 +35,25 @@ class Issuer:
 
     folder: pathlib.Path
 
+    @functools.cached_property
+    def clock(self) -> WallClock:
+        return WallClock(self.folder / "clock")
+
     def run(self, command: str) -> None:
-        subprocess.run(["bash", "-ec", command], cwd=self.folder, check=True, capture_output=True)
+        done = subprocess.run(["bash", "-ec", command], cwd=self.folder, capture_output=True,
+                              text=True, check=False)
+        assert done.returncode == 0, done.stderr
 
     def issue(self, name: str, extensions: str = names_of(1), *, by: str = "team", key: str = P256,
-              subject: str | None = None, days: int = 90, age: str = "-0", more: str = "") -> None:
+              subject: str | None = None, days: int = 90, age: int = 0, more: str = "") -> None:
         (self.folder / "extensions").write_text(extensions)
         subject = subject or f"/CN={name}"
         signer = f"-key {name}.key" if by == name else f"-CA {by}.crt -CAkey {by}.key"
+        self.clock.set(-age)
         self.run(f"openssl {key} >{name}.key\n"
                  f"openssl req -new -key {name}.key -subj {subject} -out {name}.csr\n"
-                 f"faketime -f {age} openssl x509 -req -in {name}.csr {signer} -days {days} "
-                 f"-extfile extensions {more} -out {name}.crt")
+                 f"{shlex.join(self.clock.wrapper)} openssl x509 -req -in {name}.csr {signer} "
+                 f"-days {days} -extfile extensions {more} -out {name}.crt")
 
     def flags(self, ca: str, cert: str, key: str) -> list[str]:
         return [f"--tls.{flag}={self.folder / name}"
@@ -54,8 +63,8 @@ class Issuer:
 @pytest.fixture(scope="module")
 def issuer(tmp_path_factory: pytest.TempPathFactory) -> Issuer:
     made = Issuer(tmp_path_factory.mktemp("certificates"))
-    made.issue("root", AUTHORITY, by="root", days=2_900_000, age="-400d")
-    made.issue("team", AUTHORITY, by="root", days=36_500, age="-400d")
+    made.issue("root", AUTHORITY, by="root", days=2_900_000, age=400 * DAY)
+    made.issue("team", AUTHORITY, by="root", days=36_500, age=400 * DAY)
     made.issue("good")
     return made
 
@@ -102,8 +111,8 @@ def test_nodes_with_files_of_every_form_make_a_cluster(
 def flawed(issuer: Issuer) -> Issuer:
     issuer.issue("server", names_of(1) + "extendedKeyUsage=serverAuth")
     issuer.issue("client", names_of(1) + "extendedKeyUsage=clientAuth")
-    issuer.issue("expired", days=1, age="-2d")
-    issuer.issue("future", age="+2d")
+    issuer.issue("expired", days=1, age=2 * DAY)
+    issuer.issue("future", age=-2 * DAY)
     issuer.issue("small", key="genrsa 1024")
     issuer.issue("curve", key="ecparam -name secp256k1 -genkey")
     issuer.issue("digest", more="-sha1")
@@ -223,18 +232,18 @@ def mounted(issuer: Issuer, program: pathlib.Path,
 
 
 @pytest.mark.parametrize("days, age, warns", [
-    (1, "-0", False), (1, "-17h", False), (1, "-20h", True), (90, "-75d", False),
-    (90, "-77d", True), (2_900_000, "-0", False)])
+    (1, 0, False), (1, 17 * HOUR, False), (1, 20 * HOUR, True), (90, 75 * DAY, False),
+    (90, 77 * DAY, True), (2_900_000, 0, False)])
 def test_the_warning_of_expiry_follows_the_lifetime(mounted: tuple[Mount, Node, Shell], days: int,
-                                                    age: str, warns: bool) -> None:
+                                                    age: int, warns: bool) -> None:
     mount, node, shell = mounted
 
     def loads() -> int:
         return sum(line["event"] == "certificate_loaded" for line in node.log_events())
 
     before = loads()
-    mount.issuer.issue(f"life{days}{age}", days=days, age=age)
-    mount.swap(f"life{days}{age}")
+    mount.issuer.issue(f"life{days}-{age}", days=days, age=age)
+    mount.swap(f"life{days}-{age}")
     wait_until(lambda: loads() > before, "the node takes the new files", 60)
     report = shell.run("flotilla --timeout 30s cluster health -o json || true").stdout
     assert "healthy" in report or "degraded" in report

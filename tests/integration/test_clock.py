@@ -1,42 +1,25 @@
-"""The wall clock of running processes jumps by hours (libfaketime); the monotonic clock, as on a
-real machine, does not."""
+"""The wall clock of running processes jumps by hours; the monotonic clock, as on a real
+machine, does not."""
 
+import functools
 import os
 
 import pytest
 
 from chaos.clusters.grpc_cluster import ONE_SHARD, retry
+from chaos.clusters.hardware import HOUR, WallClock
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
-
-LIBRARY = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1"
-HOUR = 3600
-
-
-class WallClocks:
-    """One file with an offset per node, which its process reads with every look at a clock."""
-
-    def __init__(self, folder):
-        self.folder = folder
-
-    def _file(self, node):
-        return self.folder / f"clock{node.number}"
-
-    def environment(self, node):
-        self.set(node, 0)
-        return dict(os.environ, LD_PRELOAD=LIBRARY, FAKETIME_NO_CACHE="1",
-                    FAKETIME_DONT_FAKE_MONOTONIC="1", FAKETIME_TIMESTAMP_FILE=str(self._file(node)))
-
-    def set(self, node, seconds):
-        replacement = self.folder / "new"
-        replacement.write_text(f"{seconds:+d}s\n")
-        replacement.rename(self._file(node))
 
 
 @pytest.fixture
 def clocks(tmp_path):
-    assert os.path.exists(LIBRARY), "scripts/setup installs faketime"
-    return WallClocks(tmp_path)
+    """A wall clock for each node number."""
+    return functools.cache(lambda number: WallClock(tmp_path / f"clock{number}"))
+
+
+def start(node, clocks):
+    node.start(env=dict(os.environ, **clocks(node.number).variables))
 
 
 def stamp(node):
@@ -45,14 +28,14 @@ def stamp(node):
 
 def test_the_start_time_of_a_process_does_not_follow_its_clock(make_cluster, clocks):
     node = make_cluster(1).nodes[0]
-    node.start(env=clocks.environment(node))
+    start(node, clocks)
 
     def start_time():
         lines = node.get_page("/metrics")[1].splitlines()
         return [line for line in lines if line.startswith("process_start_time_seconds ")]
 
     first = wait_until(start_time, "it serves its metrics")
-    clocks.set(node, HOUR)
+    clocks(node.number).set(HOUR)
     assert start_time() == first
 
 
@@ -60,7 +43,7 @@ def test_wall_clocks_that_jump_by_hours_disturb_nothing(make_cluster, clocks):
     # Any change of a role fails the test, so there is nothing else that could cause one.
     cluster = make_cluster(flags=ONE_SHARD)
     for node in cluster.nodes:
-        node.start(env=clocks.environment(node))
+        start(node, clocks)
     cluster.wait_until_ready()
     leader = cluster.leader()
     session = retry(lambda: leader.kv.OpenSession(api.kv.OpenSessionRequest(), timeout=5))
@@ -78,7 +61,7 @@ def test_wall_clocks_that_jump_by_hours_disturb_nothing(make_cluster, clocks):
     number = 0
     for offset in (5 * HOUR, -3 * HOUR, 0):
         for jumping in cluster.nodes:
-            clocks.set(jumping, offset)
+            clocks(jumping.number).set(offset)
             for node in cluster.nodes:
                 number += 1
                 assert increment(node, number) == number
@@ -91,10 +74,10 @@ def test_wall_clocks_that_jump_by_hours_disturb_nothing(make_cluster, clocks):
 def test_the_jump_reaches_the_process(make_cluster, clocks):
     """That the test above tests something: log lines carry the wall clock."""
     node = make_cluster(1).nodes[0]
-    node.start(env=clocks.environment(node))
+    start(node, clocks)
     wait_until(node.is_ready, "it is ready")
     before = stamp(node)
-    clocks.set(node, 48 * HOUR)
+    clocks(node.number).set(48 * HOUR)
     node.process.terminate()
     assert node.process.wait(timeout=30) == 0
     assert stamp(node)[:10] > before[:10]

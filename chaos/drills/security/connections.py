@@ -9,6 +9,7 @@ import warnings
 from collections.abc import Callable
 
 from chaos.clusters import processes
+from chaos.clusters.hardware import DAY, WallClock
 from chaos.clusters.node import PROGRAMS
 from chaos.clusters.reshard_load import ReshardLoad
 from chaos.drills.security.doors import CLIENT_DOORS, CLOSED, OK, Guest, http, visit_peer
@@ -63,7 +64,8 @@ def try_certificates(house: House) -> None:
     house.run("cert", "node", 2, certs=str(foreign))
     old.mkdir()
     (old / "ca.crt").write_bytes(house.trust.read_bytes())
-    subprocess.check_output(["faketime", "-f", "-2d", PROGRAMS / "flotilla", "cert", "node", "2",
+    past = WallClock(house.folder / "clock-expired", -2 * DAY)
+    subprocess.check_output([*past.wrapper, PROGRAMS / "flotilla", "cert", "node", "2",
                              "--ttl=1d", f"--certs={old}", f"--ca-key={house.certs}/ca.key"])
     strangers = {"plain text": Guest(None), "no certificate": Guest(house.trust),
                  "wrong authority": Guest(house.trust, foreign / "node-2"),
@@ -102,9 +104,10 @@ def rotate(house: House) -> bool:
     house.cert("client", "former")
     house.run("del", "--all")
     node = house.nodes[1]
+    past = WallClock(house.folder / "clock-expiring", -77 * DAY)
     with house.checked_load() as load:
         load.wait_until_begun()
-        subprocess.check_output(["faketime", "-f", "-77d", PROGRAMS / "flotilla", "cert", "node",
+        subprocess.check_output([*past.wrapper, PROGRAMS / "flotilla", "cert", "node",
                                  "1", house.host, "--ttl=90d", f"--certs={house.certs}"])
         processes.wait_until(
             lambda: "expires within 13 days" in house.attempt("cluster", "health").stdout,
