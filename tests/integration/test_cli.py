@@ -143,7 +143,7 @@ def test_the_cluster_describes_itself(flotilla, shared_cluster):
 
 
 def test_the_commands_in_the_manual_work(shell):
-    commands, = re.findall(r"^```sh\n(.*?)^```", (SOURCE / "docs/client.md").read_text(),
+    commands, = re.findall(r"^```sh\n(.*?)^```", (SOURCE / "docs/cli.md").read_text(),
                            re.MULTILINE | re.DOTALL)
     (shell.folder / "records.jsonl").write_text(
         "".join(json.dumps({"key": f"user/{i}", "value": "v"}) + "\n" for i in range(40)))

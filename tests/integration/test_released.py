@@ -55,7 +55,7 @@ def files_of(node: Node) -> Iterator[str]:
 
 def log_events() -> Iterator[str]:
     """Reads the manual, which test_surface.py holds to the sources."""
-    manual = (SOURCE / "docs/operations.md").read_text()
+    manual = (SOURCE / "docs/logging.md").read_text()
     for event in re.findall(r"^\| `(\w+)` \| (?:debug|info|warning|error)", manual, re.MULTILINE):
         yield f"event {event}"
 

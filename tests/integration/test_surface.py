@@ -96,15 +96,15 @@ def families_of(page):
     return set(re.findall(r"^# TYPE (\S+)", page, re.MULTILINE))
 
 
-def operations_manual():
-    return (SOURCE / "docs/operations.md").read_text()
+def manual(page):
+    return (SOURCE / "docs" / page).read_text()
 
 
 def test_every_metric_is_documented_and_every_documented_metric_exists(shared_cluster):
     exposed = set()
     for node in shared_cluster.nodes:
         exposed |= families_of(node.get_page("/metrics")[1])
-    documented = set(re.findall(r"^\| `((?:flotilla|process)_\w+)", operations_manual(),
+    documented = set(re.findall(r"^\| `((?:flotilla|process)_\w+)", manual("metrics.md"),
                                 re.MULTILINE))
     assert exposed == documented
 
@@ -134,7 +134,7 @@ def test_requests_are_counted(shared_node):
 def test_every_setting_is_documented(program):
     text = subprocess.run([program, "--help"], capture_output=True, text=True, check=True).stdout
     flags = set(re.findall(r"^  --([\w.-]+)", text[text.index("Settings:"):], re.MULTILINE))
-    documented = set(re.findall(r"^\| `--([\w.-]+)`", operations_manual(), re.MULTILINE))
+    documented = set(re.findall(r"^\| `--([\w.-]+)`", manual("configuration.md"), re.MULTILINE))
     assert flags == documented
 
 
@@ -147,8 +147,8 @@ def test_every_logged_event_is_documented():
         for path in pathlib.Path(SOURCE / folder).rglob("*.cc"):
             for match in call.finditer(path.read_text()):
                 logged |= {name for name in match.groups() if name}
-    documented = set(re.findall(r"^\| `(\w+)` \| (?:debug|info|warning|error)", operations_manual(),
-                                re.MULTILINE))
+    documented = set(re.findall(r"^\| `(\w+)` \| (?:debug|info|warning|error)",
+                                manual("logging.md"), re.MULTILINE))
     assert logged == documented
 
 
