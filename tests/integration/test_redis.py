@@ -1,5 +1,6 @@
 """Where the Redis port goes beyond one Redis: slots, shards, limits and clocks."""
 
+import os
 import pathlib
 import re
 import time
@@ -9,12 +10,12 @@ import pytest
 import redis
 
 from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
+from chaos.clusters.hardware import HOUR, WallClock
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import SOURCE
 import web
 from resp import Wire, add_redis_ports, encode
 from shell import Shell
-from test_clock import HOUR, WallClocks
 
 OK = b"+OK\r\n"
 Served = tuple[Shell, list[int]]
@@ -146,22 +147,22 @@ def test_without_a_majority_even_readonly_ends(make_cluster: Callable[..., GrpcC
 def test_deadlines_ignore_the_wall_clock_and_survive_a_restart(
         make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, flags: tuple[str, ...],
         counted: int) -> None:
-    cluster, clocks = make_cluster(1, flags), WallClocks(tmp_path)
+    cluster, clock = make_cluster(1, flags), WallClock(tmp_path / "clock")
     (node,), (port,) = cluster.nodes, add_redis_ports(cluster)
-    environment = clocks.environment(node)
+    environment = os.environ | clock.variables
     wait_until(node.start(env=environment).is_ready, "it serves")
     wire = Wire(port)
     wire("set", "long", 1, "ex", counted + 940)
     for jump in 5 * HOUR, -5 * HOUR:
         sent = time.monotonic()
         wire("set", "short", 1, "px", 500)
-        clocks.set(node, jump)
+        clock.set(jump)
         wait_until(lambda: wire("exists", "short") == b":0\r\n", "it expires")
         assert time.monotonic() - sent >= 0.5
-    clocks.set(node, 0)
+    clock.set(0)
     wire("set", "{long}other", 0)  # the outage counts from the last entry of that shard
     node.kill()
-    clocks.set(node, 24 * HOUR)
+    clock.set(24 * HOUR)
     wait_until(node.start(env=environment).is_ready, "it serves again")
     wire = Wire(port)
     wire("set", "other", 1)
