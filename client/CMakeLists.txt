@@ -42,6 +42,7 @@ flotilla_library(client_core
     routing/node_set.cc
     routing/route_table.cc
     shell/future.cc
+    shell/update.cc
   HEADERS
     client_core.h
     endpoints.h

@@ -1,12 +1,26 @@
 #include "flotilla/kv_client.h"
 
 #include <algorithm>
+#include <chrono>
 #include <string>
+#include <utility>
 
 #include "sharding/slot.h"
 
 namespace flotilla {
 inline namespace client_v1 {
+
+namespace {
+
+// A subclass of KvClient may predate an operation, and answer as if it had not been asked.
+Status MissingResult() {
+  return Status({.code = StatusCode::kInternal,
+                 .message = "the answer lacks the result of an operation",
+                 .reason = "INTERNAL",
+                 .outcome = Outcome::kUnknown});
+}
+
+}  // namespace
 
 uint16_t HashSlot(std::string_view key) { return sharding::SlotOf(key).value; }
 
@@ -25,6 +39,32 @@ StatusOr<uint64_t> KvClient::Count(const KeyRange& range, ScanOptions options) {
     if (page->next_page_token.empty()) return count;
     options.page_token = std::move(page->next_page_token);
   }
+}
+
+Future<StatusOr<CompareAndDeleteResult>> KvClient::CompareAndDeleteAsync(Condition condition,
+                                                                         WriteOptions options) {
+  Transaction transaction;
+  transaction.Then(Mutation::Delete(condition.key));
+  transaction.If(std::move(condition)).ElseGetCurrent();
+  return DoTxn(std::move(transaction), std::move(options))
+      .then([](StatusOr<TxnResult> txn) -> StatusOr<CompareAndDeleteResult> {
+        if (!txn.ok()) return txn.status();
+        if (txn->results.empty()) return MissingResult();
+        MutationResult& only = txn->results.front();
+        CompareAndDeleteResult result{txn->conditions_held, only.version};
+        if (only.entry.has_value()) result.current = std::move(only.entry->value);
+        return result;
+      });
+}
+
+Future<StatusOr<ExpireResult>> KvClient::ExpireAsync(std::string key, std::chrono::milliseconds ttl,
+                                                     WriteOptions options) {
+  return DoBatch({Mutation::Expire(std::move(key), ttl)}, std::move(options))
+      .then([](StatusOr<BatchResult> batch) -> StatusOr<ExpireResult> {
+        if (!batch.ok()) return batch.status();
+        if (batch->results.empty()) return MissingResult();
+        return ExpireResult{!batch->results.front().not_found, batch->results.front().version};
+      });
 }
 
 StatusOr<DeleteRangeResult> KvClient::DeleteRange(const KeyRange& range,

@@ -5,6 +5,7 @@ flotilla_library(kv
     read_codec.cc
     request_facts.cc
     result.cc
+    row.cc
     validation.cc
     apply/data_operations.cc
     apply/read.cc
@@ -40,9 +41,11 @@ flotilla_library(kv
     formats.h
     read.h
     result.h
+    row.h
     state_machine.h
     apply/data_operations.h
     apply/redis_calls.h
+    commands/condition.h
     commands/definition.h
     commands/field_codec.h
     commands/limits.h

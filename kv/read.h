@@ -17,6 +17,7 @@
 #include "kv/applied_state.h"
 #include "kv/commands/limits.h"
 #include "kv/commands/reads.h"
+#include "kv/row.h"
 #include "sharding/slot.h"
 #include "storage/engine.h"
 
@@ -25,19 +26,6 @@ namespace flotilla::kv {
 struct ReadRequest {
   uint32_t keyspace = 0;
   ReadOperation operation;
-};
-
-struct Row {
-  std::string key;
-  std::string value;
-  uint64_t version = 0;
-  // The version of the write that created the row. A Put always counts as creating it, because it
-  // does not read the old row. Conditional writes, increments and appends keep it.
-  uint64_t created_version = 0;
-  uint64_t expire_unix_ms = 0;  // Expiry::unix_ms; 0: the key does not expire
-  bool is_hash = false;         // the value is then empty
-
-  friend bool operator==(const Row&, const Row&) = default;
 };
 
 struct ReadResult {

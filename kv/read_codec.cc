@@ -9,6 +9,7 @@
 #include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 #include "kv/read.h"
+#include "kv/row.h"
 
 namespace flotilla::kv {
 
@@ -25,36 +26,10 @@ static_assert(std::size(kLastReadTagOfVersion) + 1 == kNewestClusterVersion);
 static_assert(kReadTags.FitsReleases(kLastReadTagOfVersion),
               "a new tag takes a new number and the newest cluster version");
 
-enum RowFlag : uint8_t { kPresent = 1 << 0, kExpires = 1 << 1, kIsHash = 1 << 2 };
-constexpr uint8_t kAllRowFlags = kPresent | kExpires | kIsHash;
-
 enum ResultFlag : uint8_t { kWrongShard = 1 << 0, kHasResumeKey = 1 << 1, kNamesArc = 1 << 2 };
 constexpr uint8_t kAllResultFlags = kWrongShard | kHasResumeKey | kNamesArc;
 
 std::string TakeString(Decoder& in) { return std::string(in.String()); }
-
-void PutRow(std::string& out, const std::optional<Row>& row) {
-  if (!row.has_value()) return PutFixed8(out, 0);
-  PutFixed8(out,
-            kPresent | (row->expire_unix_ms != 0 ? kExpires : 0) | (row->is_hash ? kIsHash : 0));
-  PutString(out, row->key);
-  PutString(out, row->value);
-  PutVarint(out, row->version);
-  PutVarint(out, row->created_version);
-  if (row->expire_unix_ms != 0) PutVarint(out, row->expire_unix_ms);
-}
-
-std::optional<Row> TakeRow(Decoder& in) {
-  const uint8_t flags = in.Fixed8();
-  if (flags == 0) return std::nullopt;
-  if ((flags & kPresent) == 0 || (flags & ~kAllRowFlags) != 0) in.Fail();
-  return Row{.key = TakeString(in),
-             .value = TakeString(in),
-             .version = in.Varint(),
-             .created_version = in.Varint(),
-             .expire_unix_ms = (flags & kExpires) != 0 ? in.Varint() : 0,
-             .is_hash = (flags & kIsHash) != 0};
-}
 
 }  // namespace
 
@@ -101,7 +76,7 @@ std::string EncodeReadResult(const ReadResult& result) {
   if (result.resume_key.has_value()) PutString(out, *result.resume_key);
   if (result.arc.has_value()) PutArc(out, *result.arc);
   PutVarint(out, result.rows.size());
-  for (const std::optional<Row>& row : result.rows) PutRow(out, row);
+  for (const std::optional<Row>& row : result.rows) PutRow(out, row ? &*row : nullptr);
   return out;
 }
 

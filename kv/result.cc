@@ -1,8 +1,11 @@
 #include "kv/result.h"
 
 #include <limits>
+#include <optional>
 #include <string>
+#include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
 #include "kv/commands/field_codec.h"
@@ -26,7 +29,8 @@ enum Field : uint64_t {
   kConditionsHeld = 1 << 6,  // no bytes of its own
   kReplayed = 1 << 7,        // no bytes of its own
   kHasArc = 1 << 8,
-  kAllFields = (1 << 9) - 1,
+  kHasRows = 1 << 9,
+  kAllFields = (1 << 10) - 1,
 };
 
 uint64_t FieldsOf(const CommandResult& result) {
@@ -40,6 +44,7 @@ uint64_t FieldsOf(const CommandResult& result) {
   if (result.conditions_held) fields |= kConditionsHeld;
   if (result.replayed) fields |= kReplayed;
   if (result.arc.has_value()) fields |= kHasArc;
+  if (!result.rows.empty()) fields |= kHasRows;
   return fields;
 }
 
@@ -58,6 +63,8 @@ void PutBody(std::string& out, const CommandResult& result) {
   if ((fields & kHasNextKey) != 0) PutString(out, result.next_key);
   if ((fields & kHasSessionToken) != 0) PutString(out, result.session_token);
   if ((fields & kHasArc) != 0) PutArc(out, *result.arc);
+  FLOTILLA_CHECK_LE(result.rows.size(), 1U);
+  if ((fields & kHasRows) != 0) PutRow(out, &result.rows.front());
 }
 
 enum class Level { kTop, kNested };
@@ -89,6 +96,11 @@ CommandResult TakeBody(Decoder& in, Level level) {
   if ((fields & kHasNextKey) != 0) result.next_key = std::string(in.String());
   if ((fields & kHasSessionToken) != 0) result.session_token = std::string(in.String());
   if ((fields & kHasArc) != 0) result.arc = TakeArc(in);
+  if ((fields & kHasRows) != 0) {
+    std::optional<Row> row = TakeRow(in);
+    if (!row.has_value()) in.Fail();
+    result.rows.push_back(std::move(row).value_or(Row()));
+  }
   result.conditions_held = (fields & kConditionsHeld) != 0;
   result.replayed = (fields & kReplayed) != 0;
   return result;
@@ -128,6 +140,8 @@ std::string_view ToString(ResultCode code) {
       return "shard changing";
     case ResultCode::kWrongType:
       return "wrong type";
+    case ResultCode::kSessionOfOtherShard:
+      return "session of another shard";
   }
   return kUnknownCode;
 }

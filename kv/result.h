@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "kv/row.h"
 #include "sharding/slot.h"
 
 namespace flotilla::kv {
@@ -18,7 +19,7 @@ namespace flotilla::kv {
 enum class ResultCode : uint8_t {
   kOk = 0,
   // Answers. The session records them, so a retry gets the same one.
-  kNotFound = 1,       // delete of an absent key
+  kNotFound = 1,       // the key is absent
   kCompareFailed = 2,  // the condition did not hold; `value`/`version` are the row's own
   kNotANumber = 3,     // increment of a value that is not a number
   kOverflow = 4,       // the sum exceeds 64 bits
@@ -36,6 +37,9 @@ enum class ResultCode : uint8_t {
   kSessionOfParent = 12,
   kShardChanging = 13,  // the shard's members are changing; try again
   kWrongType = 14,      // an answer: append to a hash
+  // The session is unknown because it was opened in a shard that never had this key. It stays
+  // within the node, which reports it as an error.
+  kSessionOfOtherShard = 15,
 };
 std::string_view ToString(ResultCode code);
 // Whether a session records a result with this code.
@@ -45,8 +49,10 @@ struct CommandResult {
   ResultCode code = ResultCode::kOk;
   // The version of the row that was written or found. 0: absent.
   uint64_t version = 0;
-  // Increment: the new number. A failed CompareAndSwap: the current value.
+  // Increment: the new number. A failed condition on one key: the current value.
   std::optional<std::string> value;
+  // ReadKey: the row, if the key exists. A vector keeps the results of plain writes small.
+  std::vector<Row> rows;
   // Batch, Txn: one per executed operation, in order; empty when one failed. redis::Call: one per
   // reply, as its value.
   std::vector<CommandResult> nested;

@@ -1,6 +1,8 @@
 #include "node/shard_locator.h"
 
 #include <map>
+#include <optional>
+#include <variant>
 
 #include "kv/directory/directory.h"
 #include "node/api/errors.h"
@@ -12,8 +14,13 @@ namespace {
 // The caller would take one shard's keys for all.
 Error SeveralShards() {
   return InvalidRequest(absl::InvalidArgumentError(
-      "a range has keys in every shard, and there are several: name one with shard_id, or let the "
-      "client library or a Scan stream ask all of them"));
+      "a range has keys in every shard, and this request can reach only one; name it with "
+      "shard_id, or use the Scan stream, or DeleteRange outside a session at cluster version 3"));
+}
+
+Error SessionWithoutShard() {
+  return InvalidRequest(absl::InvalidArgumentError(
+      "a session belongs to one shard; set `key` in OpenSession to a key that it will write"));
 }
 
 }  // namespace
@@ -72,10 +79,16 @@ Route ShardLocator::RouteTo(const sharding::MappedShard& shard) const {
 std::optional<Error> ShardLocator::FindShardOf(kv::Command& command, Target& target) const {
   uint64_t version = 0;
   if (auto* range = std::get_if<kv::DeleteRange>(&command.operation)) {
-    return NameOnlyShard(target, range->shard_version);
+    if (!range->slot.has_value()) return NameOnlyShard(target, range->shard_version);
+    NameShardOf(*range->slot, target);
+    return std::nullopt;
   }
   if (kv::FirstKeyOf(command) != nullptr) return std::nullopt;
-  if (!command.identity.session.has_value()) return NameOnlyShard(target, version);
+  if (!command.identity.session.has_value()) {
+    const std::optional<Error> refusal = NameOnlyShard(target, version);
+    const bool opens = std::holds_alternative<kv::OpenSession>(command.operation);
+    return refusal.has_value() && opens ? SessionWithoutShard() : refusal;
+  }
   target.shard = command.identity.session->shard;
   target.found = true;
   return std::nullopt;

@@ -95,6 +95,7 @@ flotilla_library(server_gateway
     gateway/gateway.cc
     gateway/key_walk.cc
     gateway/paged_scan.cc
+    gateway/range_deletion.cc
     gateway/request_metrics.cc
     gateway/session_pool.cc
     gateway/shard_caller.cc
@@ -111,6 +112,7 @@ flotilla_library(server_gateway
     gateway/key_walk.h
     gateway/log_limit.h
     gateway/paged_scan.h
+    gateway/range_deletion.h
     gateway/request_metrics.h
     gateway/session_pool.h
     gateway/shard_caller.h

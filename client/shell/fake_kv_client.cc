@@ -17,9 +17,10 @@ namespace testing {
 
 namespace {
 
-// The limits of a real cluster (docs/api.md).
+// The limits of a real cluster (docs/limitations.md).
 constexpr size_t kMaxKeyBytes = 4 << 10;
 constexpr size_t kMaxValueBytes = 1 << 20;
+constexpr size_t kMaxReadBytes = 4 << 20;
 constexpr size_t kMaxOperations = 256;
 constexpr size_t kMaxBatchGetKeys = 1000;
 constexpr uint32_t kMaxPageSize = 1000;
@@ -39,6 +40,15 @@ Status CheckValue(const std::string& value) {
   if (value.size() <= kMaxValueBytes) return Status();
   return Invalid("a value has at most " + std::to_string(kMaxValueBytes) + " bytes, not " +
                  std::to_string(value.size()));
+}
+
+// Each value of Relation is a set of the three possible orders.
+template <typename T>
+bool Relates(const T& left, Relation relation, const T& right) {
+  const Relation order = left < right    ? Relation::kLess
+                         : left == right ? Relation::kEqual
+                                         : Relation::kGreater;
+  return (static_cast<uint8_t>(relation) & static_cast<uint8_t>(order)) != 0;
 }
 
 // Keys and values within limits, and all keys in one hash slot.
@@ -84,7 +94,7 @@ class FakeKvClient::Store {
     std::string value;
     uint64_t version = 0;
     uint64_t created_version = 0;
-    uint64_t expire_time_ms = 0;  // 0: the key stays
+    uint64_t expire_time_ms = 0;  // 0: the key does not expire
   };
   using Rows = std::map<std::string, Row>;
 
@@ -135,6 +145,15 @@ class FakeKvClient::Store {
         return (row == nullptr ? 0 : row->version) == condition.version;
       case Condition::Kind::kValue:
         return row != nullptr && row->value == condition.value;
+      case Condition::Kind::kCompareVersion:
+        return Relates<uint64_t>(row == nullptr ? 0 : row->version, condition.relation,
+                                 condition.version);
+      case Condition::Kind::kCompareValue:
+        return row != nullptr && Relates(row->value, condition.relation, condition.value);
+      case Condition::Kind::kCompareNumber: {
+        const std::optional<int64_t> number = row == nullptr ? 0 : ParseDecimal(row->value);
+        return number.has_value() && Relates(*number, condition.relation, condition.number);
+      }
     }
     return false;
   }
@@ -167,11 +186,22 @@ class FakeKvClient::Store {
       case Mutation::Kind::kPut:
         return MutationResult{Put(mutation.key, mutation.value, mutation.ttl), 0, false};
       case Mutation::Kind::kDelete:
-        return MutationResult{0, 0, Delete(mutation.key) == 0};
+        return ResultOf(Delete(mutation.key));
       case Mutation::Kind::kIncrement:
         return Increment(mutation.key, mutation.delta);
       case Mutation::Kind::kAppend:
         return Append(mutation.key, mutation.value);
+      case Mutation::Kind::kGet: {
+        const std::optional<Entry> entry = EntryOf(mutation.key);
+        return entry.has_value() ? MutationResult{.version = entry->version, .entry = entry}
+                                 : ResultOf(0);
+      }
+      case Mutation::Kind::kExpire: {
+        const Row* row = Find(mutation.key);
+        return ResultOf(row == nullptr ? 0 : Swap(mutation.key, row->value, mutation.ttl));
+      }
+      case Mutation::Kind::kSetValue:
+        return ResultOf(Update(mutation.key, mutation.value));
     }
     return Invalid("unknown kind of mutation");
   }
@@ -180,8 +210,16 @@ class FakeKvClient::Store {
     const Rows rows = rows_;
     const uint64_t revision = revision_;
     std::vector<MutationResult> results;
+    size_t read_bytes = 0;
     for (const Mutation& mutation : mutations) {
       StatusOr<MutationResult> result = Apply(mutation);
+      if (result.ok() && result->entry.has_value()) {
+        read_bytes += mutation.key.size() + result->entry->value.size();
+      }
+      if (read_bytes > kMaxReadBytes) {
+        result = Status(StatusCode::kFailedPrecondition, "the transaction reads too many bytes",
+                        "VALUE_TOO_LARGE");
+      }
       if (!result.ok()) {
         rows_ = rows;
         revision_ = revision;
@@ -193,6 +231,9 @@ class FakeKvClient::Store {
   }
 
  private:
+  static MutationResult ResultOf(uint64_t version) {
+    return {.version = version, .not_found = version == 0};
+  }
   uint64_t ExpireTimeAfter(std::chrono::milliseconds ttl) const {
     constexpr uint64_t kLatest = std::chrono::milliseconds::max().count();
     return ttl.count() == 0 ? 0 : std::min(now_ms_ + static_cast<uint64_t>(ttl.count()), kLatest);
@@ -206,7 +247,8 @@ class FakeKvClient::Store {
     }
     const std::optional<int64_t> after = AddExactly(*before, delta);
     if (!after.has_value()) {
-      return Status(StatusCode::kOutOfRange, "the number would leave 64 bits", "NUMBER_OVERFLOW");
+      return Status(StatusCode::kOutOfRange, "the result does not fit a signed 64-bit integer",
+                    "NUMBER_OVERFLOW");
     }
     return MutationResult{Update(key, std::to_string(*after)), *after, false};
   }

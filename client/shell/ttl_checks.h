@@ -22,13 +22,15 @@ inline Status CheckTtl(std::chrono::milliseconds ttl) {
 inline Status CheckNoTtl(std::chrono::milliseconds ttl) {
   if (ttl.count() == 0) return Status();
   return Status(StatusCode::kInvalidArgument,
-                "only Put, CompareAndSwap and Mutation::Put take a ttl", reason::kInvalidRequest);
+                "this call does not take a ttl option; Put, CompareAndSwap and Update do",
+                reason::kInvalidRequest);
 }
 
 inline Status CheckTtls(const std::vector<Mutation>& mutations, const WriteOptions& options) {
   for (const Mutation& mutation : mutations) {
-    const bool is_put = mutation.kind == Mutation::Kind::kPut;
-    Status status = is_put ? CheckTtl(mutation.ttl) : CheckNoTtl(mutation.ttl);
+    const bool takes_ttl =
+        mutation.kind == Mutation::Kind::kPut || mutation.kind == Mutation::Kind::kExpire;
+    Status status = takes_ttl ? CheckTtl(mutation.ttl) : CheckNoTtl(mutation.ttl);
     if (!status.ok()) return status;
   }
   return CheckNoTtl(options.ttl);

@@ -23,6 +23,12 @@ v1::ReadConsistency ConsistencyOf(ReadLevel level) {
                                     : v1::READ_CONSISTENCY_LINEARIZABLE;
 }
 
+v1::Comparison& ComparisonOf(const Condition& condition, v1::Condition& message) {
+  v1::Comparison& comparison = *message.mutable_compare();
+  comparison.set_relation(static_cast<v1::Comparison::Relation>(condition.relation));
+  return comparison;
+}
+
 void Encode(const Condition& condition, v1::Condition& message) {
   message.set_key(condition.key);
   switch (condition.kind) {
@@ -37,6 +43,15 @@ void Encode(const Condition& condition, v1::Condition& message) {
       break;
     case Condition::Kind::kValue:
       message.set_value(condition.value);
+      break;
+    case Condition::Kind::kCompareVersion:
+      ComparisonOf(condition, message).set_version(condition.version);
+      break;
+    case Condition::Kind::kCompareValue:
+      ComparisonOf(condition, message).set_value(condition.value);
+      break;
+    case Condition::Kind::kCompareNumber:
+      ComparisonOf(condition, message).set_number(condition.number);
       break;
   }
 }
@@ -58,6 +73,17 @@ void Encode(const Mutation& mutation, v1::WriteOperation& message) {
     case Mutation::Kind::kAppend:
       message.mutable_append()->set_key(mutation.key);
       message.mutable_append()->set_value(mutation.value);
+      break;
+    case Mutation::Kind::kGet:
+      message.mutable_get()->set_key(mutation.key);
+      break;
+    case Mutation::Kind::kExpire:
+      message.mutable_expire()->set_key(mutation.key);
+      message.mutable_expire()->set_ttl_ms(TtlOf(mutation.ttl));
+      break;
+    case Mutation::Kind::kSetValue:
+      message.mutable_set_value()->set_key(mutation.key);
+      message.mutable_set_value()->set_value(mutation.value);
       break;
   }
 }

@@ -71,11 +71,12 @@ CasResult DecodeInto(v1::CompareAndSwapResponse& response) {
 }
 
 template <typename Results>
-std::vector<MutationResult> DecodeResults(const Results& messages) {
+std::vector<MutationResult> DecodeResults(Results& messages) {
   std::vector<MutationResult> results;
   results.reserve(static_cast<size_t>(messages.size()));
-  for (const v1::WriteResult& message : messages) {
+  for (v1::WriteResult& message : messages) {
     results.push_back({message.version(), message.number(), message.not_found()});
+    if (message.has_row()) DecodeInto(*message.mutable_row(), results.back().entry.emplace());
   }
   return results;
 }
@@ -91,19 +92,28 @@ Outcome DecodeOutcome(v1::Outcome outcome) {
   }
 }
 
+// Recognizes how earlier releases refuse what they cannot read. Returns null for any other message.
+const char* FeatureThatNodeLacks(const std::string& message) {
+  // Only a write with a time to live names that keyspace (EncodeBatch).
+  if (message.starts_with("there is no keyspace \"default\"")) return "times to live";
+  if (message == "the condition expects nothing: set absent, exists, version or value") {
+    return "ordered comparisons";
+  }
+  if (message == "an operation that this server does not know") return "this operation";
+  return nullptr;
+}
+
 ServerError DecodeInto(v1::Error& message) {
   ServerError error;
   error.code = static_cast<StatusCode>(message.code());
   error.reason = static_cast<Reason>(message.reason());
   error.outcome = DecodeOutcome(message.outcome());
   error.message = std::move(*message.mutable_message());
-  // Only a write with a time to live names that keyspace (EncodeBatch).
-  if (error.message.starts_with("there is no keyspace \"default\"")) {
+  if (const char* feature = FeatureThatNodeLacks(error.message)) {
     error.code = StatusCode::kUnimplemented;
     error.reason = Reason::kUnsupported;
-    error.message =
-        "the node runs a release without times to live; once all nodes run the new release, run "
-        "flotilla cluster upgrade";
+    error.message = std::string("the node runs a release without ") + feature +
+                    "; once all nodes run the new release, run flotilla cluster upgrade";
   }
   if (message.has_failed_operation()) {
     error.message += " (operation " + std::to_string(message.failed_operation()) + ")";
@@ -156,15 +166,17 @@ Reply DecodeReply(v1::PipelineResult& result) {
                                        : std::nullopt})};
     }
     case Case::kBatch:
-      return {id, Result(BatchResult{DecodeResults(result.batch().results())})};
+      return {id, Result(BatchResult{DecodeResults(*result.mutable_batch()->mutable_results())})};
     case Case::kTxn:
-      return {id,
-              Result(TxnResult{result.txn().succeeded(), DecodeResults(result.txn().results())})};
+      return {id, Result(TxnResult{result.txn().succeeded(),
+                                   DecodeResults(*result.mutable_txn()->mutable_results())})};
     case Case::kScan:
       return {id, Result(DecodeInto(*result.mutable_scan()))};
     case Case::kOpenSession:
       return {id, Result(OpenSessionResult{
                       std::move(*result.mutable_open_session()->mutable_session_token())})};
+    case Case::kCompareAndDelete:
+    case Case::kExpire:
     case Case::kCloseSession:
     case Case::kKeepSessionAlive:
     case Case::RESULT_NOT_SET:

@@ -35,6 +35,15 @@ bool Matches(const Condition& condition, const std::optional<DataRow>& row) {
       return condition.version == (row.has_value() ? row->version : 0);
     case Condition::Kind::kValue:
       return row.has_value() && !row->is_hash && row->value == condition.value;
+    case Condition::Kind::kCompareVersion:
+      return Relates<uint64_t>(row ? row->version : 0, condition.relation, condition.version);
+    case Condition::Kind::kCompareValue:
+      return row.has_value() && !row->is_hash &&
+             Relates<std::string_view>(row->value, condition.relation, condition.value);
+    case Condition::Kind::kCompareNumber: {
+      const std::optional<int64_t> number = row ? ParseDecimal(row->plain_value()) : 0;
+      return number.has_value() && Relates(*number, condition.relation, condition.number);
+    }
   }
   return false;
 }
@@ -79,8 +88,7 @@ class DataOperations {
     if (before->value.size() + append.value.size() > scope_.limits.max_value_bytes) {
       return Failure(ResultCode::kTooLarge);
     }
-    lengthened_bytes_ += before->value.size();
-    if (lengthened_bytes_ > EntryBudget::kMaxLengthenedBytes) return Failure(ResultCode::kTooLarge);
+    if (!MayRewrite(before->value)) return Failure(ResultCode::kTooLarge);
     std::string value;
     value.reserve(before->value.size() + append.value.size());
     value.append(before->value).append(append.value);
@@ -92,11 +100,43 @@ class DataOperations {
     if (Matches(cas.condition, before)) {
       return Write(cas.condition.key, cas.value, before, scope_.ExpiryAfter(cas.ttl_ms));
     }
-    CommandResult result = Failure(ResultCode::kCompareFailed);
-    if (before.has_value()) {
-      result.version = before->version;
-      result.value = before->plain_value();
-    }
+    return Mismatch(before);
+  }
+
+  absl::StatusOr<CommandResult> Run(const CompareAndDelete& del) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> before, FindAndPay(del.condition.key));
+    if (!Matches(del.condition, before)) return Mismatch(before);
+    if (!before.has_value()) return CommandResult();
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t version, keys_.Delete(del.condition.key));
+    return CommandResult{.version = version};
+  }
+
+  absl::StatusOr<CommandResult> Run(const Expire& expire) {
+    FLOTILLA_ASSIGN_OR_RETURN(std::optional<DataRow> row, FindAndPay(expire.key));
+    if (!row.has_value()) return Failure(ResultCode::kNotFound);
+    if (!MayRewrite(row->value)) return Failure(ResultCode::kTooLarge);
+    row->expiry = scope_.ExpiryAfter(expire.ttl_ms);
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t version, keys_.Write(expire.key, *row));
+    return CommandResult{.version = version};
+  }
+
+  absl::StatusOr<CommandResult> Run(const SetValue& set) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> before, FindAndPay(set.key));
+    return Write(set.key, set.value, before, before ? before->expiry : Expiry());
+  }
+
+  absl::StatusOr<CommandResult> Run(const ReadKey& read) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> row, FindAndPay(read.key));
+    if (!row.has_value()) return Failure(ResultCode::kNotFound);
+    returned_bytes_ += read.key.size() + row->plain_value().size();
+    if (returned_bytes_ > scope_.limits.max_command_bytes) return Failure(ResultCode::kTooLarge);
+    CommandResult result{.version = row->version};
+    result.rows.push_back({.key = read.key,
+                           .value = std::string(row->plain_value()),
+                           .version = row->version,
+                           .created_version = row->created_version,
+                           .expire_unix_ms = row->expiry.unix_ms,
+                           .is_hash = row->is_hash});
     return result;
   }
 
@@ -152,6 +192,21 @@ class DataOperations {
  private:
   static CommandResult Failure(ResultCode code) { return {.code = code}; }
 
+  static CommandResult Mismatch(const std::optional<DataRow>& current) {
+    CommandResult result = Failure(ResultCode::kCompareFailed);
+    if (current.has_value()) {
+      result.version = current->version;
+      result.value = current->plain_value();
+    }
+    return result;
+  }
+
+  // Counts a stored value that is written again although the command does not carry it.
+  bool MayRewrite(std::string_view value) {
+    rewritten_bytes_ += value.size();
+    return rewritten_bytes_ <= EntryBudget::kMaxRewrittenBytes;
+  }
+
   // Finds the key at the expense of the entry's budget.
   absl::StatusOr<std::optional<DataRow>> FindAndPay(std::string_view key) {
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> row, keys_.Find(key));
@@ -178,7 +233,7 @@ class DataOperations {
     for (const SimpleOperation& operation : operations) {
       FLOTILLA_ASSIGN_OR_RETURN(CommandResult one, std::visit(run, operation));
       scope_.budget.Spend(std::exchange(inner.deleted_bytes_, 0));
-      // A delete that finds nothing has done what it was asked for.
+      // An absent key does not fail the operations that only report it.
       if (one.code != ResultCode::kOk && one.code != ResultCode::kNotFound) {
         CommandResult failure = Failure(one.code);
         failure.failed_operation = static_cast<uint32_t>(all.nested.size());
@@ -193,9 +248,10 @@ class DataOperations {
 
   const CommandScope& scope_;
   KeyRows keys_;
-  // Of the values that this command has deleted, or made longer.
+  // Of the values that this command has deleted, written again, or returned.
   uint64_t deleted_bytes_ = 0;
-  uint64_t lengthened_bytes_ = 0;
+  uint64_t rewritten_bytes_ = 0;
+  uint64_t returned_bytes_ = 0;
 };
 
 }  // namespace

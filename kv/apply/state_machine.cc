@@ -80,6 +80,7 @@ class KvStateMachine final : public StateMachine {
                                              Scope scope);
   absl::StatusOr<CommandResult> ApplyInSession(const Command& command, Role role, uint32_t position,
                                                Scope scope);
+  ResultCode WhyUnknown(const SessionToken& session) const;
   bool Owns(const Command& command) const;
   CommandScope ScopeOf(uint32_t keyspace, uint64_t& revision, Scope scope);
   absl::StatusOr<CommandResult> ApplyToKeys(const Command& command, Scope scope);
@@ -243,6 +244,9 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyCommand(const Command& comman
     return CommandResult{.code = ResultCode::kShardChanging};
   }
   if (command.identity.session.has_value()) return ApplyInSession(command, role, position, scope);
+  if (role == Role::kOpenSession && FirstKeyOf(command) != nullptr && !Owns(command)) {
+    return CommandResult{.code = ResultCode::kWrongShard};
+  }
   if (role != Role::kData) return ApplyToShard(command.operation, {scope, position});
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   if (!Owns(command)) return CommandResult{.code = ResultCode::kWrongShard};
@@ -259,14 +263,7 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
     // Only the key's owner can tell that the session is unknown.
     if (role == Role::kData && !Owns(command))
       return CommandResult{.code = ResultCode::kWrongShard};
-    const bool of_parent = std::any_of(
-        applied_.origins.begin(), applied_.origins.end(), [&](const ShardOrigin& origin) {
-          return origin.parent == identity.session->shard && origin.split < identity.session->index;
-        });
-    // The shards that a restored token names are those of another cluster.
-    const bool is_restored = identity.session->epoch() != applied_.restore.epoch;
-    return CommandResult{.code = of_parent && !is_restored ? ResultCode::kSessionOfParent
-                                                           : ResultCode::kSessionUnknown};
+    return CommandResult{.code = WhyUnknown(*identity.session)};
   }
   if (role == Role::kOnSession) return ApplyToShard(command.operation, {scope, position, session});
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
@@ -289,8 +286,18 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
   return result;
 }
 
+ResultCode KvStateMachine::WhyUnknown(const SessionToken& session) const {
+  // The shards that a restored token names are those of another cluster.
+  const bool is_restored = session.epoch() != applied_.restore.epoch;
+  if (is_restored || session.shard == applied_.descriptor.shard) return ResultCode::kSessionUnknown;
+  const auto origin = std::ranges::find(applied_.origins, session.shard, &ShardOrigin::parent);
+  if (origin == applied_.origins.end()) return ResultCode::kSessionOfOtherShard;
+  return origin->split < session.index ? ResultCode::kSessionOfParent : ResultCode::kSessionUnknown;
+}
+
 bool KvStateMachine::Owns(const Command& command) const {
   if (const auto* range = std::get_if<DeleteRange>(&command.operation)) {
+    if (range->slot.has_value() && !applied_.descriptor.arc.Contains(*range->slot)) return false;
     return range->shard_version == 0 || range->shard_version == applied_.descriptor.version;
   }
   if (applied_.descriptor.arc.IsWholeRing()) return true;

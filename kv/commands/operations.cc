@@ -47,7 +47,9 @@ void Batch::Validate(Validator& check) const {
 }
 
 uint32_t Txn::VersionNeeded() const {
-  return std::max(VersionOfAll(then), VersionOfAll(otherwise));
+  uint32_t version = std::max(VersionOfAll(then), VersionOfAll(otherwise));
+  for (const Condition& one : conditions) version = std::max(version, one.VersionNeeded());
+  return version;
 }
 
 void Txn::ListKeys(KeyVisitor use) const {

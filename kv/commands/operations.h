@@ -4,12 +4,14 @@
 #define FLOTILLA_KV_COMMANDS_OPERATIONS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
 
 #include "base/ids.h"
+#include "kv/commands/condition.h"
 #include "kv/commands/definition.h"
 #include "kv/commands/redis_call.h"
 #include "kv/commands/restore_page.h"
@@ -55,22 +57,6 @@ struct Delete {
   void Validate(Validator&) const {}
 };
 
-// What a key must be like for a conditional write to happen.
-struct Condition {
-  enum class Kind : uint8_t { kAbsent = 1, kExists = 2, kVersion = 3, kValue = 4 };
-  Kind kind = Kind::kAbsent;
-  std::string key;
-  uint64_t version = 0;  // kVersion
-  std::string value;     // kValue
-
-  static void Fields(auto& self, auto& codec) {
-    codec(self.kind, self.key);
-    codec.Require(self.kind >= Kind::kAbsent && self.kind <= Kind::kValue);
-    if (self.kind == Kind::kVersion) codec(self.version);
-    if (self.kind == Kind::kValue) codec(self.value);
-  }
-};
-
 struct CompareAndSwap {
   Condition condition;
   std::string value;
@@ -82,6 +68,8 @@ struct CompareAndSwap {
   static constexpr Tag kExpiring{.number = 17, .since = 2};
   static constexpr Tag kTags[] = {kPlain, kExpiring};
   Tag tag() const { return ttl_ms == 0 ? kPlain : kExpiring; }
+  static constexpr uint32_t kNewestVersion = Condition::kNewestVersion;
+  uint32_t VersionNeeded() const { return condition.VersionNeeded(); }
   static void Fields(auto& self, auto& codec) {
     codec(self.condition, self.value);
     if (codec.Has(kExpiring)) codec(self.ttl_ms);
@@ -93,6 +81,61 @@ struct CompareAndSwap {
     check.TimeToLive(ttl_ms);
     check.Value(value);
   }
+};
+
+struct CompareAndDelete {
+  Condition condition;
+
+  static constexpr std::string_view kName = "compare_and_delete";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 22, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.condition); }
+  void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, condition.key}); }
+  bool Grows() const { return false; }
+  void Validate(Validator& check) const { check.Value(condition.value); }
+};
+
+// Sets the TTL of an existing key, which keeps its value or its fields and gets a new version.
+struct Expire {
+  std::string key;
+  uint64_t ttl_ms = 0;  // as in Put
+
+  static constexpr std::string_view kName = "expire";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 23, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.key, self.ttl_ms); }
+  void ListKeys(KeyVisitor use) const { use({Access::kWrite, key}); }
+  // The engine writes the whole row again.
+  bool Grows() const { return true; }
+  void Validate(Validator& check) const { check.TimeToLive(ttl_ms); }
+};
+
+// A put that keeps the key's TTL. It exists only within a Batch or Txn.
+struct SetValue {
+  std::string key;
+  std::string value;
+
+  static constexpr std::string_view kName = "set_value";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 24, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.key, self.value); }
+  void ListKeys(KeyVisitor use) const { use({Access::kWrite, key}); }
+  bool Grows() const { return true; }
+  void Validate(Validator& check) const { check.Value(value); }
+};
+
+// A read within a Batch or Txn. The rows that one command reads may have Limits::max_command_bytes
+// together, because its session stores them.
+struct ReadKey {
+  std::string key;
+
+  static constexpr std::string_view kName = "read_key";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 25, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.key); }
+  void ListKeys(KeyVisitor use) const { use({Access::kRead, key}); }
+  bool Grows() const { return false; }
+  void Validate(Validator&) const {}
 };
 
 // Adds to a signed 64-bit number in decimal text, as Redis INCR does. A missing key counts as 0.
@@ -132,12 +175,21 @@ struct DeleteRange {
   // The descriptor's version by which the caller divided its range; 0: any. At another version the
   // shard answers kWrongShard, or the caller would believe that a neighbour's keys are gone.
   uint64_t shard_version = 0;
+  // Addresses the command to the owner of this slot; any other shard answers kWrongShard. The
+  // result's arc tells which slots the page has covered.
+  std::optional<sharding::Slot> slot;
 
   static constexpr std::string_view kName = "delete_range";
   static constexpr Role kRole = Role::kData;
-  static constexpr Tag kTags[] = {{.number = 6, .since = 1}};
+  static constexpr Tag kPlain{.number = 6, .since = 1};
+  static constexpr Tag kWithSlot{.number = 26, .since = 3};
+  static constexpr Tag kTags[] = {kPlain, kWithSlot};
+  Tag tag() const { return slot.has_value() ? kWithSlot : kPlain; }
   static void Fields(auto& self, auto& codec) {
     codec(self.from, self.to, self.limit, self.shard_version);
+    if (codec.Has(kWithSlot)) codec.Flags(self.slot);
+    if (self.slot.has_value()) codec(*self.slot);
+    codec.Require(codec.Has(kWithSlot) == self.slot.has_value());
   }
   // It reads, because its result names a key.
   void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, from, &to}); }
@@ -149,7 +201,7 @@ struct DeleteRange {
 };
 
 // What a Batch or a Txn can contain.
-using SimpleOperation = OperationVariant<Put, Delete, Increment, Append>;
+using SimpleOperation = OperationVariant<Put, Delete, Increment, Append, Expire, SetValue, ReadKey>;
 
 // Runs its operations in order, all or none.
 struct Batch {
@@ -187,11 +239,24 @@ struct Txn {
 
 // Registers a session. Its token names the shard, the entry and the position of this command.
 struct OpenSession {
+  // Addresses the command to the owner of this key; any other shard answers kWrongShard. Empty: the
+  // request names its shard. The key is not used otherwise, so it needs no permission.
+  std::string key;
+
   static constexpr std::string_view kName = "open_session";
   static constexpr Role kRole = Role::kOpenSession;
-  static constexpr Tag kTags[] = {{.number = 9, .since = 1}};
-  static void Fields(auto&, auto&) {}
-  void Validate(Validator&) const {}
+  static constexpr Tag kPlain{.number = 9, .since = 1};
+  static constexpr Tag kWithKey{.number = 27, .since = 3};
+  static constexpr Tag kTags[] = {kPlain, kWithKey};
+  Tag tag() const { return key.empty() ? kPlain : kWithKey; }
+  static void Fields(auto& self, auto& codec) {
+    if (codec.Has(kWithKey)) codec(self.key);
+    codec.Require(codec.Has(kWithKey) != self.key.empty());
+  }
+  const std::string* FirstKey() const { return key.empty() ? nullptr : &key; }
+  void Validate(Validator& check) const {
+    if (!key.empty()) check.Key(key);
+  }
 };
 
 // Forgets the session. Its later writes are refused.
@@ -286,7 +351,7 @@ struct DigestPage {
 using Operation =
     OperationVariant<Put, Delete, CompareAndSwap, Increment, Append, DeleteRange, Batch, Txn,
                      OpenSession, CloseSession, KeepAlive, SplitShard, CallOffSplit, SweepShard,
-                     Reap, redis::Call, DigestPage, RestorePage>;
+                     Reap, redis::Call, DigestPage, RestorePage, CompareAndDelete, Expire>;
 
 }  // namespace flotilla::kv
 

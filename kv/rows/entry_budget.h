@@ -19,8 +19,8 @@ class EntryBudget {
  public:
   // A command starts only while less than this is spent, so the last one may exceed it.
   static constexpr uint64_t kMaxBytes = 32 << 20;
-  // Limits the total size of the values that one Batch or Txn appends to.
-  static constexpr uint64_t kMaxLengthenedBytes = 32 << 20;
+  // Limits the total size of the values that one Batch or Txn appends to or gives a new TTL.
+  static constexpr uint64_t kMaxRewrittenBytes = 32 << 20;
 
   void Begin() { spent_ = 0; }
   void Spend(uint64_t bytes) { spent_ += bytes; }
@@ -31,6 +31,7 @@ class EntryBudget {
     // Only a Redis reply is longer than the flat charge for a result.
     for (const CommandResult& one : answer.nested) {
       if (one.value.has_value() && one.value->size() > kBytesPerResult) Spend(one.value->size());
+      for (const Row& row : one.rows) Spend(row.key.size() + row.value.size());
     }
   }
   // A page of a delete-range walks over the rows that earlier ones of the same entry deleted.

@@ -182,6 +182,11 @@ WriteReply ToReply(kv::CommandResult result) {
       reply.error = Make(absl::StatusCode::kFailedPrecondition, Reason::kSessionUnknown,
                          "the session expired, was closed or was never opened");
       break;
+    case kv::ResultCode::kSessionOfOtherShard:
+      reply.error = Make(absl::StatusCode::kFailedPrecondition, Reason::kSessionUnknown,
+                         "the session belongs to another shard; open a session for this key by "
+                         "setting `key` in OpenSession");
+      break;
     case kv::ResultCode::kSessionOfParent:
       reply.error = Make(absl::StatusCode::kFailedPrecondition, Reason::kSessionOfParent,
                          "the session was opened with a parent of this shard, after the split");

@@ -69,15 +69,16 @@ Failure FailureOf(kv::ResultCode code) {
               "the value is not a decimal signed 64-bit integer"};
     case kv::ResultCode::kOverflow:
       return {Code::kOutOfRange, v1::REASON_NUMBER_OVERFLOW, v1::OUTCOME_NOT_APPLIED,
-              "the number would leave 64 bits"};
+              "the result does not fit a signed 64-bit integer"};
     case kv::ResultCode::kTooLarge:
       return {Code::kFailedPrecondition, v1::REASON_VALUE_TOO_LARGE, v1::OUTCOME_NOT_APPLIED,
-              "the value would become longer than max-value-size allows, which was fixed when "
-              "the cluster was founded"};
+              "the value would exceed max-value-size, or the transaction reads or rewrites too "
+              "many bytes; docs/limitations.md lists the limits"};
     case kv::ResultCode::kWrongType:
       return {Code::kInvalidArgument, v1::REASON_INVALID_REQUEST, v1::OUTCOME_NOT_APPLIED,
               "the key holds a Redis hash"};
     case kv::ResultCode::kSessionUnknown:
+    case kv::ResultCode::kSessionOfOtherShard:
       return {Code::kFailedPrecondition, v1::REASON_SESSION_UNKNOWN, v1::OUTCOME_NOT_APPLIED,
               "the session expired, was closed, or never existed; open another"};
     case kv::ResultCode::kSequenceForgotten:
@@ -92,7 +93,7 @@ Failure FailureOf(kv::ResultCode code) {
     case kv::ResultCode::kInvalid:
       return {Code::kInvalidArgument, v1::REASON_INVALID_REQUEST, v1::OUTCOME_NOT_APPLIED,
               "the shard refused the command as invalid; its limits are the max-key-size, "
-              "max-value-size and max-command-size that the cluster was founded with"};
+              "max-value-size and max-command-size that the cluster was bootstrapped with"};
     case kv::ResultCode::kEntryFull:
       return {Code::kResourceExhausted, v1::REASON_OVERLOADED, v1::OUTCOME_NOT_APPLIED,
               "too many large values are read or written at once; try again"};

@@ -42,6 +42,31 @@ constexpr kv::ResultCode kAlsoSucceeds = kv::ResultCode::kOk;
 
 // --- Parts of several messages. -----------------------------------------------------------------
 
+absl::Status DecodeComparison(v1::Comparison& comparison, kv::Condition& decoded) {
+  if (comparison.relation() == v1::Comparison::RELATION_UNSPECIFIED ||
+      !v1::Comparison::Relation_IsValid(comparison.relation())) {
+    return absl::InvalidArgumentError("the comparison has no valid `relation`");
+  }
+  decoded.relation = static_cast<kv::Relation>(comparison.relation());
+  switch (comparison.operand_case()) {
+    case v1::Comparison::kVersion:
+      decoded.kind = kv::Condition::Kind::kCompareVersion;
+      decoded.version = comparison.version();
+      return absl::OkStatus();
+    case v1::Comparison::kValue:
+      decoded.kind = kv::Condition::Kind::kCompareValue;
+      decoded.value = std::move(*comparison.mutable_value());
+      return absl::OkStatus();
+    case v1::Comparison::kNumber:
+      decoded.kind = kv::Condition::Kind::kCompareNumber;
+      decoded.number = comparison.number();
+      return absl::OkStatus();
+    case v1::Comparison::OPERAND_NOT_SET:
+      break;
+  }
+  return absl::InvalidArgumentError("the comparison has no operand: set version, value or number");
+}
+
 absl::StatusOr<kv::Condition> DecodeCondition(v1::Condition& condition) {
   kv::Condition decoded;
   decoded.key = std::move(*condition.mutable_key());
@@ -62,11 +87,14 @@ absl::StatusOr<kv::Condition> DecodeCondition(v1::Condition& condition) {
       decoded.kind = kv::Condition::Kind::kValue;
       decoded.value = std::move(*condition.mutable_value());
       return decoded;
+    case v1::Condition::kCompare:
+      FLOTILLA_RETURN_IF_ERROR(DecodeComparison(*condition.mutable_compare(), decoded));
+      return decoded;
     case v1::Condition::EXPECTED_NOT_SET:
       break;
   }
   return absl::InvalidArgumentError(
-      "the condition expects nothing: set absent, exists, version or value");
+      "the condition expects nothing: set absent, exists, version, value or compare");
 }
 
 absl::StatusOr<kv::SimpleOperation> DecodeWriteOperation(v1::WriteOperation& operation) {
@@ -83,6 +111,15 @@ absl::StatusOr<kv::SimpleOperation> DecodeWriteOperation(v1::WriteOperation& ope
     case v1::WriteOperation::kAppend: {
       v1::WriteOperation::Append& append = *operation.mutable_append();
       return kv::Append{std::move(*append.mutable_key()), std::move(*append.mutable_value())};
+    }
+    case v1::WriteOperation::kGet:
+      return kv::ReadKey{std::move(*operation.mutable_get()->mutable_key())};
+    case v1::WriteOperation::kExpire:
+      return kv::Expire{std::move(*operation.mutable_expire()->mutable_key()),
+                        operation.expire().ttl_ms()};
+    case v1::WriteOperation::kSetValue: {
+      v1::WriteOperation::SetValue& set = *operation.mutable_set_value();
+      return kv::SetValue{std::move(*set.mutable_key()), std::move(*set.mutable_value())};
     }
     case v1::WriteOperation::OPERATION_NOT_SET:
       break;
@@ -127,17 +164,6 @@ Response* Written(const kv::CommandResult& result, Response* response) {
   return response;
 }
 
-template <typename Response>
-void EncodeNested(const kv::CommandResult& result, Response* response) {
-  response->set_replayed(result.replayed);
-  for (const kv::CommandResult& nested : result.nested) {
-    v1::WriteResult* one = response->add_results();
-    one->set_version(nested.version);
-    one->set_number(NumberOf(nested).value_or(0));
-    one->set_not_found(nested.code == kv::ResultCode::kNotFound);
-  }
-}
-
 void EncodeRow(kv::Row row, v1::KeyValue* out) {
   out->set_key(std::move(row.key));
   out->set_value(std::move(row.value));
@@ -145,6 +171,26 @@ void EncodeRow(kv::Row row, v1::KeyValue* out) {
   out->set_created_version(row.created_version);
   out->set_expire_time_ms(row.expire_unix_ms);
   out->set_is_hash(row.is_hash);
+}
+
+template <typename Response>
+void EncodeNested(kv::CommandResult& result, Response* response) {
+  response->set_replayed(result.replayed);
+  for (kv::CommandResult& nested : result.nested) {
+    v1::WriteResult* one = response->add_results();
+    one->set_version(nested.version);
+    one->set_number(NumberOf(nested).value_or(0));
+    one->set_not_found(nested.code == kv::ResultCode::kNotFound);
+    if (!nested.rows.empty()) EncodeRow(std::move(nested.rows.front()), one->mutable_row());
+  }
+}
+
+template <typename Response>
+void EncodeCompared(kv::CommandResult& result, Response* response) {
+  Written(result, response)->set_succeeded(result.code == kv::ResultCode::kOk);
+  if (!response->succeeded() && result.value.has_value()) {
+    response->set_current_value(*std::move(result.value));
+  }
 }
 
 void EncodeState(const node::ReadReply& reply, v1::ReadState* out) {
@@ -254,11 +300,27 @@ absl::StatusOr<kv::CompareAndSwap> FromProto(v1::CompareAndSwapRequest& request,
 template <>
 constexpr kv::ResultCode kAlsoSucceeds<kv::CompareAndSwap> = kv::ResultCode::kCompareFailed;
 void ToProto(Applied<kv::CompareAndSwap> cas, v1::PipelineResult* out) {
-  v1::CompareAndSwapResponse* const response = Written(cas.result, out->mutable_compare_and_swap());
-  response->set_succeeded(cas.result.code == kv::ResultCode::kOk);
-  if (!response->succeeded() && cas.result.value.has_value()) {
-    response->set_current_value(*std::move(cas.result.value));
-  }
+  EncodeCompared(cas.result, out->mutable_compare_and_swap());
+}
+
+absl::StatusOr<kv::CompareAndDelete> FromProto(v1::CompareAndDeleteRequest& request, Decoding&) {
+  FLOTILLA_ASSIGN_OR_RETURN(kv::Condition condition, DecodeCondition(*request.mutable_condition()));
+  return kv::CompareAndDelete{std::move(condition)};
+}
+template <>
+constexpr kv::ResultCode kAlsoSucceeds<kv::CompareAndDelete> = kv::ResultCode::kCompareFailed;
+void ToProto(Applied<kv::CompareAndDelete> del, v1::PipelineResult* out) {
+  EncodeCompared(del.result, out->mutable_compare_and_delete());
+}
+
+absl::StatusOr<kv::Expire> FromProto(v1::ExpireRequest& request, Decoding&) {
+  return kv::Expire{std::move(*request.mutable_key()), request.ttl_ms()};
+}
+template <>
+constexpr kv::ResultCode kAlsoSucceeds<kv::Expire> = kv::ResultCode::kNotFound;
+void ToProto(Applied<kv::Expire> expire, v1::PipelineResult* out) {
+  Written(expire.result, out->mutable_expire())
+      ->set_found(expire.result.code == kv::ResultCode::kOk);
 }
 
 absl::StatusOr<kv::Increment> FromProto(v1::IncrementRequest& request, Decoding&) {
@@ -328,8 +390,8 @@ void ToProto(Applied<kv::Txn> txn, v1::PipelineResult* out) {
   out->mutable_txn()->set_succeeded(txn.result.conditions_held);
 }
 
-absl::StatusOr<kv::OpenSession> FromProto(v1::OpenSessionRequest&, Decoding&) {
-  return kv::OpenSession{};
+absl::StatusOr<kv::OpenSession> FromProto(v1::OpenSessionRequest& request, Decoding&) {
+  return kv::OpenSession{std::move(*request.mutable_key())};
 }
 void ToProto(Applied<kv::OpenSession> open, v1::PipelineResult* out) {
   out->mutable_open_session()->set_session_token(std::move(open.result.session_token));
@@ -427,6 +489,10 @@ DecodedOperation DecodeOperation(v1::PipelineOperation& operation, const kv::Lim
       return DecodeRequest(operation.mutable_delete_(), limits);
     case Case::kCompareAndSwap:
       return DecodeRequest(operation.mutable_compare_and_swap(), limits);
+    case Case::kCompareAndDelete:
+      return DecodeRequest(operation.mutable_compare_and_delete(), limits);
+    case Case::kExpire:
+      return DecodeRequest(operation.mutable_expire(), limits);
     case Case::kIncrement:
       return DecodeRequest(operation.mutable_increment(), limits);
     case Case::kAppend:

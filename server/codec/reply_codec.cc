@@ -29,6 +29,7 @@ void EncodeWrite(const AnswerContext& answer, node::WriteReply& reply, v1::Pipel
 size_t ByteSizeOf(const kv::CommandResult& result) {
   size_t bytes = result.next_key.size() + (result.value.has_value() ? result.value->size() : 0);
   for (const kv::CommandResult& nested : result.nested) bytes += 16 + ByteSizeOf(nested);
+  for (const kv::Row& row : result.rows) bytes += 24 + row.key.size() + row.value.size();
   return bytes;
 }
 

@@ -5,7 +5,8 @@
 // every slot, and so it follows shards that split or move meanwhile.
 //
 // A subclass keeps track of the covered slots (sharding::ArcCover does that in the simple case) and
-// sends the requests. PagedScan asks all shards at once, and KeyWalk one after the other.
+// sends the requests. PagedScan and range deletions ask all shards at once, and KeyWalk asks one
+// after the other.
 #ifndef FLOTILLA_SERVER_GATEWAY_ARC_FAN_OUT_H_
 #define FLOTILLA_SERVER_GATEWAY_ARC_FAN_OUT_H_
 

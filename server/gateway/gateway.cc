@@ -9,6 +9,7 @@
 #include "kv/read.h"
 #include "node/api/errors.h"
 #include "server/codec/reply_codec.h"
+#include "server/gateway/range_deletion.h"
 
 namespace flotilla::server {
 namespace {
@@ -28,6 +29,14 @@ node::Error TooLarge(size_t bytes, size_t limit) {
 bool HadNoEffect(const ClientAnswer& answer) {
   const auto* write = std::get_if<node::WriteReply>(&answer.reply);
   return write == nullptr || write->result.code != kv::ResultCode::kOk;
+}
+
+// A small transaction can read megabytes, so its answer is dropped as a read's is. A retry in the
+// session gets the stored answer.
+bool HoldsRows(const ClientAnswer& answer) {
+  const auto* write = std::get_if<node::WriteReply>(&answer.reply);
+  return write != nullptr && std::ranges::any_of(write->result.nested,
+                                                 [](const auto& one) { return !one.rows.empty(); });
 }
 
 void Replace(ClientAnswer& answer, node::Error error) {
@@ -104,6 +113,9 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
   auto done = [this, context, request = std::move(request), sink](auto reply) {
     Finish({context, std::move(reply)}, request, *sink);
   };
+  if (context.kind == kKindOf<kv::DeleteRange> && write != nullptr) {
+    return DeleteRangePage(node_, std::move(*write), std::move(done));
+  }
   if (write != nullptr) return node_.Write(std::move(*write), std::move(done));
   node_.Read(std::move(*read), std::move(done));
 }
@@ -147,7 +159,8 @@ void Gateway::EnforceSizeLimits(ClientAnswer& answer, const AnswerAccount& accou
   answer.bytes = EstimateBytes(answer);
   if (answer.bytes > options_.max_answer_bytes) {
     Replace(answer, TooLarge(answer.bytes, options_.max_answer_bytes));
-  } else if (answer.bytes > std::max(kSmall, account.room()) && HadNoEffect(answer)) {
+  } else if (answer.bytes > std::max(kSmall, account.room()) &&
+             (HadNoEffect(answer) || HoldsRows(answer))) {
     Replace(answer, node::Overloaded("too many bytes of answers wait to be read"));
   }
 }

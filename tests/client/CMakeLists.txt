@@ -17,6 +17,7 @@ flotilla_test(client
     future_test.cc
     kv_client_contract.cc
     kv_client_contract.h
+    kv_client_contract_conditions.cc
     status_test.cc
     virtual_time.cc
     virtual_time.h
@@ -37,6 +38,7 @@ flotilla_test(client_grpc
     fake_server.h
     kv_client_contract.cc
     kv_client_contract.h
+    kv_client_contract_conditions.cc
     kv_client_contract_test.cc
   DEPS
     flotilla::client

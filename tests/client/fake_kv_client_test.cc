@@ -38,9 +38,34 @@ TEST(FakeKvClient, TheKeysOfTheManualsExampleExpire) {
   auto put = client.Put("visit/7", "Ada", {.ttl = 30min});
   auto lock = client.CompareAndSwap(flotilla::Condition::Absent("lock"), "me", {.ttl = 10s});
   auto batch = client.Batch({flotilla::Mutation::Put("{u7}code", "4711", 5min)});
-  ASSERT_TRUE(put.ok() && lock.ok() && batch.ok());
-  client.AdvanceTime(6min);
+  auto renewal = client.Expire("visit/7", 1h);
+  ASSERT_TRUE(put.ok() && lock.ok() && batch.ok() && renewal.ok());
+  client.AdvanceTime(59min);
   EXPECT_EQ(*client.Count(KeyRange::All()), 1);
+}
+
+TEST(FakeKvClient, TheManualsTransactionReturnsTheStockThatIsTooLow) {
+  testing::FakeKvClient client;
+  ASSERT_TRUE(client.Put("{hat}stock", "2").ok() && client.Put("lock", "me").ok());
+  using flotilla::Condition, flotilla::Mutation, flotilla::Relation;
+  auto sale = client.Txn(flotilla::Transaction()
+                             .If(Condition::Number("{hat}stock", Relation::kGreaterOrEqual, 3))
+                             .Then(Mutation::Increment("{hat}stock", -3))
+                             .Then(Mutation::Get("{hat}price"))
+                             .ElseGetCurrent());
+  auto unlock = client.CompareAndDelete(Condition::ValueIs("lock", "me"));
+  EXPECT_FALSE(sale->conditions_held);
+  EXPECT_EQ(sale->results.at(0).entry.value_or(Entry()).value, "2");
+  EXPECT_TRUE(unlock->condition_held);
+}
+
+TEST(FakeKvClient, TheManualsUpdateAppendsAName) {
+  testing::FakeKvClient client;
+  ASSERT_TRUE(client.Put("crew", "Ada").ok());
+  auto updated = client.Update("crew", [](const std::optional<flotilla::Entry>& crew) {
+    return crew.has_value() ? crew->value + ",Grace" : "Grace";
+  });
+  EXPECT_EQ(updated->value, "Ada,Grace");
 }
 
 }  // namespace

@@ -43,6 +43,12 @@ Mutation MutationOf(const v1::WriteOperation& message) {
   if (message.has_append()) {
     return Mutation::Append(message.append().key(), message.append().value());
   }
+  if (message.has_get()) return Mutation::Get(message.get().key());
+  if (message.has_expire())
+    return Mutation::Expire(message.expire().key(), TtlOf(message.expire()));
+  if (message.has_set_value()) {
+    return Mutation::SetValue(message.set_value().key(), message.set_value().value());
+  }
   return Mutation::Increment(message.increment().key(), message.increment().delta());
 }
 
@@ -54,6 +60,14 @@ Condition ConditionOf(const v1::Condition& message) {
       return Condition::VersionIs(message.key(), message.version());
     case v1::Condition::kValue:
       return Condition::ValueIs(message.key(), message.value());
+    case v1::Condition::kCompare: {
+      const v1::Comparison& compare = message.compare();
+      const auto relation = static_cast<Relation>(compare.relation());
+      if (compare.has_version())
+        return Condition::Version(message.key(), relation, compare.version());
+      if (compare.has_value()) return Condition::Value(message.key(), relation, compare.value());
+      return Condition::Number(message.key(), relation, compare.number());
+    }
     default:
       return Condition::Exists(message.key());
   }
@@ -66,6 +80,7 @@ void Fill(const std::vector<MutationResult>& results,
     message.set_version(result.version);
     message.set_number(result.number);
     message.set_not_found(result.not_found);
+    if (result.entry.has_value()) Fill(*result.entry, *message.mutable_row());
   }
 }
 

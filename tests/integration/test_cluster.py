@@ -96,9 +96,6 @@ def test_scans_resume_page_by_page_in_both_directions(shared_cluster):
     counted = node.kv.Scan(api.kv.ScanRequest(count_only=True, **whole), timeout=5)
     assert sum(page.count for page in counted) == 50
 
-    with pytest.raises(grpc.RpcError) as refused:
-        node.kv.DeleteRange(api.kv.DeleteRangeRequest(**whole), timeout=5)
-    assert refused.value.code() == grpc.StatusCode.INVALID_ARGUMENT, "it must name a shard"
     counts = collections.Counter(map(shard_of, keys))
     assert max(counts.values()) > 2
     for shard, count in counts.items():

@@ -107,9 +107,10 @@ def test_what_is_refused_for_what_it_is_was_never_applied(shared_cluster: GrpcCl
 
 
 def run_example(nodes: list[grpc.Channel]) -> dict[str, Any]:
-    """Runs the Python of docs/api.md as it stands there; returns what it defines."""
+    """Runs the exactly-once example of docs/api.md as it stands there; returns what it defines."""
     page = (SOURCE / "docs/api.md").read_text()
-    examples = re.findall(r"^```python\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
+    section = page[page.index("## Exactly once"):]
+    examples = re.findall(r"^```python\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
     assert len(examples) == 1
     defined: dict[str, Any] = {"nodes": nodes}
     exec(compile(examples[0], "docs/api.md", "exec"), defined)  # pylint: disable=exec-used

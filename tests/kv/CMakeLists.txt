@@ -1,5 +1,6 @@
 flotilla_test(kv
   SOURCES
+    addressed_commands_test.cc
     codec_test.cc
     definition_test.cc
     digest_test.cc

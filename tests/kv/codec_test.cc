@@ -282,10 +282,36 @@ std::vector<Codec> RestoreCodecs() {
            .folder = "backup/"}};
 }
 
+std::vector<Codec> Version3Codecs() {
+  const auto command = [](std::string name, Operation operation) {
+    return Codec{.name = std::move(name),
+                 .golden = EncodeCommand({.operation = std::move(operation)}),
+                 .recode = Recode<DecodeCommand, EncodeCommand>,
+                 .folder = "operations/"};
+  };
+  using enum Condition::Kind;
+  const Txn txn{
+      .conditions =
+          {{.kind = kCompareVersion, .key = "k", .version = 7, .relation = Relation::kLess},
+           {.kind = kCompareValue, .key = "k", .value = "v", .relation = Relation::kNotEqual},
+           {.kind = kCompareNumber, .key = "k", .number = -3, .relation = Relation::kGreater}},
+      .then = {Expire{"k", 5}, SetValue{"k", "v"}},
+      .otherwise = {ReadKey{"k"}}};
+  return {command("comparisons", txn),
+          command("compare_and_delete", CompareAndDelete{{.kind = kExists, .key = "k"}}),
+          command("range_at_slot", DeleteRange{"a", "b", 9, 0, sharding::Slot{258}}),
+          command("session_for_key", OpenSession{"k"}),
+          {.name = "result_with_row",
+           .golden = EncodeResult({.nested = {{.version = 9, .rows = {Row{"k", "v", 9, 8, 6}}}}}),
+           .recode = Recode<DecodeResult, EncodeResult>,
+           .folder = "operations/"}};
+}
+
 std::vector<Codec> AllCodecs() {
   std::vector<Codec> all = PlainCodecs();
   for (Codec& codec : ExpiryAndRedisCodecs()) all.push_back(std::move(codec));
   for (Codec& codec : RestoreCodecs()) all.push_back(std::move(codec));
+  for (Codec& codec : Version3Codecs()) all.push_back(std::move(codec));
   return all;
 }
 

@@ -147,9 +147,9 @@ TEST(EntryBudget, OneBatchMayLengthenOnlySoMuch) {
   const Outcome refused = ApplyOne(shard, {{.operation = batch}});
   const CommandResult& result = refused.results.front().results.front();
   EXPECT_EQ(result.code, ResultCode::kTooLarge);
-  EXPECT_EQ(result.failed_operation, EntryBudget::kMaxLengthenedBytes / kLarge);
+  EXPECT_EQ(result.failed_operation, EntryBudget::kMaxRewrittenBytes / kLarge);
   EXPECT_LE(refused.batch.bytes(), 1000);
-  batch.operations.resize(EntryBudget::kMaxLengthenedBytes / kLarge);
+  batch.operations.resize(EntryBudget::kMaxRewrittenBytes / kLarge);
   EXPECT_EQ(ApplyOne(shard, {{.operation = batch}}).Count(ResultCode::kOk), 1);
 }
 

@@ -56,8 +56,9 @@ CommandResult Model::Apply(const Command& command, const SessionToken& here) {
   if (session == sessions_.end()) {
     const bool about_session = std::holds_alternative<KeepAlive>(command.operation) ||
                                std::holds_alternative<CloseSession>(command.operation);
-    return Code(about_session || Owns(command) ? ResultCode::kSessionUnknown
-                                               : ResultCode::kWrongShard);
+    if (!about_session && !Owns(command)) return Code(ResultCode::kWrongShard);
+    return Code(command.identity.session->shard == here.shard ? ResultCode::kSessionUnknown
+                                                              : ResultCode::kSessionOfOtherShard);
   }
   // The order of use is that of the first use in each entry.
   if (session->last_entry != here.index) sessions_.splice(sessions_.end(), sessions_, session);
@@ -212,6 +213,10 @@ bool Model::Holds(const Condition& condition) const {
       return (exists ? row->second.version : 0) == condition.version;
     case Condition::Kind::kValue:
       return exists && row->second.value == condition.value;
+    case Condition::Kind::kCompareVersion:
+    case Condition::Kind::kCompareValue:
+    case Condition::Kind::kCompareNumber:
+      break;  // the model of the expiry world judges these
   }
   return false;
 }

@@ -1,6 +1,7 @@
 #include "tests/kv/random_commands.h"
 
 #include <limits>
+#include <type_traits>
 #include <utility>
 
 namespace flotilla::kv {
@@ -57,8 +58,16 @@ Operation RandomCommands::NextOperation() {
       one_slot_ = false;
       return txn;
     }
-    default:
-      return std::visit([](auto simple) -> Operation { return simple; }, NextSimple());
+    default: {
+      const auto alone = []<typename T>(const T& simple) -> Operation {
+        if constexpr (std::is_convertible_v<T, Operation>) {
+          return simple;
+        } else {
+          return Batch{{simple}};
+        }
+      };
+      return std::visit(alone, NextSimple());
+    }
   }
 }
 

@@ -23,6 +23,11 @@ ESCAPES: list[tuple[str, dict[str, Any]]] = [
     ("Txn", {"conditions": [{"key": FOREIGN, "exists": True}], "then": [PUT_OWN]}),
     ("Txn", {"then": [PUT_OWN], "otherwise": [PUT_FOREIGN]}),
     ("DeleteRange", {"header": {"shard_id": 1}, "start_key": b"shop/", "end_key": b"z"}),
+    ("DeleteRange", {"start_key": b"shop/", "end_key": b"z"}),
+    ("CompareAndDelete", {"condition": {"key": FOREIGN, "exists": True}}),
+    ("Expire", {"key": FOREIGN, "ttl_ms": 1}),
+    *(("Batch", {"operations": [PUT_OWN, {kind: {"key": FOREIGN}}]})
+      for kind in ("get", "expire", "set_value")),
     ("Scan", {"start_key": b"shop/"}),
     ("Scan", {"start_key": b"shop/", "end_key": b"shop0\0"}),
     ("Scan", {"end_key": b"shop0", "reverse": True}),

@@ -38,13 +38,13 @@ struct AdminOptions {
   // The timeout of one round of requests to all nodes.
   std::chrono::milliseconds attempt_timeout{2000};
   // Called by the thread that called the operation, about five times a second. May be empty.
-  std::function<void(const AdminProgress&)> on_progress;
+  std::function<void(const AdminProgress&)> on_progress{};
   Credentials credentials{};
 };
 
 struct SplitOptions {
   // The new shard gets this slot and all after it. If unset, the shard is split in half.
-  std::optional<uint32_t> at;
+  std::optional<uint32_t> at{};
 };
 
 // The slots that a shard owns.

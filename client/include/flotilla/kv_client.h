@@ -1,11 +1,15 @@
 // The key-value interface. Client (client.h) talks to a cluster; FakeKvClient
 // (testing/fake_kv_client.h) keeps everything in memory for your own tests.
 //
-// Every call has a synchronous form and one that returns a Future. Thread-safe.
+// Every call that takes one request has a synchronous form and one that returns a Future.
+// Thread-safe.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_KV_CLIENT_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_KV_CLIENT_H_
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -89,6 +93,32 @@ class FLOTILLA_EXPORT KvClient {
     return DoCompareAndSwap(std::move(condition), std::move(value), std::move(options));
   }
 
+  // Deletes the condition's key if the condition holds. Otherwise the call succeeds with
+  // CompareAndDeleteResult::condition_held false.
+  StatusOr<CompareAndDeleteResult> CompareAndDelete(Condition condition,
+                                                    WriteOptions options = {}) {
+    return CompareAndDeleteAsync(std::move(condition), std::move(options)).get();
+  }
+  Future<StatusOr<CompareAndDeleteResult>> CompareAndDeleteAsync(Condition condition,
+                                                                 WriteOptions options = {});
+
+  // Makes an existing key expire after `ttl`, or never if that is 0. The key keeps its value and
+  // gets a new version. An absent key stays absent, with ExpireResult::found false.
+  StatusOr<ExpireResult> Expire(std::string key, std::chrono::milliseconds ttl,
+                                WriteOptions options = {}) {
+    return ExpireAsync(std::move(key), ttl, std::move(options)).get();
+  }
+  Future<StatusOr<ExpireResult>> ExpireAsync(std::string key, std::chrono::milliseconds ttl,
+                                             WriteOptions options = {});
+
+  // Returns the new value for the current entry, which is nullopt for an absent key.
+  using Change = std::function<StatusOr<std::string>(const std::optional<Entry>& current)>;
+  // Reads the key, and writes what `change` returns unless the key has changed meanwhile. In that
+  // case it backs off and starts again, so `change` may run several times, on the calling thread.
+  // Any error, including one from `change`, ends the update and is returned as it is.
+  StatusOr<UpdateResult> Update(const std::string& key, const Change& change,
+                                const UpdateOptions& options = {});
+
   // Adds to a signed 64-bit integer stored as decimal text; an absent key counts as 0. A
   // non-numeric value (FAILED_PRECONDITION) or an overflow (OUT_OF_RANGE) leaves the key unchanged.
   StatusOr<IncrementResult> Increment(std::string key, int64_t delta = 1,
@@ -118,7 +148,7 @@ class FLOTILLA_EXPORT KvClient {
     return DoDeleteRangePage(std::move(range), std::move(options));
   }
 
-  // Applies up to 256 writes to one hash slot, atomically and in order.
+  // Applies up to 256 operations to one hash slot, atomically and in order.
   StatusOr<BatchResult> Batch(std::vector<Mutation> mutations, WriteOptions options = {}) {
     return BatchAsync(std::move(mutations), std::move(options)).get();
   }
@@ -135,6 +165,7 @@ class FLOTILLA_EXPORT KvClient {
   }
 
  private:
+  // Users subclass KvClient, so a new call builds on these or has a default implementation.
   virtual Future<StatusOr<GetResult>> DoGet(std::string key, ReadOptions options) = 0;
   virtual Future<StatusOr<BatchGetResult>> DoBatchGet(std::vector<std::string> keys,
                                                       ReadOptions options) = 0;

@@ -65,6 +65,7 @@ inline constexpr std::string_view kQuotaExceeded = "QUOTA_EXCEEDED";
 inline constexpr std::string_view kUnreachable = "UNREACHABLE";             // no node answered
 inline constexpr std::string_view kClientClosed = "CLIENT_CLOSED";          // destroyed meanwhile
 inline constexpr std::string_view kClientOverloaded = "CLIENT_OVERLOADED";  // max_pending_bytes
+inline constexpr std::string_view kConflict = "CONFLICT";  // Update lost too many races
 }  // namespace reason
 
 // Immutable and cheap to copy; an OK status allocates nothing. Const methods are thread-safe.

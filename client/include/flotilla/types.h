@@ -44,11 +44,11 @@ enum class ReadLevel : uint8_t {
 struct ReadOptions {
   ReadLevel level = ReadLevel::kLinearizable;
   std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
-  std::string traceparent;               // W3C trace context, for the server's logs
+  std::string traceparent{};             // W3C trace context, for the server's logs
 };
 struct WriteOptions {
   std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
-  std::string traceparent;
+  std::string traceparent{};
   // The key expires this long after a Put or CompareAndSwap. 0: the key never expires, even if it
   // had a ttl before. Other calls refuse a ttl with INVALID_ARGUMENT.
   std::chrono::milliseconds ttl{0};
@@ -56,8 +56,8 @@ struct WriteOptions {
 
 // Keys in byte order from `from` up to, but not including, `to`. Empty: no bound on that side.
 struct KeyRange {
-  std::string from;
-  std::string to;
+  std::string from{};
+  std::string to{};
 
   static KeyRange All() { return {}; }
   // All keys that begin with `prefix`.
@@ -72,25 +72,54 @@ struct ScanOptions {
   uint64_t limit = 0;                    // total entries; 0: unlimited
   uint32_t page_size = 0;                // entries in one page; 0: as many as the server allows
   // Resumes an earlier scan of the same range and direction.
-  std::string page_token;
-  std::string traceparent;
+  std::string page_token{};
+  std::string traceparent{};
 };
 
 struct DeleteRangeOptions {
   std::chrono::milliseconds timeout{0};  // per page
   // The approximate number of keys per page, at least one per shard. 0: the server's maximum.
   uint32_t page_size = 0;
-  std::string page_token;  // resumes after an earlier page
-  std::string traceparent;
+  std::string page_token{};  // resumes after an earlier page
+  std::string traceparent{};
+};
+
+struct UpdateOptions {
+  std::chrono::milliseconds timeout{0};  // of each read and write; 0: the client's default
+  std::string traceparent{};
+  // The key expires this long after the update. 0: the key keeps the TTL that it has.
+  std::chrono::milliseconds ttl{0};
+  // The update fails with ABORTED (reason::kConflict) after losing this many races.
+  uint32_t max_attempts = 1000;
+};
+
+// How a property of a key, on the left, must compare with an operand, on the right.
+enum class Relation : uint8_t {
+  kLess = 1,
+  kEqual = 2,
+  kLessOrEqual = 3,
+  kGreater = 4,
+  kNotEqual = 5,
+  kGreaterOrEqual = 6,
 };
 
 // A test of the row of `key`, evaluated when the write is applied.
 struct Condition {
-  enum class Kind : uint8_t { kAbsent = 1, kExists = 2, kVersion = 3, kValue = 4 };
+  enum class Kind : uint8_t {
+    kAbsent = 1,
+    kExists = 2,
+    kVersion = 3,
+    kValue = 4,
+    kCompareVersion = 5,
+    kCompareValue = 6,
+    kCompareNumber = 7,
+  };
   Kind kind = Kind::kAbsent;
-  std::string key;
-  uint64_t version = 0;  // kVersion
-  std::string value;     // kValue
+  std::string key{};
+  uint64_t version = 0;                  // kVersion, kCompareVersion
+  std::string value{};                   // kValue, kCompareValue
+  int64_t number = 0;                    // kCompareNumber
+  Relation relation = Relation::kEqual;  // kCompareVersion, kCompareValue, kCompareNumber
 
   static Condition Absent(std::string key) { return {Kind::kAbsent, std::move(key), 0, {}}; }
   static Condition Exists(std::string key) { return {Kind::kExists, std::move(key), 0, {}}; }
@@ -100,16 +129,37 @@ struct Condition {
   static Condition ValueIs(std::string key, std::string value) {
     return {Kind::kValue, std::move(key), 0, std::move(value)};
   }
+  // An absent key has version 0.
+  static Condition Version(std::string key, Relation relation, uint64_t version) {
+    return {Kind::kCompareVersion, std::move(key), version, {}, 0, relation};
+  }
+  // Compares in byte order. An absent key or a hash fails every comparison.
+  static Condition Value(std::string key, Relation relation, std::string value) {
+    return {Kind::kCompareValue, std::move(key), 0, std::move(value), 0, relation};
+  }
+  // Reads the value as Increment does, so an absent key counts as 0. A value that is not a number
+  // fails every comparison.
+  static Condition Number(std::string key, Relation relation, int64_t number) {
+    return {Kind::kCompareNumber, std::move(key), 0, {}, number, relation};
+  }
 };
 
-// One write of a batch or transaction.
+// One operation of a batch or transaction.
 struct Mutation {
-  enum class Kind : uint8_t { kPut = 1, kDelete = 2, kIncrement = 3, kAppend = 4 };
+  enum class Kind : uint8_t {
+    kPut = 1,
+    kDelete = 2,
+    kIncrement = 3,
+    kAppend = 4,
+    kGet = 5,
+    kExpire = 6,
+    kSetValue = 7,
+  };
   Kind kind = Kind::kPut;
-  std::string key;
-  std::string value;                 // kPut, kAppend
+  std::string key{};
+  std::string value{};               // kPut, kAppend, kSetValue
   int64_t delta = 0;                 // kIncrement
-  std::chrono::milliseconds ttl{0};  // kPut; as in WriteOptions
+  std::chrono::milliseconds ttl{0};  // kPut, kExpire; as in WriteOptions
 
   static Mutation Put(std::string key, std::string value, std::chrono::milliseconds ttl = {}) {
     return {Kind::kPut, std::move(key), std::move(value), 0, ttl};
@@ -121,14 +171,24 @@ struct Mutation {
   static Mutation Append(std::string key, std::string value) {
     return {Kind::kAppend, std::move(key), std::move(value), 0};
   }
+  // Reads the key as the operations before it have left it, into MutationResult::entry.
+  static Mutation Get(std::string key) { return {Kind::kGet, std::move(key)}; }
+  // As KvClient::Expire.
+  static Mutation Expire(std::string key, std::chrono::milliseconds ttl) {
+    return {Kind::kExpire, std::move(key), {}, 0, ttl};
+  }
+  // Like Put, but an existing key keeps its TTL and its created_version.
+  static Mutation SetValue(std::string key, std::string value) {
+    return {Kind::kSetValue, std::move(key), std::move(value)};
+  }
 };
 
 // Atomically runs `then` if all conditions hold, else `otherwise`. All keys must share a hash slot:
 // give them one {hash tag}.
 struct Transaction {
-  std::vector<Condition> conditions;
-  std::vector<Mutation> then;
-  std::vector<Mutation> otherwise;
+  std::vector<Condition> conditions{};
+  std::vector<Mutation> then{};
+  std::vector<Mutation> otherwise{};
 
   Transaction& If(Condition condition) & {
     conditions.push_back(std::move(condition));
@@ -142,9 +202,16 @@ struct Transaction {
     otherwise.push_back(std::move(mutation));
     return *this;
   }
+  // Adds a Get of each condition's key to `otherwise`, so a transaction that fails returns the
+  // current values in the order of its conditions. Call it after the last If.
+  Transaction& ElseGetCurrent() & {
+    for (const Condition& condition : conditions) Else(Mutation::Get(condition.key));
+    return *this;
+  }
   Transaction&& If(Condition condition) && { return std::move(If(std::move(condition))); }
   Transaction&& Then(Mutation mutation) && { return std::move(Then(std::move(mutation))); }
   Transaction&& Else(Mutation mutation) && { return std::move(Else(std::move(mutation))); }
+  Transaction&& ElseGetCurrent() && { return std::move(ElseGetCurrent()); }
 };
 
 struct GetResult : Entry {
@@ -177,6 +244,21 @@ struct CasResult {
   // The current value, if the condition failed and the key exists.
   std::optional<std::string> current;
 };
+struct CompareAndDeleteResult {
+  bool condition_held = false;
+  // The version of the deletion, or of the row that failed the condition. 0: the key was absent.
+  uint64_t version = 0;
+  // The current value, if the condition failed and the key exists.
+  std::optional<std::string> current{};
+};
+struct ExpireResult {
+  bool found = false;    // whether the key exists
+  uint64_t version = 0;  // the key's new version
+};
+struct UpdateResult {
+  std::string value{};  // as it was written
+  uint64_t version = 0;
+};
 struct IncrementResult {
   int64_t value = 0;  // after the increment
   uint64_t version = 0;
@@ -189,9 +271,10 @@ struct DeleteRangeResult {
   std::string next_page_token;  // empty: the range is done
 };
 struct MutationResult {
-  uint64_t version = 0;    // the version of the write or deletion; 0: nothing was deleted
-  int64_t number = 0;      // increment: the number after it
-  bool not_found = false;  // delete of an absent key
+  uint64_t version = 0;          // of the write, the deletion or the entry; 0: not found
+  int64_t number = 0;            // increment: the number after it
+  bool not_found = false;        // delete, get or expire of an absent key
+  std::optional<Entry> entry{};  // get: the entry, if the key exists
 };
 struct BatchResult {
   std::vector<MutationResult> results;  // one per mutation

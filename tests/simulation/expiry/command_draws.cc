@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <span>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -202,22 +203,31 @@ std::string CommandDraws::Time(std::string_view token) {
 kv::Condition CommandDraws::Condition(const JudgedGroup& group) {
   using enum kv::Condition::Kind;
   kv::Condition condition{.kind = random_.Pick<kv::Condition::Kind>(
-                              {kAbsent, kExists, kExists, kVersion, kVersion, kValue}),
+                              {kAbsent, kExists, kExists, kVersion, kVersion, kValue,
+                               kCompareVersion, kCompareValue, kCompareNumber}),
                           .key = random_.Pick(group.keys)};
   const auto seen = group.versions.find(condition.key);
-  if (condition.kind == kVersion && seen != group.versions.end() && random_.Chance(3, 4))
+  const bool has_version = condition.kind == kVersion || condition.kind == kCompareVersion;
+  if (has_version && seen != group.versions.end() && random_.Chance(3, 4))
     condition.version = seen->second;
+  if (condition.HasRelation())
+    condition.relation = static_cast<kv::Relation>(random_.Between(1, 6));
+  if (condition.kind == kCompareValue) condition.value = Value();
+  if (condition.kind == kCompareNumber) condition.number = random_.Chance(1, 2) ? 0 : Amount();
   // A hash reads as an empty value. GCC 12 wrongly warns if a literal is assigned here.
   if (condition.kind == kValue && random_.Chance(1, 2)) condition.value.push_back('1');
   return condition;
 }
 
 kv::SimpleOperation CommandDraws::SimpleOperation(const JudgedGroup& group) {
-  const uint64_t choice = random_.Below(6);
+  const uint64_t choice = random_.Below(10);
   const std::string& key = random_.Pick(group.keys);
   if (choice == 0) return kv::Delete{key};
   if (choice == 1) return kv::Append{key, Value()};
   if (choice <= 3) return kv::Increment{key, Amount()};
+  if (choice == 4) return kv::Expire{key, NativeTtl()};
+  if (choice == 5) return kv::SetValue{key, Value()};
+  if (choice <= 7) return kv::ReadKey{key};
   return kv::Put{key, Value(), NativeTtl()};
 }
 
@@ -240,7 +250,15 @@ kv::Operation CommandDraws::NativeWrite(const JudgedGroup& group) {
     const auto [from, to] = RangeIn(random_, group);
     return kv::DeleteRange{from, to, static_cast<uint32_t>(random_.Between(1, 3))};
   }
-  return std::visit([](auto one) -> kv::Operation { return one; }, SimpleOperation(group));
+  if (choice == 7) return kv::CompareAndDelete{Condition(group)};
+  const auto alone = []<typename T>(T one) -> kv::Operation {
+    if constexpr (std::is_convertible_v<T, kv::Operation>) {
+      return one;
+    } else {
+      return kv::Batch{{one}};
+    }
+  };
+  return std::visit(alone, SimpleOperation(group));
 }
 
 kv::ReadOperation CommandDraws::NativeRead(const JudgedGroup& group) {

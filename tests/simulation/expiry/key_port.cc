@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "server/gateway/range_deletion.h"
 #include "tests/simulation/expiry/resp_text.h"
 
 namespace flotilla::simulation {
@@ -88,7 +89,17 @@ void KeyPort::Write(KeyCall& call, Done done) {
     done();
   };
   node::Target target;
-  if (std::holds_alternative<kv::DeleteRange>(*step.write)) {
+  if (const auto* range = std::get_if<kv::DeleteRange>(&*step.write)) {
+    // The model knows the size of a page only if one shard gets all of it, or has only one key.
+    const bool may_fan_out = call.parts[0].group->keys.size() == 1 ||
+                             sharding::SlotOfRange(range->from, range->to).has_value();
+    if (may_fan_out && call.in_session) {
+      return server::DeleteRangePage(
+          node_,
+          {.context = {.deadline = Deadline()},
+           .command = MakeBytes(kv::EncodeCommand({.operation = *range}))},
+          on_reply);
+    }
     service_.shards->ranges().Refresh(gateway_.clock().Now());
     target.shard = service_.shards->ranges().Find(slot).shard;
   } else if (call.in_session) {

@@ -14,6 +14,28 @@ namespace {
 using kv::CommandResult;
 using kv::ResultCode;
 
+template <typename T>
+bool IsInRelation(const T& left, kv::Relation relation, const T& right) {
+  switch (relation) {
+    case kv::Relation::kLess:
+      return left < right;
+    case kv::Relation::kEqual:
+      return left == right;
+    case kv::Relation::kLessOrEqual:
+      return left <= right;
+    case kv::Relation::kGreater:
+      return left > right;
+    case kv::Relation::kNotEqual:
+      return left != right;
+    case kv::Relation::kGreaterOrEqual:
+      return left >= right;
+  }
+  return false;
+}
+
+void SeeRow(StepRun& run, const std::string& name, const std::optional<kv::Row>& row,
+            bool has_value = true);
+
 // Each Run returns the code. `seen` is null where the caller has no result.
 class NativeWrites {
  public:
@@ -60,13 +82,34 @@ class NativeWrites {
       run_.Change(name);
       return Replace(name, swap.value, swap.ttl_ms, seen);
     }
-    if (ModelKey* const key = run_.Find(name); key == nullptr) {
-      run_.Expect(seen == nullptr || (seen->version == 0 && !seen->value.has_value()));
-    } else if (seen != nullptr) {
-      run_.Expect(seen->value == key->value);
-      run_.SeeVersion(*key, seen->version);
+    return Mismatch(name, seen);
+  }
+
+  ResultCode Run(const kv::CompareAndDelete& del, const CommandResult* seen) {
+    const std::string& name = del.condition.key;
+    if (!Holds(del.condition)) return Mismatch(name, seen);
+    if (run_.Find(name) != nullptr) return Run(kv::Delete{name}, seen);
+    run_.Expect(seen == nullptr || seen->version == 0);
+    return ResultCode::kOk;
+  }
+
+  ResultCode Run(const kv::Expire& expire, const CommandResult* seen) {
+    if (run_.Find(expire.key) == nullptr) return ResultCode::kNotFound;
+    return SetTtl(expire.key, run_.Change(expire.key), expire.ttl_ms, seen);
+  }
+
+  ResultCode Run(const kv::SetValue& set, const CommandResult* seen) {
+    ModelKey& key = run_.Change(set.key);
+    key.value = set.value;
+    key.fields = {};
+    return Written(key, seen);
+  }
+
+  ResultCode Run(const kv::ReadKey& read, const CommandResult* seen) {
+    if (seen != nullptr) {
+      SeeRow(run_, read.key, seen->rows.empty() ? std::nullopt : std::optional(seen->rows[0]));
     }
-    return ResultCode::kCompareFailed;
+    return run_.Find(read.key) == nullptr ? ResultCode::kNotFound : ResultCode::kOk;
   }
 
   ResultCode Run(const kv::Batch& batch, const CommandResult* seen) {
@@ -117,6 +160,7 @@ class NativeWrites {
   bool Holds(const kv::Condition& condition) {
     using enum kv::Condition::Kind;
     const ModelKey* const key = run_.Find(condition.key);
+    if (condition.HasRelation()) return Compares(key, condition);
     if (key == nullptr)
       return condition.kind == kAbsent || (condition.kind == kVersion && condition.version == 0);
     if (condition.kind == kVersion) return key->version != 0 && key->version == condition.version;
@@ -124,11 +168,47 @@ class NativeWrites {
     return condition.kind == kExists;
   }
 
+  bool Compares(const ModelKey* key, const kv::Condition& condition) {
+    const kv::Relation relation = condition.relation;
+    if (condition.kind == kv::Condition::Kind::kCompareValue) {
+      return key != nullptr && !key->is_hash() &&
+             IsInRelation(key->value, relation, condition.value);
+    }
+    if (condition.kind == kv::Condition::Kind::kCompareNumber) {
+      const std::optional<int64_t> number = key == nullptr ? 0 : StrictInteger(key->value);
+      return number.has_value() && IsInRelation(*number, relation, condition.number);
+    }
+    if (key == nullptr || key->version != 0) {
+      return IsInRelation<uint64_t>(key == nullptr ? 0 : key->version, relation, condition.version);
+    }
+    // The key's version is unseen. It is greater than those that were seen before its write, and
+    // may lie on either side of the others.
+    const bool if_greater = IsInRelation(1, relation, 0);
+    const bool if_less =
+        condition.version > key->version_above ? IsInRelation(0, relation, 1) : if_greater;
+    return run_.Choose(if_greater || if_less, !if_greater || !if_less);
+  }
+
+  ResultCode Mismatch(const std::string& name, const CommandResult* seen) {
+    if (ModelKey* const key = run_.Find(name); key == nullptr) {
+      run_.Expect(seen == nullptr || (seen->version == 0 && !seen->value.has_value()));
+    } else if (seen != nullptr) {
+      run_.Expect(seen->value == key->value);
+      run_.SeeVersion(*key, seen->version);
+    }
+    return ResultCode::kCompareFailed;
+  }
+
   ResultCode Replace(const std::string& name, const std::string& value, uint64_t ttl_ms,
                      const CommandResult* seen) {
     ModelKey& key = run_.state().keys.at(name);
     key.value = value;
     key.fields = {};
+    return SetTtl(name, key, ttl_ms, seen);
+  }
+
+  ResultCode SetTtl(const std::string& name, ModelKey& key, uint64_t ttl_ms,
+                    const CommandResult* seen) {
     key.deadline.reset();
     if (ttl_ms > 0) run_.SetDeadline(name, static_cast<int64_t>(ttl_ms), /*is_absolute=*/false);
     return Written(key, seen);
@@ -160,7 +240,7 @@ class NativeWrites {
 };
 
 void SeeRow(StepRun& run, const std::string& name, const std::optional<kv::Row>& row,
-            bool has_value = true) {
+            bool has_value) {
   ModelKey* const key = run.Find(name);
   run.Expect((key != nullptr) == row.has_value());
   if (key == nullptr || !row.has_value()) return;

@@ -19,6 +19,23 @@ constexpr uint64_t kYearMs = uint64_t{365} * 24 * 60 * 60 * 1000;
 
 kv::Command CommandOf(kv::Operation operation) { return {.operation = std::move(operation)}; }
 
+// None of these changes a key, because the key of `never` is absent.
+kv::Operation OperationOfVersion3(uint64_t choice, const kv::Condition& never) {
+  const std::string& key = never.key;
+  const kv::Condition compared{
+      .kind = kv::Condition::Kind::kCompareNumber, .key = key, .relation = kv::Relation::kLess};
+  const std::vector<kv::Operation> operations = {
+      kv::CompareAndSwap{compared, "v"},
+      kv::Txn{.conditions = {never, compared}},
+      kv::CompareAndDelete{never},
+      kv::Expire{key, 1},
+      kv::Batch{{kv::ReadKey{key}}},
+      kv::Txn{.conditions = {never}, .then = {kv::SetValue{key, "v"}}},
+      kv::OpenSession{key},
+      kv::DeleteRange{.from = key, .to = key + '\0', .limit = 1, .slot = sharding::SlotOf(key)}};
+  return operations[choice % operations.size()];
+}
+
 }  // namespace
 
 NewerRequests::NewerRequests(HealingCluster& cluster)
@@ -45,6 +62,7 @@ NewerRequests::Request NewerRequests::Make(uint64_t kind, const std::string& key
     case 1:
       return {2, CommandOf(kv::CompareAndSwap{never, "v", brief_ms})};
     case 2:
+      if (brief_ms % 2 == 0) return {3, CommandOf(OperationOfVersion3(brief_ms / 2, never))};
       return {3, CommandOf(kv::CompareAndSwap{never, "v", far.ttl_ms})};
     case 3: {
       const bool is_far = brief_ms % 2 == 0;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/check.h"
 #include "sharding/page_token.h"
 
 namespace flotilla::simulation {
@@ -35,8 +36,12 @@ Operation Note(const Mutation& mutation) {
               .argument = std::to_string(mutation.delta)};
     case Mutation::Kind::kAppend:
       return {.key = mutation.key, .kind = OpKind::kAppend, .argument = mutation.value};
+    case Mutation::Kind::kGet:
+    case Mutation::Kind::kExpire:
+    case Mutation::Kind::kSetValue:
+      break;
   }
-  return {};
+  FLOTILLA_CHECK_MSG(false, "only the callers of the expiry world send this operation");
 }
 
 std::vector<Operation> Note(const std::vector<Mutation>& mutations) {

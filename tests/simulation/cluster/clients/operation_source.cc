@@ -106,6 +106,10 @@ Question OperationSource::OfGroup(const KeyGroup& group) {
       return {.operation = client::Increment{std::move(one.key), one.delta}};
     case Mutation::Kind::kAppend:
       return {.operation = client::Append{std::move(one.key), std::move(one.value)}};
+    case Mutation::Kind::kGet:
+    case Mutation::Kind::kExpire:
+    case Mutation::Kind::kSetValue:
+      break;
   }
   return Read(one.key);
 }

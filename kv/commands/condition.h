@@ -1,0 +1,65 @@
+// The test that a key must pass for a conditional write to happen.
+#ifndef FLOTILLA_KV_COMMANDS_CONDITION_H_
+#define FLOTILLA_KV_COMMANDS_CONDITION_H_
+
+#include <cstdint>
+#include <string>
+
+namespace flotilla::kv {
+
+// Each value is a set of the three possible orders: 1 less, 2 equal, 4 greater.
+enum class Relation : uint8_t {
+  kLess = 1,
+  kEqual = 2,
+  kLessOrEqual = 3,
+  kGreater = 4,
+  kNotEqual = 5,
+  kGreaterOrEqual = 6,
+};
+
+template <typename T>
+bool Relates(const T& left, Relation relation, const T& right) {
+  const Relation order = left < right    ? Relation::kLess
+                         : left == right ? Relation::kEqual
+                                         : Relation::kGreater;
+  return (static_cast<uint8_t>(relation) & static_cast<uint8_t>(order)) != 0;
+}
+
+struct Condition {
+  enum class Kind : uint8_t {
+    kAbsent = 1,
+    kExists = 2,
+    kVersion = 3,
+    kValue = 4,
+    // These have a relation.
+    kCompareVersion = 5,
+    kCompareValue = 6,
+    kCompareNumber = 7,
+  };
+  Kind kind = Kind::kAbsent;
+  std::string key;
+  uint64_t version = 0;  // kVersion, kCompareVersion
+  std::string value;     // kValue, kCompareValue
+  int64_t number = 0;    // kCompareNumber
+  Relation relation = Relation::kEqual;
+
+  static constexpr uint32_t kNewestVersion = 3;
+  bool HasRelation() const { return kind >= Kind::kCompareVersion; }
+  uint32_t VersionNeeded() const { return HasRelation() ? 3 : 1; }
+
+  static void Fields(auto& self, auto& codec) {
+    codec(self.kind, self.key);
+    codec.Require(self.kind >= Kind::kAbsent && self.kind <= Kind::kCompareNumber);
+    if (self.HasRelation()) {
+      codec(self.relation);
+      codec.Require(self.relation >= Relation::kLess && self.relation <= Relation::kGreaterOrEqual);
+    }
+    if (self.kind == Kind::kVersion || self.kind == Kind::kCompareVersion) codec(self.version);
+    if (self.kind == Kind::kValue || self.kind == Kind::kCompareValue) codec(self.value);
+    if (self.kind == Kind::kCompareNumber) codec(self.number);
+  }
+};
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_COMMANDS_CONDITION_H_

@@ -1,0 +1,140 @@
+"""Programs in other languages: they use generated stubs, and know nothing about shards."""
+
+import pathlib
+import re
+from collections.abc import Callable
+from typing import Any
+
+import grpc
+import pytest
+
+from chaos.clusters.grpc_cluster import GrpcCluster, shard_of
+from chaos.clusters.node import Node
+from chaos.clusters.python_api import SOURCE, api, error_of
+from shell import Shell
+
+
+def block_of_page(language: str, containing: str) -> str:
+    page = (SOURCE / "docs/api.md").read_text()
+    blocks: list[str] = re.findall(rf"^```{language}\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
+    return next(block for block in blocks if containing in block)
+
+
+def run_python_program(shell: Shell) -> None:
+    """Follows the page: makes the stubs, and runs the program as it stands there."""
+    shell.environment |= {"FLOTILLA_ENDPOINTS": shell.node.client, "FLOTILLA_SOURCE": str(SOURCE)}
+    (shell.folder / "hello.py").write_text(block_of_page("python", "FLOTILLA_CERTS"))
+    lines = block_of_page("console", "hello.py").splitlines()
+    commands = [line.removeprefix("$ ") for line in lines if line.startswith(("$ ", "    "))]
+    output = [line for line in lines if not line.startswith(("$ ", "    "))]
+    script = "\n".join(["set -e", "PATH=/usr/bin:$PATH", *commands])
+    assert shell.run(script).stdout.splitlines() == output
+
+
+def test_the_python_program_runs_on_a_default_cluster(shell: Shell) -> None:
+    run_python_program(shell)
+
+
+def test_the_python_program_logs_in_over_tls(
+        make_cluster: Callable[..., GrpcCluster], program: pathlib.Path,
+        tmp_path: pathlib.Path) -> None:
+    node = make_cluster(1, [f"--tls.dir={tmp_path / 'certs'}"]).nodes[0]
+    shell = Shell(program, node, tmp_path)
+    shell.run("flotilla cert ca && flotilla cert node 1 127.0.0.1 && flotilla cert client root")
+    node.start()
+    shell.environment |= {"FLOTILLA_ENDPOINTS": node.client, "FLOTILLA_CERTS": "certs",
+                          "FLOTILLA_USER": "root", "FLOTILLA_TIMEOUT": "30s"}
+    shell.run("""set -e
+        flotilla cluster status --wait 60s
+        flotilla user add root --role admin --no-password
+        echo open-sesame | flotilla user add ada --role admin
+        flotilla auth enable""")
+    run_python_program(shell)
+    shell.environment |= {"FLOTILLA_USER": "ada", "FLOTILLA_PASSWORD": "open-sesame"}
+    run_python_program(shell)
+
+
+def refusal_of(call: Callable[..., Any], request: Any) -> Any:
+    with pytest.raises(grpc.RpcError) as refused:
+        call(request, timeout=10)
+    return error_of(refused.value)
+
+
+def increment(token: bytes, key: bytes, sequence: int) -> Any:
+    header = api.kv.RequestHeader(session_token=token, sequence=sequence, first_try=True)
+    return api.kv.IncrementRequest(header=header, key=key, delta=1)
+
+
+def test_a_session_is_opened_by_key_on_any_node(shared_cluster: GrpcCluster, shell: Shell) -> None:
+    for number in range(12):
+        key = b"{order/%d}total" % number
+        opener, writer = (shared_cluster.nodes[(number + step) % 3] for step in (0, 1))
+        token = opener.kv.OpenSession(api.kv.OpenSessionRequest(key=key), timeout=10).session_token
+        for node in (writer, opener):
+            assert node.kv.Increment(increment(token, key, 1), timeout=10).value == 1
+
+
+def test_a_misused_session_is_explained(shared_node: Node) -> None:
+    kv = shared_node.kv
+    assert "set `key`" in refusal_of(kv.OpenSession, api.kv.OpenSessionRequest()).message
+    assert shard_of(b"a") != shard_of(b"b")
+    token = kv.OpenSession(api.kv.OpenSessionRequest(key=b"a"), timeout=10).session_token
+    error = refusal_of(kv.Increment, increment(token, b"b", 1))
+    assert error.reason == api.error.REASON_SESSION_UNKNOWN
+    assert error.outcome == api.error.OUTCOME_NOT_APPLIED
+    assert "belongs to another shard" in error.message
+
+
+def test_a_range_is_deleted_page_by_page_through_any_node_across_a_split(
+        cluster: GrpcCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    shell = Shell(program, cluster.nodes[0], tmp_path)
+    keys = ["log", *(f"log/{number:03}" for number in range(300)), "log0"]
+    (tmp_path / "rows.csv").write_text("key,value\n" + "".join(f"{key},v\n" for key in keys))
+    shell.run("flotilla import rows.csv")
+    request = api.kv.DeleteRangeRequest(start_key=b"log/", end_key=b"log0", page_size=64)
+    pages: list[int] = []
+    while not pages or request.page_token:
+        page = cluster.nodes[len(pages) % 3].kv.DeleteRange(request, timeout=10)
+        pages.append(page.deleted)
+        request.page_token = page.next_page_token
+        if len(pages) == 1:
+            shell.run("flotilla shard split 1")
+    assert sum(pages) == 300 and max(pages) <= 64
+    assert list(shell.records()) == ["log", "log0"]
+
+
+def test_a_range_deletion_without_a_majority_fails_in_time(cluster: GrpcCluster) -> None:
+    for node in cluster.nodes[1:]:
+        node.kill()
+    error = refusal_of(cluster.nodes[0].kv.DeleteRange,
+                       api.kv.DeleteRangeRequest(header={"timeout_ms": 300}))
+    # The survivor led some shards, and has logged their parts.
+    assert error.outcome == api.error.OUTCOME_UNKNOWN
+
+
+def test_a_lock_is_renewed_and_released_by_its_holder(shared_node: Node, shell: Shell) -> None:
+    kv = shared_node.kv
+    kv.Put(api.kv.PutRequest(key=b"lock", value=b"ada", ttl_ms=60_000), timeout=10)
+    before = kv.Get(api.kv.GetRequest(key=b"lock"), timeout=10).row
+    renewed = kv.Expire(api.kv.ExpireRequest(key=b"lock", ttl_ms=3_600_000), timeout=10)
+    after = kv.Get(api.kv.GetRequest(key=b"lock"), timeout=10).row
+    assert (renewed.found, renewed.version, after.value) == (True, after.version, b"ada")
+    assert after.expire_time_ms > before.expire_time_ms + 3_000_000
+
+    def release(holder: bytes) -> Any:
+        request = api.kv.CompareAndDeleteRequest(condition={"key": b"lock", "value": holder})
+        return kv.CompareAndDelete(request, timeout=10)
+
+    refused = release(b"grace")
+    assert (refused.succeeded, refused.current_value) == (False, b"ada")
+    assert release(b"ada").succeeded
+    assert not kv.Expire(api.kv.ExpireRequest(key=b"lock", ttl_ms=1), timeout=10).found
+
+
+@pytest.mark.parametrize("compare, cause", [
+    ({"number": 1}, "relation"), ({"number": 1, "relation": 7}, "relation"),
+    ({"relation": "RELATION_LESS"}, "operand")])
+def test_an_incomplete_comparison_is_refused(shared_node: Node, compare: dict[str, Any],
+                                             cause: str) -> None:
+    request = api.kv.TxnRequest(conditions=[{"key": b"k", "compare": compare}])
+    assert cause in refusal_of(shared_node.kv.Txn, request).message
