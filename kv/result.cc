@@ -1,5 +1,6 @@
 #include "kv/result.h"
 
+#include <algorithm>
 #include <limits>
 #include <optional>
 #include <string>
@@ -144,6 +145,10 @@ std::string_view ToString(ResultCode code) {
       return "session of another shard";
   }
   return kUnknownCode;
+}
+
+bool CommandResult::HoldsRows() const {
+  return std::ranges::any_of(nested, [](const CommandResult& one) { return !one.rows.empty(); });
 }
 
 bool IsRecorded(ResultCode code) {

@@ -71,6 +71,9 @@ struct CommandResult {
   // This is the recorded answer to an earlier attempt; the write did not run again.
   bool replayed = false;
 
+  // Whether a Batch or Txn has read a row.
+  bool HoldsRows() const;
+
   friend bool operator==(const CommandResult&, const CommandResult&) = default;
 };
 

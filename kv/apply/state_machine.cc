@@ -375,6 +375,12 @@ absl::Status KvStateMachine::FindFirstDeadline(Scope scope) {
 
 absl::StatusOr<CommandResult> KvStateMachine::Run(const RestorePage& page, const Context& context) {
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
+  // Entries have a majority's time from cluster version 3 on.
+  if (!has_majority_time_ && NeedsVersion3(page)) {
+    return CommandResult{
+        .code = ResultCode::kCompareFailed,
+        .value = "the backup needs cluster version 3; run flotilla cluster upgrade"};
+  }
   return ApplyRestorePage(page, context.position, ScopeOf(0, applied_.revision, context.scope),
                           applied_, sessions_);
 }

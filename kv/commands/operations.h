@@ -91,7 +91,8 @@ struct CompareAndDelete {
   static constexpr Tag kTags[] = {{.number = 22, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.condition); }
   void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, condition.key}); }
-  bool Grows() const { return false; }
+  // If the condition fails, the session stores the current value.
+  bool Grows() const { return true; }
   void Validate(Validator& check) const { check.Value(condition.value); }
 };
 
@@ -134,7 +135,7 @@ struct ReadKey {
   static constexpr Tag kTags[] = {{.number = 25, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.key); }
   void ListKeys(KeyVisitor use) const { use({Access::kRead, key}); }
-  bool Grows() const { return false; }
+  bool Grows() const { return true; }
   void Validate(Validator&) const {}
 };
 

@@ -126,6 +126,17 @@ void RestorePage::Validate(Validator& check) const {
   }
 }
 
+bool NeedsVersion3(const RestorePage& page) {
+  for (const RestorePage::Session& session : page.sessions) {
+    const absl::StatusOr<std::vector<StoredAnswer>> answers = ListAnswers(session.answers);
+    for (const StoredAnswer& stored : answers.value_or(std::vector<StoredAnswer>())) {
+      const CommandResult answer = DecodeAnswer(session.answers, stored).value_or(CommandResult());
+      if (answer.HoldsRows()) return true;
+    }
+  }
+  return false;
+}
+
 absl::StatusOr<CommandResult> ApplyRestorePage(const RestorePage& page, uint32_t position,
                                                const CommandScope& scope, AppliedState& applied,
                                                Sessions& sessions) {

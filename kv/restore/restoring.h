@@ -19,6 +19,10 @@ absl::StatusOr<CommandResult> ApplyRestorePage(const RestorePage& page, uint32_t
                                                const CommandScope& scope, AppliedState& applied,
                                                Sessions& sessions);
 
+// Whether a session of the page holds an answer that release 0.2.0 cannot read. That release
+// applies such a page as invalid, so all replicas must refuse it below cluster version 3.
+bool NeedsVersion3(const RestorePage& page);
+
 }  // namespace flotilla::kv
 
 #endif  // FLOTILLA_KV_RESTORE_RESTORING_H_

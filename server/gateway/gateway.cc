@@ -31,16 +31,18 @@ bool HadNoEffect(const ClientAnswer& answer) {
   return write == nullptr || write->result.code != kv::ResultCode::kOk;
 }
 
-// A small transaction can read megabytes, so its answer is dropped as a read's is. A retry in the
-// session gets the stored answer.
-bool HoldsRows(const ClientAnswer& answer) {
+// A few bytes of request can read megabytes in a transaction, so such an answer is dropped as a
+// read's is. The Redis port bounds its replies itself.
+bool IsReadInWrite(const ClientAnswer& answer, const AnswerSink& sink) {
   const auto* write = std::get_if<node::WriteReply>(&answer.reply);
-  return write != nullptr && std::ranges::any_of(write->result.nested,
-                                                 [](const auto& one) { return !one.rows.empty(); });
+  const bool is_redis_over_grpc =
+      answer.context.kind == kKindOf<kv::redis::Call> && sink.auth() != nullptr;
+  return write != nullptr && (write->result.HoldsRows() || is_redis_over_grpc);
 }
 
-void Replace(ClientAnswer& answer, node::Error error) {
-  error.outcome = HadNoEffect(answer) ? node::Outcome::kNotApplied : node::Outcome::kApplied;
+void Replace(ClientAnswer& answer, node::Error error,
+             node::Outcome of_write = node::Outcome::kApplied) {
+  error.outcome = HadNoEffect(answer) ? node::Outcome::kNotApplied : of_write;
   const node::Milestones milestones = MilestonesOf(answer);
   if (IsRead(answer.context.kind)) {
     answer.reply = node::ReadReply{.error = std::move(error), .milestones = milestones};
@@ -153,15 +155,17 @@ void Gateway::RefuseAfterDelay(const AnswerContext& context, MonoTime deadline, 
   });
 }
 
-void Gateway::EnforceSizeLimits(ClientAnswer& answer, const AnswerAccount& account) const {
+void Gateway::EnforceSizeLimits(ClientAnswer& answer, AnswerSink& sink) const {
   // Replacing an answer this small with an error would save nothing.
   constexpr size_t kSmall = 256;
   answer.bytes = EstimateBytes(answer);
   if (answer.bytes > options_.max_answer_bytes) {
     Replace(answer, TooLarge(answer.bytes, options_.max_answer_bytes));
-  } else if (answer.bytes > std::max(kSmall, account.room()) &&
-             (HadNoEffect(answer) || HoldsRows(answer))) {
-    Replace(answer, node::Overloaded("too many bytes of answers wait to be read"));
+  } else if (answer.bytes > std::max(kSmall, sink.account().room()) &&
+             (HadNoEffect(answer) || IsReadInWrite(answer, sink))) {
+    // An unknown outcome makes the caller retry in its session, which has stored the answer.
+    Replace(answer, node::Overloaded("too many bytes of answers wait to be read"),
+            node::Outcome::kUnknown);
   }
 }
 
@@ -194,7 +198,7 @@ void Gateway::Finish(ClientAnswer answer, const InFlight& request, AnswerSink& s
     std::string& token = std::get<node::WriteReply>(answer.reply).result.session_token;
     token = sink.auth()->Seal(token);
   }
-  EnforceSizeLimits(answer, sink.account());
+  EnforceSizeLimits(answer, sink);
   if (request.quota != nullptr) request.quota->Add(0, answer.bytes, clock_.Now());
   sink.account().Take(answer.bytes);
   const Duration duration = clock_.Now() - answer.context.received;

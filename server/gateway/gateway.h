@@ -104,7 +104,7 @@ class Gateway {
   void Finish(ClientAnswer answer, const InFlight& request, AnswerSink& sink);
   void LogSlow(const ClientAnswer& answer, Duration duration, const InFlight& request);
   // Replaces the answer with an error if it is too large to send or to buffer.
-  void EnforceSizeLimits(ClientAnswer& answer, const AnswerAccount& account) const;
+  void EnforceSizeLimits(ClientAnswer& answer, AnswerSink& sink) const;
 
   node::Node& node_;
   Executor& executor_;

@@ -136,6 +136,19 @@ TEST_P(KvClientContract, ATransactionThatReadsTooMuchChangesNothing) {
   EXPECT_TRUE(kv().Batch(mutations).ok());
 }
 
+// A node drops answers that it has no room for, and the client fetches them from its session.
+TEST_P(KvClientContract, ABurstOfLargeReadsInTransactionsIsAnsweredInFull) {
+  const std::string large(1 << 20, 'v');
+  ASSERT_TRUE(kv().Put("{t}large", large).ok());
+  std::vector<Future<StatusOr<BatchResult>>> batches;
+  for (int i = 0; i < 80; ++i) {
+    batches.push_back(kv().BatchAsync({Mutation::Increment("{t}n"), Mutation::Get("{t}large")},
+                                      {.timeout = std::chrono::seconds(60)}));
+  }
+  for (auto& batch : batches) EXPECT_TRUE(batch.get().ok());
+  EXPECT_EQ(kv().Get("{t}n")->value, "80");
+}
+
 TEST_P(KvClientContract, CompareAndDeleteDeletesOnlyWhatIsAsExpected) {
   const uint64_t version = kv().Put("lock", "ada")->version;
   const auto kept = kv().CompareAndDelete(Condition::ValueIs("lock", "grace"));

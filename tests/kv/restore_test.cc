@@ -57,6 +57,20 @@ TEST_F(Restore, ClientsWaitUntilTheEndAlsoAfterARestart) {
   EXPECT_EQ(shard_.Do(Put{"k", "v"}).code, ResultCode::kOk);
 }
 
+TEST_F(Restore, ASessionThatHasReadARowNeedsVersion3) {
+  const SessionToken token{ShardId(1), LogIndex(5), 0};
+  RestorePage::Session session{EncodeSessionToken(token), 3};
+  AppendAnswer(session.answers, 4, {.nested = {{.version = 9, .rows = {Row{"k", "v", 9, 8}}}}});
+  Take({.step = Step::kBegin});
+  RestorePage page{.step = Step::kRows, .sessions = {session}};
+  EXPECT_EQ(Take(page).code, ResultCode::kCompareFailed);
+  page.id = shard_.applied().restore.id;
+  const auto at_version_3 =
+      shard_.TryApply({shard_.MakeEntry({{.operation = page}}, {.majority = MajorityTime()})});
+  ASSERT_TRUE(at_version_3.ok());
+  EXPECT_EQ(at_version_3->front().results.front().code, ResultCode::kOk);
+}
+
 TEST_F(Restore, ALatePageChangesNothing) {
   Fill({.keys = {{"k", "old", 9, 9}}});
   shard_.Do(Delete{"k"});
