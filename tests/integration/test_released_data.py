@@ -1,7 +1,7 @@
 """This build opens the data folder and restores the backup that each release has written.
 
 A folder of tests/golden/releases holds both, and the answers that the release gave about them.
-docs/upgrades.md says how to record one.
+CONTRIBUTING.md says how to record one.
 """
 
 import base64
