@@ -37,7 +37,7 @@ PRIVATE_WORDS = {
     r"the tool": "the CLI",
     r"mend(?:s|ed|ing)?": "fix",
     r"census": "index record",
-    r"in doubt": "ambiguous",
+    r"doubts": "ambiguities",
     r"obstacles?": "blocker",
     r"shortfalls?": "unplaced replica",
 }
