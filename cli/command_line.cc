@@ -275,6 +275,7 @@ void CommandLine::AddCluster() {
   AddDuration(
       *command, "--wait", [status = status.get()](auto time) { status->wait = time; },
       "Until it is healthy, so long at most");
+  command->add_flag("--all", status->all, "List every replica, also on a terminal");
   OnRun(command, RunClusterStatus, status);
 
   auto health = std::make_shared<ClusterHealthArguments>();

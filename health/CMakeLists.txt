@@ -5,10 +5,12 @@ flotilla_library(health
     cluster_health.cc
     cluster_members.cc
     cluster_status.cc
+    node_problems.cc
     shard_status.cc
     status.cc
     status_codec.cc
   HEADERS
+    node_problems.h
     status_codec.h
   PRIVATE_DEPS
     flotilla::proto_cluster

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "flotilla/cluster_status.h"
+#include "health/node_problems.h"
 #include "sharding/replica_count.h"
 
 namespace flotilla {
@@ -16,27 +17,34 @@ namespace {
 constexpr uint64_t kLagEntriesMax = 1000;
 // The directory's replica count is independent of the other shards' (kv/directory/directory.h).
 constexpr uint32_t kDirectoryReplicas = 3;
+// A disk is nearly full with less than this share left above --min-free-space. The alert
+// FlotillaDiskNearlyFull uses the same figure.
+constexpr uint64_t kNearlyFullPercent = 10;
 
 std::string NameOf(uint64_t node) { return "node " + std::to_string(node); }
 
-std::string ShardsInWords(const std::vector<uint64_t>& shards) {
+std::string Counted(uint64_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+// "shard 1", "shards 1, 2, 3", or "16 shards" if there are too many to name.
+std::string ListInWords(const std::string& noun, const std::vector<uint64_t>& ids) {
   constexpr size_t kNamedMax = 8;
-  if (shards.size() == 1) {
-    return shards[0] == 0 ? "the directory" : "shard " + std::to_string(shards[0]);
-  }
-  std::string text = "shards";
-  for (size_t i = 0; i < std::min(shards.size(), kNamedMax); ++i) {
-    text += (i == 0 ? " " : ", ") +
-            (shards[i] == 0 ? std::string("the directory") : std::to_string(shards[i]));
-  }
-  if (shards.size() > kNamedMax) {
-    text += " and " + std::to_string(shards.size() - kNamedMax) + " more";
-  }
+  if (ids.size() > kNamedMax) return Counted(ids.size(), noun);
+  std::string text = ids.size() == 1 ? noun : noun + "s";
+  for (size_t i = 0; i < ids.size(); ++i) text += (i == 0 ? " " : ", ") + std::to_string(ids[i]);
   return text;
 }
 
-std::string Replicas(uint64_t count) {
-  return count == 1 ? "1 replica" : std::to_string(count) + " replicas";
+std::string ShardsInWords(std::vector<uint64_t> shards) {
+  if (std::erase(shards, uint64_t{0}) == 0) return ListInWords("shard", shards);
+  return (shards.empty() ? "" : ListInWords("shard", shards) + " and ") + "the metadata shard";
+}
+
+// Causes come before their effects: dead nodes, then other problems of nodes, then the rest.
+int RankOf(const HealthProblem& problem) {
+  if (problem.kind == "node_down" || problem.kind == "node_unreachable") return 0;
+  return problem.node_id != 0 && problem.shards.empty() ? 1 : 2;
 }
 
 bool IsVoter(const ShardReplica& replica) { return replica.role != "learner"; }
@@ -51,6 +59,7 @@ class HealthCheck {
     for (ClusterNode& node : cluster.members()) nodes_[node.node_id] = std::move(node);
     for (const NodeStatus& node : cluster.nodes) {
       if (node.status.ok()) answers_[node.node_id] = &node;
+      recovered_ |= node.recovered;
     }
   }
 
@@ -67,6 +76,8 @@ class HealthCheck {
     }
     for (const ShardStatus& shard : shards) ExamineShard(shard);
     for (const auto& [node_id, node] : nodes_) ExamineNode(node);
+    ExamineRefusals(shards);
+    ExamineReplicaCount();
     return Finish();
   }
 
@@ -81,6 +92,9 @@ class HealthCheck {
   void Add(std::string kind, uint64_t node_id, std::string text) {
     health_.problems.push_back({std::move(kind), std::move(text), {}, node_id});
   }
+  void Warn(std::string kind, uint64_t node_id, std::string text) {
+    health_.warnings.push_back({std::move(kind), std::move(text), {}, node_id});
+  }
   void AddOfShard(uint64_t shard, std::string kind, uint64_t node_id, std::string text) {
     of_shards_[{std::move(kind), node_id, std::move(text)}].push_back(shard);
   }
@@ -94,16 +108,14 @@ class HealthCheck {
   void ExamineDirectory() {
     if (directory_.from_leader) return;
     Add("directory_unknown", 0,
-        "the directory's leader does not answer: nothing is moved or repaired, and who is silent "
-        "is "
-        "not known");
+        "the leader of the metadata shard does not answer, so moves and repairs are on hold");
     if (!cluster_.directory_shard().has_value()) Tolerate(0);
   }
 
   void ExamineRing() {
     if (cluster_.knows_all_shards()) return;
     unavailable_ = true;
-    Add("slots_unknown", 0, "no node that answers has a replica of some slots");
+    Add("slots_unknown", 0, "some slots have no replica on any node that answers");
   }
 
   // A new leader may not have heard from a member yet, but soon will if the member follows it.
@@ -144,17 +156,18 @@ class HealthCheck {
     // A cluster keeps serving while its directory is down.
     const bool serves = live >= majority && shard.leader_node_id != 0;
     if (!serves && shard.shard_id != 0) unavailable_ = true;
-    const std::string of_voters =
-        std::to_string(live) + " of " + std::to_string(voters) + " voters live";
+    const uint64_t wanted = WantedVoters(shard);
+    if (voters < wanted) under_replicated_.push_back(shard.shard_id);
+    const std::string of_voters = std::to_string(live) + " of " + Counted(voters, "voter") + " up";
     if (live < majority) {
       AddOfShard(shard.shard_id, "shard_without_quorum", 0, "no majority, " + of_voters);
     } else if (shard.leader_node_id == 0) {
-      AddOfShard(shard.shard_id, "shard_without_leader", 0, "no leader that answers, " + of_voters);
+      AddOfShard(shard.shard_id, "shard_without_leader", 0, "no leader answers, " + of_voters);
     } else if (live < voters) {
       AddOfShard(shard.shard_id, "shard_short_of_voters", 0, of_voters);
-    } else if (const uint64_t wanted = WantedVoters(shard); voters < wanted) {
+    } else if (voters < wanted) {
       AddOfShard(shard.shard_id, "shard_short_of_voters", 0,
-                 std::to_string(voters) + " voters, " + std::to_string(wanted) + " wanted");
+                 Counted(voters, "voter") + " instead of " + std::to_string(wanted));
     }
   }
 
@@ -162,12 +175,12 @@ class HealthCheck {
     const std::string on = " on " + NameOf(replica.node_id);
     if (replica.state == "failed") {
       AddOfShard(shard.shard_id, "replica_failed", replica.node_id,
-                 "the replica" + on + " stopped itself" + WhyFailed(replica, shard));
+                 "the replica" + on + " has failed" + WhyFailed(replica, shard));
     }
     const bool live = IsLiveVoter(replica, shard);
     if (live && replica.state == "snapshot") {
       AddOfShard(shard.shard_id, "replica_lagging", replica.node_id,
-                 "the replica" + on + " is being sent a snapshot");
+                 "the replica" + on + " is receiving a snapshot");
     } else if (live && replica.lag.value_or(0) > kLagEntriesMax) {
       AddOfShard(shard.shard_id, "replica_lagging", replica.node_id,
                  "the replica" + on + " is more than " + std::to_string(kLagEntriesMax) +
@@ -184,12 +197,52 @@ class HealthCheck {
     return "";
   }
 
+  uint32_t UsableNodes() const {
+    return static_cast<uint32_t>(std::count_if(nodes_.begin(), nodes_.end(), [](const auto& node) {
+      return node.second.duty == "serve" && node.second.weight > 0 && IsLive(node.second);
+    }));
+  }
+
+  // A cluster may be too small for --replicas on purpose, but not one that has lost its nodes.
   uint64_t WantedVoters(const ShardStatus& shard) const {
     const uint32_t wanted = shard.shard_id == 0 ? kDirectoryReplicas : directory_.replicas_wanted;
-    const auto places = std::count_if(nodes_.begin(), nodes_.end(), [](const auto& node) {
-      return node.second.duty == "serve" && node.second.weight > 0 && IsLive(node.second);
-    });
-    return sharding::PossibleReplicas(wanted, static_cast<uint32_t>(places));
+    const uint32_t possible = sharding::PossibleReplicas(wanted, UsableNodes());
+    return recovered_ ? std::max(possible, std::min(wanted, directory_.replicas_wanted)) : possible;
+  }
+
+  void ExamineReplicaCount() {
+    const uint32_t wanted = directory_.replicas_wanted;
+    const uint32_t missing = wanted - std::min(wanted, UsableNodes());
+    const std::string add_nodes = "add " + Counted(missing, "node");
+    if (!under_replicated_.empty()) {
+      const std::string remedy =
+          missing > 0 ? add_nodes : "flotilla cluster plan shows how the balancer will add them";
+      health_.problems.push_back({"under_replicated",
+                                  "replicas are missing from " +
+                                      Counted(under_replicated_.size(), "shard") + "; " + remedy,
+                                  under_replicated_, 0});
+    } else if (directory_.from_leader && nodes_.size() < wanted) {
+      Warn("too_few_nodes", 0,
+           "--replicas is " + std::to_string(wanted) + ", but the cluster has only " +
+               Counted(nodes_.size(), "node") + "; " + add_nodes + " to replicate the data fully");
+    }
+  }
+
+  // A shard's leader checks every request again, so its refusal affects callers of all nodes.
+  void ExamineRefusals(const std::vector<ShardStatus>& shards) {
+    std::map<UsersState, std::vector<uint64_t>> refusing;
+    for (const auto& [node_id, status] : answers_) {
+      if (!health::RefusesKeys(*status)) continue;
+      refusing[status->users_state].push_back(node_id);
+      for (const ShardStatus& shard : shards) {
+        unavailable_ |= shard.shard_id != 0 && shard.leader_node_id == node_id;
+      }
+    }
+    for (const auto& [state, ids] : refusing) {
+      Add("keys_refused", ids.front(),
+          ListInWords("node", ids) + (ids.size() == 1 ? " refuses" : " refuse") +
+              " all keys: " + health::WhyKeysAreRefused(state));
+    }
   }
 
   void ExamineNode(const ClusterNode& node) {
@@ -198,38 +251,34 @@ class HealthCheck {
     if (node.state == "down" && (node.duty == "serve" || held > 0)) {
       std::string text = name + " is down";
       if (node.down_seconds.has_value()) {
-        text += " for " + std::to_string(static_cast<uint64_t>(*node.down_seconds)) + " s";
+        text += " (for " + std::to_string(static_cast<uint64_t>(*node.down_seconds)) + " s)";
       }
       Add("node_down", node.node_id, text);
     }
     if (node.state == "unreachable") {
       Add("node_unreachable", node.node_id,
-          name + " does not answer here, at " + node.client_address +
-              ", though others are connected to it");
+          name + " does not answer at " + node.client_address +
+              ", although other nodes are connected to it");
     }
     if ((node.state == "draining" || node.state == "leaving") && held > 0) {
       Add("node_draining", node.node_id,
-          name + " is " + node.state + ": " + Replicas(held) + " left");
+          name + " is " + node.state + ": " + Counted(held, "replica") + " left");
     }
     const auto answer = answers_.find(node.node_id);
     if (answer == answers_.end()) return;
     const NodeStatus& status = *answer->second;
     if (directory_.from_leader && node.duty.empty() && status.phase == "serving") {
       Add("node_not_listed", node.node_id,
-          name + " has not reported to the directory yet, or was refused");
+          name + " has not registered with the metadata shard yet, or was refused");
     }
     // Readiness is irrelevant for a serving node that holds no replica.
-    if (!status.ready && (held > 0 || status.phase != "serving")) {
-      Add("node_not_ready", node.node_id,
-          name + " is not ready: " + status.phase +
-              (status.detail.empty() ? "" : ", " + status.detail));
+    if (!status.ready && (held > 0 || status.phase != "serving") && !health::RefusesKeys(status)) {
+      Add("node_not_ready", node.node_id, health::DescribeNotReady(name, status));
     }
     if (status.ready && status.directory.unknown_slots > 0) {
-      Add("node_not_ready", node.node_id,
-          name + " does not know yet which shards have " +
-              std::to_string(status.directory.unknown_slots) + " of the slots");
+      Add("node_not_ready", node.node_id, health::DescribeUnknownSlots(name, status));
     }
-    if (status.disk_full) Add("disk_full", node.node_id, "the disk of " + name + " is full");
+    ExamineDisk(status);
     ExamineCertificate(status);
     for (const ReplicaStatus& replica : status.replicas) ExamineRows(replica, node.node_id);
     if (status.directory.replica.has_value()) ExamineRows(*status.directory.replica, node.node_id);
@@ -240,9 +289,28 @@ class HealthCheck {
   }
 
   void ExamineRows(const ReplicaStatus& replica, uint64_t node_id) {
+    if (replica.restoring && replica.role == "leader") {
+      unavailable_ = true;
+      AddOfShard(replica.shard_id, "restore_unfinished", 0,
+                 "keys are refused until the restore has finished; if it was interrupted, run "
+                 "flotilla backup restore again");
+    }
     if (!replica.divergent) return;
     AddOfShard(replica.shard_id, "shard_divergent", node_id,
                "the replicas differ; see replica_diverged in the log of " + NameOf(node_id));
+  }
+
+  void ExamineDisk(const NodeStatus& status) {
+    const std::string disk = "the disk of " + NameOf(status.node_id);
+    if (status.disk_full) return Add("disk_full", status.node_id, disk + " is full");
+    const NodeResources resources = status.resources.value_or(NodeResources());
+    const uint64_t size = resources.disk_used_bytes + resources.disk_free_bytes;
+    const uint64_t limit = resources.disk_min_free_bytes + size / 100 * kNearlyFullPercent;
+    if (size == 0 || resources.disk_free_bytes >= limit) return;
+    Warn("disk_nearly_full", status.node_id,
+         disk + " is nearly full, with " + std::to_string(resources.disk_free_bytes >> 20) +
+             " MiB free; the node refuses writes below " +
+             std::to_string(resources.disk_min_free_bytes >> 20) + " MiB");
   }
 
   void ExamineCertificate(const NodeStatus& status) {
@@ -253,7 +321,7 @@ class HealthCheck {
     const std::string when =
         left <= kDay ? "a day" : std::to_string((left - 1) / kDay + 1) + " days";
     Add("certificate_expiring", status.node_id,
-        "the certificate of " + NameOf(status.node_id) + ", or its authority, " +
+        "the certificate of " + NameOf(status.node_id) + " or its CA " +
             (left <= 0 ? "has expired" : "expires within " + when));
   }
 
@@ -267,8 +335,10 @@ class HealthCheck {
       all.push_back(
           {finding.kind, ShardsInWords(shards) + ": " + finding.text, shards, finding.node_id});
     }
-    // The affected shards are listed before the nodes that cause their problems.
     all.insert(all.end(), health_.problems.begin(), health_.problems.end());
+    std::stable_sort(all.begin(), all.end(), [](const HealthProblem& a, const HealthProblem& b) {
+      return RankOf(a) < RankOf(b);
+    });
     health_.problems = std::move(all);
     health_.state = health_.problems.empty() ? "healthy" : "degraded";
     if (unavailable_) health_.state = "unavailable";
@@ -282,7 +352,9 @@ class HealthCheck {
   std::map<uint64_t, ClusterNode> nodes_;
   std::map<uint64_t, const NodeStatus*> answers_;
   std::map<Finding, std::vector<uint64_t>> of_shards_;
+  std::vector<uint64_t> under_replicated_;  // shards
   ClusterHealth health_;
+  bool recovered_ = false;
   bool unavailable_ = false;
   std::optional<uint64_t> tolerated_;
 };

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "flotilla/cluster_status.h"
+#include "health/node_problems.h"
 
 namespace flotilla {
 inline namespace client_v1 {
@@ -66,6 +67,7 @@ std::string TroubleOf(const NodeStatus& status) {
                     [](const ReplicaStatus& replica) { return !replica.failure.empty(); });
   if (failed > 0)
     return std::to_string(failed) + (failed == 1 ? " replica" : " replicas") + " failed";
+  if (health::RefusesKeys(status)) return "refuses keys";
   // Readiness is irrelevant for a node that holds no replica.
   const bool held = !status.replicas.empty() || status.directory.replica.has_value();
   return held && !status.ready && status.phase == "serving" ? "not ready" : "";

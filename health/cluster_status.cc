@@ -4,14 +4,20 @@
 #include <map>
 #include <set>
 
+#include "health/node_problems.h"
+
 namespace flotilla {
 inline namespace client_v1 {
 
 namespace {
 
-std::string NameAndEndpoint(const NodeStatus& node) {
-  if (node.node_id == 0) return node.endpoint;
-  return "node " + std::to_string(node.node_id) + " (" + node.endpoint + ")";
+// A node that does not answer is identified by its address, unless several nodes share that.
+std::string NameAndEndpoint(const NodeStatus& node, const std::vector<ListedNode>& listed) {
+  uint64_t id = node.node_id;
+  if (id == 0 && std::ranges::count(listed, node.endpoint, &ListedNode::client_address) == 1) {
+    id = std::ranges::find(listed, node.endpoint, &ListedNode::client_address)->node_id;
+  }
+  return id == 0 ? node.endpoint : "node " + std::to_string(id) + " (" + node.endpoint + ")";
 }
 
 // Whether a voter of some shard did not answer. A silent endpoint alone proves little: its node id
@@ -36,27 +42,21 @@ bool AnySlotIsKnown(const std::vector<NodeStatus>& nodes) {
   });
 }
 
-void AddNodeProblems(const NodeStatus& node, bool voter_is_missing,
+void AddNodeProblems(const std::string& name, const NodeStatus& node, bool voter_is_missing,
                      std::vector<std::string>& problems) {
   if (!node.status.ok()) {
-    if (voter_is_missing) {
-      problems.push_back(NameAndEndpoint(node) + " does not answer: " + node.status.message());
-    }
+    if (voter_is_missing) problems.push_back(name + " does not answer: " + node.status.message());
     return;
   }
-  if (!node.ready) {
-    problems.push_back(NameAndEndpoint(node) + " is not ready: " + node.phase +
-                       (node.detail.empty() ? "" : ", " + node.detail));
-  }
-  if (node.disk_full) problems.push_back("the disk of " + NameAndEndpoint(node) + " is full");
+  if (!node.ready) problems.push_back(health::DescribeNotReady(name, node));
+  if (node.disk_full) problems.push_back("the disk of " + name + " is full");
   if (node.ready && node.directory.unknown_slots > 0) {
-    problems.push_back(NameAndEndpoint(node) + " does not know yet which shards have " +
-                       std::to_string(node.directory.unknown_slots) + " of the slots");
+    problems.push_back(health::DescribeUnknownSlots(name, node));
   }
   for (const ReplicaStatus& replica : node.replicas) {
     if (replica.failure.empty()) continue;
-    problems.push_back("the replica of shard " + std::to_string(replica.shard_id) + " on " +
-                       NameAndEndpoint(node) + " stopped itself: " + replica.failure);
+    problems.push_back("the replica of shard " + std::to_string(replica.shard_id) + " on " + name +
+                       " has failed: " + replica.failure);
   }
 }
 
@@ -69,19 +69,26 @@ std::vector<std::string> ClusterStatus::problems() const {
   if (nodes.empty()) problems.emplace_back("no node is known");
   std::map<uint64_t, bool> shard_is_led;
   const bool voter_is_missing = AVoterIsMissing(nodes);
+  const std::vector<ListedNode> listed = directory().nodes;
   for (const NodeStatus& node : nodes) {
-    AddNodeProblems(node, voter_is_missing, problems);
+    AddNodeProblems(NameAndEndpoint(node, listed), node, voter_is_missing, problems);
     for (const ReplicaStatus& replica : node.replicas) {
       shard_is_led[replica.shard_id] |= replica.role == "leader";
     }
   }
   if (AnySlotIsKnown(nodes) && !knows_all_shards()) {
-    problems.emplace_back("no node that answers has a replica of some slots");
+    problems.emplace_back("some slots have no replica on any node that answers");
   }
   for (const auto& [shard, led] : shard_is_led) {
     if (!led) problems.push_back("shard " + std::to_string(shard) + " has no leader");
   }
   return problems;
+}
+
+int64_t ClusterStatus::last_backup_unix_ms() const {
+  int64_t newest = 0;
+  for (const NodeStatus& node : nodes) newest = std::max(newest, node.last_backup_unix_ms);
+  return newest;
 }
 
 }  // namespace client_v1

@@ -1,5 +1,6 @@
 #include "health/status_codec.h"
 
+#include <algorithm>
 #include <string>
 
 #include "flotilla/v1/cluster.pb.h"
@@ -63,6 +64,7 @@ ReplicaStatus Decode(const v1::ReplicaStatus& message) {
   }
   replica.failure = message.failure();
   replica.divergent = message.divergent();
+  replica.restoring = message.restoring();
   return replica;
 }
 
@@ -130,6 +132,30 @@ DirectoryStatus Decode(const v1::DirectoryStatus& message) {
   return directory;
 }
 
+NodeResources Decode(const v1::NodeResources& message) {
+  return {.disk_used_bytes = message.disk_used_bytes(),
+          .disk_free_bytes = message.disk_free_bytes(),
+          .disk_min_free_bytes = message.disk_min_free_bytes(),
+          .memory_bytes = message.memory_bytes(),
+          .cpu_cores = message.cpu_cores(),
+          .uptime_seconds = message.uptime_seconds()};
+}
+
+UsersState UsersStateOf(const v1::GetClusterStatusResponse& response) {
+  if (response.users_state() == v1::USERS_STATE_CURRENT) return UsersState::kCurrent;
+  if (response.users_state() == v1::USERS_STATE_ROLLED_BACK) return UsersState::kRolledBack;
+  if (response.users_state() != v1::USERS_STATE_UNSPECIFIED) return UsersState::kUnconfirmed;
+  // Release 0.2.0 does not report the state. If all its replicas work and it is still not ready,
+  // the users are the only lasting reason.
+  const auto works = [](const v1::ReplicaStatus& replica) {
+    return replica.failure().empty() && replica.leader_node_id() != 0;
+  };
+  const auto& replicas = response.replicas();
+  const bool all_work = !replicas.empty() && std::all_of(replicas.begin(), replicas.end(), works) &&
+                        response.directory().replica().failure().empty();
+  return all_work && !response.ready() ? UsersState::kUnconfirmed : UsersState::kCurrent;
+}
+
 }  // namespace
 
 NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response) {
@@ -159,6 +185,10 @@ NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response) {
   for (const v1::UnresolvedName& name : response.unresolved_names()) {
     status.unresolved_names.push_back({name.name(), name.why()});
   }
+  status.users_state = UsersStateOf(response);
+  if (response.has_resources()) status.resources = Decode(response.resources());
+  status.last_backup_unix_ms = response.last_backup_unix_ms();
+  status.recovered = response.recovered();
   return status;
 }
 

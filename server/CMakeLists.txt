@@ -182,6 +182,7 @@ set(page_files
   parts.css
   ring.js
   slow.js
+  storage.js
   theme.css
   traffic.js
 )
@@ -242,6 +243,7 @@ flotilla_library(server
     http/http_connection.cc
     http/http_endpoint.cc
     http/http_message.cc
+    http/login_tickets.cc
     http/metrics_page.cc
     http/status_board.cc
     logging/audit_log.cc
@@ -271,6 +273,7 @@ flotilla_library(server
     process/failure.cc
     process/memory_trimmer.cc
     process/process_stats.cc
+    process/resource_monitor.cc
     process/signals.cc
     process/version.cc
     rest/json_reply.cc
@@ -283,6 +286,7 @@ flotilla_library(server
     rpc/grpc_loop.cc
     rpc/input_watch.cc
     rpc/server_calls.cc
+    system/last_backup.cc
   HEADERS
     http_routes.h
     node_disks.h
@@ -310,6 +314,7 @@ flotilla_library(server
     http/http_connection.h
     http/http_endpoint.h
     http/http_message.h
+    http/login_tickets.h
     http/metrics_page.h
     http/status_board.h
     logging/audit_log.h
@@ -342,6 +347,7 @@ flotilla_library(server
     process/failure.h
     process/memory_trimmer.h
     process/process_stats.h
+    process/resource_monitor.h
     process/signals.h
     process/version.h
     rest/json_reply.h
@@ -356,6 +362,7 @@ flotilla_library(server
     rpc/outstanding.h
     rpc/rpc_service.h
     rpc/server_calls.h
+    system/last_backup.h
   DEPS
     absl::statusor
     flotilla::base

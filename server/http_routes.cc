@@ -70,20 +70,24 @@ std::vector<NodeAnswer> PublicAnswerOf(Reporter& reporter) {
   return {{whole.status().node_id(), whole.status().nodes(0).client_address(), report, ""}};
 }
 
-GuardedHandler ClusterHandler(Survey& survey, Reporter& reporter, bool serves_keys) {
-  const GuardedHandler for_users =
-      ForUsers([&survey, serves_keys](const AuthContext& auth, const HttpResponder& respond) {
-        const Viewer viewer{auth.user(), serves_keys};
-        survey.Take([viewer, respond](const Survey::Answers& answers) {
-          respond([viewer, answers] { return JsonReply(ClusterJson(*answers, viewer)); });
-        });
+GuardedHandler ClusterHandler(Survey& survey, Reporter& reporter,
+                              std::shared_ptr<const LoginTickets> tickets, bool serves_keys) {
+  return [&survey, &reporter, tickets = std::move(tickets), serves_keys](
+             const HttpRequest& request, const std::shared_ptr<AuthContext>& auth,
+             const HttpResponder& respond) {
+    if (!auth->refusal().ok()) {
+      return respond([error = ToHttpError(false, auth->refusal())] { return ErrorReply(error); });
+    }
+    if (!auth->is_logged_in()) {
+      return respond([answers = PublicAnswerOf(reporter), serves_keys] {
+        return JsonReply(ClusterJson(answers, {.serves_keys = serves_keys}));
       });
-  return [for_users, &reporter, serves_keys](const HttpRequest& request,
-                                             const std::shared_ptr<AuthContext>& auth,
-                                             const HttpResponder& respond) {
-    if (auth->is_logged_in() || !auth->refusal().ok()) return for_users(request, auth, respond);
-    respond([answers = PublicAnswerOf(reporter), serves_keys] {
-      return JsonReply(ClusterJson(answers, {"", serves_keys}));
+    }
+    // Only the console gets a ticket, so that the output of curl holds no credential.
+    const bool is_console = request.Header("x-requested-with") == "console";
+    const Viewer viewer{auth->user(), serves_keys, is_console ? tickets->Issue(*auth) : ""};
+    survey.Take([viewer, respond](const Survey::Answers& answers) {
+      respond([viewer, answers] { return JsonReply(ClusterJson(*answers, viewer)); });
     });
   };
 }
@@ -244,13 +248,14 @@ HttpHandler RouteHttp(const ServerOptions& options, const HttpBackends& backends
                       std::map<std::string, HttpPage> pages) {
   std::set<std::string> paths;
   for (const auto& [path, page] : pages) paths.insert(path);
+  const auto tickets = std::make_shared<const LoginTickets>(*backends.gateway.guard());
   const auto routes = std::make_shared<Routes>(
       options, backends.gateway.budget(), std::move(paths),
-      GuardPages(
-          *backends.gateway.guard(), backends.gateway.executor(), std::move(pages),
-          {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
-           {kClusterPath, ClusterHandler(backends.survey, backends.reporter, options.http_keys)},
-           {kSlowRequestsPath, SlowRequestsHandler(backends.reporter, options)}}));
+      GuardPages(*backends.gateway.guard(), backends.gateway.executor(), tickets, std::move(pages),
+                 {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
+                  {kClusterPath,
+                   ClusterHandler(backends.survey, backends.reporter, tickets, options.http_keys)},
+                  {kSlowRequestsPath, SlowRequestsHandler(backends.reporter, options)}}));
   return
       [routes](HttpRequest request, CallerCredentials credentials, const HttpResponder& respond) {
         routes->Serve(std::move(request), std::move(credentials), respond);

@@ -14,7 +14,9 @@
 #include "base/posix/posix_name_resolver.h"
 #include "base/posix/posix_sequence.h"
 #include "base/status_macros.h"
+#include "flotilla/v1/cluster.pb.h"
 #include "node/node.h"
+#include "node/state/recovery_marks.h"
 #include "server/access/input_budget.h"
 #include "server/access/policy_editor.h"
 #include "server/config/settings.h"
@@ -43,10 +45,12 @@
 #include "server/ports.h"
 #include "server/process/descriptor_budget.h"
 #include "server/process/memory_trimmer.h"
+#include "server/process/resource_monitor.h"
 #include "server/process/version.h"
 #include "server/redis_endpoint.h"
 #include "server/rest/json_reply.h"
 #include "server/rpc/grpc_loop.h"
+#include "server/system/last_backup.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 
 namespace flotilla::server {
@@ -63,30 +67,30 @@ uint64_t DrawSeed() {
 
 Failure CannotOpen(const std::string& folder, const absl::Status& why) {
   Failure failure{.code = ExitCode::kDataFolder,
-                  .what = "cannot use the data folder " + folder,
+                  .what = "cannot use the data directory " + folder,
                   .why = std::string(StdView(why.message())),
                   .remedy = ""};
   switch (why.code()) {
     case absl::StatusCode::kFailedPrecondition:
       failure.remedy =
-          "check --data-dir and --node-id, and that no other flotillad runs on this folder";
+          "check --data-dir and --node-id, and that no other flotillad uses this directory";
       break;
     case absl::StatusCode::kUnimplemented:
-      failure.remedy = "start the newer version of flotillad that wrote this folder";
+      failure.remedy = "start the newer version of flotillad that wrote this directory";
       break;
     case absl::StatusCode::kDataLoss:
       failure.remedy =
           "check the disk and its mounts; to replace the node, add one under a new node id, and "
-          "keep this folder until the cluster is healthy without it (docs/operations.md)";
+          "keep this directory until the cluster is healthy without it (docs/operations.md)";
       break;
     case absl::StatusCode::kResourceExhausted:
       failure.remedy = "free space on the disk, or raise the limit that the message names";
       break;
     case absl::StatusCode::kPermissionDenied:
-      failure.remedy = "make the folder writable for the user that runs flotillad";
+      failure.remedy = "make the directory writable for the user that runs flotillad";
       break;
     default:
-      failure.remedy = "check that the folder exists and can be written";
+      failure.remedy = "check that the directory exists and is writable";
   }
   return failure;
 }
@@ -211,9 +215,16 @@ class Host : public NodeHost {
       node_ = *std::move(node);
       transport_->SetEvents(node_.get());
       WatchSystemRows();
+      last_backup_.emplace(LastBackup::Environment{executor_, disks_.top(), access_work_,
+                                                   JoinPath(options_.data_dir, "LAST_BACKUP")},
+                           node_->Status().cluster, metrics_);
     });
     if (!started.ok()) return CannotOpen(options_.data_dir, started);
     disks_.MakePrivate(logger_);
+    resources_.emplace(options_.data_dir, options_.min_free_space.bytes, clock_, metrics_);
+    recovered_ = disks_.top()
+                     .Exists(JoinPath(options_.data_dir, node::kFinishedRecoveryFile))
+                     .value_or(false);
     board_.emplace(*node_, executor_, clock_, [this](bool ready) { OnReady(ready); });
     board_->Require([this] { return guard_.IsCertain(); });
     return std::nullopt;
@@ -251,10 +262,11 @@ class Host : public NodeHost {
     kv_service_ = NewKvService(*gateway_, *codec_);
     relay_ = NewPeerRelay(*node_, guard_, transport_->environment());
     cluster_service_ = NewClusterService(*node_, &guard_, relay_.get(), credentials_, SystemNames(),
-                                         std::string(Version()));
+                                         std::string(Version()),
+                                         [this](auto& status) { this->AddHostStatus(status); });
     auth_service_ = NewAuthService(guard_, *policy_editor_, executor_);
     upgrade_service_ = NewUpgradeService(*node_, guard_);
-    backup_service_ = NewBackupService(*node_, guard_, *relay_, *policy_editor_);
+    backup_service_ = NewBackupService(*node_, guard_, *relay_, *policy_editor_, *last_backup_);
     debug_service_ = NewDebugService(guard_, *relay_, [this] { return Diagnose(); });
     std::vector<RpcService*> services = {
         kv_service_.get(),    cluster_service_.get(), auth_service_.get(), backup_service_.get(),
@@ -282,6 +294,19 @@ class Host : public NodeHost {
                                                  .input = &input_budget_});
     redis_.emplace(std::move(listener), descriptors_.redis_served, credentials_, *redis_service_,
                    logger_);
+  }
+
+  void AddHostStatus(v1::GetClusterStatusResponse& status) const {
+    const ResourceUsage usage = resources_->Latest();
+    v1::NodeResources& resources = *status.mutable_resources();
+    resources.set_disk_used_bytes(usage.disk_used_bytes);
+    resources.set_disk_free_bytes(usage.disk_free_bytes);
+    resources.set_disk_min_free_bytes(options_.min_free_space.bytes);
+    resources.set_memory_bytes(usage.memory_bytes);
+    resources.set_cpu_cores(usage.cpu_cores);
+    resources.set_uptime_seconds(static_cast<uint64_t>(usage.uptime / std::chrono::seconds(1)));
+    status.set_last_backup_unix_ms(last_backup_->unix_ms());
+    status.set_recovered(recovered_);
   }
 
   HttpReply ServeMetrics() {
@@ -331,6 +356,8 @@ class Host : public NodeHost {
   PosixSequenceSource sequences_;
   storage::LevelDBEngineSource engines_;
   LastingNames names_;
+  std::optional<ResourceMonitor> resources_;
+  bool recovered_ = false;
 
   // Each member depends on the ones declared before it.
   StageLog stages_{logger_};
@@ -344,6 +371,7 @@ class Host : public NodeHost {
   std::optional<PolicyWatch> policy_watch_;
   std::optional<PolicyEditor> policy_editor_;
   std::optional<StorageMeter> storage_meter_;
+  std::optional<LastBackup> last_backup_;
   std::optional<StatusBoard> board_;
   std::optional<Gateway> gateway_;
   std::optional<RequestCodec> codec_;

@@ -77,7 +77,8 @@ absl::StatusOr<std::unique_ptr<GrpcBackupCluster>> Connect(Context& context) {
 }
 
 // With `--follow` it ends only on a failure that waiting cannot mend.
-absl::Status AddPoints(Context& context, const BackupArguments& arguments, backup::Store& store) {
+absl::Status AddPoints(Context& context, const BackupArguments& arguments, backup::Store& store,
+                       TarStore* archive = nullptr) {
   Environment& environment = context.environment();
   FLOTILLA_ASSIGN_OR_RETURN(backup::Catalog catalog, backup::Catalog::Load(store));
   FLOTILLA_RETURN_IF_ERROR(catalog.damage());
@@ -95,7 +96,9 @@ absl::Status AddPoints(Context& context, const BackupArguments& arguments, backu
     const absl::StatusOr<backup::Archiver::Progress> added = archiver.AddPoint();
     ticker.Clear();
     if (added.ok()) {
+      if (archive != nullptr) FLOTILLA_RETURN_IF_ERROR(archive->Finish());
       const WallTime time = catalog.newest().time;
+      cluster->RecordBackup(time);
       const bool differs = time < began - backup::kClockTolerance ||
                            time > WallNow(environment) + backup::kClockTolerance;
       if (differs && !has_warned) {
@@ -123,8 +126,7 @@ absl::Status AddPoints(Context& context, const BackupArguments& arguments, backu
 absl::Status Create(Context& context, const BackupArguments& arguments) {
   if (arguments.place == "-") {
     TarStore store(context.environment().out);
-    FLOTILLA_RETURN_IF_ERROR(AddPoints(context, arguments, store));
-    return store.Finish();
+    return AddPoints(context, arguments, store, &store);
   }
   PosixDisk disk;
   backup::FolderStore store(disk, arguments.place);

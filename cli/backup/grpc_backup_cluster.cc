@@ -149,6 +149,19 @@ class OverGrpc final : public GrpcBackupCluster {
     return Users{response.taken(), response.needs_enabling()};
   }
 
+  void RecordBackup(WallTime restore_point) override {
+    auto request = For<wire::RecordBackupRequest>(ShardId());
+    request.set_unix_ms(restore_point.time_since_epoch() / std::chrono::milliseconds(1));
+    std::set<uint64_t> told;
+    // Only open connections are used, so that a dead node does not delay the next restore point.
+    for (const auto& [address, link] : links_) {
+      if (link.contact.channel == nullptr || !told.insert(link.contact.node.node_id).second)
+        continue;
+      // The backup is good even if the node fails, or runs a release without this call.
+      (void)Call(address, &Stub::RecordBackup, request);
+    }
+  }
+
  private:
   template <typename Request, typename Response>
   using Method = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Response*);

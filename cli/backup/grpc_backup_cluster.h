@@ -22,6 +22,8 @@ class GrpcBackupCluster : public backup::Cluster {
 
   // See server::PolicyEditor::Restore.
   virtual absl::StatusOr<Users> RestoreUsers(const std::string& policy) = 0;
+  // Tells the nodes that served a backup that it has succeeded. A node may miss this.
+  virtual void RecordBackup(WallTime restore_point) = 0;
 };
 
 absl::Status ToAbsl(const Status& status);

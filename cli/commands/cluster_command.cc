@@ -1,9 +1,14 @@
 #include <algorithm>
+#include <array>
+#include <cmath>
+#include <cstdio>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "cli/commands/admin_operation.h"
 #include "cli/commands/cluster_commands.h"
 #include <nlohmann/json.hpp>
 
@@ -79,6 +84,80 @@ void PrintReplicas(Context& context, const ClusterStatus& status) {
   }
 }
 
+std::string RoundedSize(uint64_t bytes) {
+  constexpr std::array kUnits = {"KiB", "MiB", "GiB", "TiB"};
+  double size = static_cast<double>(bytes) / 1024;
+  size_t unit = 0;
+  for (; size >= 1024 && unit + 1 < kUnits.size(); ++unit) size /= 1024;
+  std::array<char, 32> text{};
+  std::snprintf(text.data(), text.size(), "%.1f %s", size, kUnits[unit]);
+  return text.data();
+}
+
+std::string RoundedTime(uint64_t seconds) {
+  constexpr uint64_t kMinute = 60;
+  constexpr uint64_t kHour = 60 * kMinute;
+  constexpr uint64_t kDay = 24 * kHour;
+  if (seconds < 2 * kMinute) return std::to_string(seconds) + " s";
+  if (seconds < 2 * kHour) return std::to_string(seconds / kMinute) + " min";
+  if (seconds < 2 * kDay) return std::to_string(seconds / kHour) + " h";
+  return std::to_string(seconds / kDay) + " days";
+}
+
+Row SummaryRow(const ClusterNode& node, const ClusterStatus& status) {
+  Row row = {{"node", node.node_id},
+             {"address", node.client_address},
+             {"state", node.state + (node.trouble.empty() ? "" : ", " + node.trouble)},
+             {"replicas", node.replicas},
+             {"leaders", node.leaders}};
+  const auto answer = std::ranges::find(status.nodes, node.node_id, &NodeStatus::node_id);
+  if (answer == status.nodes.end()) return row;
+  row.push_back({"version", answer->version});
+  const std::optional<NodeResources>& resources = answer->resources;
+  if (!resources.has_value()) return row;
+  row.push_back({"disk_free", RoundedSize(resources->disk_free_bytes)});
+  row.push_back({"memory", RoundedSize(resources->memory_bytes)});
+  row.push_back({"cpu", std::to_string(std::lround(100 * resources->cpu_cores)) + "%"});
+  row.push_back({"uptime", RoundedTime(resources->uptime_seconds)});
+  return row;
+}
+
+void PrintStatusSummary(Context& context, const ClusterStatus& status) {
+  const std::vector<ClusterNode> members = status.members();
+  if (members.empty()) return;
+  {
+    const Gap gap(context);
+    Printer printer = context.MakePrinter();
+    for (const ClusterNode& node : members) printer.Print(SummaryRow(node, status));
+  }
+  const std::vector<ShardStatus> shards = status.shards();
+  uint64_t bytes = 0;
+  for (const ShardStatus& shard : shards) bytes += shard.bytes;
+  Environment& environment = context.environment();
+  environment.out << "shards:      " << shards.size() << ", with " << RoundedSize(bytes)
+                  << " of data (--all lists every replica)\n";
+  const milliseconds backup(status.last_backup_unix_ms());
+  const int64_t age =
+      (std::chrono::floor<milliseconds>(environment.wall_time().time_since_epoch()) - backup) /
+      std::chrono::seconds(1);
+  environment.out << "last backup: "
+                  << (backup.count() == 0
+                          ? "none recorded"
+                          : RoundedTime(static_cast<uint64_t>(std::max<int64_t>(age, 0))) + " ago")
+                  << "\n";
+}
+
+// Scripts wait for this command before they add nodes or repeat a restore, so these problems leave
+// its exit code alone. They still keep it from calling the cluster healthy.
+std::vector<std::string> ProblemsOfAReadyCluster(const ClusterHealth& health) {
+  std::vector<std::string> texts;
+  for (const HealthProblem& problem : health.problems) {
+    const bool counts = problem.kind == "under_replicated" || problem.kind == "restore_unfinished";
+    if (counts) texts.push_back(problem.text);
+  }
+  return texts;
+}
+
 json StatusJson(const ReplicaStatus& replica) {
   return {{"shard_id", replica.shard_id},
           {"replica_id", replica.replica_id},
@@ -117,19 +196,31 @@ json StatusJson(const NodeStatus& node) {
   return object;
 }
 
-void Print(Context& context, const ClusterStatus& status) {
+void Print(Context& context, const ClusterStatus& status, bool all) {
   Environment& environment = context.environment();
   const std::vector<std::string> problems = status.problems();
+  const ClusterHealth health = status.health();
+  const std::vector<std::string> warnings = ProblemsOfAReadyCluster(health);
   if (context.options.output == OutputFormat::kJson) {
     json object = {{"healthy", problems.empty()}, {"problems", problems}, {"nodes", json::array()}};
+    if (!warnings.empty()) object["warnings"] = warnings;
     for (const NodeStatus& node : status.nodes) object["nodes"].push_back(StatusJson(node));
     environment.out << object.dump(-1, ' ', false, json::error_handler_t::replace) << "\n";
     return;
   }
-  PrintNodes(context, status);
-  PrintReplicas(context, status);
-  environment.out << (problems.empty() ? "healthy" : "not healthy:") << "\n";
+  if (IsForPeople(context) && !all) {
+    PrintStatusSummary(context, status);
+  } else {
+    PrintNodes(context, status);
+    PrintReplicas(context, status);
+  }
+  if (!problems.empty()) {
+    environment.out << "not healthy:\n";
+  } else {
+    environment.out << (warnings.empty() ? "healthy\n" : "ready, but " + health.state + ":\n");
+  }
   for (const std::string& problem : problems) environment.out << "  " << problem << "\n";
+  for (const std::string& warning : warnings) environment.out << "  " << warning << "\n";
 }
 
 }  // namespace
@@ -143,7 +234,7 @@ ExitCode RunClusterStatus(Context& context, const ClusterStatusArguments& argume
     if (!status.ok()) return context.Report("cluster status", status.status());
     const bool again = !status->healthy() && environment.now() < deadline;
     if (!again) {
-      Print(context, *status);
+      Print(context, *status, arguments.all);
       return status->healthy() ? kExitOk : kExitUnavailable;
     }
     std::this_thread::sleep_for(kAskAgainAfter);

@@ -15,8 +15,10 @@ namespace flotilla::cli {
 struct ClusterStatusArguments {
   // Asks again until the cluster is healthy, for that long at most.
   std::optional<std::chrono::milliseconds> wait;
+  // Lists every replica on a terminal too, where the default is a summary.
+  bool all = false;
 };
-// Exit code 4 unless the cluster is healthy.
+// Exit code 4 unless every node is ready and every shard has a leader.
 ExitCode RunClusterStatus(Context& context, const ClusterStatusArguments& arguments);
 
 // cluster health: shows a cluster's state, its problems, how many failures it tolerates, and the

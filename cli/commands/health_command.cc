@@ -1,7 +1,9 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "cli/commands/admin_operation.h"
 #include "cli/commands/cluster_commands.h"
 #include "cli/io/json_values.h"
 #include <nlohmann/json.hpp>
@@ -24,17 +26,29 @@ std::string Tolerance(const ClusterHealth& health) {
          " may fail, whichever";
 }
 
+std::string ToleranceForPeople(const ClusterHealth& health) {
+  if (health.state == "unavailable") return "some keys cannot be read or written";
+  if (health.failures_tolerated == 0) return "the cluster cannot tolerate a node failure";
+  return "the cluster can tolerate " + CountOf(health.failures_tolerated, "node failure");
+}
+
+ordered_json ProblemsJson(const std::vector<HealthProblem>& problems) {
+  ordered_json list = ordered_json::array();
+  for (const HealthProblem& problem : problems) {
+    list.push_back({{"kind", problem.kind},
+                    {"text", problem.text},
+                    {"shard_ids", problem.shards},
+                    {"node_id", problem.node_id}});
+  }
+  return list;
+}
+
 ordered_json HealthJson(const ClusterHealth& health) {
   ordered_json object = {{"state", health.state},
-                         {"problems", ordered_json::array()},
+                         {"problems", ProblemsJson(health.problems)},
                          {"failures_tolerated", health.failures_tolerated},
                          {"steps", ordered_json::array()}};
-  for (const HealthProblem& problem : health.problems) {
-    object["problems"].push_back({{"kind", problem.kind},
-                                  {"text", problem.text},
-                                  {"shard_ids", problem.shards},
-                                  {"node_id", problem.node_id}});
-  }
+  if (!health.warnings.empty()) object["warnings"] = ProblemsJson(health.warnings);
   for (const StepUnderWay& step : health.steps) {
     object["steps"].push_back(
         {{"step", step.what}, {"shard_id", step.shard_id}, {"seconds", step.seconds}});
@@ -47,17 +61,20 @@ void PrintHealth(Context& context, const ClusterHealth& health) {
   if (context.WantsJson()) return PrintJson(out, HealthJson(health));
   out << health.state << (health.problems.empty() ? "" : ":") << "\n";
   for (const HealthProblem& problem : health.problems) out << "  " << problem.text << "\n";
-  out << Tolerance(health) << "\n";
+  out << (IsForPeople(context) ? ToleranceForPeople(health) : Tolerance(health)) << "\n";
   if (!health.steps.empty()) out << "under way:\n";
   for (const StepUnderWay& step : health.steps) {
     out << "  " << step.what << ", " << static_cast<uint64_t>(step.seconds) << " s\n";
   }
   out << std::flush;
+  for (const HealthProblem& warning : health.warnings) {
+    context.environment().err << "warning: " << warning.text << "\n";
+  }
 }
 
 // Ignores fields that change merely as time passes.
 bool IsTheSame(const ClusterHealth& a, const ClusterHealth& b) {
-  return a.state == b.state && a.problems == b.problems &&
+  return a.state == b.state && a.problems == b.problems && a.warnings == b.warnings &&
          a.failures_tolerated == b.failures_tolerated &&
          std::equal(a.steps.begin(), a.steps.end(), b.steps.begin(), b.steps.end(),
                     [](const auto& one, const auto& other) { return one.what == other.what; });

@@ -55,20 +55,26 @@ void PrintTable(Context& context, const ClusterStatus& cluster) {
                    {"state", StateInWords(node), Field::Use::kKey},
                    {"replicas", node.replicas, Field::Use::kKey},
                    {"leaders", node.leaders, Field::Use::kKey},
-                   {"directory", node.directory_role, Field::Use::kKey}});
+                   {"metadata", node.directory_role, Field::Use::kKey}});
   }
 }
+
+// Both are printed after the node's name.
+struct DutyOutcome {
+  const char* begun;
+  const char* done;  // --wait has finished
+};
 
 struct DutyCommand {
   const char* name;
   NodeDuty duty;
-  const char* begun;  // printed after the node's name
-  const char* done;   // printed when --wait has finished
+  DutyOutcome for_people;
+  DutyOutcome for_scripts;
 };
 
 std::string RemedyFor(const Status& status, const NodeDutyArguments& arguments) {
   const bool refused = status.code() == StatusCode::kFailedPrecondition && status.reason().empty();
-  return refused && !arguments.force ? "add a node first; --force does it all the same"
+  return refused && !arguments.force ? "add a node first, or use --force"
                                      : "flotilla node list shows the nodes";
 }
 
@@ -87,7 +93,7 @@ ExitCode Run(Context& context, const DutyCommand& command, const NodeDutyArgumen
   if (!undone.empty()) {
     operation.Finish();
     context.environment().err << "warning: " << undone << "; flotilla " << name << " "
-                              << arguments.node << " --dry-run shows more\n";
+                              << arguments.node << " --dry-run shows the details\n";
   }
   if (arguments.wait) status = admin->AwaitEmptyNode(arguments.node);
   operation.Finish();
@@ -95,7 +101,7 @@ ExitCode Run(Context& context, const DutyCommand& command, const NodeDutyArgumen
     return ReportError(context.environment().err, name + " " + std::to_string(arguments.node),
                        status,
                        "flotilla op list shows what is moving; flotilla node serve " +
-                           std::to_string(arguments.node) + " takes it back");
+                           std::to_string(arguments.node) + " cancels the change");
   }
   if (context.WantsJson()) {
     ordered_json report = {{"operation", command.name},
@@ -106,8 +112,9 @@ ExitCode Run(Context& context, const DutyCommand& command, const NodeDutyArgumen
     PrintJson(context.environment().out, report);
     return kExitOk;
   }
+  const DutyOutcome& outcome = IsForPeople(context) ? command.for_people : command.for_scripts;
   context.environment().out << Name(arguments.node) << " "
-                            << (arguments.wait ? command.done : command.begun) << " ("
+                            << (arguments.wait ? outcome.done : outcome.begun) << " ("
                             << InSeconds(operation.seconds()) << ")\n";
   return kExitOk;
 }
@@ -131,14 +138,17 @@ ExitCode RunNodeDrain(Context& context, const NodeDutyArguments& arguments) {
   return Run(context,
              {.name = "drain",
               .duty = NodeDuty::kDrain,
-              .begun = "is being emptied",
-              .done = "holds nothing any more"},
+              .for_people = {"is draining", "is drained"},
+              .for_scripts = {"is being emptied", "holds nothing any more"}},
              arguments);
 }
 
 ExitCode RunNodeServe(Context& context, const NodeDutyArguments& arguments) {
   return Run(context,
-             {.name = "serve", .duty = NodeDuty::kServe, .begun = "is to serve", .done = ""},
+             {.name = "serve",
+              .duty = NodeDuty::kServe,
+              .for_people = {"accepts replicas again", ""},
+              .for_scripts = {"is to serve", ""}},
              arguments);
 }
 
@@ -146,8 +156,10 @@ ExitCode RunNodeRemove(Context& context, const NodeDutyArguments& arguments) {
   return Run(context,
              {.name = "remove",
               .duty = NodeDuty::kLeave,
-              .begun = "is leaving; let it run until it holds nothing",
-              .done = "holds nothing any more and may be stopped; then it is forgotten"},
+              .for_people = {"is being removed; keep it running until it has no replicas",
+                             "has no replicas left, and leaves the cluster once it is stopped"},
+              .for_scripts = {"is leaving; let it run until it holds nothing",
+                              "holds nothing any more and may be stopped; then it is forgotten"}},
              arguments);
 }
 

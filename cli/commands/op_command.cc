@@ -23,16 +23,17 @@ StatusOr<std::vector<StepUnderWay>> Steps(Context& context) {
   const DirectoryStatus directory = cluster->directory();
   if (directory.from_leader) return directory.steps;
   return Status(StatusCode::kUnavailable,
-                "the directory's leader does not answer, and nobody else knows what is under way",
+                "the metadata shard's leader does not answer, and only it knows the operations",
                 reason::kNoLeader);
 }
 
 uint64_t Whole(double seconds) { return static_cast<uint64_t>(seconds); }
 uint64_t WholeSeconds(const StepUnderWay& step) { return Whole(step.seconds); }
 
-// There is only one directory, so it is shown by name.
-Field::Value ShardField(uint64_t shard) {
-  return shard == 0 ? Field::Value("directory") : Field::Value(shard);
+// The metadata shard is shown by name. Scripts know it as "directory".
+Field::Value ShardField(Context& context, uint64_t shard) {
+  if (shard != 0) return shard;
+  return IsForPeople(context) ? "metadata" : "directory";
 }
 
 std::string Percent(const TransferProgress& progress) {
@@ -115,9 +116,9 @@ class Operations {
   Admin* admin_ = nullptr;
 };
 
-Row OperationRow(const ClusterOperation& operation) {
+Row OperationRow(Context& context, const ClusterOperation& operation) {
   return {{"id", operation.operation_id, Field::Use::kKey},
-          {"shard", ShardField(operation.shard_id), Field::Use::kKey},
+          {"shard", ShardField(context, operation.shard_id), Field::Use::kKey},
           {"step", operation.what, Field::Use::kKey},
           {"cause", operation.cause, Field::Use::kKey},
           {"state", operation.state, Field::Use::kKey},
@@ -138,8 +139,12 @@ ExitCode ListAll(Context& context) {
     PrintJson(context.environment().out, object);
     return kExitOk;
   }
+  if (operations->empty() && IsForPeople(context)) {
+    context.environment().out << "no operations have been recorded\n";
+  }
   Printer printer = context.MakePrinter();
-  for (const ClusterOperation& operation : *operations) printer.Print(OperationRow(operation));
+  for (const ClusterOperation& operation : *operations)
+    printer.Print(OperationRow(context, operation));
   return kExitOk;
 }
 
@@ -184,7 +189,7 @@ ExitCode RunOperationShow(Context& context, const OperationArguments& arguments)
     PrintJson(context.environment().out, OperationJson(*operation));
     return kExitOk;
   }
-  Row row = OperationRow(*operation);
+  Row row = OperationRow(context, *operation);
   row.push_back({"done", Percent(operation->progress), Field::Use::kKey});
   row.push_back({"left", Left(operation->progress), Field::Use::kKey});
   row.push_back({"entries_behind", operation->progress.entries_behind, Field::Use::kKey});
@@ -220,12 +225,15 @@ ExitCode RunOperationList(Context& context, const OperationListArguments& argume
     PrintJson(context.environment().out, object);
     return kExitOk;
   }
+  if (steps->empty() && IsForPeople(context)) {
+    context.environment().out << "no operations are running; --all includes finished ones\n";
+  }
   Printer printer = context.MakePrinter();
   for (const StepUnderWay& step : *steps) {
     const Field::Value id =
         step.operation_id == 0 ? Field::Value("-") : Field::Value(step.operation_id);
     printer.Print({{"id", id, Field::Use::kKey},
-                   {"shard", ShardField(step.shard_id), Field::Use::kKey},
+                   {"shard", ShardField(context, step.shard_id), Field::Use::kKey},
                    {"step", step.what, Field::Use::kKey},
                    {"seconds", WholeSeconds(step), Field::Use::kKey},
                    {"done", Percent(step.progress), Field::Use::kKey},

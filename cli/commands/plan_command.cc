@@ -19,23 +19,18 @@ struct Question {
   std::vector<NodeDutyChange> changes;
 };
 
-std::string Count(uint64_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
-}
-
-// There is only one directory, so it is shown by name.
 std::string ShardLabel(uint64_t shard) {
-  return shard == 0 ? "the directory" : "shard " + std::to_string(shard);
+  return shard == 0 ? "the metadata shard" : "shard " + std::to_string(shard);
 }
 
 std::string InWords(const std::string& obstacle) {
-  if (obstacle == "no_quorum") return "too few of its voters live, so nothing of it can be changed";
-  if (obstacle == "no_target") return "no node may take the replica that should be added or moved";
+  if (obstacle == "no_quorum") return "a majority of its voters is down";
+  if (obstacle == "no_target") return "no node is available for a new replica";
   return obstacle;
 }
 
 std::string Copies(uint64_t replicas, uint64_t bytes) {
-  return Count(replicas, "replica") + " and " + Count(bytes, "byte");
+  return CountOf(replicas, "replica") + " and " + CountOf(bytes, "byte");
 }
 
 // Counts the replicas that the finished plan leaves on nodes that should be empty.
@@ -50,20 +45,29 @@ uint64_t LeftOn(const ClusterPlan& plan, const std::vector<NodeDutyChange>& chan
   return plan.unsettled_shards.empty() || !plan.shortfalls.empty() ? left : 0;
 }
 
+std::string DescribeShortfalls(const std::vector<PlanShortfall>& shortfalls) {
+  const auto without_majority =
+      static_cast<uint64_t>(std::ranges::count(shortfalls, "no_quorum", &PlanShortfall::obstacle));
+  if (without_majority > 0) {
+    return CountOf(without_majority, "shard") + " cannot be changed without a majority of voters";
+  }
+  return "no node is available for a new replica of " + CountOf(shortfalls.size(), "shard") +
+         "; add a node";
+}
+
 // Returns what prevents a part of the plan, or OK.
 Status Obstacles(const ClusterPlan& plan, const std::vector<NodeDutyChange>& changes) {
   const uint64_t left = LeftOn(plan, changes);
-  const std::string stay = left == 0 ? "" : Count(left, "replica") + " would stay on the node";
+  const std::string stay = left == 0 ? "" : CountOf(left, "replica") + " would stay on the node";
   std::string why;
   if (!plan.shortfalls.empty()) {
-    why = stay.empty() ? Count(plan.shortfalls.size(), "shard") + " would stay as it should not be"
-                       : stay;
+    why = stay.empty() ? DescribeShortfalls(plan.shortfalls) : stay;
   } else if (left > 0) {
     why = stay +
-          ": what a node holds that is down is moved when it has been silent for "
-          "--dead-after, or at once by flotilla node remove";
+          ": the replicas of a node that is down move after --dead-after, or at once with "
+          "flotilla node remove";
   } else if (plan.balancer_off && !plan.steps.empty()) {
-    why = "the balancer is off (--balance=false): nothing of this is begun";
+    why = "the balancer is off (--balance=false), so none of these steps will run";
   } else {
     return Status();
   }
@@ -84,23 +88,23 @@ void PrintPlanSummary(std::ostream& out, const ClusterPlan& plan, bool possible)
   if (plan.steps.empty()) {
     out << (possible ? "nothing to do\n" : "nothing can be done now\n");
   } else {
-    out << Count(plan.steps.size(), "step") << ", "
+    out << CountOf(plan.steps.size(), "step") << ", "
         << Copies(plan.replicas_to_copy, plan.bytes_to_copy)
-        << " to copy; perfectly even shares take at least "
+        << " to copy; a perfect balance would copy at least "
         << Copies(plan.ideal_replicas_to_copy, plan.ideal_bytes_to_copy) << "\n";
   }
   if (plan.steps_under_way > 0) {
-    out << Count(plan.steps_under_way, "step") << " under way counted as done: flotilla op list\n";
+    out << "the plan counts " << CountOf(plan.steps_under_way, "running step")
+        << " as done; see flotilla op list\n";
   }
   if (!plan.complete && plan.unsettled_shards.empty()) {
-    out << "more may follow: what comes of the splits must be seen first\n";
+    out << "more steps may follow once the splits have finished\n";
   }
   for (const uint64_t shard : plan.unsettled_shards) {
-    out << "more may follow: " << ShardLabel(shard)
-        << " is being changed, and planned after that\n";
+    out << "more steps may follow once the change to " << ShardLabel(shard) << " has finished\n";
   }
   for (const PlanShortfall& shortfall : plan.shortfalls) {
-    out << "undone: " << ShardLabel(shortfall.shard_id) << ": " << InWords(shortfall.obstacle)
+    out << "blocked: " << ShardLabel(shortfall.shard_id) << ": " << InWords(shortfall.obstacle)
         << "\n";
   }
 }
@@ -112,7 +116,7 @@ void PrintPlannedNodes(std::ostream& out, const ClusterPlan& plan,
       return change.node_id == node.node_id;
     });
     if (!changed) continue;
-    out << "node " << node.node_id << " has " << Count(node.replicas, "replica")
+    out << "node " << node.node_id << " has " << CountOf(node.replicas, "replica")
         << " and would have " << node.planned_replicas << "\n";
   }
 }
@@ -170,8 +174,9 @@ ExitCode RunPlan(Context& context, const std::string& title, const Question& que
   PrintPlan(context, *plan, question, obstacles.ok());
   if (obstacles.ok()) return kExitOk;
   return ReportError(context.environment().err, title, obstacles,
-                     plan->balancer_off ? "flotilla shard move moves a replica by hand"
-                                        : "add a node, or bring one back; flotilla cluster health");
+                     plan->balancer_off
+                         ? "move the replicas with flotilla shard move"
+                         : "add or restart a node; flotilla cluster health shows more");
 }
 
 }  // namespace
@@ -182,7 +187,7 @@ ExitCode RunClusterPlan(Context& context, const ClusterPlanArguments&) {
 
 std::string WhatStaysUndone(Context& context, const NodeDutyChange& change) {
   if (change.duty == NodeDuty::kServe) return "";
-  AdminOptions options;
+  AdminOptions options = context.ForAnyNode();
   // A new directory leader needs some seconds before it can plan, and the node being drained was
   // often the old leader. The duty change itself does not depend on this request.
   options.timeout = std::chrono::seconds(10);
@@ -190,7 +195,7 @@ std::string WhatStaysUndone(Context& context, const NodeDutyChange& change) {
   if (!admin.ok()) return "";
   const StatusOr<ClusterPlan> plan = (*admin)->PlanChanges({change});
   if (plan.ok()) return Obstacles(*plan, {change}).message();
-  return "whether something would stay on the node cannot be told now: " + plan.status().message();
+  return "could not check whether all replicas can leave the node: " + plan.status().message();
 }
 
 ExitCode RunDryRun(Context& context, const std::string& command, const NodeDutyChange& change) {

@@ -132,8 +132,9 @@ ExitCode RunShardList(Context& context, const ShardListArguments&) {
   const std::vector<ShardStatus> shards = status->shards();
   const bool complete = status->knows_all_shards();
   if (!complete) {
-    context.environment().err << "warning: this is not all: no node that answers has a replica of "
-                                 "some slots; flotilla cluster health says more\n";
+    context.environment().err
+        << "warning: the list is incomplete, because some shards are on nodes "
+           "that do not answer; see flotilla cluster health\n";
   }
   if (!context.WantsJson()) {
     PrintShardTable(context, shards);
@@ -160,6 +161,10 @@ ExitCode RunShardSplit(Context& context, const ShardSplitArguments& arguments) {
                                           {"child", ShardJson(split->child)},
                                           {"seconds", operation.seconds()}});
   } else {
+    if (IsForPeople(context)) {
+      context.environment().out << "shard " << arguments.shard << " was split ("
+                                << InSeconds(operation.seconds()) << ")\n";
+    }
     PrintArc(context, split->shard);
     PrintArc(context, split->child);
   }

@@ -52,7 +52,7 @@ Status NoLeader(const ClusterStatus& cluster, const std::optional<ShardStatus>& 
     return Status(StatusCode::kNotFound, "there is no " + ShardName(id));
   }
   return Status(StatusCode::kUnavailable,
-                "no node that answers has a replica of " + ShardName(id) + "; others do not answer",
+                ShardName(id) + " was not found, but some nodes do not answer",
                 reason::kUnreachable);
 }
 
@@ -109,7 +109,7 @@ Status ClusterAdmin::WaitBeforePoll(const StallTimer& timer, uint64_t shard,
     if (timer.last_error.ok()) return Status(StatusCode::kDeadlineExceeded, "gave up: " + what);
     Status::Fields fields;
     fields.code = timer.last_error.code();
-    fields.message = "gave up; the last try: " + timer.last_error.message();
+    fields.message = "gave up; the last attempt failed: " + timer.last_error.message();
     fields.reason = timer.last_error.reason();
     fields.details = timer.last_error.details();
     return Status(std::move(fields));
@@ -170,7 +170,8 @@ StatusOr<SplitRequest> ClusterAdmin::PlanSplit(uint64_t id, const SplitOptions& 
         return SplitRequest{id, (shard->first_slot + shard->last_slot + 1) / 2};
       }
       return Status(StatusCode::kInvalidArgument,
-                    ShardName(id) + " is one slot, which cannot be split", reason::kInvalidRequest);
+                    ShardName(id) + " has only one slot and cannot be split",
+                    reason::kInvalidRequest);
     }
     timer.last_error = NoLeader(cluster, shard, id);
     if (IsNotFound(timer.last_error)) return timer.last_error;

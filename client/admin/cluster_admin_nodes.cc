@@ -70,8 +70,8 @@ AdminReply ClusterAdmin::AskDirectory(const LeaderRpc& call) {
     AdminReply reply = CallLeader(cluster, WhomToAsk(cluster), call);
     if (reply.status.ok() || !IsTransient(reply.status)) return reply;
     timer.last_error = reply.status;
-    reply.status =
-        WaitBeforePoll(timer, 0, "asking the directory's leader: " + reply.status.message());
+    reply.status = WaitBeforePoll(
+        timer, 0, "waiting for the metadata shard's leader: " + reply.status.message());
     if (!reply.status.ok()) return reply;
   }
 }
@@ -109,13 +109,13 @@ Status ClusterAdmin::AwaitEmptyNode(uint64_t node) {
     const ClusterStatus cluster = channel_->Describe();
     const std::optional<ClusterNode> now = FindMember(cluster, node);
     const bool knows = cluster.directory().from_leader && cluster.knows_all_shards();
-    std::string what = "the nodes that answer do not know all shards";
+    std::string what = "some shards are on nodes that do not answer";
     if (!knows) {
       empty_since.reset();
     } else if (!now.has_value() || now->duty.empty()) {
       return Status();
     } else if (now->duty == "serve") {
-      return Status(StatusCode::kFailedPrecondition, NodeName(node) + " is meant to serve");
+      return Status(StatusCode::kFailedPrecondition, NodeName(node) + " is not being drained");
     } else if (const uint64_t held = HeldBy(*now); held > 0) {
       empty_since.reset();
       what = LeftOn(node, held);
@@ -130,8 +130,8 @@ Status ClusterAdmin::AwaitEmptyNode(uint64_t node) {
     if (WaitBeforePoll(timer, 0, what).ok()) continue;
     return Status(StatusCode::kDeadlineExceeded,
                   "gave up: " + what +
-                      (fewest.has_value() ? ", and nothing is moving: there may be no other node "
-                                            "for them, or the nodes run with --balance=false"
+                      (fewest.has_value() ? ", and nothing is moving: either no other node can "
+                                            "take a replica, or the nodes run with --balance=false"
                                           : ""));
   }
 }

@@ -111,7 +111,7 @@ Status ClusterAdmin::AwaitOperation(uint64_t id, uint64_t shard) {
                      [id](const ClusterOperation& each) { return each.operation_id == id; });
     if (found == operations->end()) {
       return Status(StatusCode::kNotFound, "operation " + std::to_string(id) +
-                                               " has ended so long ago that nobody knows how");
+                                               " has ended, and its result is no longer recorded");
     }
     if (found->has_ended()) return ResultOf(*found);
     std::string now = DescribeOperation(*found);

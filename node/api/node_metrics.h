@@ -1,5 +1,5 @@
 // The counters that a node updates as it works. The other figures of /metrics are computed from
-// Node::Status at each scrape (docs/operations.md).
+// Node::Status at each scrape (docs/metrics.md).
 #ifndef FLOTILLA_NODE_API_NODE_METRICS_H_
 #define FLOTILLA_NODE_API_NODE_METRICS_H_
 

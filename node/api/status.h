@@ -42,6 +42,7 @@ struct ReplicaStatus {
   // The replica leads, and the rows of the shard's replicas are known to differ.
   bool divergent = false;
   ClusterId restored_from;  // none unless the shard was filled from a backup
+  bool restoring = false;   // a restore has begun and not finished, so clients are refused
 };
 // The directory of nodes and shards, as this node knows it.
 struct DirectoryStatus {

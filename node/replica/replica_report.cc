@@ -58,6 +58,7 @@ ReplicaStatus Replica::Status() const {
   status.failed = shared_.phase.has_failed();
   status.divergent = !status.failed && scrubber_.ReportsDivergence();
   status.failure = std::string(StdView(failure().message()));
+  status.restoring = shared_.applied.restore.running;
   if (!shared_.applied.restore.running) status.restored_from = shared_.applied.restore.source;
   return status;
 }

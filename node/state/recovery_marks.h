@@ -15,7 +15,7 @@ namespace flotilla::node {
 
 // Exists in a data folder from the first change of a recovery until its last.
 inline constexpr std::string_view kPendingRecoveryFile = "RECOVERY";
-// The same file afterwards. Nodes ignore it.
+// The same file afterwards. A node only reports that it exists (docs/health.md).
 inline constexpr std::string_view kFinishedRecoveryFile = "RECOVERED";
 
 // kFailedPrecondition while a recovery of the data folder is unfinished.

@@ -30,7 +30,9 @@ bool Guard::IsCertain() const {
 
 absl::Status Guard::CheckCertain() const {
   if (IsCertain()) return absl::OkStatus();
-  return absl::UnavailableError("this node cannot confirm the cluster's users and rights now");
+  return absl::UnavailableError(
+      "this node cannot confirm the cluster's users and rights now; flotilla cluster health says "
+      "why");
 }
 
 absl::Status Guard::Authorize(std::string_view principal, node::Action action,

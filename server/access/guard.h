@@ -29,7 +29,13 @@ class Guard final : public node::Authorizer {
   // Replaces the policy.
   void Adopt(Policy policy);
   // Records that the policy was the cluster's newest at `when`.
-  void Confirm(MonoTime when) { confirmed_ = when; }
+  void Confirm(MonoTime when) {
+    confirmed_ = when;
+    is_rolled_back_ = false;
+  }
+  // Records that the cluster stores an older policy than this one, as it may after a recovery.
+  void NoteRollback() { is_rolled_back_ = true; }
+  bool is_rolled_back() const { return is_rolled_back_; }
 
   const Policy& policy() const { return policy_; }
   bool knows_policy() const { return adoptions_ > 0; }
@@ -67,6 +73,7 @@ class Guard final : public node::Authorizer {
   Policy policy_;
   uint64_t adoptions_ = 0;
   MonoTime confirmed_ = MonoTime::min();
+  bool is_rolled_back_ = false;
   std::atomic<bool> is_enabled_ = false;
   std::atomic<bool> is_open_ = false;
   std::map<std::string, UserQuota> quotas_;

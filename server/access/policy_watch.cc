@@ -43,9 +43,12 @@ void PolicyWatch::OnRevision(MonoTime asked_at, absl::StatusOr<std::string> revi
 
 bool PolicyWatch::Adopt(std::string_view bytes) {
   StoredPolicy stored;
+  if (!DecodePolicy(bytes, stored).ok()) return false;
   // The policy never goes back: a shard that has lost its rows must not open the cluster.
-  if (!DecodePolicy(bytes, stored).ok() || stored.revision() < guard_.policy().revision)
+  if (stored.revision() < guard_.policy().revision) {
+    guard_.NoteRollback();
     return false;
+  }
   guard_.Adopt(Policy::Of(stored));
   unsaved_ = EncodePolicy(stored);
   return true;

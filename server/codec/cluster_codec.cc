@@ -19,6 +19,19 @@ absl::Status CheckSlot(uint32_t slot) {
                                     std::to_string(sharding::kSlotCount - 1));
 }
 
+// A node keeps the addresses of its former peers, also once they have been removed.
+bool WasRemoved(NodeId peer, const node::NodeStatus& status) {
+  const std::vector<sharding::NodeRecord>& listed = status.directory.nodes;
+  if (listed.empty() || std::ranges::count(listed, peer, &sharding::NodeRecord::node) > 0) {
+    return false;
+  }
+  // An initial node is a member of its shards before it has registered.
+  return std::ranges::none_of(status.replicas, [peer](const node::ReplicaStatus& replica) {
+    return std::ranges::count(replica.raft.configuration.AllMembers(), peer, &raft::Member::node) >
+           0;
+  });
+}
+
 template <typename Response>
 void EncodeNodes(const node::NodeStatus& status, Response* out) {
   const auto add = [out](const node::NodeAddress& address, bool connected) {
@@ -31,7 +44,8 @@ void EncodeNodes(const node::NodeStatus& status, Response* out) {
   add(status.self, true);
   for (const node::NodeAddress& peer : status.peers) {
     if (peer.node == status.self.node) continue;
-    add(peer, std::ranges::find(status.connected, peer.node) != status.connected.end());
+    const bool connected = std::ranges::find(status.connected, peer.node) != status.connected.end();
+    if (connected || !WasRemoved(peer.node, status)) add(peer, connected);
   }
 }
 
@@ -105,6 +119,7 @@ void EncodeReplica(const node::ReplicaStatus& replica, v1::ReplicaStatus* out) {
   }
   if (replica.failed) out->set_failure(replica.failure);
   out->set_divergent(replica.divergent);
+  out->set_restoring(replica.restoring);
   if (replica.shard_version != 0) {
     out->set_first_slot(replica.arc.first.value);
     out->set_last_slot(replica.arc.last.value);
@@ -216,6 +231,7 @@ void KeepOnlyPublic(v1::GetClusterStatusResponse* status) {
   kept.set_detail(status->detail());
   kept.set_server_version(status->server_version());
   kept.set_disk_full(status->disk_full());
+  kept.set_users_state(status->users_state());
   kept.mutable_unresolved_names()->Swap(status->mutable_unresolved_names());
   for (const v1::Node& one : status->nodes()) {
     if (one.node_id() == status->node_id()) *kept.add_nodes() = one;
@@ -325,7 +341,7 @@ raft::ConfigurationChange DecodeChange(const v1::ChangeMembershipRequest& reques
 
 std::string DescribeStep(const std::string& step, ShardId shard) {
   if (shard != kv::kDirectoryShard) return step;
-  return absl::StrReplaceAll(step, {{"shard " + ToString(shard), "the directory"}});
+  return absl::StrReplaceAll(step, {{"shard " + ToString(shard), "the metadata shard"}});
 }
 
 uint64_t PublicIdOf(ShardId shard) { return shard == kv::kDirectoryShard ? 0 : shard.value(); }

@@ -56,9 +56,11 @@ Json ProblemJson(const HealthProblem& problem) {
 }
 
 Json HealthJson(const ClusterHealth& health) {
-  return {{"state", health.state},
-          {"problems", ListOf(health.problems, ProblemJson)},
-          {"failures_tolerated", health.failures_tolerated}};
+  Json json = {{"state", health.state},
+               {"problems", ListOf(health.problems, ProblemJson)},
+               {"failures_tolerated", health.failures_tolerated}};
+  if (!health.warnings.empty()) json["warnings"] = ListOf(health.warnings, ProblemJson);
+  return json;
 }
 
 Json TrafficJson(const report_wire::Traffic& traffic) {
@@ -67,6 +69,14 @@ Json TrafficJson(const report_wire::Traffic& traffic) {
           {"reads", ListOf(traffic.reads(), count)},
           {"writes", ListOf(traffic.writes(), count)},
           {"failures", traffic.failures()}};
+}
+
+Json ResourcesJson(const v1::NodeResources& resources) {
+  return {{"disk_used_bytes", resources.disk_used_bytes()},
+          {"disk_free_bytes", resources.disk_free_bytes()},
+          {"memory_bytes", resources.memory_bytes()},
+          {"cpu_cores", resources.cpu_cores()},
+          {"uptime_seconds", resources.uptime_seconds()}};
 }
 
 Json NodeJson(const ClusterNode& node, const std::vector<NodeAnswer>& answers) {
@@ -87,7 +97,12 @@ Json NodeJson(const ClusterNode& node, const std::vector<NodeAnswer>& answers) {
     json["why_silent"] = answer == answers.end() ? "its address is unknown" : answer->why_silent;
     return json;
   }
-  json["version"] = report->status().server_version();
+  const v1::GetClusterStatusResponse& status = report->status();
+  json["version"] = status.server_version();
+  if (status.has_resources()) json["resources"] = ResourcesJson(status.resources());
+  if (status.has_certificate_seconds_left()) {
+    json["certificate_seconds_left"] = status.certificate_seconds_left();
+  }
   json["http_address"] = report->http_address();
   if (report->has_traffic()) json["traffic"] = TrafficJson(report->traffic());
   return json;
@@ -178,6 +193,8 @@ std::string ClusterJson(const std::vector<NodeAnswer>& answers, const Viewer& vi
   return TextOf({{"node_id", answers.front().node_id},
                  {"user", viewer.user},
                  {"serves_keys", viewer.serves_keys},
+                 {"ticket", viewer.ticket},
+                 {"last_backup_unix_ms", cluster.last_backup_unix_ms()},
                  {"health", HealthJson(cluster.health())},
                  {"nodes", ListOf(cluster.members(), node_json)},
                  {"shards", ListOf(cluster.shards(), ShardJson)},

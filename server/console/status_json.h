@@ -24,6 +24,7 @@ struct NodeAnswer {
 struct Viewer {
   std::string user;
   bool serves_keys = false;
+  std::string ticket;  // empty: none was issued (server/http/login_tickets.h)
 };
 
 // The first answer is this node's own.

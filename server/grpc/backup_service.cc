@@ -29,8 +29,9 @@ absl::Status StatusOf(const node::Error& error) {
 
 class BackupService final : public RpcService {
  public:
-  BackupService(node::Node& node, Guard& guard, Relay& relay, PolicyEditor& editor)
-      : node_(node), guard_(guard), relay_(relay), editor_(editor) {}
+  BackupService(node::Node& node, Guard& guard, Relay& relay, PolicyEditor& editor,
+                LastBackup& last_backup)
+      : node_(node), guard_(guard), relay_(relay), editor_(editor), last_backup_(last_backup) {}
 
   const char* name() const override { return backup_wire::BackupService::service_full_name(); }
 
@@ -49,6 +50,7 @@ class BackupService final : public RpcService {
     administrator(&Methods::RequestProbeShard);
     administrator(&Methods::RequestRestorePage);
     administrator(&Methods::RequestRestoreUsers);
+    administrator(&Methods::RequestRecordBackup);
     // These give away keys. So an old policy, which does for other administration, is too little,
     // also on a node that only passes the call on: no other node sees the caller's credentials.
     const auto confirmed = [&](auto method) {
@@ -153,6 +155,13 @@ class BackupService final : public RpcService {
     return absl::OkStatus();
   }
 
+  absl::Status Begin(Caller, const backup_wire::RecordBackupRequest& request,
+                     backup_wire::RecordBackupResponse&, const Done& done) {
+    if (request.unix_ms() <= 0) return absl::InvalidArgumentError("the backup's time is missing");
+    last_backup_.Record(cluster_, request.unix_ms(), done);
+    return absl::OkStatus();
+  }
+
   absl::Status Begin(Caller caller, const backup_wire::MakeCopyRequest& request,
                      backup_wire::MakeCopyResponse& response, const Done& done) {
     const ShardId shard(request.target().shard_id());
@@ -214,6 +223,7 @@ class BackupService final : public RpcService {
   Guard& guard_;
   Relay& relay_;
   PolicyEditor& editor_;
+  LastBackup& last_backup_;
   // Both stay as they are once the node has joined.
   ClusterId cluster_;
   NodeId self_;
@@ -224,8 +234,8 @@ class BackupService final : public RpcService {
 }  // namespace
 
 std::unique_ptr<RpcService> NewBackupService(node::Node& node, Guard& guard, Relay& relay,
-                                             PolicyEditor& editor) {
-  return std::make_unique<BackupService>(node, guard, relay, editor);
+                                             PolicyEditor& editor, LastBackup& last_backup) {
+  return std::make_unique<BackupService>(node, guard, relay, editor, last_backup);
 }
 
 }  // namespace flotilla::server

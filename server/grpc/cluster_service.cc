@@ -25,13 +25,14 @@ class ClusterService final : public StatusService {
  public:
   ClusterService(node::Node& node, Guard* guard, Relay* relay,
                  const CredentialsFactory& credentials, NameResolver& names,
-                 std::string server_version)
+                 std::string server_version, DescribeHost describe_host)
       : node_(node),
         guard_(guard),
         relay_(relay),
         credentials_(credentials),
         names_(names),
-        server_version_(std::move(server_version)) {}
+        server_version_(std::move(server_version)),
+        describe_host_(std::move(describe_host)) {}
 
   const char* name() const override { return v1::ClusterService::service_full_name(); }
 
@@ -78,7 +79,9 @@ class ClusterService final : public StatusService {
   void Handle(const v1::GetClusterStatusRequest&, v1::GetClusterStatusResponse& response,
               const Finish& finish) {
     EncodeStatus(node_.Status(), &response);
-    response.set_ready(node_.Ready() && (guard_ == nullptr || guard_->IsCertain()));
+    response.set_users_state(StateOfUsers());
+    response.set_ready(node_.Ready() && response.users_state() == v1::USERS_STATE_CURRENT);
+    if (describe_host_ != nullptr) describe_host_(response);
     if (credentials_.TakesTls()) {
       const auto certificate = credentials_.Certificate();
       const WallTime now = guard_->clock().WallNow();
@@ -164,6 +167,11 @@ class ClusterService final : public StatusService {
     node_.CancelOperation(kv::OperationId(request.operation_id()), AsDirectory(finish));
   }
 
+  v1::UsersState StateOfUsers() const {
+    if (guard_ == nullptr || guard_->IsCertain()) return v1::USERS_STATE_CURRENT;
+    return guard_->is_rolled_back() ? v1::USERS_STATE_ROLLED_BACK : v1::USERS_STATE_UNCONFIRMED;
+  }
+
   Done AsShard(ShardId shard, const Finish& finish) const {
     return
         [this, shard, finish](const absl::Status& status) { finish(AnswerOfShard(shard, status)); };
@@ -233,15 +241,17 @@ class ClusterService final : public StatusService {
   const CredentialsFactory& credentials_;
   NameResolver& names_;
   const std::string server_version_;
+  const DescribeHost describe_host_;
 };
 
 }  // namespace
 
 std::unique_ptr<StatusService> NewClusterService(node::Node& node, Guard* guard, Relay* relay,
                                                  const CredentialsFactory& credentials,
-                                                 NameResolver& names, std::string server_version) {
+                                                 NameResolver& names, std::string server_version,
+                                                 DescribeHost describe_host) {
   return std::make_unique<ClusterService>(node, guard, relay, credentials, names,
-                                          std::move(server_version));
+                                          std::move(server_version), std::move(describe_host));
 }
 
 }  // namespace flotilla::server

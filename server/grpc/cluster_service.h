@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_SERVER_GRPC_CLUSTER_SERVICE_H_
 #define FLOTILLA_SERVER_GRPC_CLUSTER_SERVICE_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -25,11 +26,15 @@ class StatusService : public RpcService {
   virtual void Describe(v1::GetClusterStatusResponse& status) = 0;
 };
 
+// Adds what only the process knows to a status, such as its resources. Runs on the executor.
+using DescribeHost = std::function<void(v1::GetClusterStatusResponse& status)>;
+
 // All outlive the service. Without a guard, everyone may do everything. Without a relay,
 // the node answers every call itself.
 std::unique_ptr<StatusService> NewClusterService(node::Node& node, Guard* guard, Relay* relay,
                                                  const CredentialsFactory& credentials,
-                                                 NameResolver& names, std::string server_version);
+                                                 NameResolver& names, std::string server_version,
+                                                 DescribeHost describe_host = nullptr);
 
 }  // namespace flotilla::server
 

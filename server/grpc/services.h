@@ -15,6 +15,7 @@
 #include "server/codec/request_codec.h"
 #include "server/gateway/gateway.h"
 #include "server/rpc/rpc_service.h"
+#include "server/system/last_backup.h"
 
 namespace flotilla::server {
 
@@ -31,7 +32,7 @@ std::unique_ptr<RpcService> NewUpgradeService(node::Node& node, Guard& guard);
 
 // flotilla.tool.v1.BackupService: lets administrators copy shards, and fill an empty cluster.
 std::unique_ptr<RpcService> NewBackupService(node::Node& node, Guard& guard, Relay& relay,
-                                             PolicyEditor& editor);
+                                             PolicyEditor& editor, LastBackup& last_backup);
 
 // The fields of GetDiagnosticsResponse.
 struct Diagnostics {

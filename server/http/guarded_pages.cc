@@ -24,10 +24,13 @@ void Show(const HttpPage& page, const HttpRequest& request, const HttpResponder&
 
 }  // namespace
 
-HttpHandler GuardPages(Guard& guard, Executor& executor, std::map<std::string, HttpPage> pages,
+HttpHandler GuardPages(Guard& guard, Executor& executor,
+                       std::shared_ptr<const LoginTickets> tickets,
+                       std::map<std::string, HttpPage> pages,
                        std::map<std::string, GuardedHandler> handlers) {
-  return [&guard, &executor, pages = std::move(pages), handlers = std::move(handlers)](
-             HttpRequest request, CallerCredentials credentials, const HttpResponder& respond) {
+  return [&guard, &executor, tickets = std::move(tickets), pages = std::move(pages),
+          handlers = std::move(handlers)](HttpRequest request, CallerCredentials credentials,
+                                          const HttpResponder& respond) {
     GuardedHandler handle;
     for (const auto& [prefix, handler] : handlers) {
       if (request.path.starts_with(prefix)) handle = handler;
@@ -42,8 +45,9 @@ HttpHandler GuardPages(Guard& guard, Executor& executor, std::map<std::string, H
     if (handle == nullptr)
       return respond(
           [reads = request.only_reads()] { return HttpReply{.status = reads ? 404 : 405}; });
-    executor.Post([&guard, handle, request = std::move(request),
+    executor.Post([&guard, tickets, handle, request = std::move(request),
                    credentials = std::move(credentials), respond]() mutable {
+      tickets->Redeem(credentials);
       const auto auth = std::make_shared<AuthContext>(&guard, std::move(credentials));
       auth->Identify([auth, handle, request = std::move(request), respond]() mutable {
         handle(std::move(request), auth, respond);

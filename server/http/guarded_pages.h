@@ -8,6 +8,7 @@
 #include <string>
 
 #include "server/http/http_endpoint.h"
+#include "server/http/login_tickets.h"
 
 namespace flotilla::server {
 
@@ -18,7 +19,9 @@ using GuardedHandler =
 
 // While access control is off, `pages` are served even if the executor hangs. `handlers` are keyed
 // by the beginning of their paths.
-HttpHandler GuardPages(Guard& guard, Executor& executor, std::map<std::string, HttpPage> pages,
+HttpHandler GuardPages(Guard& guard, Executor& executor,
+                       std::shared_ptr<const LoginTickets> tickets,
+                       std::map<std::string, HttpPage> pages,
                        std::map<std::string, GuardedHandler> handlers = {});
 
 }  // namespace flotilla::server

@@ -23,7 +23,7 @@ double Count(uint64_t value) { return static_cast<double>(value); }
 constexpr ReplicaFamily kReplicaFamilies[] = {
     {"flotilla_raft_has_leader", "Whether the replica knows a leader.",
      [](const Replica& r) { return r.raft.leader.node.is_none() ? 0.0 : 1.0; }},
-    {"flotilla_raft_is_leader", "Whether the replica leads.",
+    {"flotilla_raft_is_leader", "Whether the replica is the leader.",
      [](const Replica& r) { return r.raft.role == raft::Role::kLeader ? 1.0 : 0.0; }},
     {"flotilla_raft_term", "The replica's term.",
      [](const Replica& r) { return Count(r.raft.term.value()); }},
@@ -35,15 +35,15 @@ constexpr ReplicaFamily kReplicaFamilies[] = {
      [](const Replica& r) {
        return Count(r.raft.last_index.value() + 1 - r.raft.first_index.value());
      }},
-    {"flotilla_raft_pending_writes", "Writes that wait for their answer.",
+    {"flotilla_raft_pending_writes", "Writes in progress.",
      [](const Replica& r) { return Count(r.pending_writes); }},
-    {"flotilla_raft_pending_reads", "Reads that wait for their answer.",
+    {"flotilla_raft_pending_reads", "Reads in progress.",
      [](const Replica& r) { return Count(r.pending_reads); }},
-    {"flotilla_storage_bytes", "Bytes of the replica's engine.",
+    {"flotilla_storage_bytes", "The size of the replica's storage engine.",
      [](const Replica& r) { return Count(r.engine_bytes); }},
-    {"flotilla_storage_durable_index", "The last index that the engine has durable by itself.",
+    {"flotilla_storage_durable_index", "The last index that the storage engine has flushed.",
      [](const Replica& r) { return Count(r.engine_durable.value()); }},
-    {"flotilla_replica_failed", "Whether the replica stopped itself.",
+    {"flotilla_replica_failed", "Whether the replica has failed.",
      [](const Replica& r) { return r.failed ? 1.0 : 0.0; }},
 };
 
@@ -71,14 +71,14 @@ void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
              Count(status.log.queued_bytes));
   writer.Family("flotilla_log_syncs_total", "counter", "Batches that the log has synced.");
   writer.Sample("flotilla_log_syncs_total", {}, Count(status.log.durable_lsn.value()));
-  WriteGauge(writer, "flotilla_log_disk_full", "Whether writes are refused for want of space.",
-             status.log.disk_full ? 1 : 0);
+  WriteGauge(writer, "flotilla_log_disk_full",
+             "Whether writes are refused because the disk is full.", status.log.disk_full ? 1 : 0);
   WriteGauge(writer, "flotilla_directory_map_version",
              "Version of the shard map that this node knows.", Count(status.directory.map_version));
-  WriteGauge(writer, "flotilla_directory_nodes", "Nodes that the directory lists.",
+  WriteGauge(writer, "flotilla_directory_nodes", "Nodes that the metadata shard lists.",
              Count(status.directory.nodes.size()));
   WriteGauge(writer, "flotilla_directory_steps",
-             "Moves and splits under way; known to the node that leads the directory.",
+             "Running moves and splits. Only the metadata shard's leader reports them.",
              Count(status.directory.under_way.size()));
   WriteGauge(writer, "flotilla_shards_divergent",
              "Shards that this node leads whose replicas are known to differ.",
@@ -96,7 +96,7 @@ void WriteProcess(PrometheusWriter& writer) {
   const ProcessStats stats = ReadProcessStats();
   writer.Family("process_cpu_seconds_total", "counter", "CPU time of the process.");
   writer.Sample("process_cpu_seconds_total", {}, stats.cpu_seconds);
-  WriteGauge(writer, "process_resident_memory_bytes", "Memory of the process.",
+  WriteGauge(writer, "process_resident_memory_bytes", "Resident memory of the process.",
              Count(stats.resident_bytes));
   WriteGauge(writer, "process_open_fds", "Open file descriptors.", Count(stats.open_descriptors));
   WriteGauge(writer, "process_max_fds", "The limit of file descriptors.",

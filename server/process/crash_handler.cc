@@ -28,10 +28,10 @@ void ReportAbort(std::string_view why) {
   JsonLogger& logger = *global_logger;
   logger.Error("aborting", {{"why", why}});
   logger.Say(Render({.code = ExitCode::kFatal,
-                     .what = "the node has met an error in the program and has stopped at once",
+                     .what = "the node has stopped because of an internal error",
                      .why = std::string(why),
-                     .remedy = "start it again; nothing that was acknowledged is lost while a "
-                               "majority of the nodes is well"}));
+                     .remedy = "restart it; no acknowledged write is lost as long as a majority "
+                               "of the nodes is intact"}));
 }
 
 [[noreturn]] void ReportUncaught() {

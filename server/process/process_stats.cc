@@ -56,18 +56,24 @@ double StartTimeSeconds() {
 
 }  // namespace
 
-ProcessStats ReadProcessStats() {
-  ProcessStats stats;
+double ReadCpuSeconds() {
   rusage usage{};
-  if (::getrusage(RUSAGE_SELF, &usage) == 0) {
-    stats.cpu_seconds = Seconds(usage.ru_utime) + Seconds(usage.ru_stime);
-  }
+  if (::getrusage(RUSAGE_SELF, &usage) != 0) return 0;
+  return Seconds(usage.ru_utime) + Seconds(usage.ru_stime);
+}
+
+uint64_t ReadResidentBytes() {
   std::ifstream statm("/proc/self/statm");
   uint64_t total_pages = 0;
   uint64_t resident_pages = 0;
-  if (statm >> total_pages >> resident_pages) {
-    stats.resident_bytes = resident_pages * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
-  }
+  if (!(statm >> total_pages >> resident_pages)) return 0;
+  return resident_pages * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+ProcessStats ReadProcessStats() {
+  ProcessStats stats;
+  stats.cpu_seconds = ReadCpuSeconds();
+  stats.resident_bytes = ReadResidentBytes();
   stats.open_descriptors = CountOpenDescriptors();
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) stats.max_descriptors = limit.rlim_cur;

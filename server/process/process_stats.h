@@ -16,6 +16,9 @@ struct ProcessStats {
 
 // Zero where the system does not say.
 ProcessStats ReadProcessStats();
+// Two of those figures alone, without the cost of counting the descriptors.
+double ReadCpuSeconds();
+uint64_t ReadResidentBytes();
 
 // Raises the limit of descriptors as far as the process may, and returns it.
 uint64_t RaiseDescriptorLimit();

@@ -118,13 +118,15 @@ class CliNodeTest : public ::testing::Test {
         .in = in,
         .out = out,
         .err = err,
+        .out_is_terminal = terminal_,
         .connect = {},
         .describe_cluster =
             [this](const std::string&, std::chrono::milliseconds) {
               return StatusOr<ClusterStatus>(cluster_);
             },
         .connect_admin =
-            [this](const std::string&, const AdminOptions&) {
+            [this](const std::string&, const AdminOptions& options) {
+              users_.push_back(options.credentials.user);
               return StatusOr<std::unique_ptr<Admin>>(
                   std::make_unique<RecordingAdmin>(calls_, answer_, awaited_, operations_, plan_));
             },
@@ -144,6 +146,8 @@ class CliNodeTest : public ::testing::Test {
     };
   }
 
+  bool terminal_ = false;
+  std::vector<std::string> users_;  // of the admin connections
   ClusterStatus cluster_;
   Status answer_;
   Status awaited_;
@@ -162,7 +166,7 @@ TEST_F(CliNodeTest, ListShowsWhatTheDirectoryKnows) {
   directory().nodes.push_back(dead);
   EXPECT_EQ(Run({"node", "list", "-o", "table"}).out,
             "NODE  CLIENT   PEER     ZONE  WEIGHT  STATE                   REPLICAS  LEADERS  "
-            "DIRECTORY\n"
+            "METADATA\n"
             "1     n1:6170  n1:6171  a     2       up                      1         1        "
             "leader\n"
             "2                             1       leaving, down for 12 s  0         0        \n");
@@ -205,7 +209,7 @@ TEST_F(CliNodeTest, AChangeThatCannotBeCarriedOutSaysSo) {
   EXPECT_EQ(ran.code, 0);
   EXPECT_EQ(ran.err,
             "warning: 2 replicas would stay on the node; flotilla node drain 4 --dry-run shows "
-            "more\n");
+            "the details\n");
   EXPECT_EQ(Run({"node", "drain", "4", "--json"}).out,
             R"({"operation":"drain","node_id":4,"waited":false,"seconds":0.0,)"
             R"("warning":"2 replicas would stay on the node"})"
@@ -219,7 +223,7 @@ TEST_F(CliNodeTest, WhatIsRefusedCanBeForced) {
   EXPECT_EQ(refused.err,
             "error: node drain 4: FAILED_PRECONDITION\n"
             "why:   node 4 is the last one that is to serve\n"
-            "try:   add a node first; --force does it all the same\n");
+            "try:   add a node first, or use --force\n");
   answer_ = Status();
   EXPECT_EQ(Run({"node", "drain", "4", "--force"}).code, 0);
   EXPECT_THAT(calls_, ElementsAre("4 is to drain", "4 is to drain by force", "plan 4/1"));
@@ -249,10 +253,11 @@ TEST_F(CliNodeTest, WaitingInVainSaysHowToTakeItBack) {
   awaited_ = Status(StatusCode::kDeadlineExceeded, "gave up: 3 replicas left on node 4");
   const NodeCommandResult ran = Run({"node", "drain", "4", "--wait"});
   EXPECT_EQ(ran.code, 4);
-  EXPECT_EQ(ran.err,
-            "error: node drain 4: DEADLINE_EXCEEDED\n"
-            "why:   gave up: 3 replicas left on node 4\n"
-            "try:   flotilla op list shows what is moving; flotilla node serve 4 takes it back\n");
+  EXPECT_EQ(
+      ran.err,
+      "error: node drain 4: DEADLINE_EXCEEDED\n"
+      "why:   gave up: 3 replicas left on node 4\n"
+      "try:   flotilla op list shows what is moving; flotilla node serve 4 cancels the change\n");
 }
 
 TEST_F(CliNodeTest, ADryRunShowsThePlanAndSetsNoDuty) {
@@ -270,7 +275,7 @@ TEST_F(CliNodeTest, ADryRunShowsThePlanAndSetsNoDuty) {
             "transfer shard 3 from node 4 to node 1  drain  -\n"
             "move shard 3 from node 4 to node 2      drain  700\n"
             "\n"
-            "2 steps, 1 replica and 700 bytes to copy; perfectly even shares take at least "
+            "2 steps, 1 replica and 700 bytes to copy; a perfect balance would copy at least "
             "2 replicas and 600 bytes\n"
             "node 4 has 1 replica and would have 0\n");
   EXPECT_EQ(Run({"node", "remove", "4", "--dry-run"}).code, 0);
@@ -288,16 +293,16 @@ TEST_F(CliNodeTest, APlanSaysWhatElseIsToBeExpected) {
   plan_.complete = false;
   EXPECT_EQ(Run({"cluster", "plan"}).out,
             "nothing to do\n"
-            "1 step under way counted as done: flotilla op list\n"
-            "more may follow: the directory is being changed, and planned after that\n"
-            "more may follow: shard 3 is being changed, and planned after that\n");
+            "the plan counts 1 running step as done; see flotilla op list\n"
+            "more steps may follow once the change to the metadata shard has finished\n"
+            "more steps may follow once the change to shard 3 has finished\n");
   plan_ = ClusterPlan();
   plan_.steps = {{"split shard 1 at slot 5", "size", 1, 0}};
   plan_.complete = false;
   const NodeCommandResult ran = Run({"cluster", "plan", "-o", "plain"});
   EXPECT_EQ(ran.code, 0);
   EXPECT_THAT(ran.out, StartsWith("split shard 1 at slot 5\tsize\t\n\n1 step, 0 replicas"));
-  EXPECT_THAT(ran.out, HasSubstr("more may follow: what comes of the splits must be seen first\n"));
+  EXPECT_THAT(ran.out, HasSubstr("more steps may follow once the splits have finished\n"));
 }
 
 TEST_F(CliNodeTest, WhatCannotBeDoneIsToldByThePlan) {
@@ -307,25 +312,26 @@ TEST_F(CliNodeTest, WhatCannotBeDoneIsToldByThePlan) {
   EXPECT_EQ(ran.code, 4);
   EXPECT_EQ(ran.out,
             "nothing can be done now\n"
-            "undone: the directory: no node may take the replica that should be added or moved\n"
-            "undone: shard 3: too few of its voters live, so nothing of it can be changed\n"
+            "blocked: the metadata shard: no node is available for a new replica\n"
+            "blocked: shard 3: a majority of its voters is down\n"
             "node 4 has 2 replicas and would have 2\n");
   EXPECT_EQ(ran.err,
             "error: node drain 4 --dry-run: UNAVAILABLE\n"
             "why:   2 replicas would stay on the node\n"
-            "try:   add a node, or bring one back; flotilla cluster health\n");
+            "try:   add or restart a node; flotilla cluster health shows more\n");
   EXPECT_EQ(Run({"node", "drain", "4", "--dry-run", "--json"}).out,
             R"({"operation":"node drain","dry_run":true,"possible":false,"steps":[],)"
             R"("shortfalls":[{"shard_id":0,"obstacle":"no_target",)"
-            R"("text":"no node may take the replica that should be added or moved"},)"
+            R"("text":"no node is available for a new replica"},)"
             R"({"shard_id":3,"obstacle":"no_quorum",)"
-            R"("text":"too few of its voters live, so nothing of it can be changed"}],)"
+            R"("text":"a majority of its voters is down"}],)"
             R"("replicas_to_copy":0,"bytes_to_copy":0,"ideal_replicas_to_copy":0,)"
             R"("ideal_bytes_to_copy":0,"complete":true,"unsettled_shard_ids":[],)"
             R"("steps_under_way":0,"balancer_off":false,)"
             R"("nodes":[{"node_id":4,"replicas":2,"planned_replicas":2}]})"
             "\n");
-  EXPECT_THAT(Run({"cluster", "plan"}).err, HasSubstr("2 shards would stay as it should not be"));
+  EXPECT_THAT(Run({"cluster", "plan"}).err,
+              HasSubstr("1 shard cannot be changed without a majority"));
 }
 
 // It is down for a moment, or the balancer is off: there is no obstacle, and yet nothing happens.
@@ -334,7 +340,8 @@ TEST_F(CliNodeTest, WhatWouldNotHappenByItselfIsToldByThePlan) {
   const NodeCommandResult down = Run({"node", "drain", "4", "--dry-run"});
   EXPECT_EQ(down.code, 4);
   EXPECT_THAT(down.out, StartsWith("nothing can be done now\n"));
-  EXPECT_THAT(down.err, HasSubstr("2 replicas would stay on the node: what a node holds that is"));
+  EXPECT_THAT(down.err,
+              HasSubstr("2 replicas would stay on the node: the replicas of a node that is down"));
   plan_.unsettled_shards = {3};
   EXPECT_EQ(Run({"node", "drain", "4", "--dry-run"}).code, 0) << "more may follow";
   plan_ = ClusterPlan();
@@ -364,7 +371,7 @@ TEST_F(CliNodeTest, StepsAreListed) {
   directory().from_leader = false;
   const NodeCommandResult ran = Run({"op", "list"});
   EXPECT_EQ(ran.code, 4);
-  EXPECT_THAT(ran.err, HasSubstr("the directory's leader does not answer"));
+  EXPECT_THAT(ran.err, HasSubstr("the metadata shard's leader does not answer"));
 }
 
 TEST_F(CliNodeTest, StepsAreWatched) {
@@ -460,6 +467,71 @@ TEST_F(CliNodeTest, HealthIsWatchedForChanges) {
             "degraded:\n  the disk of node 1 is full\nno further node may fail\n"
             "\n"
             "healthy\nno further node may fail\n");
+}
+
+TEST_F(CliNodeTest, RemovingANodeThatARecoveryGaveUpAsksForNewNodes) {
+  plan_.shortfalls = {{0, "no_target"}, {1, "no_target"}};
+  EXPECT_THAT(
+      Run({"node", "remove", "2"}).err,
+      StartsWith("warning: no node is available for a new replica of 2 shards; add a node"));
+}
+
+TEST_F(CliNodeTest, TheCheckAfterADrainLogsInToo) {
+  Run({"--user", "ada", "node", "drain", "4"});
+  EXPECT_THAT(users_, ElementsAre("ada", "ada"));
+}
+
+TEST_F(CliNodeTest, StatusIsASummaryOnATerminal) {
+  NodeStatus& node = cluster_.nodes[0];
+  node.version = "0.3.0";
+  node.replicas[0].engine_bytes = 3 << 19;
+  node.resources = {.disk_used_bytes = 1,
+                    .disk_free_bytes = uint64_t{5} << 30,
+                    .memory_bytes = 40 << 20,
+                    .cpu_cores = 0.25,
+                    .uptime_seconds = 7200};
+  const std::string piped = Run({"cluster", "status"}).out;
+  EXPECT_EQ(piped, "1\t\tready\t0.3.0\t\t0\n\n1\t1\tleader\t1\t0\t0\t0\t0\t1572864\t\n\nhealthy\n");
+  terminal_ = true;
+  EXPECT_EQ(Run({"cluster", "status"}).out,
+            "NODE  ADDRESS  STATE  REPLICAS  LEADERS  VERSION  DISK FREE  MEMORY    CPU  UPTIME\n"
+            "1     n1:6170  up     1         1        0.3.0    5.0 GiB    40.0 MiB  25%  2 h\n"
+            "\n"
+            "shards:      1, with 1.5 MiB of data (--all lists every replica)\n"
+            "last backup: none recorded\n"
+            "healthy\n");
+  EXPECT_THAT(Run({"cluster", "status", "--all"}).out, HasSubstr("SHARD  NODE  ROLE"));
+  EXPECT_EQ(Run({"cluster", "status", "-o", "plain"}).out, piped);
+}
+
+TEST_F(CliNodeTest, StatusSucceedsAfterARecoveryButDoesNotSayHealthy) {
+  cluster_.nodes[0].recovered = true;
+  directory().replicas_wanted = 3;
+  const NodeCommandResult ran = Run({"cluster", "status"});
+  EXPECT_EQ(ran.code, 0);
+  EXPECT_THAT(ran.out, ::testing::EndsWith("\nready, but degraded:\n"
+                                           "  replicas are missing from 2 shards; add 2 nodes\n"));
+  EXPECT_EQ(Run({"cluster", "health"}).code, 4);
+}
+
+TEST_F(CliNodeTest, AWarningLeavesTheOutputAndTheExitCodeOfHealthAlone) {
+  directory().replicas_wanted = 3;
+  const NodeCommandResult ran = Run({"cluster", "health"});
+  EXPECT_EQ(ran.code, 0);
+  EXPECT_EQ(ran.out, "healthy\nno further node may fail\n");
+  EXPECT_THAT(ran.err, StartsWith("warning: --replicas is 3, but the cluster has only 1 node"));
+  EXPECT_THAT(Run({"cluster", "health", "--json"}).out,
+              HasSubstr(R"("warnings":[{"kind":"too_few_nodes")"));
+}
+
+TEST_F(CliNodeTest, ATerminalAlwaysGetsAnAnswerInWords) {
+  terminal_ = true;
+  EXPECT_EQ(Run({"cluster", "health"}).out,
+            "healthy\nthe cluster cannot tolerate a node failure\n");
+  EXPECT_EQ(Run({"node", "drain", "4", "--wait"}).out, "node 4 is drained (0.0 s)\n");
+  EXPECT_EQ(Run({"node", "serve", "4"}).out, "node 4 accepts replicas again (0.0 s)\n");
+  EXPECT_THAT(Run({"op", "list"}).out, StartsWith("no operations are running"));
+  EXPECT_EQ(Run({"op", "list", "--all"}).out, "no operations have been recorded\n");
 }
 
 TEST_F(CliNodeTest, NobodyAnswers) {

@@ -167,7 +167,7 @@ TEST_F(CliShardTest, ListSaysWhenItIsNotAll) {
   EXPECT_THAT(Run({"shard", "list"}).err, IsEmpty());
   for (NodeStatus& node : cluster_.nodes) node.replicas[0].last_slot = 8191;
   const ShardCommandResult ran = Run({"shard", "list", "--json"});
-  EXPECT_THAT(ran.err, StartsWith("warning: this is not all"));
+  EXPECT_THAT(ran.err, StartsWith("warning: the list is incomplete"));
   EXPECT_THAT(ran.out, HasSubstr(R"(}],"complete":false})"));
 }
 

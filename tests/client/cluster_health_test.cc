@@ -3,6 +3,8 @@
 #include <vector>
 
 #include "flotilla/cluster_status.h"
+#include "flotilla/v1/cluster.pb.h"
+#include "health/status_codec.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -73,6 +75,20 @@ class ClusterHealthTest : public ::testing::Test {
   ListedNode& Known(uint64_t id) { return cluster_.nodes[0].directory.nodes[id - 1]; }
   void SetDuty(uint64_t id, const std::string& duty) { Known(id).duty = duty; }
 
+  // Node 1 is the whole cluster, with the only replica of each shard.
+  NodeStatus& ShrinkToOneNode() {
+    cluster_.nodes.resize(1);
+    NodeStatus& node = cluster_.nodes[0];
+    node.directory.nodes.resize(1);
+    node.directory.replica->members.resize(1);
+    for (ReplicaStatus& replica : node.replicas) replica.members.resize(1);
+    return node;
+  }
+  void RefuseKeys(uint64_t id, UsersState why) {
+    cluster_.nodes[id - 1].ready = false;
+    cluster_.nodes[id - 1].users_state = why;
+  }
+
   std::string StateOf(uint64_t id) const {
     for (const ClusterNode& node : cluster_.members()) {
       if (node.node_id == id) return node.state;
@@ -100,10 +116,10 @@ TEST_F(ClusterHealthTest, ADeadNodeDegradesItsShards) {
   Known(3).silent_seconds = 12.7;
   const ClusterHealth health = cluster_.health();
   EXPECT_EQ(health.state, "degraded");
-  EXPECT_THAT(Problems(), ElementsAre("shards 1, 2, the directory: 2 of 3 voters live",
-                                      "node 3 is down for 12 s"));
-  EXPECT_THAT(health.problems[0].shards, ElementsAre(1, 2, 0));
-  EXPECT_EQ(health.problems[1].node_id, 3);
+  EXPECT_THAT(Problems(), ElementsAre("node 3 is down (for 12 s)",
+                                      "shards 1, 2 and the metadata shard: 2 of 3 voters up"));
+  EXPECT_EQ(health.problems[0].node_id, 3);
+  EXPECT_THAT(health.problems[1].shards, ElementsAre(1, 2, 0));
   EXPECT_EQ(health.failures_tolerated, 0);
 }
 
@@ -120,7 +136,7 @@ TEST_F(ClusterHealthTest, WithoutAMajorityNothingIsServed) {
   Known(2).silent_seconds = Known(3).silent_seconds = 60;
   const ClusterHealth health = cluster_.health();
   EXPECT_EQ(health.state, "unavailable");
-  EXPECT_THAT(Problems(), ::testing::Contains(HasSubstr("no majority, 1 of 3 voters live")));
+  EXPECT_THAT(Problems(), ::testing::Contains(HasSubstr("no majority, 1 of 3 voters up")));
   Silence(1);
   EXPECT_EQ(cluster_.health().state, "unavailable");
   EXPECT_THAT(Problems(), ElementsAre("no node answers: refused"));
@@ -131,8 +147,9 @@ TEST_F(ClusterHealthTest, AShardWithoutALeaderIsUnavailableTheDirectoryIsNot) {
   cluster_.nodes[0].directory.from_leader = false;
   cluster_.nodes[0].directory.replica->role = "follower";
   EXPECT_EQ(cluster_.health().state, "degraded");
-  EXPECT_THAT(Problems(), ElementsAre("the directory: no leader that answers, 3 of 3 voters live",
-                                      HasSubstr("the directory's leader does not answer")));
+  EXPECT_THAT(Problems(),
+              ElementsAre("the metadata shard: no leader answers, 3 of 3 voters up",
+                          HasSubstr("the leader of the metadata shard does not answer")));
   cluster_.nodes[0].replicas[1].role = "follower";
   EXPECT_EQ(cluster_.health().state, "unavailable");
   EXPECT_EQ(cluster_.health().failures_tolerated, 0);
@@ -151,22 +168,24 @@ TEST_F(ClusterHealthTest, TheWeakestShardSaysHowManyMayFail) {
   EXPECT_EQ(cluster_.health().failures_tolerated, 1);
   cluster_.nodes[0].replicas[1].members = {{1, true, 10'000, true, false}};
   EXPECT_EQ(cluster_.health().failures_tolerated, 0);
-  EXPECT_THAT(Problems(), ElementsAre("shard 2: 1 voters, 3 wanted"));
+  EXPECT_THAT(Problems(), ElementsAre("shard 2: 1 voter instead of 3",
+                                      HasSubstr("missing from 1 shard; flotilla cluster plan")));
 }
 
 TEST_F(ClusterHealthTest, TheDirectoryIsToHaveThreeVotersWhateverShardsHave) {
   for (NodeStatus& node : cluster_.nodes) node.directory.replicas_wanted = 1;
   cluster_.nodes[0].directory.replica->members.pop_back();
   cluster_.nodes[0].replicas[0].members.pop_back();
-  EXPECT_THAT(Problems(), ElementsAre("the directory: 2 voters, 3 wanted"));
+  EXPECT_THAT(Problems(), ElementsAre("the metadata shard: 2 voters instead of 3",
+                                      HasSubstr("missing from 1 shard")));
 }
 
 TEST_F(ClusterHealthTest, WhereTwoNodesAreLeftOneVoterIsEnough) {
   cluster_.nodes[0].replicas[1].members = {{1, true, 10'000, true, false}};
   Silence(3);
   Known(3).silent_seconds = 60;
-  EXPECT_THAT(Problems(), ElementsAre("shards 1, the directory: 2 of 3 voters live",
-                                      "node 3 is down for 60 s"));
+  EXPECT_THAT(Problems(), ElementsAre("node 3 is down (for 60 s)",
+                                      "shard 1 and the metadata shard: 2 of 3 voters up"));
 }
 
 TEST_F(ClusterHealthTest, LaggingAndFailedReplicasAreNamed) {
@@ -177,9 +196,9 @@ TEST_F(ClusterHealthTest, LaggingAndFailedReplicasAreNamed) {
   cluster_.nodes[0].replicas[0].members[1].snapshot_pending = true;
   cluster_.nodes[1].replicas[1].failure = "checksum mismatch";
   EXPECT_THAT(Problems(),
-              ElementsAre("shard 2: the replica on node 2 stopped itself: checksum mismatch",
-                          "shard 1: the replica on node 2 is being sent a snapshot",
-                          "shard 2: 2 of 3 voters live"));
+              ElementsAre("shard 2: the replica on node 2 has failed: checksum mismatch",
+                          "shard 1: the replica on node 2 is receiving a snapshot",
+                          "shard 2: 2 of 3 voters up"));
 }
 
 TEST_F(ClusterHealthTest, ALearnerIsMovingAndNotAProblem) {
@@ -193,7 +212,7 @@ TEST_F(ClusterHealthTest, AFollowerThatANewLeaderHasNotHeardOfYetIsLive) {
   cluster_.nodes[0].replicas[0].members[1].active = false;
   EXPECT_EQ(cluster_.health().state, "healthy");
   cluster_.nodes[1].replicas[0].leader_node_id = 0;
-  EXPECT_THAT(Problems(), ElementsAre("shard 1: 2 of 3 voters live"));
+  EXPECT_THAT(Problems(), ElementsAre("shard 1: 2 of 3 voters up"));
 }
 
 TEST_F(ClusterHealthTest, ADrainingNodeIsNotedUntilItIsEmpty) {
@@ -216,7 +235,7 @@ TEST_F(ClusterHealthTest, WhoAnswersNobodyHereMayBeUpAllTheSame) {
   EXPECT_EQ(StateOf(2), "down");
   cluster_.nodes[2].connected = {1, 2};
   EXPECT_EQ(StateOf(2), "unreachable");
-  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("node 2 does not answer here, at n2")));
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("node 2 does not answer at n2")));
   Known(2).silent_seconds = 6;
   EXPECT_EQ(StateOf(2), "down");
 }
@@ -224,9 +243,11 @@ TEST_F(ClusterHealthTest, WhoAnswersNobodyHereMayBeUpAllTheSame) {
 TEST_F(ClusterHealthTest, FullDisksAndNodesThatAreNotReadyAreNamed) {
   cluster_.nodes[1].disk_full = true;
   cluster_.nodes[2].ready = false;
-  cluster_.nodes[2].detail = "waits for node 2";
-  EXPECT_THAT(Problems(), ElementsAre("the disk of node 2 is full",
-                                      "node 3 is not ready: serving, waits for node 2"));
+  cluster_.nodes[2].detail = "member of cluster 46047";
+  cluster_.nodes[2].replicas[0].leader_node_id = 0;
+  EXPECT_THAT(Problems(),
+              ElementsAre("the disk of node 2 is full",
+                          "node 3 is not ready: it is waiting for its shards' leaders"));
 }
 
 TEST_F(ClusterHealthTest, ACertificateIsNearItsEndIfItsNodeSaysSoOrElseByTwoWeeks) {
@@ -240,7 +261,7 @@ TEST_F(ClusterHealthTest, ACertificateIsNearItsEndIfItsNodeSaysSoOrElseByTwoWeek
 TEST_F(ClusterHealthTest, ShardsWhoseReplicasDifferAreNamed) {
   cluster_.nodes[0].replicas[1].divergent = true;
   cluster_.nodes[0].directory.replica->divergent = true;
-  EXPECT_THAT(Problems(), ElementsAre("shards 2, the directory: the replicas differ; see "
+  EXPECT_THAT(Problems(), ElementsAre("shard 2 and the metadata shard: the replicas differ; see "
                                       "replica_diverged in the log of node 1"));
 }
 
@@ -268,7 +289,7 @@ TEST_F(ClusterHealthTest, ANodeThatIsNotListedIsShownWithItsPhase) {
   cluster_.nodes.push_back(fresh);
   EXPECT_EQ(StateOf(4), "joining");
   cluster_.nodes.back().phase = "serving";
-  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("node 4 has not reported to the directory yet")));
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("node 4 has not registered")));
 }
 
 TEST_F(ClusterHealthTest, OfTwoLeadersOfTheDirectoryTheNewerIsBelieved) {
@@ -279,6 +300,78 @@ TEST_F(ClusterHealthTest, OfTwoLeadersOfTheDirectoryTheNewerIsBelieved) {
   EXPECT_EQ(cluster_.directory().nodes.size(), 2);
   newer.replica->term = 4;
   EXPECT_EQ(cluster_.directory().nodes.size(), 3);
+}
+
+TEST_F(ClusterHealthTest, AnOutageNamesTheDeadNodeFirst) {
+  Silence(1);
+  EXPECT_EQ(cluster_.health().state, "unavailable");
+  EXPECT_EQ(Problems().at(0), "node 1 is down");
+  EXPECT_THAT(cluster_.problems(), ::testing::Contains("node 1 (n1) does not answer: refused"));
+}
+
+TEST_F(ClusterHealthTest, AClusterThatIsSmallOnPurposeIsHealthyWithAWarning) {
+  NodeStatus& node = ShrinkToOneNode();
+  const ClusterHealth health = cluster_.health();
+  EXPECT_EQ(health.state, "healthy");
+  ASSERT_EQ(health.warnings.size(), 1);
+  EXPECT_EQ(health.warnings[0].kind, "too_few_nodes");
+  node.directory.replicas_wanted = 1;
+  EXPECT_THAT(cluster_.health().warnings, IsEmpty());
+}
+
+TEST_F(ClusterHealthTest, ARecoveredClusterIsDegradedUntilItHasItsReplicasBack) {
+  cluster_.nodes[0].recovered = true;
+  EXPECT_EQ(cluster_.health().state, "healthy");
+  NodeStatus& node = ShrinkToOneNode();
+  EXPECT_EQ(cluster_.health().state, "degraded");
+  EXPECT_THAT(Problems(), ElementsAre("shards 1, 2 and the metadata shard: 1 voter instead of 3",
+                                      "replicas are missing from 3 shards; add 2 nodes"));
+  node.directory.replicas_wanted = 1;
+  EXPECT_EQ(cluster_.health().state, "healthy");
+}
+
+TEST_F(ClusterHealthTest, KeysAreUnavailableOnceALeaderRefusesThem) {
+  RefuseKeys(2, UsersState::kUnconfirmed);
+  EXPECT_EQ(cluster_.health().state, "degraded");
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("node 2 refuses all keys: the shard that stores")));
+  EXPECT_EQ(cluster_.members()[1].trouble, "refuses keys");
+  for (const uint64_t id : {1, 2, 3}) RefuseKeys(id, UsersState::kRolledBack);
+  EXPECT_EQ(cluster_.health().state, "unavailable");
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("nodes 1, 2, 3 refuse all keys")));
+  EXPECT_THAT(Problems().at(0), HasSubstr("delete the file ACCESS"));
+  EXPECT_THAT(cluster_.problems().at(0), HasSubstr("delete the file ACCESS"));
+}
+
+TEST_F(ClusterHealthTest, AnUnfinishedRestoreIsUnavailable) {
+  cluster_.nodes[1].replicas[0].restoring = true;
+  EXPECT_EQ(cluster_.health().state, "healthy") << "a follower may apply the end a moment later";
+  cluster_.nodes[0].replicas[0].restoring = true;
+  EXPECT_EQ(cluster_.health().state, "unavailable");
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("run flotilla backup restore again")));
+}
+
+TEST_F(ClusterHealthTest, ADiskIsNearlyFullWithLessThanATenthLeftForWrites) {
+  const auto with_free = [this](uint64_t free) {
+    cluster_.nodes[1].resources = {
+        .disk_used_bytes = 1000 - free, .disk_free_bytes = free, .disk_min_free_bytes = 50};
+    return cluster_.health();
+  };
+  EXPECT_THAT(with_free(150).warnings, IsEmpty());
+  const ClusterHealth health = with_free(149);
+  EXPECT_EQ(health.state, "healthy");
+  EXPECT_THAT(health.warnings, ElementsAre(HealthProblem{"disk_nearly_full", "", {}, 2}));
+  cluster_.nodes[1].resources = {.disk_min_free_bytes = 50};
+  EXPECT_THAT(cluster_.health().warnings, IsEmpty()) << "the file system could not be asked";
+}
+
+TEST(StatusCodec, ARefusalOfKeysIsInferredForANodeThatDoesNotReportIt) {
+  v1::GetClusterStatusResponse response;
+  response.add_replicas();
+  EXPECT_EQ(health::DecodeNodeStatus(response).users_state, UsersState::kCurrent);
+  response.mutable_replicas(0)->set_leader_node_id(1);
+  EXPECT_EQ(health::DecodeNodeStatus(response).users_state, UsersState::kUnconfirmed);
+  response.set_ready(true);
+  EXPECT_EQ(health::DecodeNodeStatus(response).users_state, UsersState::kCurrent);
 }
 
 }  // namespace

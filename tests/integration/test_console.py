@@ -20,7 +20,7 @@ from chaos.clusters.grpc_cluster import NO_BALANCER, ONE_SHARD, GrpcCluster, ret
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
-from web import ADA_PASSWORD, add_users, call, healthy_view, path_of, tool
+from web import ADA_PASSWORD, add_users, basic, call, healthy_view, path_of, tool
 
 MakeCluster = Callable[..., GrpcCluster]
 MARKUP = b"<img src=x onerror=window.ran=1><script>window.ran=1</script>"
@@ -141,6 +141,7 @@ def test_saving_keeps_every_byte_and_runs_none(browser: Browser, node: Node, val
     before = call(node, "PUT", path, value).headers["ETag"]
     list_keys(browser, node, "bytes/", "1 key.")
     assert browser.texts("#key-list button") == ["bytes/\\\\\\x0a" + MARKUP.decode()]
+    assert browser.texts("#key-list .muted")[0].startswith(f"{len(value)} B ")
     open_first_key(browser)
     browser.activate("[name=save]")
     browser.wait_for("#key-status", "Saved.")
@@ -148,6 +149,17 @@ def test_saving_keeps_every_byte_and_runs_none(browser: Browser, node: Node, val
     assert after.body == value and after.headers["ETag"] != before
     assert browser.run("return window.ran") is None
     assert browser.errors() == []
+
+
+def test_the_key_list_shows_sizes_and_the_beginning_of_values(browser: Browser, node: Node) -> None:
+    for key, value in (("a", "ä".encode() * 512), ("b", b"\xff\0"), ("c", b""), ("d", MARKUP)):
+        call(node, "PUT", f"/v1/keys/sized/{key}", value)
+    browser.emulate(320, 700, "light")
+    list_keys(browser, node, "sized/", "4 keys.")
+    sizes = [text.partition(" ·")[0] for text in browser.texts("#key-list .muted")]
+    assert sizes == ["1 KiB", "2 B", "0 B", f"{len(MARKUP)} B"]
+    assert browser.texts("#key-list code") == ["ä" * 200 + "…", "\\xff\\x00", MARKUP.decode()]
+    assert browser.run("return document.documentElement.scrollWidth") <= 320
 
 
 def test_keys_come_in_pages(browser: Browser, node: Node) -> None:
@@ -208,8 +220,16 @@ def test_a_user_signs_in_and_sees_only_her_keys(
     browser.tab_to("[name=prefix]")
     browser.press("shop/", Keys.ENTER)
     browser.wait_for("#key-list li", "shop/a")
+
+    browser.driver.refresh()
+    browser.wait_for("#source", "ada")
+    stored = browser.run("return [sessionStorage, localStorage].flatMap(Object.values)")
+    secrets = (ADA_PASSWORD, basic("ada", ADA_PASSWORD)["Authorization"].split()[1])
+    assert stored and not any(secret in text for secret in secrets for text in stored)
+    assert call(node, "GET", "/v1/cluster", None, basic("ada", ADA_PASSWORD)).json["ticket"] == ""
     browser.activate("#sign-out")
     browser.wait_for("h1", "Sign in")
+    assert browser.run("return sessionStorage.length") == 0
 
 
 def test_the_key_browser_says_how_to_switch_it_on(
@@ -218,6 +238,33 @@ def test_the_key_browser_says_how_to_switch_it_on(
     browser.open(f"http://{node.http}/#keys")
     browser.wait_for("#view-keys", "--http.keys")
     assert browser.errors() == []
+
+
+def test_the_banner_never_says_that_refused_keys_are_served(browser: Browser, node: Node) -> None:
+    browser.open(f"http://{node.http}/")
+    summaries = browser.run("""return import("./console/health.js").then(({showHealth}) =>
+        arguments[0].map(([state, kind, troubles]) => {
+          showHealth({nodes: troubles.map((trouble) => ({answers: true, trouble})),
+            health: {state, problems: [{kind, text: ""}], failures_tolerated: 1}});
+          return document.querySelector("#health header p").textContent;
+        }))""", [("unavailable", "keys_refused", ["refuses keys"]),
+                 ("degraded", "keys_refused", ["refuses keys", ""]),
+                 ("degraded", "disk_full", ["disk full"])])
+    assert summaries == ["All keys are refused.", "Some requests for keys are refused.",
+                         "A full disk may cause writes to be refused."]
+
+
+def test_the_certificate_that_expires_first_is_shown(browser: Browser, node: Node) -> None:
+    browser.open(f"http://{node.http}/")
+    browser.wait_for("#maintenance", "TLS is off")
+    shown = browser.run("""return import("./console/cluster.js").then(({showMaintenance}) =>
+        [3 * 86400, -1].map((left) => {
+          showMaintenance({last_backup_unix_ms: 0, health: {problems: []}, nodes: [
+            {node_id: 1, certificate_seconds_left: 9e6}, {node_id: 2},
+            {node_id: 3, certificate_seconds_left: left}]});
+          return document.querySelector("#maintenance li:last-child > :last-child").textContent;
+        }))""")
+    assert shown == ["In 3 days, on node 3", "Expired on node 3"]
 
 
 def test_rates_add_up_over_nodes_and_survive_a_restart(browser: Browser, node: Node) -> None:
@@ -269,7 +316,8 @@ def test_traffic_a_killed_node_and_its_own_silence_show(
     own, second, third = cluster.nodes
     healthy_view(own)
     tool(own, "shard", "split", 3)
-    browser.emulate(1100, 820, "light")
+    tool(own, "backup", "create", own.folder / "backup")
+    browser.emulate(1100, 960, "light")
     browser.open(f"http://{own.http}/")
     with some_load(own):
         browser.wait_for("[data-series=write99]", "ms")
@@ -277,12 +325,20 @@ def test_traffic_a_killed_node_and_its_own_silence_show(
         if pictures:
             wait_until(lambda: browser.texts(".axis span")[0] != "30 s ago", "the chart is full")
         browser.wait_for("h1", "Healthy")
+        browser.wait_for("#health", "the cluster can tolerate 1 node failure")
+        browser.wait_for("#maintenance", " ago")
+        for name, unit in {"Disk": "B free", "Memory": "iB", "CPU": "%", "Uptime": " "}.items():
+            assert sum(unit in text for text in browser.texts(f"[data-figure={name}] dd")) == 3
         assert len(browser.texts(".ring .leader")) == 13
         picture("overview")
+        # Without the earlier samples, the first rate would take two answers.
+        browser.driver.refresh()
+        browser.wait_for("[data-series=writes]")
+        assert "–" not in browser.texts("[data-series=writes]")[0]
 
         third.kill()
         browser.emulate(390, 844, "dark")
-        browser.wait_for("#health", "Node 3 is down")
+        browser.wait_for("#health li:first-child", "Node 3 is down")
         browser.wait_for("h1", "Degraded")
         browser.wait_for("[data-node='3']", "down")
         browser.wait_for(".ring .follower.bad")

@@ -104,6 +104,7 @@ def test_reports_travel_by_tls_and_to_nodes_only(
         tool(node, "cert", *words, "--certs", certs)
     cluster.start()
     assert [entry["answers"] for entry in healthy_view(node)["nodes"]] == [True, True]
+    assert all(entry["certificate_seconds_left"] > 0 for entry in healthy_view(node)["nodes"])
     tls = ssl.create_default_context(cafile=certs / "ca.crt")
     value = bytes(range(256)) * 4096
     assert call(node, "PUT", "/v1/keys/k", value, tls=tls).status == 200

@@ -150,3 +150,23 @@ def test_a_name_that_never_resolves_keeps_nobody_from_beginning_again(names, ser
     cluster.wait_until_ready(20)
     put = cluster.run_tool("--endpoints=node3:6170,node1:6170", "put", "k", "v")
     assert put.returncode == 0, put.stderr
+
+
+def test_the_cli_needs_no_name_but_that_of_its_endpoint(names, server, make_named, tmp_path):
+    """As on the host of a compose cluster, where the advertised names do not resolve."""
+    names.servers("127.0.0.1")
+    certs = f"--certs={tmp_path}/certs"
+    cluster = make_named([f"--tls.dir={tmp_path}/certs", "--tls.mode=accept"])
+    assert cluster.run_tool(certs, "cert", "ca").returncode == 0
+    for node in cluster.nodes:
+        node.flags.append(f"--advertise-client=inside{node.number}:6170")
+        made = cluster.run_tool(certs, "cert", "node", str(node.number), node.name, node.host)
+        assert made.returncode == 0, made.stderr
+    cluster.start()
+
+    def health():
+        return cluster.run_tool(certs, "--endpoints=127.0.0.11:6170", "cluster", "health").stdout
+
+    wait_until(lambda: health().startswith("healthy"), "it is healthy", 30)
+    cluster.nodes[2].kill()
+    wait_until(lambda: health().startswith("degraded:\n  node 3 is down"), "it is degraded", 30)

@@ -106,7 +106,8 @@ def test_every_metric_is_documented_and_every_documented_metric_exists(shared_cl
         exposed |= families_of(node.get_page("/metrics")[1])
     documented = set(re.findall(r"^\| `((?:flotilla|process)_\w+)", manual("metrics.md"),
                                 re.MULTILINE))
-    assert exposed == documented
+    # Only a node with TLS has these; test_monitoring.py compares them.
+    assert exposed == {name for name in documented if not name.startswith("flotilla_certificate")}
 
 
 def test_metrics_are_well_formed(shared_node):

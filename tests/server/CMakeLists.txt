@@ -13,6 +13,7 @@ flotilla_test(server
     listener_test.cc
     log_limit_test.cc
     log_writer_test.cc
+    login_tickets_test.cc
     pages_test.cc
     recent_events_test.cc
     redis_connection_test.cc

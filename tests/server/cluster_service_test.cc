@@ -234,7 +234,7 @@ TEST_F(ClusterServiceTest, ListsOperations) {
   ASSERT_TRUE(stub_->ListOperations(&context, {}, &response).ok());
   ASSERT_EQ(response.operations_size(), 1);
   EXPECT_EQ(response.operations(0).operation_id(), 17);
-  EXPECT_EQ(response.operations(0).what(), "add the directory to node 4");
+  EXPECT_EQ(response.operations(0).what(), "add the metadata shard to node 4");
   EXPECT_EQ(response.operations(0).shard_id(), 0);
   EXPECT_EQ(response.operations(0).state(), v1::OPERATION_STATE_CANCELLING);
   EXPECT_EQ(response.operations(0).progress().bytes_total(), 4);
@@ -264,7 +264,7 @@ TEST_F(ClusterServiceTest, ShowsWhatTheBalancerWouldDo) {
   EXPECT_EQ(seen[0].duty, sharding::NodeDuty::kLeave);
   EXPECT_THAT(
       plan_.ShortDebugString(),
-      R"(steps { what: "move the directory from node 1 to node 4" cause: "drain" bytes: 7 } )"
+      R"(steps { what: "move the metadata shard from node 1 to node 4" cause: "drain" bytes: 7 } )"
       R"(shortfalls { shard_id: 3 obstacle: PLAN_OBSTACLE_NO_TARGET } )"
       R"(shortfalls { obstacle: PLAN_OBSTACLE_NO_QUORUM } )"
       R"(replicas_to_copy: 1 bytes_to_copy: 7 ideal_replicas_to_copy: 2 ideal_bytes_to_copy: 5 )"
@@ -416,7 +416,7 @@ TEST_F(ClusterServiceTest, DescribesTheDirectory) {
   EXPECT_EQ(status.steps(0).what(), "move shard 3 from node 1 to node 4");
   EXPECT_EQ(status.steps(0).shard_id(), 3);
   EXPECT_EQ(status.steps(0).seconds(), 2.5);
-  EXPECT_EQ(status.steps(1).what(), "add the directory to node 4");
+  EXPECT_EQ(status.steps(1).what(), "add the metadata shard to node 4");
   EXPECT_EQ(status.steps(1).shard_id(), 0);
   EXPECT_TRUE(status.has_replica());
 }

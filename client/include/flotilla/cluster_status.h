@@ -44,6 +44,7 @@ struct ReplicaStatus {
   std::vector<MemberProgress> members;  // all members; only the leader knows their progress
   std::string failure;                  // why the replica stopped; empty while it is healthy
   bool divergent = false;               // it leads, and the shard's replicas are known to differ
+  bool restoring = false;               // an unfinished restore makes the shard refuse requests
 };
 
 // A node as the directory lists it.
@@ -112,6 +113,24 @@ struct NameFailure {
   std::string why;
 };
 
+// What a node uses of its machine, measured once a second.
+struct NodeResources {
+  // The file system of the data directory, as df reports it. Both are 0 if that fails.
+  uint64_t disk_used_bytes = 0;
+  uint64_t disk_free_bytes = 0;
+  uint64_t disk_min_free_bytes = 0;  // with less free space, the node refuses writes
+  uint64_t memory_bytes = 0;         // resident
+  double cpu_cores = 0;              // CPU time per second
+  uint64_t uptime_seconds = 0;
+};
+
+// Whether a node's copy of the users and roles is current. A node serves keys only if it is.
+enum class UsersState : uint8_t {
+  kCurrent,      // also when the cluster has no users
+  kUnconfirmed,  // the node cannot read the shard that stores the users
+  kRolledBack,   // that shard holds an older version than the node, as after a recovery
+};
+
 struct NodeStatus {
   std::string endpoint;  // the address that the request went to
   Status status;         // the result of the request; on failure the fields below are empty
@@ -131,6 +150,11 @@ struct NodeStatus {
   std::optional<int64_t> certificate_seconds_left{};
   // Whether one of them is near its end, measured by its lifetime. Unset if the node does not say.
   std::optional<bool> certificate_expiring{};
+  UsersState users_state = UsersState::kCurrent;
+  std::optional<NodeResources> resources{};  // unset by releases up to 0.2.0
+  // The restore point of the last successful backup that the node took part in. 0: none.
+  int64_t last_backup_unix_ms = 0;
+  bool recovered = false;  // its data directory has been through `flotilla debug recover`
 };
 
 // A replica as its shard's leader and its own node describe it.
@@ -175,15 +199,13 @@ struct ClusterNode {
   uint64_t replicas = 0;               // shard replicas that it holds
   uint64_t leaders = 0;                // shards that it leads
   std::string directory_role;          // "leader", "voter", "learner" or empty
-  // The problem that the node reports, if any: "disk full", "2 replicas failed", "not ready".
+  // The problem that the node reports, if any: "disk full", "2 replicas failed", "refuses keys" or
+  // "not ready".
   std::string trouble;
 };
 
 struct HealthProblem {
-  // "no_answer", "shard_without_leader", "shard_without_quorum", "shard_short_of_voters",
-  // "replica_lagging", "replica_failed", "node_down", "node_unreachable", "node_not_listed",
-  // "node_not_ready", "node_draining", "disk_full", "name_unresolved", "directory_unknown",
-  // "slots_unknown", "shard_divergent" or "certificate_expiring".
+  // A stable identifier such as "node_down". docs/health.md lists them all.
   std::string kind;
   std::string text;              // a sentence
   std::vector<uint64_t> shards;  // the affected shards; 0: the directory
@@ -196,20 +218,22 @@ struct HealthProblem {
 
 struct ClusterHealth {
   // "healthy", "degraded" (every shard is served, but something needs attention) or "unavailable"
-  // (some shard is not served).
+  // (some keys are not served).
   std::string state;
-  std::vector<HealthProblem> problems;
+  std::vector<HealthProblem> problems;  // causes first, such as a node that is down
   // How many more nodes may fail, in the worst case, while every shard and the directory keep a
   // majority of their voters.
   uint64_t failures_tolerated = 0;
   std::vector<StepUnderWay> steps;
+  // Conditions that do not change the state, such as a disk that is nearly full.
+  std::vector<HealthProblem> warnings{};
 };
 
 struct ClusterStatus {
   std::vector<NodeStatus> nodes;  // by node id; those that did not answer come last
 
   // Whether every node that a shard depends on answers, every answering node is ready, and every
-  // shard has a leader.
+  // shard has a leader. health() is stricter: it also counts the replicas.
   FLOTILLA_EXPORT bool healthy() const;
   // What is wrong, one sentence each; empty when healthy.
   FLOTILLA_EXPORT std::vector<std::string> problems() const;
@@ -226,6 +250,8 @@ struct ClusterStatus {
   // All nodes that the directory lists, and those that answer, by node id.
   FLOTILLA_EXPORT std::vector<ClusterNode> members() const;
   FLOTILLA_EXPORT ClusterHealth health() const;
+  // The newest restore point that any answering node knows of, in Unix milliseconds. 0: none.
+  FLOTILLA_EXPORT int64_t last_backup_unix_ms() const;
 };
 
 }  // namespace client_v1

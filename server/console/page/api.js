@@ -1,11 +1,13 @@
 // Calls the node that has served this page.
 
 import {forUrl, fromText, toBase64} from "./bytes.js";
+import {storedTicket} from "./storage.js";
 
-// It lives in memory only, so a reload asks again.
-let authorization = null;
+// The password lives in memory only. After a reload, the node's ticket takes its place.
+let authorization = storedTicket.get() && `Bearer ${storedTicket.get()}`;
 
-export const hasCredentials = () => authorization !== null;
+export const hasCredentials = () => Boolean(authorization);
+export const usesTicket = () => hasCredentials() && authorization.startsWith("Bearer ");
 
 export function signIn(user, secret) {
   authorization = `Basic ${toBase64(fromText(`${user}:${secret}`))}`;

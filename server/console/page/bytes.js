@@ -33,3 +33,16 @@ export function unescapeKey(text) {
 // A text field would change carriage returns, and hide other control characters.
 export const fitsTextField = (field) =>
   typeof field === "string" && !/[\0-\x08\v-\x1f]/.test(field);
+
+export const sizeOfJson = (field) => (typeof field === "string" ? fromText(field).length
+  : Math.floor((field.base64.replace(/=?=$/, "").length * 3) / 4));
+
+// The beginning of a value from JSON, escaped like a key.
+export function preview(field) {
+  // A multiple of four, so that base64 can be cut there.
+  const characters = 200;
+  const whole = field.base64 ?? field;
+  const start = whole.slice(0, characters);
+  return escapeKey(typeof field === "string" ? start.toWellFormed() : {base64: start}) +
+    (whole.length > characters ? "…" : "");
+}

@@ -1,4 +1,4 @@
-// The lists of nodes, operations and shards.
+// The lists of nodes, maintenance dates, operations and shards.
 
 import {byId, html, show} from "./dom.js";
 import {capital, count, duration, hueOf, plural, size} from "./format.js";
@@ -17,21 +17,63 @@ function stateOf(node) {
     node.trouble || node.state);
 }
 
-function nodeRow(node, rate) {
+const hasFinding = ({problems, warnings = []}, kind, nodeId) => [...problems, ...warnings]
+  .some((finding) => finding.kind === kind && finding.node_id === nodeId);
+
+// A node of an older release reports no resources.
+function resourcesOf({node_id: id, resources}, health) {
+  if (!resources) return false;
+  const {disk_used_bytes: used, disk_free_bytes: free} = resources;
+  const tone = (hasFinding(health, "disk_full", id) && "bad") ||
+    (hasFinding(health, "disk_nearly_full", id) && "warn") || "plain";
+  const figure = (name, ...value) =>
+    html("div", {"data-figure": name}, html("dt.muted", name), html("dd", value));
+  return html("dl.resources.wide",
+    used + free > 0 && figure("Disk", `${size(used)} used, ${size(free)} free`,
+      html(`progress.${tone}`, {value: used, max: used + free, "aria-label": "Disk space used"})),
+    figure("Memory", size(resources.memory_bytes)),
+    figure("CPU", `${Math.round(100 * resources.cpu_cores)}%`),
+    figure("Uptime", duration(Math.max(1, resources.uptime_seconds) * 1000)));
+}
+
+function nodeRow(node, rate, health) {
   const facts = [node.client_address, node.zone && `zone ${node.zone}`,
-    node.version && `v${node.version}`, node.directory_role === "leader" && "leads the directory"];
-  const work = `leads ${node.leaders} of ${plural(node.replicas, "replica")}`;
+    node.version && `v${node.version}`, node.directory_role === "leader" && "metadata leader"];
+  const work = `leads ${node.leaders} of its ${plural(node.replicas, "shard")}`;
   return html("li", {"data-node": node.node_id},
     html(`span.badge.${hueOf(node.node_id)}`, {"aria-hidden": true}, node.node_id),
     html("div.grow",
       html("span", html("strong", `Node ${node.node_id} `), stateOf(node)),
       html("span.muted", facts.filter(Boolean).join(" · ")),
       html("span.muted", node.answers ? work : capital(node.why_silent),
-        rate !== undefined && ` · ${count(rate)} requests/s`)));
+        rate !== undefined && ` · ${count(rate)} requests/s`)),
+    resourcesOf(node, health));
 }
 
-export function showNodes(cluster, rates) {
-  show(byId("nodes"), cluster.nodes.map((node) => nodeRow(node, rates.get(node.node_id))));
+export function showNodes({nodes, health}, rates) {
+  show(byId("nodes"), nodes.map((node) => nodeRow(node, rates.get(node.node_id), health)));
+}
+
+function lastBackupOf({last_backup_unix_ms: time}) {
+  if (time === 0) return "None recorded";
+  const age = Math.max(1, Math.round((Date.now() - time) / 1000)) * 1000;
+  return html("span", {title: new Date(time).toString()}, `${duration(age)} ago`);
+}
+
+function firstExpiryOf({nodes, health}) {
+  const [first] = nodes.filter((node) => "certificate_seconds_left" in node)
+    .sort((a, b) => a.certificate_seconds_left - b.certificate_seconds_left);
+  if (!first) return "TLS is off";
+  const {node_id: id, certificate_seconds_left: left} = first;
+  if (left <= 0) return html("span.chip.bad", `Expired on node ${id}`);
+  return html(hasFinding(health, "certificate_expiring", id) ? "span.chip.warn" : "span",
+    `In ${duration(left * 1000)}, on node ${id}`);
+}
+
+export function showMaintenance(cluster) {
+  const row = (name, value) => html("li", html("span.grow", name), html("span", value));
+  show(byId("maintenance"), row("Last backup", lastBackupOf(cluster)),
+    row("Next certificate expiry", firstExpiryOf(cluster)));
 }
 
 const OPERATION_TONES = {running: "hue-0", cancelling: "warn", succeeded: "good", failed: "bad"};
@@ -53,7 +95,7 @@ export function showOperations({operations}) {
   const all = [...(operations ?? [])]
     .sort((a, b) => isRunning(b) - isRunning(a) || b.operation_id - a.operation_id);
   const note = operations ? "No move or split is running."
-    : "Unknown: the directory's leader does not report them.";
+    : "Unknown, because the metadata shard's leader does not answer.";
   show(byId("operations"), !all.some(isRunning) && html("li.muted", note), all.map(operationRow));
 }
 
@@ -75,7 +117,7 @@ function shardRow(shard) {
   const isData = shard.shard_id !== 0;
   const slots = shard.shard_version === 0 ? "unknown" : `${shard.first_slot}–${shard.last_slot}`;
   return html("tr",
-    html("th", {scope: "row"}, isData ? `Shard ${shard.shard_id}` : "Directory"),
+    html("th", {scope: "row"}, isData ? `Shard ${shard.shard_id}` : "Metadata"),
     isData ? html("td", {"data-label": "slots"}, slots) : html("td"),
     html("td.replicas", shard.leader_node_id === 0 && html("span.chip.bad.solid", "no leader"),
       shard.replicas.map(replicaChip)),
@@ -89,7 +131,7 @@ export function showShards({shards, directory}) {
   const heads = [html("th", "Shard"), html("th", "Slots"), html("th", "Replicas"),
     html("th.figure", "Size"), html("th.figure", "Requests")];
   show(byId("shards"),
-    html("p.muted", "Shards in trouble come first. Lag counts log entries behind the leader.",
+    html("p.muted", "Shards with problems come first. Lag is in log entries behind the leader.",
       all.length > SHARDS_SHOWN && ` These are ${SHARDS_SHOWN} of ${all.length}.`),
     html("table", html("thead", html("tr", heads)),
       html("tbody", all.slice(0, SHARDS_SHOWN).map(shardRow))));

@@ -1,4 +1,4 @@
-// The verdict at the top of every view: how the cluster is, and why.
+// The verdict at the top of every view: the cluster's state and its causes.
 
 import {byId, html, show, svg} from "./dom.js";
 import {capital, clock, plural} from "./format.js";
@@ -24,20 +24,34 @@ function linksToOthers(cluster) {
   return links.length > 0 && html("p", "Try the console of", links);
 }
 
-function summaryOf({state, failures_tolerated: tolerated}) {
-  if (state === "unavailable") return "Some keys cannot be read or written.";
-  if (tolerated === 0) return "All keys are served. No further node may fail.";
-  return `All keys are served. ${plural(tolerated, "node")} may fail.`;
+function summaryOf({health, nodes}) {
+  const has = (kind) => health.problems.some((problem) => problem.kind === kind);
+  if (has("keys_refused")) {
+    const answering = nodes.filter((node) => node.answers);
+    return answering.every((node) => node.trouble === "refuses keys")
+      ? "All keys are refused." : "Some requests for keys are refused.";
+  }
+  if (health.state === "unavailable") return "Some keys cannot be read or written.";
+  if (has("disk_full")) return "A full disk may cause writes to be refused.";
+  if (nodes.some((node) => node.certificate_seconds_left <= 0)) {
+    return "Clients cannot connect to a node whose certificate has expired.";
+  }
+  if (health.failures_tolerated > 0) {
+    const failures = plural(health.failures_tolerated, "node failure");
+    return `All keys are served, and the cluster can tolerate ${failures}.`;
+  }
+  return "All keys are served, but the cluster cannot tolerate a node failure.";
 }
 
 export function showHealth(cluster) {
   const {health, nodes} = cluster;
-  // The nodes come first, because they are the causes.
-  const problems = [...health.problems].sort((a, b) => a.shard_ids.length - b.shard_ids.length);
-  const lines = problems.slice(0, PROBLEMS_SHOWN).map((problem) => capital(problem.text));
-  if (problems.length > lines.length) lines.push(`And ${problems.length - lines.length} more`);
+  const warnings = (health.warnings ?? [])
+    .map(({text}) => [html("span.chip.warn", "warning"), ` ${text}`]);
+  const all = [...health.problems.map(({text}) => capital(text)), ...warnings];
+  const lines = all.slice(0, PROBLEMS_SHOWN);
+  if (all.length > lines.length) lines.push(`And ${all.length - lines.length} more`);
   const isAlone = nodes.length > 1 && nodes.filter((node) => node.answers).length === 1;
-  showVerdict(TONES[health.state], capital(health.state), summaryOf(health),
+  showVerdict(TONES[health.state], capital(health.state), summaryOf(cluster),
     lines.length > 0 && html("ul", lines.map((line) => html("li", line))),
     isAlone && html("p", `Node ${cluster.node_id} reaches no other node, so it may be the one ` +
       "that is cut off. Ask another node too."));

@@ -35,7 +35,7 @@ export async function editKey(key, onChange) {
   const entry = await call(pathOfKey(bytes.fromJson(key)));
   if (entry.error) return entry.error;
   open(`Version ${entry.version}`, bytes.escapeKey(key), {etag: entry.etag, onChange});
-  // A put would otherwise make the key stay.
+  // A put without a TTL would remove the expiry time.
   if (entry.expire_time_ms) {
     fields.ttl.value = `${Math.max(1, Math.round((entry.expire_time_ms - Date.now()) / 1000))}s`;
   }

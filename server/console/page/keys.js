@@ -1,9 +1,9 @@
 // The key browser: lists the keys of a prefix, page by page.
 
 import {call} from "./api.js";
-import {escapeKey, forUrl, unescapeKey} from "./bytes.js";
+import {escapeKey, forUrl, preview, sizeOfJson, unescapeKey} from "./bytes.js";
 import {byId, html} from "./dom.js";
-import {capital, duration, plural} from "./format.js";
+import {capital, duration, plural, size} from "./format.js";
 import {editKey, newKey} from "./key_editor.js";
 
 const PAGE_KEYS = 50;
@@ -29,8 +29,10 @@ function row(entry) {
     if (error) say(`${capital(error.message)}.`);
   });
   const left = entry.expire_time_ms && duration(Math.max(0, entry.expire_time_ms - Date.now()));
-  const facts = [entry.is_hash && "Redis hash", left && `expires in ${left}`, `v${entry.version}`];
-  return html("li", open, html("span.muted", facts.filter(Boolean).join(" · ")));
+  const facts = [entry.is_hash ? "Redis hash" : size(sizeOfJson(entry.value)),
+    left && `expires in ${left}`, `v${entry.version}`];
+  return html("li", open, html("span.muted", facts.filter(Boolean).join(" · ")),
+    entry.value && html("code.wide", preview(entry.value)));
 }
 
 // Returns the first row that it has added.
@@ -39,8 +41,7 @@ async function loadPage() {
   if (mine.isLoading) return undefined;
   mine.isLoading = true;
   say("Loading…");
-  const page = await call(
-    `keys?keys_only&limit=${PAGE_KEYS}&prefix=${mine.prefix}&page_token=${mine.token}`);
+  const page = await call(`keys?limit=${PAGE_KEYS}&prefix=${mine.prefix}&page_token=${mine.token}`);
   mine.isLoading = false;
   if (mine !== listing) return undefined;
   if (page.error) {

@@ -1,14 +1,15 @@
 // Asks the node for the cluster every two seconds, and shows the chosen view of the answer.
 
-import {call, hasCredentials, signIn} from "./api.js";
+import {call, hasCredentials, signIn, usesTicket} from "./api.js";
 import {showCharts} from "./charts.js";
-import {showNodes, showOperations, showShards} from "./cluster.js";
+import {showMaintenance, showNodes, showOperations, showShards} from "./cluster.js";
 import {byId} from "./dom.js";
 import {capital, clock} from "./format.js";
 import {showHealth, showSilence} from "./health.js";
 import {forgetKeys, showKeys} from "./keys.js";
 import {showRing} from "./ring.js";
 import {showSlowRequests} from "./slow.js";
+import {storedSamples, storedTheme, storedTicket} from "./storage.js";
 import {Traffic} from "./traffic.js";
 
 const PAUSE_MS = 2000;
@@ -16,7 +17,7 @@ const PAUSE_MS = 2000;
 const PATIENCE_MS = 5000;
 const THEMES = ["auto", "light", "dark"];
 
-const traffic = new Traffic();
+const traffic = new Traffic(JSON.parse(storedSamples.get()) ?? [], Date.now());
 const signInForm = byId("sign-in");
 // The newest answer, and its time.
 let last = null;
@@ -25,6 +26,7 @@ const VIEWS = {
   overview(cluster) {
     showCharts(traffic.samples);
     showNodes(cluster, traffic.rates);
+    showMaintenance(cluster);
     showOperations(cluster);
     showRing(cluster);
   },
@@ -45,6 +47,8 @@ function showView() {
 function showCluster(cluster) {
   last = {cluster, time: Date.now()};
   traffic.add(cluster, last.time);
+  storedSamples.set(JSON.stringify(traffic.samples));
+  if (cluster.ticket) storedTicket.set(cluster.ticket);
   byId("source").textContent =
     [cluster.user, `node ${cluster.node_id}`, clock(last.time)].filter(Boolean).join(" · ");
   byId("sign-out").hidden = !hasCredentials();
@@ -55,13 +59,14 @@ function showCluster(cluster) {
 // Nothing is asked meanwhile, because every refusal is a line in the audit log.
 function askForUser(error) {
   last = null;
+  storedTicket.clear();
   forgetKeys();
   showView();
   document.title = "Sign in · Flotilla";
   byId("console").hidden = true;
   signInForm.hidden = false;
-  signInForm.querySelector(".complaint").textContent =
-    hasCredentials() ? `${capital(error.message)}.` : "";
+  const complaint = usesTicket() ? "Your session has ended." : `${capital(error.message)}.`;
+  signInForm.querySelector(".complaint").textContent = hasCredentials() ? complaint : "";
   signInForm.elements.user.focus();
   return nextEvent(signInForm, "submit");
 }
@@ -94,32 +99,27 @@ function setTheme(theme) {
   byId("theme").textContent = `Theme: ${theme}`;
 }
 
-// A browser may forbid storage. The theme then lasts as long as the page.
-function withStorage(use) {
-  try {
-    return use(localStorage);
-  } catch {
-    return null;
-  }
-}
-
 byId("theme").addEventListener("click", () => {
   const next = THEMES[(THEMES.indexOf(document.documentElement.dataset.theme) + 1) % THEMES.length];
   setTheme(next);
-  withStorage((storage) => storage.setItem("theme", next));
+  storedTheme.set(next);
 });
 signInForm.addEventListener("submit", (event) => {
   event.preventDefault();
   signIn(signInForm.elements.user.value.trim(), signInForm.elements.secret.value);
   signInForm.elements.secret.value = "";
 });
-byId("sign-out").addEventListener("click", () => location.reload());
+byId("sign-out").addEventListener("click", () => {
+  // A reply that arrives before the page unloads would store the ticket again.
+  addEventListener("pagehide", () => [storedTicket, storedSamples].forEach((item) => item.clear()));
+  location.reload();
+});
 addEventListener("hashchange", showView);
 // A phone that wakes up must not show last night's figures as today's.
 document.addEventListener("visibilitychange", () => {
   if (Date.now() - last?.time > PAUSE_MS + PATIENCE_MS) document.body.classList.add("is-stale");
 });
 
-setTheme(withStorage((storage) => storage.getItem("theme")) ?? "auto");
+setTheme(storedTheme.get() ?? "auto");
 showView();
 watch();

@@ -60,6 +60,6 @@ export function showRing(cluster) {
       svg("text", {y: 16}, `${shards.length === 1 ? "shard" : "shards"} · ${size(bytes)}`),
       leaderless > 0 && svg("text", {y: 32}, `${leaderless} without a leader`),
       shards.map(drawShard)),
-    html("p.muted", "From the outside in: the shard, the node that leads it, and its other " +
-      "replicas. Dashed ones are silent or have failed."));
+    html("p.muted", "From the outside in: the shard, its leader, and its other replicas. " +
+      "Dashed replicas are unresponsive or have failed."));
 }

@@ -1,8 +1,9 @@
-// Turns the nodes' counters into rates and percentiles. The history begins when the page opens.
+// Turns the nodes' counters into rates and percentiles.
 
 const KEPT_MS = 5 * 60e3;
 
 const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
+const recent = (samples, time) => samples.filter((sample) => sample.time > time - KEPT_MS);
 
 // Interpolates within the bucket, as Prometheus does. Without requests there is no percentile.
 export function percentile(buckets, bounds, share) {
@@ -17,10 +18,14 @@ export function percentile(buckets, bounds, share) {
 }
 
 export class Traffic {
-  samples = [];
   // Requests a second, by node id.
   rates = new Map();
   #before = new Map();
+
+  // Takes the samples from before a reload.
+  constructor(samples = [], time = 0) {
+    this.samples = recent(samples, time);
+  }
 
   add(cluster, time) {
     const now = new Map(cluster.nodes.filter((node) => node.traffic)
@@ -30,7 +35,7 @@ export class Traffic {
     if (uptimeIn(now) === uptimeIn(this.#before)) return;
     const total = this.#ratesSince(now, cluster.bucket_bounds_ms.length + 1);
     this.#before = now;
-    this.samples = this.samples.filter((sample) => sample.time > time - KEPT_MS);
+    this.samples = recent(this.samples, time);
     if (this.rates.size === 0) return;
     const at = (buckets, share) => percentile(buckets, cluster.bucket_bounds_ms, share);
     this.samples.push({

@@ -288,6 +288,7 @@ def test_an_interrupted_restore_serves_nobody_and_is_run_again(site: MakeSite) -
     old.run(f"{FILL} && head -c 900000 /dev/zero | flotilla put {{b}} && flotilla backup create b")
     new.run("ulimit -c 0 -f 500; flotilla backup restore b; exit $?", 153)
     assert "being restored" in new.run("flotilla get k1 --timeout 1s", 4).stderr
+    assert "restore_unfinished" in new.run("flotilla cluster health --json", 4).stdout
     assert "unfinished" in new.refusal("restore b --prefix k")
     assert "unfinished" in new.refusal("create half --timeout 2s", 4)
     new.run("flotilla shard split 1")

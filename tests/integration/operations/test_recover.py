@@ -260,6 +260,10 @@ def test_a_cluster_whose_users_are_lost_stays_closed_until_their_copies_are_remo
     wait_until(lambda: 'flotilla_raft_is_leader{shard="2"} 1' in shell.run(
         f"{root} debug bundle b.tar >&2 && tar xOf b.tar; true").stdout, "the survivor leads")
     shell.run(f"{root} --timeout 2s get k", code=4)
+    health = shell.run(f"{root} cluster health", code=4).stdout
+    assert health.startswith("unavailable:") and "refuses all keys" in health
+    for said in health, shell.run(f"{root} cluster status", code=4).stdout:
+        assert "delete the file ACCESS" in said
     survivor.kill()
     saved.unlink()
     wait_until(survivor.start().is_ready, "the survivor serves")

@@ -1,0 +1,45 @@
+#include "health/node_problems.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace flotilla::health {
+
+namespace {
+
+std::string WhyNotReady(const NodeStatus& node) {
+  if (node.phase != "serving") return node.phase + (node.detail.empty() ? "" : ", " + node.detail);
+  std::vector<ReplicaStatus> replicas = node.replicas;
+  if (node.directory.replica.has_value()) replicas.push_back(*node.directory.replica);
+  const auto has_failed = [](const ReplicaStatus& replica) { return !replica.failure.empty(); };
+  if (std::ranges::any_of(replicas, has_failed)) return "one of its replicas has failed";
+  if (RefusesKeys(node)) return WhyKeysAreRefused(node.users_state);
+  return replicas.empty() ? "it holds no replicas" : "it is waiting for its shards' leaders";
+}
+
+}  // namespace
+
+bool RefusesKeys(const NodeStatus& node) {
+  return node.phase == "serving" && node.users_state != UsersState::kCurrent;
+}
+
+std::string WhyKeysAreRefused(UsersState state) {
+  if (state == UsersState::kRolledBack) {
+    return "the cluster has lost changes to its users and roles; to accept that, stop all nodes, "
+           "delete the file ACCESS from each data directory and start them again (read \"Users "
+           "and roles\" in docs/disaster-recovery.md first)";
+  }
+  return "the shard that stores the users and roles cannot be read; bring back a majority of its "
+         "nodes, or see docs/disaster-recovery.md if they are lost";
+}
+
+std::string DescribeNotReady(const std::string& name, const NodeStatus& node) {
+  return name + " is not ready: " + WhyNotReady(node);
+}
+
+std::string DescribeUnknownSlots(const std::string& name, const NodeStatus& node) {
+  return name + " does not know yet which shards own " +
+         std::to_string(node.directory.unknown_slots) + " of the slots";
+}
+
+}  // namespace flotilla::health

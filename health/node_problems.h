@@ -1,0 +1,23 @@
+// Describes the problems that a node reports about itself. ClusterStatus::problems and
+// ClusterStatus::health share these sentences. `name` is what the sentence calls the node.
+#ifndef FLOTILLA_HEALTH_NODE_PROBLEMS_H_
+#define FLOTILLA_HEALTH_NODE_PROBLEMS_H_
+
+#include <string>
+
+#include "flotilla/cluster_status.h"
+
+namespace flotilla::health {
+
+// Whether the node has joined its cluster but refuses every request for a key.
+bool RefusesKeys(const NodeStatus& node);
+// The cause and the remedy of such a refusal.
+std::string WhyKeysAreRefused(UsersState state);
+
+// Precondition: the node is not ready.
+std::string DescribeNotReady(const std::string& name, const NodeStatus& node);
+std::string DescribeUnknownSlots(const std::string& name, const NodeStatus& node);
+
+}  // namespace flotilla::health
+
+#endif  // FLOTILLA_HEALTH_NODE_PROBLEMS_H_
