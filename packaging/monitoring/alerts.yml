@@ -67,6 +67,19 @@ groups:
           summary: The replica of shard {{ $labels.shard }} on {{ $labels.instance }} is far behind
           runbook_url: file:///usr/share/doc/flotilla/docs/alerts/replica-lagging.md
 
+      - alert: FlotillaDiskNearlyFull
+        # The second part catches a disk that fills quickly. It needs an hour of samples.
+        expr: |
+          (flotilla_disk_free_bytes - flotilla_disk_min_free_bytes)
+            < 0.1 * (flotilla_disk_free_bytes + flotilla_disk_used_bytes)
+          or (predict_linear(flotilla_disk_free_bytes[1h], 4 * 3600) < flotilla_disk_min_free_bytes
+            and flotilla_disk_free_bytes offset 1h)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of node {{ $labels.instance }} will soon be full
+          runbook_url: file:///usr/share/doc/flotilla/docs/alerts/disk-nearly-full.md
+
       - alert: FlotillaDiskFull
         expr: flotilla_log_disk_full == 1
         for: 1m
@@ -111,7 +124,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Node {{ $labels.instance }} turns connections away
+          summary: Node {{ $labels.instance }} refuses connections
           runbook_url: file:///usr/share/doc/flotilla/docs/alerts/connections-refused.md
 
       - alert: FlotillaCertificateExpiring
@@ -123,7 +136,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }} ends within two weeks
+          summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within two weeks
           runbook_url: file:///usr/share/doc/flotilla/docs/alerts/certificate-expiring.md
 
       - alert: FlotillaAuditLinesLost

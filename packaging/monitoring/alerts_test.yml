@@ -199,6 +199,53 @@ tests:
         eval_time: 30m
         exp_alerts: []
 
+  - name: FlotillaDiskNearlyFull fires with little space, and on a disk that fills quickly
+    interval: 1m
+    input_series:
+      - series: flotilla_disk_free_bytes{job="flotilla",instance="a"}
+        values: '149x90'
+      - series: flotilla_disk_used_bytes{job="flotilla",instance="a"}
+        values: '851x90'
+      - series: flotilla_disk_min_free_bytes{job="flotilla",instance="a"}
+        values: '50x90'
+      - series: flotilla_disk_free_bytes{job="flotilla",instance="b"}
+        values: '900-3x90'
+      - series: flotilla_disk_used_bytes{job="flotilla",instance="b"}
+        values: '100+3x90'
+      - series: flotilla_disk_min_free_bytes{job="flotilla",instance="b"}
+        values: '50x90'
+    alert_rule_test:
+      - alertname: FlotillaDiskNearlyFull
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: The disk of node a will soon be full
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/disk-nearly-full.md
+          - exp_labels: {severity: warning, job: flotilla, instance: b}
+            exp_annotations:
+              summary: The disk of node b will soon be full
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/disk-nearly-full.md
+  - name: FlotillaDiskNearlyFull is quiet with a tenth left, and on a disk that fills slowly
+    interval: 1m
+    input_series:
+      - series: flotilla_disk_free_bytes{job="flotilla",instance="a"}
+        values: '151x90'
+      - series: flotilla_disk_used_bytes{job="flotilla",instance="a"}
+        values: '849x90'
+      - series: flotilla_disk_min_free_bytes{job="flotilla",instance="a"}
+        values: '50x90'
+      - series: flotilla_disk_free_bytes{job="flotilla",instance="b"}
+        values: '900-1x90'
+      - series: flotilla_disk_used_bytes{job="flotilla",instance="b"}
+        values: '100+1x90'
+      - series: flotilla_disk_min_free_bytes{job="flotilla",instance="b"}
+        values: '50x90'
+    alert_rule_test:
+      - alertname: FlotillaDiskNearlyFull
+        eval_time: 90m
+        exp_alerts: []
+
   - name: FlotillaDiskFull fires
     interval: 1m
     input_series:
@@ -330,7 +377,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: flotilla, instance: a}
             exp_annotations:
-              summary: Node a turns connections away
+              summary: Node a refuses connections
               runbook_url: file:///usr/share/doc/flotilla/docs/alerts/connections-refused.md
   - name: FlotillaConnectionsRefused is quiet
     interval: 1m
@@ -357,11 +404,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: flotilla, instance: a, certificate: node}
             exp_annotations:
-              summary: The node certificate of a ends within two weeks
+              summary: The node certificate of a expires within two weeks
               runbook_url: file:///usr/share/doc/flotilla/docs/alerts/certificate-expiring.md
           - exp_labels: {severity: warning, job: flotilla, instance: b, certificate: node}
             exp_annotations:
-              summary: The node certificate of b ends within two weeks
+              summary: The node certificate of b expires within two weeks
               runbook_url: file:///usr/share/doc/flotilla/docs/alerts/certificate-expiring.md
   - name: FlotillaCertificateExpiring is quiet
     interval: 1m

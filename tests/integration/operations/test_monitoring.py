@@ -46,7 +46,7 @@ def scraper(program: pathlib.Path,
         shell.run("set -e; export FLOTILLA_CERTS=certs FLOTILLA_USER=root; flotilla put k v;"
                   "flotilla user add root --role admin --no-password; flotilla auth enable;"
                   "flotilla user add scraper --no-password;"
-                  "flotilla user token create scraper >token")
+                  "flotilla user token create scraper >token; flotilla backup create backup")
         server = Prometheus(folder, {
             "rule_files": [str(FOLDER / "alerts.yml")],
             "scrape_configs": [{
@@ -113,8 +113,9 @@ def test_real_nodes_export_all_that_the_rules_select(scraper: Prometheus) -> Non
 
 
 def test_no_rule_holds_on_a_healthy_cluster(scraper: Prometheus) -> None:
-    # These two judge the speed of the machine that runs the test.
-    for rule in (each for each in RULES if not each["alert"].startswith("FlotillaSlow")):
+    # These judge the speed and the free space of the machine that runs the test.
+    of_machine = ("FlotillaSlow", "FlotillaDiskNearlyFull")
+    for rule in (each for each in RULES if not each["alert"].startswith(of_machine)):
         scraper.await_data(f"absent({rule['expr']})")
 
 
@@ -127,3 +128,10 @@ def test_every_query_of_the_dashboard_returns_data(scraper: Prometheus) -> None:
         series = scraper.await_data(query.replace("$__rate_interval", "1m"))
         legend = re.findall(r"\{\{(\w+)\}\}", target.get("legendFormat", ""))
         assert set(legend) <= set(series[0]["metric"]), query
+
+
+def test_the_metrics_of_tls_are_documented_too(scraper: Prometheus) -> None:
+    exported = {each["metric"]["__name__"]
+                for each in scraper.await_data('{__name__=~"flotilla_certificate.*"}')}
+    manual = (SOURCE / "docs/metrics.md").read_text()
+    assert exported == set(re.findall(r"^\| `(flotilla_certificate\w+)", manual, re.MULTILINE))
