@@ -189,3 +189,11 @@ target_link_libraries(flotilla_testing
 
 # The example of docs/client.md, compiled with the tree; scripts/consumer-test compiles it outside.
 flotilla_executable(quickstart SOURCES examples/quickstart.cc DEPS flotilla::client)
+
+# The programs of the README and of docs/recipes.md link the shared library, as a user's would.
+flotilla_executable(bank SOURCES examples/bank.cc DEPS flotilla_client_shared)
+flotilla_executable(bulk_load SOURCES examples/bulk_load.cc DEPS flotilla_client_shared)
+flotilla_executable(hello SOURCES examples/hello.cc DEPS flotilla_client_shared)
+flotilla_executable(session_store SOURCES examples/session_store.cc DEPS flotilla_client_shared)
+add_custom_target(examples)
+add_dependencies(examples bank bulk_load hello session_store)

@@ -16,6 +16,7 @@ SHELLS = (
     "bench/",
     "chaos/",
     "cli/",
+    "client/examples/",
     "client/shell/",
     "server/",
     "storage/disks/forgetful_",  # a whole process writes through it
