@@ -1,7 +1,7 @@
-# The image of a Flotilla node: flotillad and the flotilla command-line tool.
+# The image of a Flotilla node: flotillad and the CLI, flotilla.
 #
-# By default it compiles the source tree. With --build-arg PREBUILT=<folder> it takes the programs
-# that were installed into that folder of the build context (bin/flotillad, bin/flotilla) on a
+# By default it compiles the source tree. With --build-arg PREBUILT=<path> it takes the programs
+# that were installed into that directory of the build context (bin/flotillad, bin/flotilla) on a
 # machine with the same Debian release; scripts/image does that. Nothing here needs BuildKit.
 
 FROM debian:bookworm-slim AS build
@@ -32,7 +32,7 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/log/apt /var/log/dpkg.log \
     && useradd --system --uid 6170 --home-dir /var/lib/flotilla --no-create-home flotilla
 COPY --from=build /image/bin/ /usr/local/bin/
-# A new volume takes its owner from the folder that it covers.
+# A new volume takes its owner from the directory that it covers.
 COPY --from=build --chown=flotilla:flotilla /image/data /var/lib/flotilla
 COPY --from=build --chown=flotilla:flotilla /image/data /etc/flotilla/certs
 

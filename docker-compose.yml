@@ -1,20 +1,11 @@
-# Three nodes on one machine, and two more when asked for. Works with docker-compose 1.29 and with
-# Compose v2.
+# Three nodes on one machine, and two more with "--profile five". Works with docker-compose 1.29 and
+# with Compose v2. docs/docker.md is the guide.
 #
 #   docker-compose up -d --build
-#   docker-compose exec node1 flotilla put greeting hello
-#   docker-compose --profile five up -d
-#   docker-compose exec node1 flotilla cluster health --watch
+#   eval "$(scripts/env compose)"     # certificates and settings for programs on the host
+#   flotilla cluster health
 #
-# The first start, every later start and a rejoin are the same command. Published ports are bound to
-# loopback. Every port requires TLS and a certificate, which the host gets like this:
-#
-#   docker-compose exec -T node1 tar -C /etc/flotilla --exclude 'node-*' -c certs | tar -x
-#   redis-cli -p 6173 --tls --cacert certs/ca.crt \
-#     --cert certs/client-root.crt --key certs/client-root.key get greeting
-#
-# TLS=peers INSECURE=true docker-compose up -d lets clients use plain text as well.
-# The console is then at http://localhost:6172/; docs/console.md shows how to open it with TLS.
+# Published ports are bound to loopback. Every port requires TLS and a client certificate.
 
 x-node: &node
   image: flotilla:${FLOTILLA_TAG:-latest}
@@ -34,7 +25,7 @@ x-node: &node
     FLOTILLA_TLS_MODE: ${TLS:-require}
     FLOTILLA_TLS_REQUIRE_CLIENT_CERT: "true"
     FLOTILLA_INSECURE: ${INSECURE:-false}
-    # These two are for the tool inside a container.
+    # These two are for the CLI inside a container.
     FLOTILLA_CERTS: /etc/flotilla/certs
     FLOTILLA_USER: root
   depends_on:
@@ -62,7 +53,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
 
 services:
-  # Renews all certificates with every "up". It alone sees the authority's key.
+  # Renews all certificates with every "up". It alone sees the CA's key.
   certs:
     image: flotilla:${FLOTILLA_TAG:-latest}
     pull_policy: never

@@ -14,6 +14,7 @@ import fcntl
 import json
 import os
 import pathlib
+import shlex
 import shutil
 import signal
 import subprocess
@@ -126,32 +127,27 @@ def up(folder):
     print_what_to_try(nodes)
 
 
-def print_what_to_try(nodes):
-    program = os.path.relpath(PROGRAMS / "flotilla")
-    if nodes[0].client != f"{HOST}:{PORTS[1][0]}":
-        program += f" --endpoints {nodes[0].client}"
-    host = "" if nodes[0].host == HOST else f" -h {nodes[0].host}"
-    certs = nodes[0].folder.with_name(CERTS)
-    secured, curl = f"{program} --certs {certs} --user root", "curl http"
-    if not addresses.http_get(nodes[0].http, "/livez"):
-        program, curl = secured, f"curl --cacert {certs}/ca.crt https"
-        host += f" --tls --cacert {certs}/ca.crt"
-    # A cluster that an older version started may still be running.
-    redis = (f"\n  redis-cli{host} -p {nodes[0].redis_port} set lease mine ex 10"
-             if nodes[0].redis_port else "")
-    print(f"""
-The console: {curl.split()[-1]}://{nodes[0].http}/
+def requires_tls(nodes: list[Node]) -> bool:
+    return not any(addresses.http_get(node.http, "/livez") for node in nodes)
 
-Try:
-  {program} put greeting hello
-  {program} get greeting
-  {program} incr visits
-  {program} scan
-  {program} cluster status{redis}
-  {secured} auth status
-  {curl}://{nodes[0].http}/v1/keys/greeting
-  {curl}://{nodes[0].http}/metrics
-  make down""")
+
+def print_what_to_try(nodes):
+    scheme = "https" if requires_tls(nodes) else "http"
+    print(f"""  console:     {scheme}://{nodes[0].http}/
+  Redis port:  {nodes[0].redis}
+  next:        eval "$(scripts/env)"; flotilla cluster health""")
+
+
+def print_environment(folder: pathlib.Path) -> None:
+    """Prints the cluster's part of the output of scripts/env."""
+    record = Record(folder)
+    if not record.running():
+        raise RuntimeError("no cluster is running; start it with: make up")
+    settings = {"ENDPOINTS": ",".join(node.client for node in record.nodes)}
+    if requires_tls(record.nodes):
+        settings |= {"CERTS": str(folder.resolve() / CERTS), "USER": "root"}
+    for name, value in settings.items():
+        print(f"export FLOTILLA_{name}={shlex.quote(value)}")
 
 
 def down(folder, delete):
@@ -186,13 +182,15 @@ def only_one(folder):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("direction", choices=["up", "down"])
+    parser.add_argument("direction", choices=["up", "down", "env"])
     parser.add_argument("--delete", action="store_true", help="with down: remove its data, too")
     arguments = parser.parse_args()
     folder = state_folder()
     with only_one(folder):
         if arguments.direction == "up":
             up(folder)
+        elif arguments.direction == "env":
+            print_environment(folder)
         else:
             down(folder, arguments.delete)
 
