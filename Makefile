@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-all test-asan test-tsan lint format sim mutants \
            up down compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
-           console-pictures sim-coverage \
+           image docs-test console-pictures sim-coverage \
            bench bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
            backup-test security-test upgrade-test clean
 .PHONY: help $(targets)
@@ -12,29 +12,31 @@ help:
 	@echo 'make demo          three nodes, a real data set, a killed leader: see it work'
 	@echo 'make reshard-demo  nodes come, go and die, shards split and move, all under load'
 	@echo 'make test          unit, simulator and integration tests, and a short chaos run'
-	@echo 'make up, make down start a local cluster of three nodes that stays; stop it'
+	@echo 'make up, make down start a local cluster of three nodes in the background; stop it'
 	@echo
 	@echo 'make setup         install the packages that everything needs (Debian 12)'
 	@echo 'make build         build the release binaries into build/release'
 	@echo 'make package       build Debian packages into out/packages, and try them (TRY=0: not)'
+	@echo 'make image         build the Docker image from the release binaries'
 	@echo 'make sbom          list what the packages and the image contain, into out/sbom'
-	@echo 'make check-dependencies  look those lists up in Debian security data (FILE=tracker.json)'
+	@echo 'make check-dependencies  check those lists against Debian security data (FILE=tracker.json)'
 	@echo 'make test-all      make test, then sanitizers, lint, drills and builds of outside projects'
 	@echo 'make test-asan     the tests under AddressSanitizer and UndefinedBehaviorSanitizer'
 	@echo 'make test-tsan     the tests under ThreadSanitizer'
 	@echo 'make lint          clang-tidy and clang-format on all files'
-	@echo 'make console-pictures  take the pictures of docs/console.md anew'
+	@echo 'make docs-test     run the commands of the manual and compare their output (PAGES=a.md)'
+	@echo 'make console-pictures  retake the pictures of docs/console.md'
 	@echo 'make format        format all C++ files'
-	@echo 'make sim           simulate fresh seeds (SEEDS=500), or one (SEED=n) with its trace'
+	@echo 'make sim           simulate new seeds (SEEDS=500), or one (SEED=n) with its trace'
 	@echo 'make sim-coverage  which lines of the store and the client the simulator never runs'
 	@echo 'make fuzz          feed the parsers with mutated inputs (ROUNDS=200000, SEED=n, ONLY=name)'
 	@echo 'make mutants       plant bugs, one at a time: the simulator must find each (ONLY=name)'
 	@echo 'make chaos         break real nodes under load, judge the answers, draw a report'
 	@echo 'make chaos-matrix  every workload under every fault'
-	@echo 'make chaos-controls  stores broken on purpose: each must be found out'
+	@echo 'make chaos-controls  stores broken on purpose: the checkers must detect each'
 	@echo 'make check-history judge any history (FILE=history.jsonl)'
-	@echo 'make compose-test  the docker-compose cluster under faults'
-	@echo 'make security-test TLS, users and limits: try every door, and measure what they cost'
+	@echo 'make compose-test  the docker-compose cluster: from the host as the manual shows, and under faults'
+	@echo 'make security-test TLS, users and limits: check every port, and measure what they cost'
 	@echo 'make backup-test   back up under load, destroy the cluster, restore it into five nodes'
 	@echo 'make upgrade-test  from each release to this build and back, under load'
 	@echo 'make recovery      leaders killed, cut off and connected again: how long clients wait'

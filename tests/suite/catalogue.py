@@ -105,6 +105,8 @@ class Catalogue:
             Job("style", "flake8", ["flake8"], Result.ONE_TEST),
             Job("style", "mypy", ["mypy"], Result.ONE_TEST),
             *(integration(file, self.programs) for file in files if file != FETCH_CONTENT),
+            Job("docs", "make docs-test", ["scripts/docs-test"], Result.ONE_TEST,
+                needs=[self.everything], seconds_max=INTEGRATION_SECONDS_MAX, may_skip=True),
             chaos, *python_tests(self.everything),
             *gtests("release", ["unit", "grpc", "simulation"], self.everything, self.seeds),
         ]
