@@ -10,4 +10,6 @@ A page's ```console blocks run in order, on a terminal; ```sh blocks are only li
 
 A command must exit with 0, unless its output is shown with a line that begins with "error" or the
 next command is `echo $?`. The test answers every password prompt with the same password.
+
+A block in any language that follows the sentence "Save this as `NAME`:" is written to that file.
 """

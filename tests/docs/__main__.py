@@ -48,7 +48,7 @@ def blocks_to_run(page: Page) -> list[Block]:
     for block in shell_blocks((SOURCE / page.path).read_text(encoding="utf-8")):
         if page.section not in (None, block.section):
             continue
-        if block.language != "console":
+        if block.language != "console" and not block.file:
             print(f"{page.path}:{block.line}: not run: {'; '.join(block.lines)}")
         elif page.section is None and block.section in separate:
             print(f"{page.path}:{block.line}: left to make compose-test")

@@ -79,6 +79,13 @@ def test_background_jobs_end_with_the_page(failures, tmp_path):
     processes.wait_until(lambda: processes.identity(pid) is None, "the job ends", 10)
 
 
+def test_a_block_is_saved_where_the_page_says(tmp_path):
+    text = "Save this as `a.py`:\n\n```python\nprint('$x')\n```\n```python\nother\n```\n"
+    with two_shells(tmp_path) as shells:
+        assert not list(runner.failures("a.md", shell_blocks(text), shells))
+    assert (tmp_path / "a.py").read_text() == "print('$x')\n"
+
+
 def test_only_shell_blocks_are_read():
     text = "````\n```console\n$ a\n```\n````\n## B\n- item\n  ```console\n  $ b\n  ```\n"
     assert [(block.line, block.section, block.lines) for block in shell_blocks(text)] == [
