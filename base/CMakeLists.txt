@@ -30,6 +30,7 @@ flotilla_library(base
     executor.h
     ids.h
     lifetime.h
+    log_limit.h
     logger.h
     metrics.h
     mutex.h

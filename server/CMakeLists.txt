@@ -110,7 +110,6 @@ flotilla_library(server_gateway
     gateway/arc_fan_out.h
     gateway/gateway.h
     gateway/key_walk.h
-    gateway/log_limit.h
     gateway/paged_scan.h
     gateway/range_deletion.h
     gateway/request_metrics.h

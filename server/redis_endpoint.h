@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "absl/container/node_hash_map.h"
+#include "base/log_limit.h"
 #include "base/logger.h"
-#include "server/gateway/log_limit.h"
 #include "server/net/client_socket.h"
 #include "server/net/listener.h"
 #include "server/redis/connection.h"

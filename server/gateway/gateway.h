@@ -16,12 +16,12 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/executor.h"
+#include "base/log_limit.h"
 #include "base/logger.h"
 #include "node/node.h"
 #include "server/access/auth_context.h"
 #include "server/codec/client_operation.h"
 #include "server/gateway/answer_budget.h"
-#include "server/gateway/log_limit.h"
 #include "server/gateway/request_metrics.h"
 #include "server/gateway/slow_requests.h"
 

@@ -1,4 +1,4 @@
-#include "server/gateway/log_limit.h"
+#include "base/log_limit.h"
 
 #include "gtest/gtest.h"
 
