@@ -4,6 +4,7 @@ flotilla_library(base
     coding.cc
     crc32c.cc
     random.cc
+    net/connect_error.cc
     net/name_book.cc
     net/name_resolver.cc
     posix/posix_clock.cc
@@ -39,6 +40,7 @@ flotilla_library(base
     utf8.h
     net/address_text.h
     net/certificate_names.h
+    net/connect_error.h
     net/name_book.h
     net/name_resolver.h
     posix/posix_background_pool.h

@@ -105,6 +105,7 @@ flotilla_library(client
     shell/grpc_connection.cc
     shell/grpc_event_loop.cc
     shell/grpc_kv_channel.cc
+    shell/handshake_probe.cc
     shell/login.cc
     shell/node_contact.cc
     shell/upgrade.cc
@@ -114,6 +115,7 @@ flotilla_library(client
     shell/grpc_connection.h
     shell/grpc_event_loop.h
     shell/grpc_kv_channel.h
+    shell/handshake_probe.h
     shell/login.h
     shell/node_contact.h
     shell/timeouts.h
@@ -128,6 +130,7 @@ flotilla_library(client
     flotilla::proto_google_rpc
     flotilla::proto_kv_service
     flotilla::proto_upgrade
+    OpenSSL::SSL
     Threads::Threads)
 set_target_properties(flotilla_client flotilla_client_codec flotilla_client_core PROPERTIES
   CXX_VISIBILITY_PRESET hidden
@@ -164,6 +167,7 @@ target_link_libraries(flotilla_client_shared PRIVATE
   flotilla::proto_kv_service
   flotilla::proto_upgrade
   flotilla::sharding
+  OpenSSL::SSL
   Threads::Threads)
 
 # For tests of programs that use a KvClient.

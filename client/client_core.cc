@@ -339,16 +339,31 @@ void ClientCore::FinishTimedOut(PendingCall& call) {
   // A node that knows no leader holds the request until the deadline. Meanwhile the client sees
   // only connection errors from dead nodes, which would hide the real cause.
   if (LacksLeader(call)) {
-    call.last_error =
-        Status(StatusCode::kUnavailable, "no node that answers leads shard " + ToString(call.shard),
-               reason::kNoLeader);
+    call.last_error = Status(StatusCode::kUnavailable,
+                             "no reachable node is the leader of shard " + ToString(call.shard),
+                             reason::kNoLeader);
   }
   if (call.last_error.ok()) call.last_error = last_link_error_;
+  // A wrong setting is more likely the cause than another node that is down.
+  if (const std::vector<Status> mismatches = nodes_.Mismatches(); !mismatches.empty()) {
+    call.last_error = mismatches.front();
+  }
   if (call.search.has_begun()) ended_search_ = call.search;
   NodeLink* const link = call.link;
   Finish(call, TimeoutStatus(call, nodes_.Describe()));
   // This check detects a silent node even if all timeouts are shorter than the silence limit.
   if (link != nullptr && link->IsSilent(options_.silence_limit, clock_.Now())) GiveUp(*link);
+}
+
+// A minority proves nothing: those nodes may be the misconfigured ones, while the others restart.
+void ClientCore::FinishIfMisconfigured() {
+  const std::vector<Status> mismatches = nodes_.Mismatches();
+  if (2 * mismatches.size() <= nodes_.size()) return;
+  for (auto next = calls_.begin(); next != calls_.end();) {
+    PendingCall& call = *next++;
+    // A write that may have been applied uses all its time, because a retry could settle that.
+    if (!call.ambiguous) Finish(call, mismatches.front());
+  }
 }
 
 }  // namespace flotilla::client

@@ -117,6 +117,8 @@ class ClientCore final : private NodeLink::Owner, private FanOutRunner::Host {
   void Finish(PendingCall& call, StatusOr<Result> result);
   void FinishRefused(PendingCall& call, const ServerError& error);
   void FinishTimedOut(PendingCall& call);
+  // Fails the waiting calls if the client's settings do not match those of most nodes.
+  void FinishIfMisconfigured();
   // Whether the call was waiting only for its shard to have a leader.
   bool LacksLeader(const PendingCall& call) const;
 

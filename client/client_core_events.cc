@@ -115,7 +115,7 @@ void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
   call.ambiguous = call.is_write;
   call.last_error =
       Status(StatusCode::kDeadlineExceeded,
-             link.endpoint() + " did not answer this call, though others", "DEADLINE_EXCEEDED");
+             link.endpoint() + " answers other calls, but not this one", "DEADLINE_EXCEEDED");
   AvoidNode(link);
   RecordFailedAttempt(call);
   BackOff(call, Duration(0));
@@ -151,6 +151,7 @@ void ClientCore::OnLinkDown(NodeLink& link, const Status& why, CallQueue& sent, 
     call->last_error = why;
     Enqueue(*call);
   }
+  FinishIfMisconfigured();
 }
 
 bool ClientCore::NeedsMap() const {
@@ -195,15 +196,15 @@ void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
   // The core uses a late map like any other, but ignores a late error.
   if (map_asked_ != &link && !map.ok()) return;
   if (map.ok() && map->shards.empty()) {
-    map =
-        Status(StatusCode::kUnavailable,
-               link.endpoint() + " knows no shards yet: it starts, or waits to join", "NOT_READY");
+    map = Status(
+        StatusCode::kUnavailable,
+        link.endpoint() + " has no shard map yet: it is starting, or waiting to join its cluster",
+        "NOT_READY");
   }
   if (map.ok() && routes_.IsSucceededBy(*map)) MoveToRestoredCluster();
   const auto on_split = [this](ShardId child, ShardId parent) { sessions_.Inherit(child, parent); };
   if (map.ok() && !routes_.Update(*map, on_split)) {
-    map = Status(StatusCode::kUnavailable,
-                 link.endpoint() + " belongs to another cluster than this client's",
+    map = Status(StatusCode::kUnavailable, link.endpoint() + " belongs to a different cluster",
                  reason::kUnreachable);
   }
   if (!map.ok()) {
@@ -257,7 +258,7 @@ void ClientCore::AbandonDeposedLeader() {
   });
   if (!deposed) return;
   silent->Break(Status(StatusCode::kUnavailable,
-                       silent->endpoint() + " does not answer, and leads no more",
+                       silent->endpoint() + " does not answer, and is no longer the leader",
                        reason::kUnreachable));
 }
 

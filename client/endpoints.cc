@@ -40,10 +40,10 @@ StatusOr<std::string> ParseEndpoint(std::string_view endpoint) {
     return Malformed(endpoint, "the scheme of a URL must be http or https");
   }
   if (address.find_first_of("/?@") != std::string_view::npos) {
-    return Malformed(endpoint, "a URL here has neither a path nor a user");
+    return Malformed(endpoint, "the URL must not have a path or a user");
   }
   if (address.find_first_of(" \t\r;\"'") != std::string_view::npos) {
-    return Malformed(endpoint, "endpoints stand without quotes, with commas between them");
+    return Malformed(endpoint, "separate endpoints with commas, and do not quote them");
   }
   // The colon before the port is the last one, behind the bracket of an IPv6 address.
   const size_t bracket = address.rfind(']');
@@ -56,7 +56,7 @@ StatusOr<std::string> ParseEndpoint(std::string_view endpoint) {
   if (!IsPort(port)) return Malformed(endpoint, "the port is not a number from 1 to 65535");
   const bool bracketed = host.front() == '[' && host.back() == ']' && host.size() > 2;
   if (!bracketed && host.find_first_of(":[]") != std::string_view::npos) {
-    return Malformed(endpoint, "an IPv6 address stands in brackets");
+    return Malformed(endpoint, "an IPv6 address must be in brackets");
   }
   return std::string(host) + ":" + std::string(port);
 }
@@ -77,7 +77,7 @@ StatusOr<std::vector<std::string>> ParseEndpoints(std::string_view text) {
     if (comma == std::string_view::npos) break;
     text.remove_prefix(comma + 1);
   }
-  if (endpoints.empty()) return Malformed(text, "no endpoint is named");
+  if (endpoints.empty()) return Malformed(text, "the list is empty");
   return endpoints;
 }
 

@@ -42,6 +42,18 @@ absl::Status CheckKeyType(const EVP_PKEY& key) {
                    " bits; TLS needs RSA with 2048 bits or more, P-256, P-384, P-521 or Ed25519"));
 }
 
+// A handshake rejects a weak key anywhere in the chain, the root's included.
+absl::Status CheckStrength(const X509& certificate) {
+  const EVP_PKEY* const key = X509_get0_pubkey(&certificate);
+  if (key == nullptr || EVP_PKEY_get_security_bits(key) >= kLeastSecurityBits) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the certificate ", DescribeName(*X509_get_subject_name(&certificate)), " has a key of type ",
+      EVP_PKEY_get0_type_name(key), " with ", EVP_PKEY_get_bits(key),
+      " bits, which is too weak; TLS needs RSA with 2048 bits or more, or an elliptic curve"));
+}
+
 absl::Status CheckSignature(X509& certificate) {
   int digest = NID_undef;
   int bits = kLeastSecurityBits;
@@ -82,11 +94,16 @@ absl::Status CheckDates(const X509& certificate, int64_t now) {
       has_expired ? " has expired: " : " is not yet valid: ", DescribeValidity(certificate)));
 }
 
+absl::Status CheckAuthority(const X509& certificate, int64_t now) {
+  FLOTILLA_RETURN_IF_ERROR(CheckDates(certificate, now));
+  return CheckStrength(certificate);
+}
+
 // A bundle may keep former authorities beside the current one.
 absl::StatusOr<Certificates> DecodeAuthorities(std::string_view content, int64_t now) {
   FLOTILLA_ASSIGN_OR_RETURN(Certificates all, DecodeCertificates(content));
-  const auto is_valid = [now](const auto& one) { return CheckDates(*one, now).ok(); };
-  if (std::ranges::none_of(all, is_valid)) return CheckDates(*all[0], now);
+  const auto is_valid = [now](const auto& one) { return CheckAuthority(*one, now).ok(); };
+  if (std::ranges::none_of(all, is_valid)) return CheckAuthority(*all[0], now);
   return all;
 }
 
@@ -102,7 +119,10 @@ absl::Status OrderAndCheckChain(DecodedTlsFiles& files, std::string_view key_nam
         absl::StrCat("the key in ", AbslView(key_name), " does not belong to the certificate"));
   }
   std::rotate(files.chain.begin(), own, own + 1);
-  for (const auto& one : files.chain) FLOTILLA_RETURN_IF_ERROR(CheckSignature(*one));
+  for (const auto& one : files.chain) {
+    FLOTILLA_RETURN_IF_ERROR(CheckSignature(*one));
+    FLOTILLA_RETURN_IF_ERROR(CheckStrength(*one));
+  }
   FLOTILLA_RETURN_IF_ERROR(CheckUsages(*files.chain[0], role));
   return CheckDates(*files.chain[0], now);
 }
@@ -136,6 +156,40 @@ std::string DescribeName(const X509_NAME& name) {
   std::array<char, 256> text{};
   X509_NAME_oneline(&name, text.data(), static_cast<int>(text.size()));
   return absl::StrCat("\"", text.data(), "\"");
+}
+
+std::string WhyUnverified(const X509_STORE_CTX& check, std::string_view ca_file) {
+  const int error = X509_STORE_CTX_get_error(&check);
+  const X509* const culprit = X509_STORE_CTX_get_current_cert(&check);
+  if (culprit == nullptr) return X509_verify_cert_error_string(error);
+  const std::string which = "the certificate " + DescribeName(*X509_get_subject_name(culprit));
+  switch (error) {
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+      return absl::StrCat(which, " was issued by ", DescribeName(*X509_get_issuer_name(culprit)),
+                          ", which is neither a CA in ", AbslView(ca_file),
+                          " nor an intermediate in its chain");
+    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+      return absl::StrCat(which, " was not signed by the CA in ", AbslView(ca_file),
+                          ", but by another one of the same name");
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+      return absl::StrCat("the certificate comes from the CA ",
+                          DescribeName(*X509_get_subject_name(culprit)), ", which is not in ",
+                          AbslView(ca_file));
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+      return absl::StrCat(which, " is self-signed, and not in ", AbslView(ca_file));
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+      return which + " has expired: " + DescribeValidity(*culprit);
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+      return which + " is not yet valid by this machine's clock: " + DescribeValidity(*culprit);
+    case X509_V_ERR_INVALID_PURPOSE:
+      return which + " has key usages that do not allow both serverAuth and clientAuth";
+    default:
+      break;
+  }
+  const absl::Status strength = CheckStrength(*culprit);
+  if (!strength.ok()) return std::string(strength.message());
+  return which + ": " + X509_verify_cert_error_string(error);
 }
 
 std::string DescribeValidity(const X509& certificate) {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "base/net/pem.h"
@@ -42,6 +43,8 @@ absl::StatusOr<DecodedTlsFiles> DecodeTlsFiles(const TlsFiles& names, const TlsF
 
 // Quotes a subject or an issuer for a message.
 std::string DescribeName(const X509_NAME& name);
+// Explains a failed X509_verify_cert. `ca_file` names the source of the trusted certificates.
+std::string WhyUnverified(const X509_STORE_CTX& check, std::string_view ca_file);
 // Says when a certificate is valid, for a message.
 std::string DescribeValidity(const X509& certificate);
 int64_t ToUnixTime(const ASN1_TIME& time);

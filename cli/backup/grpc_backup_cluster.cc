@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "base/net/connect_error.h"
 #include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
 #include "client/shell/node_contact.h"
@@ -240,6 +241,10 @@ class OverGrpc final : public GrpcBackupCluster {
         // A refusal says more than the absence of a node or a replica.
         if (telling.ok() || !(IsDoubted(address) || absl::IsNotFound(status))) telling = status;
         if (Now() >= deadline) return absl::UnavailableError(telling.message());
+      }
+      // A backup that is running outlasts a renewal of certificates.
+      if (cluster_.is_none() && IsHandshakeError(StdView(telling.message()))) {
+        FLOTILLA_RETURN_IF_ERROR(ToAbsl(seeds_.FindMismatch()));
       }
       Pause(kBetweenRounds);
     }

@@ -24,6 +24,9 @@ std::string_view NextStepFor(const Status& status) {
   if (why == reason::kUnreachable) {
     return "check --endpoints (or FLOTILLA_ENDPOINTS) and that the nodes run";
   }
+  if (why == reason::kHandshakeFailed) {
+    return "change the setting named above; see docs/troubleshooting.md#tls-and-login";
+  }
   if (why == reason::kNoLeader) return "flotilla cluster status: a majority of the nodes must run";
   if (why == reason::kDiskFull) return "free space on the nodes' disks; writes go on by themselves";
   if (why == reason::kRateLimited || why == reason::kQuotaExceeded)

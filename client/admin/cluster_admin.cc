@@ -36,6 +36,7 @@ std::string EndpointOf(const ClusterStatus& cluster, uint64_t node) {
 std::optional<Status> DenialIn(const ClusterStatus& cluster) {
   for (const NodeStatus& node : cluster.nodes) {
     if (node.status.code() == StatusCode::kUnauthenticated) return node.status;
+    if (node.status.reason() == reason::kHandshakeFailed) return node.status;
   }
   return std::nullopt;
 }
@@ -105,6 +106,7 @@ ClusterAdmin::ClusterAdmin(AdminOptions options, std::unique_ptr<AdminChannel> c
 Status ClusterAdmin::WaitBeforePoll(const StallTimer& timer, uint64_t shard,
                                     const std::string& what) {
   if (timer.last_error.code() == StatusCode::kUnauthenticated) return timer.last_error;
+  if (timer.last_error.reason() == reason::kHandshakeFailed) return timer.last_error;
   if (channel_->Now() >= timer.until) {
     if (timer.last_error.ok()) return Status(StatusCode::kDeadlineExceeded, "gave up: " + what);
     Status::Fields fields;

@@ -49,7 +49,7 @@ Status TimeoutStatus(const PendingCall& call, std::string_view endpoints) {
     fields.retry_after = last.retry_after();
     fields.message = "gave up at the deadline";
   }
-  if (!last.ok()) fields.message += "; the last try: " + last.message();
+  if (!last.ok()) fields.message += "; the last attempt failed: " + last.message();
   fields.details.emplace_back("tries", std::to_string(call.tries));
   fields.details.emplace_back("endpoints", std::string(endpoints));
   return Status(std::move(fields));

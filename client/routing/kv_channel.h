@@ -64,7 +64,8 @@ class KvConnectionEvents {
   virtual void OnReplies(std::vector<Reply> replies) = 0;
   virtual void OnShardMap(StatusOr<ShardMap> map) = 0;
   // The connection broke or failed to open. This is the last event. Unanswered operations may have
-  // reached the node, but only if OnOpen came before.
+  // reached the node, but only if OnOpen came before. `why` has reason::kHandshakeFailed only if
+  // the channel knows that a setting must change before a connection can succeed.
   virtual void OnClosed(const Status& why) = 0;
 
  protected:

@@ -16,6 +16,14 @@ constexpr Duration kTransferTimeMax = std::chrono::seconds(4);
 constexpr int kTimeoutFactorMax = 4;
 constexpr Duration kTimeoutFactorLasts = std::chrono::minutes(1);
 
+// KvChannel reports the result of a connection attempt within this time.
+constexpr Duration kConnectTime = std::chrono::seconds(1);
+
+// A node's peer port accepts the connection, but lacks the services for clients.
+bool IsMismatch(const Status& why) {
+  return why.reason() == reason::kHandshakeFailed || why.code() == StatusCode::kUnimplemented;
+}
+
 }  // namespace
 
 NodeLink::NodeLink(std::string endpoint, const LinkLimits& limits, const Clock& clock,
@@ -49,6 +57,12 @@ void NodeLink::Remove(PendingCall& call) {
 Duration NodeLink::TransferTime() const {
   constexpr size_t kBytesMax = kTransferTimeMax / kTimePerByte;
   return std::min(unanswered_bytes_, kBytesMax) * kTimePerByte;
+}
+
+// While calls wait, each probe renews the finding. An older one may have been fixed since.
+Status NodeLink::Mismatch() const {
+  const bool is_recent = clock_.Now() <= broken_at_ + limits_.backoff.max + kConnectTime;
+  return is_recent && !usable() ? mismatch_ : Status();
 }
 
 void NodeLink::RequestShardMap() { map_wanted_ = true; }
@@ -130,7 +144,9 @@ void NodeLink::Break(const Status& why) {
   connection_.reset();
   open_ = sending_ = false;
   map_wanted_ = map_requested_ = false;
-  breaker_.Fail(clock_.Now(), random_);
+  mismatch_ = IsMismatch(why) ? why : Status();
+  broken_at_ = clock_.Now();
+  breaker_.Fail(broken_at_, random_);
   by_try_.clear();
   unanswered_bytes_ = 0;
   CallQueue sent;

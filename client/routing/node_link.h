@@ -64,6 +64,9 @@ class NodeLink final : public KvConnectionEvents {
   bool usable() const { return breaker_.AllowsCalls(); }
   bool is_open() const { return open_; }
   const CircuitBreaker& breaker() const { return breaker_; }
+  // Why a setting must change before the node can be used, if a recent connection has shown that.
+  // Otherwise OK.
+  Status Mismatch() const;
   // The time at which the node's silence becomes too long. `limit` is the time allowed for small
   // requests. The link sees only complete replies, so large requests get more time. The allowance
   // also grows after a timeout, because replies may be large too.
@@ -130,6 +133,8 @@ class NodeLink final : public KvConnectionEvents {
   MonoTime asked_at_{};     // when the first message after heard_at_ was sent
   int timeout_factor_ = 1;  // multiplies the silence limit; GiveUp raises it for a while
   MonoTime gave_up_at_{};
+  Status mismatch_;  // why the last connection ended, if a setting was the cause
+  MonoTime broken_at_{};
 
   CallQueue outbox_;
   CallQueue sent_;

@@ -1,6 +1,7 @@
 #include "client/routing/node_set.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace flotilla::client {
 
@@ -67,6 +68,15 @@ bool NodeSet::IsUsable(std::string_view endpoint) const {
 bool NodeSet::AnyAnswers() const {
   return std::any_of(links_.begin(), links_.end(),
                      [](const auto& link) { return link->usable() && link->is_open(); });
+}
+
+std::vector<Status> NodeSet::Mismatches() const {
+  std::vector<Status> mismatches;
+  for (const auto& link : links_) {
+    if (link->usable()) return {};
+    if (Status why = link->Mismatch(); !why.ok()) mismatches.push_back(std::move(why));
+  }
+  return mismatches;
 }
 
 void NodeSet::Deprioritize(const NodeLink& link) {

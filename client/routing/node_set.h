@@ -36,6 +36,9 @@ class NodeSet {
   bool IsUsable(std::string_view endpoint) const;
   // Whether some node is connected.
   bool AnyAnswers() const;
+  // Returns NodeLink::Mismatch of the nodes that have one, or nothing while any node is usable.
+  std::vector<Status> Mismatches() const;
+  size_t size() const { return links_.size(); }
   // Returns a node that owes replies and has been silent for a while, or null.
   NodeLink* FindStalled() const;
   // Records that `link` did not help. Prefers the next node if `link` was the preferred one, and

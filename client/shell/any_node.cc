@@ -4,8 +4,10 @@
 #include <thread>
 #include <utility>
 
+#include "base/net/connect_error.h"
 #include "client/admin/cluster_admin.h"
 #include "client/endpoints.h"
+#include "client/shell/grpc_cluster.h"
 #include "client/shell/timeouts.h"
 #include <grpcpp/client_context.h>
 
@@ -23,6 +25,7 @@ Status AnyNode::Call(const Try& call) const {
   const auto try_timeout = std::min<std::chrono::milliseconds>(timeout, std::chrono::seconds(8));
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   Status telling;
+  bool has_diagnosed = false;
   for (size_t turn = 0;; ++turn) {
     const DialTarget target =
         AwaitTargets({endpoints[turn % endpoints.size()]}, try_timeout, try_timeout).front();
@@ -33,11 +36,22 @@ Status AnyNode::Call(const Try& call) const {
     if (answer.ok()) return Status();
     Status failure = TakeFailure(answer, target);
     if (!IsTransient(failure) && failure.code() != StatusCode::kUnknown) return failure;
+    if (IsHandshakeError(failure.message()) && !std::exchange(has_diagnosed, true)) {
+      if (Status mismatch = FindMismatch(); !mismatch.ok()) return mismatch;
+    }
     // The refusal of a node says more than the absence of another.
     if (telling.ok() || !answer.error_message().starts_with("failed to connect")) telling = failure;
     if (std::chrono::steady_clock::now() >= deadline) return telling;
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
+}
+
+Status AnyNode::FindMismatch() const {
+  const auto limit = std::min<std::chrono::milliseconds>(timeout, std::chrono::seconds(1));
+  for (const NodeStatus& node : AskAllNodes(endpoints, login, limit).nodes) {
+    if (node.status.reason() == reason::kHandshakeFailed) return node.status;
+  }
+  return Status();
 }
 
 Status AnyNode::Change(const Try& call) const {

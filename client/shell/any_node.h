@@ -21,6 +21,9 @@ struct AnyNode {
   Status Call(const Try& call) const;
   // The same for a change. Its failure says whether a try may have taken effect.
   Status Change(const Try& call) const;
+  // Call this after a handshake has failed. It returns an error with reason::kHandshakeFailed if
+  // retrying cannot help, and otherwise OK.
+  Status FindMismatch() const;
 
   std::vector<std::string> endpoints;
   Login login;

@@ -1,9 +1,15 @@
 #include "client/shell/grpc_cluster.h"
 
 #include <algorithm>
+#include <memory>
+#include <optional>
 #include <set>
+#include <thread>
 #include <utility>
 
+#include "base/net/connect_error.h"
+#include "base/posix/posix_name_resolver.h"
+#include "client/shell/handshake_probe.h"
 #include "client/shell/node_contact.h"
 
 namespace flotilla::client {
@@ -88,6 +94,32 @@ class StatusCollector {
   std::set<std::string> answering_;  // endpoints
 };
 
+// Replaces the errors of failed handshakes by their causes.
+void DiagnoseHandshakes(std::vector<NodeStatus>& nodes, const Login& login) {
+  std::vector<std::pair<NodeStatus*, std::unique_ptr<HandshakeProbe>>> probes;
+  for (NodeStatus& node : nodes) {
+    if (!IsHandshakeError(node.status.message())) continue;
+    const DialTarget target = FindTarget(SystemNames(), node.endpoint);
+    probes.emplace_back(&node, HandshakeProbe::Start(target, login, node.status));
+  }
+  std::vector<std::pair<NodeStatus*, Status>> mismatches;
+  while (!probes.empty()) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    std::erase_if(probes, [&mismatches](const auto& probe) {
+      const std::optional<Status> result = probe.second->Poll();
+      if (result.has_value() && !result->ok()) mismatches.emplace_back(probe.first, *result);
+      return result.has_value();
+    });
+  }
+  // A minority proves nothing: those nodes may be the misconfigured ones, while the others restart.
+  const bool is_callers_fault =
+      2 * mismatches.size() > nodes.size() &&
+      std::ranges::none_of(nodes, [](const NodeStatus& node) { return node.status.ok(); });
+  for (const auto& [node, why] : mismatches) {
+    node->status = is_callers_fault ? why : Status(why.code(), why.message(), reason::kUnreachable);
+  }
+}
+
 }  // namespace
 
 ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints, const Login& login,
@@ -102,7 +134,9 @@ ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints, const Login
     if (options.gateways.empty()) options.gateways = collector.answering();
     round = collector.NextRound();
   }
-  return collector.Finish();
+  ClusterStatus cluster = collector.Finish();
+  DiagnoseHandshakes(cluster.nodes, login);
+  return cluster;
 }
 
 }  // namespace flotilla::client

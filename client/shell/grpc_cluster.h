@@ -14,7 +14,8 @@ namespace flotilla::client {
 // Queries `endpoints`, then the further nodes that they name, each round in parallel. A round
 // blocks to resolve new host names (AwaitTargets) and then for at most `timeout`. A node that does
 // not answer at its own address is asked through `endpoints`, unless that address is one of them.
-// A node that stays silent appears in the result with its error.
+// A node that stays silent appears in the result with its error. That has reason::kHandshakeFailed
+// only if no node has answered, and the caller's settings do not match those of most.
 ClusterStatus AskAllNodes(const std::vector<std::string>& endpoints, const Login& login,
                           std::chrono::milliseconds timeout);
 

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <thread>
 
+#include "base/net/connect_error.h"
 #include "base/posix/posix_clock.h"
 #include "base/posix/posix_name_resolver.h"
 #include "client/calls/server_error.h"
@@ -79,28 +80,6 @@ std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, 
   }
 }
 
-namespace {
-
-// Extracts the system's error text, which gRPC wraps in four layers of context.
-std::string Essence(const std::string& message) {
-  constexpr std::string_view kInnermost = "Failed to connect to remote host: ";
-  const size_t at = message.rfind(kInnermost);
-  if (at != std::string::npos) return message.substr(at + kInnermost.size());
-  if (message.ends_with("certificate verify failed")) {
-    return message +
-           "; the node's certificate is out of date, or not issued by an authority in "
-           "the CA file";
-  }
-  if (message.ends_with("wrong version number")) return message + "; the port does not speak TLS";
-  const bool was_dropped =
-      message.starts_with("failed to connect") &&
-      (message.ends_with("Socket closed") || message.ends_with("reset by peer"));
-  return was_dropped ? message + "; the node may require TLS or a client certificate that it trusts"
-                     : message;
-}
-
-}  // namespace
-
 std::optional<v1::Error> DetailsOf(const grpc::Status& status) {
   google::rpc::Status details;
   if (!details.ParseFromString(status.error_details())) return std::nullopt;
@@ -119,7 +98,7 @@ Status StatusOfCall(const grpc::Status& status, const DialTarget& target) {
   const auto code =
       status.ok() ? StatusCode::kUnavailable : static_cast<StatusCode>(status.error_code());
   const std::string message =
-      status.ok() ? "the node closed the connection" : Essence(status.error_message());
+      status.ok() ? "the node closed the connection" : ExplainConnectError(status.error_message());
   if (const std::optional<v1::Error> error = DetailsOf(status)) {
     return Status(code, target.endpoint + ": " + message,
                   ToString(static_cast<Reason>(error->reason())));

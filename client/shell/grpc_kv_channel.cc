@@ -1,11 +1,14 @@
 #include "client/shell/grpc_kv_channel.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/net/connect_error.h"
 #include "base/posix/posix_name_resolver.h"
 #include "client/shell/grpc_connection.h"
+#include "client/shell/handshake_probe.h"
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "flotilla/v1/kv_service.grpc.pb.h"
@@ -23,6 +26,10 @@ constexpr Duration kConnectLimit = std::chrono::seconds(1);
 // The poll interval while a name is being resolved. Most resolve in less than a millisecond.
 constexpr Duration kResolvePollMin = std::chrono::milliseconds(1);
 constexpr Duration kResolvePollMax = std::chrono::milliseconds(32);
+// An endpoint may be a load balancer with a dead or misconfigured node among good ones. So only a
+// series of failed handshakes is worth a probe.
+constexpr int kFailuresBeforeProbe = 4;
+constexpr Duration kProbePoll = std::chrono::milliseconds(2);
 
 class Stream;
 
@@ -50,11 +57,12 @@ class StreamEvent final : public CompletionEvent {
 class Stream : public std::enable_shared_from_this<Stream> {
  public:
   Stream(GrpcEventLoop& loop, const Clock& clock, const Login& login, std::string endpoint,
-         KvConnectionEvents& events)
+         int& failed_handshakes, KvConnectionEvents& events)
       : loop_(loop),
         clock_(clock),
         login_(login),
         endpoint_(std::move(endpoint)),
+        failed_handshakes_(failed_handshakes),
         open_by_(clock.Now() + kConnectLimit),
         events_(&events) {}
 
@@ -120,6 +128,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
       Finish();
       return;
     }
+    failed_handshakes_ = 0;
     Read();
     events_->OnOpen();
   }
@@ -162,8 +171,28 @@ class Stream : public std::enable_shared_from_this<Stream> {
     const auto alive = shared_from_this();
     open_timer_ = 0;
     // gRPC reports only "cancelled" when the connect timeout ends the call.
-    if (gave_up_) status_ = grpc::Status(grpc::StatusCode::UNAVAILABLE, "it takes no connection");
-    events_->OnClosed(TakeFailure(status_, target_));
+    if (gave_up_) status_ = grpc::Status(grpc::StatusCode::UNAVAILABLE, "the connection timed out");
+    const Status failure = TakeFailure(status_, target_);
+    if (!IsHandshakeError(failure.message()) || ++failed_handshakes_ < kFailuresBeforeProbe) {
+      events_->OnClosed(failure);
+      return;
+    }
+    probe_ = HandshakeProbe::Start(target_, login_, failure);
+    AwaitProbe(failure);
+  }
+
+  void AwaitProbe(const Status& failure) {
+    const auto alive = shared_from_this();
+    open_timer_ = 0;
+    const std::optional<Status> mismatch = probe_->Poll();
+    if (!mismatch.has_value()) {
+      open_timer_ =
+          loop_.PostAt(clock_.Now() + kProbePoll, [this, failure] { AwaitProbe(failure); });
+      return;
+    }
+    // A probe after every failure could take each turn of a load balancer's only good node.
+    if (mismatch->ok()) failed_handshakes_ = 0;
+    events_->OnClosed(mismatch->ok() ? failure : *mismatch);
   }
 
   void OnShardMap(bool) {
@@ -179,6 +208,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   const Clock& clock_;
   const Login& login_;
   const std::string endpoint_;
+  int& failed_handshakes_;  // the channel's count for this endpoint
   const MonoTime open_by_;
   DialTarget target_;
   Duration name_interval_ = kResolvePollMin;
@@ -193,6 +223,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   v1::PipelineResponse* response_ = nullptr;
   grpc::Status status_;
   TimerId open_timer_ = 0;
+  std::unique_ptr<HandshakeProbe> probe_;
   bool gave_up_ = false;
   bool broken_ = false;
   StreamEvent start_{&Stream::OnStarted};
@@ -230,8 +261,8 @@ class GrpcKvConnection final : public KvConnection {
 
 std::unique_ptr<KvConnection> GrpcKvChannel::Connect(const std::string& endpoint,
                                                      KvConnectionEvents& events) {
-  return std::make_unique<GrpcKvConnection>(
-      std::make_shared<Stream>(loop_, clock_, login_, endpoint, events));
+  return std::make_unique<GrpcKvConnection>(std::make_shared<Stream>(
+      loop_, clock_, login_, endpoint, failed_handshakes_[endpoint], events));
 }
 
 }  // namespace flotilla::client

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_CLIENT_SHELL_GRPC_KV_CHANNEL_H_
 #define FLOTILLA_CLIENT_SHELL_GRPC_KV_CHANNEL_H_
 
+#include <map>
 #include <memory>
 #include <string>
 
@@ -24,6 +25,7 @@ class GrpcKvChannel final : public KvChannel {
   GrpcEventLoop& loop_;
   const Clock& clock_;
   const Login& login_;
+  std::map<std::string, int> failed_handshakes_;  // in a row, by endpoint
 };
 
 }  // namespace flotilla::client

@@ -39,12 +39,13 @@ void FindFiles(Credentials& given) {
 
 std::string ComplaintAbout(const Credentials& given, std::string_view endpoints) {
   if (given.cert_file.empty() != given.key_file.empty())
-    return "a certificate and its key come together; name a file that holds both twice";
+    return "a client certificate needs both --cert-file and --key-file; they may name the same "
+           "file";
   if (!given.cert_file.empty() && given.ca_file.empty())
-    return "a certificate needs the authority's file too";
+    return "a client certificate also needs the CA certificate; set --ca-file or --certs";
   // The system's authorities are trusted only when named, since a cluster usually has its own.
   if (given.ca_file.empty() && AsksForTls(endpoints)) {
-    return "an https endpoint needs TLS, but no authority is named to verify the nodes; set "
+    return "an https endpoint needs TLS, but no CA is given to verify the nodes; set "
            "--ca-file or --certs (FLOTILLA_CA_FILE, FLOTILLA_CERTS)";
   }
   if (!std::ranges::all_of(given.token, absl::ascii_isgraph)) return "the token is malformed";
@@ -71,26 +72,26 @@ class Login::Tls {
   absl::Status Read() {
     FLOTILLA_ASSIGN_OR_RETURN(TlsFiles contents, ReadTlsFiles(names_));
     MutexLock lock(mu_);
-    if (!pem_.authorities.empty() && contents == contents_) return absl::OkStatus();
+    if (files_ != nullptr && contents == contents_) return absl::OkStatus();
     FLOTILLA_ASSIGN_OR_RETURN(
         DecodedTlsFiles files,
         DecodeTlsFiles(names_, contents, TlsRole::kClient, std::time(nullptr)));
     contents_ = std::move(contents);
-    pem_ = std::move(files.pem);
+    files_ = std::make_shared<const DecodedTlsFiles>(std::move(files));
     return absl::OkStatus();
   }
 
   // Precondition: Read has succeeded once. Given no authority, gRPC would trust the system's.
-  grpc::SslCredentialsOptions Options() const {
+  std::shared_ptr<const DecodedTlsFiles> files() const {
     MutexLock lock(mu_);
-    return {pem_.authorities, pem_.key, pem_.certificate};
+    return files_;
   }
 
  private:
   const TlsFiles names_;
   mutable Mutex mu_;
   TlsFiles contents_ ABSL_GUARDED_BY(mu_);
-  TlsFiles pem_ ABSL_GUARDED_BY(mu_);
+  std::shared_ptr<const DecodedTlsFiles> files_ ABSL_GUARDED_BY(mu_);
 };
 
 StatusOr<Login> Login::Of(std::string_view endpoints, Credentials credentials) {
@@ -122,7 +123,12 @@ std::shared_ptr<grpc::ChannelCredentials> Login::ForChannel() const {
   if (tls_ == nullptr) return grpc::InsecureChannelCredentials();
   // A renewal may be half done, or the caller may have closed its pipe.
   tls_->Read().IgnoreError();
-  return grpc::SslCredentials(tls_->Options());
+  const TlsFiles pem = tls_->files()->pem;
+  return grpc::SslCredentials({pem.authorities, pem.key, pem.certificate});
+}
+
+std::shared_ptr<const DecodedTlsFiles> Login::tls_files() const {
+  return tls_ == nullptr ? nullptr : tls_->files();
 }
 
 void Login::Sign(grpc::ClientContext& call) const {

@@ -14,6 +14,10 @@ class ChannelCredentials;
 class ClientContext;
 }  // namespace grpc
 
+namespace flotilla {
+struct DecodedTlsFiles;
+}  // namespace flotilla
+
 namespace flotilla::client {
 
 // A value. The default is an anonymous caller in plain text.
@@ -25,6 +29,8 @@ class Login {
 
   // Reads the files again, and uses the last good ones while they are unusable. Thread-safe.
   std::shared_ptr<grpc::ChannelCredentials> ForChannel() const;
+  // What the latest channel was given; null for plain text. Thread-safe.
+  std::shared_ptr<const DecodedTlsFiles> tls_files() const;
   void Sign(grpc::ClientContext& call) const;
 
  private:

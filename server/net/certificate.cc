@@ -61,36 +61,11 @@ absl::Status CheckNames(X509& own, NodeId node) {
     const bool has_name = found != nullptr && name == found;
     OPENSSL_free(found);
     if (has_name) continue;
-    return BadCertificate("the certificate is not that of node " + ToString(node) +
+    return BadCertificate("the certificate is not valid for node " + ToString(node) +
                           ": it lacks the DNS name " + name +
-                          ", which no wildcard, URI or common name replaces");
+                          " (a wildcard, a URI or a common name does not count)");
   }
   return absl::OkStatus();
-}
-
-std::string WhyUnverified(const X509_STORE_CTX& check, std::string_view authorities_name) {
-  const int error = X509_STORE_CTX_get_error(&check);
-  const X509* const culprit = X509_STORE_CTX_get_current_cert(&check);
-  if (culprit == nullptr) return X509_verify_cert_error_string(error);
-  const std::string which = "the certificate " + DescribeName(*X509_get_subject_name(culprit));
-  switch (error) {
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-      return absl::StrCat(which, " was issued by ", DescribeName(*X509_get_issuer_name(culprit)),
-                          ", which is neither an authority in ", AbslView(authorities_name),
-                          " nor an intermediate in this file");
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-      return absl::StrCat(which, " is self-signed, and not in ", AbslView(authorities_name));
-    case X509_V_ERR_CERT_HAS_EXPIRED:
-      return which + " has expired: " + DescribeValidity(*culprit);
-    case X509_V_ERR_CERT_NOT_YET_VALID:
-      return which + " is not yet valid by this machine's clock: " + DescribeValidity(*culprit);
-    case X509_V_ERR_INVALID_PURPOSE:
-      return which + " has key usages that do not allow both serverAuth and clientAuth";
-    default:
-      return which + ": " + X509_verify_cert_error_string(error);
-  }
 }
 
 // Returns the earliest times among the certificates above the node's.

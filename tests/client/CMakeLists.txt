@@ -4,6 +4,7 @@ flotilla_test(client
     cluster_health_test.cc
     core_fan_out_test.cc
     core_fixture.h
+    core_mismatch_test.cc
     core_parts_test.cc
     core_random_test.cc
     core_search_test.cc

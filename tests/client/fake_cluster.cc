@@ -17,6 +17,10 @@ class FakeConnection final : public KvConnection {
     Later([this] {
       const FakeCluster::Node& node = cluster_.nodes_[endpoint_];
       if (!node.alive) return Close("connection refused");
+      if (cluster_.mismatched.contains(endpoint_)) {
+        return events_.OnClosed(Status(StatusCode::kUnavailable, endpoint_ + ": requires TLS",
+                                       reason::kHandshakeFailed));
+      }
       if (!node.isolated) events_.OnOpen();
     });
     // As the port demands: a connection that does not come to stand is reported.

@@ -67,6 +67,9 @@ class FakeCluster final : public KvChannel {
   void Isolate(const std::string& endpoint);
   void Heal(const std::string& endpoint);
 
+  // Nodes whose TLS settings differ from the client's. Open connections stay.
+  std::set<std::string> mismatched;
+
   // One shot each, for the next operation that is not an OpenSession.
   void LoseNextRequest() { ++lose_requests_; }
   void LoseNextReply() { ++lose_replies_; }

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <string>
@@ -38,6 +39,26 @@ class RealCluster final : public Way {
 INSTANTIATE_TEST_SUITE_P(RealCluster, KvClientContract,
                          ::testing::Values(NamedWay{
                              "real cluster", [] { return std::make_unique<RealCluster>(); }}));
+
+// test_connecting.py runs this with a wrong CA in current.crt, and the right one in ca.crt.
+TEST(ClientWithTheWrongCa, FailsAtOnceAndRecoversWhenTheFileIsReplaced) {
+  ClientOptions options;
+  options.timeout = seconds(100);
+  auto client = *Client::Connect(Endpoints(), options);
+  const auto began = steady_clock::now();
+  for (int i = 0; i < 2; ++i) {
+    const Status failure = client->Put("k", "v").status();
+    EXPECT_EQ(failure.reason(), reason::kHandshakeFailed) << failure;
+    EXPECT_EQ(failure.outcome(), Outcome::kNotApplied);
+  }
+  EXPECT_LT(steady_clock::now() - began, seconds(30));
+  std::filesystem::copy_file("ca.crt", "current.crt",
+                             std::filesystem::copy_options::overwrite_existing);
+  // A connection that has read the old file may still be under way, and fail one more call.
+  Status put = client->Put("k", "v").status();
+  if (!put.ok()) put = client->Put("k", "v").status();
+  EXPECT_TRUE(put.ok()) << put;
+}
 
 // Callers that count, each on keys of its own: what was acknowledged and what is there must agree.
 class CountingCaller {

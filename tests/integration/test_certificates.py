@@ -164,7 +164,7 @@ def test_node_and_tool_name_the_cause_of_a_refusal(
 @pytest.mark.parametrize("ca, name, cause", [
     ("team.crt", "client", "lacks the extended key usage serverAuth"),
     ("team.crt", "wildcard", "lacks the DNS name node-1.flotilla.internal"),
-    ("root.crt", "good", 'issued by "/CN=team", which is neither an authority in')])
+    ("root.crt", "good", 'issued by "/CN=team", which is neither a CA in')])
 def test_a_node_refuses_what_its_peers_would(flawed: Issuer, program: pathlib.Path,
                                              tmp_path: pathlib.Path, ca: str, name: str,
                                              cause: str) -> None:
@@ -249,15 +249,6 @@ def test_the_warning_of_expiry_follows_the_lifetime(mounted: tuple[Mount, Node, 
     assert "healthy" in report or "degraded" in report
     assert ("certificate_expiring" in report) == warns
     assert not node.has_logged("certificate_refused")
-
-
-def test_the_tool_explains_a_failed_handshake(mounted: tuple[Mount, Node, Shell],
-                                              shared_node: Node) -> None:
-    mount, _, shell = mounted
-    mount.issuer.issue("stranger", AUTHORITY, by="stranger")
-    for flags, cause in (("--ca-file stranger.crt", "not issued by an authority in the CA file"),
-                         (f"--endpoints https://{shared_node.client}", "does not speak TLS")):
-        assert cause in shell.run(f"flotilla --timeout 60s {flags} cluster status", 4).stdout
 
 
 def test_secrets_may_end_in_a_line_end(mounted: tuple[Mount, Node, Shell]) -> None:

@@ -66,6 +66,8 @@ inline constexpr std::string_view kUnreachable = "UNREACHABLE";             // n
 inline constexpr std::string_view kClientClosed = "CLIENT_CLOSED";          // destroyed meanwhile
 inline constexpr std::string_view kClientOverloaded = "CLIENT_OVERLOADED";  // max_pending_bytes
 inline constexpr std::string_view kConflict = "CONFLICT";  // Update lost too many races
+// The client's TLS settings or port do not match the nodes'. The message says what to change.
+inline constexpr std::string_view kHandshakeFailed = "HANDSHAKE_FAILED";
 }  // namespace reason
 
 // Immutable and cheap to copy; an OK status allocates nothing. Const methods are thread-safe.
