@@ -20,6 +20,7 @@ def answer(program: pathlib.Path, *words: str) -> str:
 def as_roff(page: str) -> str:
     page = re.sub(r"(?m)^(?=[.'])", r"\\&", page.replace("\\", r"\e").replace("-", r"\-"))
     page = ENTRY.sub(r".TP\n\\fB\1\\fR\n\2", page.replace("\nUsage:", "\n\nUsage:"))
+    page = re.sub(r"(?m)^ {6,}", r"\\&", page)  # the further lines of a wrapped description
     return re.sub(r"\n\n+", "\n.PP\n", page.strip())
 
 

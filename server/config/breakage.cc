@@ -12,11 +12,11 @@ namespace flotilla::server {
 namespace {
 
 constexpr BreakageKind kBreakages[] = {
-    {"no-fsync", "files and folders count as synced, and are not", &Breakage::no_fsync},
-    {"stale-reads", "reads are answered from what this node has, old or not",
+    {"no-fsync", "fsync is skipped and reported as successful", &Breakage::no_fsync},
+    {"stale-reads", "reads are served from this node's replica, even if it is stale",
      &Breakage::stale_reads},
-    {"no-sessions", "a write that is tried again takes effect again", &Breakage::no_sessions},
-    {"quorum-of-one", "what a leader has on its own disk counts as committed",
+    {"no-sessions", "a retried write takes effect again", &Breakage::no_sessions},
+    {"quorum-of-one", "an entry counts as committed once it is on the leader's disk",
      &Breakage::quorum_of_one},
 };
 

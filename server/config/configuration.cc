@@ -54,7 +54,7 @@ absl::Status CheckConsent(const Configuration& configuration, bool may_lose_data
   if (may_lose_data || configuration.options.breakage == Breakage()) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       configuration.origins.at("test.break"), ": ", FormatValue(configuration.options.breakage),
-      " breaks the store's promises on purpose, and data gets lost; pass ", AbslView(kConsent),
+      " violates the store's guarantees on purpose, and loses data; pass ", AbslView(kConsent),
       " on the command line to accept that"));
 }
 
@@ -85,6 +85,17 @@ std::string WithoutLineEnd(std::string value) {
   return value;
 }
 
+std::string IndentAndWrap(std::string_view text) {
+  constexpr size_t kWidth = 74;
+  std::string lines;
+  while (!text.empty()) {
+    const size_t end = text.size() <= kWidth ? text.size() : text.rfind(' ', kWidth);
+    absl::StrAppend(&lines, "      ", AbslView(text.substr(0, end)), "\n");
+    text.remove_prefix(end < text.size() ? end + 1 : text.size());
+  }
+  return lines;
+}
+
 // PEM text begins with five dashes, and is a value.
 bool IsFlag(std::string_view argument) {
   return argument.starts_with("--") && !argument.starts_with("---");
@@ -104,7 +115,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
     }
     if (!argument.starts_with("--")) {
       return absl::InvalidArgumentError(
-          absl::StrCat("\"", AbslView(argument), "\" is no flag; flags begin with --"));
+          absl::StrCat("\"", AbslView(argument), "\" is not a flag; flags begin with --"));
     }
     const size_t equals = std::min(argument.find('='), argument.size());
     const std::string flag(argument.substr(0, equals));
@@ -210,28 +221,36 @@ std::string PrintConfiguration(const Configuration& configuration) {
 }
 
 std::string Help() {
-  std::string text =
-      "flotillad: a node of a Flotilla cluster. The same command starts it the first time and "
-      "every\n"
-      "later time.\n\n"
-      "  flotillad --node-id 1 --data-dir /var/lib/flotilla --join "
-      "host1:6171,host2:6171,host3:6171\n"
-      "\n"
-      "Flags go before environment variables (FLOTILLA_NODE_ID for --node-id), before the file,\n"
-      "before defaults. Sizes are written 64MiB, times 250ms.\n\n"
-      "  --config FILE     reads settings from a YAML file; also FLOTILLA_CONFIG\n"
-      "  --check-config    says whether the settings are valid, and does nothing else\n"
-      "  --print-config    prints all settings and where each comes from\n"
-      "  --i-want-to-lose-data\n"
-      "                    lets test.break count, and does nothing else\n"
-      "  --version         prints the version\n"
-      "  --help            prints this\n\nSettings:\n";
+  std::string text = R"(flotillad runs one node of a Flotilla cluster.
+Use the same command for the first start and for every restart.
+
+Examples:
+  flotillad --node-id 1 --data-dir data
+  flotillad --node-id 1 --data-dir /var/lib/flotilla --tls.dir certs \
+    --join host1:6171,host2:6171,host3:6171 \
+    --listen-client host1:6170 --listen-peer host1:6171
+
+Flags override environment variables (FLOTILLA_NODE_ID for --node-id), which
+override the configuration file. Write sizes as 64MiB and times as 250ms.
+
+Options:
+  --config FILE     Read settings from a YAML file (also FLOTILLA_CONFIG).
+  --check-config    Check the settings and the files that they name, and exit.
+  --print-config    Print every setting with its source, and exit.
+  --i-want-to-lose-data
+                    Allow --test.break.
+  --version         Print the version.
+  --help            Print this help.
+
+Settings:
+)";
   const ServerOptions defaults;
   for (const Setting& setting : AllSettings()) {
     const std::string fallback = setting.format(defaults);
+    const bool has_default = !fallback.empty() && fallback != "0";
     absl::StrAppend(&text, "  --", AbslView(setting.name),
-                    fallback.empty() || fallback == "0" ? "" : absl::StrCat(" (", fallback, ")"),
-                    "\n      ", AbslView(setting.help), "\n");
+                    has_default ? absl::StrCat(" (default: ", fallback, ")") : "", "\n",
+                    IndentAndWrap(setting.help));
   }
   return text;
 }

@@ -60,7 +60,7 @@ absl::Status ValidateSecurity(const ServerOptions& options) {
   if (options.tls_require_client_cert && options.tls_mode != TlsMode::kRequire &&
       !options.insecure) {
     return absl::InvalidArgumentError(
-        "tls.require-client-cert keeps nobody out while tls.mode allows plain text; pass "
+        "tls.require-client-cert can be bypassed while tls.mode allows plain text; pass "
         "--insecure to accept that");
   }
   if (options.http_hosts.find_first_of(":/*") != std::string::npos) {
@@ -82,9 +82,9 @@ absl::Status ValidatePorts(const ServerOptions& options) {
           "accept that, or require TLS with --tls.dir (docs/security.md)"));
     }
     if (IsWildcard(port.listen) && port.advertise.empty()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("listen-", port.name, " ", FormatValue(port.listen),
-                       " is no address that others can dial; set --advertise-", port.name));
+      return absl::InvalidArgumentError(absl::StrCat(
+          "listen-", port.name, " ", FormatValue(port.listen),
+          " is a wildcard, to which others cannot connect; set --advertise-", port.name));
     }
     for (const Port& other : PortsOf(options)) {
       if (&port.listen != &other.listen && port.listen.port != 0 && port.listen == other.listen) {
@@ -99,14 +99,17 @@ absl::Status ValidatePorts(const ServerOptions& options) {
 
 absl::Status ValidateCluster(const ServerOptions& options) {
   if (options.node_id == 0) {
-    return absl::InvalidArgumentError("node-id is needed: a number from 1, this node's for ever");
+    return absl::InvalidArgumentError(
+        "node-id is needed: a number from 1 that no other node has ever had");
   }
   if (options.data_dir.empty()) {
-    return absl::InvalidArgumentError("data-dir is needed: the folder that holds this node's data");
+    return absl::InvalidArgumentError(
+        "data-dir is needed: the directory that holds this node's data");
   }
   if (options.initial_nodes > 1 && options.join.empty()) {
-    return absl::InvalidArgumentError(absl::StrCat("initial-nodes is ", options.initial_nodes,
-                                                   ", but join names no node to find"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("initial-nodes is ", options.initial_nodes,
+                     ", but join is empty; list the peer addresses of all initial nodes"));
   }
   if (options.shards < 1 || options.shards > sharding::kSlotCount) {
     return absl::InvalidArgumentError(absl::StrCat("shards is ", options.shards,

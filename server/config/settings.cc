@@ -29,148 +29,186 @@ constexpr Setting Of(std::string_view name, std::string_view help) {
 using O = ServerOptions;
 
 constexpr Setting kSettings[] = {
-    Of<&O::node_id>("node-id", "This node's number, from 1; never changes and is never reused."),
-    Of<&O::data_dir>("data-dir", "The folder that holds this node's data; created when missing."),
+    Of<&O::node_id>("node-id",
+                    "This node's id, from 1. It never changes, and must never be reused."),
+    Of<&O::data_dir>("data-dir", "The data directory. It is created if it does not exist."),
     Of<&O::join>("join",
-                 "Peer addresses of the cluster's nodes, comma-separated; the same on all initial "
-                 "nodes, with their own among them. None: a cluster of one."),
-    Of<&O::initial_nodes>("initial-nodes",
-                          "With how many nodes a new cluster begins. 0: as many as join names."),
-    Of<&O::shards>("shards", "With how many shards a new cluster begins; at most 16384."),
-    Of<&O::replicas>(
-        "replicas", "Of every shard; with fewer nodes, fewer. Counts when the cluster is founded."),
-    Of<&O::zone>(
-        "zone",
-        "Where this node is: nodes of one zone fail together, and replicas are spread over "
-        "zones. Empty: a zone of its own."),
-    Of<&O::weight>("weight",
-                   "This node's capacity, relative to others'; with 0 it is given no replicas."),
-    Of<&O::balance>(
-        "balance",
-        "Whether replicas and leaders are moved without being asked: to new nodes, away "
-        "from drained and dead ones, and to even out."),
+                 "The peer addresses of the cluster's nodes, comma-separated. All initial nodes "
+                 "need the same list, which includes their own addresses. If unset, the node "
+                 "bootstraps a cluster of one."),
+    Of<&O::initial_nodes>(
+        "initial-nodes",
+        "The number of nodes that bootstrap a new cluster. 0 means all nodes in --join."),
+    Of<&O::shards>("shards", "The number of shards in a new cluster, at most 16384."),
+    Of<&O::replicas>("replicas",
+                     "The number of replicas of each shard, fixed at bootstrap. A cluster with "
+                     "fewer nodes keeps fewer replicas."),
+    Of<&O::zone>("zone",
+                 "This node's failure zone. The replicas of a shard are spread over zones. If "
+                 "unset, the node is a zone of its own."),
+    Of<&O::weight>(
+        "weight",
+        "This node's capacity relative to the other nodes. A node with weight 0 gets no replicas."),
+    Of<&O::balance>("balance",
+                    "Move replicas and leaders automatically: to new nodes, away from drained and "
+                    "dead nodes, and to even out the load."),
     Of<&O::dead_after>("dead-after",
-                       "What a node holds is replaced when it has been silent for so long."),
-    Of<&O::split_bytes>("split-size", "Shards above it are split. 0: never."),
+                       "Replace the replicas of a node that has been unresponsive for this long."),
+    Of<&O::split_bytes>("split-size", "Split shards that are larger than this. 0 disables it."),
     Of<&O::split_load>("split-load",
-                       "Requests per second, each for one slot, above which a shard is split. To "
-                       "be the same on all nodes. 0: never."),
+                       "Split shards that serve more single-slot requests per second than this. "
+                       "Use the same value on all nodes. 0 disables it."),
     Of<&O::expiry_outage_max>(
         "expiry.max-outage",
-        "How much of a restart counts against times to live, by the leader's wall clock. "
-        "If unset, the whole outage counts when most replicas' wall clocks agree."),
+        "The longest part of an outage that counts against TTLs, measured by the leader's wall "
+        "clock. If unset, the whole outage counts when the wall clocks of most replicas agree."),
 
-    Of<&O::listen_client>("listen-client", "Where clients are served (gRPC)."),
-    Of<&O::listen_peer>("listen-peer", "Where other nodes are served (gRPC)."),
+    Of<&O::listen_client>("listen-client", "The address on which to serve gRPC clients."),
+    Of<&O::listen_peer>("listen-peer", "The address on which to serve other nodes."),
     Of<&O::listen_http>("listen-http",
-                        "Where the console, /metrics, /livez and /readyz are served (HTTP)."),
-    Of<&O::listen_redis>("listen-redis",
-                         "Where Redis clients are served. Empty: port 6173 if listen-client is "
-                         "port 6170 on loopback, else nowhere."),
-    Of<&O::advertise_client>("advertise-client",
-                             "The address that clients are told; listen-client when empty."),
-    Of<&O::advertise_peer>("advertise-peer",
-                           "The address that other nodes dial; listen-peer when empty."),
-    Of<&O::advertise_http>("advertise-http",
-                           "The address that people are told; listen-http when empty."),
-    Of<&O::advertise_redis>("advertise-redis",
-                            "The address that Redis clients are told; listen-redis when empty."),
-    Of<&O::redis_enabled>("redis.enabled", "Whether there may be a Redis port at all."),
-    Of<&O::redis_redirect>("redis.redirect",
-                           "Whether Redis clients get MOVED for keys that another node leads."),
+                        "The address on which to serve the console, /metrics, /livez and /readyz."),
+    Of<&O::listen_redis>(
+        "listen-redis",
+        "The address on which to serve Redis clients. If unset, the node uses port 6173 when "
+        "--listen-client is port 6170 on loopback, and otherwise has no Redis port."),
+    Of<&O::advertise_client>(
+        "advertise-client",
+        "The address at which clients reach this node. Defaults to --listen-client."),
+    Of<&O::advertise_peer>(
+        "advertise-peer",
+        "The address at which other nodes reach this node. Defaults to --listen-peer."),
+    Of<&O::advertise_http>(
+        "advertise-http",
+        "The address at which browsers reach this node. Defaults to --listen-http."),
+    Of<&O::advertise_redis>(
+        "advertise-redis",
+        "The address at which Redis clients reach this node. Defaults to --listen-redis."),
+    Of<&O::redis_enabled>("redis.enabled",
+                          "Allow a Redis port. With false, the node never opens one."),
+    Of<&O::redis_redirect>(
+        "redis.redirect",
+        "Answer MOVED to Redis clients for keys whose leader is on another node."),
     Of<&O::http_console>("http.console",
-                         "Whether the HTTP port serves the console and the cluster's status."),
+                         "Serve the console and the cluster's status on the HTTP port."),
     Of<&O::http_keys>("http.keys",
-                      "Whether the HTTP port reads and writes keys, for curl and the console."),
-    Of<&O::http_hosts>(
-        "http.hosts",
-        "Further host names by which the console and keys are reached, comma-separated."),
-    Of<&O::insecure>("insecure",
-                     "Allows listening beyond loopback without encryption and access control."),
-    Of<&O::reflection>("reflection", "Whether gRPC reflection describes the API to tools."),
+                      "Allow reading and writing keys on the HTTP port, for curl and the console."),
+    Of<&O::http_hosts>("http.hosts",
+                       "Additional host names under which the console and keys may be requested, "
+                       "comma-separated."),
+    Of<&O::insecure>("insecure", "Allow listening on addresses other than loopback without TLS."),
+    Of<&O::reflection>("reflection",
+                       "Enable gRPC reflection, which describes the API to tools such as grpcurl."),
     Of<&O::max_connections>("max-connections",
-                            "Connections of clients and peers together; more are closed at once."),
+                            "The maximum number of connections from clients and peers together. "
+                            "Further ones are closed at once."),
 
     Of<&O::tls_dir>("tls.dir",
-                    "Turns TLS on: the folder with ca.crt, node-N.crt and node-N.key, as flotilla "
-                    "cert makes them. New files take effect by themselves."),
-    Of<&O::tls_ca>("tls.ca", "The trusted authorities (PEM), in place of the file in tls.dir."),
-    Of<&O::tls_cert>("tls.cert", "This node's certificate, likewise."),
-    Of<&O::tls_key>("tls.key", "This node's private key, likewise."),
+                    "Enable TLS with ca.crt, node-N.crt and node-N.key from this directory, as "
+                    "created by flotilla cert. Changed files are reloaded automatically."),
+    Of<&O::tls_ca>("tls.ca",
+                   "The file with the trusted CA certificates. Overrides the one in --tls.dir."),
+    Of<&O::tls_cert>("tls.cert",
+                     "The file with this node's certificate. Overrides the one in --tls.dir."),
+    Of<&O::tls_key>("tls.key",
+                    "The file with this node's private key. Overrides the one in --tls.dir."),
     Of<&O::tls_mode>("tls.mode",
-                     "From plain text to TLS: accept (takes both), prefer (also dials with TLS), "
-                     "peers (plain text from clients only), require."),
-    Of<&O::tls_require_client_cert>(
-        "tls.require-client-cert",
-        "Whether clients need a certificate to connect. Peers always do."),
-    Of<&O::access_max_age>(
-        "access.max-age",
-        "Once there are users, a node that cannot confirm them for so long stops serving keys."),
-    Of<&O::audit_file>("audit.file", "The audit log; audit.jsonl in data-dir when empty."),
+                     "How much plain text a node with TLS allows. accept: it accepts both, and "
+                     "connects to peers in plain text. prefer: it accepts both, and connects with "
+                     "TLS. peers: only clients may use plain text. require: TLS only."),
+    Of<&O::tls_require_client_cert>("tls.require-client-cert",
+                                    "Require a certificate from clients. Peers always need one."),
+    Of<&O::access_max_age>("access.max-age",
+                           "In a cluster with users, a node refuses keys once it has been unable "
+                           "to confirm the users for this long."),
+    Of<&O::audit_file>("audit.file",
+                       "The audit log. Defaults to audit.jsonl in the data directory."),
 
-    Of<&O::log_level>("log-level", "Least level of log lines: debug, info, warning, error."),
-    Of<&O::slow_request>("slow-request", "Requests that take longer are logged."),
+    Of<&O::log_level>("log-level", "The lowest level to log: debug, info, warning or error."),
+    Of<&O::slow_request>("slow-request", "Log requests that take longer than this."),
     Of<&O::log_stages>("log-stages",
-                       "Whether the stages of writes with a sampled traceparent are logged."),
-    Of<&O::stop_timeout>("stop-timeout", "How long a graceful stop may take."),
+                       "Log the timing of each stage of writes that have a sampled traceparent."),
+    Of<&O::stop_timeout>("stop-timeout", "The time allowed for a graceful stop."),
 
-    Of<&O::default_timeout>("request.default-timeout", "Of a request that names none."),
-    Of<&O::max_timeout>("request.max-timeout", "Longer timeouts are cut to this."),
-    Of<&O::max_pending_requests>("request.max-pending",
-                                 "Requests accepted and not yet answered; more are refused."),
-    Of<&O::max_pending_bytes>("request.max-pending-size", "The same in bytes."),
-    Of<&O::max_input_bytes>("request.max-input-size",
-                            "Input being received, on all ports together; an eighth of it for "
-                            "callers that have not logged in. At least four times "
-                            "max-message-size."),
+    Of<&O::default_timeout>("request.default-timeout",
+                            "The timeout of requests that do not specify one."),
+    Of<&O::max_timeout>(
+        "request.max-timeout",
+        "The longest timeout that a request can have. Longer ones are reduced to it."),
+    Of<&O::max_pending_requests>(
+        "request.max-pending",
+        "The maximum number of requests in progress. Further ones are refused."),
+    Of<&O::max_pending_bytes>("request.max-pending-size",
+                              "The maximum total size of the requests in progress."),
+    Of<&O::max_input_bytes>(
+        "request.max-input-size",
+        "The memory for input that is being received, on all client ports together. Callers that "
+        "have not logged in share an eighth of it. At least four times --max-message-size."),
     Of<&O::max_unsent_bytes>("request.max-answer-size",
-                             "Answers that have not left yet; reads beyond it are refused. At "
-                             "least four times max-message-size."),
-    Of<&O::max_message_bytes>("max-message-size",
-                              "Of one gRPC message; at most 16MiB, and at least 2MiB more than "
-                              "max-command-size."),
-    Of<&O::max_key_bytes>("max-key-size", "At most 4KiB. Counts when the cluster is founded."),
-    Of<&O::max_value_bytes>("max-value-size", "At most 8MiB. Counts when the cluster is founded."),
-    Of<&O::max_command_bytes>("max-command-size",
-                              "Of one write with all its values; at most 8MiB. Counts when the "
-                              "cluster is founded."),
+                             "The memory for responses that have not been sent yet. Reads beyond "
+                             "it are refused. At least four times --max-message-size."),
+    Of<&O::max_message_bytes>(
+        "max-message-size",
+        "The largest gRPC message: at most 16MiB, and at least 2MiB more than --max-command-size."),
+    Of<&O::max_key_bytes>("max-key-size", "The largest key, at most 4KiB. Fixed at bootstrap."),
+    Of<&O::max_value_bytes>("max-value-size",
+                            "The largest value, at most 8MiB. Fixed at bootstrap."),
+    Of<&O::max_command_bytes>(
+        "max-command-size",
+        "The largest write, including all its values, at most 8MiB. Fixed at bootstrap."),
 
     Of<&O::tick>("raft.tick", "The unit of Raft's timers."),
-    Of<&O::election_timeout_ticks>("raft.election-ticks",
-                                   "A follower that hears no leader campaigns after half of this, "
-                                   "and wins if the others hear none either."),
-    Of<&O::heartbeat_ticks>("raft.heartbeat-ticks", "Between two heartbeats of a leader."),
+    Of<&O::election_timeout_ticks>(
+        "raft.election-ticks",
+        "The election timeout, in ticks. A follower campaigns after half of it without a "
+        "heartbeat, and wins if the other followers have lost the leader too."),
+    Of<&O::heartbeat_ticks>("raft.heartbeat-ticks",
+                            "The interval between a leader's heartbeats, in ticks."),
     Of<&O::round_spacing>("raft.round-spacing",
-                          "Longest wait of a batch for the one before it. 0: none."),
-    Of<&O::entry_cache_bytes>("raft.entry-cache", "Log entries of a shard kept for slow peers."),
+                          "The longest time that a batch of requests waits for the previous batch. "
+                          "0s disables the wait."),
+    Of<&O::entry_cache_bytes>("raft.entry-cache",
+                              "The memory per shard for log entries that slow peers still need."),
 
-    Of<&O::snapshot_bytes_per_second>("snapshot.rate",
-                                      "Bytes of snapshots sent per second. 0: no limit."),
-    Of<&O::snapshot_max_sends>("snapshot.max-sends", "Sent at once; others wait. 0: no limit."),
-    Of<&O::snapshot_max_receives>("snapshot.max-receives", "Received at once, likewise."),
-    Of<&O::snapshot_keep>("snapshot.keep", "How long an interrupted one waits to go on."),
+    Of<&O::snapshot_bytes_per_second>(
+        "snapshot.rate",
+        "The bytes of snapshots that this node sends per second. 0 means no limit."),
+    Of<&O::snapshot_max_sends>(
+        "snapshot.max-sends",
+        "The number of snapshots that this node sends at once; others wait. 0 means no limit."),
+    Of<&O::snapshot_max_receives>(
+        "snapshot.max-receives",
+        "The number of snapshots that this node receives at once; others wait. 0 means no limit."),
+    Of<&O::snapshot_keep>("snapshot.keep",
+                          "How long an interrupted snapshot transfer can be resumed."),
 
     Of<&O::scrub_interval>("scrub.interval",
-                           "How often the replicas of each shard are compared. 0s: never."),
+                           "How often the replicas of each shard are compared. 0s disables it."),
     Of<&O::scrub_bytes_per_second>(
         "scrub.rate",
-        "Bytes compared per second, of all shards that this node leads. 0: no limit."),
+        "The bytes compared per second, over all shards that this node leads. 0 means no limit."),
 
-    Of<&O::log_segment_bytes>("log.segment-size", "Of one file of the write-ahead log."),
-    Of<&O::log_budget_bytes>("log.budget", "Beyond this the write-ahead log is compacted harder."),
-    Of<&O::flush_log_bytes>("log.flush-after", "Log of a shard after which its engine is flushed."),
-    Of<&O::engine_cache_bytes>("engine.cache", "Cache of blocks and rows, of all shards together."),
-    Of<&O::engine_memtable_bytes>(
-        "engine.memtable", "Unflushed writes of one shard, and the aim for up to 16 together."),
-    Of<&O::min_free_space>("min-free-space", "Writes but deletes are refused with less disk free."),
+    Of<&O::log_segment_bytes>("log.segment-size", "The size of each file of the write-ahead log."),
+    Of<&O::log_budget_bytes>(
+        "log.budget", "The size above which the write-ahead log is compacted more aggressively."),
+    Of<&O::flush_log_bytes>(
+        "log.flush-after",
+        "Flush a shard's storage engine after the shard has written this much to the log."),
+    Of<&O::engine_cache_bytes>("engine.cache",
+                               "The size of the block and row cache, which all shards share."),
+    Of<&O::engine_memtable_bytes>("engine.memtable",
+                                  "The memory for one shard's unflushed writes. Up to 16 shards "
+                                  "also aim to stay within it together."),
+    Of<&O::min_free_space>(
+        "min-free-space",
+        "Refuse all writes except deletes when the disk has less free space than this."),
 
     Of<&O::lose_unsynced>("test.lose-unsynced",
-                          "For tests: whether the end of the process is a power cut to its data. "
-                          "What is not synced is in memory only."),
+                          "For tests: keep unsynced data in memory only, so that killing the "
+                          "process acts like a power cut."),
     Of<&O::breakage>("test.break",
-                     "For tests of tests: which promises to break, of no-fsync, stale-reads, "
-                     "no-sessions and quorum-of-one, comma-separated. Loses data, and is refused "
-                     "without --i-want-to-lose-data."),
+                     "For testing checkers: the guarantees to violate, comma-separated, out of "
+                     "no-fsync, stale-reads, no-sessions and quorum-of-one. This loses data, and "
+                     "requires --i-want-to-lose-data."),
 };
 
 // Levenshtein's distance, row by row.

@@ -1,5 +1,5 @@
 // The table of all settings. Flags, environment variables, keys of the configuration file, --help,
-// --print-config and the table in docs/operations.md come from it.
+// --print-config and the table in docs/configuration.md follow it.
 #ifndef FLOTILLA_SERVER_CONFIG_SETTINGS_H_
 #define FLOTILLA_SERVER_CONFIG_SETTINGS_H_
 

@@ -69,7 +69,7 @@ absl::Status ParseValue(std::string_view text, bool* value) {
 
 absl::Status ParseValue(std::string_view text, std::string* value) {
   *value = std::string(text);
-  return text.empty() ? Wrong(text, "a value: it is empty") : absl::OkStatus();
+  return text.empty() ? Wrong(text, "allowed: the value must not be empty") : absl::OkStatus();
 }
 
 absl::Status ParseValue(std::string_view text, ByteSize* value) {

@@ -244,7 +244,7 @@ TEST(Configuration, RefusesFlagsWithoutValueAndBareWords) {
   EXPECT_THAT(MessageOf(FromFlags({"--zone", "--join=a:1"}).status()),
               HasSubstr("--zone needs a value"));
   EXPECT_TRUE(ParseCommandLine({"--tls.ca", "-----BEGIN CERTIFICATE-----"}).ok());
-  EXPECT_THAT(MessageOf(FromFlags({"serve"}).status()), HasSubstr("is no flag"));
+  EXPECT_THAT(MessageOf(FromFlags({"serve"}).status()), HasSubstr("is not a flag"));
 }
 
 TEST(Configuration, RefusesAMissingFile) {
