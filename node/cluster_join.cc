@@ -36,14 +36,14 @@ const NodeAddress* Find(const std::vector<NodeAddress>& addresses, NodeId node) 
 absl::Status LeftBehind(const Hello& survivor) {
   return absl::FailedPreconditionError(
       "node " + ToString(survivor.self.node) + " at " + survivor.self.peer_address +
-      " says that the cluster was recovered without this node; keep this data folder, which may "
+      " says that the cluster was recovered without this node; keep this data directory, which may "
       "hold writes that the recovery lacks (docs/disaster-recovery.md)");
 }
 
 std::string MayBeLeftBehind(const Hello& recovered) {
   return "node " + ToString(recovered.self.node) + " at " + recovered.self.peer_address +
-         " runs on a recovered data folder of this cluster; if that is no mere copy, stop this "
-         "node and keep its folder (docs/disaster-recovery.md)";
+         " runs on a recovered data directory of this cluster; unless that is only a copy, stop "
+         "this node and keep its data directory (docs/disaster-recovery.md)";
 }
 
 absl::Status TooOld(NodeId node, uint32_t supported, uint32_t version) {
@@ -58,16 +58,17 @@ void WarnOfFixedSettings(const FoundingPlan& own, const FoundingPlan& fixed, Log
   const auto compare = [&](const char* setting, uint64_t value, uint64_t cluster_value,
                            const char* effect) {
     if (value == cluster_value) return;
-    logger.Warning("setting_fixed_at_founding",
-                   {{"setting", setting},
-                    {"value", value},
-                    {"cluster_value", cluster_value},
-                    {"why", std::string("the cluster was founded with another value; ") + effect}});
+    logger.Warning(
+        "setting_fixed_at_founding",
+        {{"setting", setting},
+         {"value", value},
+         {"cluster_value", cluster_value},
+         {"why", std::string("the cluster was bootstrapped with a different value; ") + effect}});
   };
   const auto compare_limit = [&](const char* setting, size_t kv::Limits::*limit) {
     compare(setting, own.limits.*limit, fixed.limits.*limit,
             own.limits.*limit < fixed.limits.*limit
-                ? "this node refuses requests that the cluster would take"
+                ? "this node refuses requests that the cluster would accept"
                 : "to raise it, restore a backup into a new cluster");
   };
   compare("shards", own.shards, fixed.shards, "flotilla shard split adds shards");
@@ -109,12 +110,31 @@ void ClusterJoin::Start() {
 std::string ClusterJoin::Describe() const {
   const bool is_refused = !was_accepted_ && !last_refusal_.empty();
   if (joined() && !is_refused) return "member of cluster " + ToString(folder_.identity().cluster);
-  if (!last_refusal_.empty()) return last_refusal_;
-  std::string waiting = "waiting for an answer from";
-  for (const std::string& address : hello_.join) {
-    if (!answers_.contains(address)) waiting += " " + address;
+  // Each round renews a refusal whose cause is still there.
+  const bool is_current = joined() || failed_ || clock_.Now() - refused_at_ <= kAnswerCounts;
+  if (!last_refusal_.empty() && is_current) return last_refusal_;
+  const std::string missing = DescribeMissingAnswers();
+  if (!missing.empty()) return "waiting for " + missing;
+  const HelloReply* lowest = nullptr;
+  for (const auto& [address, answer] : answers_) {
+    const NodeId least = lowest == nullptr ? hello_.self.node : lowest->hello.self.node;
+    if (answer.hello.self.node < least) lowest = &answer;
   }
-  return waiting;
+  if (lowest == nullptr) return "bootstrapping the cluster";
+  return "waiting for node " + ToString(lowest->hello.self.node) + " at " +
+         lowest->hello.self.peer_address +
+         " to bootstrap the cluster; that node's log says what it is waiting for";
+}
+
+std::string ClusterJoin::DescribeMissingAnswers() const {
+  std::string missing;
+  for (const std::string& address : hello_.join) {
+    if (address == hello_.self.peer_address || answers_.contains(address)) continue;
+    missing += (missing.empty() ? "" : ", ") + address;
+    const auto failure = failures_.find(address);
+    if (failure != failures_.end()) missing += " (" + failure->second + ")";
+  }
+  return missing;
 }
 
 Hello ClusterJoin::LocalHello() const {
@@ -171,6 +191,9 @@ void ClusterJoin::OnReply(const HelloRequest& request, const std::string& addres
                           absl::StatusOr<std::string> reply) {
   if (failed_) return;
   if (!reply.ok()) {
+    if (!joined() && std::ranges::count(hello_.join, address) > 0) {
+      failures_[address] = std::string(StdView(reply.status().message()));
+    }
     const bool is_duplicate = absl::IsAlreadyExists(reply.status());
     if (request.round == round_ && (is_duplicate || absl::IsFailedPrecondition(reply.status()))) {
       is_duplicate_ = is_duplicate_ || is_duplicate;
@@ -180,6 +203,7 @@ void ClusterJoin::OnReply(const HelloRequest& request, const std::string& addres
     }
     return;
   }
+  failures_.erase(address);
   const absl::StatusOr<Hello> hello = DecodeHello(*reply);
   if (!hello.ok()) {
     NoteRefusal(address + ": " + std::string(StdView(hello.status().message())));
@@ -215,8 +239,8 @@ void ClusterJoin::JudgeRefusals() {
   }
   if (refused_rounds_ < kRefusedRoundsMax) return;
   Fail(
-      absl::FailedPreconditionError("every node that the join list names refuses this one, whose "
-                                    "data folder belongs to cluster " +
+      absl::FailedPreconditionError("every node in --join refuses this node, whose "
+                                    "data directory belongs to cluster " +
                                     ToString(folder_.identity().cluster) + "; " + last_refusal_));
 }
 
@@ -275,7 +299,7 @@ absl::Status ClusterJoin::CheckIsOnlyProcess(const Hello& peer, const std::strin
     return absl::UnavailableError(name + " is still connected at " + address);
   }
   return absl::AlreadyExistsError(name + " already runs at " + address + ", so the one at " +
-                                  peer.self.peer_address + " has a copy of its data folder");
+                                  peer.self.peer_address + " has a copy of its data directory");
 }
 
 absl::StatusOr<Hello> ClusterJoin::OnExchange(const Hello& peer) {
@@ -319,15 +343,15 @@ absl::Status ClusterJoin::CheckPeer(const Hello& peer) const {
   if (founder != nullptr && founder->incarnation != peer.self.incarnation) {
     return absl::FailedPreconditionError(
         "node " + ToString(peer.self.node) +
-        " founded this cluster with another data folder: mount that disk or correct --data-dir. "
-        "If it is lost, add a node under a new node id");
+        " bootstrapped this cluster with a different data directory: mount that disk or correct "
+        "--data-dir. If it is lost, add a node under a new node id");
   }
   const Incarnation listed = listener_.ListedIncarnation(peer.self.node);
   if (!listed.is_none() && listed != peer.self.incarnation) {
-    return absl::FailedPreconditionError(
-        "the cluster knows node " + ToString(peer.self.node) +
-        " by another data folder: mount that disk, or correct --data-dir or --node-id. If it is "
-        "lost, add a node under a node id that was never used");
+    return absl::FailedPreconditionError("the cluster knows node " + ToString(peer.self.node) +
+                                         " by a different data directory: mount that disk, or "
+                                         "correct --data-dir or --node-id. If it is lost, add a "
+                                         "node under a node id that was never used");
   }
   return absl::OkStatus();
 }
@@ -336,7 +360,7 @@ absl::Status ClusterJoin::CheckPeer(const Hello& peer) const {
 void ClusterJoin::Learn(const Hello& peer, const std::string& called) {
   if (peer.self.node == hello_.self.node) {
     if (peer.self.incarnation != hello_.self.incarnation) {
-      NoteRefusal("another node at " + peer.self.peer_address + " uses our node id");
+      NoteRefusal("another node at " + peer.self.peer_address + " uses this node's id");
     }
     return;
   }
@@ -387,8 +411,8 @@ void ClusterJoin::Adopt(const Hello& peer) {
     // Its votes and its log are gone: as this member it could break promises (etcd#10254, #13509).
     Fail(absl::FailedPreconditionError(
         "node " + ToString(hello_.self.node) +
-        " is a founder of the cluster, but its data folder is empty: mount its disk or correct "
-        "--data-dir. If the disk is lost, add a node under a new node id"));
+        " is an initial node of the cluster, but its data directory is empty: mount its disk or "
+        "correct --data-dir. If the disk is lost, add a node under a new node id"));
     return;
   }
   Save(peer.cluster, peer.founders, peer.plan, peer.protocol_oldest);
@@ -408,10 +432,11 @@ bool ClusterJoin::AllListedAreEmpty(std::map<NodeId, NodeAddress>& founders) {
     const bool same_plan = peer.initial_nodes == hello_.initial_nodes && peer.plan == hello_.plan &&
                            peer.join == hello_.join;
     if (!same_plan && peer.self.node != hello_.self.node) {
-      NoteRefusal("node " + ToString(peer.self.node) +
-                  " would found the cluster with other settings: join, initial-nodes, shards, "
-                  "replicas, max-key-size, max-value-size and max-command-size must be the same "
-                  "on all founders");
+      NoteRefusal(
+          "node " + ToString(peer.self.node) +
+          " would bootstrap the cluster with different settings: join, initial-nodes, shards, "
+          "replicas, max-key-size, max-value-size and max-command-size must be the same "
+          "on all initial nodes");
       return false;
     }
   }
@@ -423,13 +448,14 @@ void ClusterJoin::MaybeForm() {
   std::map<NodeId, NodeAddress> founders;
   if (!AllListedAreEmpty(founders)) return;
   if (founders.size() != hello_.initial_nodes) {
-    NoteRefusal("the join list names " + std::to_string(founders.size()) +
-                " nodes, but initial-nodes is " + std::to_string(hello_.initial_nodes));
+    NoteRefusal("--join names " + std::to_string(founders.size()) +
+                " nodes, but --initial-nodes is " + std::to_string(hello_.initial_nodes));
     return;
   }
   if (founders.begin()->first != hello_.self.node) return;
   if (founders.size() == 1 && round_ <= kRoundsBeforeFoundingAlone) {
-    last_refusal_ = "listening for members of an earlier cluster, before it founds one alone";
+    last_refusal_ = "listening for members of an earlier cluster before bootstrapping a new one";
+    refused_at_ = clock_.Now();
     return;
   }
   std::vector<NodeAddress> members;
@@ -477,6 +503,7 @@ void ClusterJoin::NoteRefusal(std::string why) {
     logger_.Warning("join_refused", {{"why", why}});
   }
   last_refusal_ = std::move(why);
+  refused_at_ = clock_.Now();
 }
 
 void ClusterJoin::Fail(absl::Status status) {

@@ -81,6 +81,7 @@ class ClusterJoin {
     MonoTime asked_at;
   };
 
+  std::string DescribeMissingAnswers() const;
   void AskAround();
   void OnReply(const HelloRequest& request, const std::string& address,
                absl::StatusOr<std::string> reply);
@@ -118,6 +119,8 @@ class ClusterJoin {
     MonoTime asked_at;
   };
   std::map<std::string, HelloReply> answers_;
+  // Why the listed addresses have not answered, while this node has no cluster.
+  std::map<std::string, std::string> failures_;
   std::set<std::string> refusals_;  // who refused in this round
   // Rounds in a row in which all others that are listed refused, and nobody had taken this node.
   uint64_t refused_rounds_ = 0;
@@ -132,6 +135,7 @@ class ClusterJoin {
   // Addresses that peers named, to be asked in the next round.
   std::set<std::string> hearsay_;
   std::string last_refusal_;
+  MonoTime refused_at_;
   std::set<std::string> logged_refusals_;
   // A failed write of the version is repeated from this time on.
   MonoTime next_raise_ = MonoTime::min();

@@ -219,6 +219,7 @@ flotilla_library(server
     peer_relay.cc
     ports.cc
     redis_endpoint.cc
+    start_checks.cc
     codec/grpc_status.cc
     console/console_page.cc
     console/reporter.cc
@@ -245,10 +246,12 @@ flotilla_library(server
     http/login_tickets.cc
     http/metrics_page.cc
     http/status_board.cc
+    http/wait_log.cc
     logging/audit_log.cc
     logging/json_logger.cc
     logging/log_writer.cc
     logging/recent_events.cc
+    logging/repeated_events.cc
     logging/stage_log.cc
     net/bound_sockets.cc
     net/certificate.cc
@@ -256,6 +259,7 @@ flotilla_library(server
     net/client_socket.cc
     net/credentials.cc
     net/grpc_endpoint.cc
+    net/grpc_handshakes.cc
     net/listener.cc
     peer/grpc_peer_transport.cc
     peer/lasting_names.cc
@@ -294,6 +298,7 @@ flotilla_library(server
     peer_relay.h
     ports.h
     redis_endpoint.h
+    start_checks.h
     codec/grpc_status.h
     console/console_page.h
     console/reporter.h
@@ -316,11 +321,13 @@ flotilla_library(server
     http/login_tickets.h
     http/metrics_page.h
     http/status_board.h
+    http/wait_log.h
     logging/audit_log.h
     logging/json_logger.h
     logging/log_queue.h
     logging/log_writer.h
     logging/recent_events.h
+    logging/repeated_events.h
     logging/stage_log.h
     net/bound_sockets.h
     net/certificate.h
@@ -329,6 +336,7 @@ flotilla_library(server
     net/credentials.h
     net/descriptor.h
     net/grpc_endpoint.h
+    net/grpc_handshakes.h
     net/listener.h
     peer/grpc_peer_transport.h
     peer/lasting_names.h

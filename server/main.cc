@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 #include <iostream>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "server/process/failure.h"
 #include "server/process/signals.h"
 #include "server/process/version.h"
+#include "server/start_checks.h"
 
 namespace flotilla::server {
 namespace {
@@ -23,14 +25,16 @@ namespace {
 // How much longer than its own limit a stop may take before it is forced.
 constexpr Duration kStopGrace = std::chrono::seconds(5);
 
-int RefuseConfiguration(const absl::Status& why) {
-  const Failure failure{
-      .code = ExitCode::kUsage,
-      .what = "the settings are not valid",
-      .why = std::string(StdView(why.message())),
-      .remedy = "flotillad --help lists all settings, --print-config shows their origins"};
+int Refuse(const Failure& failure) {
   LogWriter(STDERR_FILENO).Write(Render(failure));
   return static_cast<int>(failure.code);
+}
+
+int RefuseConfiguration(const absl::Status& why) {
+  return Refuse({.code = ExitCode::kUsage,
+                 .what = "the settings are not valid",
+                 .why = std::string(StdView(why.message())),
+                 .remedy = "flotillad --help lists all settings"});
 }
 
 [[noreturn]] void End(JsonLogger& logger, const Failure& failure) {
@@ -40,23 +44,24 @@ int RefuseConfiguration(const absl::Status& why) {
 
 void WarnWhenOpen(const ServerOptions& options, Logger& logger) {
   for (const Address& address : ExposedAddresses(options)) {
-    logger.Warning("insecure", {{"listen", FormatValue(address)},
-                                {"why",
-                                 "open to the network, without encryption and access "
-                                 "control; whoever reaches it can read and change all"}});
+    logger.Warning("insecure",
+                   {{"listen", FormatValue(address)},
+                    {"why",
+                     "this port accepts unencrypted connections from the network; "
+                     "without users, anyone who reaches it can read and change all data"}});
   }
 }
 
 void WarnOfTests(const ServerOptions& options, Logger& logger) {
   if (options.lose_unsynced) {
     logger.Warning("unsynced_is_lost",
-                   {{"why", "test.lose-unsynced: the end of this process is a power cut"}});
+                   {{"why", "test.lose-unsynced: unsynced data is lost when this process ends"}});
   }
   for (const BreakageKind& kind : AllBreakages()) {
     if (!(options.breakage.*kind.is_on)) continue;
     logger.Warning("broken_on_purpose", {{"broken", kind.name},
                                          {"how", kind.meaning},
-                                         {"why", "test.break: THIS NODE BREAKS ITS PROMISES"}});
+                                         {"why", "test.break: THIS NODE VIOLATES ITS GUARANTEES"}});
   }
 }
 
@@ -65,18 +70,18 @@ Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
   const std::string reason(StdView(why.message()));
   if (absl::IsFailedPrecondition(why)) {
     return {.code = ExitCode::kDataFolder,
-            .what = "the cluster does not take this node with the data folder " + options.data_dir,
+            .what = "the cluster rejects this node with the data directory " + options.data_dir,
             .why = reason,
             .remedy =
                 "check --data-dir, --node-id and --join, and that the right disk is mounted; keep "
-                "the folder, and see docs/troubleshooting.md"};
+                "the data directory, and see docs/troubleshooting.md"};
   }
   return {.code = ExitCode::kFatal,
-          .what = "the node can no longer keep its promises and has stopped at once",
+          .what = "the node has stopped after a fatal error",
           .why = reason,
           .remedy =
-              "check the disk and the log above; nothing that was acknowledged is lost while a "
-              "majority of the nodes is well"};
+              "check the disk and the log above; no acknowledged write is lost as long as a "
+              "majority of the nodes is healthy"};
 }
 
 [[noreturn]] void Serve(const ServerOptions& options) {
@@ -127,6 +132,9 @@ int Main(const std::vector<std::string>& arguments, const std::vector<std::strin
   const absl::StatusOr<Configuration> configuration = Configure(*command_line, environment);
   if (!configuration.ok()) return RefuseConfiguration(configuration.status());
   if (command_line->action == CommandLine::Action::kCheckConfig) {
+    if (const std::optional<Failure> failure = CheckStart(configuration->options)) {
+      return Refuse(*failure);
+    }
     std::cout << "the settings are valid\n";
     return 0;
   }

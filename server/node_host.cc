@@ -1,7 +1,6 @@
 #include "server/node_host.h"
 
 #include <condition_variable>
-#include <filesystem>
 #include <future>
 #include <optional>
 #include <random>
@@ -50,6 +49,7 @@
 #include "server/redis_endpoint.h"
 #include "server/rest/json_reply.h"
 #include "server/rpc/grpc_loop.h"
+#include "server/start_checks.h"
 #include "server/system/last_backup.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 
@@ -171,23 +171,13 @@ class Host : public NodeHost {
 
  private:
   std::optional<Failure> Secure() {
-    const auto refuse = [](const char* what, const absl::Status& why, const char* remedy) {
-      return Failure{ExitCode::kUsage, what, std::string(StdView(why.message())), remedy};
-    };
-    // A new data folder must stay empty until the node has formatted it.
-    const std::filesystem::path audit_file(options_.audit_file);
-    const bool is_in_data_dir = audit_file.lexically_normal() ==
-                                (options_.data_dir / audit_file.filename()).lexically_normal();
-    if (!audit_file.empty() && !is_in_data_dir) {
+    if (AuditsOutsideDataDir(options_)) {
       const absl::Status writable = audit_.Probe();
-      if (!writable.ok())
-        return refuse("cannot keep the audit log", writable, "check --audit.file");
+      if (!writable.ok()) return CannotAudit(writable);
     }
     if (!UsesTls(options_)) return std::nullopt;
     const absl::Status loaded = certificates_.emplace(options_, logger_, metrics_).Start();
-    if (!loaded.ok())
-      return refuse("cannot use TLS", loaded,
-                    "flotilla cert ca and flotilla cert node make the files (docs/security.md)");
+    if (!loaded.ok()) return CannotUseTls(loaded);
     credentials_ = CredentialsFactory(*certificates_, options_, audit_);
     return std::nullopt;
   }
@@ -227,6 +217,7 @@ class Host : public NodeHost {
                      .value_or(false);
     board_.emplace(*node_, executor_, clock_, [this](bool ready) { OnReady(ready); });
     board_->Require([this] { return guard_.IsCertain(); });
+    board_->LogWaits(logger_, [this](NodeId peer) { return transport_->WhyUnreachable(peer); });
     return std::nullopt;
   }
 

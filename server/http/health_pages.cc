@@ -19,7 +19,8 @@ struct HealthCheck {
   std::string complaint;
 };
 
-HttpReply Page(const std::vector<HealthCheck>& checks, const HttpQuery& query) {
+HttpReply Page(const std::vector<HealthCheck>& checks, const HttpQuery& query,
+               const std::string& next_step = "") {
   HttpReply reply;
   std::string lines;
   for (const HealthCheck& check : checks) {
@@ -27,6 +28,7 @@ HttpReply Page(const std::vector<HealthCheck>& checks, const HttpQuery& query) {
     absl::StrAppend(&lines, check.ok ? "[+]" : "[-]", check.name,
                     check.ok ? " ok" : absl::StrCat(" failed: ", check.complaint), "\n");
   }
+  if (!next_step.empty()) absl::StrAppend(&lines, "try: ", next_step, "\n");
   const bool all_ok = reply.status == 200;
   const bool lists_checks = !query.verdict_only && (query.verbose || !all_ok);
   reply.body = absl::StrCat(lists_checks ? lines : "", all_ok ? "ok\n" : "not ready\n");
@@ -35,10 +37,10 @@ HttpReply Page(const std::vector<HealthCheck>& checks, const HttpQuery& query) {
 
 HealthCheck CheckExecutor(const StatusBoard& board, Duration patience) {
   const auto report = board.Latest();
-  if (report == nullptr) return {"executor", false, "the node is only starting"};
+  if (report == nullptr) return {"executor", false, "the node is still starting"};
   const Duration age = board.AgeOf(*report);
   const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(age).count();
-  return {"executor", age < patience, absl::StrCat("it has said nothing for ", millis, " ms")};
+  return {"executor", age < patience, absl::StrCat("it has been unresponsive for ", millis, " ms")};
 }
 
 }  // namespace
@@ -60,8 +62,10 @@ HttpReply ReadyPage(const StatusBoard& board, const HttpQuery& query) {
   for (const node::ReplicaStatus& replica : status.replicas) {
     if (replica.failed) checks.push_back({"replica", false, replica.failure});
   }
-  checks.push_back({"linearizable_read", report->ready, "no leader within reach"});
-  return Page(checks, query);
+  const bool is_joining = status.phase == node::NodePhase::kJoining;
+  checks.push_back({"linearizable_read", report->ready,
+                    is_joining ? "the node has not joined a cluster yet" : report->wait.why});
+  return Page(checks, query, report->wait.next_step);
 }
 
 }  // namespace flotilla::server

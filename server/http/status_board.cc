@@ -8,6 +8,11 @@ StatusBoard::StatusBoard(node::Node& node, Executor& executor, Clock& clock,
                          std::function<void(bool ready)> on_ready)
     : node_(node), executor_(executor), clock_(clock), on_ready_(std::move(on_ready)) {}
 
+void StatusBoard::LogWaits(Logger& logger, PeerFailures failures) {
+  wait_log_.emplace(logger);
+  peer_failures_ = std::move(failures);
+}
+
 void StatusBoard::Start() { Report(); }
 
 void StatusBoard::Stop() {
@@ -22,6 +27,12 @@ void StatusBoard::Report() {
   report->ready = !stopped_ && node_.Ready() && knows_cluster_();
   report->when = clock_.Now();
   const bool ready = report->ready;
+  if (stopped_) {
+    report->wait = {"the node is stopping", ""};
+  } else if (!ready) {
+    report->wait = ExplainWait(report->status, knows_cluster_(), peer_failures_);
+  }
+  if (wait_log_.has_value()) wait_log_->Update(report->wait, report->when);
   {
     MutexLock lock(mu_);
     latest_ = std::move(report);

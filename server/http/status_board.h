@@ -5,18 +5,21 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "absl/base/thread_annotations.h"
 #include "base/clock.h"
 #include "base/executor.h"
 #include "base/mutex.h"
 #include "node/node.h"
+#include "server/http/wait_log.h"
 
 namespace flotilla::server {
 
 struct StatusReport {
   node::NodeStatus status;
   bool ready = false;
+  Wait wait;  // empty while ready
   MonoTime when;
 };
 
@@ -31,6 +34,8 @@ class StatusBoard {
 
   // Adds a condition of readiness, which runs on the executor. Call it before Start.
   void Require(std::function<bool()> knows_cluster) { knows_cluster_ = std::move(knows_cluster); }
+  // Logs what the node waits for while it is not ready. Call it before Start.
+  void LogWaits(Logger& logger, PeerFailures failures);
   // Publishes a report now and every kInterval. Call it on the executor.
   void Start();
   // Marks the node as permanently not ready. Call it on the executor.
@@ -48,6 +53,8 @@ class StatusBoard {
   Clock& clock_;
   const std::function<void(bool ready)> on_ready_;
   std::function<bool()> knows_cluster_ = [] { return true; };
+  PeerFailures peer_failures_;
+  std::optional<WaitLog> wait_log_;
   bool ready_ = false;
   bool stopped_ = false;
   TimerId timer_ = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <optional>
 #include <utility>
 #include <variant>
 
@@ -62,7 +63,8 @@ void AppendValue(std::string* out, const decltype(LogField::value)& value) {
 }
 
 std::string LineOf(WallTime time, NodeId node, LogLevel level, std::string_view event,
-                   std::initializer_list<LogField> fields, bool (*is_shown)(const LogField&)) {
+                   std::initializer_list<LogField> fields, bool (*is_shown)(const LogField&),
+                   std::optional<uint64_t> left_out = std::nullopt) {
   std::string line;
   line.reserve(256);
   line += R"({"ts":")";
@@ -79,9 +81,12 @@ std::string LineOf(WallTime time, NodeId node, LogLevel level, std::string_view 
       line += R"json("(withheld)")json";
     }
   }
+  if (left_out.has_value()) line.append(R"(,"left_out":)").append(std::to_string(*left_out));
   line += "}\n";
   return line;
 }
+
+bool AnyField(const LogField&) { return true; }
 
 }  // namespace
 
@@ -96,17 +101,22 @@ JsonLogger::JsonLogger(Clock& clock, NodeId node, LogLevel least, int descriptor
 
 void JsonLogger::Write(LogLevel level, std::string_view event,
                        std::initializer_list<LogField> fields) {
+  std::optional<uint64_t> left_out;
+  if (RepeatedEvents::IsLimited(level, event)) {
+    left_out = repeated_.Admit(event, fields, clock_.Now());
+    if (!left_out.has_value()) return;
+  }
   const WallTime now = clock_.WallNow();
-  std::string line = JsonLine(now, node_, level, event, fields);
+  std::string line = LineOf(now, node_, level, event, fields, AnyField, left_out);
   recent_.Add(level, std::ranges::all_of(fields, MayBeShared)
                          ? line
-                         : LineOf(now, node_, level, event, fields, MayBeShared));
+                         : LineOf(now, node_, level, event, fields, MayBeShared, left_out));
   writer_.Write(std::move(line));
 }
 
 std::string JsonLine(WallTime time, NodeId node, LogLevel level, std::string_view event,
                      std::initializer_list<LogField> fields) {
-  return LineOf(time, node, level, event, fields, [](const LogField&) { return true; });
+  return LineOf(time, node, level, event, fields, AnyField);
 }
 
 }  // namespace flotilla::server

@@ -9,6 +9,7 @@
 #include "base/logger.h"
 #include "server/logging/log_writer.h"
 #include "server/logging/recent_events.h"
+#include "server/logging/repeated_events.h"
 
 namespace flotilla::server {
 
@@ -36,6 +37,7 @@ class JsonLogger : public Logger {
   Clock& clock_;
   const NodeId node_;
   const LogLevel least_;
+  RepeatedEvents repeated_;
   RecentEvents recent_;
   LogWriter writer_;
 };

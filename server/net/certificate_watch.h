@@ -24,6 +24,7 @@ class CertificateWatch {
   // Reads the files for the first time. Call it once, before Current.
   absl::Status Start();
   std::shared_ptr<const NodeCertificate> Current() const;
+  Logger& logger() const { return logger_; }
 
  private:
   struct ExpiryGauges {

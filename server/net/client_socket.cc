@@ -22,7 +22,9 @@ ClientSocket::Transfer TransferOf(ssize_t result) {
   return {.has_ended = result == 0 || (errno != EAGAIN && errno != EINTR)};
 }
 
-std::string PeerOf(int socket) {
+}  // namespace
+
+std::string PeerAddressOf(int socket) {
   sockaddr_storage storage{};
   auto* const address = reinterpret_cast<sockaddr*>(&storage);
   socklen_t size = sizeof(storage);
@@ -34,8 +36,6 @@ std::string PeerOf(int socket) {
   }
   return absl::StrCat(host.data(), ":", port.data());
 }
-
-}  // namespace
 
 FirstByte PeekFirstByte(int socket) {
   char first = 0;
@@ -58,7 +58,7 @@ void DetectDeadHost(int socket) {
 
 ClientSocket::ClientSocket(Descriptor socket, const CredentialsFactory& credentials, Hints hints)
     : socket_(std::move(socket)),
-      address_(PeerOf(fd())),
+      address_(PeerAddressOf(fd())),
       credentials_(credentials),
       knows_protocol_(!credentials.TakesTls()),
       hints_(hints) {}

@@ -36,7 +36,8 @@ class CredentialsFactory {
   bool DialsTls() const { return mode_ >= TlsMode::kPrefer; }
 
   std::shared_ptr<grpc::ChannelCredentials> ForDialer() const;
-  // Precondition of these three: TakesTls().
+  // Precondition of these four: TakesTls().
+  Logger& logger() const { return watch_->logger(); }
   std::shared_ptr<grpc::ServerCredentials> ForTlsListener(Audience audience) const;
   std::shared_ptr<const NodeCertificate> Certificate() const { return watch_->Current(); }
   void NoteRefusal(std::string_view address, std::string_view why) const {

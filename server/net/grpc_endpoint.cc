@@ -1,6 +1,9 @@
 #include "server/net/grpc_endpoint.h"
 
+#include <sys/socket.h>
+
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <utility>
@@ -11,6 +14,7 @@
 #include "grpcpp/server.h"
 #include "grpcpp/server_builder.h"
 #include "server/net/client_socket.h"
+#include "server/net/grpc_handshakes.h"
 #include "server/rpc/call_acceptor.h"
 #include "server/rpc/input_watch.h"
 
@@ -110,16 +114,18 @@ class GrpcEndpointImpl : public GrpcEndpoint {
     if (credentials.TakesPlainText(options.audience)) {
       plain_ = AddAcceptor(builder, grpc::InsecureServerCredentials());
     }
-    if (credentials.TakesTls())
+    if (credentials.TakesTls()) {
+      AmendGrpcHandshakes(credentials.logger());
       tls_ = AddAcceptor(builder, credentials.ForTlsListener(options.audience));
+    }
     server_ = builder.BuildAndStart();
     calls_.Start();
     watch_->Start();
-    if (plain_ != nullptr && tls_ != nullptr) {
+    if (tls_ != nullptr) {
       listener_->OpenToSpeakers(
-          [this](int fd) { Welcome(PeekFirstByte(fd) == FirstByte::kTls ? *tls_ : *plain_, fd); });
+          [this, &logger = credentials.logger()](int fd) { ChooseProtocol(fd, logger); });
     } else {
-      listener_->Open([this](int fd) { Welcome(tls_ != nullptr ? *tls_ : *plain_, fd); });
+      listener_->Open([this](int fd) { Welcome(*plain_, fd); });
     }
   }
   ~GrpcEndpointImpl() override { Shutdown(Duration(0)); }
@@ -133,6 +139,24 @@ class GrpcEndpointImpl : public GrpcEndpoint {
   }
 
  private:
+  void ChooseProtocol(int fd, Logger& logger) {
+    const FirstByte first = PeekFirstByte(fd);
+    if (first == FirstByte::kTls) {
+      NoteClientHello(fd);
+      return Welcome(*tls_, fd);
+    }
+    if (plain_ != nullptr) return Welcome(*plain_, fd);
+    const Descriptor refused(fd);
+    if (first != FirstByte::kPlainText) return;
+    logger.Warning("handshake_failed",
+                   {{"address", PeerAddressOf(fd)},
+                    {"why", "the client sent plain text to " + FormatValue(address_) +
+                                ", which requires TLS"}});
+    // Closing a socket with unread bytes would reset it.
+    std::array<char, 4096> unread{};
+    ::recv(fd, unread.data(), unread.size(), 0);
+  }
+
   void Welcome(Acceptor& acceptor, int fd) {
     watch_->Add(fd);
     Acceptor::NewConnectionParameters connection;

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/net/connect_error.h"
 #include "flotilla/internal/v1/peer.grpc.pb.h"
 #include "grpcpp/channel.h"
 #include "grpcpp/client_context.h"
@@ -93,6 +94,11 @@ PeerLink* GrpcPeerTransport::LinkTo(NodeId node, node::PeerChannel channel) cons
   return it == peers_.end() ? nullptr : it->second.links[static_cast<int>(channel)].get();
 }
 
+std::string GrpcPeerTransport::WhyUnreachable(NodeId node) const {
+  const PeerLink* const link = LinkTo(node, node::PeerChannel::kUrgent);
+  return link == nullptr ? "" : link->last_complaint();
+}
+
 bool GrpcPeerTransport::Send(NodeId to, node::PeerChannel channel, std::string bytes) {
   PeerLink* const link = LinkTo(to, channel);
   return link != nullptr && link->Send(std::move(bytes));
@@ -126,8 +132,10 @@ void GrpcPeerTransport::Exchange(const std::string& address, std::string hello,
     if (status.error_code() != grpc::StatusCode::FAILED_PRECONDITION) {
       environment_.names.ReportUnreachable(call->target);
     }
+    const bool is_late = status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
     call->done(
-        absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message()));
+        absl::Status(static_cast<absl::StatusCode>(status.error_code()),
+                     is_late ? "it does not answer" : ExplainConnectError(status.error_message())));
   });
   call->stub->AsyncExchange(&call->context, call->request, environment_.queue)
       ->Finish(&call->response, &call->status, answered);

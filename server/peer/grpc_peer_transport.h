@@ -36,6 +36,8 @@ class GrpcPeerTransport : public node::PeerTransport {
   void Close();
   // Waits until gRPC has released all streams. Call it after Close, off the executor.
   void WaitForStreams() { environment_.outstanding.WaitForNone(); }
+  // Empty if the peer is connected, or has not been dialled yet.
+  std::string WhyUnreachable(NodeId node) const;
 
   void SetPeer(NodeId node, const std::string& address) override;
   bool Send(NodeId to, node::PeerChannel channel, std::string bytes) override;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/net/connect_error.h"
 #include "base/status_macros.h"
 
 namespace flotilla::server {
@@ -97,7 +98,7 @@ void PeerLink::Watch() {
   const bool unanswered = question != 0 && question == std::exchange(question_, question);
   unanswered_turns_ = unanswered ? unanswered_turns_ + 1 : 0;
   if (silent_turns_ >= kSilentTurnsMax && unanswered_turns_ >= kLeastUnansweredTurns) {
-    return GiveUp("nothing is heard of it");
+    return GiveUp("it has stopped responding");
   }
   if (unanswered_turns_ >= kUnansweredTurnsMax) return GiveUp("the connection is dead");
   if (silent_turns_ > 0 || ++turns_since_question_ >= kTurnsBetweenQuestions) {
@@ -117,7 +118,7 @@ void PeerLink::OnUp(const PeerStream* stream, NodeId node) {
     environment_.logger.Warning("peer_is_another_node",
                                 {{"peer", peer_}, {"address", address_}, {"actual", node}});
     environment_.names.ReportUnreachable(target_);
-    return stream_->Close();
+    return GiveUp("node " + flotilla::ToString(node) + " answers at this address");
   }
   environment_.executor.Cancel(timer_);
   up_ = true;
@@ -149,7 +150,7 @@ void PeerLink::ReportLost() {
 
 // Once per reason, not once per attempt.
 void PeerLink::LogChange(const absl::Status& why) {
-  const std::string complaint = std::string(StdView(why.message()));
+  const std::string complaint = ExplainConnectError(StdView(why.message()));
   if (channel_ != node::PeerChannel::kUrgent || complaint == last_complaint_) return;
   last_complaint_ = complaint;
   environment_.logger.Warning(up_ ? "peer_connection_broke" : "peer_unreachable",

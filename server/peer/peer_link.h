@@ -37,6 +37,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   // Returns false if the message was dropped.
   bool Send(std::string message);
+  // Why the urgent connection is down; empty while it is up, and before the first failure.
+  const std::string& last_complaint() const { return last_complaint_; }
 
  private:
   void Dial();

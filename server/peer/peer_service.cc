@@ -16,7 +16,7 @@ namespace {
 
 namespace peer_wire = internal::v1;
 
-constexpr char kNotThere[] = "this node is only starting";
+constexpr char kNotThere[] = "this node is still starting";
 
 using ReceivedBytes = std::array<Counter*, node::kPeerChannelCount>;
 

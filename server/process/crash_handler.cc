@@ -62,10 +62,10 @@ LogLevel LevelOf(gpr_log_severity severity) {
 }
 
 // gRPC reports these as errors, although a load balancer causes one with each check of a port: by
-// a reset, or by a handshake without a certificate, under its own name or in SSL 3.
+// a reset, or by a handshake. The event handshake_failed reports the handshakes that matter.
 bool MayComeFromPortCheck(std::string_view message) {
-  constexpr std::array kSigns = {"Failed getpeername", "peer did not return a certificate",
-                                 "No match found for server name", "version too low"};
+  constexpr std::array kSigns = {"Failed getpeername", "Handshake failed with fatal error",
+                                 "No match found for server name"};
   return std::ranges::any_of(
       kSigns, [message](const char* sign) { return message.find(sign) != std::string_view::npos; });
 }

@@ -194,6 +194,7 @@ TEST_F(ClusterJoinTest, NothingIsFormedWhileOneListedNodeIsSilent) {
   Run();
   EXPECT_EQ(nodes_[1]->joined, 0);
   EXPECT_NE(nodes_[1]->join().Describe().find(AddressOf(3)), std::string::npos);
+  EXPECT_EQ(nodes_[1]->join().Describe().find(AddressOf(1)), std::string::npos);
   Start(3);
   Run();
   EXPECT_TRUE(OneClusterOf({1, 2, 3}));
@@ -466,7 +467,7 @@ TEST_F(ClusterJoinTest, ARecoveryBehindAPartitionStopsTheMajorityOnceThatHeals) 
   cut_.clear();
   Run(std::chrono::seconds(2));
   EXPECT_EQ(Stopped(), (std::set<uint64_t>{2, 3}));
-  EXPECT_NE(nodes_[2]->failure.message().find("keep this data folder"), std::string::npos);
+  EXPECT_NE(nodes_[2]->failure.message().find("keep this data directory"), std::string::npos);
 }
 
 TEST_F(ClusterJoinTest, LostNodesThatRestartStopWithoutHearingFromTheDirectory) {
@@ -500,7 +501,7 @@ TEST_F(ClusterJoinTest, ARecoveredCopyAtAnotherNodesAddressStopsNobody) {
   for (const uint64_t id : {1, 2}) Start(id);
   Run(std::chrono::seconds(20));
   EXPECT_TRUE(Stopped().empty());
-  EXPECT_NE(nodes_[2]->join().Describe().find("recovered data folder"), std::string::npos);
+  EXPECT_NE(nodes_[2]->join().Describe().find("recovered data directory"), std::string::npos);
 }
 
 TEST_F(ClusterJoinTest, ARecoveredCopyAtItsNodesFormerAddressStopsNobody) {

@@ -4,6 +4,7 @@
 
 #include <future>
 #include <string>
+#include <utility>
 
 #include "base/posix/posix_executor.h"
 #include "gmock/gmock.h"
@@ -85,10 +86,56 @@ TEST_F(PagesTest, EveryWeaknessIsNamed) {
   EXPECT_EQ(ReadyPage(board_, {.verbose = true, .verdict_only = true}).body, "not ready\n");
 }
 
+TEST_F(PagesTest, OnlyTheMissingVotersAreNamed) {
+  node_.ready = false;
+  node_.status.self.node = NodeId(1);
+  for (const uint64_t id : {1, 2, 3, 4}) {
+    node_.status.peers.push_back({.node = NodeId(id), .peer_address = "n" + std::to_string(id)});
+    if (id < 4) node_.status.replicas[0].raft.configuration.voters.push_back({.node = NodeId(id)});
+  }
+  node_.status.connected = {NodeId(2)};
+  NullLogger logger;
+  board_.LogWaits(logger, [](NodeId) { return "refused"; });
+  board_.Start();
+  EXPECT_THAT(ReadyPage(board_, {}).body,
+              HasSubstr("waiting for a quorum; cannot reach node 3 at n3 (refused)\ntry: start"));
+}
+
+TEST_F(PagesTest, UnconfirmedUsersAreNotBlamedOnALeader) {
+  node_.status.replicas[0].raft.leader.node = NodeId(1);
+  board_.Require([] { return false; });
+  board_.Start();
+  EXPECT_THAT(ReadyPage(board_, {}).body, HasSubstr("cannot read the current users"));
+}
+
+class CountingLogger : public NullLogger {
+ public:
+  bool Enabled(LogLevel) const override { return true; }
+  void Write(LogLevel, std::string_view, std::initializer_list<LogField>) override { ++lines; }
+
+  int lines = 0;
+};
+
+TEST(WaitLog, LogsOnlyAWaitThatLastsAndRepeatsItSlowly) {
+  CountingLogger logger;
+  WaitLog log(logger);
+  MonoTime now;
+  const auto lines_during = [&](const Wait& wait, int duration) {
+    for (int i = 0; i < duration; ++i) log.Update(wait, now += seconds(1));
+    return std::exchange(logger.lines, 0);
+  };
+  EXPECT_EQ(lines_during({"election", "wait"}, 2), 0);
+  EXPECT_EQ(lines_during({}, 100), 0);
+  EXPECT_EQ(lines_during({"node 2", "start it"}, 70), 3);
+  EXPECT_EQ(lines_during({"node 3", "start it"}, 1), 1);
+  EXPECT_EQ(lines_during({"node 2", "start it"}, 2), 0);
+}
+
 TEST_F(PagesTest, AHungExecutorIsFoundOutWithoutIt) {
   board_.Start();
   clock_.Advance(seconds(3));
-  EXPECT_THAT(ReadyPage(board_, {}).body, HasSubstr("[-]executor failed: it has said nothing for"));
+  EXPECT_THAT(ReadyPage(board_, {}).body,
+              HasSubstr("[-]executor failed: it has been unresponsive"));
   EXPECT_EQ(LivePage(board_, {}).status, 200);
   clock_.Advance(seconds(8));
   EXPECT_EQ(LivePage(board_, {}).status, 503);
@@ -165,6 +212,33 @@ TEST_F(JsonLoggerTest, StaysValidJsonWhateverBytesItIsGiven) {
   const nlohmann::json line = ReadLine();
   EXPECT_THAT(line["key"].get<std::string>(), HasSubstr("key"));
   EXPECT_TRUE(line["ratio"].is_null());
+}
+
+TEST_F(JsonLoggerTest, LimitsEachPeersRepeatedLinesAndCountsTheRest) {
+  JsonLogger logger(clock_, NodeId(1), LogLevel::kInfo, pipe_[1]);
+  const auto fail = [&](const std::string& address) {
+    logger.Warning("handshake_failed", {{"address", address}});
+  };
+  for (uint64_t i = 0; i < RepeatedEvents::kLinesPerPeriod; ++i) {
+    fail("noisy:" + std::to_string(i));
+    EXPECT_EQ(ReadLine()["left_out"], 0);
+  }
+  for (int i = 0; i < 500; ++i) fail("noisy:" + std::to_string(i));
+  fail("quiet:1");
+  EXPECT_EQ(ReadLine()["address"], "quiet:1");
+  clock_.Advance(RepeatedEvents::kPeriod);
+  fail("noisy:1");
+  EXPECT_EQ(ReadLine()["left_out"], 500);
+}
+
+TEST(RepeatedEvents, ManyHostsShareOneLimit) {
+  RepeatedEvents events;
+  size_t lines = 0;
+  for (int host = 0; host < 5000; ++host) {
+    const std::string address = std::to_string(host) + ":1";
+    lines += events.Admit("handshake_failed", {{"address", address}}, {}).has_value() ? 1 : 0;
+  }
+  EXPECT_EQ(lines, RepeatedEvents::kLimitsMax + RepeatedEvents::kLinesPerPeriod);
 }
 
 TEST_F(JsonLoggerTest, LeavesOutWhatIsBelowItsLevel) {
