@@ -11,6 +11,7 @@ set(public_headers
   include/flotilla/export.h
   include/flotilla/future.h
   include/flotilla/kv_client.h
+  include/flotilla/redis.h
   include/flotilla/scan.h
   include/flotilla/status.h
   include/flotilla/types.h

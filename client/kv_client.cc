@@ -88,5 +88,11 @@ StatusOr<DeleteRangeResult> KvClient::DeleteRange(const KeyRange& range,
   }
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the overrides keep their arguments
+Future<StatusOr<RedisResult>> KvClient::DoRedis(RedisCall /*call*/, RedisOptions /*options*/) {
+  return MakeReadyFuture(StatusOr<RedisResult>(
+      Status(StatusCode::kUnimplemented, "this client runs no Redis commands", "UNSUPPORTED")));
+}
+
 }  // namespace client_v1
 }  // namespace flotilla

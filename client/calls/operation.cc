@@ -42,12 +42,28 @@ size_t BytesOf(const BatchGet& get) {
   return bytes;
 }
 
+size_t BytesOf(const RedisCall& call) {
+  size_t bytes = 0;
+  for (const WatchedKey& watched : call.watched) bytes += kFrame + watched.key.size();
+  for (const std::vector<std::string>& words : call.commands) {
+    for (const std::string& word : words) bytes += kFrame + word.size();
+  }
+  return bytes;
+}
+
+// Every command has a key as its first argument.
+const std::string* FirstKey(const RedisCall& call) {
+  if (!call.watched.empty()) return &call.watched.front().key;
+  return call.commands.empty() || call.commands[0].size() < 2 ? nullptr : &call.commands[0][1];
+}
+
 }  // namespace
 
 bool IsWrite(const Operation& operation) {
   return std::visit(
       Overloaded{[](const Get&) { return false; }, [](const BatchGet&) { return false; },
                  [](const Scan&) { return false; }, [](const OpenSession&) { return false; },
+                 [](const Redis& redis) { return !redis.call.read_only; },
                  [](const auto&) { return true; }},
       operation);
 }
@@ -69,6 +85,7 @@ const std::string* RoutingKey(const Operation& operation) {
                                  const Key then = FirstKey(transaction.then);
                                  return then != nullptr ? then : FirstKey(transaction.otherwise);
                                },
+                               [](const Redis& redis) -> Key { return FirstKey(redis.call); },
                                [](const auto& single) -> Key { return &single.key; }},
                     operation);
 }
@@ -86,6 +103,7 @@ size_t PayloadBytes(const Operation& operation) {
           [](const Batch& batch) { return BytesOf(batch.mutations); },
           [](const Txn& txn) { return BytesOf(txn.transaction); },
           [](const OpenSession&) { return size_t{0}; },
+          [](const Redis& redis) { return BytesOf(redis.call); },
           [](const auto& write) { return write.key.size() + write.value.size(); }},
       operation);
 }

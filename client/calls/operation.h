@@ -14,6 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/clock.h"
 #include "base/ids.h"
+#include "flotilla/redis.h"
 #include "flotilla/status.h"
 #include "flotilla/types.h"
 #include "sharding/slot.h"
@@ -71,6 +72,9 @@ struct Batch {
 struct Txn {
   Transaction transaction;
 };
+struct Redis {
+  RedisCall call;
+};
 // An internal operation of the core: opens the session that makes a shard's writes exactly-once.
 struct OpenSession {
   ShardId shard;
@@ -97,11 +101,11 @@ struct ShardDeletion {
 };
 
 using Operation = std::variant<Get, BatchGet, Scan, Put, Delete, CompareAndSwap, Increment, Append,
-                               DeleteRange, Batch, Txn, OpenSession>;
+                               DeleteRange, Batch, Txn, OpenSession, Redis>;
 // A Get of an absent key gives a GetResult of version 0.
 using Result = std::variant<GetResult, BatchGetResult, ScanPage, PutResult, DeleteResult, CasResult,
                             IncrementResult, AppendResult, DeleteRangeResult, BatchResult,
-                            TxnResult, OpenSessionResult, ShardPage, ShardDeletion>;
+                            TxnResult, OpenSessionResult, ShardPage, ShardDeletion, RedisResult>;
 
 // Whether the operation changes user data, so that a retry needs a session.
 bool IsWrite(const Operation& operation);

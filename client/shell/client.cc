@@ -293,5 +293,15 @@ Future<StatusOr<TxnResult>> Client::DoTxn(Transaction transaction, WriteOptions 
                                    std::move(options.traceparent));
 }
 
+Future<StatusOr<RedisResult>> Client::DoRedis(RedisCall call, RedisOptions options) {
+  if (call.read_only && !call.watched.empty()) {
+    return Refused<RedisResult>(Status(StatusCode::kInvalidArgument,
+                                       "a read-only call cannot watch keys",
+                                       reason::kInvalidRequest));
+  }
+  return impl_->Execute<RedisResult>(client::Redis{std::move(call)}, options.timeout,
+                                     std::move(options.traceparent), options.level);
+}
+
 }  // namespace client_v1
 }  // namespace flotilla

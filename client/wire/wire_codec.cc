@@ -196,6 +196,24 @@ class OperationWriter {
   v1::RequestHeader* operator()(const OpenSession&) {
     return HeaderOf(*message_.mutable_open_session());
   }
+  v1::RequestHeader* operator()(const Redis& redis) {
+    const auto with_commands = [&](auto& request) {
+      for (const std::vector<std::string>& words : redis.call.commands) {
+        request.add_commands()->mutable_words()->Add(words.begin(), words.end());
+      }
+      return HeaderOf(request);
+    };
+    if (redis.call.read_only) {
+      message_.mutable_redis_read()->set_consistency(ConsistencyOf(level_));
+      return with_commands(*message_.mutable_redis_read());
+    }
+    for (const WatchedKey& key : redis.call.watched) {
+      auto& watched = *message_.mutable_redis_write()->add_watched();
+      watched.set_key(key.key);
+      watched.set_version(key.version);
+    }
+    return with_commands(*message_.mutable_redis_write());
+  }
 
   // Whether the operation needs fields of its own.
   bool needs_header = false;

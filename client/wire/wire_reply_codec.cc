@@ -81,6 +81,13 @@ std::vector<MutationResult> DecodeResults(Results& messages) {
   return results;
 }
 
+template <typename Response>
+RedisResult DecodeRedis(bool conditions_held, Response& response) {
+  RedisResult result{conditions_held, {}};
+  for (std::string& reply : *response.mutable_replies()) result.replies.push_back(std::move(reply));
+  return result;
+}
+
 Outcome DecodeOutcome(v1::Outcome outcome) {
   switch (outcome) {
     case v1::OUTCOME_NOT_APPLIED:
@@ -175,6 +182,11 @@ Reply DecodeReply(v1::PipelineResult& result) {
     case Case::kOpenSession:
       return {id, Result(OpenSessionResult{
                       std::move(*result.mutable_open_session()->mutable_session_token())})};
+    case Case::kRedisRead:
+      return {id, Result(DecodeRedis(true, *result.mutable_redis_read()))};
+    case Case::kRedisWrite:
+      return {id,
+              Result(DecodeRedis(result.redis_write().succeeded(), *result.mutable_redis_write()))};
     case Case::kCompareAndDelete:
     case Case::kExpire:
     case Case::kCloseSession:

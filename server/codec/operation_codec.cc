@@ -12,8 +12,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "base/status_macros.h"
 #include "flotilla/v1/kv.pb.h"
+#include "kv/commands/validator.h"
 #include "sharding/page_token.h"
 
 namespace flotilla::server {
@@ -407,9 +409,50 @@ absl::StatusOr<kv::KeepAlive> FromProto(v1::KeepSessionAliveRequest&, Decoding&)
 }
 void ToProto(Applied<kv::KeepAlive>, v1::PipelineResult* out) { out->mutable_keep_session_alive(); }
 
-// These two come by the Redis port only, and have no message.
-void ToProto(Served<kv::redis::ReadCall>, v1::PipelineResult*) {}
-void ToProto(Applied<kv::redis::Call>, v1::PipelineResult*) {}
+// --- Redis commands. ----------------------------------------------------------------------------
+
+// A call counts as one request towards a rate limit, so it is bounded like a batch.
+template <typename Request>
+absl::StatusOr<kv::redis::Call> DecodeRedisCall(Request& request, const kv::Limits& limits) {
+  kv::Validator check(limits);
+  check.Limit("a call, in commands,", request.commands_size(), limits.max_operations);
+  FLOTILLA_RETURN_IF_ERROR(check.Finish());
+  kv::redis::Call call{.is_transaction = true};
+  for (v1::RedisCommand& command : *request.mutable_commands()) {
+    kv::redis::Words& words = call.commands.emplace_back();
+    for (std::string& word : *command.mutable_words()) words.push_back(std::move(word));
+    if (!words.empty()) absl::AsciiStrToLower(&words.front());
+  }
+  return call;
+}
+
+absl::StatusOr<kv::redis::ReadCall> FromProto(v1::RedisReadRequest& request, Decoding& decoding) {
+  FLOTILLA_ASSIGN_OR_RETURN(kv::redis::Call call, DecodeRedisCall(request, decoding.limits));
+  return kv::redis::ReadCall{std::move(call)};
+}
+void ToProto(Served<kv::redis::ReadCall> read, v1::PipelineResult* out) {
+  v1::RedisReadResponse* const response = out->mutable_redis_read();
+  for (std::optional<kv::Row>& row : read.reply.result.rows) {
+    if (row.has_value()) response->add_replies(std::move(row->value));
+  }
+  EncodeState(read.reply, response->mutable_state());
+}
+
+absl::StatusOr<kv::redis::Call> FromProto(v1::RedisWriteRequest& request, Decoding& decoding) {
+  FLOTILLA_ASSIGN_OR_RETURN(kv::redis::Call call, DecodeRedisCall(request, decoding.limits));
+  for (v1::RedisWriteRequest::WatchedKey& watched : *request.mutable_watched()) {
+    call.watched.push_back({std::move(*watched.mutable_key()), watched.version()});
+  }
+  return call;
+}
+void ToProto(Applied<kv::redis::Call> write, v1::PipelineResult* out) {
+  v1::RedisWriteResponse* const response = out->mutable_redis_write();
+  response->set_succeeded(write.result.conditions_held);
+  response->set_replayed(write.result.replayed);
+  for (kv::CommandResult& one : write.result.nested) {
+    response->add_replies(std::move(one.value).value_or(""));
+  }
+}
 
 // --- What all operations share. -----------------------------------------------------------------
 
@@ -511,6 +554,10 @@ DecodedOperation DecodeOperation(v1::PipelineOperation& operation, const kv::Lim
       return DecodeRequest(operation.mutable_close_session(), limits);
     case Case::kKeepSessionAlive:
       return DecodeRequest(operation.mutable_keep_session_alive(), limits);
+    case Case::kRedisRead:
+      return DecodeRequest(operation.mutable_redis_read(), limits);
+    case Case::kRedisWrite:
+      return DecodeRequest(operation.mutable_redis_write(), limits);
     case Case::OPERATION_NOT_SET:
       break;
   }

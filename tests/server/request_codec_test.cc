@@ -101,6 +101,30 @@ TEST(RequestCodec, EveryRequestOfTheApiHasTheKindAndTheResponseOfItsName) {
   }
 }
 
+TEST(RequestCodec, ARedisCallIsAtomicAndBoundedLikeABatch) {
+  const auto call_of = [](int commands, const char* name) {
+    v1::PipelineOperation operation;
+    for (int i = 0; i < commands; ++i) {
+      v1::RedisCommand& command = *operation.mutable_redis_write()->add_commands();
+      command.add_words(name);
+      command.add_words("k");
+    }
+    return operation;
+  };
+  v1::PipelineOperation operation = call_of(256, "DEL");
+  const auto call = std::get<kv::redis::Call>(CommandOf(Decode(operation)).operation);
+  EXPECT_TRUE(call.is_transaction);
+  EXPECT_EQ(call.commands.back(), (kv::redis::Words{"del", "k"}));
+  operation = call_of(257, "DEL");
+  EXPECT_THAT(RefusalOf(Decode(operation)), HasSubstr("the limit is 256"));
+  operation = call_of(1, "FLUSHALL");
+  EXPECT_THAT(RefusalOf(Decode(operation)), HasSubstr("malformed"));
+
+  v1::PipelineOperation read;
+  *read.mutable_redis_read()->mutable_commands() = call_of(1, "DEL").redis_write().commands();
+  EXPECT_THAT(RefusalOf(Decode(read)), HasSubstr("a read that needs the log"));
+}
+
 TEST(RequestCodec, CarriesTheTtlOfEveryKindOfPut) {
   v1::PipelineOperation operation = PutOf("k", "v");
   operation.mutable_put()->set_ttl_ms(7);

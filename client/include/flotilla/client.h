@@ -80,6 +80,7 @@ class FLOTILLA_EXPORT Client final : public KvClient {
   Future<StatusOr<BatchResult>> DoBatch(std::vector<Mutation> mutations,
                                         WriteOptions options) override;
   Future<StatusOr<TxnResult>> DoTxn(Transaction transaction, WriteOptions options) override;
+  Future<StatusOr<RedisResult>> DoRedis(RedisCall call, RedisOptions options) override;
 
   std::unique_ptr<Impl> impl_;
 };

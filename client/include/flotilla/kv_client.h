@@ -17,6 +17,7 @@
 
 #include "flotilla/export.h"
 #include "flotilla/future.h"
+#include "flotilla/redis.h"
 #include "flotilla/scan.h"
 #include "flotilla/status.h"
 #include "flotilla/types.h"
@@ -164,6 +165,12 @@ class FLOTILLA_EXPORT KvClient {
     return DoTxn(std::move(transaction), std::move(options));
   }
 
+  // Runs Redis commands, such as those on hashes. UNIMPLEMENTED: the node runs an older release, or
+  // this client is not a Client.
+  Future<StatusOr<RedisResult>> RedisAsync(RedisCall call, RedisOptions options = {}) {
+    return DoRedis(std::move(call), std::move(options));
+  }
+
  private:
   // Users subclass KvClient, so a new call builds on these or has a default implementation.
   virtual Future<StatusOr<GetResult>> DoGet(std::string key, ReadOptions options) = 0;
@@ -186,6 +193,7 @@ class FLOTILLA_EXPORT KvClient {
   virtual Future<StatusOr<BatchResult>> DoBatch(std::vector<Mutation> mutations,
                                                 WriteOptions options) = 0;
   virtual Future<StatusOr<TxnResult>> DoTxn(Transaction transaction, WriteOptions options) = 0;
+  virtual Future<StatusOr<RedisResult>> DoRedis(RedisCall call, RedisOptions options);
 };
 
 }  // namespace client_v1

@@ -216,6 +216,7 @@ class Notes {
   }
 
   void operator()(const client::OpenSession&) {}
+  void operator()(const client::Redis&) {}
 
  private:
   template <typename Result>
