@@ -3,6 +3,8 @@ flotilla_library(backup
     archiver.cc
     catalog.cc
     files.cc
+    key_writer.cc
+    live_restore.cc
     log_cut.cc
     page_sender.cc
     point.cc
@@ -17,6 +19,9 @@ flotilla_library(backup
     catalog.h
     cluster.h
     files.h
+    hint.h
+    key_writer.h
+    live_restore.h
     log_cut.h
     page_sender.h
     point.h
@@ -27,4 +32,8 @@ flotilla_library(backup
     store.h
     timeline.h
   DEPS
-    flotilla::kv)
+    absl::any_invocable
+    absl::cord
+    flotilla::kv
+  PRIVATE_DEPS
+    absl::strings)

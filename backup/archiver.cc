@@ -64,7 +64,7 @@ absl::Status Archiver::LockAndAddPoint() {
     absl::StatusOr<std::unique_ptr<FileLock>> lock = AwaitLock(
         store_, kFilesLock, kLockPatience, [this](Duration time) { cluster_.Pause(time); });
     if (absl::IsFailedPrecondition(lock.status())) {
-      return absl::UnavailableError("backup prune keeps the folder locked");
+      return absl::UnavailableError("backup prune has locked the directory");
     }
     FLOTILLA_ASSIGN_OR_RETURN(files_lock_, std::move(lock));
   }
@@ -95,7 +95,7 @@ absl::Status Archiver::ReloadIfPruned() {
 absl::StatusOr<bool> Archiver::TryPoint() {
   FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Layout layout, cluster_.GetLayout());
   if (!next_.cluster.is_none() && next_.cluster != layout.id) {
-    return absl::FailedPreconditionError("the folder holds the backup of another cluster");
+    return absl::FailedPreconditionError("the directory holds a backup of another cluster");
   }
   next_.cluster = layout.id;
   progress_.shards = layout.shards.size();
@@ -129,7 +129,7 @@ absl::StatusOr<bool> Archiver::TryPoint() {
 // entries. The log goes on only behind an entry that the cluster and the backup have in common.
 absl::Status Archiver::CheckHistory(ShardId shard) {
   absl::Status forked = absl::FailedPreconditionError(
-      "shard " + ToString(shard) + " has another history than the backup; was its data put back?");
+      "shard " + ToString(shard) + " has another history than the backup, as after a rollback");
   if (catalog_.NewestBase(shard) == nullptr) return absl::OkStatus();
   FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(shard));
   // This holds for a shard that is not followed, too: a second split may have reused its id.

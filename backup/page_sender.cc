@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "backup/hint.h"
 #include "base/check.h"
 #include "base/status_macros.h"
 
@@ -47,9 +48,10 @@ absl::Status PageSender::CheckLimits(const kv::Limits& needed) {
     return Send(shard, {.step = RestorePage::Step::kCheck, .keys = {largest}});
   });
   if (!absl::IsFailedPrecondition(checked)) return checked;
-  return Annotate(checked, "the backup needs a cluster that was founded with --max-key-size " +
-                               std::to_string(needed.max_key_bytes) + " and --max-value-size " +
-                               std::to_string(needed.max_value_bytes));
+  const std::string flags = "--max-key-size " + std::to_string(needed.max_key_bytes) +
+                            " and --max-value-size " + std::to_string(needed.max_value_bytes);
+  return WithHint(Annotate(checked, "the backup needs a cluster with " + flags),
+                  "bootstrap a new cluster with these limits or higher ones");
 }
 
 absl::Status PageSender::Add(RestorePage::Key key) {
@@ -148,9 +150,14 @@ absl::Status PageSender::Send(const sharding::ShardDescriptor& shard, RestorePag
   FLOTILLA_ASSIGN_OR_RETURN(const kv::CommandResult result, cluster_.Restore(shard.shard, page));
   met_unfinished_ |= !result.replayed;
   if (result.code == kv::ResultCode::kOk) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      "shard " + ToString(shard.shard) + " cannot be restored into: " +
-      result.value.value_or("a key or value is beyond this cluster's limits"));
+  const std::string why = result.value.value_or("a key or value exceeds this cluster's limits");
+  return WithHint(
+      absl::FailedPreconditionError("cannot restore into shard " + ToString(shard.shard) + ": " +
+                                    why),
+      why.find("unfinished") != std::string::npos
+          ? "finish that restore with its --at and --prefix, or start with empty data directories"
+          : "restore into a new cluster that no client has used, or use --live to restore keys "
+            "into this one");
 }
 
 }  // namespace flotilla::backup

@@ -11,6 +11,7 @@
 
 #include "backup/catalog.h"
 #include "backup/files.h"
+#include "backup/hint.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
 
@@ -97,8 +98,9 @@ absl::Status RefuseOldWriter(Store& store) {
   if (!absl::IsFailedPrecondition(writer) || !store.Lock(kCreateLock).ok()) return absl::OkStatus();
   // A writer of this release may have ended between the two.
   if (store.Lock(kWriterLock).ok()) return absl::OkStatus();
-  return absl::UnavailableError(
-      "backup create of an older release is writing to the folder; restart it with this one");
+  return WithHint(
+      absl::UnavailableError("backup create of an older release is writing to the directory"),
+      "restart that command with this release of the CLI");
 }
 
 // Writing the file of the first point is the only step that changes what the backup holds. It comes
@@ -247,7 +249,8 @@ class Pruner {
     absl::StatusOr<std::unique_ptr<FileLock>> lock =
         AwaitLock(store_, kFilesLock, options_.patience, options_.wait);
     if (absl::IsFailedPrecondition(lock.status())) {
-      return absl::UnavailableError("backup create is still adding a point");
+      return WithHint(absl::UnavailableError("backup create is still adding a restore point"),
+                      "run it again later, or with a longer --timeout");
     }
     FLOTILLA_RETURN_IF_ERROR(RefuseOldWriter(store_));
     return lock;
@@ -269,13 +272,14 @@ absl::StatusOr<Pruned> Prune(FolderStore& store, const Workshop& workshop,
   absl::StatusOr<std::unique_ptr<FileLock>> lock = std::make_unique<FileLock>();
   if (!options.dry_run) lock = store.Lock(kPruneLock);
   if (absl::IsFailedPrecondition(lock.status())) {
-    return absl::UnavailableError("another backup prune is working on the folder");
+    return WithHint(absl::UnavailableError("another backup prune is working on the directory"),
+                    "wait until it has finished");
   }
   FLOTILLA_RETURN_IF_ERROR(lock.status());
   if (!options.dry_run) FLOTILLA_RETURN_IF_ERROR(RefuseOldWriter(store));
   FLOTILLA_ASSIGN_OR_RETURN(Catalog catalog, Catalog::Load(store));
   FLOTILLA_RETURN_IF_ERROR(catalog.damage());
-  if (catalog.points().empty()) return absl::NotFoundError("the folder holds no complete backup");
+  if (catalog.points().empty()) return absl::NotFoundError("the directory holds no restore point");
   // A run that was killed may have left a first point that a power cut would take back.
   if (!options.dry_run) FLOTILLA_RETURN_IF_ERROR(store.Sync(kPointsFolder));
   return Pruner(store, workshop, options, std::move(catalog)).Run();

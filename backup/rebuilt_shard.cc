@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "backup/files.h"
+#include "backup/hint.h"
 #include "base/check.h"
 #include "base/status_macros.h"
 
@@ -19,7 +20,9 @@ absl::StatusOr<std::unique_ptr<RebuiltShard>> RebuiltShard::Make(const Workshop&
     FLOTILLA_RETURN_IF_ERROR(Annotate(shard->Replay(leg), "shard " + ToString(of)));
   }
   if (shard->applied().restore.running) {
-    return absl::FailedPreconditionError("the cluster was in the middle of a restore at that time");
+    return WithHint(
+        absl::FailedPreconditionError("the cluster was in the middle of a restore at that time"),
+        "choose a later time with --at");
   }
   return shard;
 }
@@ -92,7 +95,7 @@ absl::StatusOr<Base> RebuiltShard::MakeCheckpoint(uint64_t bytes_max, const Wait
   if (engine_->Stats().bytes > bytes_max) from.emplace();
   while (from.has_value()) {
     std::optional<std::string> next = engine_->ReclaimSpace(*from);
-    if (next == from) return absl::ResourceExhaustedError("the scratch folder is full");
+    if (next == from) return absl::ResourceExhaustedError("the scratch directory is full");
     from = std::move(next);
   }
   FLOTILLA_ASSIGN_OR_RETURN(std::string note, engine_->Checkpoint(checkpoint_folder()));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "backup/files.h"
+#include "backup/hint.h"
 #include "backup/log_cut.h"
 #include "backup/page_sender.h"
 #include "base/coding.h"
@@ -60,6 +61,12 @@ absl::StatusOr<std::vector<Recipe>> RecipesUpTo(const Catalog& catalog, Store& s
   FLOTILLA_ASSIGN_OR_RETURN(std::vector<Recipe> recipes, catalog.RecipesFor(time));
   FLOTILLA_RETURN_IF_ERROR(CutLogs(store, interval, time, recipes));
   return recipes;
+}
+
+absl::Status CheckFilesOf(const std::vector<Recipe>& recipes, Store& store) {
+  FileCheck check(store);
+  for (const Recipe& recipe : recipes) check.Add(recipe);
+  return check.CheckAll();
 }
 
 using ShardVisitor = absl::FunctionRef<absl::Status(const RebuiltShard&)>;
@@ -186,11 +193,11 @@ absl::StatusOr<RestoreProgress> Restore(const Catalog& catalog, const Workshop& 
   PageSender sender(cluster, layout, IdOf(source, options));
   FLOTILLA_RETURN_IF_ERROR(sender.TellAll({.step = Step::kCheck}));
   if (!sender.met_unfinished()) {
-    return absl::FailedPreconditionError("this restore has been completed in this cluster before");
+    return WithHint(
+        absl::FailedPreconditionError("this restore has been completed in this cluster already"),
+        "nothing is left to do; --live restores keys that were deleted since");
   }
-  FileCheck check(workshop.store);
-  for (const Recipe& recipe : recipes) check.Add(recipe);
-  FLOTILLA_RETURN_IF_ERROR(check.CheckAll());
+  FLOTILLA_RETURN_IF_ERROR(CheckFilesOf(recipes, workshop.store));
   return Restorer(sender, workshop, options).Run(source, layout.id, recipes);
 }
 
@@ -210,6 +217,21 @@ absl::StatusOr<RestoreProgress> Verify(const Catalog& catalog, const Workshop& w
     return shard.ForEachKey(options.prefix, count);
   }));
   return progress;
+}
+
+absl::Status VisitKeys(const Catalog& catalog, const Workshop& workshop,
+                       const RestoreOptions& options, BackupKeyVisitor visit) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes,
+                            RecipesUpTo(catalog, workshop.store, options.time));
+  FLOTILLA_RETURN_IF_ERROR(CheckFilesOf(recipes, workshop.store));
+  RestoreProgress progress;
+  return ForEachShard(recipes, workshop, progress, [&](const RebuiltShard& shard) {
+    options.on_progress(progress);
+    return shard.ForEachKey(options.prefix, [&](std::string_view key, const kv::DataRow& row) {
+      CountKey(key, row, options, progress);
+      return HasExpired(row, options) ? absl::OkStatus() : visit(shard, key, row);
+    });
+  });
 }
 
 }  // namespace flotilla::backup

@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "backup/catalog.h"
 #include "backup/cluster.h"
 #include "backup/rebuilt_shard.h"
@@ -40,6 +42,13 @@ absl::StatusOr<RestoreProgress> Restore(const Catalog& catalog, const Workshop& 
 // Reads every file of every point, and rebuilds all shards as of `options.time`.
 absl::StatusOr<RestoreProgress> Verify(const Catalog& catalog, const Workshop& workshop,
                                        const RestoreOptions& options);
+
+using BackupKeyVisitor = absl::FunctionRef<absl::Status(
+    const RebuiltShard& shard, std::string_view key, const kv::DataRow& row)>;
+// Checks the files that `options.time` needs. Then it visits the keys with the prefix that existed
+// at that time, shard by shard, until the first error.
+absl::Status VisitKeys(const Catalog& catalog, const Workshop& workshop,
+                       const RestoreOptions& options, BackupKeyVisitor visit);
 
 }  // namespace flotilla::backup
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "backup/hint.h"
 #include "base/status_macros.h"
 #include "storage/durable_folder.h"
 
@@ -12,7 +13,11 @@ absl::StatusOr<std::unique_ptr<FileLock>> AwaitLock(Store& store, const char* na
   constexpr Duration kBetweenTries = std::chrono::milliseconds(10);
   for (Duration waited{0};; waited += kBetweenTries) {
     absl::StatusOr<std::unique_ptr<FileLock>> lock = store.Lock(name);
-    if (!absl::IsFailedPrecondition(lock.status()) || waited >= patience) return lock;
+    if (!absl::IsFailedPrecondition(lock.status())) return lock;
+    if (waited >= patience) {
+      return WithHint(lock.status(),
+                      "another backup command is using this directory; wait for it or stop it");
+    }
     wait(kBetweenTries);
   }
 }
@@ -22,7 +27,8 @@ absl::Status FolderStore::Create(const Waiter& wait) {
   FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> names, disk_.List(root_));
   std::erase(names, "lost+found");
   if (!names.empty() && std::ranges::count(names, kPointsFolder) == 0) {
-    return absl::FailedPreconditionError(root_ + " holds other files than a backup's");
+    return WithHint(absl::FailedPreconditionError(root_ + " holds other files and is not a backup"),
+                    "name a new or empty directory");
   }
   // This name marks the folder as a backup's, so a power cut must not leave the others without it.
   FLOTILLA_RETURN_IF_ERROR(disk_.CreateFolder(JoinPath(root_, kPointsFolder)));

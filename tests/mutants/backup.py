@@ -8,9 +8,11 @@ BROKEN = ("cannot be restored", "backup create fails", "backup prune fails")
 # The judge names the nearest explanation, and a key may have had the same contents twice.
 WRONG = ("lost write", "write from the future", "wrong contents")
 VERSION = ("version given out twice",)
+LIVE = ("live restore",)
 
 ARCHIVER = "backup/archiver.cc"
 CUT = "backup/log_cut.cc"
+KEY_WRITER = "backup/key_writer.cc"
 PRUNE = "backup/prune.cc"
 RESTORE = "backup/restore.cc"
 REVIVED = "node/recovery/revived_state.cc"
@@ -42,6 +44,12 @@ MUTANTS = [
     mutant("restore_takes_unswept_rows", "The rows that a split has left behind are restored.",
            "backup/rebuilt_shard.cc", "!applied().descriptor.arc.Contains(sharding::SlotOf(key))",
            "false", BROKEN + WRONG),
+    mutant("live_restore_overwrites", "A live restore replaces a key that a client has written.",
+           KEY_WRITER, "if (!options_.overwrite) call.watched", "if (false) call.watched", LIVE),
+    mutant("large_hash_overwrites", "A hash in parts replaces a key that appeared meanwhile.",
+           KEY_WRITER, '"renamenx"', '"rename"', LIVE),
+    mutant("large_hash_loses_parts", "A hash goes on after its temporary key was deleted.",
+           KEY_WRITER, "replies.empty() || replies.front() == kZeroReply", "replies.empty()", LIVE),
     mutant("recovery_reuses_versions", "A recovered shard gives out the lost writes' versions.",
            REVIVED, "state.revision = FirstRevision(state, plan, now);",
            "if (FirstRevision(state, plan, now) > 0) ++state.revision;", VERSION),

@@ -244,6 +244,7 @@ flotilla_library(simulation_backup
     backup/faulty_cluster.cc
     backup/folder_judge.cc
     backup/ledger_writers.cc
+    backup/live_restore_drill.cc
     backup/recovery_drill.cc
     backup/served_check.cc
     backup/sim_backup_cluster.cc
@@ -255,6 +256,7 @@ flotilla_library(simulation_backup
     backup/faulty_cluster.h
     backup/folder_judge.h
     backup/ledger_writers.h
+    backup/live_restore_drill.h
     backup/recovery_drill.h
     backup/served_check.h
     backup/sim_backup_cluster.h

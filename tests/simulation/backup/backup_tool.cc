@@ -251,4 +251,19 @@ absl::Status BackupTool::RestoreOnce(FaultyCluster& target, WallTime time) {
       .status();
 }
 
+absl::StatusOr<backup::LiveRestoreProgress> BackupTool::RestoreLive(
+    FaultyCluster& target, backup::KeyWriter& writer, const backup::LiveRestoreOptions& options) {
+  backup::FolderStore store(disk_, kBackupFolder);
+  FLOTILLA_RETURN_IF_ERROR(disk_.RemoveTree(kBackupScratch));
+  FLOTILLA_ASSIGN_OR_RETURN(const backup::Catalog catalog, backup::Catalog::Load(store));
+  const DiskCounts before = disk_.counts();
+  if (target.has_faults() && random_.Chance(1, 6)) ArmToolFault(disk_, random_);
+  absl::StatusOr<backup::LiveRestoreProgress> done =
+      backup::RestoreLive(catalog, {store, disk_, engines_, kBackupScratch}, writer, options);
+  target.record().Trace("tool: live restore: " + done.status().ToString());
+  if (!done.ok() && HasFailedSince(disk_, before)) done = absl::UnavailableError("a disk fault");
+  EndProcess(target.record());
+  return done;
+}
+
 }  // namespace flotilla::simulation

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "backup/archiver.h"
+#include "backup/live_restore.h"
 #include "backup/store.h"
 #include "tests/simulation/backup/faulty_cluster.h"
 #include "tests/simulation/backup/folder_judge.h"
@@ -37,6 +38,9 @@ class BackupTool {
   std::vector<FolderJudge::Choice> CheckFolder();
   // Repeats the restore until it has ended.
   void Restore(FaultyCluster& target, WallTime time);
+  // Runs one process of `backup restore --live`. kUnavailable stands for a fault of its disk too.
+  absl::StatusOr<backup::LiveRestoreProgress> RestoreLive(
+      FaultyCluster& target, backup::KeyWriter& writer, const backup::LiveRestoreOptions& options);
 
  private:
   // Adds more than one point as `--follow` does. Returns the result of the last attempt.

@@ -8,6 +8,7 @@
 #include "tests/simulation/backup/backup_tool.h"
 #include "tests/simulation/backup/faulty_cluster.h"
 #include "tests/simulation/backup/ledger_writers.h"
+#include "tests/simulation/backup/live_restore_drill.h"
 #include "tests/simulation/backup/recovery_drill.h"
 #include "tests/simulation/backup/served_check.h"
 
@@ -19,6 +20,10 @@ constexpr std::string_view kBackupMarks[] = {
     "backup.clock_jumped_far",
     "backup.damage_noticed",
     "backup.idle_point",
+    "backup.live_hash_in_parts",
+    "backup.live_key_expired",
+    "backup.live_key_skipped",
+    "backup.live_restore_resumed",
     "backup.prune_interrupted",
     "backup.pruned",
     "backup.restore_resumed",
@@ -73,6 +78,9 @@ class BackupWorld {
     for (uint64_t day = 1; day <= 2 && !choices.empty() && !result_.failed(); ++day) {
       if (day == 1 || random_.Chance(1, 4)) RestoreAndCheck(tool, random_.Pick(choices), day);
     }
+    if (!choices.empty() && !result_.failed() && random_.Chance(1, 2)) {
+      RestoreLive(tool, random_.Pick(choices));
+    }
     result_.seed = request_.seed;
     result_.ops = ledger_.CountWrites(false);
     result_.acked = ledger_.CountWrites(true);
@@ -114,6 +122,18 @@ class BackupWorld {
     if (nodes == 3 && !target.failed() && target.run().random.Chance(1, 4)) {
       CheckVersionsAfterRecovery(target, ledger_.keys().front());
     }
+    AddToResult(target);
+  }
+
+  void RestoreLive(BackupTool& tool, const FolderJudge::Choice& choice) {
+    const Duration fault_time = std::chrono::milliseconds(random_.Between(1'000, 3'000));
+    FaultyClusterOptions options = DrawCluster(3, fault_time);
+    options.wall_offset = kLiveRestoreDelay;
+    FaultyCluster target(random_.Next(), options, request_.trace,
+                         [](ShardId, const auto&, const auto&) {});
+    target.record().Trace("a cluster for the live restore starts");
+    target.Start();
+    RestoreLiveAndCheck(target, tool, ledger_, choice);
     AddToResult(target);
   }
 

@@ -24,36 +24,6 @@ std::vector<std::string> ItemsOf(const std::optional<kv::Row>& reply) {
   return items;
 }
 
-// Returns nullopt if there is no answer, or if the key is about to expire.
-std::optional<FoundKey> ReadServedKey(FaultyCluster& cluster, const std::string& key) {
-  const node::ReadReply got = cluster.Read(cluster.AnyNode(), {.operation = kv::Get{key}});
-  if (!got.error.ok() || got.result.wrong_shard) return std::nullopt;
-  if (got.result.rows.empty() || !got.result.rows.front().has_value()) return FoundKey();
-  const kv::Row& row = *got.result.rows.front();
-  FoundKey found{{}, row.version, row.created_version, row.expire_unix_ms};
-  const auto left = static_cast<int64_t>(row.expire_unix_ms) -
-                    static_cast<int64_t>(kv::UnixMillis(cluster.true_clock().WallNow()));
-  if (row.expire_unix_ms != 0 && left < kClockErrorMax.count()) return std::nullopt;
-
-  kv::redis::ReadCall call;
-  call.call.commands = {{"pttl", key}};
-  if (row.is_hash) call.call.commands.push_back({"hgetall", key});
-  const node::ReadReply more = cluster.Read(cluster.AnyNode(), {.operation = call});
-  if (!more.error.ok() || more.result.wrong_shard) return std::nullopt;
-  const int64_t ttl = ParseDecimal(ItemsOf(more.result.rows.at(0)).at(0).substr(1)).value_or(0);
-  const std::chrono::milliseconds error(ttl - left);
-  if (row.expire_unix_ms == 0 ? ttl != -1 : std::chrono::abs(error) > kClockErrorMax) {
-    cluster.record().Fail(absl::StrCat("wrong contents: ", key, " has ", ttl, " ms to live"));
-  }
-  if (!row.is_hash) {
-    found.contents.value = row.value;
-    return found;
-  }
-  const std::vector<std::string> items = ItemsOf(more.result.rows.at(1));
-  for (size_t i = 0; i + 1 < items.size(); i += 2) found.contents.fields[items[i]] = items[i + 1];
-  return found;
-}
-
 kv::CommandResult WriteUntilAnswered(FaultyCluster& cluster, const std::string& key,
                                      const kv::Command& command) {
   node::WriteReply reply;
@@ -83,6 +53,35 @@ void CheckRetry(FaultyCluster& cluster, WriteLedger& ledger, const std::string& 
 }
 
 }  // namespace
+
+std::optional<FoundKey> ReadServedKey(FaultyCluster& cluster, const std::string& key) {
+  const node::ReadReply got = cluster.Read(cluster.AnyNode(), {.operation = kv::Get{key}});
+  if (!got.error.ok() || got.result.wrong_shard) return std::nullopt;
+  if (got.result.rows.empty() || !got.result.rows.front().has_value()) return FoundKey();
+  const kv::Row& row = *got.result.rows.front();
+  FoundKey found{{}, row.version, row.created_version, row.expire_unix_ms};
+  const auto left = static_cast<int64_t>(row.expire_unix_ms) -
+                    static_cast<int64_t>(kv::UnixMillis(cluster.true_clock().WallNow()));
+  if (row.expire_unix_ms != 0 && left < kClockErrorMax.count()) return std::nullopt;
+
+  kv::redis::ReadCall call;
+  call.call.commands = {{"pttl", key}};
+  if (row.is_hash) call.call.commands.push_back({"hgetall", key});
+  const node::ReadReply more = cluster.Read(cluster.AnyNode(), {.operation = call});
+  if (!more.error.ok() || more.result.wrong_shard) return std::nullopt;
+  const int64_t ttl = ParseDecimal(ItemsOf(more.result.rows.at(0)).at(0).substr(1)).value_or(0);
+  const std::chrono::milliseconds error(ttl - left);
+  if (row.expire_unix_ms == 0 ? ttl != -1 : std::chrono::abs(error) > kClockErrorMax) {
+    cluster.record().Fail(absl::StrCat("wrong contents: ", key, " has ", ttl, " ms to live"));
+  }
+  if (!row.is_hash) {
+    found.contents.value = row.value;
+    return found;
+  }
+  const std::vector<std::string> items = ItemsOf(more.result.rows.at(1));
+  for (size_t i = 0; i + 1 < items.size(); i += 2) found.contents.fields[items[i]] = items[i + 1];
+  return found;
+}
 
 void CheckServedKeys(FaultyCluster& cluster, WriteLedger& ledger,
                      const std::function<CopyBounds(const std::string& key)>& bounds_of) {
