@@ -2,6 +2,7 @@
 flotilla_library(cli_commands
   SOURCES
     backup/backup_commands.cc
+    backup/backup_errors.cc
     backup/grpc_backup_cluster.cc
     backup/opened_backup.cc
     backup/scratch_folder.cc
@@ -20,6 +21,7 @@ flotilla_library(cli_commands
     commands/export_command.cc
     commands/health_command.cc
     commands/import_command.cc
+    commands/import_window.cc
     commands/node_command.cc
     commands/op_command.cc
     commands/plan_command.cc
@@ -27,6 +29,7 @@ flotilla_library(cli_commands
     commands/shard_command.cc
     commands/txn_command.cc
     commands/upgrade_command.cc
+    io/client_port.cc
     io/context.cc
     io/duration_text.cc
     io/exit_code.cc
@@ -51,6 +54,7 @@ flotilla_library(cli_commands
     records/text_reader.cc
   HEADERS
     backup/backup_commands.h
+    backup/backup_errors.h
     backup/grpc_backup_cluster.h
     backup/opened_backup.h
     backup/scratch_folder.h
@@ -71,6 +75,7 @@ flotilla_library(cli_commands
     commands/shard_command.h
     commands/transfer_commands.h
     commands/txn_command.h
+    io/client_port.h
     io/context.h
     io/duration_text.h
     io/entry_fields.h

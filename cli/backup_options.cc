@@ -8,17 +8,19 @@ namespace flotilla::cli {
 namespace {
 
 void AddScratch(CLI::App& command, BackupArguments& given) {
-  command.add_option("--scratch", given.scratch, "For work files; else TMPDIR or /var/tmp")
-      ->type_name("FOLDER");
+  command
+      .add_option("--scratch", given.scratch,
+                  "Directory for temporary files (default: TMPDIR or /var/tmp)")
+      ->type_name("DIR");
 }
 
 void AddBackupPrune(CommandTree& tree, CLI::App& backup,
                     const std::shared_ptr<BackupArguments>& given) {
   CLI::App* command =
-      tree.AddAdminCommand(backup, "prune", "Remove old points, and free their space");
-  command->add_option("folder", given->place, "The folder of a backup")
+      tree.AddAdminCommand(backup, "prune", "Remove old restore points and free their space");
+  command->add_option("directory", given->place, "The backup's directory")
       ->required()
-      ->type_name("FOLDER");
+      ->type_name("DIR");
   const auto malformed = [](const std::string& text) {
     return ParseValidity(text).has_value() ? "" : "\"" + text + "\" " + kMalformedValidity;
   };
@@ -26,15 +28,37 @@ void AddBackupPrune(CommandTree& tree, CLI::App& backup,
       ->add_option_function<std::string>(
           "--keep-within",
           [given](const std::string& text) { given->keep_within = ParseValidity(text); },
-          "Keep this much time before the newest point, as 7d")
+          "Keep this period before the newest restore point, such as 7d")
       ->check(CLI::Validator(malformed, ""))
       ->type_name("TIME");
-  AddNumber<uint64_t>(
-      *command, "--keep-last", [given](uint64_t count) { given->keep_last = count; },
-      "Keep this many points; with both, a point stays if either keeps it", {.min = 1});
-  command->add_flag("--dry-run", given->dry_run, "Only show what would be removed");
+  AddNumber<uint64_t>(*command, "--keep-last",
+                      [given](uint64_t count) { given->keep_last = count; },
+                      "Keep this many restore points, in addition to --keep-within", {.min = 1});
+  command->add_flag("--dry-run", given->dry_run, "Show what would be removed, and change nothing");
   AddScratch(*command, *given);
   tree.OnRun(command, RunBackupPrune, given);
+}
+
+void AddRestoreOptions(CLI::App& command, BackupArguments& given) {
+  CLI::Option* no_users = command.add_flag("--no-users", given.without_users,
+                                           "Do not restore users, roles and access control");
+  CLI::Option* live =
+      command.add_flag("--live", given.live, "Write the keys into a cluster that is in use")
+          ->excludes(no_users);
+  command.add_flag("--all", given.all, "Restore all keys instead of one prefix")
+      ->needs(live)
+      ->excludes("--prefix");
+  command
+      .add_option_function<std::string>(
+          "--to-prefix", [&given](const std::string& text) { given.new_prefix = text; },
+          "Replace --prefix with this prefix in the restored keys")
+      ->needs(live)
+      ->type_name("PREFIX");
+  command
+      .add_flag("--overwrite", given.overwrite, "Replace existing keys instead of skipping them")
+      ->needs(live);
+  command.add_flag("--dry-run", given.dry_run, "Count what would be restored, and write nothing")
+      ->needs(live);
 }
 
 }  // namespace
@@ -44,22 +68,26 @@ void AddBackup(CommandTree& tree, const char* group) {
   backup->require_subcommand(1);
   const auto given = std::make_shared<BackupArguments>();
 
-  CLI::App* command = tree.AddAdminCommand(*backup, "create", "Back up, or add to a backup");
-  command->add_option("folder", given->place, "A folder, or - for a tar archive on standard output")
+  CLI::App* command =
+      tree.AddAdminCommand(*backup, "create", "Create a backup, or add a restore point to one");
+  command
+      ->add_option("directory", given->place,
+                   "A directory, or - to write a tar archive to standard output")
       ->required()
-      ->type_name("FOLDER");
-  AddSize(*command, "--rate", given->bytes_per_second, "Bytes a second; 50MB, and 0 is no limit");
+      ->type_name("DIR");
+  AddSize(*command, "--rate", given->bytes_per_second,
+          "Bytes to copy per second; 0 is unlimited (default: 50MB)");
   CLI::Option* follow =
-      command->add_flag("--follow", given->follow, "Go on adding the log until interrupted");
+      command->add_flag("--follow", given->follow, "Keep adding restore points until interrupted");
   AddDuration(
       *command, "--interval", [given](std::chrono::milliseconds time) { given->interval = time; },
-      "Between two points; 5s")
+      "Time between restore points (default: 5s)")
       ->needs(follow);
   tree.OnRun(command, RunBackupCreate, given);
 
   const auto add_reading = [&](const char* name, const char* description, auto run) {
     CLI::App* added = tree.AddAdminCommand(*backup, name, description);
-    added->add_option("backup", given->place, "A folder, a tar archive, or - for standard input")
+    added->add_option("backup", given->place, "A directory, a tar archive, or - for standard input")
         ->required()
         ->type_name("BACKUP");
     AddScratch(*added, *given);
@@ -69,16 +97,18 @@ void AddBackup(CommandTree& tree, const char* group) {
     added
         ->add_option_function<std::string>(
             "--at", [given](const std::string& text) { given->at = text; },
-            "As 2027-01-31T14:05:00Z; else the newest point")
+            "A time such as 2027-01-31T14:05:00Z (default: the newest restore point)")
         ->type_name("TIME");
-    added->add_option("--prefix", given->prefix, "Only keys that begin with this")
+    added->add_option("--prefix", given->prefix, "Only the keys that begin with this prefix")
         ->type_name("PREFIX");
     return added;
   };
-  add_reading("list", "The times that a backup can restore", RunBackupList);
-  add_reading("verify", "Check every file, and rebuild all shards", RunBackupVerify);
-  add_reading("restore", "Fill an empty cluster from a backup", RunBackupRestore)
-      ->add_flag("--no-users", given->without_users, "Leave out users, roles and access control");
+  add_reading("list", "List the periods that a backup can restore", RunBackupList);
+  add_reading("verify", "Check that a backup is intact and can be restored", RunBackupVerify);
+  AddRestoreOptions(
+      *add_reading("restore", "Restore into an empty cluster, or with --live into one in use",
+                   RunBackupRestore),
+      *given);
   AddBackupPrune(tree, *backup, given);
 }
 

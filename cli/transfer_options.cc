@@ -42,60 +42,69 @@ std::optional<char> ParseDelimiter(const std::string& text) {
 
 void AddTableOptions(CLI::App& command, InputOptions& input) {
   const auto malformed = [](const std::string& text) {
-    return std::string(ParseDelimiter(text).has_value() ? "" : "it is one character, or tab");
+    return std::string(ParseDelimiter(text).has_value() ? ""
+                                                        : "must be one character, or the word tab");
   };
   command
       .add_option_function<std::string>(
           "--delimiter",
           [&input](const std::string& text) { input.delimiter = ParseDelimiter(text); },
-          "What separates the fields")
+          "The character that separates fields")
       ->check(CLI::Validator(malformed, ""))
       ->type_name("CHAR");
-  AddChoice(command, input.header, {"--header", "The first row is a heading"},
+  AddChoice(command, input.header, {"--header", "The first row holds the column names"},
             {"--no-header", "Every row is a record"});
   AddChoice(command, input.trim, {"--trim", "Remove spaces around fields"},
             {"--no-trim", "Keep spaces around fields"});
   command.add_flag_callback(
-      "--no-quotes", [&input] { input.quotes = false; }, "Store quotes as they are");
+      "--no-quotes", [&input] { input.quotes = false; }, "Treat quotes as ordinary characters");
 }
 
 }  // namespace
 
 void AddImportOptions(CLI::App& command, ImportArguments& arguments) {
   InputOptions& input = arguments.input;
-  command.add_option("file", arguments.file, "Without it or -, standard input")->type_name("FILE");
+  command.add_option("file", arguments.file, "The file to read (default: standard input)")
+      ->type_name("FILE");
   command.add_flag("--dry-run", arguments.dry_run,
-                   "Check all, show the first records, store nothing");
+                   "Check the input and show its first records; store nothing");
   AddFormat(command, input.format,
             {{"csv", RecordFormat::kCsv},
              {"tsv", RecordFormat::kTsv},
              {"json", RecordFormat::kJson},
              {"jsonl", RecordFormat::kJson},
              {"tab", RecordFormat::kTab}},
-            "csv, tsv, json, or export's tab; else by the content");
-  command.add_option("--encoding", input.encoding, "Such as windows-1252, or binary; else Unicode")
+            "csv, tsv, json or tab (default: detected from the content)");
+  command
+      .add_option("--encoding", input.encoding, "Such as windows-1252 or binary (default: Unicode)")
       ->type_name("NAME");
-  command.add_option("--key-column", input.key_column, "Its name, or its number from 1")
+  command
+      .add_option("--key-column", input.key_column,
+                  "The column of keys, by name or by number from 1")
       ->type_name("COLUMN");
-  command.add_option("--value-column", input.value_column, "Its name, or its number from 1")
+  command
+      .add_option("--value-column", input.value_column,
+                  "The column of values, by name or by number from 1")
       ->type_name("COLUMN");
   AddTableOptions(command, input);
-  AddNumber(command, "--skip-lines", input.skip_lines, "Leave out so many lines above the table");
-  AddNumber(command, "--skip", input.skip, "Leave out so many records at the beginning");
-  AddChoice(command, arguments.whole, {"--whole", "Accept only an export with the right count"},
-            {"--partial", "Accept a part of an export"});
-  AddNumber(command, "--in-flight", arguments.in_flight, "Records under way at the same time")
+  AddNumber(command, "--skip-lines", input.skip_lines, "Skip this many lines before the table");
+  AddNumber(command, "--skip", input.skip, "Skip this many records, to resume an import");
+  AddChoice(command, arguments.whole, {"--whole", "Refuse input that is not a complete export"},
+            {"--partial", "Accept an incomplete export"});
+  AddNumber(command, "--in-flight", arguments.in_flight, "The number of concurrent writes")
       ->check(CLI::Range(1, 100000).description(""))
       ->default_str(std::to_string(arguments.in_flight));
 }
 
 void AddExportOptions(CLI::App& command, ExportArguments& arguments) {
-  command.add_option("file", arguments.file, "Without it or -, standard output")->type_name("FILE");
+  command.add_option("file", arguments.file, "The file to write (default: standard output)")
+      ->type_name("FILE");
   AddFormat(command, arguments.format, {{"json", RecordFormat::kJson}, {"tab", RecordFormat::kTab}},
-            "json (the default) or tab");
+            "json (the default), or tab, which omits TTLs and hashes");
   AddChoice(command, arguments.count,
-            {"--count", "End with a count for import; the default for json"},
-            {"--no-count", "Write only keys and values; the default for tab"});
+            {"--count", "Add a record count that import checks (default for json)"},
+            {"--no-count", "Omit the record count (default for tab)"});
+  command.add_flag("--no-hashes", arguments.without_hashes, "Leave out Redis hashes");
   AddRange(command, arguments.range);
   AddPrefix(command, "--prefix", arguments.range);
   AddStale(command, arguments.stale);

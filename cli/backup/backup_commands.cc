@@ -6,14 +6,19 @@
 #include <thread>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "backup/archiver.h"
+#include "backup/hint.h"
+#include "backup/live_restore.h"
 #include "backup/prune.h"
 #include "backup/restore.h"
 #include "base/status_macros.h"
+#include "cli/backup/backup_errors.h"
 #include "cli/backup/grpc_backup_cluster.h"
 #include "cli/backup/opened_backup.h"
 #include "cli/backup/tar_stream.h"
+#include "cli/io/client_port.h"
 #include "cli/io/progress.h"
 #include "flotilla/access.h"
 
@@ -40,13 +45,14 @@ std::string Megabytes(uint64_t bytes) {
   return std::to_string(bytes / 1'000'000) + '.' + std::to_string(bytes / 100'000 % 10) + " MB";
 }
 
-ExitCode Report(Context& context, std::string_view what, const absl::Status& why,
-                std::string_view what_next) {
-  const Status status(static_cast<StatusCode>(why.raw_code()), std::string(StdView(why.message())));
-  if (ExitCodeOf(status) == kExitDenied) {
-    what_next = "log in as an administrator, and check your rights on the folders";
-  }
-  return ReportError(context.environment().err, what, status, what_next);
+// Tells a person at a terminal that the command has succeeded. Programs get only the result row.
+void Confirm(Context& context, const std::string& sentence) {
+  if (!context.environment().out_is_terminal || context.options.output.has_value()) return;
+  context.environment().out << sentence << "\n";
+}
+
+std::string CountOfKeys(uint64_t count) {
+  return std::to_string(count) + (count == 1 ? " key" : " keys");
 }
 
 // A status line that is redrawn ten times a second at most.
@@ -102,8 +108,9 @@ absl::Status AddPoints(Context& context, const BackupArguments& arguments, backu
       const bool differs = time < began - backup::kClockTolerance ||
                            time > WallNow(environment) + backup::kClockTolerance;
       if (differs && !has_warned) {
-        environment.err << "note:  the nodes' clocks show " << TextOf(time) << ", and this one "
-                        << TextOf(WallNow(environment)) << "; --at goes by the nodes'\n";
+        environment.err << "note:  the nodes' clocks show " << TextOf(time)
+                        << ", and this machine's clock shows " << TextOf(WallNow(environment))
+                        << "; --at uses the nodes' time\n";
       }
       has_warned = differs;
       Printer(out, context.options.output, environment.out_is_terminal && !arguments.follow)
@@ -115,7 +122,8 @@ absl::Status AddPoints(Context& context, const BackupArguments& arguments, backu
       out.flush();
     } else if (arguments.follow && !catalog.points().empty() &&
                (absl::IsUnavailable(added.status()) || absl::IsAborted(added.status()))) {
-      environment.err << "note:  no new point, trying again: " << added.status().message() << "\n";
+      environment.err << "note:  no restore point was added; trying again: "
+                      << added.status().message() << "\n";
     } else {
       return added.status();
     }
@@ -137,15 +145,16 @@ absl::Status Create(Context& context, const BackupArguments& arguments) {
 absl::StatusOr<WallTime> ChooseTime(const backup::Catalog& catalog,
                                     const std::optional<std::string>& at) {
   if (!at.has_value()) {
-    FLOTILLA_RETURN_IF_ERROR(Annotate(catalog.damage(), "only --at reaches the points before"));
+    FLOTILLA_RETURN_IF_ERROR(Annotate(catalog.damage(), "cannot read the newest restore point"));
     return catalog.newest().time;
   }
   std::string text = *at;
   if (text.size() > 10 && text[10] == ' ') text[10] = 'T';
   absl::Time time;
   if (!absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) {
-    return absl::InvalidArgumentError(
-        Quoted(*at) + " is no time with a zone, such as 2027-01-31T14:05:00Z or ...:00+01:00");
+    return backup::WithHint(
+        absl::InvalidArgumentError(Quoted(*at) + " is not a date and time with a time zone"),
+        "write it as 2027-01-31T14:05:00Z or 2027-01-31T15:05:00+01:00");
   }
   return WallTime(Duration(absl::ToUnixNanos(time)));
 }
@@ -154,8 +163,8 @@ absl::StatusOr<WallTime> ChooseTime(const backup::Catalog& catalog,
 absl::Status RestoreUsers(Context& context, GrpcBackupCluster& cluster, const std::string& policy) {
   FLOTILLA_ASSIGN_OR_RETURN(const GrpcBackupCluster::Users users, cluster.RestoreUsers(policy));
   context.environment().err << (users.taken ? "note:  users and roles are restored\n"
-                                            : "note:  the cluster keeps the users that it has, and "
-                                              "those of the backup are left out\n");
+                                            : "note:  the cluster already has users, so those of "
+                                              "the backup are not restored\n");
   if (!users.needs_enabling) return absl::OkStatus();
   const StatusOr<Access> access = Access::Connect(context.options.endpoints, context.ForAnyNode());
   if (!access.ok()) return ToAbsl(access.status());
@@ -166,9 +175,11 @@ absl::Status RestoreUsers(Context& context, GrpcBackupCluster& cluster, const st
     enabled = access->Enable();
   }
   if (enabled.code() != StatusCode::kFailedPrecondition) return ToAbsl(enabled);
-  return absl::UnauthenticatedError(
-      "access control was on in the backup; repeat this as one of the administrators, or with "
-      "--no-users to leave the keys open to everyone");
+  return backup::WithHint(
+      absl::UnauthenticatedError("access control was on when the backup was taken, and only an "
+                                 "administrator can turn it on in this cluster"),
+      "run it again with --user NAME of an administrator, or with --no-users to leave the keys "
+      "open to everyone");
 }
 
 // A point's own time can be restored whatever the clocks have done.
@@ -181,49 +192,161 @@ std::string NearestPoints(const backup::Catalog& catalog, WallTime time) {
   };
   for (const backup::Point& point : catalog.points()) consider(point);
   consider(catalog.newest());
-  return (before.has_value() ? "; the point before it is " + TextOf(*before) : "") +
-         (after.has_value() ? "; the point after it is " + TextOf(*after) : "");
+  return (before.has_value() ? "; the restore point before it is " + TextOf(*before) : "") +
+         (after.has_value() ? "; the restore point after it is " + TextOf(*after) : "");
 }
 
-using Work =
-    std::function<absl::StatusOr<backup::RestoreProgress>(OpenedBackup&, backup::RestoreOptions&)>;
-
-absl::Status WorkOnBackup(Context& context, const BackupArguments& arguments, const Work& work) {
-  Environment& environment = context.environment();
-  FLOTILLA_ASSIGN_OR_RETURN(const auto opened,
-                            OpenedBackup::Open(arguments.place, environment.in, arguments.scratch));
+// Opens the backup, and runs `work` on it with the time to restore.
+absl::Status WorkOnBackup(Context& context, const BackupArguments& arguments,
+                          absl::FunctionRef<absl::Status(OpenedBackup&, WallTime)> work) {
+  FLOTILLA_ASSIGN_OR_RETURN(
+      const auto opened,
+      OpenedBackup::Open(arguments.place, context.environment().in, arguments.scratch));
   FLOTILLA_ASSIGN_OR_RETURN(const WallTime time, ChooseTime(opened->catalog(), arguments.at));
-  Ticker ticker(environment);
+  absl::Status done = work(*opened, time);
+  if (!absl::IsOutOfRange(done)) return done;
+  return absl::OutOfRangeError(std::string(done.message()) +
+                               NearestPoints(opened->catalog(), time));
+}
+
+// The options of a verification or of a restore into an empty cluster.
+backup::RestoreOptions RestoreOptionsOf(Context& context, const BackupArguments& arguments,
+                                        WallTime time, Ticker& ticker) {
   backup::RestoreOptions options{.time = time, .prefix = arguments.prefix};
-  options.now = [&environment] { return WallNow(environment); };
+  options.now = [&context] { return WallNow(context.environment()); };
   options.on_progress = [&ticker](const backup::RestoreProgress& progress) {
-    ticker.Show(progress, [&] {
-      return std::to_string(progress.keys) + " keys, " + Megabytes(progress.bytes);
-    });
+    ticker.Show(progress,
+                [&] { return CountOfKeys(progress.keys) + ", " + Megabytes(progress.bytes); });
   };
-  const absl::StatusOr<backup::RestoreProgress> done = work(*opened, options);
-  ticker.Clear();
-  if (absl::IsOutOfRange(done.status())) {
-    return absl::OutOfRangeError(std::string(done.status().message()) +
-                                 NearestPoints(opened->catalog(), time));
-  }
-  FLOTILLA_RETURN_IF_ERROR(done.status());
+  return options;
+}
+
+void PrintRestored(Context& context, WallTime time, const backup::RestoreProgress& done) {
   context.MakePrinter().Print(
-      {{"time", TextOf(time)}, {"keys", done->keys, Field::Use::kValue}, {"bytes", done->bytes}});
+      {{"time", TextOf(time)}, {"keys", done.keys, Field::Use::kValue}, {"bytes", done.bytes}});
+}
+
+absl::Status Verify(Context& context, const BackupArguments& arguments, OpenedBackup& opened,
+                    WallTime time) {
+  Ticker ticker(context.environment());
+  FLOTILLA_ASSIGN_OR_RETURN(const backup::RestoreProgress done,
+                            backup::Verify(opened.catalog(), opened.workshop(),
+                                           RestoreOptionsOf(context, arguments, time, ticker)));
+  ticker.Clear();
+  PrintRestored(context, time, done);
+  const bool is_intact = opened.catalog().damage().ok();
+  Confirm(context, (is_intact ? "The backup is intact, and can restore "
+                              : "Later restore points are damaged, but this time can restore ") +
+                       CountOfKeys(done.keys) + ".");
   return absl::OkStatus();
+}
+
+absl::Status RestoreCluster(Context& context, const BackupArguments& arguments,
+                            OpenedBackup& opened, WallTime time) {
+  FLOTILLA_ASSIGN_OR_RETURN(const auto cluster, Connect(context));
+  Ticker ticker(context.environment());
+  backup::RestoreOptions options = RestoreOptionsOf(context, arguments, time, ticker);
+  options.on_begin = [&] {
+    context.environment().err
+        << "note:  the cluster serves no keys until the restore has finished; "
+        << "if it stops, run it again with --at " << TextOf(time) << std::endl;
+  };
+  if (!arguments.without_users) {
+    options.on_users = [&](const std::string& policy) {
+      return RestoreUsers(context, *cluster, policy);
+    };
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(
+      const backup::RestoreProgress done,
+      backup::Restore(opened.catalog(), opened.workshop(), *cluster, options));
+  ticker.Clear();
+  PrintRestored(context, time, done);
+  Confirm(context, "Restored " + CountOfKeys(done.keys) + ". The cluster is serving.");
+  return absl::OkStatus();
+}
+
+std::string CountsOf(const backup::LiveRestoreProgress& progress) {
+  return std::to_string(progress.restored) + " restored, " + std::to_string(progress.skipped) +
+         " skipped, " + std::to_string(progress.expired) + " expired";
+}
+
+void PrintLiveRestore(Context& context, const BackupArguments& arguments, WallTime time,
+                      const backup::LiveRestoreProgress& done) {
+  context.MakePrinter().Print({{"time", TextOf(time)},
+                               {"restored", done.restored, Field::Use::kValue},
+                               {"overwritten", done.overwritten},
+                               {"skipped", done.skipped},
+                               {"expired", done.expired}});
+  Confirm(context,
+          (arguments.dry_run ? "Would restore " : "Restored ") + CountOfKeys(done.restored) + "." +
+              (done.skipped > 0 ? " Skipped keys already exist; --overwrite replaces them." : ""));
+  std::ostream& err = context.environment().err;
+  if (done.restored + done.skipped + done.expired == 0) {
+    err << "note:  the backup has no such keys at this time; to undo a delete, choose a time "
+           "before it with --at\n";
+  }
+  if (arguments.dry_run) err << "note:  this was a dry run; nothing was written\n";
+}
+
+ExitCode RunLiveRestore(Context& context, const BackupArguments& arguments) {
+  Environment& environment = context.environment();
+  // An empty prefix may come from an unset shell variable.
+  if (arguments.prefix.empty() && !arguments.all) {
+    return ReportUsageError(environment.err, "--live needs to know which keys to restore",
+                            "add --prefix PREFIX, or --all for every key");
+  }
+  if (arguments.new_prefix == "") {
+    return ReportUsageError(environment.err, "--to-prefix is empty",
+                            "name a prefix, or omit the option to restore the keys in place");
+  }
+  KvClient* const client = context.Connect();
+  if (client == nullptr) return kExitUsage;
+  // The default is long enough for a failover or two.
+  ClientKeyWriter keys(*client, context.TimeoutOr(std::chrono::seconds(60)), arguments.overwrite);
+  std::string how_far;
+  const absl::Status why = WorkOnBackup(context, arguments, [&](auto& opened, WallTime time) {
+    Ticker ticker(environment);
+    backup::LiveRestoreProgress last;
+    const backup::LiveRestoreOptions options{
+        .time = time,
+        .prefix = arguments.prefix,
+        .new_prefix = arguments.new_prefix.value_or(arguments.prefix),
+        .dry_run = arguments.dry_run,
+        .now = [&environment] { return WallNow(environment); },
+        .on_progress =
+            [&](const backup::LiveRestoreProgress& progress) {
+              last = progress;
+              ticker.Show(progress, [&] {
+                return progress.is_checking ? "checking key lengths" : CountsOf(progress);
+              });
+            }};
+    const auto done =
+        backup::RestoreLive(opened.catalog(), opened.workshop(), keys.writer(), options);
+    ticker.Clear();
+    if (done.ok()) PrintLiveRestore(context, arguments, time, *done);
+    if (last.restored > 0 && !arguments.dry_run) {
+      how_far = "more:  " + CountsOf(last) +
+                " so far; to restore the rest, run it again with --at " + TextOf(time) + "\n";
+    }
+    return done.status();
+  });
+  if (why.ok()) return kExitOk;
+  const ExitCode code = ReportBackupError(context, BackupCommand::kLiveRestore, why);
+  environment.err << how_far;
+  return code;
 }
 
 absl::StatusOr<backup::Pruned> PruneFolder(Context& context, const BackupArguments& arguments) {
   struct stat folder {};
   const bool exists = ::stat(arguments.place.c_str(), &folder) == 0;
   if (arguments.place == "-" || (exists && !S_ISDIR(folder.st_mode))) {
-    return absl::InvalidArgumentError("only a folder can be pruned, and " + arguments.place +
-                                      " is none");
+    return backup::WithHint(absl::InvalidArgumentError("only a directory can be pruned"),
+                            "name the backup's directory, or unpack the archive first");
   }
   if (exists && !arguments.dry_run && ::geteuid() == 0 && folder.st_uid != 0) {
-    return absl::InvalidArgumentError(
-        "the folder's owner could not read what root writes; run this as user " +
-        std::to_string(folder.st_uid));
+    return backup::WithHint(
+        absl::InvalidArgumentError("the backup's owner could not read the files that root writes"),
+        "run it as the user with id " + std::to_string(folder.st_uid));
   }
   FLOTILLA_ASSIGN_OR_RETURN(
       const auto opened,
@@ -241,14 +364,6 @@ absl::StatusOr<backup::Pruned> PruneFolder(Context& context, const BackupArgumen
                         .wait = SleepFor});
 }
 
-const char* AdviceOnReading(const absl::Status& why, const char* otherwise) {
-  if (absl::IsOutOfRange(why)) return "flotilla backup list shows the times that it has";
-  if (absl::IsDataLoss(why)) return "fetch the backup again, or choose an earlier time with --at";
-  if (absl::IsNotFound(why)) return "name the folder or archive of flotilla backup create";
-  if (absl::IsInvalidArgument(why)) return "flotilla backup --help; docs/backup.md";
-  return otherwise;
-}
-
 }  // namespace
 
 ExitCode RunBackupCreate(Context& context, const BackupArguments& arguments) {
@@ -256,25 +371,18 @@ ExitCode RunBackupCreate(Context& context, const BackupArguments& arguments) {
   const uint64_t rate = arguments.bytes_per_second.value_or(0);
   if (rate != 0 && rate < kLeastRate) {
     return ReportUsageError(environment.err, "--rate is below 100kB",
-                            "--rate 20MB, or 0 for no limit");
+                            "use a rate such as --rate 20MB, or 0 for no limit");
   }
   if (arguments.place == "-" && (arguments.follow || environment.out_is_terminal)) {
     return ReportUsageError(
         environment.err,
-        arguments.follow ? "--follow needs a folder" : "standard output is a terminal",
-        "name a folder, or send one backup into a pipe or file");
+        arguments.follow ? "--follow needs a directory" : "standard output is a terminal",
+        "name a directory, or redirect a single backup into a pipe or file");
   }
   const absl::Status created = Create(context, arguments);
-  if (created.ok()) return kExitOk;
-  if (absl::IsDataLoss(created)) {
-    return Report(context, "backup create", created,
-                  "put the file back from a copy of the backup, or name a new folder");
-  }
-  return Report(
-      context, "backup create", created,
-      absl::IsFailedPrecondition(created)
-          ? "name a new folder"
-          : "check the folder and the cluster, and run it again; earlier points are unharmed");
+  if (!created.ok()) return ReportBackupError(context, BackupCommand::kCreate, created);
+  if (!arguments.follow) Confirm(context, "The backup in " + arguments.place + " is complete.");
+  return kExitOk;
 }
 
 ExitCode RunBackupList(Context& context, const BackupArguments& arguments) {
@@ -287,62 +395,42 @@ ExitCode RunBackupList(Context& context, const BackupArguments& arguments) {
     }
   }
   const absl::Status& why = opened.ok() ? (*opened)->catalog().damage() : opened.status();
-  return why.ok() ? kExitOk
-                  : Report(context, "backup list", why, AdviceOnReading(why, "try again"));
+  return why.ok() ? kExitOk : ReportBackupError(context, BackupCommand::kList, why);
 }
 
 ExitCode RunBackupVerify(Context& context, const BackupArguments& arguments) {
-  const absl::Status why = WorkOnBackup(context, arguments, [](auto& opened, auto& options) {
-    return backup::Verify(opened.catalog(), opened.workshop(), options);
+  const absl::Status why = WorkOnBackup(context, arguments, [&](auto& opened, WallTime time) {
+    return Verify(context, arguments, opened, time);
   });
-  if (why.ok()) return kExitOk;
-  return Report(context, "backup verify", why,
-                AdviceOnReading(why, "--scratch names a folder with room for a shard"));
+  return why.ok() ? kExitOk : ReportBackupError(context, BackupCommand::kVerify, why);
 }
 
 ExitCode RunBackupRestore(Context& context, const BackupArguments& arguments) {
-  const absl::Status why = WorkOnBackup(
-      context, arguments,
-      [&](auto& opened, auto& options) -> absl::StatusOr<backup::RestoreProgress> {
-        FLOTILLA_ASSIGN_OR_RETURN(const auto cluster, Connect(context));
-        options.on_begin = [&] {
-          context.environment().err << "note:  if this is interrupted, repeat it with --at "
-                                    << TextOf(options.time) << std::endl;
-        };
-        if (!arguments.without_users) {
-          options.on_users = [&](const std::string& policy) {
-            return RestoreUsers(context, *cluster, policy);
-          };
-        }
-        return backup::Restore(opened.catalog(), opened.workshop(), *cluster, options);
-      });
-  if (why.ok()) return kExitOk;
-  return Report(
-      context, "backup restore", why,
-      AdviceOnReading(why, absl::IsFailedPrecondition(why)
-                               ? "start a new cluster, and keep clients away until the restore runs"
-                               : "repeat it with the same --at; shards serve once it has ended"));
+  if (arguments.live) return RunLiveRestore(context, arguments);
+  const absl::Status why = WorkOnBackup(context, arguments, [&](auto& opened, WallTime time) {
+    return RestoreCluster(context, arguments, opened, time);
+  });
+  return why.ok() ? kExitOk : ReportBackupError(context, BackupCommand::kRestore, why);
 }
 
 ExitCode RunBackupPrune(Context& context, const BackupArguments& arguments) {
   if (!arguments.keep_last.has_value() && !arguments.keep_within.has_value()) {
     return ReportUsageError(context.environment().err, "backup prune needs to know what to keep",
-                            "--keep-within 7d, --keep-last 10, or both");
+                            "add --keep-within 7d, --keep-last 10, or both");
   }
   const absl::StatusOr<backup::Pruned> pruned = PruneFolder(context, arguments);
-  if (!pruned.ok()) {
-    const absl::Status& why = pruned.status();
-    return Report(context, "backup prune", why,
-                  absl::IsDataLoss(why)
-                      ? "put the file back from a copy of the backup, or begin a new folder"
-                      : AdviceOnReading(why, "run it again; the points to keep are unharmed"));
+  if (!pruned.ok()) return ReportBackupError(context, BackupCommand::kPrune, pruned.status());
+  if (arguments.dry_run) {
+    context.environment().err << "note:  this was a dry run; nothing was removed\n";
   }
-  if (arguments.dry_run) context.environment().err << "note:  a dry run; nothing has changed\n";
   context.MakePrinter().Print({{"from", TextOf(pruned->first_time), Field::Use::kValue},
                                {"kept_points", pruned->kept_points},
                                {"removed_points", pruned->removed_points},
                                {"removed_bytes", pruned->removed_bytes},
                                {"written_bytes", pruned->written_bytes}});
+  if (!arguments.dry_run) {
+    Confirm(context, "The backup is pruned, and begins at " + TextOf(pruned->first_time) + ".");
+  }
   return kExitOk;
 }
 

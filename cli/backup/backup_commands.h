@@ -23,6 +23,11 @@ struct BackupArguments {
   std::string scratch;
   bool without_users = false;
 
+  bool live = false;  // restore keys into a cluster that is in use
+  bool all = false;
+  std::optional<std::string> new_prefix;
+  bool overwrite = false;
+
   std::optional<uint64_t> keep_last;
   std::optional<std::chrono::milliseconds> keep_within;
   bool dry_run = false;

@@ -8,9 +8,11 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "backup/hint.h"
 #include "base/net/connect_error.h"
 #include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
+#include "cli/io/client_port.h"
 #include "client/shell/node_contact.h"
 #include "flotilla/tool/v1/backup.grpc.pb.h"
 #include "sharding/arc_cover.h"
@@ -39,6 +41,15 @@ bool AnotherNodeMayServe(const absl::Status& status) {
          absl::IsAborted(status) || absl::IsResourceExhausted(status) || absl::IsNotFound(status) ||
          absl::IsCancelled(status) || absl::IsUnknown(status) || absl::IsUnimplemented(status) ||
          absl::IsDataLoss(status);
+}
+
+// Keeps the reason and the hint.
+absl::Status AsUnavailable(const absl::Status& status) {
+  absl::Status unavailable = absl::UnavailableError(status.message());
+  status.ForEachPayload([&](absl::string_view name, const absl::Cord& payload) {
+    unavailable.SetPayload(name, payload);
+  });
+  return unavailable;
 }
 
 class OverGrpc final : public GrpcBackupCluster {
@@ -174,7 +185,9 @@ class OverGrpc final : public GrpcBackupCluster {
   absl::StatusOr<Layout> Adopt(const wire::GetLayoutResponse& response) {
     Layout layout{.id = ClusterId(response.cluster_id())};
     if (!cluster_.is_none() && layout.id != cluster_) {
-      return absl::FailedPreconditionError("another cluster answers at these addresses now");
+      return backup::WithHint(
+          absl::FailedPreconditionError("another cluster answers at these addresses now"),
+          "check --endpoints; a restored or recovered cluster needs a new backup directory");
     }
     cluster_ = layout.id;
     for (const auto& [node, address] : response.client_addresses()) {
@@ -240,7 +253,7 @@ class OverGrpc final : public GrpcBackupCluster {
         if (status.ok() || !AnotherNodeMayServe(status)) return status;
         // A refusal says more than the absence of a node or a replica.
         if (telling.ok() || !(IsDoubted(address) || absl::IsNotFound(status))) telling = status;
-        if (Now() >= deadline) return absl::UnavailableError(telling.message());
+        if (Now() >= deadline) return AsUnavailable(telling);
       }
       // A backup that is running outlasts a renewal of certificates.
       if (cluster_.is_none() && IsHandshakeError(StdView(telling.message()))) {
@@ -294,8 +307,9 @@ class OverGrpc final : public GrpcBackupCluster {
     // A node that passes the calls on may have lost its peer, which another still reaches.
     if (failure.reason() == reason::kUnreachable) contact.channel.reset();
     if (failure.code() == StatusCode::kUnimplemented) {
-      return absl::UnimplementedError(address.endpoint +
-                                      " runs a release without backups; upgrade it");
+      return backup::WithHint(
+          absl::UnimplementedError(address.endpoint + " runs a release without backups"),
+          "upgrade that node (docs/upgrades.md)");
     }
     return ToAbsl(failure);
   }
@@ -316,10 +330,6 @@ class OverGrpc final : public GrpcBackupCluster {
 
 std::unique_ptr<GrpcBackupCluster> GrpcBackupCluster::Of(client::AnyNode seeds) {
   return std::make_unique<OverGrpc>(std::move(seeds));
-}
-
-absl::Status ToAbsl(const Status& status) {
-  return absl::Status(static_cast<absl::StatusCode>(status.code()), status.message());
 }
 
 }  // namespace flotilla::cli

@@ -26,8 +26,6 @@ class GrpcBackupCluster : public backup::Cluster {
   virtual void RecordBackup(WallTime restore_point) = 0;
 };
 
-absl::Status ToAbsl(const Status& status);
-
 }  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_BACKUP_GRPC_BACKUP_CLUSTER_H_

@@ -4,10 +4,23 @@
 #include <filesystem>
 #include <fstream>
 
+#include "backup/hint.h"
 #include "base/status_macros.h"
 #include "cli/backup/tar_stream.h"
 
 namespace flotilla::cli {
+
+namespace {
+
+absl::Status NoBackupIn(const std::string& directory) {
+  absl::Status missing = absl::NotFoundError(directory + " holds no backup");
+  std::error_code unknown;
+  if (!std::filesystem::exists(JoinPath(directory, "IDENTITY"), unknown)) return missing;
+  return backup::WithHint(missing,
+                          "this is a node's data directory; flotilla backup create makes a backup");
+}
+
+}  // namespace
 
 OpenedBackup::OpenedBackup()
     : engines_({.open_tables_max = 256, .block_cache_bytes = 16 << 20, .reserved_disk_bytes = 0},
@@ -20,11 +33,12 @@ absl::StatusOr<std::unique_ptr<OpenedBackup>> OpenedBackup::Open(const std::stri
   FLOTILLA_ASSIGN_OR_RETURN(opened->scratch_, ScratchFolder::Make(scratch));
   FLOTILLA_RETURN_IF_ERROR(opened->OpenStore(source, in));
   absl::StatusOr<backup::Catalog> catalog = backup::Catalog::Load(*opened->store_);
-  if (absl::IsNotFound(catalog.status())) return absl::NotFoundError(source + " holds no backup");
+  if (absl::IsNotFound(catalog.status())) return NoBackupIn(source);
   FLOTILLA_ASSIGN_OR_RETURN(opened->catalog_, std::move(catalog));
   if (!opened->catalog_.points().empty()) return opened;
   FLOTILLA_RETURN_IF_ERROR(opened->catalog_.damage());
-  return absl::NotFoundError(source + " holds no complete backup");
+  return backup::WithHint(absl::NotFoundError(source + " holds no complete backup"),
+                          "check the path, and that flotilla backup create has finished");
 }
 
 absl::Status OpenedBackup::OpenStore(const std::string& source, std::istream& in) {
@@ -34,9 +48,9 @@ absl::Status OpenedBackup::OpenStore(const std::string& source, std::istream& in
     return absl::OkStatus();
   }
   FLOTILLA_RETURN_IF_ERROR(store_.emplace(disk_, JoinPath(scratch_->path(), "unpacked")).Create());
-  if (source == "-") return Unpack(in, *store_);
+  if (source == "-") return Unpack(in, source, *store_);
   std::ifstream file(source, std::ios::binary);
-  return file.is_open() ? Unpack(file, *store_) : DiskError(errno, "open " + source);
+  return file.is_open() ? Unpack(file, source, *store_) : DiskError(errno, "open " + source);
 }
 
 }  // namespace flotilla::cli

@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "backup/hint.h"
 #include "base/disk.h"
 
 namespace flotilla::cli {
@@ -41,8 +42,10 @@ absl::StatusOr<std::unique_ptr<ScratchFolder>> ScratchFolder::Make(const std::st
   const std::string where = !parent.empty() ? parent : usual != nullptr ? usual : "/var/tmp";
   std::string path = JoinPath(where, "flotilla-backup.XXXXXX");
   if (::mkdtemp(path.data()) == nullptr) {
-    return absl::InvalidArgumentError("no scratch folder can be made in " + where + ": " +
-                                      std::generic_category().message(errno));
+    const std::string why = std::generic_category().message(errno);
+    return backup::WithHint(
+        absl::InvalidArgumentError("cannot create a scratch directory in " + where + ": " + why),
+        "name a writable directory with --scratch or TMPDIR");
   }
   return std::unique_ptr<ScratchFolder>(new ScratchFolder(std::move(path)));
 }

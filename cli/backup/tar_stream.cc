@@ -5,12 +5,56 @@
 #include <cstdint>
 #include <filesystem>
 
+#include "backup/hint.h"
 #include "base/status_macros.h"
 #include "cli/io/tar_writer.h"
 
 namespace flotilla::cli {
 
 namespace {
+
+absl::Status BrokenArchive(const char* why) {
+  return backup::WithHint(absl::DataLossError(why),
+                          "copy the archive again, or use another copy of the backup");
+}
+
+struct Wrapping {
+  std::string_view magic;
+  const char* name;
+  const char* unwrap;  // a command that writes the contents of a file to standard output
+};
+constexpr Wrapping kWrappings[] = {
+    {"\x1f\x8b", "compressed with gzip", "gzip -dc"},
+    {"\x28\xb5\x2f\xfd", "compressed with zstd", "zstd -dc"},
+    {"\xfd\x37zXZ", "compressed with xz", "xz -dc"},
+    {"BZh", "compressed with bzip2", "bzip2 -dc"},
+    {"\x04\x22\x4d\x18", "compressed with lz4", "lz4 -dc"},
+    {"age-encryption.org/", "encrypted with age", "age -d -i KEYFILE"},
+    {"-----BEGIN PGP MESSAGE", "encrypted with PGP", "gpg -d"},
+};
+
+// Says what the input is, given that `start` is not the header of a tar archive.
+absl::Status ExplainOtherInput(std::string_view start, const std::string& source) {
+  const std::string name = source == "-" ? "standard input" : source;
+  const auto refuse = [&](const std::string& what, const std::string& hint) {
+    return backup::WithHint(absl::FailedPreconditionError(name + " is " + what), hint);
+  };
+  for (const Wrapping& wrapping : kWrappings) {
+    if (!start.starts_with(wrapping.magic)) continue;
+    const std::string unwrap =
+        source == "-" ? std::string("... | ") + wrapping.unwrap : wrapping.unwrap + (" " + source);
+    return refuse(wrapping.name, unwrap + " | flotilla backup COMMAND -");
+  }
+  if (start.starts_with("PK\x03\x04") || start.starts_with("7z\xbc\xaf")) {
+    return refuse("a zip or 7z archive", "unpack it, and name the backup's directory");
+  }
+  if (start.starts_with("{\"key\":") || start.starts_with("# flotilla export")) {
+    return refuse("an export, not a backup", "flotilla import reads exports");
+  }
+  if (start.empty()) return refuse("empty", "check the command that was to write the backup");
+  return refuse("not a tar archive",
+                "name a directory or a tar archive that flotilla backup create has written");
+}
 
 // Memory is taken only for bytes that have arrived, whatever size a header claims.
 absl::StatusOr<std::string> ReadExactly(std::istream& in, uint64_t size) {
@@ -20,7 +64,7 @@ absl::StatusOr<std::string> ReadExactly(std::istream& in, uint64_t size) {
     const size_t before = bytes.size();
     bytes.resize(before + std::min(kStep, size - before));
     if (!in.read(&bytes[before], static_cast<std::streamsize>(bytes.size() - before))) {
-      return absl::DataLossError("the archive is cut off, or is no tar archive");
+      return BrokenArchive("the archive is cut off");
     }
   }
   return bytes;
@@ -56,13 +100,18 @@ absl::Status TarStore::Write(std::string_view bytes) {
   return absl::InternalError("standard output cannot be written");
 }
 
-absl::Status Unpack(std::istream& in, backup::Store& store) {
-  while (true) {
-    FLOTILLA_ASSIGN_OR_RETURN(const std::string block, ReadExactly(in, kTarBlockBytes));
+absl::Status Unpack(std::istream& in, const std::string& source, backup::Store& store) {
+  for (bool is_first = true;; is_first = false) {
+    std::string block(kTarBlockBytes, '\0');
+    block.resize(in.read(block.data(), kTarBlockBytes).gcount());
     const std::string_view header = block;
-    if (header.find_first_not_of('\0') == std::string_view::npos) break;
-    if (OctalIn(header.substr(148, 8)) != TarChecksum(header)) {
-      return absl::DataLossError("this is no tar archive, or it is compressed or damaged");
+    const bool is_whole = header.size() == kTarBlockBytes;
+    if (is_whole && header.find_first_not_of('\0') == std::string_view::npos) break;
+    if (!is_whole || OctalIn(header.substr(148, 8)) != TarChecksum(header)) {
+      constexpr size_t kMagicOffset = 257;
+      const bool is_tar = !is_first || header.find("ustar", kMagicOffset) == kMagicOffset;
+      if (!is_tar) return ExplainOtherInput(header, source);
+      return BrokenArchive(is_whole ? "the archive is damaged" : "the archive is cut off");
     }
     const uint64_t size = OctalIn(header.substr(124, 12));
     const uint64_t padding = -size % kTarBlockBytes;

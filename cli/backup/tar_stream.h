@@ -36,8 +36,9 @@ class TarStore final : public backup::Store {
 };
 
 // Puts the files of a backup into the store, from whichever folder of the archive they lie in.
-// kDataLoss when the stream is cut off or is no tar archive.
-absl::Status Unpack(std::istream& in, backup::Store& store);
+// kDataLoss when the archive is cut off or damaged. kFailedPrecondition when `source`, a path or
+// "-", is some other kind of file.
+absl::Status Unpack(std::istream& in, const std::string& source, backup::Store& store);
 
 }  // namespace flotilla::cli
 

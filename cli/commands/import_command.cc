@@ -1,7 +1,9 @@
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -19,19 +21,56 @@ constexpr size_t kRecordsShown = 10;
 
 // Finds what every cluster refuses, whatever its settings.
 std::optional<Flaw> CheckLimits(const Record& record) {
-  if (record.key.empty())
-    return Flaw{record.line, "the key is empty", "mend the line or remove it"};
-  if (record.key.size() <= kMaxKeyBytes && record.value.size() <= kMaxValueBytes)
-    return std::nullopt;
+  if (record.key.empty()) return Flaw{record.line, "the key is empty", "fix the line or remove it"};
+  size_t longest = record.value.size();
+  if (record.hash.has_value()) {
+    for (const auto& [name, value] : record.hash->fields) {
+      longest = std::max({longest, name.size(), value.size()});
+    }
+  }
+  if (record.key.size() <= kMaxKeyBytes && longest <= kMaxValueBytes) return std::nullopt;
   return Flaw{record.line, "the record is too large", "a key has at most 4 KiB, and a value 8 MiB"};
 }
 
 Row RecordRow(const Record& record) {
   Row row = {{"key", record.key, Field::Use::kKey}, {"value", record.value, Field::Use::kValue}};
+  if (record.hash.has_value()) {
+    row.back().value = nullptr;
+    row.push_back({"hash_fields", uint64_t{record.hash->fields.size()}, Field::Use::kDetail});
+  }
   if (record.expire_time_ms != 0)
     row.push_back({kExpiryField, record.expire_time_ms, Field::Use::kDetail});
   return row;
 }
+
+// Checks that the parts of each hash are consecutive and complete, so that none is stored in part.
+class HashSequence {
+ public:
+  // Gives a record that is out of place a flaw.
+  void Check(Record& record) {
+    const bool continues = next_part_ > 1 && record.key == key_;
+    const uint64_t part = record.hash.has_value() ? record.hash->number : 1;
+    if (!record.flaw.has_value() &&
+        (next_part_ > 1 ? !continues || part != next_part_ : part > 1)) {
+      record.flaw = next_part_ > 1 ? MissingPart(record.line, key_, next_part_)
+                                   : MissingPart(record.line, record.key, 1);
+    }
+    next_part_ = record.hash.has_value() && record.hash->has_more ? part + 1 : 1;
+    if (next_part_ > 1) key_ = record.key;
+  }
+  std::optional<Flaw> CheckEnd() const {
+    return next_part_ > 1 ? std::optional(MissingPart(0, key_, next_part_)) : std::nullopt;
+  }
+
+ private:
+  static Flaw MissingPart(uint64_t line, const std::string& key, uint64_t part) {
+    return {line, "part " + std::to_string(part) + " of the hash " + Quoted(key) + " is missing",
+            "keep all lines of a hash together and in order, or remove them all"};
+  }
+
+  std::string key_;
+  uint64_t next_part_ = 1;
+};
 
 // Reads the input once to find what is ambiguous, and once more to store it.
 class Importer {
@@ -60,13 +99,19 @@ class Importer {
     TextReader text(form_.source(), pass);
     const std::unique_ptr<RecordReader> reader = form_.NewReader(text);
     uint64_t records = 0;
+    HashSequence hashes;
     for (Record record; reader->Read(record);) {
-      if (++records > arguments_.input.skip && !take(record)) return std::nullopt;
+      if (++records <= arguments_.input.skip) continue;
+      hashes.Check(record);
+      if (!take(record)) return std::nullopt;
     }
     if (!text.has_read_all()) return text.flaw();
     notes_ = reader->notes();
     if (records == 0) notes_.insert("the input holds no records");
-    return CheckCount(reader->marks(), records);
+    std::optional<Flaw> flaw = CheckCount(reader->marks(), records);
+    // The preview lets this pass, so that --partial stores the records before the hash.
+    if (!flaw.has_value() && pass == ByteSource::Pass::kFinal) flaw = hashes.CheckEnd();
+    return flaw;
   }
 
   std::optional<Flaw> CheckCount(const ExportMarks& marks, uint64_t records) {
@@ -167,9 +212,9 @@ class Importer {
   }
 
   ExitCode AdviseSkip(ExitCode code, uint64_t stored, bool record_is_bad) {
-    err_ << "more:  --skip " << stored << " goes on behind what is stored";
+    err_ << "more:  --skip " << stored << " continues after the stored records";
     if (record_is_bad)
-      err_ << ", once this record is mended; --skip " << stored + 1 << " leaves it out";
+      err_ << ", once this record is fixed; --skip " << stored + 1 << " leaves it out";
     err_ << "\n";
     return code;
   }
@@ -201,7 +246,7 @@ ExitCode RunImport(Context& context, const ImportArguments& arguments) {
   if (name != "-") file.open(name, std::ios::binary);
   std::error_code unknown;
   if (file.is_open() && std::filesystem::is_directory(name, unknown))
-    return ReportUsageError(environment.err, name + " is a folder", "name a file in it");
+    return ReportUsageError(environment.err, name + " is a directory", "name a file in it");
   if (!file)
     return ReportUsageError(environment.err, "cannot read " + name,
                             "name a file that exists, or pipe the records in");

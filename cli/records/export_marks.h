@@ -27,7 +27,7 @@ struct ExportMarks {
   uint64_t count = 0;
 
   std::optional<std::string> WhatIsMissing(uint64_t records) const {
-    const std::string start = "the export is not whole: it has " + std::to_string(records);
+    const std::string start = "the export is incomplete: it has " + std::to_string(records);
     if (ends < begins) return start + " records and lacks its final count";
     if (records < count) return start + " of " + std::to_string(count) + " records";
     return std::nullopt;

@@ -56,7 +56,7 @@ std::optional<Flaw> InputForm::ChooseEncoding() {
   encoding_is_marked_ = marked.has_value();
   source_.encoding = marked.value_or(options_.encoding.value_or(source_.encoding));
   if (!TextDecoder(source_.encoding).knows_encoding()) {
-    return Flaw{0, "there is no encoding " + Quoted(source_.encoding),
+    return Flaw{0, "unknown encoding " + Quoted(source_.encoding),
                 "iconv --list shows the names that --encoding takes"};
   }
   return dialect_.binary || options_.format == RecordFormat::kTab ? std::nullopt

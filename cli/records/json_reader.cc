@@ -31,9 +31,32 @@ void ReadExpiry(const json& object, Record& record) {
   if (found->is_number_unsigned()) {
     record.expire_time_ms = found->get<uint64_t>();
   } else {
-    record.flaw = {record.line, Quoted(kExpiryField) + " is not an integer from 0",
+    record.flaw = {record.line, Quoted(kExpiryField) + " is not an integer of at least 0",
                    "write it as milliseconds since 1970, or remove it"};
   }
+}
+
+// Returns nullopt if the hash is malformed.
+std::optional<HashPart> HashOf(json& object) {
+  json& pairs = object[kHashField];
+  const json number = object.value(kPartField, json(1U));
+  const json has_more = object.value(kMoreField, json(false));
+  if (!pairs.is_array() || !number.is_number_unsigned() || !has_more.is_boolean()) {
+    return std::nullopt;
+  }
+  HashPart hash{.number = number.get<uint64_t>(), .has_more = has_more.get<bool>()};
+  for (json& pair : pairs) {
+    if (!pair.is_array() || pair.size() != 2) return std::nullopt;
+    json field = json::object();
+    field["name"] = std::move(pair[0]);
+    field["value"] = std::move(pair[1]);
+    StatusOr<std::string> name = FieldOf(field, "name");
+    StatusOr<std::string> value = FieldOf(field, "value");
+    if (!name.ok() || !value.ok()) return std::nullopt;
+    hash.fields.emplace_back(*std::move(name), *std::move(value));
+  }
+  if (hash.number == 0 || (hash.number == 1 && hash.fields.empty())) return std::nullopt;
+  return hash;
 }
 
 void CountMarks(const json& object, ExportMarks& marks) {
@@ -111,7 +134,7 @@ bool JsonReader::FindObject() {
   }
   if (place_ == Place::kOutside || !text_.has_read_all()) return false;
   return text_.Refuse(
-      {text_.line(), "the JSON array lacks its end", "check that the file is whole"});
+      {text_.line(), "the JSON array is not closed", "check that the file is complete"});
 }
 
 // This only finds the object's end. The library judges its content.
@@ -133,7 +156,7 @@ bool JsonReader::ReadObject() {
   }
   if (!text_.has_read_all()) return false;
   return text_.Refuse(
-      {object_.number, "the JSON object lacks its end", "check that the file is whole"});
+      {object_.number, "the JSON object is not closed", "check that the file is complete"});
 }
 
 void JsonReader::Parse(Record& record) {
@@ -142,14 +165,24 @@ void JsonReader::Parse(Record& record) {
                    "remove the fields that import ignores, as jq -c '{key,value}' does"};
     return;
   }
-  const json object = json::parse(object_.text, nullptr, /*allow_exceptions=*/false);
+  json object = json::parse(object_.text, nullptr, /*allow_exceptions=*/false);
   if (!object.is_object()) {
     record.flaw = {record.line, "it is not a JSON object", kShape};
     return;
   }
   CountMarks(object, marks_);
   StatusOr<std::string> key = FieldOf(object, key_field_);
-  StatusOr<std::string> value = FieldOf(object, value_field_);
+  // A record with other names comes from another program, whose fields mean what it likes.
+  const bool has_own_names = key_field_ == "key" && value_field_ == "value";
+  const bool is_hash = has_own_names && !object.contains("value") && object.contains(kHashField);
+  if (is_hash) record.hash = HashOf(object);
+  if (is_hash && !record.hash.has_value()) {
+    record.flaw = {record.line, "the hash is malformed or has no fields",
+                   R"(a hash is written {"key":"a","hash":[["field","value"]]})"};
+    return;
+  }
+  StatusOr<std::string> value =
+      is_hash ? StatusOr<std::string>(std::string()) : FieldOf(object, value_field_);
   if (!key.ok() || !value.ok()) {
     const bool has_both = object.contains(key_field_) && object.contains(value_field_);
     record.flaw = {
@@ -160,8 +193,7 @@ void JsonReader::Parse(Record& record) {
   }
   record.key = *std::move(key);
   record.value = *std::move(value);
-  // A record with other names comes from another program, whose fields mean what it likes.
-  if (key_field_ == "key" && value_field_ == "value") ReadExpiry(object, record);
+  if (has_own_names) ReadExpiry(object, record);
 }
 
 }  // namespace flotilla::cli

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace flotilla::cli {
 
@@ -24,11 +26,22 @@ struct Flaw {
 };
 
 inline constexpr const char* kExpiryField = "expire_time_ms";
+inline constexpr const char* kHashField = "hash";
+inline constexpr const char* kPartField = "part";
+inline constexpr const char* kMoreField = "more";
+
+// The fields of a hash. A large hash takes several consecutive records.
+struct HashPart {
+  std::vector<std::pair<std::string, std::string>> fields;
+  uint64_t number = 1;
+  bool has_more = false;
+};
 
 struct Record {
   std::string key;
   std::string value;
-  uint64_t expire_time_ms = 0;  // since 1970; 0: the key stays
+  std::optional<HashPart> hash;  // the value is then empty
+  uint64_t expire_time_ms = 0;   // since 1970; 0: the key has no TTL
   uint64_t line = 0;
   size_t input_bytes = 0;
   // A malformed record keeps its place, so that --skip can pass it.

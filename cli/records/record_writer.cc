@@ -11,9 +11,32 @@ std::string RecordWriter::Begin() const {
 
 std::string RecordWriter::Add(std::string_view key, std::string_view value,
                               uint64_t expire_time_ms) {
+  if (format_ != RecordFormat::kTab) {
+    return AddJson(key, "\"value\":" + ToJson(value), expire_time_ms);
+  }
   ++records_;
-  if (format_ == RecordFormat::kTab) return EscapeField(key) + "\t" + EscapeField(value) + "\n";
-  std::string open = "{\"key\":" + ToJson(key) + ",\"value\":" + ToJson(value);
+  return EscapeField(key) + "\t" + EscapeField(value) + "\n";
+}
+
+// The fields are pairs in an array, because a JSON object has neither binary names nor an order.
+std::string RecordWriter::Add(std::string_view key, const HashPart& hash, uint64_t expire_time_ms) {
+  std::string contents = ToJson(kHashField) + ":[";
+  for (const auto& [name, value] : hash.fields) {
+    if (!contents.ends_with('[')) contents += ',';
+    contents += "[" + ToJson(name) + "," + ToJson(value) + "]";
+  }
+  contents += ']';
+  if (hash.number > 1 || hash.has_more) {
+    contents += "," + ToJson(kPartField) + ":" + std::to_string(hash.number);
+  }
+  if (hash.has_more) contents += "," + ToJson(kMoreField) + ":true";
+  return AddJson(key, contents, expire_time_ms);
+}
+
+std::string RecordWriter::AddJson(std::string_view key, const std::string& contents,
+                                  uint64_t expire_time_ms) {
+  ++records_;
+  std::string open = "{\"key\":" + ToJson(key) + "," + contents;
   if (expire_time_ms != 0)
     open += "," + ToJson(kExpiryField) + ":" + std::to_string(expire_time_ms);
   if (!counted_) return open + "}\n";

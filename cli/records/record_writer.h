@@ -19,9 +19,13 @@ class RecordWriter {
   // because it may turn out to be the last. Only JSON carries an expiry time.
   std::string Begin() const;
   std::string Add(std::string_view key, std::string_view value, uint64_t expire_time_ms);
+  // Precondition: the format is kJson.
+  std::string Add(std::string_view key, const HashPart& hash, uint64_t expire_time_ms);
   std::string End(bool whole) const;
 
  private:
+  std::string AddJson(std::string_view key, const std::string& contents, uint64_t expire_time_ms);
+
   const RecordFormat format_;
   const bool counted_;
   uint64_t records_ = 0;

@@ -202,7 +202,7 @@ Flaw TableReader::MissingField() const {
           records_ == 1 && heading_line_ == 0
               ? "--skip-lines " + std::to_string(row_.line) +
                     " leaves out a title; --delimiter names another separator"
-              : "mend the line or remove it"};
+              : "fix the line or remove it"};
 }
 
 void TableReader::ReadBackslashes(Record& record) {

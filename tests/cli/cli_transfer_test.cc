@@ -183,7 +183,7 @@ TEST_F(CliTest, ImportRestoresDeadlinesAndLeavesOutWhatHasExpired) {
 TEST_F(CliTest, SkipCountsOnlyTheExpiredRecordsBeforeAFailure) {
   const std::string gone = Expiring("gone", "1");
   const Ran ran = Run({"import"}, gone + Expiring("a", "0") + gone + Expiring("", "0") + gone);
-  EXPECT_THAT(ran.err, HasSubstr("--skip 3 goes on"));
+  EXPECT_THAT(ran.err, HasSubstr("--skip 3 continues"));
 }
 
 TEST_F(CliTest, ImportRefusesAMalformedExpiryTime) {
@@ -198,6 +198,23 @@ TEST_F(CliTest, RecordsWithOtherFieldNamesHaveNoExpiry) {
   (void)Run({"import", "--key-column", "key", "--value-column", "expire_time_ms"},
             Expiring("k", "1"));
   EXPECT_EQ(Run({"get", "k"}).out, "1\n");
+}
+
+// The fake answers Redis commands as a node of an older release does.
+TEST_F(CliTest, ImportOfAHashIntoAnOlderReleaseSaysWhyItStops) {
+  const Ran ran = Run({"import"}, R"({"key":"a","value":"1"}
+{"key":"h","hash":[["f","v"]]})");
+  EXPECT_EQ(ran.code, 1);
+  EXPECT_THAT(ran.err, HasSubstr("record 2: UNIMPLEMENTED, UNSUPPORTED (not applied)"));
+  EXPECT_THAT(ran.err, HasSubstr("an older release"));
+  EXPECT_THAT(ran.err, HasSubstr("--skip 1 "));
+}
+
+TEST_F(CliTest, ImportLeavesOutAHashThatHasExpired) {
+  const Ran ran = Run({"import"}, R"({"key":"h","hash":[["f","v"]],"part":1,"more":true}
+{"key":"h","hash":[],"part":2,"expire_time_ms":1})");
+  EXPECT_EQ(ran.code, 0);
+  EXPECT_THAT(ran.err, HasSubstr("expired records left out: 2"));
 }
 
 TEST_F(CliTest, ATabExportSaysThatItDropsDeadlines) {

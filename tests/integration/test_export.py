@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from chaos.clusters.grpc_cluster import GrpcCluster
-from resp import Wire, add_redis_ports
+from resp import Wire, add_redis_ports, encode
 from shell import Shell
 
 FILL = "seq 1000 | sed 's/.*/k&,v&/' | flotilla import"
@@ -26,8 +26,8 @@ def test_a_failed_export_keeps_the_older_file(shell: Shell, command: str, code: 
 
 
 def test_standard_output_is_said_to_be_incomplete(shell: Shell) -> None:
-    assert "not whole" in shell.run(f"{UNREACHABLE} export >backup", code=4).stderr
-    assert "not whole" in shell.run(f"{FILL}; flotilla export >/dev/full", code=1).stderr
+    assert "incomplete" in shell.run(f"{UNREACHABLE} export >backup", code=4).stderr
+    assert "incomplete" in shell.run(f"{FILL}; flotilla export >/dev/full", code=1).stderr
 
 
 def test_links_modes_and_descriptors_stay_what_they_are(shell: Shell) -> None:
@@ -48,7 +48,7 @@ def test_import_checks_the_count(shell: Shell, options: str) -> None:
     shell.run(f"{FILL} && flotilla export backup {options} && flotilla del --all")
     for damage in "head -n 500", "head -c -3", "sed 7d":
         refused = shell.run(f"{damage} backup >part; flotilla import part", code=2)
-        assert "not whole" in refused.stderr
+        assert "incomplete" in refused.stderr
         shell.run("cat part | flotilla import --whole", code=2)
     shell.run("flotilla import --whole </dev/null", code=2)
     assert shell.records() == {}
@@ -77,7 +77,57 @@ def test_a_hash_never_passes_for_an_empty_string(
     assert "Redis hash" in shell.run("flotilla get h", code=2).stderr
     assert json.loads(shell.run("flotilla get h --expiry -o json").stdout)["is_hash"]
     assert shell.records() == shell.records("flotilla mget empty h") == {"empty": "", "h": None}
-    for form in "json", "tab":
-        exported = shell.run(f"flotilla export backup --count --format {form}")
-        assert 'Redis hashes left out: 1, first "h"' in exported.stderr
+    for options, note in ("--no-hashes", ""), ("--format tab", "tab cannot hold hashes"):
+        exported = shell.run(f"flotilla export backup --count {options}")
+        assert 'Redis hashes left out: 1, first "h"' in exported.stderr and note in exported.stderr
         assert shell.records("flotilla import backup --whole --dry-run") == {"empty": ""}
+
+
+def test_hashes_survive_export_and_import_without_the_redis_port(
+        shell: Shell, program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster()
+    ports = add_redis_ports(cluster)
+    source, redis = Shell(program, cluster.start().nodes[0], tmp_path), Wire(ports[0])
+    redis("HSET", b"bin\xff", "z", b"\0\xfe\r\n", b"\x80", "", "a", "$1\r\n")
+    redis("PEXPIRE", b"bin\xff", 3_600_000)
+    redis.pipeline([["HSET", f"h{n}", "n", n] for n in range(200)] + [["SET", "h50x", "string"]])
+    # This hash exceeds the largest command.
+    redis.pipeline([["HSET", "large", n, f"{n}" * 20_000] for n in range(10, 130)])
+    redis("HSET", "wide", *range(24_000))
+    source.run("flotilla export one")
+
+    # The shared cluster has no Redis port. Import replaces what is stored, and does not merge.
+    shell.run("""echo '{"key":"large","hash":[["old",1]]}' | flotilla import && """
+              "flotilla put h7 old && flotilla import one && flotilla export two")
+    source.run("flotilla del --all && flotilla import two")
+    assert redis("DBSIZE") == b":204\r\n"
+    assert redis("HGETALL", b"bin\xff") == encode("z", b"\0\xfe\r\n", b"\x80", "", "a", "$1\r\n")
+    assert 3400 < int(redis("TTL", b"bin\xff")[1:]) <= 3660
+    assert redis.pipeline([["HLEN", "large"], ["HLEN", "wide"], ["TTL", "large"]]) == [
+        b":120\r\n", b":12000\r\n", b":-1\r\n"]
+    assert redis("HMGET", "large", 10, 129) == encode("10" * 20_000, "129" * 20_000)
+    assert redis("HGETALL", "h7") == encode("n", 7)
+    assert redis("MGET", "h50x") == encode("string")
+
+
+LARGE_PART = {"key": "h", "hash": [[n, "v" * 200_000] for n in range(2)], "part": 1, "more": True}
+
+
+@pytest.mark.parametrize("records, why", [
+    ([LARGE_PART], 'part 2 of the hash "h" is missing'),
+    ([LARGE_PART, {"key": "b", "value": "2"}], 'part 2 of the hash "h" is missing'),
+    ([LARGE_PART, {"key": "h", "hash": [], "part": 3}], 'part 2 of the hash "h" is missing'),
+    ([{"key": "h", "hash": [["f", "v"]], "part": 2}], 'part 1 of the hash "h" is missing'),
+    ([{"key": "h", "hash": []}], "has no fields"),
+    ([{"key": "h", "hash": {"f": "v"}}], "malformed"),
+    ([{"key": "h", "hash": [["f", None]]}], "malformed"),
+    ([{"key": "h", "hash": [["f", "v"]], "more": 1}], "malformed"),
+])
+def test_no_hash_is_imported_in_part(shell: Shell, records: list[object], why: str) -> None:
+    # A record with a value is a string, whatever other fields it has.
+    first = {"key": "a", "value": "1", "hash": "9f86d0"}
+    (shell.folder / "in").write_text("".join(json.dumps(one) + "\n" for one in [first, *records]))
+    refused = shell.run("flotilla import in", code=2).stderr
+    assert why in refused and "--skip 1 continues" in refused
+    assert shell.records() == {"a": "1"}

@@ -114,7 +114,7 @@ def test_a_doubt_stores_nothing_and_names_its_option(
 @pytest.mark.parametrize("content, cause", [
     (gzip.compress(b"a,1\n", mtime=0), "compressed"),
     (b"PK\x03\x04\x14\0", "workbook"),
-    (b'[{"key":"a","value":"1"},', "lacks its end"),
+    (b'[{"key":"a","value":"1"},', "is not closed"),
     (b'[["a","1"]]', "expected a JSON object"),
     (b"{'key': 'a', 'value': '1'}\n", "not a JSON object"),
     (b"a\t1\nb\t\\N\n", "NULL"),

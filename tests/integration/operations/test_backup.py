@@ -278,8 +278,48 @@ def test_wrong_places_are_refused(site: MakeSite) -> None:
     assert "zone" in other.refusal("restore b --at 12:00", 2)
     assert "zone" in other.refusal("restore b --at ''", 2)
     other.run("flotilla put mine 1")
-    assert "it has keys" in other.refusal("restore b")
+    refused = other.refusal("restore b")
+    assert "it has keys" in refused and "--live" in refused
     other.run(FILL)
+
+
+def test_each_hint_fits_its_cause(site: MakeSite, ended: list["subprocess.Popen[str]"]) -> None:
+    old = site("--shards=1", size=1)
+    old.run("flotilla put k v && flotilla backup create b && tar cf b.tar b && tar czf b.tgz b && "
+            "xz -k b.tar && flotilla export keys && touch empty && seq 1000 >text && "
+            "head -c 300 b.tar >short && (printf x; tail -c +2 b.tar) >damaged")
+    ended.append(old.begin("backup create b --follow"))
+    assert ended[0].stdout is not None and ended[0].stdout.readline()
+    for words, code, cause, hint in [
+        ("verify b.tgz", 1, "compressed with gzip", "gzip -dc b.tgz | flotilla backup verify -"),
+        ("restore - <b.tar.xz", 1, "standard input is compressed with xz", "xz -dc"),
+        ("list keys", 1, "an export", "flotilla import"),
+        ("verify empty", 1, "is empty", "the command that was to write"),
+        ("verify text", 1, "not a tar archive", "backup create"),
+        ("verify short", 1, "cut off", "copy the archive again"),
+        ("verify damaged", 1, "damaged", "copy the archive again"),
+        (f"verify {old.node.data}", 3, "no backup", "data directory"),
+        ("verify b --scratch nowhere", 2, "scratch directory", "--scratch"),
+        ("verify b --at yesterday", 2, "time zone", "2027-01-31T14:05:00Z"),
+        ("create b", 1, "locked", "another backup command"),
+        ("create c --endpoints 127.0.0.1:1 --timeout 200ms", 4, "127.0.0.1:1", "--endpoints"),
+    ]:
+        heading, why, what_next = old.refusal(words, code).splitlines()
+        assert cause in why and hint in what_next, words
+        assert ("DATA_LOSS" in heading) == (words in ("verify short", "verify damaged"))
+    old.run("gzip -dc b.tgz | flotilla backup verify -")
+
+
+def test_only_a_terminal_is_told_of_success(site: MakeSite) -> None:
+    old, new = site("--shards=1", size=1), site("--shards=1", size=1)
+    old.run("flotilla put k v")
+    for where, words, sentence in [(old, "create b", "The backup in b is complete."),
+                                   (old, "verify b", "is intact, and can restore 1 key."),
+                                   (old, "prune b --keep-last 1", "The backup is pruned"),
+                                   (new, "restore b", "Restored 1 key."),
+                                   (new, "restore b --live --all", "Restored 0 keys.")]:
+        assert sentence in where.run(f"script -qec 'flotilla backup {words}' /dev/null").stdout
+    assert old.run("flotilla backup verify b | cut -f 2-").stdout == "1\t2\n"
 
 
 def test_an_interrupted_restore_serves_nobody_and_is_run_again(site: MakeSite) -> None:
@@ -345,9 +385,10 @@ def test_guarded_keys_stay_guarded(site: MakeSite) -> None:
     old.run(f"{FILL} && echo secret-word | flotilla user add root --role admin && "
             f"echo other-word | flotilla user add ada && {root} flotilla auth enable")
     old.run("flotilla backup create b", 5)
-    old.run(f"{ada} flotilla backup create b", 5)
+    assert "role admin" in old.run(f"{ada} flotilla backup create b", 5).stderr
     old.run(f"{root} flotilla backup create b")
-    assert "--no-users" in new.refusal("restore b", 5)
+    hint = new.refusal("restore b", 5).splitlines()[-1]
+    assert "--user" in hint and "--no-users" in hint
     assert new.records() == {}
     new.run(f"{root} flotilla backup restore b")
     new.run("flotilla get k1", 5)
@@ -417,5 +458,5 @@ def test_an_idle_follower_adds_no_files_and_is_pruned_while_it_runs(
     new.backup(f"restore b --at {idle}")
     assert new.rows() == rows
     assert "what to keep" in old.refusal("prune b", 2)
-    assert "only a folder" in old.refusal("prune - --keep-last 1", 2)
-    assert "the point after it is" in old.refusal("verify b --at 2020-01-01T00:00:00Z")
+    assert "only a directory" in old.refusal("prune - --keep-last 1", 2)
+    assert "the restore point after it is" in old.refusal("verify b --at 2020-01-01T00:00:00Z")
