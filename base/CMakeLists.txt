@@ -28,6 +28,7 @@ flotilla_library(base
     crc32c.h
     decimal.h
     disk.h
+    edit_distance.h
     executor.h
     ids.h
     lifetime.h

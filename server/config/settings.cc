@@ -1,13 +1,13 @@
 #include "server/config/settings.h"
 
 #include <algorithm>
-#include <numeric>
 #include <type_traits>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "base/edit_distance.h"
 #include "base/status_macros.h"
 #include "server/config/value_text.h"
 
@@ -210,21 +210,6 @@ constexpr Setting kSettings[] = {
                      "no-fsync, stale-reads, no-sessions and quorum-of-one. This loses data, and "
                      "requires --i-want-to-lose-data."),
 };
-
-// Levenshtein's distance, row by row.
-size_t EditDistance(std::string_view a, std::string_view b) {
-  std::vector<size_t> row(b.size() + 1);
-  std::iota(row.begin(), row.end(), 0);
-  for (size_t i = 0; i < a.size(); ++i) {
-    size_t diagonal = std::exchange(row[0], i + 1);
-    for (size_t j = 0; j < b.size(); ++j) {
-      const size_t replaced = diagonal + (a[i] == b[j] ? 0 : 1);
-      diagonal = row[j + 1];
-      row[j + 1] = std::min({replaced, row[j] + 1, diagonal + 1});
-    }
-  }
-  return row[b.size()];
-}
 
 }  // namespace
 
