@@ -22,6 +22,7 @@ flotilla_library(cli_commands
     commands/health_command.cc
     commands/import_command.cc
     commands/import_window.cc
+    commands/locate_command.cc
     commands/node_command.cc
     commands/op_command.cc
     commands/plan_command.cc
@@ -35,7 +36,9 @@ flotilla_library(cli_commands
     io/exit_code.cc
     io/input.cc
     io/json_values.cc
+    io/next_step.cc
     io/output_file.cc
+    io/password_prompt.cc
     io/printer.cc
     io/progress.cc
     io/tar_writer.cc
@@ -83,7 +86,9 @@ flotilla_library(cli_commands
     io/exit_code.h
     io/input.h
     io/json_values.h
+    io/next_step.h
     io/output_file.h
+    io/password_prompt.h
     io/printer.h
     io/progress.h
     io/tar_writer.h
@@ -125,14 +130,25 @@ flotilla_library(cli
     arguments.cc
     backup_options.cc
     command_line.cc
+    command_tree.cc
+    data_options.cc
+    examples.cc
+    help.cc
     security_options.cc
+    suggestions.cc
     transfer_options.cc
   HEADERS
     arguments.h
+    command_line.h
     command_tree.h
+    examples.h
+    help.h
     option_kinds.h
+    suggestions.h
   DEPS
-    flotilla::cli_commands)
+    flotilla::cli_commands
+  PRIVATE_DEPS
+    absl::strings)
 # It runs once, and CLI11's templates take three times as long to compile with optimisation.
 target_compile_options(flotilla_cli PRIVATE -O0)
 target_compile_definitions(flotilla_cli PRIVATE FLOTILLA_VERSION="${PROJECT_VERSION}")

@@ -4,7 +4,9 @@
 
 #include <functional>
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "cli/commands/transfer_commands.h"
 #include "cli/io/context.h"
@@ -25,15 +27,19 @@ class CommandTree {
     return parent.add_subcommand(name, description)->group(group)->fallthrough();
   }
   // Adds a command that accepts --json.
-  CLI::App* AddAdminCommand(CLI::App& noun, const char* name, const char* description) {
-    CLI::App* command = Add(noun, name, description, "Commands");
+  CLI::App* AddWithJson(CLI::App& parent, const char* name, const char* description,
+                        const char* group) {
+    CLI::App* command = Add(parent, name, description, group);
     command->add_flag_callback(
-        "--json", [this] { context_.options.output = OutputFormat::kJson; }, "The same as -o json");
+        "--json", [this] { context_.options.output = OutputFormat::kJson; }, "Short for -o json");
     return command;
+  }
+  CLI::App* AddAdminCommand(CLI::App& noun, const char* name, const char* description) {
+    return AddWithJson(noun, name, description, "Commands");
   }
 
   void OnRun(CLI::App* command, std::function<ExitCode()> run) {
-    command->final_callback([this, run = std::move(run)] { exit_code_ = run(); });
+    command->final_callback([this, run = std::move(run)] { chosen_ = run; });
   }
   template <typename Arguments>
   void OnRun(CLI::App* command, ExitCode (*run)(Context&, const Arguments&),
@@ -43,10 +49,27 @@ class CommandTree {
 
  protected:
   Context& context_;
-  CLI::App app_{"The client of Flotilla, a distributed key-value store.", "flotilla"};
-  ExitCode exit_code_ = kExitOk;
+  CLI::App app_{"The CLI of Flotilla, a distributed key-value store", "flotilla"};
+  // Runs the command that the parsed arguments name.
+  std::function<ExitCode()> chosen_;
 };
 
+// CLI11 treats a group of options as a subcommand without a name. These functions tell them apart.
+std::vector<const CLI::App*> SubcommandsOf(const CLI::App& command);
+std::vector<const CLI::App*> OptionGroupsOf(const CLI::App& command);
+// Returns null if there is none.
+const CLI::App* FindSubcommand(const CLI::App& command, const std::string& name);
+// The arguments and options of a command and its groups, except --help and hidden ones.
+std::vector<const CLI::Option*> OptionsOf(const CLI::App& command);
+// A command also accepts the options of the commands above it. Returns null if there is none.
+const CLI::Option* FindOption(const CLI::App& command, const std::string& name);
+// As in "shard split"; empty for the root.
+std::string PathOf(const CLI::App& command);
+// As in "flotilla shard split".
+std::string InvocationOf(const CLI::App& command);
+
+// Adds the commands that read and write keys.
+void AddDataCommands(CommandTree& tree);
 // Adds the options for credentials, and the commands cert, auth, user and role.
 void AddSecurity(CommandTree& tree);
 void AddBackup(CommandTree& tree, const char* group);

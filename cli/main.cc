@@ -1,6 +1,5 @@
 #include <fcntl.h>
 #include <poll.h>
-#include <termios.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -9,6 +8,7 @@
 #include <utility>
 
 #include "cli/io/environment.h"
+#include "cli/io/password_prompt.h"
 #include "client/endpoints.h"
 #include "client/shell/grpc_cluster.h"
 #include "client/shell/grpc_connection.h"
@@ -52,19 +52,6 @@ bool AwaitInput(std::chrono::milliseconds time) {
   return poll(&input, 1, static_cast<int>(time.count())) != 0;
 }
 
-std::string AskSecret(const std::string& prompt) {
-  termios usual{};
-  tcgetattr(STDIN_FILENO, &usual);
-  termios hidden = usual;
-  hidden.c_lflag = (hidden.c_lflag & ~ECHO) | ECHONL;
-  tcsetattr(STDIN_FILENO, TCSANOW, &hidden);
-  std::cerr << prompt << std::flush;
-  std::string secret;
-  std::getline(std::cin, secret);
-  tcsetattr(STDIN_FILENO, TCSANOW, &usual);
-  return secret;
-}
-
 // The first socket would take the number of a closed standard descriptor. This opens a placeholder
 // there that fails on use.
 void OccupyStandardDescriptors() {
@@ -94,7 +81,7 @@ int Main(int argc, char** argv) {
                                      std::chrono::milliseconds timeout) {
     return DescribeCluster(endpoints, environment.credentials, timeout);
   };
-  if (isatty(STDIN_FILENO) == 1) environment.ask_secret = AskSecret;
+  if (isatty(STDIN_FILENO) == 1) environment.ask_secret = PromptForPassword;
   // gRPC would print every failed handshake, which the error says once.
   if (::secure_getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function([](gpr_log_func_args*) {});
   return RunCommandLine({argv + 1, argv + argc}, environment);

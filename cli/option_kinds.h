@@ -20,7 +20,9 @@ inline CLI::Option* AddDuration(CLI::App& app, const std::string& name,
                                 std::function<void(std::chrono::milliseconds)> set,
                                 const std::string& description) {
   const auto malformed = [](const std::string& text) {
-    return ParseDuration(text).has_value() ? "" : "\"" + text + "\" is no time such as 250ms or 5s";
+    return ParseDuration(text).has_value()
+               ? ""
+               : "\"" + text + "\" is not a duration such as 250ms or 5s";
   };
   return app
       .add_option_function<std::string>(
@@ -37,7 +39,7 @@ inline void AddTtl(CLI::App& command, std::chrono::milliseconds& ttl) {
   command
       .add_option_function<std::string>(
           "--ttl", [&ttl](const std::string& text) { ttl = *ParseTtl(text); },
-          "The key expires after this, as 30s or 7d; else it stays")
+          "Expire the key after this time, such as 30s or 7d (default: no TTL)")
       ->check(CLI::Validator(malformed, ""))
       ->type_name("TIME");
 }
@@ -56,7 +58,7 @@ CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::function<voi
     const std::optional<Number> number = ParseNumber<Number>(text);
     return number.has_value() && *number >= range.min && *number <= range.max
                ? ""
-               : "\"" + text + "\" is no decimal number from " + std::to_string(range.min) +
+               : "\"" + text + "\" is not a decimal number from " + std::to_string(range.min) +
                      " to " + std::to_string(range.max);
   };
   const auto take = [set = std::move(set)](const CLI::results_t& texts) {
@@ -97,26 +99,29 @@ inline void AddKey(CLI::App& command, std::string& key) {
 }
 
 inline void AddValue(CLI::App& command, std::optional<std::string>& value) {
-  command.add_option("value", value, "The value; without it, standard input")->type_name("VALUE");
+  command.add_option("value", value, "The value (default: standard input)")->type_name("VALUE");
 }
 
 inline void AddRange(CLI::App& command, KeyRange& range) {
-  command.add_option("--from", range.from, "The first key")->type_name("KEY");
-  command.add_option("--to", range.to, "The key behind the last one")->type_name("KEY");
+  command.add_option("--from", range.from, "Start at this key")->type_name("KEY");
+  command.add_option("--to", range.to, "Stop before this key")->type_name("KEY");
 }
 
 inline CLI::Option* AddPrefix(CLI::App& command, const char* name, KeyRange& range) {
   return command
       .add_option_function<std::string>(
           name, [&range](const std::string& prefix) { range = KeyRange::Prefix(prefix); },
-          "Keys that begin with this")
+          "Only keys that begin with this prefix")
       ->type_name("PREFIX")
       ->excludes("--from")
       ->excludes("--to");
 }
 
+inline constexpr const char* kStaleDescription =
+    "Read from any replica, even without a majority; the result may be out of date";
+
 inline void AddStale(CLI::App& command, bool& stale) {
-  command.add_flag("--stale", stale, "What the asked node has, without asking a majority");
+  command.add_flag("--stale", stale, kStaleDescription);
 }
 
 }  // namespace flotilla::cli

@@ -27,7 +27,7 @@ def as_roff(page: str) -> str:
 def sections(program: pathlib.Path, *words: str) -> Iterator[str]:
     page = answer(program, *words, "--help")
     if words:
-        page = page.partition("Exit codes:")[0]
+        page = page.partition("See flotilla --help")[0]
     yield f".SS {' '.join((program.name, *words))}" if words else ".SH DESCRIPTION"
     yield as_roff(re.sub(r"(?m)^ +-h,--help.*\n", "", page).replace("Options:\n\n", ""))
     if "SUBCOMMAND" in page:

@@ -136,7 +136,7 @@ ExitCode RunDebugBundle(Context& context, const BundleArguments& arguments) {
         kName, Status(StatusCode::kInternal, "cannot write " + name + ": " + std::strerror(errno)));
   };
   const StatusOr<client::Login> login =
-      client::Login::Of(context.options.endpoints, environment.credentials);
+      client::Login::Of(context.options.endpoints, context.LoginCredentials());
   if (!login.ok()) return context.Report(kName, login.status());
   OutputFile archive;
   // It holds settings and logs that only administrators may ask for.

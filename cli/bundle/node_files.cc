@@ -95,7 +95,7 @@ StatusOr<std::string> AskForOperations(const std::deque<NodeQuery>& queries,
     }
     std::this_thread::sleep_for(kRetryDelay);
   } while (std::chrono::steady_clock::now() < deadline);
-  return Status(StatusCode::kUnavailable, "the directory has no leader that answers");
+  return Status(StatusCode::kUnavailable, "the metadata shard has no reachable leader");
 }
 
 std::string SettingsText(const google::protobuf::Map<std::string, std::string>& settings) {

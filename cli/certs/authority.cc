@@ -85,10 +85,10 @@ StatusOr<Pair> Read(const PemPair& pem) {
     pair.certificate.reset(one, X509_free);
     if (pair.key == nullptr || X509_check_private_key(one, pair.key.get()) != 1) continue;
     if (X509_cmp_current_time(X509_get0_notAfter(one)) > 0) return pair;
-    return Status(StatusCode::kFailedPrecondition, "the authority has expired");
+    return Status(StatusCode::kFailedPrecondition,
+                  "the CA has expired; flotilla cert ca --rotate creates a new one");
   }
-  return Status(StatusCode::kFailedPrecondition,
-                "the authority's key fits no certificate in ca.crt");
+  return Status(StatusCode::kFailedPrecondition, "the CA's key matches no certificate in ca.crt");
 }
 
 StatusOr<std::string> AlternativeNames(const std::vector<std::string>& hosts) {
@@ -102,7 +102,7 @@ StatusOr<std::string> AlternativeNames(const std::vector<std::string>& hosts) {
                             inet_pton(AF_INET6, host.c_str(), &address) == 1;
     if (!is_address && (host.empty() || !std::ranges::all_of(host, is_of_name))) {
       return Status(StatusCode::kInvalidArgument,
-                    "\"" + host + "\" is no host name or IP address; leave out the port");
+                    "\"" + host + "\" is not a host name or an IP address; leave out the port");
     }
     absl::StrAppend(&names, names.empty() ? "" : ",", is_address ? "IP:" : "DNS:", host);
   }

@@ -28,33 +28,35 @@ class AccessCommand {
   static ExitCode Run(Context& context, const std::string& name, Action action,
                       const AccessArguments& arguments);
 
-  Status Enable() { return access_.Enable(); }
-  Status Disable() { return access_.Disable(); }
+  Status Enable();
+  Status Disable();
   Status ShowStatus();
 
   Status ListUsers();
   Status AddUser();
-  Status RemoveUser() { return access_.RemoveUser(given_.user); }
+  Status RemoveUser();
   Status SetPassword();
-  Status GrantRoles() { return access_.GrantRoles(given_.user, given_.roles); }
-  Status RevokeRoles() { return access_.RevokeRoles(given_.user, given_.roles); }
-  Status SetLimits() { return access_.SetLimits(given_.user, given_.limits); }
+  Status GrantRoles();
+  Status RevokeRoles();
+  Status SetLimits();
 
   Status ListTokens();
   Status CreateToken();
-  Status RevokeToken() { return access_.RevokeToken(given_.user, given_.token); }
+  Status RevokeToken();
 
   Status ListRoles();
-  Status AddRole() { return access_.AddRole(given_.role); }
-  Status RemoveRole() { return access_.RemoveRole(given_.role.name); }
-  Status Grant() { return access_.Grant(given_.role); }
-  Status Revoke() { return access_.Revoke(given_.role); }
+  Status AddRole();
+  Status RemoveRole();
+  Status Grant();
+  Status Revoke();
 
  private:
   AccessCommand(Context& context, const Access& access, const AccessArguments& given)
       : context_(context), access_(access), given_(given) {}
 
   StatusOr<std::string> ReadNewPassword();
+  // Returns `status`, and confirms a success on a terminal.
+  Status Confirmed(Status status, const std::string& sentence);
 
   Context& context_;
   const Access& access_;

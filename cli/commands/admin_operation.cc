@@ -30,7 +30,7 @@ AdminOperation::AdminOperation(Context& context, std::string name, std::string o
 Admin* AdminOperation::Connect() {
   AdminOptions options;
   options.timeout = context_.TimeoutOr(options.timeout);
-  options.credentials = context_.environment().credentials;
+  options.credentials = context_.LoginCredentials();
   options.on_progress = [this](const AdminProgress& progress) {
     line_.Show(name_ + ": " + progress.what + ", " + InSeconds(seconds()));
   };

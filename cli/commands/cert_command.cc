@@ -36,7 +36,7 @@ class CertFolder {
     if (!arguments_.rotate && (std::filesystem::exists(authorities_, ignored) ||
                                std::filesystem::exists(key_, ignored))) {
       return Status(StatusCode::kAlreadyExists,
-                    path_ + " has an authority already; --rotate adds its successor");
+                    path_ + " already has a CA; use --rotate to replace it");
     }
     const StatusOr<std::string> former = arguments_.rotate ? Read(authorities_) : std::string();
     if (!former.ok()) return former.status();
@@ -80,7 +80,7 @@ class CertFolder {
     std::string text;
     if (std::getline(std::ifstream(path), text, '\0')) return text;
     return Status(StatusCode::kFailedPrecondition,
-                  "cannot read " + path + "; flotilla cert ca makes it");
+                  "cannot read " + path + "; flotilla cert ca creates it");
   }
 
   Status Write(const std::string& path, const std::string& text, bool is_secret) {
@@ -90,7 +90,7 @@ class CertFolder {
     ::umask(usual);
     if (!written)
       return Status(StatusCode::kInternal, "cannot write " + path + ": " + std::strerror(errno));
-    context_.MakePrinter().PrintSingle({{"file", path, Field::Use::kValue}});
+    context_.PrintResult({{"file", path, Field::Use::kValue}}, "Wrote " + path);
     return Status();
   }
 
@@ -102,9 +102,10 @@ class CertFolder {
 };
 
 ExitCode Conclude(Context& context, const Status& status) {
-  return status.ok() ? kExitOk
-                     : ReportError(context.environment().err, "make a certificate", status,
-                                   "flotilla cert --help; --certs names the folder");
+  return status.ok()
+             ? kExitOk
+             : ReportError(context.environment().err, "create a certificate", status,
+                           "flotilla " + context.command + " --help; --certs names the directory");
 }
 
 }  // namespace

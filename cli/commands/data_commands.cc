@@ -50,9 +50,20 @@ Row ExpiryRowOf(const Entry& entry) {
   return row;
 }
 
+std::string Written(uint64_t version) { return "OK (version " + std::to_string(version) + ")"; }
+
 void PrintVersion(Context& context, const std::string& key, uint64_t version) {
-  context.MakePrinter().PrintSingle(
-      {{"key", key, Field::Use::kKey}, {"version", version, Field::Use::kValue}});
+  context.PrintResult({{"key", key, Field::Use::kKey}, {"version", version, Field::Use::kValue}},
+                      Written(version));
+}
+
+std::string NotSwapped(const std::string& key, const CasResult& result) {
+  constexpr size_t kShownBytesMax = 60;
+  const std::string text = "Not written: the condition does not hold; " + Quoted(key);
+  if (result.version == 0) return text + " does not exist";
+  const bool shows_value = result.current.has_value() && result.current->size() <= kShownBytesMax;
+  return text + " has version " + std::to_string(result.version) +
+         (shows_value ? " and the value " + Quoted(*result.current) : "");
 }
 
 }  // namespace
@@ -69,7 +80,13 @@ ExitCode RunGet(Context& context, const GetArguments& arguments) {
   }
   Row row = arguments.expiry ? ExpiryRowOf(*get) : RowOf(*get);
   if (arguments.stale) row.push_back({"lag_ms", int64_t{get->lag.count()}, Field::Use::kDetail});
-  context.MakePrinter().PrintSingle(row);
+  if (arguments.expiry) {
+    context.PrintResult(row, get->expire_time_ms == 0
+                                 ? "No TTL: the key does not expire"
+                                 : "Expires at " + TimeText(get->expire_time_ms));
+  } else {
+    context.MakePrinter().PrintSingle(row);
+  }
   return kExitOk;
 }
 
@@ -138,7 +155,7 @@ ExitCode RunCas(Context& context, const CasArguments& arguments) {
     if (cas->current.has_value()) current.value = *cas->current;
     row.push_back(std::move(current));
   }
-  context.MakePrinter().PrintSingle(row);
+  context.PrintResult(row, cas->swapped ? Written(cas->version) : NotSwapped(key, *cas));
   return cas->swapped ? kExitOk : kExitNotFound;
 }
 
@@ -148,9 +165,11 @@ ExitCode RunIncrement(Context& context, const IncrementArguments& arguments) {
   auto increment = client->Increment(arguments.key, arguments.delta);
   if (!increment.ok())
     return context.ReportWrite("incr " + Quoted(arguments.key), increment.status());
-  context.MakePrinter().PrintSingle({{"key", arguments.key, Field::Use::kKey},
-                                     {"value", increment->value, Field::Use::kValue},
-                                     {"version", increment->version, Field::Use::kDetail}});
+  context.PrintResult({{"key", arguments.key, Field::Use::kKey},
+                       {"value", increment->value, Field::Use::kValue},
+                       {"version", increment->version, Field::Use::kDetail}},
+                      "OK (value " + std::to_string(increment->value) + ", version " +
+                          std::to_string(increment->version) + ")");
   return kExitOk;
 }
 
@@ -158,8 +177,9 @@ ExitCode RunDelete(Context& context, const DeleteArguments& arguments) {
   const KeyRange& range = arguments.range;
   // An empty range can be an accident, as in `--prefix "$UNSET"`.
   if (!arguments.key.has_value() && range.from.empty() && range.to.empty() && !arguments.all) {
-    return ReportUsageError(context.environment().err, "the range is empty, which means everything",
-                            "flotilla del --all, if everything is to be deleted");
+    return ReportUsageError(context.environment().err,
+                            "an empty prefix or range would delete every key",
+                            "flotilla del --all, if you mean to delete every key");
   }
   KvClient* client = context.Connect();
   if (client == nullptr) return kExitUsage;
@@ -175,7 +195,8 @@ ExitCode RunDelete(Context& context, const DeleteArguments& arguments) {
     }
     deleted = result->deleted;
   }
-  context.MakePrinter().PrintSingle({{"deleted", deleted, Field::Use::kValue}});
+  context.PrintResult({{"deleted", deleted, Field::Use::kValue}},
+                      "Deleted " + CountOfKeys(deleted));
   return deleted > 0 ? kExitOk : kExitNotFound;
 }
 

@@ -1,4 +1,4 @@
-// The commands on keys: get, mget, put, del, cas, incr, append, scan.
+// The commands on keys: get, mget, put, del, cas, incr, append, scan, locate.
 #ifndef FLOTILLA_CLI_COMMANDS_DATA_COMMANDS_H_
 #define FLOTILLA_CLI_COMMANDS_DATA_COMMANDS_H_
 
@@ -26,7 +26,7 @@ ExitCode RunMultiGet(Context& context, const GetArguments& arguments);
 struct WriteArguments {
   std::string key;
   std::optional<std::string> value;  // none: all of standard input
-  std::chrono::milliseconds ttl{0};  // put and cas; 0: the key stays
+  std::chrono::milliseconds ttl{0};  // put and cas; 0: no TTL
 };
 ExitCode RunPut(Context& context, const WriteArguments& arguments);
 ExitCode RunAppend(Context& context, const WriteArguments& arguments);
@@ -57,6 +57,12 @@ struct ScanArguments {
 };
 // When a limit or a failure ends it early, says on standard error how to go on.
 ExitCode RunScan(Context& context, const ScanArguments& arguments);
+
+struct LocateArguments {
+  std::vector<std::string> keys;
+};
+// Exit code 4 if no reachable node has a replica of some key's shard.
+ExitCode RunLocate(Context& context, const LocateArguments& arguments);
 
 }  // namespace flotilla::cli
 

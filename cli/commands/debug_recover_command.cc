@@ -25,7 +25,7 @@ namespace flotilla::cli {
 namespace {
 
 constexpr const char* kRunAgain =
-    "mend that, and run the same command again; the nodes refuse to start until it has finished";
+    "fix the cause and run the same command again; the nodes will not start until it has finished";
 
 ExitCode ReportFailure(std::ostream& err, const absl::Status& why, std::string_view what_next) {
   const Status status(static_cast<StatusCode>(why.raw_code()), std::string(StdView(why.message())));
@@ -74,7 +74,7 @@ ExitCode SaveSurvey(Context& context, const node::OfflineRecovery& recovery,
     return ReportFailure(context.environment().err, DiskError(error, "write " + file),
                          "name another file");
   }
-  context.MakePrinter().PrintSingle({{"survey", file, Field::Use::kValue}});
+  context.PrintResult({{"survey", file, Field::Use::kValue}}, "Wrote " + file);
   return kExitOk;
 }
 
@@ -115,7 +115,8 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
     places.push_back({folder, disk, clock, engines, pool, random});
   }
   auto surveys = ReadSurveys(disk, arguments.surveys);
-  if (!surveys.ok()) return ReportFailure(err, surveys.status(), "--save-survey makes such a file");
+  if (!surveys.ok())
+    return ReportFailure(err, surveys.status(), "--save-survey writes a survey file");
   StatusLine line(context.environment());
   auto recovery = node::OfflineRecovery::Prepare(
       places, *std::move(surveys), [&line](const std::string& what) { line.Show(what); });
@@ -123,7 +124,7 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
   if (!recovery.ok()) {
     return ReportFailure(
         err, recovery.status(),
-        "stop all nodes, and give each survivor's data folder once; a node whose folder "
+        "stop all nodes, and name each survivor's data directory once; a node whose directory "
         "is unreadable counts as lost (docs/disaster-recovery.md)");
   }
   if (!arguments.save_survey.empty()) {

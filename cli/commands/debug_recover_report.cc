@@ -31,7 +31,7 @@ std::string TimeOf(const ShardPlan& shard) {
 }
 
 std::string ShardName(ShardId shard) {
-  return shard == kv::kDirectoryShard ? "the directory" : "shard " + ToString(shard);
+  return shard == kv::kDirectoryShard ? "the metadata shard" : "shard " + ToString(shard);
 }
 
 std::string JoinNodes(const std::set<NodeId>& nodes) {

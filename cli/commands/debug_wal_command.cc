@@ -21,12 +21,15 @@ ExitCode RunDebugWalDump(Context& context, const DebugWalArguments& arguments) {
   if (dumped.ok() && found) return kExitOk;
   if (dumped.ok()) {
     return ReportUsageError(context.environment().err,
-                            arguments.folder + " holds no segment of a log",
-                            "the log is a folder in the data folder: " + arguments.folder + "/log");
+                            arguments.folder + " contains no log segments",
+                            "the log is inside the data directory: " + arguments.folder + "/log");
   }
-  return context.Report(
-      "debug wal dump " + arguments.folder,
-      Status(static_cast<StatusCode>(dumped.raw_code()), std::string(StdView(dumped.message()))));
+  return ReportError(
+      context.environment().err, "debug wal dump " + arguments.folder,
+      Status(static_cast<StatusCode>(dumped.raw_code()), std::string(StdView(dumped.message()))),
+      absl::IsDataLoss(dumped)
+          ? "docs/disk-failures.md explains what to do about a damaged log"
+          : "name the directory log/ of a stopped node, and run this as its owner");
 }
 
 }  // namespace flotilla::cli

@@ -27,8 +27,25 @@ void SayHowToGoOn(Context& context, const std::string& page_token) {
 ExitCode RunCount(Context& context, KvClient& client, const ScanArguments& arguments) {
   auto count = client.Count(arguments.range, arguments.options);
   if (!count.ok()) return context.Report("count", count.status());
-  context.MakePrinter().PrintSingle({{"count", *count, Field::Use::kValue}});
+  context.PrintResult({{"count", *count, Field::Use::kValue}}, CountOfKeys(*count));
   return kExitOk;
+}
+
+// Leaves the token of the first page that it has not printed in `options`.
+Status PrintPages(Context& context, KvClient& client, const KeyRange& range, ScanOptions& options) {
+  Printer printer = context.MakePrinter();
+  const bool limited = options.limit != 0;
+  bool found = false;
+  do {
+    auto page = client.ScanPageAsync(range, options).get();
+    if (!page.ok()) return page.status();
+    for (const Entry& entry : page->entries) PrintEntry(printer, entry, options.keys_only);
+    found = found || !page->entries.empty();
+    options.page_token = std::move(page->next_page_token);
+    if (limited) options.limit -= std::min<uint64_t>(options.limit, page->entries.size());
+  } while (!options.page_token.empty() && (!limited || options.limit > 0));
+  if (!found) context.Confirm("No keys found");
+  return Status();
 }
 
 }  // namespace
@@ -37,24 +54,11 @@ ExitCode RunScan(Context& context, const ScanArguments& arguments) {
   KvClient* client = context.Connect();
   if (client == nullptr) return kExitUsage;
   if (arguments.count) return RunCount(context, *client, arguments);
-  Printer printer = context.MakePrinter();
   ScanOptions options = arguments.options;
-  const bool limited = options.limit != 0;
-  while (true) {
-    auto page = client->ScanPageAsync(arguments.range, options).get();
-    if (!page.ok()) {
-      const ExitCode code = context.Report("scan", page.status());
-      SayHowToGoOn(context, options.page_token);
-      return code;
-    }
-    for (const Entry& entry : page->entries) PrintEntry(printer, entry, options.keys_only);
-    options.page_token = std::move(page->next_page_token);
-    if (options.page_token.empty()) return kExitOk;
-    if (limited) options.limit -= std::min<uint64_t>(options.limit, page->entries.size());
-    if (limited && options.limit == 0) break;
-  }
+  const Status status = PrintPages(context, *client, arguments.range, options);
+  const ExitCode code = status.ok() ? kExitOk : context.Report("scan", status);
   SayHowToGoOn(context, options.page_token);
-  return kExitOk;
+  return code;
 }
 
 }  // namespace flotilla::cli

@@ -138,9 +138,12 @@ Status ParseList(const json& object, const char* name, StatusOr<T> (*parse)(cons
 }
 
 void PrintResults(Context& context, const TxnResult& result) {
-  Printer printer = context.MakePrinter();
-  if (printer.format() != OutputFormat::kJson) {
-    printer.PrintSingle({{"conditions_held", result.conditions_held, Field::Use::kValue}});
+  if (!context.WantsJson()) {
+    context.PrintResult({{"conditions_held", result.conditions_held, Field::Use::kValue}},
+                        result.conditions_held ? R"(OK: the "then" branch was applied)"
+                        : result.results.empty()
+                            ? "Not written: a condition does not hold"
+                            : R"(A condition does not hold; the "else" branch was applied)");
     return;
   }
   json results = json::array();

@@ -19,7 +19,8 @@ void PrintNodeVersions(const Context& context, const VersionReport& report) {
     printer.Print({{"node", node.node_id, Field::Use::kValue},
                    {"cluster_version", VersionOrNone(node.cluster_version)},
                    {"supported_version", VersionOrNone(node.supported_version)},
-                   {"obstacle", node.obstacle.empty() ? Field::Value(nullptr) : node.obstacle}});
+                   {context.WantsSentences() ? "blocker" : "obstacle",
+                    node.obstacle.empty() ? Field::Value(nullptr) : node.obstacle}});
   }
 }
 
@@ -29,15 +30,16 @@ ExitCode ConcludeUpgrade(std::ostream& err, const VersionReport& report) {
   err << "The cluster is at version " << report.cluster_version;
   if (report.cluster_version == report.supported_version) {
     err << ", the newest."
-        << (is_blocked ? " A node with an obstacle follows once that is gone.\n" : "\n");
+        << (is_blocked ? " A blocked node will switch to it once its problem is fixed.\n" : "\n");
     return kExitOk;
   }
   if (is_blocked) {
-    err << ". The obstacles above keep it from version " << report.supported_version << ".\n";
+    err << ". The problems listed above block the upgrade to version " << report.supported_version
+        << ".\n";
     return kExitNotFound;
   }
-  err << ", and ready for version " << report.supported_version
-      << ". After flotilla cluster upgrade there is no way back.\n";
+  err << " and is ready for version " << report.supported_version
+      << ". Run flotilla cluster upgrade to raise it; this cannot be undone.\n";
   return kExitOk;
 }
 

@@ -1,16 +1,41 @@
 #include "cli/io/context.h"
 
+#include <unistd.h>
+
 #include <utility>
 
+#include "base/net/certificate_names.h"
 #include "cli/io/text_encoding.h"
 
 namespace flotilla::cli {
+
+namespace {
+
+bool NeedsPassword(const Credentials& given) {
+  if (given.user.empty() || !given.password.empty() || !given.token.empty()) return false;
+  if (!given.cert_file.empty()) return false;
+  const std::string certificate = ClientStem(given.certs_folder, given.user) + ".crt";
+  return given.certs_folder.empty() || ::access(certificate.c_str(), F_OK) != 0;
+}
+
+}  // namespace
+
+const Credentials& Context::LoginCredentials() const {
+  Credentials& given = environment_.credentials;
+  // With standard error redirected, nobody would see the prompt.
+  const bool can_prompt = environment_.ask_secret != nullptr && environment_.err_is_terminal;
+  if (can_prompt && !has_prompted_ && NeedsPassword(given)) {
+    has_prompted_ = true;
+    given.password = environment_.ask_secret("Password for " + given.user + ": ");
+  }
+  return given;
+}
 
 KvClient* Context::Connect() {
   if (client_ != nullptr) return client_.get();
   ClientOptions client_options;
   client_options.timeout = TimeoutOr(client_options.timeout);
-  client_options.credentials = environment_.credentials;
+  client_options.credentials = LoginCredentials();
   auto client = environment_.connect(options.endpoints, client_options);
   if (!client.ok()) {
     (void)Report("connect", client.status());
@@ -21,6 +46,8 @@ KvClient* Context::Connect() {
 }
 
 StatusOr<ClusterStatus> Context::DescribeCluster() {
+  // describe_cluster takes the credentials from the environment.
+  (void)LoginCredentials();
   auto cluster =
       environment_.describe_cluster(options.endpoints, TimeoutOr(std::chrono::seconds(2)));
   if (!cluster.ok()) return cluster;
@@ -32,11 +59,20 @@ StatusOr<ClusterStatus> Context::DescribeCluster() {
 }
 
 AdminOptions Context::ForAnyNode() const {
-  return {.timeout = TimeoutOr(std::chrono::seconds(10)), .credentials = environment_.credentials};
+  return {.timeout = TimeoutOr(std::chrono::seconds(10)), .credentials = LoginCredentials()};
 }
 
 Printer Context::MakePrinter() const {
   return Printer(environment_.out, options.output, environment_.out_is_terminal);
+}
+
+void Context::Confirm(std::string_view line) const {
+  if (WantsSentences()) environment_.out << line << "\n";
+}
+
+void Context::PrintResult(const Row& row, std::string_view sentence) const {
+  if (WantsSentences()) return Confirm(sentence);
+  MakePrinter().PrintSingle(row);
 }
 
 std::string Quoted(std::string_view key) {

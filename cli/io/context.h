@@ -11,6 +11,7 @@
 
 #include "cli/io/environment.h"
 #include "cli/io/exit_code.h"
+#include "cli/io/next_step.h"
 #include "cli/io/printer.h"
 #include "flotilla/client.h"
 
@@ -29,6 +30,11 @@ class Context {
   explicit Context(Environment& environment) : environment_(environment) {}
 
   GlobalOptions options;
+  std::string command;  // as in "shard split"
+
+  // The credentials for a connection. If they name a user but nothing to log in with, the first
+  // call asks for the password on a terminal.
+  const Credentials& LoginCredentials() const;
 
   // Connects on the first call. Reports the error and returns null if that fails.
   KvClient* Connect();
@@ -42,18 +48,27 @@ class Context {
 
   AdminOptions ForAnyNode() const;
   Printer MakePrinter() const;
+  // Whether results go to a terminal and no format was chosen. Scripts never see such output.
+  bool WantsSentences() const {
+    return environment_.out_is_terminal && !options.output.has_value();
+  }
+  // Prints the line if WantsSentences.
+  void Confirm(std::string_view line) const;
+  // Prints a one-row result: as `sentence` if WantsSentences, and otherwise as PrintSingle does.
+  void PrintResult(const Row& row, std::string_view sentence) const;
   // `what` as in "put \"k\"".
   ExitCode Report(std::string_view what, const Status& status) const {
-    return ReportError(environment_.err, what, status);
+    return ReportError(environment_.err, what, status, NextStepFor(status, command));
   }
   ExitCode ReportWrite(std::string_view what, const Status& status) const {
-    return ReportWriteError(environment_.err, what, status);
+    return ReportWriteError(environment_.err, what, status, NextStepFor(status, command));
   }
   Environment& environment() { return environment_; }
 
  private:
   Environment& environment_;
   std::unique_ptr<KvClient> client_;
+  mutable bool has_prompted_ = false;
 };
 
 // Quotes a key for use in a message.

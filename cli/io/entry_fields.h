@@ -2,10 +2,17 @@
 #ifndef FLOTILLA_CLI_IO_ENTRY_FIELDS_H_
 #define FLOTILLA_CLI_IO_ENTRY_FIELDS_H_
 
+#include <cstdint>
+#include <string>
+
 #include "cli/io/printer.h"
 #include "flotilla/types.h"
 
 namespace flotilla::cli {
+
+inline std::string CountOfKeys(uint64_t count) {
+  return std::to_string(count) + (count == 1 ? " key" : " keys");
+}
 
 // A hash has a null value, so that readers can tell it from an empty string.
 inline Field ValueField(const Entry& entry) {

@@ -1,4 +1,4 @@
-// The command-line tool's access to the outside world, which tests replace.
+// The CLI's access to the outside world, which tests replace.
 #ifndef FLOTILLA_CLI_IO_ENVIRONMENT_H_
 #define FLOTILLA_CLI_IO_ENVIRONMENT_H_
 
@@ -45,7 +45,7 @@ struct Environment {
   std::function<std::chrono::system_clock::time_point()> wall_time = std::chrono::system_clock::now;
   // The options change these, and every connection uses them.
   Credentials credentials;
-  // Asks at the terminal, without an echo. Null if standard input is none.
+  // Prompts on the terminal, without echo. Null if standard input is not a terminal.
   std::function<std::string(const std::string& prompt)> ask_secret;
 };
 

@@ -1,6 +1,6 @@
 #include "cli/io/exit_code.h"
 
-#include <string>
+#include "cli/io/next_step.h"
 
 namespace flotilla::cli {
 
@@ -18,47 +18,6 @@ std::string_view OutcomeText(Outcome outcome) {
   return "outcome unknown";
 }
 
-std::string_view NextStepFor(const Status& status) {
-  const std::string& why = status.reason();
-  if (why == reason::kKeyNotFound) return "flotilla scan PREFIX shows which keys there are";
-  if (why == reason::kUnreachable) {
-    return "check --endpoints (or FLOTILLA_ENDPOINTS) and that the nodes run";
-  }
-  if (why == reason::kHandshakeFailed) {
-    return "change the setting named above; see docs/troubleshooting.md#tls-and-login";
-  }
-  if (why == reason::kNoLeader) return "flotilla cluster status: a majority of the nodes must run";
-  if (why == reason::kDiskFull) return "free space on the nodes' disks; writes go on by themselves";
-  if (why == reason::kRateLimited || why == reason::kQuotaExceeded)
-    return "flotilla user list shows your limits";
-  if (why == reason::kNotANumber) return "flotilla get shows the value";
-  // These errors explain themselves, and a retry cannot help.
-  if (why == "VALUE_TOO_LARGE") return "docs/client.md lists the limits";
-  if (why == "NUMBER_OVERFLOW") return "flotilla get shows the value";
-  if (why == "UNSUPPORTED") return "flotilla cluster upgrade --check shows the nodes' versions";
-  if (status.outcome() == Outcome::kUnknown) {
-    return "read the key to see whether it was written; a longer --timeout rides out failovers";
-  }
-  // Server errors carry a reason, so an error without one is local.
-  const bool local = why.empty() && status.code() == StatusCode::kInternal;
-  if (local) return "check the file, pipe or disk that this command reads or writes";
-  switch (status.code()) {
-    case StatusCode::kInvalidArgument:
-      return "flotilla COMMAND --help; docs/client.md lists the limits";
-    case StatusCode::kUnavailable:
-    case StatusCode::kDeadlineExceeded:
-      return "flotilla cluster status; a longer --timeout rides out failovers";
-    case StatusCode::kResourceExhausted:
-      return "try again with less load";
-    case StatusCode::kUnauthenticated:
-      return "check --user and --certs, FLOTILLA_PASSWORD or FLOTILLA_TOKEN";
-    case StatusCode::kPermissionDenied:
-      return "ask the cluster's operator for access";
-    default:
-      return "try again; the servers' logs say more";
-  }
-}
-
 ExitCode PrintError(std::ostream& err, std::string_view what, const Status& status,
                     std::string_view outcome, std::string_view next_step) {
   err << "error: " << what << ": " << ToString(status.code());
@@ -66,7 +25,9 @@ ExitCode PrintError(std::ostream& err, std::string_view what, const Status& stat
   if (!outcome.empty()) err << " (" << outcome << ")";
   err << "\nwhy:   " << status.message();
   for (const auto& [name, value] : status.details()) err << "; " << name << ": " << value;
-  err << "\ntry:   " << next_step << "\n";
+  // A command's own advice does not help if the command could not connect.
+  const std::string_view of_connection = NextStepForConnection(status);
+  err << "\ntry:   " << (of_connection.empty() ? next_step : of_connection) << "\n";
   return ExitCodeOf(status);
 }
 
@@ -93,16 +54,12 @@ ExitCode ExitCodeOf(const Status& status) {
 }
 
 ExitCode ReportError(std::ostream& err, std::string_view what, const Status& status) {
-  return PrintError(err, what, status, "", NextStepFor(status));
+  return PrintError(err, what, status, "", NextStepFor(status, /*command=*/""));
 }
 
 ExitCode ReportError(std::ostream& err, std::string_view what, const Status& status,
                      std::string_view what_next) {
   return PrintError(err, what, status, "", what_next);
-}
-
-ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status) {
-  return ReportWriteError(err, what, status, NextStepFor(status));
 }
 
 ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status,

@@ -27,7 +27,6 @@ ExitCode ReportError(std::ostream& err, std::string_view what, const Status& sta
 ExitCode ReportError(std::ostream& err, std::string_view what, const Status& status,
                      std::string_view what_next);
 // Like ReportError, but also states the write's outcome.
-ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status);
 ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status& status,
                           std::string_view what_next);
 ExitCode ReportUsageError(std::ostream& err, std::string_view why, std::string_view what_next);

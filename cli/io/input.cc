@@ -8,6 +8,9 @@ namespace flotilla::cli {
 std::optional<std::string> ReadInput(Context& context, size_t limit) {
   constexpr size_t kStep = 64 << 10;
   Environment& environment = context.environment();
+  if (environment.ask_secret != nullptr && environment.err_is_terminal) {
+    environment.err << "Reading from standard input; press Ctrl-D on an empty line to finish.\n";
+  }
   std::string text;
   // Reading one byte beyond the limit detects longer input. The loop avoids stream iterators, which
   // throw on an unreadable descriptor.
@@ -25,8 +28,8 @@ std::optional<std::string> ReadInput(Context& context, size_t limit) {
   if (text.size() > limit) {
     (void)ReportUsageError(
         environment.err,
-        "standard input holds more than the " + std::to_string(limit) + " bytes that are taken",
-        "docs/client.md lists the limits; flotilla import takes many records");
+        "standard input is longer than the limit of " + std::to_string(limit) + " bytes",
+        "docs/limitations.md lists the size limits; flotilla import loads many keys at once");
     return std::nullopt;
   }
   return text;

@@ -1,11 +1,15 @@
 flotilla_test(cli
   SOURCES
     cli_fixture.h
+    cli_help_test.cc
+    cli_locate_test.cc
     cli_node_test.cc
     cli_shard_test.cc
+    cli_terminal_test.cc
     cli_test.cc
     cli_transfer_test.cc
     json_limits_test.cc
+    next_step_test.cc
     terminal_filter_test.cc
     text_encoding_test.cc
   DEPS

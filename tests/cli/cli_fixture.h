@@ -100,6 +100,7 @@ class CliTest : public ::testing::Test {
         [this](const std::string& endpoints, const ClientOptions& options) {
           endpoints_ = endpoints;
           timeout_ = options.timeout;
+          password_ = options.credentials.password;
           return StatusOr<std::unique_ptr<KvClient>>(std::make_unique<Forwarder>(store_, paging_));
         },
         [this](const std::string&, std::chrono::milliseconds) {
@@ -107,6 +108,8 @@ class CliTest : public ::testing::Test {
         },
         {}};
     environment.wall_time = [this] { return std::chrono::system_clock::time_point(now_); };
+    environment.credentials = credentials_;
+    environment.ask_secret = ask_secret_;
     const int code = RunCommandLine(std::move(args), environment);
     return {code, out.str(), err.str()};
   }
@@ -131,6 +134,9 @@ class CliTest : public ::testing::Test {
   testing::FakeKvClient store_{kStartMs};
   Paging paging_;
   ClusterStatus cluster_;
+  Credentials credentials_;
+  std::function<std::string(const std::string& prompt)> ask_secret_;
+  std::string password_;  // of the last connection
   std::string endpoints_;
   std::chrono::milliseconds timeout_{0};
 };

@@ -1,7 +1,6 @@
 """The command-line tool against real nodes."""
 
 import json
-import re
 import signal
 import subprocess
 
@@ -9,7 +8,6 @@ import pytest
 
 from chaos.clusters.grpc_cluster import SHARDS, shard_of
 from chaos.clusters.processes import wait_until
-from chaos.clusters.python_api import SOURCE
 
 
 @pytest.fixture
@@ -142,17 +140,30 @@ def test_the_cluster_describes_itself(flotilla, shared_cluster):
     wait_until(lambda: roles() == settled, "no leader is being moved")
 
 
-def test_the_commands_in_the_manual_work(shell):
-    commands, = re.findall(r"^```sh\n(.*?)^```", (SOURCE / "docs/cli.md").read_text(),
-                           re.MULTILINE | re.DOTALL)
-    (shell.folder / "records.jsonl").write_text(
-        "".join(json.dumps({"key": f"user/{i}", "value": "v"}) + "\n" for i in range(40)))
-    for command in commands.splitlines():
-        if "--watch" not in command:  # that one never ends
-            shell.run(command)
-    assert len(shell.records("flotilla scan user/")) == 40
-    assert len((shell.folder / "users.jsonl").read_text().splitlines()) == 40
-    shell.run("flotilla del --all")
+def test_each_error_gets_the_hint_for_its_cause(flotilla):
+    for arguments, hint in (
+            (["put", "k" * 5000, "v"], "docs/limitations.md"),
+            (["txn", '{"then":[{"delete":"a"},{"delete":"b"}]}'], "flotilla locate"),
+            (["scan", "--from", "b", "--to", "a"], "flotilla scan --help"),
+            (["scan", "--page-token", "AAAA"], "the scan that printed the token"),
+            (["--user", "ada", "get", "k"], "--password-file"),
+            (["--user", "ada", "user", "list"], "--password-file"),
+            (["--user", "ada", "shard", "split", "1"], "--password-file"),
+            (["--ca-file", "/does/not/exist", "get", "k"], "credentials")):
+        assert hint in flotilla(*arguments).stderr.partition("try:")[2], arguments
+    assert "HOST:PORT" in flotilla("get", "k", on="a:b:c").stderr.partition("try:")[2]
+
+
+def test_locate_agrees_with_the_nodes(flotilla, shared_cluster):
+    def names_the_leader(key):
+        found = json.loads(output_of(flotilla("locate", key, "--json")))
+        assert found["shard_id"] == shard_of(key.encode())
+        assert [(each["node_id"], each["client_address"]) for each in found["replicas"]] == [
+            (node.number, node.client) for node in shared_cluster.nodes]
+        return found["leader_node_id"] == shared_cluster.leader(found["shard_id"]).number
+
+    for key in ("greeting", "{cart}/1", "k\u00e4se"):
+        wait_until(lambda: names_the_leader(key), "locate names the shard's leader")
 
 
 def test_without_a_cluster_the_tool_says_so_in_time(flotilla):

@@ -1,0 +1,202 @@
+// Declares the commands that read and write keys.
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cli/command_tree.h"
+#include "cli/commands/data_commands.h"
+#include "cli/commands/txn_command.h"
+#include "cli/io/text_encoding.h"
+#include "cli/option_kinds.h"
+
+namespace flotilla::cli {
+
+namespace {
+
+constexpr const char* kReads = "Read keys";
+constexpr const char* kWrites = "Write keys";
+
+// With an ordinary list option, CLI11 would read "[a,b]" as two keys and "{}" as none. An option
+// that expects more values than it gets takes each one literally.
+void AddKeys(CLI::App& command, std::vector<std::string>& keys) {
+  constexpr int kNeverEnough = 1 << 20;
+  const auto set_keys = [&keys](const CLI::results_t& given) {
+    keys = given;
+    return true;
+  };
+  command.add_option("keys", set_keys, "One or more keys")
+      ->required()
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
+      ->expected(kNeverEnough, -1)
+      ->type_name("KEY");
+}
+
+void AddReads(CommandTree& tree) {
+  auto get = std::make_shared<GetArguments>();
+  get->keys.resize(1);
+  CLI::App* command = tree.AddWithJson(tree.app(), "get", "Print the value of a key", kReads);
+  AddKey(*command, get->keys.front());
+  AddStale(*command, get->stale);
+  command->add_flag("--expiry", get->expiry, "Print the expiry time instead of the value");
+  tree.OnRun(command, RunGet, get);
+
+  auto mget = std::make_shared<GetArguments>();
+  command = tree.AddWithJson(tree.app(), "mget", "Print the values of several keys", kReads);
+  AddKeys(*command, mget->keys);
+  AddStale(*command, mget->stale);
+  tree.OnRun(command, RunMultiGet, mget);
+}
+
+void AddScan(CommandTree& tree) {
+  auto scan = std::make_shared<ScanArguments>();
+  CLI::App* command =
+      tree.AddWithJson(tree.app(), "scan", "List keys and their values in key order", kReads);
+  AddRange(*command, scan->range);
+  AddPrefix(*command, "prefix,--prefix", scan->range);
+  ScanOptions& options = scan->options;
+  command->add_flag("--reverse", options.reverse, "List in descending order");
+  command->add_flag("--keys-only", options.keys_only, "Omit the values");
+  command->add_flag("--count", scan->count, "Print only the number of keys");
+  AddNumber(*command, "--limit", options.limit, "Stop after this many keys (default: no limit)",
+            {.min = 1});
+  AddNumber(*command, "--page-size", options.page_size, "Number of keys to fetch per request",
+            {.min = 1, .max = 1000});
+  command
+      ->add_option_function<std::string>(
+          "--page-token",
+          [&options](const std::string& text) { options.page_token = *FromBase64(text); },
+          "Continue an earlier scan of the same range")
+      ->check(CLI::Validator(
+          [](const std::string& text) {
+            return FromBase64(text).has_value()
+                       ? ""
+                       : std::string("this is not a token that scan has printed");
+          },
+          ""))
+      ->type_name("TOKEN");
+  command->add_flag_callback(
+      "--stale", [&options] { options.level = ReadLevel::kStale; }, kStaleDescription);
+  tree.OnRun(command, RunScan, scan);
+}
+
+void AddLocate(CommandTree& tree) {
+  auto locate = std::make_shared<LocateArguments>();
+  CLI::App* command = tree.AddWithJson(tree.app(), "locate",
+                                       "Show the slot, shard and nodes that hold a key", kReads);
+  AddKeys(*command, locate->keys);
+  command->footer("The key does not have to exist.");
+  tree.OnRun(command, RunLocate, locate);
+}
+
+void AddWrites(CommandTree& tree) {
+  const auto add = [&tree](const char* name, const char* description,
+                           ExitCode (*run)(Context&, const WriteArguments&)) {
+    auto write = std::make_shared<WriteArguments>();
+    CLI::App* command = tree.AddWithJson(tree.app(), name, description, kWrites);
+    AddKey(*command, write->key);
+    AddValue(*command, write->value);
+    if (run == RunPut) AddTtl(*command, write->ttl);
+    tree.OnRun(command, run, write);
+  };
+  add("put", "Set a key to a value", RunPut);
+  add("append", "Append to the value of a key", RunAppend);
+
+  auto increment = std::make_shared<IncrementArguments>();
+  CLI::App* command = tree.AddWithJson(
+      tree.app(), "incr", "Add to an integer value; a missing key counts as 0", kWrites);
+  AddKey(*command, increment->key);
+  AddNumber(*command, "--by", increment->delta, "The amount to add, which may be negative")
+      ->default_str(std::to_string(increment->delta));
+  tree.OnRun(command, RunIncrement, increment);
+}
+
+void AddCas(CommandTree& tree) {
+  auto cas = std::make_shared<CasArguments>();
+  CLI::App* command = tree.AddWithJson(
+      tree.app(), "cas", "Set a key if a condition holds (compare-and-swap)", kWrites);
+  Condition& condition = cas->condition;
+  command
+      ->add_option_function<std::string>(
+          "key",
+          [arguments = cas.get()](const std::string& key) {
+            arguments->write.key = arguments->condition.key = key;
+          },
+          "The key")
+      ->required()
+      ->type_name("KEY");
+  AddValue(*command, cas->write.value);
+  AddTtl(*command, cas->write.ttl);
+  CLI::Option_group* expected = command->add_option_group("Condition", "exactly one");
+  expected->require_option(1);
+  const auto set = [&condition](Condition::Kind kind) {
+    return [&condition, kind] { condition.kind = kind; };
+  };
+  expected->add_flag_callback("--if-absent", set(Condition::Kind::kAbsent),
+                              "The key does not exist");
+  expected->add_flag_callback("--if-exists", set(Condition::Kind::kExists), "The key exists");
+  AddNumber<uint64_t>(
+      *expected, "--if-version",
+      [&condition](uint64_t version) {
+        condition.kind = Condition::Kind::kVersion;
+        condition.version = version;
+      },
+      "The key has this version; 0 means that it does not exist");
+  expected
+      ->add_option_function<std::string>(
+          "--if-value",
+          [&condition](const std::string& value) {
+            condition.kind = Condition::Kind::kValue;
+            condition.value = value;
+          },
+          "The key has this value")
+      ->type_name("VALUE");
+  command->footer("The exit code is 3 if the condition does not hold.");
+  tree.OnRun(command, RunCas, cas);
+}
+
+void AddDelete(CommandTree& tree) {
+  auto del = std::make_shared<DeleteArguments>();
+  CLI::App* command =
+      tree.AddWithJson(tree.app(), "del", "Delete a key, a prefix or a range of keys", kWrites);
+  CLI::Option_group* what = command->add_option_group("Ranges", "instead of KEY");
+  what->require_option(1, 2);
+  CLI::Option* key = what->add_option("key", del->key, "The key")->type_name("KEY");
+  AddRange(*what, del->range);
+  AddPrefix(*what, "--prefix", del->range)->excludes(key);
+  key->excludes("--from")->excludes("--to");
+  what->add_flag("--all", del->all, "Delete all keys")
+      ->excludes(key)
+      ->excludes("--from")
+      ->excludes("--to")
+      ->excludes("--prefix");
+  command->footer("The exit code is 3 if nothing was deleted.");
+  tree.OnRun(command, RunDelete, del);
+}
+
+void AddTxn(CommandTree& tree) {
+  auto txn = std::make_shared<TxnArguments>();
+  CLI::App* command = tree.AddWithJson(
+      tree.app(), "txn", "Apply several writes atomically, under conditions", kWrites);
+  command->add_option("json", txn->json, "The transaction (default: standard input)")
+      ->type_name("JSON");
+  command->footer(
+      R"(If all conditions in "if" hold, the writes in "then" are applied, and otherwise those in )"
+      R"("else". A condition has a "key" and one of "absent", "exists", "version" and "value". )"
+      R"(A write is a "put", "append", "increment" or "delete". All keys must have the same )"
+      R"({hash tag}. The exit code is 3 if a condition does not hold.)");
+  tree.OnRun(command, RunTxn, txn);
+}
+
+}  // namespace
+
+void AddDataCommands(CommandTree& tree) {
+  AddReads(tree);
+  AddScan(tree);
+  AddLocate(tree);
+  AddWrites(tree);
+  AddCas(tree);
+  AddDelete(tree);
+  AddTxn(tree);
+}
+
+}  // namespace flotilla::cli

@@ -1,0 +1,120 @@
+#include "cli/examples.h"
+
+#include <iterator>
+#include <vector>
+
+namespace flotilla::cli {
+
+namespace {
+
+constexpr std::string_view kTxnExample = R"(flotilla txn '{
+  "if": [{"key": "{job}lock", "absent": true}],
+  "then": [{"put": "{job}lock", "value": "me", "ttl": "30s"},
+           {"increment": "{job}runs", "by": 1}],
+  "else": [{"append": "{job}log", "value": "busy"}]}')";
+
+constexpr Example kDataExamples[] = {
+    {"", "flotilla put greeting hello"},
+    {"", "flotilla --endpoints db1:6170,db2:6170 get greeting"},
+    {"", "flotilla --certs certs --user ada cluster health"},
+    {"get", "flotilla get greeting"},
+    {"get", "flotilla get logo -o raw > logo.png", "Save a binary value"},
+    {"mget", "flotilla mget user/1 user/2 user/3"},
+    {"scan", "flotilla scan --prefix user/"},
+    {"scan", "flotilla scan --prefix log/ --reverse --limit 10", "The last ten keys of a prefix"},
+    {"locate", "flotilla locate greeting"},
+    {"put", "flotilla put greeting hello"},
+    {"put", "flotilla put session/42 ada --ttl 30m", "The key expires in 30 minutes"},
+    {"put", "flotilla put logo < logo.png", "Store a file"},
+    {"put", "flotilla put -- flags -rf", "A value that begins with a dash"},
+    {"append", "flotilla append greeting ', world'"},
+    {"incr", "flotilla incr visits"},
+    {"incr", "flotilla incr stock --by -3"},
+    {"cas", "flotilla cas lock/report worker-1 --if-absent --ttl 30s",
+     "Create a key only if it does not exist"},
+    {"cas", "flotilla cas greeting hi --if-value hello"},
+    {"del", "flotilla del greeting"},
+    {"del", "flotilla del --prefix session/"},
+    {"txn", kTxnExample, "Take a lock and count it, or record that it was busy"},
+    {"import", "flotilla import users.csv --dry-run", "Check a file without storing it"},
+    {"import", "flotilla import users.csv --key-column id --value-column email"},
+    {"export", "flotilla export users.jsonl --prefix user/"},
+    {"help", "flotilla help shard split"},
+    {"version", "flotilla version"},
+};
+
+constexpr Example kClusterExamples[] = {
+    {"cluster status", "flotilla cluster status"},
+    {"cluster status", "flotilla cluster status --wait 30s",
+     "Wait for a new cluster to become healthy"},
+    {"cluster health", "flotilla cluster health"},
+    {"cluster plan", "flotilla cluster plan"},
+    {"cluster upgrade", "flotilla cluster upgrade --check"},
+    {"node list", "flotilla node list"},
+    {"node drain", "flotilla node drain 4 --wait"},
+    {"node serve", "flotilla node serve 4"},
+    {"node remove", "flotilla node remove 4 --dry-run"},
+    {"shard list", "flotilla shard list"},
+    {"shard split", "flotilla shard split 1 --at 512"},
+    {"shard transfer", "flotilla shard transfer 1 3", "Let node 3 lead shard 1"},
+    {"shard add-replica", "flotilla shard add-replica 1 4", "Add a replica of shard 1 on node 4"},
+    {"shard remove-replica", "flotilla shard remove-replica 1 2",
+     "Remove the replica of shard 1 from node 2"},
+    {"shard move", "flotilla shard move 1 2 4", "Move shard 1 from node 2 to node 4"},
+    {"op list", "flotilla op list --all"},
+    {"op watch", "flotilla op watch 17"},
+    {"op show", "flotilla op show 17"},
+    {"op cancel", "flotilla op cancel 17"},
+    {"backup create", "flotilla backup create /backups/shop"},
+    {"backup create", "flotilla backup create - | zstd > shop.tar.zst",
+     "Write a compressed archive"},
+    {"backup list", "flotilla backup list /backups/shop"},
+    {"backup verify", "flotilla backup verify /backups/shop"},
+    {"backup restore", "flotilla --endpoints new1:6170 backup restore /backups/shop",
+     "Restore the latest state into a new cluster"},
+    {"backup restore", "flotilla backup restore /backups/shop --at 2027-01-31T14:05:00Z"},
+    {"backup prune", "flotilla backup prune /backups/shop --keep-within 7d"},
+    {"debug wal dump", "flotilla debug wal dump /var/lib/flotilla/log"},
+    {"debug bundle", "flotilla debug bundle report.tar"},
+    {"debug recover", "flotilla debug recover /var/lib/flotilla",
+     "Report what a recovery would do"},
+    {"debug recover", "flotilla debug recover /var/lib/flotilla --apply --lost 2,3",
+     "Recover without nodes 2 and 3"},
+};
+
+constexpr Example kSecurityExamples[] = {
+    {"cert ca", "flotilla cert ca"},
+    {"cert node", "flotilla cert node 1 db1.example.org 10.0.0.1"},
+    {"cert client", "flotilla cert client root"},
+    {"auth status", "flotilla auth status"},
+    {"auth enable", "flotilla --certs certs --user root auth enable"},
+    {"auth disable", "flotilla --certs certs --user root auth disable"},
+    {"user list", "flotilla user list"},
+    {"user add", "flotilla user add ada --role shop"},
+    {"user add", "flotilla user add root --role admin --no-password",
+     "An administrator who logs in with a certificate"},
+    {"user passwd", "flotilla user passwd ada"},
+    {"user remove", "flotilla user remove ada"},
+    {"user grant", "flotilla user grant ada shop reports"},
+    {"user revoke", "flotilla user revoke ada reports"},
+    {"user limit", "flotilla user limit ada --requests 5000 --stored 10GiB"},
+    {"user token list", "flotilla user token list"},
+    {"user token create", "flotilla user token create ada --ttl 90d"},
+    {"user token revoke", "flotilla user token revoke ada 3"},
+    {"role list", "flotilla role list"},
+    {"role add", "flotilla role add shop --read shop/ --write shop/"},
+    {"role remove", "flotilla role remove shop"},
+    {"role grant", "flotilla role grant shop --read prices/"},
+    {"role revoke", "flotilla role revoke shop --write shop/"},
+};
+
+}  // namespace
+
+std::vector<Example> AllExamples() {
+  std::vector<Example> all(std::begin(kDataExamples), std::end(kDataExamples));
+  all.insert(all.end(), std::begin(kClusterExamples), std::end(kClusterExamples));
+  all.insert(all.end(), std::begin(kSecurityExamples), std::end(kSecurityExamples));
+  return all;
+}
+
+}  // namespace flotilla::cli
