@@ -14,6 +14,7 @@ flotilla_library(cli_commands
     commands/admin_operation.cc
     commands/cert_command.cc
     commands/cluster_command.cc
+    commands/conditions.cc
     commands/data_commands.cc
     commands/debug_recover_command.cc
     commands/debug_recover_report.cc
@@ -41,6 +42,7 @@ flotilla_library(cli_commands
     io/password_prompt.cc
     io/printer.cc
     io/progress.cc
+    io/shell_filter.cc
     io/tar_writer.cc
     io/terminal_filter.cc
     io/text_decoder.cc
@@ -69,6 +71,7 @@ flotilla_library(cli_commands
     commands/admin_operation.h
     commands/cert_command.h
     commands/cluster_commands.h
+    commands/conditions.h
     commands/data_commands.h
     commands/debug_commands.h
     commands/debug_recover_report.h
@@ -91,6 +94,7 @@ flotilla_library(cli_commands
     io/password_prompt.h
     io/printer.h
     io/progress.h
+    io/shell_filter.h
     io/tar_writer.h
     io/terminal_filter.h
     io/text_decoder.h

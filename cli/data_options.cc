@@ -1,9 +1,11 @@
 // Declares the commands that read and write keys.
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cli/command_tree.h"
+#include "cli/commands/conditions.h"
 #include "cli/commands/data_commands.h"
 #include "cli/commands/txn_command.h"
 #include "cli/io/text_encoding.h"
@@ -110,46 +112,85 @@ void AddWrites(CommandTree& tree) {
   tree.OnRun(command, RunIncrement, increment);
 }
 
+void AddExpire(CommandTree& tree) {
+  auto expire = std::make_shared<WriteArguments>();
+  CLI::App* command = tree.AddWithJson(
+      tree.app(), "expire", "Set or remove the TTL of a key, keeping its value", kWrites);
+  AddKey(*command, expire->key);
+  CLI::Option_group* when = command->add_option_group("Expiry", "exactly one");
+  when->require_option(1);
+  AddTtl(*when, expire->ttl, "Expire the key after this time, such as 30s or 7d");
+  when->add_flag("--never", "Remove the TTL")->disable_flag_override();
+  command->footer("The key gets a new version. The exit code is 3 if it does not exist.");
+  tree.OnRun(command, RunExpire, expire);
+}
+
+void AddUpdate(CommandTree& tree) {
+  auto update = std::make_shared<UpdateArguments>();
+  CLI::App* command = tree.AddWithJson(
+      tree.app(), "update", "Change a value with a shell command, retrying on conflicts", kWrites);
+  AddKey(*command, update->key);
+  command->add_option("command", update->command, "Reads the old value and prints the new one")
+      ->required()
+      ->check(CLI::Validator(
+          [](const std::string& text) {
+            return text.find_first_not_of(" \t\n") == std::string::npos ? "it is empty" : "";
+          },
+          ""))
+      ->type_name("COMMAND");
+  AddTtl(*command, update->ttl, "Expire the key after this time (default: keep its TTL)");
+  command->footer(
+      "The input is empty if the key does not exist. A final line feed in the output is dropped, "
+      "unless the old value has one. The command runs again if another writer changes the key "
+      "meanwhile. If the command fails, nothing is written.");
+  tree.OnRun(command, RunUpdate, update);
+}
+
+// The condition gets its key when the command runs.
+void AddConditions(CLI::Option_group& group, std::optional<Condition>& condition) {
+  group
+      .add_flag_callback(
+          "--if-absent", [&condition] { condition = Condition::Absent(""); },
+          "The key does not exist")
+      ->disable_flag_override();
+  group
+      .add_flag_callback(
+          "--if-exists", [&condition] { condition = Condition::Exists(""); }, "The key exists")
+      ->disable_flag_override();
+  AddNumber<uint64_t>(
+      group, "--if-version",
+      [&condition](uint64_t version) { condition = Condition::VersionIs("", version); },
+      "The key has this version; 0 means that it does not exist");
+  group
+      .add_option_function<std::string>(
+          "--if-value",
+          [&condition](const std::string& value) { condition = Condition::ValueIs("", value); },
+          "The key has this value")
+      ->type_name("VALUE");
+  const std::string form = std::string("version, value or number; then ") + kRelationSigns +
+                           "; then an operand, as in 'number >= 10'";
+  group
+      .add_option_function<std::string>(
+          "--if", [&condition](const std::string& text) { condition = ParseComparison(text); },
+          "A comparison: " + form)
+      ->check(CLI::Validator(
+          [form](const std::string& text) {
+            return ParseComparison(text).has_value() ? "" : "expected " + form;
+          },
+          ""))
+      ->type_name("TEST");
+}
+
 void AddCas(CommandTree& tree) {
   auto cas = std::make_shared<CasArguments>();
   CLI::App* command = tree.AddWithJson(
       tree.app(), "cas", "Set a key if a condition holds (compare-and-swap)", kWrites);
-  Condition& condition = cas->condition;
-  command
-      ->add_option_function<std::string>(
-          "key",
-          [arguments = cas.get()](const std::string& key) {
-            arguments->write.key = arguments->condition.key = key;
-          },
-          "The key")
-      ->required()
-      ->type_name("KEY");
+  AddKey(*command, cas->write.key);
   AddValue(*command, cas->write.value);
   AddTtl(*command, cas->write.ttl);
   CLI::Option_group* expected = command->add_option_group("Condition", "exactly one");
   expected->require_option(1);
-  const auto set = [&condition](Condition::Kind kind) {
-    return [&condition, kind] { condition.kind = kind; };
-  };
-  expected->add_flag_callback("--if-absent", set(Condition::Kind::kAbsent),
-                              "The key does not exist");
-  expected->add_flag_callback("--if-exists", set(Condition::Kind::kExists), "The key exists");
-  AddNumber<uint64_t>(
-      *expected, "--if-version",
-      [&condition](uint64_t version) {
-        condition.kind = Condition::Kind::kVersion;
-        condition.version = version;
-      },
-      "The key has this version; 0 means that it does not exist");
-  expected
-      ->add_option_function<std::string>(
-          "--if-value",
-          [&condition](const std::string& value) {
-            condition.kind = Condition::Kind::kValue;
-            condition.value = value;
-          },
-          "The key has this value")
-      ->type_name("VALUE");
+  AddConditions(*expected, cas->condition);
   command->footer("The exit code is 3 if the condition does not hold.");
   tree.OnRun(command, RunCas, cas);
 }
@@ -169,6 +210,9 @@ void AddDelete(CommandTree& tree) {
       ->excludes("--from")
       ->excludes("--to")
       ->excludes("--prefix");
+  CLI::Option_group* expected = command->add_option_group("Condition", "at most one, for KEY");
+  expected->require_option(0, 1);
+  AddConditions(*expected, del->condition);
   command->footer("The exit code is 3 if nothing was deleted.");
   tree.OnRun(command, RunDelete, del);
 }
@@ -176,14 +220,17 @@ void AddDelete(CommandTree& tree) {
 void AddTxn(CommandTree& tree) {
   auto txn = std::make_shared<TxnArguments>();
   CLI::App* command = tree.AddWithJson(
-      tree.app(), "txn", "Apply several writes atomically, under conditions", kWrites);
+      tree.app(), "txn", "Read and write several keys atomically, under conditions", kWrites);
   command->add_option("json", txn->json, "The transaction (default: standard input)")
       ->type_name("JSON");
+  command->add_flag("--current", txn->current,
+                    "If a condition does not hold, print the current values of the tested keys");
   command->footer(
-      R"(If all conditions in "if" hold, the writes in "then" are applied, and otherwise those in )"
-      R"("else". A condition has a "key" and one of "absent", "exists", "version" and "value". )"
-      R"(A write is a "put", "append", "increment" or "delete". All keys must have the same )"
-      R"({hash tag}. The exit code is 3 if a condition does not hold.)");
+      R"(If all conditions in "if" hold, the operations in "then" run, and otherwise those in )"
+      R"("else". A condition has a "key" and one of "absent", "exists", "version", "value" and )"
+      R"("number"; the last three take an "op" such as ">=". An operation is a "get", "put", )"
+      R"("append", "increment", "expire" or "delete". All keys must have the same {hash tag}. The )"
+      R"(exit code is 3 if a condition does not hold.)");
   tree.OnRun(command, RunTxn, txn);
 }
 
@@ -194,6 +241,8 @@ void AddDataCommands(CommandTree& tree) {
   AddScan(tree);
   AddLocate(tree);
   AddWrites(tree);
+  AddExpire(tree);
+  AddUpdate(tree);
   AddCas(tree);
   AddDelete(tree);
   AddTxn(tree);

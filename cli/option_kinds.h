@@ -32,14 +32,15 @@ inline CLI::Option* AddDuration(CLI::App& app, const std::string& name,
       ->type_name("TIME");
 }
 
-inline void AddTtl(CLI::App& command, std::chrono::milliseconds& ttl) {
+inline void AddTtl(CLI::App& command, std::chrono::milliseconds& ttl,
+                   const char* description =
+                       "Expire the key after this time, such as 30s or 7d (default: no TTL)") {
   const auto malformed = [](const std::string& text) {
     return ParseTtl(text).has_value() ? "" : "\"" + text + "\" " + kMalformedTtl;
   };
   command
       .add_option_function<std::string>(
-          "--ttl", [&ttl](const std::string& text) { ttl = *ParseTtl(text); },
-          "Expire the key after this time, such as 30s or 7d (default: no TTL)")
+          "--ttl", [&ttl](const std::string& text) { ttl = *ParseTtl(text); }, description)
       ->check(CLI::Validator(malformed, ""))
       ->type_name("TIME");
 }

@@ -7,6 +7,7 @@
 
 #include "cli/io/entry_fields.h"
 #include "cli/io/input.h"
+#include "cli/io/shell_filter.h"
 
 namespace flotilla::cli {
 
@@ -57,13 +58,40 @@ void PrintVersion(Context& context, const std::string& key, uint64_t version) {
                       Written(version));
 }
 
-std::string NotSwapped(const std::string& key, const CasResult& result) {
+Condition ConditionOn(const std::string& key, const std::optional<Condition>& given) {
+  Condition condition = given.value_or(Condition());
+  condition.key = key;
+  return condition;
+}
+
+// These two take the result of a call whose condition has failed.
+template <typename Result>
+std::string WhyConditionFailed(const std::string& key, const Result& result) {
   constexpr size_t kShownBytesMax = 60;
-  const std::string text = "Not written: the condition does not hold; " + Quoted(key);
+  const std::string text = "the condition does not hold; " + Quoted(key);
   if (result.version == 0) return text + " does not exist";
   const bool shows_value = result.current.has_value() && result.current->size() <= kShownBytesMax;
   return text + " has version " + std::to_string(result.version) +
          (shows_value ? " and the value " + Quoted(*result.current) : "");
+}
+template <typename Result>
+Field CurrentValueField(const Result& result) {
+  Field current{"current", nullptr, Field::Use::kDetail};
+  if (result.current.has_value()) current.value = *result.current;
+  return current;
+}
+
+ExitCode DeleteConditionally(Context& context, KvClient& client, const Condition& condition) {
+  const auto result = client.CompareAndDelete(condition);
+  if (!result.ok()) return context.ReportWrite("del " + Quoted(condition.key), result.status());
+  const uint64_t deleted = result->condition_held && result->version != 0 ? 1 : 0;
+  Row row = {{"deleted", deleted, Field::Use::kValue},
+             {"version", result->version, Field::Use::kDetail}};
+  if (!result->condition_held) row.push_back(CurrentValueField(*result));
+  context.PrintResult(row, result->condition_held
+                               ? "Deleted " + CountOfKeys(deleted)
+                               : "Not deleted: " + WhyConditionFailed(condition.key, *result));
+  return deleted > 0 ? kExitOk : kExitNotFound;
 }
 
 }  // namespace
@@ -138,24 +166,58 @@ ExitCode RunAppend(Context& context, const WriteArguments& arguments) {
   return kExitOk;
 }
 
+ExitCode RunExpire(Context& context, const WriteArguments& arguments) {
+  KvClient* client = context.Connect();
+  if (client == nullptr) return kExitUsage;
+  const std::string what = "expire " + Quoted(arguments.key);
+  const auto expire = client->Expire(arguments.key, arguments.ttl);
+  if (!expire.ok()) return context.ReportWrite(what, expire.status());
+  if (!expire->found) {
+    return context.Report(
+        what, Status(StatusCode::kNotFound, "there is no such key", reason::kKeyNotFound));
+  }
+  PrintVersion(context, arguments.key, expire->version);
+  return kExitOk;
+}
+
+ExitCode RunUpdate(Context& context, const UpdateArguments& arguments) {
+  KvClient* client = context.Connect();
+  if (client == nullptr) return kExitUsage;
+  bool command_failed = false;
+  const auto change = [&](const std::optional<Entry>& current) {
+    const std::string_view old = current.has_value() ? current->value : std::string_view();
+    StatusOr<std::string> value = RunShellFilter(arguments.command, old, kMaxValueBytes);
+    command_failed = !value.ok();
+    // Most commands end their output with a line feed, which is not meant as part of the value.
+    if (value.ok() && value->ends_with('\n') && !old.ends_with('\n')) value->pop_back();
+    return value;
+  };
+  const auto update = client->Update(arguments.key, change, {.ttl = arguments.ttl});
+  const std::string what = "update " + Quoted(arguments.key);
+  if (command_failed) {
+    return ReportWriteError(context.environment().err, what, update.status(),
+                            "test the command with flotilla get KEY | COMMAND");
+  }
+  if (!update.ok()) return context.ReportWrite(what, update.status());
+  PrintVersion(context, arguments.key, update->version);
+  return kExitOk;
+}
+
 ExitCode RunCas(Context& context, const CasArguments& arguments) {
   KvClient* client = context.Connect();
   if (client == nullptr) return kExitUsage;
   const std::string& key = arguments.write.key;
   std::optional<std::string> value = ValueOf(context, arguments.write);
   if (!value.has_value()) return kExitUsage;
-  auto cas =
-      client->CompareAndSwap(arguments.condition, *std::move(value), {.ttl = arguments.write.ttl});
+  auto cas = client->CompareAndSwap(ConditionOn(key, arguments.condition), *std::move(value),
+                                    {.ttl = arguments.write.ttl});
   if (!cas.ok()) return context.ReportWrite("cas " + Quoted(key), cas.status());
   Row row = {{"key", key, Field::Use::kKey},
              {"swapped", cas->swapped, Field::Use::kValue},
              {"version", cas->version, Field::Use::kValue}};
-  if (!cas->swapped) {
-    Field current{"current", nullptr, Field::Use::kDetail};
-    if (cas->current.has_value()) current.value = *cas->current;
-    row.push_back(std::move(current));
-  }
-  context.PrintResult(row, cas->swapped ? Written(cas->version) : NotSwapped(key, *cas));
+  if (!cas->swapped) row.push_back(CurrentValueField(*cas));
+  context.PrintResult(
+      row, cas->swapped ? Written(cas->version) : "Not written: " + WhyConditionFailed(key, *cas));
   return cas->swapped ? kExitOk : kExitNotFound;
 }
 
@@ -181,8 +243,16 @@ ExitCode RunDelete(Context& context, const DeleteArguments& arguments) {
                             "an empty prefix or range would delete every key",
                             "flotilla del --all, if you mean to delete every key");
   }
+  if (arguments.condition.has_value() && !arguments.key.has_value()) {
+    return ReportUsageError(context.environment().err,
+                            "a condition applies to one key, not to a range",
+                            "flotilla del KEY --if-value VALUE");
+  }
   KvClient* client = context.Connect();
   if (client == nullptr) return kExitUsage;
+  if (arguments.key.has_value() && arguments.condition.has_value()) {
+    return DeleteConditionally(context, *client, ConditionOn(*arguments.key, arguments.condition));
+  }
   uint64_t deleted = 0;
   if (arguments.key.has_value()) {
     auto result = client->Delete(*arguments.key);

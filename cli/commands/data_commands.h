@@ -1,4 +1,4 @@
-// The commands on keys: get, mget, put, del, cas, incr, append, scan, locate.
+// The commands on keys: get, mget, put, del, cas, expire, update, incr, append, scan, locate.
 #ifndef FLOTILLA_CLI_COMMANDS_DATA_COMMANDS_H_
 #define FLOTILLA_CLI_COMMANDS_DATA_COMMANDS_H_
 
@@ -26,14 +26,22 @@ ExitCode RunMultiGet(Context& context, const GetArguments& arguments);
 struct WriteArguments {
   std::string key;
   std::optional<std::string> value;  // none: all of standard input
-  std::chrono::milliseconds ttl{0};  // put and cas; 0: no TTL
+  std::chrono::milliseconds ttl{0};  // put, cas and expire; 0: no TTL
 };
 ExitCode RunPut(Context& context, const WriteArguments& arguments);
 ExitCode RunAppend(Context& context, const WriteArguments& arguments);
+ExitCode RunExpire(Context& context, const WriteArguments& arguments);
+
+struct UpdateArguments {
+  std::string key;
+  std::string command;               // for sh; it reads the old value and prints the new one
+  std::chrono::milliseconds ttl{0};  // 0: the key keeps its TTL
+};
+ExitCode RunUpdate(Context& context, const UpdateArguments& arguments);
 
 struct CasArguments {
   WriteArguments write;
-  Condition condition;
+  std::optional<Condition> condition;  // without its key
 };
 ExitCode RunCas(Context& context, const CasArguments& arguments);
 
@@ -47,6 +55,7 @@ struct DeleteArguments {
   std::optional<std::string> key;
   KeyRange range;  // without a key: all of this range
   bool all = false;
+  std::optional<Condition> condition;  // without its key
 };
 ExitCode RunDelete(Context& context, const DeleteArguments& arguments);
 

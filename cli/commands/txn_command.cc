@@ -1,14 +1,18 @@
 #include "cli/commands/txn_command.h"
 
+#include <algorithm>
 #include <initializer_list>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "cli/commands/conditions.h"
 #include "cli/io/duration_text.h"
+#include "cli/io/entry_fields.h"
 #include "cli/io/input.h"
 #include "cli/io/json_values.h"
 #include "cli/io/text_decoder.h"
+#include "cli/io/text_encoding.h"
 #include <nlohmann/json.hpp>
 
 namespace flotilla::cli {
@@ -57,70 +61,102 @@ Status CheckFields(const json& object, std::initializer_list<const char*> known)
   return Status();
 }
 
-StatusOr<Condition> ParseCondition(const json& object) {
-  if (Status bad = CheckFields(object, {"key", "absent", "exists", "version", "value"});
-      !bad.ok()) {
-    return bad;
+// Equality keeps its own kinds of conditions, which clusters of every version know.
+StatusOr<Condition> ParseOperand(const json& object, std::string key, Relation relation) {
+  const bool is_equality = relation == Relation::kEqual;
+  if (object.contains("value")) {
+    auto value = BytesField(object, "value");
+    if (!value.ok()) return value.status();
+    return is_equality ? Condition::ValueIs(std::move(key), *std::move(value))
+                       : Condition::Value(std::move(key), relation, *std::move(value));
   }
+  if (object.contains("number")) {
+    const auto number = IntegerField(object, "number", 0);
+    if (!number.ok()) return number.status();
+    return Condition::Number(std::move(key), relation, *number);
+  }
+  if (!object.contains("version") || !object["version"].is_number_unsigned()) {
+    return Malformed(R"("absent" and "exists" must be true and take no "op", )"
+                     R"(and "version" must be a number from 0)");
+  }
+  const auto version = object["version"].get<uint64_t>();
+  return is_equality ? Condition::VersionIs(std::move(key), version)
+                     : Condition::Version(std::move(key), relation, version);
+}
+
+StatusOr<Condition> ParseCondition(const json& object) {
+  const Status fields =
+      CheckFields(object, {"key", "absent", "exists", "version", "value", "number", "op"});
+  if (!fields.ok()) return fields;
   auto key = BytesField(object, "key");
   if (!key.ok()) return key.status();
-  if (object.size() != 2) {
-    return Malformed("a condition has a key and one of absent, exists, version, value");
+  if (object.size() != 2 + object.count("op")) {
+    return Malformed("a condition has a key and one of absent, exists, version, value, number");
+  }
+  if (object.contains("op")) {
+    const json& sign = object["op"];
+    const auto relation = ParseRelation(sign.is_string() ? sign.get<std::string>() : "");
+    if (!relation.has_value()) return Malformed(std::string("\"op\" must be ") + kRelationSigns);
+    return ParseOperand(object, *std::move(key), *relation);
   }
   const auto is_true = [&](const char* name) {
     return object.contains(name) && object[name].is_boolean() && object[name].get<bool>();
   };
   if (is_true("absent")) return Condition::Absent(*std::move(key));
   if (is_true("exists")) return Condition::Exists(*std::move(key));
-  if (object.contains("version") && object["version"].is_number_unsigned()) {
-    return Condition::VersionIs(*std::move(key), object["version"].get<uint64_t>());
-  }
-  if (object.contains("value")) {
-    auto value = BytesField(object, "value");
-    if (!value.ok()) return value.status();
-    return Condition::ValueIs(*std::move(key), *std::move(value));
-  }
-  return Malformed("absent and exists are true, version is a number from 0");
+  return ParseOperand(object, *std::move(key), Relation::kEqual);
 }
 
-StatusOr<std::chrono::milliseconds> TtlOfWrite(const json& write) {
-  const auto found = write.find("ttl");
-  if (found == write.end()) return std::chrono::milliseconds(0);
-  if (!write.contains("put")) return Malformed(R"(only a put takes a "ttl")");
-  const auto ttl = found->is_string() ? ParseTtl(found->get<std::string>()) : std::nullopt;
-  if (!ttl.has_value()) return Malformed("the ttl " + found->dump() + " " + kMalformedTtl);
-  return *ttl;
+// Sets the TTL of a put or an expire. A put that keeps the TTL is an operation of its own.
+Status ParseTtlInto(const json& object, Mutation& mutation) {
+  const bool is_put = mutation.kind == Mutation::Kind::kPut;
+  const bool is_expire = mutation.kind == Mutation::Kind::kExpire;
+  const auto found = object.find("ttl");
+  if (found == object.end()) {
+    return is_expire ? Malformed(R"(an expire needs a "ttl", such as "30s" or "never")") : Status();
+  }
+  if (!is_put && !is_expire) return Malformed(R"(only a put or an expire takes a "ttl")");
+  const std::string text = found->is_string() ? found->get<std::string>() : "";
+  if (is_put && text == "keep") {
+    mutation.kind = Mutation::Kind::kSetValue;
+  } else if (const auto ttl = ParseTtl(text)) {
+    mutation.ttl = *ttl;
+  } else if (!is_expire || text != "never") {
+    return Malformed("the ttl " + found->dump() + " " + kMalformedTtl);
+  }
+  return Status();
 }
 
 StatusOr<Mutation> ParseMutation(const json& object) {
-  if (Status bad =
-          CheckFields(object, {"put", "delete", "increment", "append", "value", "by", "ttl"});
-      !bad.ok()) {
-    return bad;
+  using enum Mutation::Kind;
+  constexpr std::pair<const char*, Mutation::Kind> kVerbs[] = {
+      {"put", kPut},       {"delete", kDelete}, {"increment", kIncrement},
+      {"append", kAppend}, {"get", kGet},       {"expire", kExpire}};
+  const Status fields = CheckFields(
+      object, {"put", "delete", "increment", "append", "get", "expire", "value", "by", "ttl"});
+  if (!fields.ok()) return fields;
+  const auto is_given = [&object](const auto& verb) { return object.contains(verb.first); };
+  if (std::ranges::count_if(kVerbs, is_given) != 1) {
+    return Malformed("an operation has one of put, delete, increment, append, get, expire");
   }
-  const int verbs = static_cast<int>(object.contains("put")) + object.contains("delete") +
-                    object.contains("increment") + object.contains("append");
-  if (verbs != 1) return Malformed("a write has one of put, delete, increment, append");
-  const auto ttl = TtlOfWrite(object);
-  if (!ttl.ok()) return ttl.status();
-  if (object.contains("delete")) {
-    auto key = BytesField(object, "delete");
-    return key.ok() ? StatusOr<Mutation>(Mutation::Delete(*std::move(key))) : key.status();
-  }
-  if (object.contains("increment")) {
-    if (object.contains("value")) return Malformed(R"(the amount of an increment is "by")");
-    auto key = BytesField(object, "increment");
-    if (!key.ok()) return key.status();
-    auto by = IntegerField(object, "by", 1);
-    return by.ok() ? StatusOr<Mutation>(Mutation::Increment(*std::move(key), *by)) : by.status();
-  }
-  const bool is_put = object.contains("put");
-  auto key = BytesField(object, is_put ? "put" : "append");
+  const auto& [verb, kind] = *std::ranges::find_if(kVerbs, is_given);
+  auto key = BytesField(object, verb);
   if (!key.ok()) return key.status();
-  auto value = BytesField(object, "value");
-  if (!value.ok()) return value.status();
-  return is_put ? Mutation::Put(*std::move(key), *std::move(value), *ttl)
-                : Mutation::Append(*std::move(key), *std::move(value));
+  Mutation mutation{.kind = kind, .key = *std::move(key)};
+  if (Status bad = ParseTtlInto(object, mutation); !bad.ok()) return bad;
+  if (kind == kPut || kind == kAppend) {
+    auto value = BytesField(object, "value");
+    if (!value.ok()) return value.status();
+    mutation.value = *std::move(value);
+  } else if (kind == kIncrement) {
+    if (object.contains("value")) return Malformed(R"(the amount of an increment is "by")");
+    const auto by = IntegerField(object, "by", 1);
+    if (!by.ok()) return by.status();
+    mutation.delta = *by;
+  } else if (kind != kDelete && (object.contains("value") || object.contains("by"))) {
+    return Malformed(R"(a get or an expire takes no "value" or "by")");
+  }
+  return mutation;
 }
 
 template <typename T>
@@ -137,22 +173,43 @@ Status ParseList(const json& object, const char* name, StatusOr<T> (*parse)(cons
   return Status();
 }
 
-void PrintResults(Context& context, const TxnResult& result) {
-  if (!context.WantsJson()) {
-    context.PrintResult({{"conditions_held", result.conditions_held, Field::Use::kValue}},
-                        result.conditions_held ? R"(OK: the "then" branch was applied)"
-                        : result.results.empty()
-                            ? "Not written: a condition does not hold"
-                            : R"(A condition does not hold; the "else" branch was applied)");
-    return;
-  }
+// `ran` is the branch that the results belong to.
+void PrintAsJson(Context& context, const std::vector<Mutation>& ran, const TxnResult& result) {
   json results = json::array();
   for (const MutationResult& one : result.results) {
-    results.push_back(
-        {{"version", one.version}, {"number", one.number}, {"not_found", one.not_found}});
+    json shown = {{"version", one.version}, {"number", one.number}, {"not_found", one.not_found}};
+    const Mutation& asked = ran.at(results.size());
+    if (asked.kind == Mutation::Kind::kGet) {
+      const Entry entry = one.entry.value_or(Entry());
+      shown["key"] = json::parse(ToJson(asked.key));
+      shown["value"] = one.not_found || entry.is_hash ? json() : json::parse(ToJson(entry.value));
+      if (entry.expire_time_ms != 0) shown["expire_time_ms"] = entry.expire_time_ms;
+      if (entry.is_hash) shown["is_hash"] = true;
+    }
+    results.push_back(std::move(shown));
   }
   const json whole = {{"conditions_held", result.conditions_held}, {"results", results}};
   context.environment().out << whole.dump() << "\n";
+}
+
+// Prints which branch ran, and then a row for each get, as mget does.
+void PrintAsText(Context& context, const std::vector<Mutation>& ran, const TxnResult& result) {
+  const auto is_get = [](const Mutation& one) { return one.kind == Mutation::Kind::kGet; };
+  context.PrintResult({{"conditions_held", result.conditions_held, Field::Use::kValue}},
+                      result.conditions_held ? R"(OK: the "then" branch was applied)"
+                      : std::ranges::all_of(ran, is_get)
+                          ? "Not written: a condition does not hold"
+                          : R"(A condition does not hold; the "else" branch was applied)");
+  Printer printer = context.MakePrinter();
+  for (size_t i = 0; i < result.results.size(); ++i) {
+    if (!is_get(ran.at(i))) continue;
+    const std::optional<Entry>& entry = result.results[i].entry;
+    Row row = {{"key", ran[i].key, Field::Use::kKey},
+               entry ? ValueField(*entry) : Field{"value", nullptr, Field::Use::kValue},
+               {"version", result.results[i].version, Field::Use::kDetail}};
+    if (entry.has_value()) AddExpiryAndKind(*entry, row);
+    printer.Print(row);
+  }
 }
 
 }  // namespace
@@ -179,9 +236,11 @@ ExitCode RunTxn(Context& context, const TxnArguments& arguments) {
   if (!transaction.ok()) return context.Report("txn", transaction.status());
   KvClient* client = context.Connect();
   if (client == nullptr) return kExitUsage;
-  auto result = client->Txn(*std::move(transaction));
+  if (arguments.current) transaction->ElseGetCurrent();
+  auto result = client->Txn(*transaction);
   if (!result.ok()) return context.ReportWrite("txn", result.status());
-  PrintResults(context, *result);
+  const auto& ran = result->conditions_held ? transaction->then : transaction->otherwise;
+  (context.WantsJson() ? PrintAsJson : PrintAsText)(context, ran, *result);
   return result->conditions_held ? kExitOk : kExitNotFound;
 }
 

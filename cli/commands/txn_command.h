@@ -23,6 +23,7 @@ StatusOr<Transaction> ParseTransaction(std::string_view json);
 
 struct TxnArguments {
   std::optional<std::string> json;  // none: standard input
+  bool current = false;             // adds a get of each condition's key to the else branch
 };
 // Exit code 3 when the conditions did not hold, whatever the "else" branch did.
 ExitCode RunTxn(Context& context, const TxnArguments& arguments);

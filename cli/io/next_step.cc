@@ -20,6 +20,7 @@ constexpr std::pair<std::string_view, std::string_view> kStepsByReason[] = {
     {reason::kQuotaExceeded,
      "delete keys or close connections; flotilla user list shows your quotas"},
     {reason::kNotANumber, "flotilla get shows the value"},
+    {reason::kConflict, "try again when fewer writers change the key; incr never conflicts"},
     {"NUMBER_OVERFLOW", "flotilla get shows the value"},
     {"VALUE_TOO_LARGE", kSeeSizeLimits},
     {"UNSUPPORTED", "flotilla cluster upgrade --check shows the nodes' versions"},
