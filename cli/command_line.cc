@@ -121,6 +121,13 @@ void CommandLine::AddCluster() {
   CLI::App* cluster =
       Add(app_, "cluster", "Check the cluster's health, and finish an upgrade", kOperations);
   cluster->require_subcommand(1);
+  // Status and health poll the nodes themselves, so the password prompt has to come first.
+  const auto after_login = [this](auto run, auto arguments) {
+    return [this, run, arguments] {
+      (void)context_.LoginCredentials();
+      return run(context_, *arguments);
+    };
+  };
   auto status = std::make_shared<ClusterStatusArguments>();
   CLI::App* command =
       AddAdminCommand(*cluster, "status", "Show the nodes, the shards and any problems");
@@ -128,14 +135,14 @@ void CommandLine::AddCluster() {
       *command, "--wait", [status = status.get()](auto time) { status->wait = time; },
       "Wait up to this long for the cluster to become healthy");
   command->add_flag("--all", status->all, "List every replica, also on a terminal");
-  OnRun(command, RunClusterStatus, status);
+  OnRun(command, after_login(RunClusterStatus, status));
 
   auto health = std::make_shared<ClusterHealthArguments>();
   command = AddAdminCommand(*cluster, "health",
                             "Summarize health, fault tolerance and running operations");
   command->add_flag("--watch", health->watch,
                     "Print the report again on every change, until interrupted");
-  OnRun(command, RunClusterHealth, health);
+  OnRun(command, after_login(RunClusterHealth, health));
 
   OnRun(AddAdminCommand(*cluster, "plan", "Show the balancer's next steps and what blocks them"),
         RunClusterPlan, std::make_shared<ClusterPlanArguments>());

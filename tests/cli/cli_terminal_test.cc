@@ -72,6 +72,21 @@ TEST_F(CliPromptTest, AUserWithoutCredentialsIsAskedForThePassword) {
   EXPECT_EQ(password_, "typed");
 }
 
+TEST_F(CliPromptTest, EveryCommandThatDescribesTheClusterAsksOnce) {
+  credentials_.user = "ada";
+  for (const std::vector<std::string>& args :
+       std::vector<std::vector<std::string>>{{"cluster", "status"},
+                                             {"cluster", "health"},
+                                             {"node", "list"},
+                                             {"shard", "list"},
+                                             {"op", "list"},
+                                             {"locate", "k"}}) {
+    prompts_.clear();
+    (void)Run(args);
+    EXPECT_EQ(prompts_.size(), 1U) << ::testing::PrintToString(args);
+  }
+}
+
 TEST_F(CliPromptTest, OtherCredentialsNeedNoPrompt) {
   const std::string certs = ::testing::TempDir() + "/prompt_certs";
   std::filesystem::create_directories(certs);

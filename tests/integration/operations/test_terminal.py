@@ -100,7 +100,8 @@ def secured(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> 
 
 @pytest.mark.parametrize("command, result", [
     ("put shop/a 1", "OK (version "), ("auth status", " ada\n"), ("locate shop/a", "LEADER"),
-    ("shard transfer 1 1", "leads"), ("debug bundle bundle.tar", "wrote")])
+    ("shard transfer 1 1", "leads"), ("debug bundle bundle.tar", "wrote"),
+    ("cluster status --wait 30s", "NODE")])
 def test_a_user_is_asked_for_the_password_once(secured: Shell, command: str, result: str) -> None:
     with terminal(secured, f"{ADA} {command}") as running:
         running.answer("Password for ada: ", "sesame\n")
