@@ -1,4 +1,4 @@
-// Structured log lines, as a port: an event with a stable name (docs/operations.md lists them) and
+// Structured log lines, as a port: an event with a stable name (docs/logging.md lists them) and
 // typed fields. The server writes JSON lines, the simulator keeps them as the trace of a seed.
 #ifndef FLOTILLA_BASE_LOGGER_H_
 #define FLOTILLA_BASE_LOGGER_H_

@@ -1,5 +1,5 @@
 // Counters, gauges and histograms that cost an atomic addition where they are used, and a registry
-// that writes all of them as Prometheus text. docs/operations.md lists every name.
+// that writes all of them as Prometheus text. docs/metrics.md lists every name.
 //
 // Code on the hot path keeps the reference that the registry gave it. Everything here is
 // thread-safe, without locks.

@@ -37,7 +37,6 @@ StatusOr<ClusterStatus> DescribeCluster(const std::string& endpoints,
   ClusterStatus cluster = client::AskAllNodes(*parsed, *login, timeout);
   for (const NodeStatus& node : cluster.nodes) {
     if (node.status.code() == StatusCode::kUnauthenticated) return node.status;
-    if (node.status.reason() == reason::kHandshakeFailed) return node.status;
   }
   return cluster;
 }

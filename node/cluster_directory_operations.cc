@@ -13,8 +13,9 @@ absl::Status ClusterDirectory::NotTheDirectorysLeader() const {
   const NodeId leader = DirectoryLeader();
   // A node that was elected just now has yet to read the directory.
   return NotForThisNode(leader.is_none() || leader == context_.options.node
-                            ? "the directory has no leader now"
-                            : "node " + ToString(leader) + " leads the directory, not this one");
+                            ? "the metadata shard has no leader"
+                            : "node " + ToString(leader) +
+                                  " leads the metadata shard, not this one");
 }
 
 void ClusterDirectory::SetNodeDuty(NodeId node, sharding::NodeDuty duty,

@@ -281,7 +281,7 @@ void NodeImpl::SplitShard(ShardId shard, const kv::SplitShard& split,
   if (replica == nullptr) return;
   if (split.child >= kv::kFirstNamedShard) {
     return done(absl::InvalidArgumentError("shard ids from " + ToString(kv::kFirstNamedShard) +
-                                           " on are the directory's to give"));
+                                           " on are reserved for the cluster to assign"));
   }
   if (directory_->IsTaken(split.child)) {
     return done(absl::InvalidArgumentError("there is, or was, a shard " + ToString(split.child)));

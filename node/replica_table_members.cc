@@ -65,7 +65,7 @@ void ReplicaTable::OnMembershipAnswer(const MembershipAnswer& answer) {
   } else if (answer.incarnation != context_.folder.identity().incarnation) {
     port_.fatal(absl::FailedPreconditionError(
         "node " + ToString(node) + " is a member of shard " + ToString(answer.group) +
-        " with another data folder: mount that disk or correct --data-dir. If it is lost, add a "
+        " with another data directory: mount that disk or correct --data-dir. If it is lost, add a "
         "node under a new node id"));
   } else if (MayBecome(answer.group, replica) && !IsAwaitedFromParent(answer)) {
     // The group has removed the replica that runs, if one does, and added the node again.

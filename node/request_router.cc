@@ -73,7 +73,7 @@ std::optional<Error> RequestRouter::Admit(const Target& target) const {
   if (context_.node.phase == NodePhase::kStopping) return ShuttingDown();
   if (context_.node.phase != NodePhase::kServing) return NotReady(join_.Describe());
   if (target.shard == kv::kDirectoryShard) {
-    return InvalidRequest(absl::InvalidArgumentError("the directory is not for clients"));
+    return InvalidRequest(absl::InvalidArgumentError("clients cannot access the metadata shard"));
   }
   return std::nullopt;
 }

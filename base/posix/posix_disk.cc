@@ -310,7 +310,7 @@ absl::Status PosixDisk::CreateFolder(const std::string& folder) {
     if (::mkdir(part.c_str(), kFolderMode) != 0) {
       // Also where the parent is not ours to write to: it is enough that it exists.
       const int error = errno;
-      if (!IsFolder(part)) return DiskError(error, "create folder " + part);
+      if (!IsFolder(part)) return DiskError(error, "create directory " + part);
     }
     if (end == std::string::npos) return absl::OkStatus();
   }

@@ -19,6 +19,7 @@
 #include "cli/backup/opened_backup.h"
 #include "cli/backup/tar_stream.h"
 #include "cli/io/client_port.h"
+#include "cli/io/entry_fields.h"
 #include "cli/io/progress.h"
 #include "flotilla/access.h"
 
@@ -43,16 +44,6 @@ void SleepFor(Duration time) { std::this_thread::sleep_for(time); }
 
 std::string Megabytes(uint64_t bytes) {
   return std::to_string(bytes / 1'000'000) + '.' + std::to_string(bytes / 100'000 % 10) + " MB";
-}
-
-// Tells a person at a terminal that the command has succeeded. Programs get only the result row.
-void Confirm(Context& context, const std::string& sentence) {
-  if (!context.environment().out_is_terminal || context.options.output.has_value()) return;
-  context.environment().out << sentence << "\n";
-}
-
-std::string CountOfKeys(uint64_t count) {
-  return std::to_string(count) + (count == 1 ? " key" : " keys");
 }
 
 // A status line that is redrawn ten times a second at most.
@@ -235,9 +226,9 @@ absl::Status Verify(Context& context, const BackupArguments& arguments, OpenedBa
   ticker.Clear();
   PrintRestored(context, time, done);
   const bool is_intact = opened.catalog().damage().ok();
-  Confirm(context, (is_intact ? "The backup is intact, and can restore "
-                              : "Later restore points are damaged, but this time can restore ") +
-                       CountOfKeys(done.keys) + ".");
+  context.Confirm((is_intact ? "The backup is intact, and can restore "
+                             : "Later restore points are damaged, but this time can restore ") +
+                  CountOfKeys(done.keys) + ".");
   return absl::OkStatus();
 }
 
@@ -261,7 +252,7 @@ absl::Status RestoreCluster(Context& context, const BackupArguments& arguments,
       backup::Restore(opened.catalog(), opened.workshop(), *cluster, options));
   ticker.Clear();
   PrintRestored(context, time, done);
-  Confirm(context, "Restored " + CountOfKeys(done.keys) + ". The cluster is serving.");
+  context.Confirm("Restored " + CountOfKeys(done.keys) + ". The cluster is serving.");
   return absl::OkStatus();
 }
 
@@ -277,9 +268,9 @@ void PrintLiveRestore(Context& context, const BackupArguments& arguments, WallTi
                                {"overwritten", done.overwritten},
                                {"skipped", done.skipped},
                                {"expired", done.expired}});
-  Confirm(context,
-          (arguments.dry_run ? "Would restore " : "Restored ") + CountOfKeys(done.restored) + "." +
-              (done.skipped > 0 ? " Skipped keys already exist; --overwrite replaces them." : ""));
+  context.Confirm(
+      (arguments.dry_run ? "Would restore " : "Restored ") + CountOfKeys(done.restored) + "." +
+      (done.skipped > 0 ? " Skipped keys already exist; --overwrite replaces them." : ""));
   std::ostream& err = context.environment().err;
   if (done.restored + done.skipped + done.expired == 0) {
     err << "note:  the backup has no such keys at this time; to undo a delete, choose a time "
@@ -381,7 +372,7 @@ ExitCode RunBackupCreate(Context& context, const BackupArguments& arguments) {
   }
   const absl::Status created = Create(context, arguments);
   if (!created.ok()) return ReportBackupError(context, BackupCommand::kCreate, created);
-  if (!arguments.follow) Confirm(context, "The backup in " + arguments.place + " is complete.");
+  if (!arguments.follow) context.Confirm("The backup in " + arguments.place + " is complete.");
   return kExitOk;
 }
 
@@ -429,7 +420,7 @@ ExitCode RunBackupPrune(Context& context, const BackupArguments& arguments) {
                                {"removed_bytes", pruned->removed_bytes},
                                {"written_bytes", pruned->written_bytes}});
   if (!arguments.dry_run) {
-    Confirm(context, "The backup is pruned, and begins at " + TextOf(pruned->first_time) + ".");
+    context.Confirm("The backup is pruned, and begins at " + TextOf(pruned->first_time) + ".");
   }
   return kExitOk;
 }

@@ -16,10 +16,6 @@ std::string CountOf(uint64_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
-bool IsForPeople(Context& context) {
-  return context.environment().out_is_terminal && !context.options.output.has_value();
-}
-
 AdminOperation::AdminOperation(Context& context, std::string name, std::string overview)
     : context_(context),
       name_(std::move(name)),

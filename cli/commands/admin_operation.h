@@ -17,10 +17,6 @@ namespace flotilla::cli {
 std::string InSeconds(double seconds);
 // "1 replica", "2 replicas".
 std::string CountOf(uint64_t count, const std::string& noun);
-// Whether the output is read on a terminal and no format was chosen. Scripts rely on the other
-// output, so it does not change.
-bool IsForPeople(Context& context);
-
 // One run of an operation: connects, shows how it goes on, and says in the end what was done.
 class AdminOperation {
  public:

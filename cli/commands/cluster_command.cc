@@ -208,7 +208,7 @@ void Print(Context& context, const ClusterStatus& status, bool all) {
     environment.out << object.dump(-1, ' ', false, json::error_handler_t::replace) << "\n";
     return;
   }
-  if (IsForPeople(context) && !all) {
+  if (context.WantsSentences() && !all) {
     PrintStatusSummary(context, status);
   } else {
     PrintNodes(context, status);
@@ -232,9 +232,12 @@ ExitCode RunClusterStatus(Context& context, const ClusterStatusArguments& argume
     auto status = environment.describe_cluster(context.options.endpoints,
                                                context.TimeoutOr(std::chrono::seconds(2)));
     if (!status.ok()) return context.Report("cluster status", status.status());
-    const bool again = !status->healthy() && environment.now() < deadline;
+    const Status handshake = HandshakeErrorOf(*status);
+    const bool again = !status->healthy() && handshake.ok() && environment.now() < deadline;
     if (!again) {
+      // Scripts read the report even if no node answers.
       Print(context, *status, arguments.all);
+      if (!handshake.ok()) return context.Report("cluster status", handshake);
       return status->healthy() ? kExitOk : kExitUnavailable;
     }
     std::this_thread::sleep_for(kAskAgainAfter);

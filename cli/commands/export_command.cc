@@ -88,6 +88,7 @@ class Exporter {
     hashes_.Tell(err, is_json() ? "Redis hashes left out"
                                 : "--format tab cannot hold hashes, but --format json can; Redis "
                                   "hashes left out");
+    unreadable_hashes_.Tell(err, "a node runs an older release; Redis hashes left out");
     deadlines_.Tell(err, "keys written without their expiry time (--format json keeps it)");
     return kExitOk;
   }
@@ -110,9 +111,7 @@ class Exporter {
   ExitCode ReportIncomplete(const Status& why) {
     (void)output_.write(writer_.End(/*whole=*/false));
     const std::string what = "export, after " + std::to_string(progress_.records()) + " records";
-    if (!is_hash_unsupported_) return context_.Report(what, why);
-    return ReportError(context_.environment().err, what, ExplainOldRelease(why),
-                       "upgrade the nodes to export hashes, or leave them out with --no-hashes");
+    return context_.Report(what, ExplainOldRelease(why));
   }
 
   Status CopyAll() {
@@ -159,7 +158,11 @@ class Exporter {
   Status WriteHash(const std::string& key, StatusOr<RedisResult> page) {
     uint64_t expire_time_ms = 0;
     for (uint64_t number = 1;; ++number) {
-      is_hash_unsupported_ = page.status().reason() == "UNSUPPORTED";
+      // Exports keep working during an upgrade, as they did before it.
+      if (number == 1 && page.status().reason() == "UNSUPPORTED") {
+        unreadable_hashes_.Add(key);
+        return Status();
+      }
       if (!page.ok()) return page.status();
       const std::vector<std::string>& replies = page->replies;
       if (replies.size() != 3 || replies[0].starts_with("-ERR")) {
@@ -200,9 +203,9 @@ class Exporter {
   RecordWriter writer_;
   std::deque<Queued> queue_;
   Loss hashes_;
+  Loss unreadable_hashes_;
   Loss deadlines_;
   bool is_unwritable_ = false;
-  bool is_hash_unsupported_ = false;
 };
 
 ExitCode Export(Context& context, const ExportArguments& arguments, const Output& output) {

@@ -61,7 +61,7 @@ void PrintHealth(Context& context, const ClusterHealth& health) {
   if (context.WantsJson()) return PrintJson(out, HealthJson(health));
   out << health.state << (health.problems.empty() ? "" : ":") << "\n";
   for (const HealthProblem& problem : health.problems) out << "  " << problem.text << "\n";
-  out << (IsForPeople(context) ? ToleranceForPeople(health) : Tolerance(health)) << "\n";
+  out << (context.WantsSentences() ? ToleranceForPeople(health) : Tolerance(health)) << "\n";
   if (!health.steps.empty()) out << "under way:\n";
   for (const StepUnderWay& step : health.steps) {
     out << "  " << step.what << ", " << static_cast<uint64_t>(step.seconds) << " s\n";
@@ -80,19 +80,15 @@ bool IsTheSame(const ClusterHealth& a, const ClusterHealth& b) {
                     [](const auto& one, const auto& other) { return one.what == other.what; });
 }
 
-StatusOr<ClusterHealth> Examine(Context& context) {
+StatusOr<ClusterStatus> Examine(Context& context) {
   const auto look = [&context] {
     return context.environment().describe_cluster(context.options.endpoints,
                                                   context.TimeoutOr(std::chrono::seconds(2)));
   };
   auto cluster = look();
-  if (!cluster.ok()) return cluster.status();
-  const ClusterHealth health = cluster->health();
-  if (health.state == "healthy") return health;
+  if (!cluster.ok() || cluster->health().state == "healthy") return cluster;
   (void)context.environment().pause(kBeforeSecondLook);
-  cluster = look();
-  if (!cluster.ok()) return cluster.status();
-  return cluster->health();
+  return look();
 }
 
 }  // namespace
@@ -100,13 +96,16 @@ StatusOr<ClusterHealth> Examine(Context& context) {
 ExitCode RunClusterHealth(Context& context, const ClusterHealthArguments& arguments) {
   std::optional<ClusterHealth> last;
   while (true) {
-    const auto health = Examine(context);
-    if (!health.ok()) return context.Report("cluster health", health.status());
-    if (!last.has_value() || !IsTheSame(*last, *health)) {
+    const auto cluster = Examine(context);
+    if (!cluster.ok()) return context.Report("cluster health", cluster.status());
+    const ClusterHealth health = cluster->health();
+    if (!last.has_value() || !IsTheSame(*last, health)) {
       if (last.has_value() && !context.WantsJson()) context.environment().out << "\n";
-      PrintHealth(context, *health);
+      PrintHealth(context, health);
+      const Status handshake = HandshakeErrorOf(*cluster);
+      if (!handshake.ok()) (void)context.Report("cluster health", handshake);
     }
-    last = *health;
+    last = health;
     if (!arguments.watch || !context.environment().pause(kBetweenLooks)) break;
   }
   return last->state == "healthy" ? kExitOk : kExitUnavailable;

@@ -112,7 +112,7 @@ ExitCode Run(Context& context, const DutyCommand& command, const NodeDutyArgumen
     PrintJson(context.environment().out, report);
     return kExitOk;
   }
-  const DutyOutcome& outcome = IsForPeople(context) ? command.for_people : command.for_scripts;
+  const DutyOutcome& outcome = context.WantsSentences() ? command.for_people : command.for_scripts;
   context.environment().out << Name(arguments.node) << " "
                             << (arguments.wait ? outcome.done : outcome.begun) << " ("
                             << InSeconds(operation.seconds()) << ")\n";

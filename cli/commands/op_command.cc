@@ -33,7 +33,7 @@ uint64_t WholeSeconds(const StepUnderWay& step) { return Whole(step.seconds); }
 // The metadata shard is shown by name. Scripts know it as "directory".
 Field::Value ShardField(Context& context, uint64_t shard) {
   if (shard != 0) return shard;
-  return IsForPeople(context) ? "metadata" : "directory";
+  return context.WantsSentences() ? "metadata" : "directory";
 }
 
 std::string Percent(const TransferProgress& progress) {
@@ -139,7 +139,7 @@ ExitCode ListAll(Context& context) {
     PrintJson(context.environment().out, object);
     return kExitOk;
   }
-  if (operations->empty() && IsForPeople(context)) {
+  if (operations->empty() && context.WantsSentences()) {
     context.environment().out << "no operations have been recorded\n";
   }
   Printer printer = context.MakePrinter();
@@ -225,7 +225,7 @@ ExitCode RunOperationList(Context& context, const OperationListArguments& argume
     PrintJson(context.environment().out, object);
     return kExitOk;
   }
-  if (steps->empty() && IsForPeople(context)) {
+  if (steps->empty() && context.WantsSentences()) {
     context.environment().out << "no operations are running; --all includes finished ones\n";
   }
   Printer printer = context.MakePrinter();

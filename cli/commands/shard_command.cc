@@ -161,7 +161,7 @@ ExitCode RunShardSplit(Context& context, const ShardSplitArguments& arguments) {
                                           {"child", ShardJson(split->child)},
                                           {"seconds", operation.seconds()}});
   } else {
-    if (IsForPeople(context)) {
+    if (context.WantsSentences()) {
       context.environment().out << "shard " << arguments.shard << " was split ("
                                 << InSeconds(operation.seconds()) << ")\n";
     }

@@ -54,6 +54,7 @@ StatusOr<ClusterStatus> Context::DescribeCluster() {
   for (const NodeStatus& node : cluster->nodes) {
     if (node.status.ok()) return cluster;
   }
+  if (Status error = HandshakeErrorOf(*cluster); !error.ok()) return error;
   if (cluster->nodes.empty()) return Status(StatusCode::kUnavailable, "no node is known");
   return cluster->nodes.front().status;
 }
@@ -73,6 +74,15 @@ void Context::Confirm(std::string_view line) const {
 void Context::PrintResult(const Row& row, std::string_view sentence) const {
   if (WantsSentences()) return Confirm(sentence);
   MakePrinter().PrintSingle(row);
+}
+
+Status HandshakeErrorOf(const ClusterStatus& cluster) {
+  Status error;
+  for (const NodeStatus& node : cluster.nodes) {
+    if (node.status.ok()) return Status();
+    if (node.status.reason() == reason::kHandshakeFailed) error = node.status;
+  }
+  return error;
 }
 
 std::string Quoted(std::string_view key) {

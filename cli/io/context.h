@@ -71,6 +71,9 @@ class Context {
   mutable bool has_prompted_ = false;
 };
 
+// Returns the error if the nodes do not answer because the TLS settings or the port are wrong.
+Status HandshakeErrorOf(const ClusterStatus& cluster);
+
 // Quotes a key for use in a message.
 std::string Quoted(std::string_view key);
 

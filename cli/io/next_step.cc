@@ -109,7 +109,7 @@ std::string_view NextStepForConnection(const Status& status) {
   // The client reports UNREACHABLE as long as it cannot be sure that its own settings are wrong.
   const bool suspects_tls = status.reason() == reason::kUnreachable &&
                             (Mentions(status, "TLS") || Mentions(status, "certificate"));
-  if (status.reason() == "HANDSHAKE_FAILED" || suspects_tls) {
+  if (status.reason() == reason::kHandshakeFailed || suspects_tls) {
     return "check --certs and --endpoints; see docs/troubleshooting.md#tls-and-login";
   }
   return "";

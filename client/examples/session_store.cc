@@ -13,7 +13,6 @@
 
 namespace {
 
-using flotilla::Condition;
 using flotilla::Status;
 using flotilla::StatusCode;
 using flotilla::StatusOr;
@@ -44,11 +43,10 @@ class SessionStore {
   StatusOr<std::string> Check(const std::string& token) {
     auto session = client_.Get("session/" + token);
     if (!session.ok()) return session.status();
-    // A plain Put would bring back a session that was ended after the Get.
-    auto renewal = client_.CompareAndSwap(Condition::ValueIs(session->key, session->value),
-                                          session->value, expiring_);
+    // A Put would bring back a session that was ended after the Get. Expire never creates a key.
+    auto renewal = client_.Expire(session->key, expiring_.ttl);
     if (!renewal.ok()) return renewal.status();
-    if (!renewal->swapped) return Status(StatusCode::kNotFound, "the session has ended");
+    if (!renewal->found) return Status(StatusCode::kNotFound, "the session has ended");
     return session->value;
   }
 

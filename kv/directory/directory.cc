@@ -32,8 +32,7 @@ std::string EncodeVersionRow(uint64_t revision, uint64_t map_version, ShardId la
 }
 
 absl::Status Foreign(std::string_view key) {
-  return absl::DataLossError("the directory has a row that is none of its own: " +
-                             std::string(key));
+  return absl::DataLossError("the metadata shard has an unknown row: " + std::string(key));
 }
 
 }  // namespace

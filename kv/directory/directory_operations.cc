@@ -77,7 +77,7 @@ absl::StatusOr<DirectoryChange> Directory::Begin(const OperationRecord& asked, W
   if (running == nullptr) {
     // By what Record leaves out.
     if (std::holds_alternative<sharding::SplitShard>(asked.step) && !shards_.IsFounded()) {
-      return absl::UnavailableError("the directory has not heard of all shards yet");
+      return absl::UnavailableError("not all shards have reported to the metadata shard yet");
     }
     return Record({.begun = {asked}, .ended = {}, .at = now});
   }

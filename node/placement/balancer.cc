@@ -55,7 +55,8 @@ void RuleOut(const sharding::Step& step, sharding::ShardView& shard) {
 }
 
 absl::Status NotHeardAll() {
-  return absl::UnavailableError("the directory's leader is new, and has not heard of all yet");
+  return absl::UnavailableError(
+      "the metadata shard's leader is new, and still collects the nodes' reports");
 }
 
 kv::OperationRecord RecordOf(const sharding::Step& step, std::string_view cause,

@@ -49,7 +49,8 @@ auto DirectoryKeeper::InThisEpoch(Callback callback) {
 
 void DirectoryKeeper::Tick(std::optional<Term> leads) {
   if (leads != term_) {
-    if (term_.has_value()) Forget(absl::UnavailableError("this node leads the directory no more"));
+    if (term_.has_value())
+      Forget(absl::UnavailableError("this node no longer leads the metadata shard"));
     term_ = leads;
     leading_since_ = clock_.Now();
     heard_.clear();
@@ -176,7 +177,7 @@ void DirectoryKeeper::Tell(NodeId node, Heard& heard) {
 
 void DirectoryKeeper::Change(MakeChange make, Done done) {
   if (!directory_.has_value()) {
-    return done(absl::UnavailableError("this node does not lead the directory"));
+    return done(absl::UnavailableError("this node does not lead the metadata shard"));
   }
   requests_.push_back({std::move(make), std::move(done)});
   Pump();
@@ -268,7 +269,7 @@ void DirectoryKeeper::OnCommitted(const kv::DirectoryChange& change, const Write
   const bool held =
       reply.error.ok() && reply.result.code == kv::ResultCode::kOk && reply.result.conditions_held;
   if (!held || !directory_->Apply(change).ok()) {
-    return Forget(absl::UnavailableError("the directory could not be changed"));
+    return Forget(absl::UnavailableError("the metadata shard could not be updated"));
   }
   const Done done = *std::exchange(committing_, std::nullopt);
   for (auto& [node, heard] : heard_) {

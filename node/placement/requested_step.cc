@@ -87,7 +87,7 @@ struct Check {
   }
   absl::Status operator()(const sharding::SplitShard& split) const {
     if (split.shard == kv::kDirectoryShard) {
-      return absl::InvalidArgumentError("the directory is never split");
+      return absl::InvalidArgumentError("the metadata shard cannot be split");
     }
     const sharding::Arc& arc = shard.descriptor.arc;
     if (arc.IsCutBy(split.at)) return absl::OkStatus();

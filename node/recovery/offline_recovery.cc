@@ -17,7 +17,7 @@ namespace flotilla::node {
 namespace {
 
 std::string NameOf(ShardId shard) {
-  return shard == kv::kDirectoryShard ? "the directory" : "shard " + ToString(shard);
+  return shard == kv::kDirectoryShard ? "the metadata shard" : "shard " + ToString(shard);
 }
 
 std::string PendingPath(const StoppedFolder& folder) {
@@ -92,7 +92,8 @@ absl::Status OfflineRecovery::AdoptPendingSurveys() {
     auto surveys = bytes.ok() ? DecodeSurveys(*bytes) : bytes.status();
     if (!surveys.ok()) return Annotate(surveys.status(), path);
     if (!pending_.empty() && *surveys != surveys_) {
-      return absl::FailedPreconditionError(path + " is of another recovery than the other folders");
+      return absl::FailedPreconditionError(
+          path + " belongs to another recovery than the other data directories");
     }
     surveys_ = *std::move(surveys);
     pending_.insert(folder->data().identity().node);

@@ -24,7 +24,7 @@ absl::StatusOr<NodeId> OwnerOf(Disk& disk, const std::string& path) {
     if (!absl::IsDataLoss(identity.status())) break;
   }
   if (absl::IsNotFound(identity.status())) {
-    return absl::InvalidArgumentError("it is no data folder: IDENTITY is missing");
+    return absl::InvalidArgumentError("it is not a data directory: IDENTITY is missing");
   }
   FLOTILLA_RETURN_IF_ERROR(identity.status());
   if (identity->cluster.is_none()) {

@@ -60,7 +60,7 @@ void ShardSplitter::Split(const kv::SplitShard& split,
     return done(Annotate(shared_.phase.failure(), "the replica failed"));
   if (!shared_.IsLeader()) return done(shared_.NotTheLeader());
   if (shared_.shard == kv::kDirectoryShard) {
-    return done(absl::InvalidArgumentError("the directory is one shard for ever"));
+    return done(absl::InvalidArgumentError("the metadata shard cannot be split"));
   }
   if (preparing_split_.has_value()) {
     return done(absl::UnavailableError("the shard is being split already"));

@@ -124,8 +124,10 @@ void Forwarder::OnTimer() {
   for (auto& sent : Extract(reads_, is_late)) {
     const bool over = sent.request.request.context.deadline <= now;
     sent.request.Answer(
-        {.error = over ? DeadlineExceeded(Outcome::kNotApplied, "a node that was asked is silent")
-                       : ForwardLost(sent.to, Outcome::kNotApplied),
+        {.error =
+             over ? DeadlineExceeded(Outcome::kNotApplied,
+                                     "the node that the request was forwarded to is unresponsive")
+                  : ForwardLost(sent.to, Outcome::kNotApplied),
          .result = {}});
   }
   MonoTime next = MonoTime::max();

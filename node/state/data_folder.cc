@@ -39,8 +39,8 @@ absl::Status CheckEmpty(Disk& disk, const std::string& path) {
     if (name == kLockFile || name == std::string(kIdentityFile) + ".tmp" || name == "lost+found") {
       continue;
     }
-    return absl::FailedPreconditionError("data folder " + path + " holds " + name +
-                                         " but no IDENTITY: not a folder of this store");
+    return absl::FailedPreconditionError("data directory " + path + " holds " + name +
+                                         " but no IDENTITY: it does not belong to Flotilla");
   }
   return absl::OkStatus();
 }
@@ -119,7 +119,7 @@ absl::Status LogIsGone(const std::string& path) {
   return absl::DataLossError(
       "the write-ahead log " + path +
       " is gone, and with it what this node has promised to its peers; "
-      "mount or put back the log, or else replace the node and keep this folder");
+      "mount or put back the log, or else replace the node and keep this directory");
 }
 
 bool IsLive(const std::vector<std::pair<ShardId, Generation>>& live, const std::string& shard,
@@ -155,9 +155,9 @@ DataFolder::DataFolder(Disk& disk, std::string path, std::unique_ptr<FileLock> l
 absl::StatusOr<std::unique_ptr<DataFolder>> DataFolder::Open(Disk& disk, const std::string& path,
                                                              NodeId node, Random& random,
                                                              uint32_t supported_version) {
-  FLOTILLA_RETURN_IF_ERROR(Annotate(disk.CreateFolder(path), "cannot create the data folder"));
+  FLOTILLA_RETURN_IF_ERROR(Annotate(disk.CreateFolder(path), "cannot create the data directory"));
   auto lock = disk.Lock(JoinPath(path, kLockFile));
-  if (!lock.ok()) return Annotate(lock.status(), "cannot lock data folder " + path);
+  if (!lock.ok()) return Annotate(lock.status(), "cannot lock data directory " + path);
 
   const std::string file = JoinPath(path, kIdentityFile);
   FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk.Exists(file));
@@ -168,7 +168,7 @@ absl::StatusOr<std::unique_ptr<DataFolder>> DataFolder::Open(Disk& disk, const s
     FLOTILLA_ASSIGN_OR_RETURN(identity, Format(disk, path, node, random));
   }
   if (identity.node != node) {
-    return absl::FailedPreconditionError("data folder " + path + " belongs to node " +
+    return absl::FailedPreconditionError("data directory " + path + " belongs to node " +
                                          ToString(identity.node) + ", not to node " +
                                          ToString(node));
   }

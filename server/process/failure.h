@@ -6,7 +6,7 @@
 
 namespace flotilla::server {
 
-// Stable; docs/operations.md lists them.
+// Stable; docs/configuration.md lists them.
 enum class ExitCode {
   kOk = 0,
   kOther = 1,

@@ -16,7 +16,7 @@ constexpr size_t kCommandsMax = 128;
 node::Error ErrorOf(const node::WriteReply& reply) {
   if (!reply.error.ok() || reply.result.code == kv::ResultCode::kOk) return reply.error;
   return node::InvalidRequest(absl::InvalidArgumentError(
-      "the command exceeds the cluster's limits, fixed at its founding"));
+      "the command exceeds the cluster's limits, which were set at its bootstrap"));
 }
 
 bool IsForLackOfSpace(const node::Error& error) {

@@ -95,7 +95,8 @@ absl::Status LogScan::CheckOwner(const SegmentHeader& header, SegmentNumber numb
                                          ", this is node " + ToString(options_.node));
   }
   if (header.incarnation != options_.incarnation) {
-    return absl::FailedPreconditionError(name + " belongs to another life of this node's folder");
+    return absl::FailedPreconditionError(name +
+                                         " belongs to an earlier data directory of this node");
   }
   if (header.number != number) {
     return absl::DataLossError(name + " holds segment " + ToString(header.number));

@@ -93,6 +93,12 @@ def test_every_kind_of_command_fails_at_once_without_tls(nodes: Nodes, command: 
         assert "UNAVAILABLE, HANDSHAKE_FAILED (not applied)" in said
 
 
+def test_scripts_still_get_a_report_without_tls(nodes: Nodes) -> None:
+    health = nodes.shell.run("flotilla cluster health -o json", 4).stdout
+    assert '"state":"unavailable"' in health
+    assert "requires TLS" in nodes.shell.run("flotilla cluster status", 4).stdout
+
+
 @pytest.mark.parametrize("flags, cause", [
     ("--ca-file ca.crt --endpoints {plain.client}", "this client uses TLS, but the port does not"),
     ("--ca-file other.crt", 'comes from the CA "/CN=ca", which is not in'),

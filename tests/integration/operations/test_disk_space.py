@@ -15,7 +15,7 @@ from shell import Shell
 
 MB = 1_000_000
 VALUE_BYTES = 50_000
-# The rule of docs/operations.md allows 30 seconds and the time of the rewriting.
+# The rule of docs/resources.md allows 30 seconds and the time of the rewriting.
 SECONDS = 90
 
 

@@ -274,7 +274,7 @@ def test_bad_input_is_refused_and_changes_nothing(
         shared_node: Node, tool: Tool, tmp_path: pathlib.Path) -> None:
     assert "lock" in tool.refusal(shared_node.data, code=1)
     for path in (tmp_path, tmp_path / "absent"):
-        assert "no data folder" in tool.refusal(path, "--apply", code=2)
+        assert "not a data directory" in tool.refusal(path, "--apply", code=2)
     assert os.listdir(tmp_path) == []
     (tmp_path / "text").write_text("this is no survey")
     assert "no survey" in tool.refusal(tmp_path, "--surveys", tmp_path / "text", code=1)

@@ -18,7 +18,7 @@ namespace flotilla::simulation {
 // Describes a row that belongs to another shard or to an expired session, if the engine has one.
 std::string StrangeRow(const storage::Engine& engine, ShardId shard);
 
-// Holds the engines to the rule of docs/operations.md, "Disk space": no more garbage than live
+// Holds the engines to the rule of docs/resources.md, "Disk space": no more garbage than live
 // rows, beyond the slack. Entries that never stop, such as the scrubber's, earn an allowance on
 // top. They also make garbage that outgrows it and is then reclaimed, so each engine has to be
 // within the rule once, not all of them at one moment. Any world can poll this after its callers'
