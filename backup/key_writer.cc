@@ -109,6 +109,13 @@ Words KeyWriter::TakeFields(const std::string& key) {
 }
 
 absl::Status KeyWriter::SendPart() {
+  absl::Status sent = WritePart();
+  // The earlier parts would use up the quota or the disk until they expire.
+  if (absl::IsResourceExhausted(sent)) DiscardHash();
+  return sent;
+}
+
+absl::Status KeyWriter::WritePart() {
   const std::string& key = hash_.key;
   const std::string& temporary = hash_.temporary_key;
   Words hset = TakeFields(temporary);

@@ -80,6 +80,7 @@ class KeyWriter {
   // Returns the command that sets the fields of the next part.
   kv::redis::Words TakeFields(const std::string& key);
   absl::Status SendPart();
+  absl::Status WritePart();
   absl::Status SendFirstPart(const kv::redis::Words& hset, std::string stem);
 
   KeyPort& port_;

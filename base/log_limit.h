@@ -30,8 +30,8 @@ class LogLimit {
     return std::nullopt;
   }
 
-  // Whether a new limit would behave the same.
-  bool IsIdle(MonoTime now) const { return now >= next_period_ && left_out_ == 0; }
+  // Whether a new limit would admit the same lines.
+  bool IsIdle(MonoTime now) const { return now >= next_period_; }
 
  private:
   const uint64_t lines_max_;

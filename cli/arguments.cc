@@ -135,7 +135,9 @@ UsageError ExplainParseError(const CLI::App& command, const CLI::ParseError& err
     return option->get_required() && option->count() == 0;
   });
   if (lacks_argument || OptionGroupsOf(command).empty()) return WithHelp(command, error.what());
-  const CLI::App& group = *OptionGroupsOf(command).front();
+  // The last group of del holds its conditions, of which it takes at most one.
+  const std::vector<const CLI::App*> groups = OptionGroupsOf(command);
+  const CLI::App& group = *(groups.back()->count_all() > 1 ? groups.back() : groups.front());
   for (const CLI::Option* option : OptionsOf(group)) {
     names.push_back(option->nonpositional() ? option->get_name() : option->get_type_name());
   }

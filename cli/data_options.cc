@@ -120,7 +120,9 @@ void AddExpire(CommandTree& tree) {
   CLI::Option_group* when = command->add_option_group("Expiry", "exactly one");
   when->require_option(1);
   AddTtl(*when, expire->ttl, "Expire the key after this time, such as 30s or 7d");
-  when->add_flag("--never", "Remove the TTL")->disable_flag_override();
+  when->add_flag_callback(
+          "--never", [] {}, "Remove the TTL")
+      ->disable_flag_override();
   command->footer("The key gets a new version. The exit code is 3 if it does not exist.");
   tree.OnRun(command, RunExpire, expire);
 }

@@ -207,7 +207,9 @@ class HealthCheck {
   uint64_t WantedVoters(const ShardStatus& shard) const {
     const uint32_t wanted = shard.shard_id == 0 ? kDirectoryReplicas : directory_.replicas_wanted;
     const uint32_t possible = sharding::PossibleReplicas(wanted, UsableNodes());
-    return recovered_ ? std::max(possible, std::min(wanted, directory_.replicas_wanted)) : possible;
+    // The metadata shard never has an even number of voters, as it would with --replicas=2.
+    const uint32_t asked = sharding::PossibleReplicas(wanted, directory_.replicas_wanted);
+    return recovered_ ? std::max(possible, asked) : possible;
   }
 
   void ExamineReplicaCount() {

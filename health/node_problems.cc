@@ -29,8 +29,8 @@ std::string WhyKeysAreRefused(UsersState state) {
            "delete the file ACCESS from each data directory and start them again (read \"Users "
            "and roles\" in docs/disaster-recovery.md first)";
   }
-  return "the shard that stores the users and roles cannot be read; bring back a majority of its "
-         "nodes, or see docs/disaster-recovery.md if they are lost";
+  return "the shard that stores the users and roles cannot be read; if this lasts, bring back a "
+         "majority of its nodes, or see docs/disaster-recovery.md if they are lost";
 }
 
 std::string DescribeNotReady(const std::string& name, const NodeStatus& node) {

@@ -142,18 +142,11 @@ NodeResources Decode(const v1::NodeResources& message) {
 }
 
 UsersState UsersStateOf(const v1::GetClusterStatusResponse& response) {
-  if (response.users_state() == v1::USERS_STATE_CURRENT) return UsersState::kCurrent;
   if (response.users_state() == v1::USERS_STATE_ROLLED_BACK) return UsersState::kRolledBack;
-  if (response.users_state() != v1::USERS_STATE_UNSPECIFIED) return UsersState::kUnconfirmed;
-  // Release 0.2.0 does not report the state. If all its replicas work and it is still not ready,
-  // the users are the only lasting reason.
-  const auto works = [](const v1::ReplicaStatus& replica) {
-    return replica.failure().empty() && replica.leader_node_id() != 0;
-  };
-  const auto& replicas = response.replicas();
-  const bool all_work = !replicas.empty() && std::all_of(replicas.begin(), replicas.end(), works) &&
-                        response.directory().replica().failure().empty();
-  return all_work && !response.ready() ? UsersState::kUnconfirmed : UsersState::kCurrent;
+  // Release 0.2.0 does not report the state. Such a node shows only that it is not ready.
+  const bool is_current = response.users_state() == v1::USERS_STATE_CURRENT ||
+                          response.users_state() == v1::USERS_STATE_UNSPECIFIED;
+  return is_current ? UsersState::kCurrent : UsersState::kUnconfirmed;
 }
 
 }  // namespace

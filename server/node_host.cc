@@ -205,7 +205,7 @@ class Host : public NodeHost {
       node_ = *std::move(node);
       transport_->SetEvents(node_.get());
       WatchSystemRows();
-      last_backup_.emplace(LastBackup::Environment{executor_, disks_.top(), access_work_,
+      last_backup_.emplace(LastBackup::Environment{executor_, disks_.top(), backup_work_,
                                                    JoinPath(options_.data_dir, "LAST_BACKUP")},
                            node_->Status().cluster, metrics_);
     });
@@ -355,6 +355,7 @@ class Host : public NodeHost {
   GrpcLoop loop_;
   PosixExecutor& executor_ = loop_.executor();
   PosixBackgroundPool access_work_{1};
+  PosixBackgroundPool backup_work_{1};  // so that its syncs delay no login
   Guard guard_{clock_, executor_, access_work_, audit_, options_.access_max_age};
   std::optional<GrpcPeerTransport> transport_;
   std::unique_ptr<node::Node> node_;

@@ -317,7 +317,8 @@ ExitCode RunLiveRestore(Context& context, const BackupArguments& arguments) {
     if (done.ok()) PrintLiveRestore(context, arguments, time, *done);
     if (last.restored > 0 && !arguments.dry_run) {
       how_far = "more:  " + CountsOf(last) +
-                " so far; to restore the rest, run it again with --at " + TextOf(time) + "\n";
+                " so far; to restore the rest, fix the cause and run it again with --at " +
+                TextOf(time) + "\n";
     }
     return done.status();
   });

@@ -174,6 +174,11 @@ class Exporter {
         expire_time_ms = ParseNumber<uint64_t>(time.substr(1, time.size() - 3)).value_or(0);
         const std::vector<std::string> value = StringsIn(replies[2]);
         if (!value.empty()) return Write(writer_.Add(key, value.front(), expire_time_ms));
+      } else if (replies[0].starts_with('-') || replies[1] == ":-2\r\n") {
+        // A last part would make the fields so far pass for the whole hash.
+        return Status(StatusCode::kAborted,
+                      "the large hash " + Quoted(key) +
+                          " was deleted or replaced while it was exported; run the export again");
       }
       // These are the next cursor, and then names and values.
       std::vector<std::string> strings = StringsIn(replies[0]);

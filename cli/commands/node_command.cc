@@ -55,7 +55,8 @@ void PrintTable(Context& context, const ClusterStatus& cluster) {
                    {"state", StateInWords(node), Field::Use::kKey},
                    {"replicas", node.replicas, Field::Use::kKey},
                    {"leaders", node.leaders, Field::Use::kKey},
-                   {"metadata", node.directory_role, Field::Use::kKey}});
+                   {context.WantsSentences() ? "metadata" : "directory", node.directory_role,
+                    Field::Use::kKey}});
   }
 }
 

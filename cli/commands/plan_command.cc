@@ -84,7 +84,8 @@ void PrintSteps(Context& context, const ClusterPlan& plan) {
   }
 }
 
-void PrintPlanSummary(std::ostream& out, const ClusterPlan& plan, bool possible) {
+void PrintPlanSummary(Context& context, const ClusterPlan& plan, bool possible) {
+  std::ostream& out = context.environment().out;
   if (plan.steps.empty()) {
     out << (possible ? "nothing to do\n" : "nothing can be done now\n");
   } else {
@@ -104,8 +105,8 @@ void PrintPlanSummary(std::ostream& out, const ClusterPlan& plan, bool possible)
     out << "more steps may follow once the change to " << ShardLabel(shard) << " has finished\n";
   }
   for (const PlanShortfall& shortfall : plan.shortfalls) {
-    out << "blocked: " << ShardLabel(shortfall.shard_id) << ": " << InWords(shortfall.obstacle)
-        << "\n";
+    out << (context.WantsSentences() ? "blocked: " : "undone: ") << ShardLabel(shortfall.shard_id)
+        << ": " << InWords(shortfall.obstacle) << "\n";
   }
 }
 
@@ -158,7 +159,7 @@ void PrintPlan(Context& context, const ClusterPlan& plan, const Question& questi
   if (context.WantsJson()) return PrintJson(out, PlanJson(plan, question, possible));
   PrintSteps(context, plan);
   if (!plan.steps.empty()) out << "\n";
-  PrintPlanSummary(out, plan, possible);
+  PrintPlanSummary(context, plan, possible);
   PrintPlannedNodes(out, plan, question.changes);
   out << std::flush;
 }

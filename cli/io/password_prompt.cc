@@ -54,6 +54,8 @@ std::string PromptForPassword(const std::string& prompt) {
   tcsetattr(STDIN_FILENO, TCSANOW, &hiding_mode);
   std::cerr << prompt << std::flush;
   std::string password;
+  // The user may have ended an earlier input, such as a transaction, with Ctrl-D.
+  std::cin.clear();
   // Ctrl-D ends the input without echoing a line end.
   if (!std::getline(std::cin, password)) std::cerr << "\n";
   RestoreTerminalAndSignals();

@@ -19,9 +19,11 @@ constexpr Duration kTimeoutFactorLasts = std::chrono::minutes(1);
 // KvChannel reports the result of a connection attempt within this time.
 constexpr Duration kConnectTime = std::chrono::seconds(1);
 
-// A node's peer port accepts the connection, but lacks the services for clients.
-bool IsMismatch(const Status& why) {
-  return why.reason() == reason::kHandshakeFailed || why.code() == StatusCode::kUnimplemented;
+// A node's peer port accepts the connection, but lacks the services for clients. A proxy that
+// has lost its route says the same, so this counts only for an endpoint that has never answered.
+bool IsMismatch(const Status& why, bool has_answered) {
+  return why.reason() == reason::kHandshakeFailed ||
+         (why.code() == StatusCode::kUnimplemented && !has_answered);
 }
 
 }  // namespace
@@ -144,7 +146,7 @@ void NodeLink::Break(const Status& why) {
   connection_.reset();
   open_ = sending_ = false;
   map_wanted_ = map_requested_ = false;
-  mismatch_ = IsMismatch(why) ? why : Status();
+  mismatch_ = IsMismatch(why, has_answered_) ? why : Status();
   broken_at_ = clock_.Now();
   breaker_.Fail(broken_at_, random_);
   by_try_.clear();
@@ -182,6 +184,7 @@ void NodeLink::OnSent() {
 void NodeLink::OnReplies(std::vector<Reply> replies) {
   owner_.BeginEvents();
   heard_at_ = clock_.Now();
+  has_answered_ = true;
   if (timeout_factor_ > 1 && heard_at_ - gave_up_at_ > kTimeoutFactorLasts) timeout_factor_ = 1;
   breaker_.Answered();
   for (Reply& reply : replies) {
@@ -204,6 +207,7 @@ void NodeLink::OnShardMap(StatusOr<ShardMap> map) {
   map_requested_ = false;
   if (map.ok()) {
     heard_at_ = clock_.Now();
+    has_answered_ = true;
     breaker_.Answered();
   }
   owner_.OnLinkShardMap(*this, std::move(map));

@@ -133,7 +133,8 @@ class NodeLink final : public KvConnectionEvents {
   MonoTime asked_at_{};     // when the first message after heard_at_ was sent
   int timeout_factor_ = 1;  // multiplies the silence limit; GiveUp raises it for a while
   MonoTime gave_up_at_{};
-  Status mismatch_;  // why the last connection ended, if a setting was the cause
+  Status mismatch_;            // why the last connection ended, if a setting was the cause
+  bool has_answered_ = false;  // on any connection
   MonoTime broken_at_{};
 
   CallQueue outbox_;

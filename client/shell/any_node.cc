@@ -25,7 +25,7 @@ Status AnyNode::Call(const Try& call) const {
   const auto try_timeout = std::min<std::chrono::milliseconds>(timeout, std::chrono::seconds(8));
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   Status telling;
-  bool has_diagnosed = false;
+  auto next_diagnosis = std::chrono::steady_clock::now();
   for (size_t turn = 0;; ++turn) {
     const DialTarget target =
         AwaitTargets({endpoints[turn % endpoints.size()]}, try_timeout, try_timeout).front();
@@ -36,8 +36,10 @@ Status AnyNode::Call(const Try& call) const {
     if (answer.ok()) return Status();
     Status failure = TakeFailure(answer, target);
     if (!IsTransient(failure) && failure.code() != StatusCode::kUnknown) return failure;
-    if (IsHandshakeError(failure.message()) && !std::exchange(has_diagnosed, true)) {
+    if (IsHandshakeError(failure.message()) && std::chrono::steady_clock::now() >= next_diagnosis) {
       if (Status mismatch = FindMismatch(); !mismatch.ok()) return mismatch;
+      // The nodes may have been too busy to answer, or not have started yet.
+      next_diagnosis = std::chrono::steady_clock::now() + std::chrono::seconds(2);
     }
     // The refusal of a node says more than the absence of another.
     if (telling.ok() || !answer.error_message().starts_with("failed to connect")) telling = failure;

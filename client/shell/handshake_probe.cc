@@ -204,7 +204,10 @@ class SocketProbe final : public HandshakeProbe {
     const int result = SSL_read(tls_.get(), &first, 1);
     if (result > 0) return Status();
     if (!distrust_.empty()) return Mismatch(distrust_);
-    if (!received.has_value() || SSL_get_error(tls_.get(), result) != SSL_ERROR_WANT_READ) {
+    const int error = SSL_get_error(tls_.get(), result);
+    // An orderly close comes from a proxy that has accepted the client, but lacks its node.
+    if (error == SSL_ERROR_ZERO_RETURN) return Status();
+    if (!received.has_value() || error != SSL_ERROR_WANT_READ) {
       return wants_certificate_ ? Mismatch(WhyRejected()) : Status();
     }
     if (SSL_is_init_finished(tls_.get()) == 1 && !std::exchange(has_greeted_, true)) {
@@ -261,11 +264,39 @@ class SocketProbe final : public HandshakeProbe {
   std::optional<Status> result_;
 };
 
+// A node that dies during a probe looks like one that rejects the client. So two probes in a row
+// must find the same cause.
+class ConfirmedProbe final : public HandshakeProbe {
+ public:
+  ConfirmedProbe(DialTarget target, Login login, Status failure)
+      : target_(std::move(target)), login_(std::move(login)), failure_(std::move(failure)) {}
+
+  std::optional<Status> Poll() override {
+    if (clock_.Now() >= deadline_) return Status();
+    if (probe_ == nullptr) probe_ = std::make_unique<SocketProbe>(target_, login_, failure_);
+    std::optional<Status> found = probe_->Poll();
+    if (!found.has_value() || found->ok()) return found;
+    if (!first_.ok()) return found->message() == first_.message() ? first_ : Status();
+    first_ = *found;
+    probe_.reset();
+    return std::nullopt;
+  }
+
+ private:
+  const PosixClock clock_{};
+  const MonoTime deadline_ = clock_.Now() + kProbeLimit;
+  const DialTarget target_;
+  const Login login_;
+  const Status failure_;
+  std::unique_ptr<HandshakeProbe> probe_;
+  Status first_;  // OK until the first probe has found a cause
+};
+
 }  // namespace
 
 std::unique_ptr<HandshakeProbe> HandshakeProbe::Start(const DialTarget& target, const Login& login,
                                                       const Status& failure) {
-  return std::make_unique<SocketProbe>(target, login, failure);
+  return std::make_unique<ConfirmedProbe>(target, login, failure);
 }
 
 }  // namespace flotilla::client

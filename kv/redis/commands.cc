@@ -67,11 +67,15 @@ void Call::Validate(Validator& check) const {
 }
 
 size_t ReadCall::ByteSize() const {
+  // An empty word takes memory too, which matters only if there are very many.
+  constexpr size_t kFreeWords = 1000;
   size_t bytes = 0;
+  size_t count = 0;
   for (const Words& words : call.commands) {
+    count += words.size();
     for (const std::string& word : words) bytes += word.size();
   }
-  return bytes;
+  return bytes + (count - std::min(count, kFreeWords)) * sizeof(std::string);
 }
 
 void ReadCall::Validate(Validator& check) const {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kv/command.h"
+#include "kv/expiry.h"
 #include "kv/read.h"
 #include "node/api/errors.h"
 #include "server/codec/reply_codec.h"
@@ -50,6 +51,13 @@ void Replace(ClientAnswer& answer, node::Error error,
     answer.reply = node::WriteReply{.error = std::move(error), .milestones = milestones};
   }
   answer.bytes = EstimateBytes(answer);
+}
+
+// The node's wall clock refines the TTL that a Redis command reads.
+void StampRedisRead(node::ReadRequest& request, const Clock& clock) {
+  auto* const read = std::get_if<kv::redis::ReadCall>(&request.read.operation);
+  if (read != nullptr && read->call.unix_ms == 0)
+    read->call.unix_ms = kv::UnixMillis(clock.WallNow());
 }
 
 ClientAnswer RefusalOf(const AnswerContext& context, node::Error why) {
@@ -106,6 +114,8 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
     if (!auth.refusal().ok()) return Finish(RefusalOf(context, auth.refusal()), {}, *sink);
     of_request.principal = auth.user();
   }
+  if (read != nullptr && context.kind == kKindOf<kv::redis::ReadCall>)
+    StampRedisRead(*read, clock_);
   InFlight request{of_request.request_id, of_request.traceparent};
   if (guard() != nullptr) request.quota = guard()->LimitedQuotaOf(of_request.principal);
   if (request.quota != nullptr) {

@@ -10,7 +10,6 @@ namespace {
 
 constexpr std::string_view kLimitedEvents[] = {"directory_update_refused",
                                                "handshake_failed",
-                                               "join_refused",
                                                "name_resolved",
                                                "name_unresolved",
                                                "peer_connected",
@@ -21,11 +20,12 @@ constexpr std::string_view kLimitedEvents[] = {"directory_update_refused",
                                                "peer_unreachable",
                                                "snapshot_receive_failed"};
 
-// Who or what has caused the line: a node, a host, a name or a place in gRPC's sources.
+// Who or what has caused the line: a node, a shard, a host, a name or a place in gRPC's sources.
 std::string SourceOf(std::initializer_list<LogField> fields) {
   for (const LogField& field : fields) {
     const auto* const number = std::get_if<uint64_t>(&field.value);
-    if (number != nullptr && field.name == "peer") return std::to_string(*number);
+    const bool is_source = field.name == "peer" || field.name == "leader" || field.name == "shard";
+    if (number != nullptr && is_source) return std::to_string(*number);
     const auto* const text = std::get_if<std::string>(&field.value);
     if (text == nullptr) continue;
     if (field.name == "at" || field.name == "name") return *text;

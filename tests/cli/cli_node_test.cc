@@ -166,7 +166,7 @@ TEST_F(CliNodeTest, ListShowsWhatTheDirectoryKnows) {
   directory().nodes.push_back(dead);
   EXPECT_EQ(Run({"node", "list", "-o", "table"}).out,
             "NODE  CLIENT   PEER     ZONE  WEIGHT  STATE                   REPLICAS  LEADERS  "
-            "METADATA\n"
+            "DIRECTORY\n"
             "1     n1:6170  n1:6171  a     2       up                      1         1        "
             "leader\n"
             "2                             1       leaving, down for 12 s  0         0        \n");
@@ -312,8 +312,8 @@ TEST_F(CliNodeTest, WhatCannotBeDoneIsToldByThePlan) {
   EXPECT_EQ(ran.code, 4);
   EXPECT_EQ(ran.out,
             "nothing can be done now\n"
-            "blocked: the metadata shard: no node is available for a new replica\n"
-            "blocked: shard 3: a majority of its voters is down\n"
+            "undone: the metadata shard: no node is available for a new replica\n"
+            "undone: shard 3: a majority of its voters is down\n"
             "node 4 has 2 replicas and would have 2\n");
   EXPECT_EQ(ran.err,
             "error: node drain 4 --dry-run: UNAVAILABLE\n"

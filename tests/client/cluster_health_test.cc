@@ -364,14 +364,13 @@ TEST_F(ClusterHealthTest, ADiskIsNearlyFullWithLessThanATenthLeftForWrites) {
   EXPECT_THAT(cluster_.health().warnings, IsEmpty()) << "the file system could not be asked";
 }
 
-TEST(StatusCodec, ARefusalOfKeysIsInferredForANodeThatDoesNotReportIt) {
+// An older node is also not ready while it opens a replica.
+TEST(StatusCodec, ANodeRefusesKeysOnlyIfItSaysSo) {
   v1::GetClusterStatusResponse response;
-  response.add_replicas();
+  response.add_replicas()->set_leader_node_id(1);
   EXPECT_EQ(health::DecodeNodeStatus(response).users_state, UsersState::kCurrent);
-  response.mutable_replicas(0)->set_leader_node_id(1);
+  response.set_users_state(v1::USERS_STATE_UNCONFIRMED);
   EXPECT_EQ(health::DecodeNodeStatus(response).users_state, UsersState::kUnconfirmed);
-  response.set_ready(true);
-  EXPECT_EQ(health::DecodeNodeStatus(response).users_state, UsersState::kCurrent);
 }
 
 }  // namespace

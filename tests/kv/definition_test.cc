@@ -68,7 +68,7 @@ struct Truncate {
 
   static constexpr std::string_view kName = "truncate";
   static constexpr Role kRole = Role::kData;
-  static constexpr Tag kTags[] = {{.number = 22, .since = 3}};
+  static constexpr Tag kTags[] = {{.number = 28, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.key, self.size); }
   void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, key}); }
   bool Grows() const { return false; }
@@ -81,7 +81,7 @@ TEST(Definition, OneListOfFieldsEncodesAndDecodes) {
   using Extended = OperationVariant<Put, Truncate>;
   std::string bytes;
   FieldWriter{bytes}(Extended(Truncate{"k", 5}));
-  EXPECT_EQ(bytes, "\x16\x01k\x05");
+  EXPECT_EQ(bytes, "\x1c\x01k\x05");
   Decoder in(bytes);
   Extended decoded;
   FieldReader{in}(decoded);
@@ -137,6 +137,11 @@ TEST(Definition, EveryKindOfReadHasItsOwnKeySlotAndSize) {
     EXPECT_EQ(SlotOf(read).has_value(), expected.has_one_slot) << expected.key;
     EXPECT_EQ(BytesOf(read), expected.bytes) << expected.key;
   }
+}
+
+TEST(Definition, AReadOfManyEmptyWordsCountsTheirMemory) {
+  const redis::ReadCall read{{.commands = {redis::Words(1'000'000)}}};
+  EXPECT_GT(read.ByteSize(), 900'000 * sizeof(std::string));
 }
 
 TEST(Definition, ASummaryTellsTheSlotAndWhetherSpaceIsNeeded) {
