@@ -142,7 +142,8 @@ void AddUpdate(CommandTree& tree) {
       ->type_name("COMMAND");
   AddTtl(*command, update->ttl, "Expire the key after this time (default: keep its TTL)");
   command->footer(
-      "The input is empty if the key does not exist. A final line feed in the output is dropped, "
+      "For a missing key the input is empty, and the command must print a value. A final line feed "
+      "in the output is dropped, "
       "unless the old value has one. The command runs again if another writer changes the key "
       "meanwhile. If the command fails, nothing is written.");
   tree.OnRun(command, RunUpdate, update);

@@ -34,7 +34,7 @@ constexpr Synonyms kCommandSynonyms[] = {
     {"del", "delete rm remove unlink"},
     {"txn", "multi exec transaction mset"},
     {"import", "load"},
-    {"export", "dump"},
+    {"export", "dump hget hgetall"},
     {"cluster", "endpoint"},
     {"cluster health", "ping alarm check"},
     {"cluster status", "info cluster-info describe"},

@@ -14,8 +14,10 @@ namespace {
 // The caller would take one shard's keys for all.
 Error SeveralShards() {
   return InvalidRequest(absl::InvalidArgumentError(
-      "a range has keys in every shard, and this request can reach only one; name it with "
-      "shard_id, or use the Scan stream, or DeleteRange outside a session at cluster version 3"));
+      "a range has keys in every shard, and this request reaches only one; name one with "
+      "shard_id. The Scan stream reaches all shards, and so does a DeleteRange that has a "
+      "start_key "
+      "or an end_key and no session, from cluster version 3 on"));
 }
 
 Error SessionWithoutShard() {

@@ -113,6 +113,10 @@ def up(folder):
     if record.running():
         stop(record)
     nodes = offering_redis(record.nodes or plan_with_known_ports(folder))
+    for node in nodes:
+        if not addresses.is_free(node.host, node.client_port):
+            raise RuntimeError(f"port {node.client_port} of node {node.number} is in use; if the "
+                               "Docker cluster is running, stop it with: docker-compose down")
     renew_certificates(folder / CERTS, nodes)
     cluster = LocalCluster(nodes, [f"--tls.dir={folder / CERTS}", "--http.keys",
                                    f"--tls.mode={os.environ.get('TLS', 'peers')}"])

@@ -275,6 +275,9 @@ void PrintLiveRestore(Context& context, const BackupArguments& arguments, WallTi
   if (done.restored + done.skipped + done.expired == 0) {
     err << "note:  the backup has no such keys at this time; to undo a delete, choose a time "
            "before it with --at\n";
+  } else if (done.restored == 0 && !arguments.at.has_value()) {
+    err << "note:  the newest restore point may already contain the delete; choose an earlier time "
+           "with --at\n";
   }
   if (arguments.dry_run) err << "note:  this was a dry run; nothing was written\n";
 }
@@ -421,7 +424,8 @@ ExitCode RunBackupPrune(Context& context, const BackupArguments& arguments) {
                                {"removed_bytes", pruned->removed_bytes},
                                {"written_bytes", pruned->written_bytes}});
   if (!arguments.dry_run) {
-    context.Confirm("The backup is pruned, and begins at " + TextOf(pruned->first_time) + ".");
+    context.Confirm("The backup is pruned. Its oldest restore point is " +
+                    TextOf(pruned->first_time) + ".");
   }
   return kExitOk;
 }

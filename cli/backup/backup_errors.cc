@@ -42,7 +42,8 @@ std::string HintForLocalError(BackupCommand command, const absl::Status& why) {
       return writes ? "replace the file from a copy of the backup, or back up into a new directory"
                     : "use another copy of the backup, or choose an earlier time with --at";
     case absl::StatusCode::kOutOfRange:
-      return "flotilla backup list shows the times that the backup can restore";
+      return "flotilla backup list shows the times that the backup can restore; for a later time, "
+             "run flotilla backup create first";
     case absl::StatusCode::kNotFound:
     case absl::StatusCode::kAlreadyExists:
     case absl::StatusCode::kInvalidArgument:

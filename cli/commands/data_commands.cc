@@ -84,11 +84,11 @@ Field CurrentValueField(const Result& result) {
 ExitCode DeleteConditionally(Context& context, KvClient& client, const Condition& condition) {
   const auto result = client.CompareAndDelete(condition);
   if (!result.ok()) return context.ReportWrite("del " + Quoted(condition.key), result.status());
-  const uint64_t deleted = result->condition_held && result->version != 0 ? 1 : 0;
+  const uint64_t deleted = result->conditions_held && result->version != 0 ? 1 : 0;
   Row row = {{"deleted", deleted, Field::Use::kValue},
              {"version", result->version, Field::Use::kDetail}};
-  if (!result->condition_held) row.push_back(CurrentValueField(*result));
-  context.PrintResult(row, result->condition_held
+  if (!result->conditions_held) row.push_back(CurrentValueField(*result));
+  context.PrintResult(row, result->conditions_held
                                ? "Deleted " + CountOfKeys(deleted)
                                : "Not deleted: " + WhyConditionFailed(condition.key, *result));
   return deleted > 0 ? kExitOk : kExitNotFound;
@@ -103,8 +103,10 @@ ExitCode RunGet(Context& context, const GetArguments& arguments) {
   auto get = client->Get(key, ReadOptionsOf(arguments.stale));
   if (!get.ok()) return context.Report("get " + Quoted(key), get.status());
   if (get->is_hash && !arguments.expiry) {
-    return ReportUsageError(context.environment().err, Quoted(key) + " holds a Redis hash",
-                            "HGETALL on the Redis port shows its fields");
+    return ReportError(
+        context.environment().err, "get " + Quoted(key),
+        Status(StatusCode::kInvalidArgument, Quoted(key) + " holds a Redis hash"),
+        "flotilla export --prefix KEY, or HGETALL on the Redis port, shows its fields");
   }
   Row row = arguments.expiry ? ExpiryRowOf(*get) : RowOf(*get);
   if (arguments.stale) row.push_back({"lag_ms", int64_t{get->lag.count()}, Field::Use::kDetail});
@@ -187,6 +189,12 @@ ExitCode RunUpdate(Context& context, const UpdateArguments& arguments) {
   const auto change = [&](const std::optional<Entry>& current) {
     const std::string_view old = current.has_value() ? current->value : std::string_view();
     StatusOr<std::string> value = RunShellFilter(arguments.command, old, kMaxValueBytes);
+    // Many filters print nothing for an empty input, and a mistyped key must not look updated.
+    if (value.ok() && value->empty() && !current.has_value()) {
+      return StatusOr<std::string>(Status(
+          StatusCode::kNotFound, "there is no such key, and the command printed no value for it",
+          reason::kKeyNotFound));
+    }
     command_failed = !value.ok();
     // Most commands end their output with a line feed, which is not meant as part of the value.
     if (value.ok() && value->ends_with('\n') && !old.ends_with('\n')) value->pop_back();

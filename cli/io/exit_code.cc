@@ -21,10 +21,14 @@ std::string_view OutcomeText(Outcome outcome) {
 ExitCode PrintError(std::ostream& err, std::string_view what, const Status& status,
                     std::string_view outcome, std::string_view next_step) {
   err << "error: " << what << ": " << ToString(status.code());
-  if (!status.reason().empty()) err << ", " << status.reason();
+  const bool repeats_code = status.reason() == ToString(status.code());
+  if (!status.reason().empty() && !repeats_code) err << ", " << status.reason();
   if (!outcome.empty()) err << " (" << outcome << ")";
   err << "\nwhy:   " << status.message();
-  for (const auto& [name, value] : status.details()) err << "; " << name << ": " << value;
+  for (const auto& [name, value] : status.details()) {
+    // Connections that failed count as no try, which would contradict the message.
+    if (name != "tries" || value != "0") err << "; " << name << ": " << value;
+  }
   // A command's own advice does not help if the command could not connect.
   const std::string_view of_connection = NextStepForConnection(status);
   err << "\ntry:   " << (of_connection.empty() ? next_step : of_connection) << "\n";

@@ -102,7 +102,8 @@ std::string_view NextStepForConnection(const Status& status) {
     }
     if (!status.message().starts_with("credentials: ")) return "";
     if (Mentions(status, "needs a password")) {
-      return "give --password-file or FLOTILLA_PASSWORD, or run on a terminal to be prompted";
+      return "check --certs, give --password-file or FLOTILLA_PASSWORD, or run on a terminal to be "
+             "prompted";
     }
     return "flotilla --help lists the options for credentials; see docs/security.md";
   }

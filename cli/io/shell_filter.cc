@@ -70,7 +70,7 @@ StatusOr<std::string> RunShellFilter(const std::string& command, std::string_vie
                   "the command's output is too large; the limit is " + std::to_string(limit));
   }
   if (ending == 0) return output;
-  return Status(StatusCode::kInternal,
+  return Status(StatusCode::kAborted,
                 WIFEXITED(ending)
                     ? "the command exited with code " + std::to_string(WEXITSTATUS(ending))
                     : "the command was ended by signal " + std::to_string(WTERMSIG(ending)));

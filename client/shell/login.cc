@@ -52,7 +52,11 @@ std::string ComplaintAbout(const Credentials& given, std::string_view endpoints)
   if (!given.password.empty() && given.user.empty()) return "a password needs a user";
   if (!given.user.empty() && given.password.empty() && given.token.empty() &&
       given.cert_file.empty()) {
-    return "user " + given.user + " needs a password, a token or a certificate";
+    const std::string missing =
+        given.certs_folder.empty()
+            ? "no certificate directory is set (FLOTILLA_CERTS)"
+            : "there is no " + ClientStem(given.certs_folder, given.user) + ".crt";
+    return "user " + given.user + " needs a password, a token or a certificate; " + missing;
   }
   return "";
 }

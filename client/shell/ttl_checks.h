@@ -15,7 +15,7 @@ namespace flotilla::client {
 inline Status CheckTtl(std::chrono::milliseconds ttl) {
   if (ttl.count() >= 0) return Status();
   return Status(StatusCode::kInvalidArgument,
-                "a ttl is 0 (none) or more, not " + std::to_string(ttl.count()),
+                "a TTL must not be negative, but is " + std::to_string(ttl.count()) + " ms",
                 reason::kInvalidRequest);
 }
 

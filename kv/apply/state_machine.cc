@@ -279,7 +279,11 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
     return CommandResult{.code = ResultCode::kSequenceForgotten};
   }
   if (!Owns(command)) return CommandResult{.code = ResultCode::kWrongShard};
-  if (!sessions_.HasRoom(*session)) return CommandResult{.code = ResultCode::kWindowFull};
+  // The client can acknowledge no answer before its oldest write has one. So from cluster version 3
+  // on, that write passes even if the large answers of later ones have filled the session.
+  const bool is_oldest = has_majority_time_ && identity.sequence == session->acknowledged_below();
+  const bool has_room = sessions_.HasRoom(*session, /*ignores_bytes=*/is_oldest);
+  if (!has_room) return CommandResult{.code = ResultCode::kWindowFull};
 
   FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, ApplyToKeys(command, scope));
   sessions_.Record(session, identity.sequence, result);

@@ -198,9 +198,10 @@ bool Sessions::HoldsAnswer(const WriteIdentity& identity) const {
   return held != answers.end() && held->sequence == identity.sequence;
 }
 
-bool Sessions::HasRoom(const Session& session) const {
+bool Sessions::HasRoom(const Session& session, bool ignores_bytes) const {
   return session.answers_.size() < limits_.max_results_per_session &&
-         session.bytes_ + session.new_answers_.size() < limits_.max_bytes_per_session;
+         (ignores_bytes ||
+          session.bytes_ + session.new_answers_.size() < limits_.max_bytes_per_session);
 }
 
 void Sessions::Record(Session* session, uint64_t sequence, const CommandResult& result) {

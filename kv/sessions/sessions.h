@@ -100,7 +100,8 @@ class Sessions {
                                                           EntryBudget& budget);
   // Whether a write with this identity is a retry, whose answer FindAnswer would read.
   bool HoldsAnswer(const WriteIdentity& identity) const;
-  bool HasRoom(const Session& session) const;
+  // With `ignores_bytes`, only the number of answers counts.
+  bool HasRoom(const Session& session, bool ignores_bytes) const;
   // Precondition: this entry has used the session, and no answer is recorded for `sequence`.
   void Record(Session* session, uint64_t sequence, const CommandResult& result);
 

@@ -131,7 +131,7 @@ void AuthContext::ReleaseConnection() {
 
 node::Error AuthContext::RefuseStatus() const {
   if (is_logged_in() || !refusal_.ok()) return refusal_;
-  return node::NotReady("it has not read the cluster's users yet");
+  return node::NotReady("it waits for other nodes, which its log names");
 }
 
 node::Error AuthContext::RefuseAdministration() {

@@ -99,11 +99,17 @@ class RangeDeletion final : public std::enable_shared_from_this<RangeDeletion>, 
   bool may_have_deleted_ = false;
 };
 
+// A request whose fields were left unset by mistake must not empty the cluster.
+bool MayGoToAllShards(const kv::Command& command) {
+  const auto& range = std::get<kv::DeleteRange>(command.operation);
+  return !command.identity.session.has_value() && !(range.from.empty() && range.to.empty());
+}
+
 }  // namespace
 
 void DeleteRangePage(node::Node& node, node::WriteRequest request, node::WriteDone done) {
   absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(request.command));
-  if (!request.target.shard.is_none() || !command.ok() || command->identity.session.has_value()) {
+  if (!request.target.shard.is_none() || !command.ok() || !MayGoToAllShards(*command)) {
     return node.Write(std::move(request), std::move(done));
   }
   std::make_shared<RangeDeletion>(node, std::move(request), *std::move(command), std::move(done))

@@ -11,7 +11,7 @@ namespace flotilla::server {
 // its share of the page atomically, and the next page begins at the lowest key where one of them
 // stopped. An error has the outcome kNotApplied only if no shard can have deleted a key.
 //
-// A request that names a shard or a session, which belongs to one shard, goes to the node as it is.
+// A request goes to the node as it is if it names a shard or a session, or has no bound at all.
 void DeleteRangePage(node::Node& node, node::WriteRequest request, node::WriteDone done);
 
 }  // namespace flotilla::server

@@ -46,6 +46,7 @@ TEST_F(CliTest, ExpireSetsOrRemovesTheTtl) {
 }
 
 TEST_F(CliTest, UpdateWritesOnlyTheOutputOfACommandThatSucceeds) {
+  EXPECT_EQ(Run({"update", "k", "cat"}).code, 3);
   EXPECT_EQ(Run({"update", "k", "cat; echo ada", "--ttl", "1h"}).code, 0);
   EXPECT_EQ(Run({"update", "k", "tr a-z A-Z"}).code, 0);
   const Ran failed = Run({"update", "k", "echo partial; exit 7"});

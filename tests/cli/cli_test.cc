@@ -97,7 +97,7 @@ TEST_F(CliTest, AnUnknownOutcomeIsExitCodeSix) {
   const Ran ran = Run({"incr", "n"});
   EXPECT_EQ(ran.code, 6);
   EXPECT_EQ(ran.err,
-            "error: incr \"n\": DEADLINE_EXCEEDED, DEADLINE_EXCEEDED (outcome unknown)\n"
+            "error: incr \"n\": DEADLINE_EXCEEDED (outcome unknown)\n"
             "why:   because\n"
             "try:   check whether the change was applied before you repeat it; check flotilla "
             "cluster health, or use a longer --timeout\n");

@@ -56,7 +56,7 @@ TEST(FakeKvClient, TheManualsTransactionReturnsTheStockThatIsTooLow) {
   auto unlock = client.CompareAndDelete(Condition::ValueIs("lock", "me"));
   EXPECT_FALSE(sale->conditions_held);
   EXPECT_EQ(sale->results.at(0).entry.value_or(Entry()).value, "2");
-  EXPECT_TRUE(unlock->condition_held);
+  EXPECT_TRUE(unlock->conditions_held);
 }
 
 TEST(FakeKvClient, TheManualsUpdateAppendsAName) {

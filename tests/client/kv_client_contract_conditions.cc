@@ -136,31 +136,18 @@ TEST_P(KvClientContract, ATransactionThatReadsTooMuchChangesNothing) {
   EXPECT_TRUE(kv().Batch(mutations).ok());
 }
 
-// A node drops answers that it has no room for, and the client fetches them from its session.
-TEST_P(KvClientContract, ABurstOfLargeReadsInTransactionsIsAnsweredInFull) {
-  const std::string large(1 << 20, 'v');
-  ASSERT_TRUE(kv().Put("{t}large", large).ok());
-  std::vector<Future<StatusOr<BatchResult>>> batches;
-  for (int i = 0; i < 80; ++i) {
-    batches.push_back(kv().BatchAsync({Mutation::Increment("{t}n"), Mutation::Get("{t}large")},
-                                      {.timeout = std::chrono::seconds(60)}));
-  }
-  for (auto& batch : batches) EXPECT_TRUE(batch.get().ok());
-  EXPECT_EQ(kv().Get("{t}n")->value, "80");
-}
-
 TEST_P(KvClientContract, CompareAndDeleteDeletesOnlyWhatIsAsExpected) {
   const uint64_t version = kv().Put("lock", "ada")->version;
   const auto kept = kv().CompareAndDelete(Condition::ValueIs("lock", "grace"));
   ASSERT_TRUE(kept.ok()) << kept.status();
-  EXPECT_FALSE(kept->condition_held);
+  EXPECT_FALSE(kept->conditions_held);
   EXPECT_EQ(kept->version, version);
   EXPECT_EQ(kept->current, "ada");
   const auto deleted = kv().CompareAndDelete(Condition::ValueIs("lock", "ada"));
-  EXPECT_TRUE(deleted->condition_held);
+  EXPECT_TRUE(deleted->conditions_held);
   EXPECT_GT(deleted->version, version);
   const auto absent = kv().CompareAndDelete(Condition::ValueIs("lock", "ada"));
-  EXPECT_FALSE(absent->condition_held);
+  EXPECT_FALSE(absent->conditions_held);
   EXPECT_EQ(absent->version, 0);
   EXPECT_EQ(absent->current, std::nullopt);
 }

@@ -40,6 +40,20 @@ INSTANTIATE_TEST_SUITE_P(RealCluster, KvClientContract,
                          ::testing::Values(NamedWay{
                              "real cluster", [] { return std::make_unique<RealCluster>(); }}));
 
+// The answers fill the session three times over, in the random order of the retries.
+TEST(RealClusterContract, ABurstOfLargeReadsInTransactionsIsAnsweredInFull) {
+  RealCluster cluster;
+  KvClient& kv = cluster.kv();
+  ASSERT_TRUE(kv.Put("{t}large", std::string(1 << 20, 'v')).ok());
+  std::vector<Future<StatusOr<BatchResult>>> batches(24);
+  for (auto& batch : batches) {
+    batch = kv.BatchAsync({Mutation::Increment("{t}n"), Mutation::Get("{t}large")},
+                          {.timeout = seconds(60)});
+  }
+  for (auto& batch : batches) EXPECT_TRUE(batch.get().ok());
+  EXPECT_EQ(kv.Get("{t}n")->value, "24");
+}
+
 // test_connecting.py runs this with a wrong CA in current.crt, and the right one in ca.crt.
 TEST(ClientWithTheWrongCa, FailsAtOnceAndRecoversWhenTheFileIsReplaced) {
   ClientOptions options;

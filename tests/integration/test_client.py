@@ -30,7 +30,7 @@ def run(client_test, cluster, test_filter):
 
 
 def test_the_client_keeps_its_contract_on_a_real_cluster(client_test, shared_cluster):
-    run(client_test, shared_cluster, "RealCluster/*")
+    run(client_test, shared_cluster, "RealCluster/*:RealClusterContract.*")
 
 
 def test_the_quickstart_of_the_manual_works(program, shared_node):

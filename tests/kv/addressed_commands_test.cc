@@ -1,4 +1,5 @@
 // Commands that a key or a slot addresses to a shard, and reads that a session stores.
+#include <cstdint>
 #include <string>
 
 #include "gtest/gtest.h"
@@ -52,6 +53,24 @@ TEST(AddressedCommands, ARetryGetsTheRowThatTheFirstAttemptRead) {
   first.replayed = true;
   EXPECT_EQ(shard.Do(take, InSession(session, 1)), first);
   EXPECT_EQ(shard.Value("k"), "second");
+}
+
+TEST(AddressedCommands, TheOldestWritePassesASessionThatLaterAnswersHaveFilled) {
+  TestShard shard;
+  const SessionToken session = shard.OpenSession();
+  shard.Do(Put{"k", std::string(1 << 20, 'v')});
+  const auto read = [&](uint64_t sequence, Elapsed elapsed) {
+    const Command command{.identity = InSession(session, sequence, 1),
+                          .operation = Batch{{ReadKey{"k"}}}};
+    return shard.TryApply({shard.MakeEntry({command}, elapsed)})->front().results.front().code;
+  };
+  const Elapsed version_3{.majority = MajorityTime()};
+  for (uint64_t sequence = 3; sequence < 11; ++sequence) {
+    ASSERT_EQ(read(sequence, version_3), ResultCode::kOk);
+  }
+  EXPECT_EQ(read(2, version_3), ResultCode::kWindowFull);
+  EXPECT_EQ(read(1, {}), ResultCode::kWindowFull) << "as release 0.2.0 applies it";
+  EXPECT_EQ(read(1, version_3), ResultCode::kOk);
 }
 
 }  // namespace

@@ -17,9 +17,8 @@ MUTANTS = [
     mutant("full_session_forgets_the_oldest_answer",
            "A session that is full makes room by forgetting what was not acknowledged.",
            "kv/apply/state_machine.cc",
-           "  if (!sessions_.HasRoom(*session)) return CommandResult{.code = "
-           "ResultCode::kWindowFull};\n",
-           "  if (!sessions_.HasRoom(*session)) {\n"
+           "  if (!has_room) return CommandResult{.code = ResultCode::kWindowFull};\n",
+           "  if (!has_room) {\n"
            "    sessions_.Use(*identity.session, position, identity.sequence, scope.rows);\n"
            "  }\n",
            JUDGED + ("happens once more", "SEQUENCE_FORGOTTEN")),
@@ -27,7 +26,8 @@ MUTANTS = [
            "A read whose answer has no room says that nothing is there.",
            "server/gateway/gateway.cc",
            "    Replace(answer, node::Overloaded("
-           "\"too many bytes of answers wait to be read\"));\n",
+           "\"too many bytes of answers wait to be read\"),\n"
+           "            node::Outcome::kUnknown);\n",
            "    if (IsRead(answer.context.kind)) answer.reply = node::ReadReply{};\n",
            JUDGED + ("another number of rows", "aborted", "CHECK failed")),
 ]

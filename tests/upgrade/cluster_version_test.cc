@@ -48,9 +48,11 @@ TEST(ClusterVersion, ATimeToLiveBeyondACenturyNeedsVersion3) {
 }
 
 TEST(ClusterVersion, Kinds16To21NeedVersion2AndAllLaterOnesVersion3) {
-  std::string command = EncodeCommand({.operation = KeepAlive{}});
   for (int kind = 16; kind < 256; ++kind) {
+    std::string command = EncodeCommand({.operation = KeepAlive{}});
     command.back() = static_cast<char>(kind);
+    // The version of a swap also depends on its condition.
+    if (kind == 17) command = EncodeCommand({.operation = CompareAndSwap{{.key = "k"}, "v", 5}});
     EXPECT_EQ(VersionNeededBy(command), kind <= 21 ? 2 : 3) << kind;
     EXPECT_EQ(VersionNeededBy(command, 2), kind <= 21 ? 2 : 3) << kind;
   }

@@ -95,7 +95,7 @@ class FLOTILLA_EXPORT KvClient {
   }
 
   // Deletes the condition's key if the condition holds. Otherwise the call succeeds with
-  // CompareAndDeleteResult::condition_held false.
+  // CompareAndDeleteResult::conditions_held false.
   StatusOr<CompareAndDeleteResult> CompareAndDelete(Condition condition,
                                                     WriteOptions options = {}) {
     return CompareAndDeleteAsync(std::move(condition), std::move(options)).get();

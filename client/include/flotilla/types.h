@@ -245,7 +245,7 @@ struct CasResult {
   std::optional<std::string> current;
 };
 struct CompareAndDeleteResult {
-  bool condition_held = false;
+  bool conditions_held = false;
   // The version of the deletion, or of the row that failed the condition. 0: the key was absent.
   uint64_t version = 0;
   // The current value, if the condition failed and the key exists.

@@ -107,7 +107,7 @@ def test_a_range_deletion_without_a_majority_fails_in_time(cluster: GrpcCluster)
     for node in cluster.nodes[1:]:
         node.kill()
     error = refusal_of(cluster.nodes[0].kv.DeleteRange,
-                       api.kv.DeleteRangeRequest(header={"timeout_ms": 300}))
+                       api.kv.DeleteRangeRequest(header={"timeout_ms": 300}, start_key=b"\0"))
     # The survivor led some shards, and has logged their parts.
     assert error.outcome == api.error.OUTCOME_UNKNOWN
 
