@@ -95,7 +95,7 @@ TEST_P(KvClientContract, ATtlOutOfRangeIsRefused) {
           kv().Txn(Transaction().Else(Mutation::Put("k", "v", ttl))).status()}) {
       EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
       EXPECT_EQ(status.outcome(), Outcome::kNotApplied);
-      EXPECT_THAT(status.message(), HasSubstr("not " + std::to_string(ttl.count())));
+      EXPECT_THAT(status.message(), HasSubstr("is " + std::to_string(ttl.count()) + " ms"));
     }
   }
 }
