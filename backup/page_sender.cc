@@ -151,9 +151,12 @@ absl::Status PageSender::Send(const sharding::ShardDescriptor& shard, RestorePag
   met_unfinished_ |= !result.replayed;
   if (result.code == kv::ResultCode::kOk) return absl::OkStatus();
   const std::string why = result.value.value_or("a key or value exceeds this cluster's limits");
+  const bool is_in_use = page.step <= RestorePage::Step::kBegin && result.value.has_value();
   return WithHint(
-      absl::FailedPreconditionError("cannot restore into shard " + ToString(shard.shard) + ": " +
-                                    why),
+      absl::FailedPreconditionError(
+          (is_in_use ? "the cluster is not new, so nothing can be restored into shard "
+                     : "cannot restore into shard ") +
+          ToString(shard.shard) + ": " + why),
       why.find("unfinished") != std::string::npos
           ? "finish that restore with its --at and --prefix, or start with empty data directories"
           : "restore into a new cluster that no client has used, or use --live to restore keys "

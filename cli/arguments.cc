@@ -49,6 +49,9 @@ std::string Spelling(const Suggestion& guess) {
 UsageError UnknownCommand(const CLI::App& parent, std::span<const std::string> words) {
   const std::string why = "there is no command " + Quoted(words.front()) +
                           (parent.get_parent() == nullptr ? "" : " in " + InvocationOf(parent));
+  if (parent.get_parent() == nullptr && words.front() == "watch") {
+    return WithHelp(parent, why + "; Flotilla cannot watch keys, so poll them with get or scan");
+  }
   const Suggestion guess = SuggestCommand(parent, words);
   if (guess.command == nullptr) return WithHelp(parent, why);
   return WithHelp(*guess.command, why + "; did you mean \"" + Spelling(guess) + "\"?");

@@ -107,7 +107,7 @@ void AddWrites(CommandTree& tree) {
   CLI::App* command = tree.AddWithJson(
       tree.app(), "incr", "Add to an integer value; a missing key counts as 0", kWrites);
   AddKey(*command, increment->key);
-  AddNumber(*command, "--by", increment->delta, "The amount to add, which may be negative")
+  AddNumber(*command, "amount,--by", increment->delta, "The amount to add, which may be negative")
       ->default_str(std::to_string(increment->delta));
   tree.OnRun(command, RunIncrement, increment);
 }

@@ -236,7 +236,7 @@ ExitCode RunClusterStatus(Context& context, const ClusterStatusArguments& argume
     const bool again = !status->healthy() && handshake.ok() && environment.now() < deadline;
     if (!again) {
       // Scripts read the report even if no node answers.
-      Print(context, *status, arguments.all);
+      if (handshake.ok() || !context.WantsSentences()) Print(context, *status, arguments.all);
       if (!handshake.ok()) return context.Report("cluster status", handshake);
       return status->healthy() ? kExitOk : kExitUnavailable;
     }

@@ -101,8 +101,8 @@ ExitCode RunClusterHealth(Context& context, const ClusterHealthArguments& argume
     const ClusterHealth health = cluster->health();
     if (!last.has_value() || !IsTheSame(*last, health)) {
       if (last.has_value() && !context.WantsJson()) context.environment().out << "\n";
-      PrintHealth(context, health);
       const Status handshake = HandshakeErrorOf(*cluster);
+      if (handshake.ok() || !context.WantsSentences()) PrintHealth(context, health);
       if (!handshake.ok()) (void)context.Report("cluster health", handshake);
     }
     last = health;

@@ -84,10 +84,11 @@ TEST_F(CliHelpTest, WithoutArgumentsTheHelpIsPrintedAndScriptsStillFail) {
 TEST_F(CliHelpTest, APageHasUsageArgumentsOptionsAndExamples) {
   EXPECT_EQ(RunLine("help incr").out, R"(Add to an integer value; a missing key counts as 0.
 
-Usage: flotilla incr [OPTIONS] KEY
+Usage: flotilla incr [OPTIONS] KEY [AMOUNT]
 
 Arguments:
   KEY                   The key
+  AMOUNT                The amount to add, which may be negative
 
 Options:
   -h,--help             Print this help and exit

@@ -190,6 +190,7 @@ TEST_F(CliTest, CasSaysWhatWasInTheWay) {
 TEST_F(CliTest, IncrPrintsTheNumber) {
   EXPECT_EQ(Run({"incr", "n"}).out, "1\n");
   EXPECT_EQ(Run({"incr", "n", "--by", "-5"}).out, "-4\n");
+  EXPECT_EQ(Run({"incr", "other", "-2"}).out, "-2\n");
 }
 
 TEST_F(CliTest, DelSaysHowManyWent) {

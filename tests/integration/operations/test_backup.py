@@ -279,7 +279,7 @@ def test_wrong_places_are_refused(site: MakeSite) -> None:
     assert "zone" in other.refusal("restore b --at ''", 2)
     other.run("flotilla put mine 1")
     refused = other.refusal("restore b")
-    assert "it has keys" in refused and "--live" in refused
+    assert "is not new" in refused and "it has keys" in refused and "--live" in refused
     other.run(FILL)
 
 
