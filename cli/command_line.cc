@@ -122,7 +122,7 @@ void CommandLine::AddCluster() {
       Add(app_, "cluster", "Check the cluster's health, and finish an upgrade", kOperations);
   cluster->require_subcommand(1);
   // Status and health poll the nodes themselves, so the password prompt has to come first.
-  const auto after_login = [this](auto run, auto arguments) {
+  const auto after_login = [this](auto run, const auto& arguments) {
     return [this, run, arguments] {
       (void)context_.LoginCredentials();
       return run(context_, *arguments);

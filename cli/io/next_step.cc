@@ -90,7 +90,7 @@ std::string StepForCause(const Status& status, std::string_view command) {
 }  // namespace
 
 std::string NextStepFor(const Status& status, std::string_view command) {
-  const std::string step = StepForCause(status, command);
+  std::string step = StepForCause(status, command);
   if (status.outcome() != Outcome::kUnknown) return step;
   return "check whether the change was applied before you repeat it; " + step;
 }

@@ -96,7 +96,7 @@ TEST_P(KvClientContract, VersionsCompareAndAnAbsentKeyHasVersionZero) {
 
 TEST_P(KvClientContract, AReadInATransactionSeesTheOperationsBeforeIt) {
   ASSERT_TRUE(kv().Put("{t}a", "old", {.ttl = hours(1)}).ok());
-  const Entry before = *kv().Get("{t}a");
+  const GetResult before = *kv().Get("{t}a");
   const auto batch = kv().Batch({Mutation::Get("{t}a"), Mutation::Put("{t}a", "new"),
                                  Mutation::Get("{t}a"), Mutation::Get("{t}absent")});
   ASSERT_TRUE(batch.ok()) << batch.status();
@@ -157,7 +157,7 @@ TEST_P(KvClientContract, ExpireChangesTheTtlAndKeepsTheValue) {
   const uint64_t first = kv().Get("k")->expire_time_ms;
   const auto renewed = kv().Expire("k", hours(2));
   ASSERT_TRUE(renewed.ok()) << renewed.status();
-  const Entry entry = *kv().Get("k");
+  const GetResult entry = *kv().Get("k");
   EXPECT_TRUE(renewed->found);
   EXPECT_EQ(entry.value, "v");
   EXPECT_EQ(entry.version, renewed->version);
