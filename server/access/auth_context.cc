@@ -131,7 +131,8 @@ void AuthContext::ReleaseConnection() {
 
 node::Error AuthContext::RefuseStatus() const {
   if (is_logged_in() || !refusal_.ok()) return refusal_;
-  return node::NotReady("it waits for other nodes, which its log names");
+  return node::NotReady(
+      "it has yet to learn whether there are users; its log says what it waits for");
 }
 
 node::Error AuthContext::RefuseAdministration() {
