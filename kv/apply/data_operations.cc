@@ -131,12 +131,7 @@ class DataOperations {
     returned_bytes_ += read.key.size() + row->plain_value().size();
     if (returned_bytes_ > scope_.limits.max_command_bytes) return Failure(ResultCode::kTooLarge);
     CommandResult result{.version = row->version};
-    result.rows.push_back({.key = read.key,
-                           .value = std::string(row->plain_value()),
-                           .version = row->version,
-                           .created_version = row->created_version,
-                           .expire_unix_ms = row->expiry.unix_ms,
-                           .is_hash = row->is_hash});
+    result.rows.push_back(ToRow(read.key, *row));
     return result;
   }
 
@@ -233,7 +228,7 @@ class DataOperations {
     for (const SimpleOperation& operation : operations) {
       FLOTILLA_ASSIGN_OR_RETURN(CommandResult one, std::visit(run, operation));
       scope_.budget.Spend(std::exchange(inner.deleted_bytes_, 0));
-      // An absent key does not fail the operations that only report it.
+      // A get, delete or renewal of an absent key reports kNotFound, and the batch goes on.
       if (one.code != ResultCode::kOk && one.code != ResultCode::kNotFound) {
         CommandResult failure = Failure(one.code);
         failure.failed_operation = static_cast<uint32_t>(all.nested.size());

@@ -15,15 +15,6 @@ namespace flotilla::kv {
 
 namespace {
 
-Row ToRow(std::string_view key, const DataRow& row) {
-  return {.key = std::string(key),
-          .value = std::string(row.plain_value()),
-          .version = row.version,
-          .created_version = row.created_version,
-          .expire_unix_ms = row.expiry.unix_ms,
-          .is_hash = row.is_hash};
-}
-
 // Fills in the result of one read. It has an overload for every kind, or this file does not
 // compile. Each checks that the state owns what it reads.
 class Reader {

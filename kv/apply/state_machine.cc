@@ -40,6 +40,11 @@ uint64_t MillisFrom(uint64_t begin_ms, uint64_t end_ms) {
   return end_ms - std::min(begin_ms, end_ms);
 }
 
+// Every entry from cluster version 3 on has a majority's time. Versions 1 and 2 apply alike.
+uint32_t ClusterVersionOf(const EntryPayload& payload) {
+  return payload.elapsed.majority.has_value() ? 3 : 2;
+}
+
 class KvStateMachine final : public StateMachine {
  public:
   explicit KvStateMachine(AppliedState applied)
@@ -107,7 +112,7 @@ class KvStateMachine final : public StateMachine {
   Sessions sessions_;
   EntryBudget budget_;
   WallTime stamp_;                            // of the entry that is being applied
-  bool has_majority_time_ = false;            // of that entry
+  uint32_t cluster_version_ = 1;              // under which that entry was written
   std::optional<DigestPage> page_to_digest_;  // by that entry
 };
 
@@ -197,7 +202,7 @@ absl::Status KvStateMachine::ApplyCommands(const raft::Entry& entry, Scope scope
 
 void KvStateMachine::AdvanceClock(const EntryPayload& payload) {
   stamp_ = payload.log_time;
-  has_majority_time_ = payload.elapsed.majority.has_value();
+  cluster_version_ = ClusterVersionOf(payload);
   if (!applied_.expiry.HasDeadlines()) return;
   const auto& [measured, outage_max, majority] = payload.elapsed;
   const LastTick& last = applied_.expiry.last_tick;
@@ -281,7 +286,8 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
   if (!Owns(command)) return CommandResult{.code = ResultCode::kWrongShard};
   // The client can acknowledge no answer before its oldest write has one. So from cluster version 3
   // on, that write passes even if the large answers of later ones have filled the session.
-  const bool is_oldest = has_majority_time_ && identity.sequence == session->acknowledged_below();
+  const bool is_oldest =
+      cluster_version_ >= 3 && identity.sequence == session->acknowledged_below();
   const bool has_room = sessions_.HasRoom(*session, /*ignores_bytes=*/is_oldest);
   if (!has_room) return CommandResult{.code = ResultCode::kWindowFull};
 
@@ -358,7 +364,7 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const Reap& reap, const Contex
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
   FLOTILLA_RETURN_IF_ERROR(KeyRows(scope).Reap(reap.rows));
-  if (has_majority_time_) FLOTILLA_RETURN_IF_ERROR(FindFirstDeadline(context.scope));
+  if (cluster_version_ >= 3) FLOTILLA_RETURN_IF_ERROR(FindFirstDeadline(context.scope));
   return CommandResult{};
 }
 
@@ -379,8 +385,7 @@ absl::Status KvStateMachine::FindFirstDeadline(Scope scope) {
 
 absl::StatusOr<CommandResult> KvStateMachine::Run(const RestorePage& page, const Context& context) {
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
-  // Entries have a majority's time from cluster version 3 on.
-  if (!has_majority_time_ && NeedsVersion3(page)) {
+  if (cluster_version_ < 3 && NeedsVersion3(page)) {
     return CommandResult{
         .code = ResultCode::kCompareFailed,
         .value = "the backup needs cluster version 3; run flotilla cluster upgrade"};

@@ -15,6 +15,15 @@ absl::StatusOr<std::optional<DataRow>> DecodeLiveRow(std::string_view bytes, uin
   return row;
 }
 
+Row ToRow(std::string_view key, const DataRow& row) {
+  return {.key = std::string(key),
+          .value = std::string(row.plain_value()),
+          .version = row.version,
+          .created_version = row.created_version,
+          .expire_unix_ms = row.expiry.unix_ms,
+          .is_hash = row.is_hash};
+}
+
 absl::StatusOr<std::optional<DataRow>> KeyRows::Find(std::string_view key) {
   found_.clear();
   FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::string> bytes,

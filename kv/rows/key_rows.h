@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "kv/row.h"
 #include "kv/rows/command_scope.h"
 #include "kv/rows/rows.h"
 
@@ -20,6 +21,8 @@ namespace flotilla::kv {
 
 // Returns nullopt if the row has expired by the shard's clock. The row is a view into `bytes`.
 absl::StatusOr<std::optional<DataRow>> DecodeLiveRow(std::string_view bytes, uint64_t clock_ms);
+// Returns the row as a client sees it.
+Row ToRow(std::string_view key, const DataRow& row);
 
 // Lives for one command, within the life of its scope. An error means a damaged engine.
 class KeyRows {
