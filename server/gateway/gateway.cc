@@ -32,8 +32,9 @@ bool HadNoEffect(const ClientAnswer& answer) {
   return write == nullptr || write->result.code != kv::ResultCode::kOk;
 }
 
-// A few bytes of request can read megabytes in a transaction, so such an answer is dropped as a
-// read's is. The Redis port bounds its replies itself.
+// Whether the answer to a write carries stored values, as that of a transaction with gets does. A
+// small request can then have a huge answer, so the limit on unsent answers applies as for reads.
+// The Redis port, whose sinks have no login of their own, limits its replies itself.
 bool IsReadInWrite(const ClientAnswer& answer, const AnswerSink& sink) {
   const auto* write = std::get_if<node::WriteReply>(&answer.reply);
   const bool is_redis_over_grpc =

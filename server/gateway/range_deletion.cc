@@ -108,8 +108,9 @@ bool MayGoToAllShards(const kv::Command& command) {
 }  // namespace
 
 void DeleteRangePage(node::Node& node, node::WriteRequest request, node::WriteDone done) {
+  if (!request.target.shard.is_none()) return node.Write(std::move(request), std::move(done));
   absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(request.command));
-  if (!request.target.shard.is_none() || !command.ok() || !MayGoToAllShards(*command)) {
+  if (!command.ok() || !MayGoToAllShards(*command)) {
     return node.Write(std::move(request), std::move(done));
   }
   std::make_shared<RangeDeletion>(node, std::move(request), *std::move(command), std::move(done))

@@ -135,7 +135,6 @@ void PipelineBatch::Send(Group& group) {
                                    Continue(group, ErrorOf(reply));
                                  });
   }
-  call.unix_ms = kv::UnixMillis(service.gateway.clock().WallNow());
   // A read sees the writes before it in its pipeline.
   const node::ReadLevel level = group.writes ? node::ReadLevel::kLinearizable : client_.read_level;
   service.shards->Read(caller(), {.operation = kv::redis::ReadCall{std::move(call)}}, level,
