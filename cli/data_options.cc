@@ -90,49 +90,53 @@ void AddLocate(CommandTree& tree) {
   tree.OnRun(command, RunLocate, locate);
 }
 
-void AddWrites(CommandTree& tree) {
-  const auto add = [&tree](const char* name, const char* description,
-                           ExitCode (*run)(Context&, const WriteArguments&)) {
-    auto write = std::make_shared<WriteArguments>();
-    CLI::App* command = tree.AddWithJson(tree.app(), name, description, kWrites);
-    AddKey(*command, write->key);
-    AddValue(*command, write->value);
-    if (run == RunPut) AddTtl(*command, write->ttl);
-    tree.OnRun(command, run, write);
-  };
-  add("put", "Set a key to a value", RunPut);
-  add("append", "Append to the value of a key", RunAppend);
+template <typename Arguments>
+struct KeyWrite {
+  CLI::App& command;
+  Arguments& arguments;  // owned by the command
+};
 
-  auto increment = std::make_shared<IncrementArguments>();
-  CLI::App* command = tree.AddWithJson(
-      tree.app(), "incr", "Add to an integer value; a missing key counts as 0", kWrites);
-  AddKey(*command, increment->key);
-  AddNumber(*command, "amount,--by", increment->delta, "The amount to add, which may be negative")
-      ->default_str(std::to_string(increment->delta));
-  tree.OnRun(command, RunIncrement, increment);
+// Adds a command that writes one key, which is its first argument.
+template <typename Arguments>
+KeyWrite<Arguments> AddKeyWrite(CommandTree& tree, const char* name, const char* description,
+                                ExitCode (*run)(Context&, const Arguments&)) {
+  auto arguments = std::make_shared<Arguments>();
+  CLI::App* command = tree.AddWithJson(tree.app(), name, description, kWrites);
+  AddKey(*command, arguments->key);
+  tree.OnRun(command, run, arguments);
+  return {*command, *arguments};
+}
+
+void AddWrites(CommandTree& tree) {
+  const auto put = AddKeyWrite(tree, "put", "Set a key to a value", RunPut);
+  AddValue(put.command, put.arguments.value);
+  AddTtl(put.command, put.arguments.ttl);
+
+  const auto append = AddKeyWrite(tree, "append", "Append to the value of a key", RunAppend);
+  AddValue(append.command, append.arguments.value);
+
+  const auto [command, increment] =
+      AddKeyWrite(tree, "incr", "Add to an integer value; a missing key counts as 0", RunIncrement);
+  AddNumber(command, "amount,--by", increment.delta, "The amount to add, which may be negative")
+      ->default_str(std::to_string(increment.delta));
 }
 
 void AddExpire(CommandTree& tree) {
-  auto expire = std::make_shared<WriteArguments>();
-  CLI::App* command = tree.AddWithJson(
-      tree.app(), "expire", "Set or remove the TTL of a key, keeping its value", kWrites);
-  AddKey(*command, expire->key);
-  CLI::Option_group* when = command->add_option_group("Expiry", "exactly one");
+  const auto [command, expire] =
+      AddKeyWrite(tree, "expire", "Set or remove the TTL of a key, keeping its value", RunExpire);
+  CLI::Option_group* when = command.add_option_group("Expiry", "exactly one");
   when->require_option(1);
-  AddTtl(*when, expire->ttl, "Expire the key after this time, such as 30s or 7d");
+  AddTtl(*when, expire.ttl, "Expire the key after this time, such as 30s or 7d");
   when->add_flag_callback(
           "--never", [] {}, "Remove the TTL")
       ->disable_flag_override();
-  command->footer("The key gets a new version. The exit code is 3 if it does not exist.");
-  tree.OnRun(command, RunExpire, expire);
+  command.footer("The key gets a new version. The exit code is 3 if it does not exist.");
 }
 
 void AddUpdate(CommandTree& tree) {
-  auto update = std::make_shared<UpdateArguments>();
-  CLI::App* command = tree.AddWithJson(
-      tree.app(), "update", "Change a value with a shell command, retrying on conflicts", kWrites);
-  AddKey(*command, update->key);
-  command->add_option("command", update->command, "Reads the old value and prints the new one")
+  const auto [command, update] = AddKeyWrite(
+      tree, "update", "Change a value with a shell command, retrying on conflicts", RunUpdate);
+  command.add_option("command", update.command, "Reads the old value and prints the new one")
       ->required()
       ->check(CLI::Validator(
           [](const std::string& text) {
@@ -140,13 +144,12 @@ void AddUpdate(CommandTree& tree) {
           },
           ""))
       ->type_name("COMMAND");
-  AddTtl(*command, update->ttl, "Expire the key after this time (default: keep its TTL)");
-  command->footer(
+  AddTtl(command, update.ttl, "Expire the key after this time (default: keep its TTL)");
+  command.footer(
       "For a missing key the input is empty, and the command must print a value. A final line feed "
       "in the output is dropped, "
       "unless the old value has one. The command runs again if another writer changes the key "
       "meanwhile. If the command fails, nothing is written.");
-  tree.OnRun(command, RunUpdate, update);
 }
 
 // The condition gets its key when the command runs.
