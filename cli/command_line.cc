@@ -369,6 +369,10 @@ std::optional<UsageError> CommandLine::Parse() {
     return FindUnknownWord(app_, args_).value_or(ExplainParseError(Understood(), error));
   }
   context_.command = PathOf(Understood());
+  context_.PreferLoginOptions({.user = app_.count("--user") > 0,
+                               .password_file = app_.count("--password-file") > 0,
+                               .cert_file = app_.count("--cert-file") > 0,
+                               .token_file = app_.count("--token-file") > 0});
   return std::nullopt;
 }
 

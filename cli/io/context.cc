@@ -11,17 +11,42 @@ namespace flotilla::cli {
 
 namespace {
 
+bool HasCertificateInFolder(const Credentials& given) {
+  const std::string certificate = ClientStem(given.certs_folder, given.user) + ".crt";
+  return !given.certs_folder.empty() && ::access(certificate.c_str(), F_OK) == 0;
+}
+
 bool NeedsPassword(const Credentials& given) {
   if (given.user.empty() || !given.password.empty() || !given.token.empty()) return false;
-  if (!given.cert_file.empty()) return false;
-  const std::string certificate = ClientStem(given.certs_folder, given.user) + ".crt";
-  return given.certs_folder.empty() || ::access(certificate.c_str(), F_OK) != 0;
+  return given.cert_file.empty() && !HasCertificateInFolder(given);
 }
 
 }  // namespace
 
+void Context::PreferLoginOptions(const LoginOptions& given) {
+  Credentials& login = environment_.credentials;
+  if (login.token.empty() || given.token_file) return;
+  if (login.user.empty() || !(given.user || given.password_file)) return;
+  // FLOTILLA_PASSWORD belongs to FLOTILLA_USER, and FLOTILLA_CERT_FILE may name anyone.
+  const bool is_other_user = !inherited_user_.empty() && inherited_user_ != login.user;
+  const bool has_password = !login.password.empty() && (given.password_file || !is_other_user);
+  const bool has_certificate =
+      login.cert_file.empty() ? HasCertificateInFolder(login) : given.cert_file;
+  if (!has_password && !has_certificate) {
+    // Scripts pass --user together with that user's token.
+    owes_token_warning_ = true;
+    return;
+  }
+  login.token.clear();
+  if (!has_password) login.password.clear();
+}
+
 const Credentials& Context::LoginCredentials() const {
   Credentials& given = environment_.credentials;
+  if (std::exchange(owes_token_warning_, false)) {
+    environment_.err << "warning: logging in with FLOTILLA_TOKEN, because --user " << given.user
+                     << " has no password or certificate; give one, or unset FLOTILLA_TOKEN\n";
+  }
   // With standard error redirected, nobody would see the prompt.
   const bool can_prompt = environment_.ask_secret != nullptr && environment_.err_is_terminal;
   if (can_prompt && !has_prompted_ && NeedsPassword(given)) {

@@ -24,14 +24,25 @@ struct GlobalOptions {
   std::optional<std::chrono::milliseconds> timeout;
 };
 
+// Which options for credentials the command line has.
+struct LoginOptions {
+  bool user = false;
+  bool password_file = false;
+  bool cert_file = false;
+  bool token_file = false;
+};
+
 class Context {
  public:
   // The environment outlives the context.
-  explicit Context(Environment& environment) : environment_(environment) {}
+  explicit Context(Environment& environment)
+      : environment_(environment), inherited_user_(environment.credentials.user) {}
 
   GlobalOptions options;
   std::string command;  // as in "shard split"
 
+  // Call it once the options are parsed, so that a login that they name wins over FLOTILLA_TOKEN.
+  void PreferLoginOptions(const LoginOptions& given);
   // The credentials for a connection. If they name a user but nothing to log in with, the first
   // call asks for the password on a terminal.
   const Credentials& LoginCredentials() const;
@@ -67,7 +78,9 @@ class Context {
 
  private:
   Environment& environment_;
+  const std::string inherited_user_;  // FLOTILLA_USER, which --user overwrites
   std::unique_ptr<KvClient> client_;
+  mutable bool owes_token_warning_ = false;
   mutable bool has_prompted_ = false;
 };
 

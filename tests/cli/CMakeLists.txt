@@ -4,6 +4,7 @@ flotilla_test(cli
     cli_fixture.h
     cli_help_test.cc
     cli_locate_test.cc
+    cli_login_test.cc
     cli_node_test.cc
     cli_shard_test.cc
     cli_terminal_test.cc

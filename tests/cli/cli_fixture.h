@@ -101,6 +101,7 @@ class CliTest : public ::testing::Test {
           endpoints_ = endpoints;
           timeout_ = options.timeout;
           password_ = options.credentials.password;
+          token_ = options.credentials.token;
           return StatusOr<std::unique_ptr<KvClient>>(std::make_unique<Forwarder>(store_, paging_));
         },
         [this](const std::string&, std::chrono::milliseconds) {
@@ -137,6 +138,7 @@ class CliTest : public ::testing::Test {
   Credentials credentials_;
   std::function<std::string(const std::string& prompt)> ask_secret_;
   std::string password_;  // of the last connection
+  std::string token_;     // likewise
   std::string endpoints_;
   std::chrono::milliseconds timeout_{0};
 };

@@ -1,0 +1,79 @@
+// Which credentials log in when the options and the environment both name some.
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/cli/cli_fixture.h"
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace flotilla::cli {
+namespace {
+
+class CliLoginTest : public CliTest {
+ protected:
+  CliLoginTest() {
+    std::filesystem::create_directories(folder_);
+    std::ofstream(folder_ + "/client-ada.crt") << "a certificate";
+    std::ofstream(secret_file_) << "from-file\n";
+  }
+  ~CliLoginTest() override { std::filesystem::remove_all(folder_); }
+
+  // Returns what the client logs in with, while FLOTILLA_TOKEN is "inherited".
+  std::string LoginOf(Credentials environment, std::vector<std::string> options) {
+    credentials_ = std::move(environment);
+    credentials_.token = "inherited";
+    options.insert(options.end(), {"put", "k", "v"});
+    const Ran ran = Run(std::move(options));
+    EXPECT_EQ(ran.code, 0) << ran.err;
+    err_ = ran.err;
+    if (!token_.empty()) return "token " + token_;
+    return password_.empty() ? "certificate" : "password " + password_;
+  }
+
+  const std::string folder_ = ::testing::TempDir() + "/login_" +
+                              ::testing::UnitTest::GetInstance()->current_test_info()->name();
+  const std::string secret_file_ = folder_ + "/secret";
+  std::string err_;
+};
+
+TEST_F(CliLoginTest, OptionsWinOverATokenInTheEnvironment) {
+  EXPECT_EQ(LoginOf({.password = "p"}, {"--user", "ada"}), "password p");
+  EXPECT_EQ(LoginOf({.certs_folder = folder_}, {"--user", "ada"}), "certificate");
+  EXPECT_EQ(LoginOf({}, {"--user", "bob", "--cert-file", "c"}), "certificate");
+  EXPECT_EQ(LoginOf({.user = "ada"}, {"--password-file", secret_file_}), "password from-file");
+  EXPECT_EQ(LoginOf({.user = "bob"}, {"--user", "ada", "--password-file", secret_file_}),
+            "password from-file");
+  EXPECT_EQ(
+      LoginOf({.certs_folder = folder_, .user = "bob", .password = "of-bob"}, {"--user", "ada"}),
+      "certificate");
+  EXPECT_EQ(err_, "");
+}
+
+TEST_F(CliLoginTest, ATokenWinsAmongEquals) {
+  EXPECT_EQ(LoginOf({.user = "ada", .password = "p"}, {}), "token inherited");
+  EXPECT_EQ(LoginOf({.user = "ada"}, {"--certs", folder_}), "token inherited");
+  EXPECT_EQ(err_, "");
+  EXPECT_EQ(LoginOf({.password = "p"}, {"--user", "ada", "--token-file", secret_file_}),
+            "token from-file");
+  EXPECT_EQ(err_, "");
+}
+
+TEST_F(CliLoginTest, AUserWithNothingElseKeepsTheTokenAndIsWarned) {
+  for (const Credentials& environment :
+       std::vector<Credentials>{{},
+                                {.certs_folder = folder_},
+                                {.cert_file = "c"},
+                                {.user = "ada", .password = "of-ada"}}) {
+    EXPECT_EQ(LoginOf(environment, {"--user", "bob"}), "token inherited");
+    EXPECT_EQ(err_,
+              "warning: logging in with FLOTILLA_TOKEN, because --user bob has no password or "
+              "certificate; give one, or unset FLOTILLA_TOKEN\n");
+  }
+  EXPECT_EQ(Run({"--user", "bob", "version"}).err, "");
+}
+
+}  // namespace
+}  // namespace flotilla::cli
