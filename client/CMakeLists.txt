@@ -74,6 +74,7 @@ flotilla_library(client_core
   DEPS
     absl::any_invocable
     absl::flat_hash_map
+    absl::strings
     flotilla::base
     flotilla::health
     flotilla::sharding)

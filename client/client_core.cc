@@ -210,7 +210,7 @@ void ClientCore::OnRefusal(NodeLink& link, PendingCall& call, const ServerError&
     FinishRefused(call, error);
     return;
   }
-  call.last_error = StatusOf(error, Outcome::kNotApplied);
+  call.last_error = StatusOf(call, error, Outcome::kNotApplied);
   const auto* const open = std::get_if<OpenSession>(&call.call.operation);
   // The waiting writes were never sent, so the error of an interrupted try is irrelevant to them.
   if (open != nullptr && error.code == StatusCode::kUnavailable) {
@@ -319,7 +319,7 @@ void ClientCore::FinishRefused(PendingCall& call, const ServerError& error) {
   } else if (call.ambiguous) {
     outcome = Outcome::kUnknown;
   }
-  Finish(call, StatusOf(error, outcome));
+  Finish(call, StatusOf(call, error, outcome));
 }
 
 bool ClientCore::LacksLeader(const PendingCall& call) const {

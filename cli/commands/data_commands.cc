@@ -94,6 +94,20 @@ ExitCode DeleteConditionally(Context& context, KvClient& client, const Condition
   return deleted > 0 ? kExitOk : kExitNotFound;
 }
 
+// A shard gives the same result for a hash as for a word, so only a read tells them apart.
+ExitCode ReportFailedIncrement(Context& context, KvClient& client, const std::string& key,
+                               const Status& failure) {
+  const std::string what = "incr " + Quoted(key);
+  if (failure.reason() != reason::kNotANumber) return context.ReportWrite(what, failure);
+  const auto get = client.Get(key);
+  if (!get.ok() || !get->is_hash) return context.ReportWrite(what, failure);
+  return ReportWriteError(
+      context.environment().err, what,
+      Status({failure.code(), failure.message() + "; the key holds a Redis hash", failure.reason(),
+              failure.outcome()}),
+      "HINCRBY on the Redis port adds to a field; to use the key as a counter, delete it first");
+}
+
 }  // namespace
 
 ExitCode RunGet(Context& context, const GetArguments& arguments) {
@@ -234,7 +248,7 @@ ExitCode RunIncrement(Context& context, const IncrementArguments& arguments) {
   if (client == nullptr) return kExitUsage;
   auto increment = client->Increment(arguments.key, arguments.delta);
   if (!increment.ok())
-    return context.ReportWrite("incr " + Quoted(arguments.key), increment.status());
+    return ReportFailedIncrement(context, *client, arguments.key, increment.status());
   context.PrintResult({{"key", arguments.key, Field::Use::kKey},
                        {"value", increment->value, Field::Use::kValue},
                        {"version", increment->version, Field::Use::kDetail}},

@@ -2,6 +2,10 @@
 
 #include <string>
 #include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/escaping.h"
 
 namespace flotilla::client {
 
@@ -13,15 +17,49 @@ Outcome OutcomeOf(const PendingCall& call) {
   return call.ambiguous || under_way ? Outcome::kUnknown : Outcome::kNotApplied;
 }
 
+std::string Ordinal(size_t number) {
+  const size_t digit = number / 10 % 10 == 1 ? 0 : number % 10;
+  return std::to_string(number) + (digit == 1   ? "st"
+                                   : digit == 2 ? "nd"
+                                   : digit == 3 ? "rd"
+                                                : "th");
+}
+
+// As in `the 2nd operation, on key "k"`. Empty if the error is not about one operation of several.
+std::string DescribeFailedOperation(const Operation& operation, const ServerError& error) {
+  if (!error.failed_operation.has_value()) return "";
+  const size_t index = *error.failed_operation;
+  const bool is_of_increment =
+      error.reason == Reason::kNotANumber || error.reason == Reason::kNumberOverflow;
+  std::string text;
+  const auto consider = [&](const std::vector<Mutation>& mutations, const char* where) {
+    if (index >= mutations.size()) return;
+    if (is_of_increment && mutations[index].kind != Mutation::Kind::kIncrement) return;
+    if (!text.empty()) text += ", or ";
+    text += "the " + Ordinal(index + 1) + " operation" + where + ", on key \"" +
+            absl::CHexEscape(mutations[index].key) + "\"";
+  };
+  if (const auto* batch = std::get_if<Batch>(&operation)) consider(batch->mutations, "");
+  if (const auto* txn = std::get_if<Txn>(&operation)) {
+    // The error does not say which branch ran, so both are named if both fit.
+    consider(txn->transaction.then, R"( of "then")");
+    if (!txn->transaction.conditions.empty()) consider(txn->transaction.otherwise, R"( of "else")");
+  }
+  return text;
+}
+
 }  // namespace
 
-Status StatusOf(const ServerError& error, Outcome outcome) {
+Status StatusOf(const PendingCall& call, const ServerError& error, Outcome outcome) {
   Status::Fields fields;
   fields.code = error.code == StatusCode::kOk ? StatusCode::kUnknown : error.code;
   fields.message = error.message;
   fields.reason = ToString(error.reason);
   fields.outcome = outcome;
   fields.retry_after = std::chrono::ceil<std::chrono::milliseconds>(error.retry_after);
+  if (std::string failed = DescribeFailedOperation(call.call.operation, error); !failed.empty()) {
+    fields.details.emplace_back("failed", std::move(failed));
+  }
   return Status(std::move(fields));
 }
 

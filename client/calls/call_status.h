@@ -10,7 +10,8 @@
 
 namespace flotilla::client {
 
-Status StatusOf(const ServerError& error, Outcome outcome);
+// If one operation of a batch or transaction has failed, the detail "failed" describes it.
+Status StatusOf(const PendingCall& call, const ServerError& error, Outcome outcome);
 
 // The status of a call whose deadline has passed. `endpoints` lists the known nodes.
 Status TimeoutStatus(const PendingCall& call, std::string_view endpoints);

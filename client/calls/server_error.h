@@ -58,6 +58,7 @@ struct ServerError {
   std::string message;
   Duration retry_after{0};
   std::optional<RouteHint> route;
+  std::optional<uint32_t> failed_operation{};  // of a batch or a transaction's branch, from 0
 };
 
 // What to do about a refusal.

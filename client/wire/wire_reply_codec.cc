@@ -123,6 +123,8 @@ ServerError DecodeInto(v1::Error& message) {
                     "; once all nodes run the new release, run flotilla cluster upgrade";
   }
   if (message.has_failed_operation()) {
+    error.failed_operation = message.failed_operation();
+    // Programs parse this ending, so the position in words goes into the details (StatusOf).
     error.message += " (operation " + std::to_string(message.failed_operation()) + ")";
   }
   error.retry_after = milliseconds(message.retry_after_ms());

@@ -4,7 +4,20 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/escaping.h"
+
 namespace flotilla::kv {
+
+namespace {
+
+// A message must be UTF-8, and short enough for gRPC's trailers.
+std::string QuoteKey(std::string_view key) {
+  constexpr size_t kShownBytesMax = 100;
+  return '"' + absl::CHexEscape(std::string(key.substr(0, kShownBytesMax))) +
+         (key.size() > kShownBytesMax ? "\"..." : "\"");
+}
+
+}  // namespace
 
 void Validator::Refuse(std::string_view refusal) {
   if (ok()) status_ = absl::InvalidArgumentError(std::string(refusal));
@@ -33,8 +46,10 @@ void Validator::CheckSlot(std::string_view key) {
   const sharding::Slot slot = sharding::SlotOf(key);
   if (*slot_ == slot) return;
   Refuse("the keys of an atomic command must share a slot, but are in " +
-         std::to_string(slot_->value) + " and " + std::to_string(slot.value) +
-         "; give them a common {hash tag}");
+         std::to_string(slot_->value) + " and " + std::to_string(slot.value) + " (keys " +
+         QuoteKey(first_key_) + " and " + QuoteKey(key) +
+         "); give them a common {hash tag}, as in {cart}items and {cart}total: only the part in "
+         "braces then decides the slot");
 }
 
 // A bound need not be a key: the successor of the longest key is one byte longer.

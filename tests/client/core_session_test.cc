@@ -141,6 +141,35 @@ TEST_F(SessionTest, AnAnswerSettlesWhatALostReplyLeftOpen) {
   EXPECT_EQ(ended->status().outcome(), Outcome::kNotApplied);
 }
 
+TEST_F(SessionTest, AFailedOperationIsNamedByItsOrdinalAndKey) {
+  const auto failed = [this](Operation operation, uint32_t index) {
+    cluster_.RefuseNext({StatusCode::kFailedPrecondition, Reason::kNotANumber, Outcome::kNotApplied,
+                         "a word", Duration(0), std::nullopt, index});
+    const Status status = Run(std::move(operation))->status();
+    EXPECT_EQ(status.message(), "a word");
+    return status.details().empty() ? "" : status.details().front().second;
+  };
+  const Mutation put = Mutation::Put("{t}p", "v");
+  const Mutation a = Mutation::Increment("{t}a");
+  const Mutation b = Mutation::Increment("{t}\xff");
+  // The refusals below must not meet the request that opens the session.
+  ASSERT_TRUE(Run(Put{"{t}p", "v"})->status().ok());
+  EXPECT_EQ(failed(Batch{{put, a}}, 1), R"(the 2nd operation, on key "{t}a")");
+  for (const auto& [index, ordinal] : {std::pair(0U, "1st"), std::pair(2U, "3rd"),
+                                       std::pair(11U, "12th"), std::pair(20U, "21st")}) {
+    EXPECT_EQ(failed(Batch{std::vector(21, a)}, index),
+              std::string("the ") + ordinal + R"( operation, on key "{t}a")");
+  }
+  EXPECT_EQ(failed(Batch{{a}}, 1), "");
+  const std::vector<Condition> conditions = {Condition::Exists("{t}p")};
+  EXPECT_EQ(failed(Txn{{conditions, {put}, {b}}}, 0),
+            R"(the 1st operation of "else", on key "{t}\xff")");
+  EXPECT_EQ(failed(Txn{{{}, {a}, {b}}}, 0), R"(the 1st operation of "then", on key "{t}a")");
+  EXPECT_EQ(failed(Txn{{conditions, {a}, {b}}}, 0),
+            R"(the 1st operation of "then", on key "{t}a", or )"
+            R"(the 1st operation of "else", on key "{t}\xff")");
+}
+
 TEST_F(SessionTest, AWriteThatGotNoSessionSaysWhatWasInTheWay) {
   core_->Close();
   core_.reset();

@@ -164,6 +164,7 @@ TEST(WireCodec, ErrorsCarryAllThatIsKnown) {
   EXPECT_EQ(decoded.reason, Reason::kNotLeader);
   EXPECT_EQ(decoded.outcome, Outcome::kNotApplied);
   EXPECT_EQ(decoded.message, "elsewhere (operation 2)");
+  EXPECT_EQ(decoded.failed_operation, 2U);
   EXPECT_EQ(decoded.retry_after, milliseconds(30));
   EXPECT_EQ(decoded.route->leader_endpoint, "n2:6170");
 }

@@ -8,6 +8,7 @@ import pytest
 
 from chaos.clusters.grpc_cluster import SHARDS, shard_of
 from chaos.clusters.processes import wait_until
+from resp import Wire, add_redis_ports
 
 
 @pytest.fixture
@@ -78,6 +79,37 @@ def test_errors_say_what_why_and_what_to_do(flotilla):
     assert too_large.returncode == 2 and "INVALID_REQUEST" in too_large.stderr
     slots = flotilla("txn", '{"then":[{"delete":"a"},{"delete":"b"}]}')
     assert slots.returncode == 2, slots.stderr
+
+
+def test_keys_in_different_slots_are_named(flotilla):
+    def error_of(*keys):
+        done = flotilla("txn", json.dumps({"then": [{"delete": key} for key in keys]}))
+        assert done.returncode == 2, done.stderr
+        return done.stderr
+
+    said = error_of("foo", "{foo}2", "bar")
+    assert 'are in 12182 and 5061 (keys "foo" and "bar")' in said
+    assert "only the part in braces then decides the slot" in said
+    assert f'(keys "\\xff" and "{"k" * 100}"...)' in error_of({"base64": "/w=="}, "k" * 1000)
+
+
+def test_the_operation_that_failed_is_named(flotilla):
+    done = flotilla("txn", json.dumps({"then": [{"put": "{a}word", "value": "word"},
+                                                {"increment": "{a}word"}]}))
+    assert done.returncode == 1
+    assert '(operation 1); failed: the 2nd operation of "then", on key "{a}word"\n' in done.stderr
+
+
+def test_incr_says_that_a_key_holds_a_hash(flotilla, make_cluster):
+    cluster = make_cluster(size=1)
+    port, = add_redis_ports(cluster)
+    node = cluster.start().nodes[0]
+    assert Wire(port)("hset", "h", "field", "1") == b":1\r\n"
+    done = flotilla("incr", "h", on=node.client)
+    assert done.returncode == 1
+    error, why, step = done.stderr.splitlines()
+    assert error == 'error: incr "h": FAILED_PRECONDITION, NOT_A_NUMBER (not applied)'
+    assert why.endswith("the key holds a Redis hash") and "HINCRBY" in step
 
 
 def test_what_is_exported_can_be_imported(flotilla, tmp_path):
