@@ -37,6 +37,11 @@ ExitCode AccessCommand::Run(Context& context, const std::string& name, Action ac
   }
   std::string next_step = "flotilla user list and flotilla role list show the users and roles";
   if (name.starts_with("auth")) next_step = "flotilla auth status; docs/security.md has the steps";
+  const Credentials& given = context.environment().credentials;
+  if (name == "auth enable" && given.user.empty() && given.token.empty() &&
+      given.cert_file.empty()) {
+    next_step = "add --user NAME of an administrator; without --user, --certs sends no certificate";
+  }
   if (name == "user token revoke") next_step = "flotilla user token list shows the tokens";
   return ReportError(context.environment().err, name, status, next_step);
 }

@@ -107,6 +107,15 @@ std::string_view NextStepForConnection(const Status& status) {
     }
     return "flotilla --help lists the options for credentials; see docs/security.md";
   }
+  if (status.code() == StatusCode::kUnauthenticated && Mentions(status, "asks for a password")) {
+    return "add --user NAME (or FLOTILLA_USER), or give a token; without --user, --certs only "
+           "verifies the nodes and sends no certificate";
+  }
+  const bool is_unserved =
+      status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kUnimplemented;
+  if (is_unserved && Mentions(status, "is not a node's client port")) {
+    return "set --endpoints (or FLOTILLA_ENDPOINTS) to the node's client port, as in HOST:6170";
+  }
   // The client reports UNREACHABLE as long as it cannot be sure that its own settings are wrong.
   const bool suspects_tls = status.reason() == reason::kUnreachable &&
                             (Mentions(status, "TLS") || Mentions(status, "certificate"));

@@ -38,6 +38,14 @@ std::optional<Status> DenialIn(const ClusterStatus& cluster) {
     if (node.status.code() == StatusCode::kUnauthenticated) return node.status;
     if (node.status.reason() == reason::kHandshakeFailed) return node.status;
   }
+  const auto is_peer_port = [](const NodeStatus& node) {
+    return node.status.message().find("its peer port") != std::string::npos;
+  };
+  if (!cluster.nodes.empty() &&
+      std::all_of(cluster.nodes.begin(), cluster.nodes.end(), is_peer_port)) {
+    return Status(StatusCode::kUnavailable, cluster.nodes.front().status.message(),
+                  reason::kHandshakeFailed);
+  }
   return std::nullopt;
 }
 

@@ -30,6 +30,16 @@ constexpr int kOneOfSeveralMs = 1'000;
 constexpr Duration kNameIntervalLeast = std::chrono::microseconds(250);
 constexpr Duration kNameIntervalMost = std::chrono::milliseconds(10);
 
+std::string ExplainError(const std::string& grpc_message) {
+  // A Redis port causes this, but so does a proxy's TLS alert. As a handshake error, it gets a
+  // HandshakeProbe that tells them apart.
+  if (grpc_message.starts_with("failed to connect") &&
+      grpc_message.find("Failed parsing HTTP/2") != std::string::npos) {
+    return "the handshake failed: the port does not answer in HTTP/2";
+  }
+  return ExplainConnectError(grpc_message);
+}
+
 }  // namespace
 
 std::shared_ptr<grpc::Channel> Dial(const DialTarget& target, const Login& login) {
@@ -98,7 +108,7 @@ Status StatusOfCall(const grpc::Status& status, const DialTarget& target) {
   const auto code =
       status.ok() ? StatusCode::kUnavailable : static_cast<StatusCode>(status.error_code());
   const std::string message =
-      status.ok() ? "the node closed the connection" : ExplainConnectError(status.error_message());
+      status.ok() ? "the node closed the connection" : ExplainError(status.error_message());
   if (const std::optional<v1::Error> error = DetailsOf(status)) {
     return Status(code, target.endpoint + ": " + message,
                   ToString(static_cast<Reason>(error->reason())));

@@ -30,6 +30,16 @@ constexpr std::string_view kHttp2Preface(kHttp2Bytes, sizeof(kHttp2Bytes) - 1);
 constexpr std::array<unsigned char, 3> kOffersHttp2 = {2, 'h', '2'};
 constexpr const char* kWrongPort =
     "this is not a node's client port; use the port of --listen-client (6170 by default)";
+constexpr const char* kRedisPort =
+    "this is not a node's client port, but probably its Redis port; use the port of "
+    "--listen-client (6170 by default)";
+// A Redis port answers any greeting with an error, which begins with this byte. No TLS record and
+// no first frame of HTTP/2 does.
+constexpr char kRedisError = '-';
+
+Status MismatchAt(const DialTarget& target, const std::string& why) {
+  return Status(StatusCode::kUnavailable, target.endpoint + ": " + why, reason::kHandshakeFailed);
+}
 
 // A TCP connection that never blocks.
 class ProbeSocket {
@@ -95,12 +105,8 @@ bool IsValidFor(X509& certificate, const std::string& host) {
 
 class SocketProbe final : public HandshakeProbe {
  public:
-  SocketProbe(DialTarget target, const Login& login, const Status& failure)
+  SocketProbe(DialTarget target, const Login& login)
       : target_(std::move(target)), files_(login.tls_files()) {
-    if (IsWrongPortError(failure.message())) {
-      result_ = Mismatch(kWrongPort);
-      return;
-    }
     socket_.emplace(target_);
     StartTls();
   }
@@ -114,10 +120,7 @@ class SocketProbe final : public HandshakeProbe {
   }
 
  private:
-  Status Mismatch(const std::string& why) const {
-    return Status(StatusCode::kUnavailable, target_.endpoint + ": " + why,
-                  reason::kHandshakeFailed);
-  }
+  Status Mismatch(const std::string& why) const { return MismatchAt(target_, why); }
 
   void StartTls() {
     const std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
@@ -189,6 +192,7 @@ class SocketProbe final : public HandshakeProbe {
     if (received.has_value() && !received->empty()) {
       if (!std::exchange(has_received_, true)) {
         const char first = received->front();
+        if (first == kRedisError) return Mismatch(kRedisPort);
         const bool is_tls = first == SSL3_RT_HANDSHAKE || first == SSL3_RT_ALERT;
         if (files_ == nullptr) return is_tls ? StartPlainText() : Status();
         if (!is_tls) {
@@ -202,7 +206,7 @@ class SocketProbe final : public HandshakeProbe {
     ERR_clear_error();
     char first = 0;
     const int result = SSL_read(tls_.get(), &first, 1);
-    if (result > 0) return Status();
+    if (result > 0) return first == kRedisError ? Mismatch(kRedisPort) : Status();
     if (!distrust_.empty()) return Mismatch(distrust_);
     const int error = SSL_get_error(tls_.get(), result);
     // An orderly close comes from a proxy that has accepted the client, but lacks its node.
@@ -223,7 +227,8 @@ class SocketProbe final : public HandshakeProbe {
   std::string WhyRejected() const {
     if (files_->chain.empty()) {
       return "the node requires a client certificate; pass --certs with --user, or --cert-file and "
-             "--key-file (flotilla cert client makes one)";
+             "--key-file (flotilla cert client makes one). A node's peer port always requires one; "
+             "clients use the port of --listen-client (6170 by default)";
     }
     const X509& own = *files_->chain[0];
     return "the node rejects the client certificate " + DescribeName(*X509_get_subject_name(&own)) +
@@ -245,6 +250,7 @@ class SocketProbe final : public HandshakeProbe {
       socket_->Send("");
       return std::nullopt;
     }
+    if (received.has_value() && received->front() == kRedisError) return Mismatch(kRedisPort);
     if (received.has_value() || !socket_->has_sent()) return Status();
     return Mismatch(
         "the node requires TLS; pass --certs DIRECTORY or --ca-file FILE (FLOTILLA_CERTS, "
@@ -268,12 +274,12 @@ class SocketProbe final : public HandshakeProbe {
 // must find the same cause.
 class ConfirmedProbe final : public HandshakeProbe {
  public:
-  ConfirmedProbe(DialTarget target, Login login, Status failure)
-      : target_(std::move(target)), login_(std::move(login)), failure_(std::move(failure)) {}
+  ConfirmedProbe(DialTarget target, Login login)
+      : target_(std::move(target)), login_(std::move(login)) {}
 
   std::optional<Status> Poll() override {
     if (clock_.Now() >= deadline_) return Status();
-    if (probe_ == nullptr) probe_ = std::make_unique<SocketProbe>(target_, login_, failure_);
+    if (probe_ == nullptr) probe_ = std::make_unique<SocketProbe>(target_, login_);
     std::optional<Status> found = probe_->Poll();
     if (!found.has_value() || found->ok()) return found;
     if (!first_.ok()) return found->message() == first_.message() ? first_ : Status();
@@ -287,16 +293,37 @@ class ConfirmedProbe final : public HandshakeProbe {
   const MonoTime deadline_ = clock_.Now() + kProbeLimit;
   const DialTarget target_;
   const Login login_;
-  const Status failure_;
   std::unique_ptr<HandshakeProbe> probe_;
   Status first_;  // OK until the first probe has found a cause
+};
+
+// For a port that is known not to serve gRPC. It only finds out whether that is a Redis port.
+class WrongPortProbe final : public HandshakeProbe {
+ public:
+  WrongPortProbe(const DialTarget& target, const Login& login)
+      : wrong_port_(MismatchAt(target, kWrongPort)) {
+    // In plain text, gRPC recognizes only an HTTP port.
+    if (login.tls_files() != nullptr) probe_.emplace(target, login);
+  }
+
+  std::optional<Status> Poll() override {
+    if (!probe_.has_value()) return wrong_port_;
+    std::optional<Status> found = probe_->Poll();
+    if (!found.has_value() || found->message().ends_with(kRedisPort)) return found;
+    return wrong_port_;
+  }
+
+ private:
+  const Status wrong_port_;
+  std::optional<SocketProbe> probe_;
 };
 
 }  // namespace
 
 std::unique_ptr<HandshakeProbe> HandshakeProbe::Start(const DialTarget& target, const Login& login,
                                                       const Status& failure) {
-  return std::make_unique<ConfirmedProbe>(target, login, failure);
+  if (IsWrongPortError(failure.message())) return std::make_unique<WrongPortProbe>(target, login);
+  return std::make_unique<ConfirmedProbe>(target, login);
 }
 
 }  // namespace flotilla::client

@@ -1,6 +1,7 @@
 #include "flotilla/upgrade.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "client/shell/any_node.h"
@@ -18,6 +19,9 @@ client::AnyNode::Try PassingOlderNodes(size_t endpoints, client::AnyNode::Try ca
     grpc::Status answer = call(channel, context);
     in_a_row = answer.error_code() == grpc::StatusCode::UNIMPLEMENTED ? in_a_row + 1 : 0;
     if (in_a_row == 0) return answer;
+    // A peer port lacks the service in every release.
+    const bool is_peer_port = answer.error_message().find("its peer port") != std::string::npos;
+    if (is_peer_port && in_a_row >= endpoints) return answer;
     return grpc::Status(
         in_a_row < endpoints ? grpc::StatusCode::UNAVAILABLE
                              : grpc::StatusCode::FAILED_PRECONDITION,

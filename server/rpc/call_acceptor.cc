@@ -1,5 +1,7 @@
 #include "server/rpc/call_acceptor.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "grpcpp/impl/rpc_service_method.h"
@@ -16,7 +18,16 @@ struct UnknownCall {
 };
 
 // A client of another version of the API should learn more than "unimplemented".
-grpc::Status UnknownMethod(const std::string& method) {
+grpc::Status UnknownMethod(const std::string& method, const auto& served_paths) {
+  const bool serves_keys = std::ranges::any_of(served_paths, [](const std::string& path) {
+    return path.starts_with("/flotilla.v1.KvService/");
+  });
+  if (!serves_keys && method.starts_with("/flotilla.v1.")) {
+    return {grpc::StatusCode::UNIMPLEMENTED,
+            absl::StrCat("this server has no ", method,
+                         "; this is not a node's client port, but probably its peer port: check "
+                         "the address, and use the port of --listen-client (6170 by default)")};
+  }
   return {
       grpc::StatusCode::UNIMPLEMENTED,
       absl::StrCat("this server has no ", method,
@@ -69,7 +80,7 @@ void CallAcceptor::AcceptUnknown() {
   Completion* const begin = Then([this, call](bool ok) {
     if (!ok) return;
     loop_.Admit([this, call] { AcceptUnknown(); });
-    call->responder.Finish(UnknownMethod(call->context.method()), Then([call](bool) {}));
+    call->responder.Finish(UnknownMethod(call->context.method(), paths_), Then([call](bool) {}));
   });
   unknown_methods_.RequestCall(&call->context, &call->responder, loop_.queue(), loop_.queue(),
                                begin);

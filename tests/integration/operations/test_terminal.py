@@ -169,6 +169,22 @@ def test_a_token_is_labelled_on_a_terminal_and_bare_in_a_pipe(secured: Shell) ->
     secured.run(f"{ROOT} user token revoke ada $({ROOT} user token list -o raw)")
 
 
+def test_the_user_option_wins_over_a_token_in_the_environment(secured: Shell) -> None:
+    token = f"FLOTILLA_TOKEN={secured.run(f'{ROOT} user token create ada').stdout.strip()}"
+    as_root = secured.run(f"{token} {ROOT} auth status")
+    assert "root" in as_root.stdout and as_root.stderr == ""
+    as_ada = secured.run(f"{token} {ADA} auth status")
+    assert "ada" in as_ada.stdout and "warning: logging in with FLOTILLA_TOKEN" in as_ada.stderr
+    secured.run(f"{ROOT} user token revoke ada $({ROOT} user token list -o raw)")
+
+
+@pytest.mark.parametrize("command", ["get k", "user list", "cluster health", "shard split 1"])
+def test_certs_without_a_user_is_explained(secured: Shell, command: str) -> None:
+    why, _, step = secured.run(f"flotilla --certs certs {command}", 5).stderr.partition("try:")
+    assert "the client sent none" in why
+    assert "add --user NAME" in step and "without --user, --certs only verifies the nodes" in step
+
+
 def test_a_failed_login_or_handshake_does_not_blame_the_nodes(secured: Shell) -> None:
     secured.run("flotilla cert ca --certs other")
     for command, hint in (
