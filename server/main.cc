@@ -132,8 +132,14 @@ int Main(const std::vector<std::string>& arguments, const std::vector<std::strin
   const absl::StatusOr<Configuration> configuration = Configure(*command_line, environment);
   if (!configuration.ok()) return RefuseConfiguration(configuration.status());
   if (command_line->action == CommandLine::Action::kCheckConfig) {
-    if (const std::optional<Failure> failure = CheckStart(configuration->options)) {
+    std::vector<Failure> warnings;
+    if (const std::optional<Failure> failure = CheckStart(configuration->options, &warnings)) {
       return Refuse(*failure);
+    }
+    // The exit code says only whether the node would start, since scripts gate restarts on it.
+    for (Failure& warning : warnings) {
+      warning.what.insert(0, "warning: ");
+      std::cerr << Render(warning);
     }
     std::cout << "the settings are valid\n";
     return 0;

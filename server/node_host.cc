@@ -36,6 +36,7 @@
 #include "server/logging/stage_log.h"
 #include "server/net/credentials.h"
 #include "server/net/grpc_endpoint.h"
+#include "server/net/grpc_handshakes.h"
 #include "server/node_disks.h"
 #include "server/node_options.h"
 #include "server/peer/grpc_peer_transport.h"
@@ -178,6 +179,11 @@ class Host : public NodeHost {
     if (!UsesTls(options_)) return std::nullopt;
     const absl::Status loaded = certificates_.emplace(options_, logger_, metrics_).Start();
     if (!loaded.ok()) return CannotUseTls(loaded);
+    for (const Failure& warning : UncertifiedHosts(options_, *certificates_->Current())) {
+      logger_.Warning("host_not_in_certificate", {{"why", warning.why}, {"try", warning.remedy}});
+    }
+    // The node dials its peers before it sets up its ports.
+    AmendGrpcHandshakes(logger_);
     credentials_ = CredentialsFactory(*certificates_, options_, audit_);
     return std::nullopt;
   }

@@ -5,12 +5,17 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <set>
 #include <string>
 #include <system_error>
+#include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/logger.h"
 #include "base/metrics.h"
 #include "base/status_macros.h"
+#include "openssl/ssl.h"
+#include "openssl/x509v3.h"
 #include "server/net/certificate_watch.h"
 #include "server/process/descriptor_budget.h"
 
@@ -27,9 +32,14 @@ int WhyUnwritable(const std::filesystem::path& file) {
   return ::access(directory.c_str(), W_OK | X_OK) == 0 ? 0 : errno;
 }
 
+bool CertifiesHost(X509& certificate, const std::string& host) {
+  return X509_check_ip_asc(&certificate, host.c_str(), 0) == 1 ||
+         X509_check_host(&certificate, host.data(), host.size(), 0, nullptr) == 1;
+}
+
 }  // namespace
 
-std::optional<Failure> CheckStart(const ServerOptions& options) {
+std::optional<Failure> CheckStart(const ServerOptions& options, std::vector<Failure>* warnings) {
   NullLogger logger;
   Failure failure;
   if (!TakeDescriptors(options.max_connections, logger, &failure).has_value()) return failure;
@@ -39,9 +49,37 @@ std::optional<Failure> CheckStart(const ServerOptions& options) {
   }
   if (!UsesTls(options)) return std::nullopt;
   MetricsRegistry metrics;
-  const absl::Status loaded = CertificateWatch(options, logger, metrics).Start();
-  if (!loaded.ok()) return CannotUseTls(loaded);
+  CertificateWatch watch(options, logger, metrics);
+  if (const absl::Status loaded = watch.Start(); !loaded.ok()) return CannotUseTls(loaded);
+  *warnings = UncertifiedHosts(options, *watch.Current());
   return std::nullopt;
+}
+
+std::vector<Failure> UncertifiedHosts(const ServerOptions& options,
+                                      const NodeCertificate& certificate) {
+  // The peer address is absent because peers check the node's id instead of its host.
+  const bool has_client = !options.advertise_client.empty();
+  const std::pair<const char*, std::string> advertised[] = {
+      {has_client ? "advertise-client" : "listen-client",
+       (has_client ? options.advertise_client : options.listen_client).host},
+      {"advertise-http", options.advertise_http.host},
+      {"advertise-redis", options.redis_enabled ? options.advertise_redis.host : ""}};
+  X509& own = *SSL_CTX_get0_certificate(certificate.context.get());
+  std::set<std::string> seen;
+  std::vector<Failure> warnings;
+  for (const auto& [setting, host] : advertised) {
+    if (host.empty() || !seen.insert(host).second || CertifiesHost(own, host)) continue;
+    warnings.push_back(
+        {.code = ExitCode::kOk,
+         .what = "TLS clients cannot connect to this node at " + host,
+         .why = absl::StrCat("the node advertises ", host, " (--", setting,
+                             "), but its certificate does not name that host"),
+         .remedy = absl::StrCat("issue a certificate for all of the node's hosts, as in flotilla "
+                                "cert node ",
+                                options.node_id, " ", host,
+                                ", or advertise a host that the certificate names")});
+  }
+  return warnings;
 }
 
 bool AuditsOutsideDataDir(const ServerOptions& options) {

@@ -4,15 +4,23 @@
 #define FLOTILLA_SERVER_START_CHECKS_H_
 
 #include <optional>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "server/config/server_options.h"
+#include "server/net/certificate.h"
 #include "server/process/failure.h"
 
 namespace flotilla::server {
 
-// Returns the failure with which a start would end. It creates and changes no file.
-std::optional<Failure> CheckStart(const ServerOptions& options);
+// Returns the failure with which a start would end. It creates and changes no file. `warnings` gets
+// the flaws that a start would only log.
+std::optional<Failure> CheckStart(const ServerOptions& options, std::vector<Failure>* warnings);
+
+// One warning for each advertised host that the certificate lacks. They do not prevent a start,
+// because clients may reach the node by another name, such as a load balancer's.
+std::vector<Failure> UncertifiedHosts(const ServerOptions& options,
+                                      const NodeCertificate& certificate);
 
 // A new data directory must stay empty until the node has formatted it, so only an audit log
 // elsewhere can be checked beforehand.

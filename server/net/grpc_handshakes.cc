@@ -8,6 +8,7 @@
 #include <deque>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "base/mutex.h"
@@ -96,8 +97,51 @@ int OnClientHello(SSL* tls, int*, void*) {
   return SSL_CLIENT_HELLO_SUCCESS;
 }
 
+// The reasons of VerifyErrorLibrary are OpenSSL's X509_V_ERR codes, which are below the first of
+// these, and two more for which OpenSSL does not say whose certificate is meant.
+constexpr int kAuthorityExpired = 256;
+constexpr int kAuthorityNotYetValid = 257;
+
+// Registers the texts that ExplainConnectError looks for.
+int VerifyErrorLibrary() {
+  static const int library = ERR_get_next_error_library();
+  // OpenSSL keeps pointers into the table.
+  [[maybe_unused]] static const auto* const texts = [] {
+    auto* const table = new std::vector<ERR_STRING_DATA>{
+        {ERR_PACK(library, 0, 0), "certificate verify failed"},
+        {ERR_PACK(library, 0, kAuthorityExpired), "CA certificate has expired"},
+        {ERR_PACK(library, 0, kAuthorityNotYetValid), "CA certificate is not yet valid"}};
+    for (int error = 1; error < kAuthorityExpired; ++error) {
+      table->push_back({ERR_PACK(library, 0, error), X509_verify_cert_error_string(error)});
+    }
+    table->push_back({0, nullptr});
+    ERR_load_strings_const(table->data());
+    return table;
+  }();
+  return library;
+}
+
+// Verifies as OpenSSL does by default. gRPC's status quotes the first error in the thread's queue,
+// so that is how the cause reaches the call that has dialled.
+int VerifyAndKeepCause(X509_STORE_CTX* check, void*) {
+  if (X509_verify_cert(check) == 1) return 1;
+  const auto* const tls = static_cast<const SSL*>(
+      X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  if (tls == nullptr || SSL_is_server(tls) == 1) return 0;
+  int reason = X509_STORE_CTX_get_error(check);
+  if (X509_STORE_CTX_get_error_depth(check) > 0) {
+    if (reason == X509_V_ERR_CERT_HAS_EXPIRED) reason = kAuthorityExpired;
+    if (reason == X509_V_ERR_CERT_NOT_YET_VALID) reason = kAuthorityNotYetValid;
+  }
+  const int library = VerifyErrorLibrary();
+  ERR_clear_error();
+  ERR_raise(library, reason);
+  return 0;
+}
+
 void OnNewTlsContext(void* context, void*, CRYPTO_EX_DATA*, int, long, void*) {  // NOLINT
   SSL_CTX_set_client_hello_cb(static_cast<SSL_CTX*>(context), OnClientHello, nullptr);
+  SSL_CTX_set_cert_verify_callback(static_cast<SSL_CTX*>(context), VerifyAndKeepCause, nullptr);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 //
 //   - gRPC enables only the curve P-256. In TLS 1.2 that shuts out certificates with other curves.
 //   - gRPC logs a failed handshake without the client's address, and often without the cause.
+//   - gRPC tells the dialling node that a certificate failed its verification, but not why.
 //
 // OpenSSL's callbacks belong to the process, and so does the state behind these functions. Both are
 // thread-safe.
@@ -12,7 +13,7 @@
 
 namespace flotilla::server {
 
-// Call this before gRPC sets up a port with TLS. The logger outlives all such ports.
+// Call this before gRPC sets up a port or dials with TLS. The logger outlives all such ports.
 void AmendGrpcHandshakes(Logger& logger);
 
 // Call this when a client has sent its first bytes, before gRPC gets the socket.
