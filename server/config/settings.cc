@@ -5,9 +5,12 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "base/edit_distance.h"
+#include "base/net/address_text.h"
 #include "base/status_macros.h"
 #include "server/config/value_text.h"
 
@@ -26,16 +29,55 @@ constexpr Setting Of(std::string_view name, std::string_view help) {
                  std::is_same_v<Value, bool>};
 }
 
+// The examples have the setting's own default port, since a node's ports are easily mixed up.
+absl::Status CheckAddress(std::string_view text, uint16_t usual_port) {
+  Address address;
+  if (ParseValue(text, &address).ok()) return absl::OkStatus();
+  const std::string quoted = absl::StrCat("\"", absl::Utf8SafeCEscape(AbslView(text)), "\"");
+  const std::string with_port = absl::StrCat(AbslView(WithoutScheme(text)), ":", usual_port);
+  const bool is_number = std::ranges::all_of(text, absl::ascii_isdigit);
+  if (!is_number && ParseValue(with_port, &address).ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(quoted, " has no port; add one, as in ", absl::Utf8SafeCEscape(with_port)));
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      quoted, " is not an address, like 127.0.0.1:", usual_port, " or [::1]:", usual_port));
+}
+
+// A setting that is an address, or a list of them.
+template <auto kMember, uint16_t kUsualPort>
+constexpr Setting AddressOf(std::string_view name, std::string_view help) {
+  Setting setting = Of<kMember>(name, help);
+  setting.parse = [](std::string_view text, ServerOptions* options) -> absl::Status {
+    if constexpr (std::is_same_v<decltype(kMember), Address ServerOptions::*>) {
+      FLOTILLA_RETURN_IF_ERROR(CheckAddress(text, kUsualPort));
+    } else {
+      for (const absl::string_view part : absl::StrSplit(AbslView(text), ',')) {
+        FLOTILLA_RETURN_IF_ERROR(
+            CheckAddress(StdView(absl::StripAsciiWhitespace(part)), kUsualPort));
+      }
+    }
+    return ParseValue(text, &(options->*kMember));
+  };
+  return setting;
+}
+
+constexpr uint16_t kUsualClientPort = 6170;
+constexpr uint16_t kUsualPeerPort = 6171;
+constexpr uint16_t kUsualHttpPort = 6172;
+constexpr uint16_t kUsualRedisPort = 6173;
+
 using O = ServerOptions;
 
 constexpr Setting kSettings[] = {
     Of<&O::node_id>("node-id",
                     "This node's id, from 1. It never changes, and must never be reused."),
     Of<&O::data_dir>("data-dir", "The data directory. It is created if it does not exist."),
-    Of<&O::join>("join",
-                 "The peer addresses of the cluster's nodes, comma-separated. All initial nodes "
-                 "need the same list, which includes their own addresses. If unset, the node "
-                 "bootstraps a cluster of one."),
+    AddressOf<&O::join, kUsualPeerPort>(
+        "join",
+        "The peer addresses of the cluster's nodes, comma-separated. All initial nodes "
+        "need the same list, which includes their own addresses. If unset, the node "
+        "bootstraps a cluster of one."),
     Of<&O::initial_nodes>(
         "initial-nodes",
         "The number of nodes that bootstrap a new cluster. 0 means all nodes in --join."),
@@ -63,24 +105,26 @@ constexpr Setting kSettings[] = {
         "The longest part of an outage that counts against TTLs, measured by the leader's wall "
         "clock. If unset, the whole outage counts when the wall clocks of most replicas agree."),
 
-    Of<&O::listen_client>("listen-client", "The address on which to serve gRPC clients."),
-    Of<&O::listen_peer>("listen-peer", "The address on which to serve other nodes."),
-    Of<&O::listen_http>("listen-http",
-                        "The address on which to serve the console, /metrics, /livez and /readyz."),
-    Of<&O::listen_redis>(
+    AddressOf<&O::listen_client, kUsualClientPort>("listen-client",
+                                                   "The address on which to serve gRPC clients."),
+    AddressOf<&O::listen_peer, kUsualPeerPort>("listen-peer",
+                                               "The address on which to serve other nodes."),
+    AddressOf<&O::listen_http, kUsualHttpPort>(
+        "listen-http", "The address on which to serve the console, /metrics, /livez and /readyz."),
+    AddressOf<&O::listen_redis, kUsualRedisPort>(
         "listen-redis",
         "The address on which to serve Redis clients. If unset, the node uses port 6173 when "
         "--listen-client is port 6170 on loopback, and otherwise has no Redis port."),
-    Of<&O::advertise_client>(
+    AddressOf<&O::advertise_client, kUsualClientPort>(
         "advertise-client",
         "The address at which clients reach this node. Defaults to --listen-client."),
-    Of<&O::advertise_peer>(
+    AddressOf<&O::advertise_peer, kUsualPeerPort>(
         "advertise-peer",
         "The address at which other nodes reach this node. Defaults to --listen-peer."),
-    Of<&O::advertise_http>(
+    AddressOf<&O::advertise_http, kUsualHttpPort>(
         "advertise-http",
         "The address at which browsers reach this node. Defaults to --listen-http."),
-    Of<&O::advertise_redis>(
+    AddressOf<&O::advertise_redis, kUsualRedisPort>(
         "advertise-redis",
         "The address at which Redis clients reach this node. Defaults to --listen-redis."),
     Of<&O::redis_enabled>("redis.enabled",

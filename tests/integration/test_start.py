@@ -53,6 +53,10 @@ def complaint_of(result, code):
     (["--node-id=1", "--data-dir=d", "--listen-client=0.0.0.0:6170"], "--insecure"),
     (["--node-id=1", "--data-dir=d", "--config=no-such-file.yaml"], "no-such-file.yaml"),
     (["--node-id=1", "--data-dir=d", "--initial-nodes=3"], "join"),
+    (["--join=a:6171,b"], '"b" has no port; add one, as in b:6171'),
+    (["--join=::1"], "like 127.0.0.1:6171 or [::1]:6171"),
+    (["--listen-client=localhost"], "as in localhost:6170"),
+    (["--listen-http=6172"], "is not an address, like 127.0.0.1:6172"),
     (["--node-id=1", "--data-dir=d", "--node-id=2"], "given twice"),
     (["--node-id=1", "--data-dir=d", "--log.segment-size=1KiB"], "at least 12KiB"),
 ])
