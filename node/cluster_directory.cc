@@ -174,7 +174,7 @@ void ClusterDirectory::RecordOperations(kv::OperationNews news, std::function<vo
 }
 
 void ClusterDirectory::ForgetNode(NodeId node) {
-  context_.env.logger.Info("node_forgotten", {{"node", node}});
+  context_.env.logger.Info("node_forgotten", {{"peer", node}});
   keeper_.ForgetNode(node);
   keeper_.Change(
       [node](const kv::Directory& directory) {
