@@ -68,6 +68,7 @@ class HealthCheck {
       AddSilence();
       return Finish();
     }
+    if (AwaitsBootstrap()) return ReportBootstrap();
     ExamineDirectory();
     std::vector<ShardStatus> shards = cluster_.shards();
     ExamineRing();
@@ -103,6 +104,29 @@ class HealthCheck {
     unavailable_ = true;
     if (cluster_.nodes.empty()) return Add("no_answer", 0, "no node is known");
     Add("no_answer", 0, "no node answers: " + cluster_.nodes.front().status.message());
+  }
+
+  bool AwaitsBootstrap() const {
+    return std::ranges::all_of(answers_, [](const auto& answer) {
+      return answer.second->phase == "joining" && answer.second->cluster_id == 0;
+    });
+  }
+
+  // The kinds are those of missing shards, which programs know. The usual texts would suggest that
+  // data is lost. A new node cannot tell whether the cluster that it is to join exists already.
+  ClusterHealth ReportBootstrap() {
+    unavailable_ = true;
+    for (const auto& [node_id, node] : nodes_) ExamineNode(node);
+    Add("directory_unknown", 0,
+        "if these nodes are joining an existing cluster, add one of its members to --endpoints");
+    ClusterHealth health = Finish();
+    health.problems.insert(health.problems.begin(),
+                           {"slots_unknown",
+                            "the cluster is not bootstrapped yet; it waits until all initial nodes "
+                            "are running with the same --join and reach each other",
+                            {},
+                            0});
+    return health;
   }
 
   void ExamineDirectory() {
@@ -219,10 +243,10 @@ class HealthCheck {
     if (!under_replicated_.empty()) {
       const std::string remedy =
           missing > 0 ? add_nodes : "flotilla cluster plan shows how the balancer will add them";
-      health_.problems.push_back({"under_replicated",
-                                  "replicas are missing from " +
-                                      Counted(under_replicated_.size(), "shard") + "; " + remedy,
-                                  under_replicated_, 0});
+      health_.problems.push_back(
+          {"under_replicated",
+           "replicas are missing from " + ShardsInWords(under_replicated_) + "; " + remedy,
+           under_replicated_, 0});
     } else if (directory_.from_leader && nodes_.size() < wanted) {
       Warn("too_few_nodes", 0,
            "--replicas is " + std::to_string(wanted) + ", but the cluster has only " +

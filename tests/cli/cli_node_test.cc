@@ -510,7 +510,8 @@ TEST_F(CliNodeTest, StatusSucceedsAfterARecoveryButDoesNotSayHealthy) {
   const NodeCommandResult ran = Run({"cluster", "status"});
   EXPECT_EQ(ran.code, 0);
   EXPECT_THAT(ran.out, ::testing::EndsWith("\nready, but degraded:\n"
-                                           "  replicas are missing from 2 shards; add 2 nodes\n"));
+                                           "  replicas are missing from shard 1 and the metadata "
+                                           "shard; add 2 nodes\n"));
   EXPECT_EQ(Run({"cluster", "health"}).code, 4);
 }
 

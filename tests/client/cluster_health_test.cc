@@ -169,7 +169,7 @@ TEST_F(ClusterHealthTest, TheWeakestShardSaysHowManyMayFail) {
   cluster_.nodes[0].replicas[1].members = {{1, true, 10'000, true, false}};
   EXPECT_EQ(cluster_.health().failures_tolerated, 0);
   EXPECT_THAT(Problems(), ElementsAre("shard 2: 1 voter instead of 3",
-                                      HasSubstr("missing from 1 shard; flotilla cluster plan")));
+                                      HasSubstr("missing from shard 2; flotilla cluster plan")));
 }
 
 TEST_F(ClusterHealthTest, TheDirectoryIsToHaveThreeVotersWhateverShardsHave) {
@@ -177,7 +177,7 @@ TEST_F(ClusterHealthTest, TheDirectoryIsToHaveThreeVotersWhateverShardsHave) {
   cluster_.nodes[0].directory.replica->members.pop_back();
   cluster_.nodes[0].replicas[0].members.pop_back();
   EXPECT_THAT(Problems(), ElementsAre("the metadata shard: 2 voters instead of 3",
-                                      HasSubstr("missing from 1 shard")));
+                                      HasSubstr("missing from the metadata shard")));
 }
 
 TEST_F(ClusterHealthTest, WhereTwoNodesAreLeftOneVoterIsEnough) {
@@ -319,13 +319,31 @@ TEST_F(ClusterHealthTest, AClusterThatIsSmallOnPurposeIsHealthyWithAWarning) {
   EXPECT_THAT(cluster_.health().warnings, IsEmpty());
 }
 
+TEST_F(ClusterHealthTest, BeforeTheBootstrapNothingSoundsLost) {
+  NodeStatus joining;
+  joining.endpoint = "n1";
+  joining.node_id = 1;
+  joining.phase = "joining";
+  joining.detail = "waiting for n2:6171";
+  cluster_.nodes = {joining};
+  EXPECT_EQ(cluster_.health().state, "unavailable");
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("the cluster is not bootstrapped yet"),
+                                      "node 1 is not ready: joining, waiting for n2:6171",
+                                      HasSubstr("--endpoints")));
+
+  cluster_.nodes[0].cluster_id = 7;
+  EXPECT_THAT(Problems(), ::testing::Not(::testing::Contains(HasSubstr("bootstrapped"))));
+}
+
 TEST_F(ClusterHealthTest, ARecoveredClusterIsDegradedUntilItHasItsReplicasBack) {
   cluster_.nodes[0].recovered = true;
   EXPECT_EQ(cluster_.health().state, "healthy");
   NodeStatus& node = ShrinkToOneNode();
   EXPECT_EQ(cluster_.health().state, "degraded");
-  EXPECT_THAT(Problems(), ElementsAre("shards 1, 2 and the metadata shard: 1 voter instead of 3",
-                                      "replicas are missing from 3 shards; add 2 nodes"));
+  EXPECT_THAT(
+      Problems(),
+      ElementsAre("shards 1, 2 and the metadata shard: 1 voter instead of 3",
+                  "replicas are missing from shards 1, 2 and the metadata shard; add 2 nodes"));
   node.directory.replicas_wanted = 1;
   EXPECT_EQ(cluster_.health().state, "healthy");
 }

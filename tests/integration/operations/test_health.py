@@ -52,10 +52,23 @@ def test_a_recovered_cluster_lacks_replicas_and_its_removed_nodes_disappear(
     wait_until(lambda: len(survivor.status().directory.nodes) == 1, "the others are removed", 60)
     status = json.loads(shell.run("flotilla cluster status --wait 30s --json").stdout)
     assert [node.get("node_id") for node in status["nodes"]] == [1]
-    assert status["warnings"] == ["replicas are missing from 17 shards; add 2 nodes"]
+    assert status["warnings"] == [
+        "replicas are missing from 16 shards and the metadata shard; add 2 nodes"]
+    assert {(line["node"], line["peer"]) for line in survivor.log_events()
+            if line["event"] == "node_forgotten"} == {(1, 2), (1, 3)}
     for health in health_of(shell), call(survivor, "GET", "/v1/cluster").json["health"]:
         assert health["state"] == "degraded"
         assert kinds_of(health["problems"]) == {"shard_short_of_voters", "under_replicated"}
+
+
+def test_a_cluster_says_what_its_bootstrap_waits_for(
+        make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    first, second, _ = make_cluster().nodes
+    shell = Shell(program, first.start(), tmp_path)
+    wait_until(lambda: second.peer in json.dumps(health_of(shell)), "it names a missing node")
+    state, cause, *rest = shell.run("flotilla cluster health", 4).stdout.splitlines()
+    assert state == "unavailable:" and "not bootstrapped yet" in cause
+    assert "no replica" not in "".join(rest)
 
 
 def test_only_a_backup_that_succeeded_is_recorded_and_it_outlasts_a_restart(
