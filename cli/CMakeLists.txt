@@ -3,7 +3,9 @@ flotilla_library(cli_commands
   SOURCES
     backup/backup_commands.cc
     backup/backup_errors.cc
+    backup/backup_users.cc
     backup/grpc_backup_cluster.cc
+    backup/new_folders.cc
     backup/opened_backup.cc
     backup/scratch_folder.cc
     backup/tar_stream.cc
@@ -60,7 +62,9 @@ flotilla_library(cli_commands
   HEADERS
     backup/backup_commands.h
     backup/backup_errors.h
+    backup/backup_users.h
     backup/grpc_backup_cluster.h
+    backup/new_folders.h
     backup/opened_backup.h
     backup/scratch_folder.h
     backup/tar_stream.h

@@ -3,10 +3,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <thread>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "backup/archiver.h"
 #include "backup/hint.h"
@@ -15,13 +18,14 @@
 #include "backup/restore.h"
 #include "base/status_macros.h"
 #include "cli/backup/backup_errors.h"
+#include "cli/backup/backup_users.h"
 #include "cli/backup/grpc_backup_cluster.h"
+#include "cli/backup/new_folders.h"
 #include "cli/backup/opened_backup.h"
 #include "cli/backup/tar_stream.h"
 #include "cli/io/client_port.h"
 #include "cli/io/entry_fields.h"
 #include "cli/io/progress.h"
-#include "flotilla/access.h"
 
 namespace flotilla::cli {
 
@@ -129,8 +133,11 @@ absl::Status Create(Context& context, const BackupArguments& arguments) {
   }
   PosixDisk disk;
   backup::FolderStore store(disk, arguments.place);
+  const NewFolders made(arguments.place);
   FLOTILLA_RETURN_IF_ERROR(store.Create(SleepFor));
-  return AddPoints(context, arguments, store);
+  absl::Status added = AddPoints(context, arguments, store);
+  if (!added.ok()) made.RemoveIfUnused();
+  return added;
 }
 
 absl::StatusOr<WallTime> ChooseTime(const backup::Catalog& catalog,
@@ -150,27 +157,34 @@ absl::StatusOr<WallTime> ChooseTime(const backup::Catalog& catalog,
   return WallTime(Duration(absl::ToUnixNanos(time)));
 }
 
-// The keys must never lie open in the new cluster if they were guarded in the old one.
-absl::Status RestoreUsers(Context& context, GrpcBackupCluster& cluster, const std::string& policy) {
-  FLOTILLA_ASSIGN_OR_RETURN(const GrpcBackupCluster::Users users, cluster.RestoreUsers(policy));
-  context.environment().err << (users.taken ? "note:  users and roles are restored\n"
-                                            : "note:  the cluster already has users, so those of "
-                                              "the backup are not restored\n");
-  if (!users.needs_enabling) return absl::OkStatus();
-  const StatusOr<Access> access = Access::Connect(context.options.endpoints, context.ForAnyNode());
-  if (!access.ok()) return ToAbsl(access.status());
-  // The nodes learn of the users within a second, and take the caller for a stranger until then.
-  Status enabled = access->Enable();
-  for (int tries = 0; tries < 10 && enabled.code() == StatusCode::kFailedPrecondition; ++tries) {
-    cluster.Pause(std::chrono::milliseconds(200));
-    enabled = access->Enable();
-  }
-  if (enabled.code() != StatusCode::kFailedPrecondition) return ToAbsl(enabled);
-  return backup::WithHint(
-      absl::UnauthenticatedError("access control was on when the backup was taken, and only an "
-                                 "administrator can turn it on in this cluster"),
-      "run it again with --user NAME of an administrator, or with --no-users to leave the keys "
-      "open to everyone");
+std::string AsShellWord(const std::string& text) {
+  const auto is_plain = [](char c) {
+    return absl::ascii_isalnum(c) || std::string_view("_-+.,:/@").find(c) != std::string_view::npos;
+  };
+  if (!text.empty() && std::ranges::all_of(text, is_plain)) return text;
+  return "'" + absl::StrReplaceAll(text, {{"'", "'\\''"}}) + "'";
+}
+
+// For a hint that suggests the command again. Without any one of these it would do something else.
+std::string OptionsToRepeat(const BackupArguments& arguments) {
+  std::string words;
+  if (arguments.live) words += " --live";
+  if (arguments.all) words += " --all";
+  if (!arguments.prefix.empty()) words += " --prefix " + AsShellWord(arguments.prefix);
+  if (arguments.new_prefix) words += " --to-prefix " + AsShellWord(*arguments.new_prefix);
+  if (arguments.at) words += " --at " + AsShellWord(*arguments.at);
+  if (arguments.overwrite) words += " --overwrite";
+  if (arguments.dry_run) words += " --dry-run";
+  if (arguments.without_users) words += " --no-users";
+  if (!arguments.scratch.empty()) words += " --scratch " + AsShellWord(arguments.scratch);
+  return words;
+}
+
+// The suggested command must not write to another cluster.
+std::string RestoreOptionsToRepeat(const Context& context, const BackupArguments& arguments) {
+  const std::string& endpoints = context.options.endpoints;
+  return OptionsToRepeat(arguments) +
+         (endpoints == GlobalOptions().endpoints ? "" : " --endpoints " + AsShellWord(endpoints));
 }
 
 // A point's own time can be restored whatever the clocks have done.
@@ -326,7 +340,8 @@ ExitCode RunLiveRestore(Context& context, const BackupArguments& arguments) {
     return done.status();
   });
   if (why.ok()) return kExitOk;
-  const ExitCode code = ReportBackupError(context, BackupCommand::kLiveRestore, why);
+  const ExitCode code = ReportBackupError(context, BackupCommand::kLiveRestore, why,
+                                          RestoreOptionsToRepeat(context, arguments));
   environment.err << how_far;
   return code;
 }
@@ -397,7 +412,8 @@ ExitCode RunBackupVerify(Context& context, const BackupArguments& arguments) {
   const absl::Status why = WorkOnBackup(context, arguments, [&](auto& opened, WallTime time) {
     return Verify(context, arguments, opened, time);
   });
-  return why.ok() ? kExitOk : ReportBackupError(context, BackupCommand::kVerify, why);
+  if (why.ok()) return kExitOk;
+  return ReportBackupError(context, BackupCommand::kVerify, why, OptionsToRepeat(arguments));
 }
 
 ExitCode RunBackupRestore(Context& context, const BackupArguments& arguments) {
@@ -405,7 +421,9 @@ ExitCode RunBackupRestore(Context& context, const BackupArguments& arguments) {
   const absl::Status why = WorkOnBackup(context, arguments, [&](auto& opened, WallTime time) {
     return RestoreCluster(context, arguments, opened, time);
   });
-  return why.ok() ? kExitOk : ReportBackupError(context, BackupCommand::kRestore, why);
+  if (why.ok()) return kExitOk;
+  return ReportBackupError(context, BackupCommand::kRestore, why,
+                           RestoreOptionsToRepeat(context, arguments));
 }
 
 ExitCode RunBackupPrune(Context& context, const BackupArguments& arguments) {

@@ -65,13 +65,15 @@ std::string HintForLocalError(BackupCommand command, const absl::Status& why) {
 
 }  // namespace
 
-ExitCode ReportBackupError(Context& context, BackupCommand command, const absl::Status& why) {
+ExitCode ReportBackupError(Context& context, BackupCommand command, const absl::Status& why,
+                           const std::string& options) {
   constexpr const char* kNames[] = {"create", "list", "verify", "restore", "restore", "prune"};
   const std::string what = std::string("backup ") + kNames[static_cast<size_t>(command)];
   // Every command is safe to repeat, so the outcome of its last call does not matter.
   const Status last = FromAbsl(why);
   const Status status(last.code(), last.message(), last.reason());
-  std::string hint = absl::StrReplaceAll(backup::HintOf(why), {{"backup COMMAND", what}});
+  std::string hint =
+      absl::StrReplaceAll(backup::HintOf(why), {{"backup COMMAND -", what + " -" + options}});
   if (hint.empty()) {
     hint = IsFromCluster(why) ? HintForClusterError(command, why) : HintForLocalError(command, why);
   }

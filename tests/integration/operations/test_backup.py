@@ -292,6 +292,8 @@ def test_each_hint_fits_its_cause(site: MakeSite, ended: list["subprocess.Popen[
     assert ended[0].stdout is not None and ended[0].stdout.readline()
     for words, code, cause, hint in [
         ("verify b.tgz", 1, "compressed with gzip", "gzip -dc b.tgz | flotilla backup verify -"),
+        ("restore b.tgz --live --prefix 'a b' --dry-run", 1, "compressed with gzip",
+         f"restore - --live --prefix 'a b' --dry-run --endpoints {old.node.client}"),
         ("restore - <b.tar.xz", 1, "standard input is compressed with xz", "xz -dc"),
         ("list keys", 1, "an export", "flotilla import"),
         ("verify empty", 1, "is empty", "the command that was to write"),
@@ -308,6 +310,16 @@ def test_each_hint_fits_its_cause(site: MakeSite, ended: list["subprocess.Popen[
         assert cause in why and hint in what_next, words
         assert ("DATA_LOSS" in heading) == (words in ("verify short", "verify damaged"))
     old.run("gzip -dc b.tgz | flotilla backup verify -")
+
+
+def test_a_refused_backup_removes_only_the_directories_that_it_made(site: MakeSite) -> None:
+    old = site("--shards=1", size=1)
+    root = "FLOTILLA_USER=root FLOTILLA_PASSWORD=secret-word"
+    old.run("mkdir -p place/mine && echo secret-word | flotilla user add root --role admin && "
+            f"{root} flotilla auth enable")
+    for place in ("place/new", "place/deep/er/", "place/mine"):
+        old.refusal(f"create {place}", 5)
+    assert old.run("ls place").stdout == "mine\n"
 
 
 def test_only_a_terminal_is_told_of_success(site: MakeSite) -> None:
@@ -387,8 +399,11 @@ def test_guarded_keys_stay_guarded(site: MakeSite) -> None:
     old.run("flotilla backup create b", 5)
     assert "role admin" in old.run(f"{ada} flotilla backup create b", 5).stderr
     old.run(f"{root} flotilla backup create b")
-    hint = new.refusal("restore b", 5).splitlines()[-1]
-    assert "--user" in hint and "--no-users" in hint
+    _, why, hint = new.refusal("restore b", 5).splitlines()
+    assert "nothing was restored" in why and "--user" in hint and "--no-users" in hint
+    assert "root" not in new.run("flotilla user list").stdout
+    _, why, hint = new.run(f"{ada} flotilla backup restore b", 5).stderr.splitlines()
+    assert "not an administrator's" in why and "but no keys" in why and "--user" in hint
     assert new.records() == {}
     new.run(f"{root} flotilla backup restore b")
     new.run("flotilla get k1", 5)
