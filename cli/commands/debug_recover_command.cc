@@ -72,7 +72,7 @@ ExitCode SaveSurvey(Context& context, const node::OfflineRecovery& recovery,
   if (!out.Open(file) || !out.Write(node::EncodeSurveys(recovery.surveys())) || !out.Commit()) {
     const int error = errno;
     return ReportFailure(context.environment().err, DiskError(error, "write " + file),
-                         "name another file");
+                         "name a writable file in --save-survey");
   }
   context.PrintResult({{"survey", file, Field::Use::kValue}}, "Wrote " + file);
   return kExitOk;
@@ -83,7 +83,7 @@ ExitCode Apply(Context& context, node::OfflineRecovery& recovery,
   std::ostream& err = context.environment().err;
   if (!IsConfirmed(recovery.plan(), arguments)) {
     return ReportUsageError(err, "this recovery needs " + ConfirmationOf(recovery.plan()),
-                            "read the report, which the command prints without --apply");
+                            "run the command without --apply, and read its report first");
   }
   if (const absl::Status owned = CheckOwner(arguments.folders); !owned.ok()) {
     return ReportFailure(err, owned, "run it as that user, as with sudo -u flotilla");
@@ -122,10 +122,10 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
       places, *std::move(surveys), [&line](const std::string& what) { line.Show(what); });
   line.Clear();
   if (!recovery.ok()) {
-    return ReportFailure(
-        err, recovery.status(),
-        "stop all nodes, and name each survivor's data directory once; a node whose directory "
-        "is unreadable counts as lost (docs/disaster-recovery.md)");
+    return ReportFailure(err, recovery.status(),
+                         "stop all nodes, and name the data directory of each surviving node once; "
+                         "a node whose data directory "
+                         "is unreadable counts as lost (docs/disaster-recovery.md)");
   }
   if (!arguments.save_survey.empty()) {
     return SaveSurvey(context, *recovery, arguments.save_survey);

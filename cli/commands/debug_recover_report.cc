@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "cli/commands/admin_operation.h"
 #include "cli/io/json_values.h"
 #include "kv/directory/directory.h"
 #include <nlohmann/json.hpp>
@@ -71,15 +72,16 @@ void PrintShard(std::ostream& out, const ShardPlan& shard, const RecoveryPlan& p
   out << "\n";
   const node::ReachableState& from = shard.from;
   if (shard.fate == Fate::kEmptied) {
-    out << "  NOTHING IS LEFT of it; it begins empty on node " << shard.node << "\n";
+    out << "  NO REPLICA SURVIVES; the shard starts empty on node " << shard.node << "\n";
   } else {
-    out << "  node " << shard.node << " leads it alone";
+    out << "  node " << shard.node << " becomes its only voter";
     if (from.descriptor.shard != own.shard) {
       out << ", with the rows that " << ShardName(from.descriptor.shard) << " had before the split";
     }
     out << "\n  known committed: up to entry " << from.committed
-        << (HasTime(shard) ? ", " + TimeOf(shard) : "") << "\n  kept beyond that: entries "
-        << from.last - from.committed << ", commands " << from.commands_beyond << "\n";
+        << (HasTime(shard) ? ", " + TimeOf(shard) : "")
+        << "\n  later entries kept: " << from.last - from.committed << ", with "
+        << CountOf(from.commands_beyond, "command") << "\n";
   }
   out << "  may be missing: " << WhatMayBeMissing(shard) << "\n";
   if (HoldsSystemRows(shard) && !shard.lacks_nothing) out << "  it holds the users and roles\n";
@@ -92,19 +94,20 @@ void PrintNextStep(std::ostream& out, const node::OfflineRecovery& recovery, boo
     return;
   }
   if (!applied) {
-    out << "Nothing was changed. To give up the lost nodes for good, repeat the command with\n  "
+    out << "Nothing was changed. To recover without the lost nodes, which can never rejoin, repeat "
+           "the command with\n  "
         << ConfirmationOf(plan) << "\n";
     return;
   }
   out << "Recovered. The cluster's id is now " << plan.cluster << ".\n";
   if (const std::set<NodeId> elsewhere = recovery.Elsewhere(); !elsewhere.empty()) {
-    out << "Before any node starts, the same command must have run on nodes "
+    out << "Before you start any node, run the same command on these nodes: "
         << JoinNodes(elsewhere) << ".\n";
   }
-  out << "If all survivors get new peer addresses, you must stop any lost node that runs: it "
-         "cannot\n"
-         "tell this recovery from a copy, and would go on serving.\n";
-  out << "Start the survivors, remove the lost nodes, add new ones, and restart the clients.\n";
+  out << "Make sure that the lost nodes stay down. If all surviving nodes get new peer addresses,\n"
+         "a lost node does not stop by itself, and may keep serving its clients.\n";
+  out << "Start the surviving nodes, add new nodes, run flotilla node remove for each lost node,\n"
+         "and restart the clients (docs/disaster-recovery.md).\n";
 }
 
 void PrintText(std::ostream& out, const node::OfflineRecovery& recovery, bool applied) {

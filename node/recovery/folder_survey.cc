@@ -56,7 +56,7 @@ class Rehearsal {
     // A suspect log has lost its entries, and the applied state is all that is left.
     const LogIndex last = group_.suspect ? applied().index : survey.last;
     if (applied().index < group_.snapshot.index || applied().index > last) {
-      return absl::DataLossError("the applied state stands outside of the log");
+      return absl::DataLossError("the applied index is outside the range of the log");
     }
     commit_ = std::max(group_.hard_state.commit, applied().index);
     FLOTILLA_RETURN_IF_ERROR(ReadAppliedStamps());
@@ -91,7 +91,8 @@ class Rehearsal {
   absl::Status OpenState() {
     auto state = folder_.place().engines.OpenReadOnly(
         folder_.data().GenerationPath(group_.group, group_.generation), group_.engine_note);
-    if (absl::IsNotFound(state.status())) return absl::DataLossError("the applied state is gone");
+    if (absl::IsNotFound(state.status()))
+      return absl::DataLossError("the applied state is missing");
     FLOTILLA_ASSIGN_OR_RETURN(state_, std::move(state));
     FLOTILLA_ASSIGN_OR_RETURN(machine_, kv::StateMachine::Load(*state_, group_.group));
     return absl::OkStatus();
@@ -234,7 +235,8 @@ absl::StatusOr<ReplicaSurvey> SurveyReplica(StoppedFolder& folder,
   survey.last = group.entries.empty() ? group.snapshot.index : group.entries.back().index;
   survey.last_term = group.entries.empty() ? group.snapshot.term : group.entries.back().term;
   if (group.suspect)
-    survey.damage = "its log has lost acknowledged records, or its rows were outvoted";
+    survey.damage =
+        "the replica is suspect: its log may lack acknowledged records, or its rows were outvoted";
   if (group.generation.is_none()) return survey;
   const absl::Status read = Rehearsal(folder, group, mentions, times).Run(survey);
   if (absl::IsDataLoss(read)) {

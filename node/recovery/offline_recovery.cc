@@ -93,7 +93,7 @@ absl::Status OfflineRecovery::AdoptPendingSurveys() {
     if (!surveys.ok()) return Annotate(surveys.status(), path);
     if (!pending_.empty() && *surveys != surveys_) {
       return absl::FailedPreconditionError(
-          path + " belongs to another recovery than the other data directories");
+          path + " and the other data directories belong to different recoveries");
     }
     surveys_ = *std::move(surveys);
     pending_.insert(folder->data().identity().node);

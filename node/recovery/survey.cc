@@ -137,7 +137,7 @@ std::string EncodeSurveys(std::span<const NodeSurvey> surveys) {
 absl::StatusOr<std::vector<NodeSurvey>> DecodeSurveys(std::string_view bytes) {
   const size_t size = bytes.size() < kChecksumBytes ? 0 : bytes.size() - kChecksumBytes;
   if (size == 0 || LoadFixed32(bytes.data() + size) != Crc32c(bytes.substr(0, size))) {
-    return absl::DataLossError("it is no survey, or is damaged: checksum mismatch");
+    return absl::DataLossError("it is not a survey, or is damaged: checksum mismatch");
   }
   Decoder in(bytes.substr(0, size));
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kKind, kVersion, "survey"));

@@ -133,7 +133,9 @@ def test_one_of_three_nodes_brings_back_all_that_the_report_promises(
 
     before = contents(survivor.data)
     report = tool.recover(survivor.data)
-    assert "--apply --lost 2,3" in tool.run("debug", "recover", survivor.data).stdout
+    text = tool.run("debug", "recover", survivor.data).stdout
+    for words in ("node 1 becomes its only voter", "later entries kept: ", "--apply --lost 2,3"):
+        assert words in text
     for wrong in ([], ["--lost", "2"], ["--lost", "1,2,3"], ["--lost", "two,3"]):
         assert "--lost 2,3" in tool.refusal(survivor.data, "--apply", *wrong, code=2)
     assert contents(survivor.data) == before
@@ -224,6 +226,7 @@ def test_a_shard_of_which_nothing_is_left_needs_its_own_consent(
     cluster.stop()
     survivors = cluster.nodes[:2]
     folders = [node.data for node in survivors]
+    assert "NO REPLICA SURVIVES" in tool.run("debug", "recover", *folders).stdout
     assert "--allow-empty" in tool.refusal(*folders, "--apply", "--lost", "3", code=2)
     report = tool.recover(*folders, "--apply", "--lost", "3", "--allow-empty")
     assert [each["fate"] for each in report["shards"]] == ["kept", "kept", "emptied", "kept"]
@@ -277,4 +280,4 @@ def test_bad_input_is_refused_and_changes_nothing(
         assert "not a data directory" in tool.refusal(path, "--apply", code=2)
     assert os.listdir(tmp_path) == []
     (tmp_path / "text").write_text("this is no survey")
-    assert "no survey" in tool.refusal(tmp_path, "--surveys", tmp_path / "text", code=1)
+    assert "not a survey" in tool.refusal(tmp_path, "--surveys", tmp_path / "text", code=1)
