@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import subprocess
 from collections.abc import Callable
 
 import pytest
@@ -109,6 +110,32 @@ def test_hashes_survive_export_and_import_without_the_redis_port(
     assert redis("HMGET", "large", 10, 129) == encode("10" * 20_000, "129" * 20_000)
     assert redis("HGETALL", "h7") == encode("n", 7)
     assert redis("MGET", "h50x") == encode("string")
+
+
+@pytest.mark.parametrize("change", [("DEL", "wide"), ("SET", "wide", "string")])
+def test_a_hash_that_vanishes_halfway_fails_the_export(
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path,
+        change: tuple[str, ...]) -> None:
+    cluster = make_cluster(1)
+    ports = add_redis_ports(cluster)
+    shell, redis = Shell(program, cluster.start().nodes[0], tmp_path), Wire(ports[0])
+    for first in range(0, 6000, 1000):
+        names = range(first, first + 1000)
+        redis("HSET", "wide", *(word for name in names for word in (name, "v" * 300)))
+    with subprocess.Popen(["flotilla", "export"], env=shell.environment, bufsize=0,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as export:
+        # The first part exceeds the pipe's buffer, so the export waits before it reads the second.
+        assert export.stdout is not None
+        begun = b""
+        while b'"wide"' not in begun:
+            begun += (piece := export.stdout.read(100))
+            assert piece
+        redis(*change)
+        rest, said = export.communicate(timeout=60)
+    assert export.returncode != 0 and b"was deleted or replaced while it was exported" in said
+    (tmp_path / "half").write_bytes(begun + rest)
+    shell.run("flotilla del --all; ! flotilla import half --partial")
+    assert redis("EXISTS", "wide") == b":0\r\n"
 
 
 LARGE_PART = {"key": "h", "hash": [[n, "v" * 200_000] for n in range(2)], "part": 1, "more": True}
