@@ -68,7 +68,9 @@ bool AuthContext::Authenticate() {
   const Policy& policy = guard_->policy();
   if (!credentials_.secret.has_value()) {
     if (credentials_.certified_user.empty()) {
-      Reject("this cluster asks for a password, a token or a user's certificate");
+      Reject(
+          "this cluster asks for a password, a token or a user's certificate, and the client sent "
+          "none");
     } else {
       Accept(credentials_.certified_user, credentials_.certified_until);
     }
@@ -100,9 +102,12 @@ std::string AuthContext::PasswordHash() const {
 }
 
 void AuthContext::Accept(const std::string& user, WallTime until) {
-  if (guard_->policy().Find(user) == nullptr || guard_->clock().WallNow() >= until) {
-    return Reject(
-        credentials_.secret.has_value() ? kWrong : "the certificate has expired, or names no user");
+  const bool has_expired = guard_->clock().WallNow() >= until;
+  if (has_expired || guard_->policy().Find(user) == nullptr) {
+    if (credentials_.secret.has_value()) return Reject(kWrong);
+    return Reject(has_expired ? "the client certificate has expired; flotilla cert client renews it"
+                              : "the client certificate names no user of this cluster; flotilla "
+                                "user add creates one");
   }
   if (auto too_many = guard_->QuotaOf(user).Connect(credentials_.address))
     return RefuseUntilNextCheck(*std::move(too_many));

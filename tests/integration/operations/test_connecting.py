@@ -17,9 +17,10 @@ from typing import Any
 import pytest
 
 from chaos.clusters.grpc_cluster import GrpcCluster
-from chaos.clusters.hardware import DAY
+from chaos.clusters.hardware import DAY, WallClock
 from chaos.clusters.node import Node, loopback_node, wait_until_ready
 from chaos.clusters.processes import wait_until
+from resp import add_redis_ports
 from shell import Shell
 from test_certificates import AUTHORITY, Issuer, names_of, refusal_of_node
 from test_load_balancer import LoadBalancer
@@ -61,8 +62,11 @@ class Nodes:
 @pytest.fixture(scope="module")
 def nodes(issuer: Issuer, program: pathlib.Path,
           tmp_path_factory: pytest.TempPathFactory) -> Iterator[Nodes]:
-    plain, secure = (GrpcCluster(program, tmp_path_factory.mktemp("node"), 1, flags).nodes[0]
-                     for flags in ([], [*tls_flags(issuer, 1), "--tls.require-client-cert"]))
+    clusters = [GrpcCluster(program, tmp_path_factory.mktemp("node"), 1, flags)
+                for flags in ([], [*tls_flags(issuer, 1), "--tls.require-client-cert"])]
+    for cluster in clusters:
+        add_redis_ports(cluster)
+    plain, secure = (cluster.nodes[0] for cluster in clusters)
     try:
         plain.start()
         secure.start()
@@ -106,6 +110,7 @@ def test_scripts_still_get_a_report_without_tls(nodes: Nodes) -> None:
     ("--ca-file ca.crt", "the node requires a client certificate"),
     ("--ca-file ca.crt --cert-file stranger.crt --key-file stranger.key",
      'rejects the client certificate "/CN=stranger" (issued by "/CN=other"'),
+    ("--ca-file ca.crt --endpoints {secure.peer}", "peer port always requires one; clients use"),
     ("--endpoints {plain.http}", "not a node's client port"),
     (ROOT + " --endpoints {secure.http}", "not a node's client port")])
 def test_each_mismatch_is_named(nodes: Nodes, flags: str, cause: str) -> None:
@@ -117,6 +122,32 @@ def test_each_mismatch_is_named(nodes: Nodes, flags: str, cause: str) -> None:
 def test_the_peer_port_is_recognised_at_once(nodes: Nodes) -> None:
     said = error_of(nodes.shell, f"--endpoints {nodes.plain.peer}", "get k", 1)
     assert "check the address" in said
+
+
+@pytest.mark.parametrize("flags, port, code", [
+    ("--endpoints {plain.redis}", "Redis", 4),
+    ("--ca-file ca.crt --endpoints {plain.redis}", "Redis", 4),
+    (ROOT + " --endpoints {secure.redis}", "Redis", 4),
+    ("--endpoints {plain.peer}", "peer", 1),
+    (ROOT + " --endpoints {secure.peer}", "peer", 1)])
+def test_another_port_of_the_node_is_named(nodes: Nodes, flags: str, port: str, code: int) -> None:
+    flags = flags.format(plain=nodes.plain, secure=nodes.secure)
+    for command in ("get k", "user list", "node list"):
+        why, _, step = error_of(nodes.shell, flags, command, code).partition("try:")
+        assert f"probably its {port} port" in why and "--listen-client (6170 by default)" in why
+        assert "to the node's client port" in step
+
+
+@pytest.mark.parametrize("command, code", [("cluster upgrade --check", 1), ("shard split 1", 4)])
+def test_operations_do_not_blame_the_nodes_for_the_peer_port(nodes: Nodes, command: str,
+                                                             code: int) -> None:
+    said = error_of(nodes.shell, f"--endpoints {nodes.plain.peer}", command, code)
+    assert "probably its peer port" in said and "to the node's client port" in said
+
+
+def test_auth_enable_without_a_user_asks_for_one(nodes: Nodes) -> None:
+    said = error_of(nodes.shell, f"--endpoints {nodes.plain.client}", "auth enable", 1)
+    assert "add --user NAME of an administrator" in said
 
 
 def test_an_expired_certificate_of_the_node_is_named(nodes: Nodes, issuer: Issuer) -> None:
@@ -238,6 +269,26 @@ def test_a_node_says_what_it_waits_for(make_cluster: MakeCluster, issuer: Issuer
     assert quorum in page and one.peer not in page
 
 
+def test_a_node_names_the_flaw_in_a_peers_certificate(make_cluster: MakeCluster,
+                                                      issuer: Issuer) -> None:
+    issuer.issue("old-ca", AUTHORITY, by="old-ca", days=1000, age=100 * DAY)
+    issuer.issue("current", names_of(1), by="old-ca")
+    issuer.issue("foreign", names_of(2), by="other")
+    issuer.issue("outdated", names_of(3), by="old-ca", days=2, age=11 * DAY)
+    one, two, three = make_cluster().nodes
+    one.flags += issuer.flags("old-ca.crt", "current.crt", "current.key")
+    two.flags += issuer.flags("other.crt", "foreign.crt", "foreign.key")
+    three.flags += issuer.flags("old-ca.crt", "outdated.crt", "outdated.key")
+    # A node refuses to start with a certificate that has expired by its own clock.
+    three.wrapper = WallClock(three.folder / "clock", -10 * DAY).wrapper
+    for node in one, two, three:
+        node.start()
+    failed = "(the handshake failed: the node's certificate"
+    wait_of(one, f"{two.peer} {failed} was not issued by a trusted CA; use the same ca.crt")
+    wait_of(one, f"{three.peer} {failed} has expired; check the clocks")
+    wait_of(three, f"{one.peer} {failed} is not yet valid; check the clocks")
+
+
 def check_config(program: pathlib.Path, folder: pathlib.Path,
                  flags: list[str]) -> subprocess.CompletedProcess[str]:
     node = loopback_node(folder, 1)
@@ -257,7 +308,20 @@ def test_check_config_refuses_what_a_start_refuses(program: pathlib.Path, issuer
         assert refusal_of_node(program, tmp_path, flags).endswith(checked.stderr)
     good = check_config(program, tmp_path, [*tls_flags(issuer, 1), f"--audit.file={tmp_path}/a"])
     assert (good.returncode, good.stdout) == (0, "the settings are valid\n")
-    assert not list(tmp_path.iterdir())
+    assert not good.stderr and not list(tmp_path.iterdir())
+
+
+def test_an_advertised_host_that_the_certificate_lacks_is_a_warning(
+        program: pathlib.Path, issuer: Issuer, make_cluster: MakeCluster,
+        tmp_path: pathlib.Path) -> None:
+    flags = [*tls_flags(issuer, 1), "--advertise-client=127.0.0.2:6170"]
+    cause = "advertises 127.0.0.2 (--advertise-client), but its certificate does not name"
+    checked = check_config(program, tmp_path, flags)
+    assert checked.returncode == 0 and checked.stderr.startswith("flotillad: warning: ")
+    assert cause in checked.stderr and "flotilla cert node 1 127.0.0.2" in checked.stderr
+    node = make_cluster(1, flags).nodes[0].start()
+    wait_until(lambda: node.has_logged("started"), "it starts all the same")
+    assert cause in lines_of(node, "host_not_in_certificate")[0]["why"]
 
 
 def test_a_weak_ca_is_refused_when_it_is_loaded(program: pathlib.Path, issuer: Issuer,
