@@ -27,7 +27,7 @@ std::string Tolerance(const ClusterHealth& health) {
 }
 
 std::string ToleranceForPeople(const ClusterHealth& health) {
-  if (health.state == "unavailable") return "some keys cannot be read or written";
+  if (health.state == "unavailable") return "some or all keys cannot be read or written";
   if (health.failures_tolerated == 0) return "the cluster cannot tolerate a node failure";
   return "the cluster can tolerate " + CountOf(health.failures_tolerated, "node failure");
 }

@@ -51,8 +51,7 @@ std::string DescribeShortfalls(const std::vector<PlanShortfall>& shortfalls) {
   if (without_majority > 0) {
     return CountOf(without_majority, "shard") + " cannot be changed without a majority of voters";
   }
-  return "no node is available for a new replica of " + CountOf(shortfalls.size(), "shard") +
-         "; add a node";
+  return "no node is available for " + CountOf(shortfalls.size(), "new replica") + "; add a node";
 }
 
 // Returns what prevents a part of the plan, or OK.

@@ -471,9 +471,8 @@ TEST_F(CliNodeTest, HealthIsWatchedForChanges) {
 
 TEST_F(CliNodeTest, RemovingANodeThatARecoveryGaveUpAsksForNewNodes) {
   plan_.shortfalls = {{0, "no_target"}, {1, "no_target"}};
-  EXPECT_THAT(
-      Run({"node", "remove", "2"}).err,
-      StartsWith("warning: no node is available for a new replica of 2 shards; add a node"));
+  EXPECT_THAT(Run({"node", "remove", "2"}).err,
+              StartsWith("warning: no node is available for 2 new replicas; add a node"));
 }
 
 TEST_F(CliNodeTest, TheCheckAfterADrainLogsInToo) {

@@ -48,7 +48,7 @@ def test_a_recovered_cluster_lacks_replicas_and_its_removed_nodes_disappear(
     wait_until(lambda: "no_target" in shell.run("flotilla cluster plan --json || true").stdout,
                "the new leader can plan", 60)
     said = shell.run("flotilla node remove 2 --no-wait && flotilla node remove 3 --no-wait").stderr
-    assert "no node is available for a new replica of 17 shards; add a node" in said
+    assert "no node is available for 17 new replicas; add a node" in said
     wait_until(lambda: len(survivor.status().directory.nodes) == 1, "the others are removed", 60)
     status = json.loads(shell.run("flotilla cluster status --wait 30s --json").stdout)
     assert [node.get("node_id") for node in status["nodes"]] == [1]
