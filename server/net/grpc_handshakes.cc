@@ -104,21 +104,21 @@ constexpr int kAuthorityNotYetValid = 257;
 
 // Registers the texts that ExplainConnectError looks for.
 int VerifyErrorLibrary() {
-  static const int library = ERR_get_next_error_library();
+  static const int kLibrary = ERR_get_next_error_library();
   // OpenSSL keeps pointers into the table.
-  [[maybe_unused]] static const auto* const texts = [] {
+  [[maybe_unused]] static const auto* const kTexts = [] {
     auto* const table = new std::vector<ERR_STRING_DATA>{
-        {ERR_PACK(library, 0, 0), "certificate verify failed"},
-        {ERR_PACK(library, 0, kAuthorityExpired), "CA certificate has expired"},
-        {ERR_PACK(library, 0, kAuthorityNotYetValid), "CA certificate is not yet valid"}};
+        {ERR_PACK(kLibrary, 0, 0), "certificate verify failed"},
+        {ERR_PACK(kLibrary, 0, kAuthorityExpired), "CA certificate has expired"},
+        {ERR_PACK(kLibrary, 0, kAuthorityNotYetValid), "CA certificate is not yet valid"}};
     for (int error = 1; error < kAuthorityExpired; ++error) {
-      table->push_back({ERR_PACK(library, 0, error), X509_verify_cert_error_string(error)});
+      table->push_back({ERR_PACK(kLibrary, 0, error), X509_verify_cert_error_string(error)});
     }
     table->push_back({0, nullptr});
     ERR_load_strings_const(table->data());
     return table;
   }();
-  return library;
+  return kLibrary;
 }
 
 // Verifies as OpenSSL does by default. gRPC's status quotes the first error in the thread's queue,
