@@ -28,6 +28,7 @@ flotilla_library(bench_load
     load/store.cc
     load/unary_calls.cc
     load/unary_stores.cc
+    load/value_pool.cc
     load/workload.cc
   HEADERS
     load/flotilla_store.h
@@ -35,6 +36,7 @@ flotilla_library(bench_load
     load/store.h
     load/unary_calls.h
     load/unary_stores.h
+    load/value_pool.h
     load/workload.h
   DEPS
     absl::any_invocable
@@ -44,6 +46,7 @@ flotilla_library(bench_load
     flotilla::bench_meters
     flotilla::client
   PRIVATE_DEPS
+    absl::int128
     absl::strings
     flotilla::proto_unary_requests
     gRPC::grpc++)

@@ -17,7 +17,8 @@ absl::Status ToAbslStatus(const StatusOr<T>& result) {
 
 absl::Status FlotillaStore::Execute(Operation operation) {
   if (operation.kind == Operation::Kind::kPut) {
-    return ToAbslStatus(client_->Put(std::move(operation.key), std::move(operation.value)));
+    return ToAbslStatus(
+        client_->Put(std::move(operation.key), std::move(operation.value), {.ttl = operation.ttl}));
   }
   if (operation.kind == Operation::Kind::kGet) {
     return ToAbslStatus(client_->Get(std::move(operation.key)));
@@ -30,13 +31,14 @@ void FlotillaStore::Call(Operation operation, Done done) {
     done(ToAbslStatus(result));
   };
   if (operation.kind == Operation::Kind::kPut) {
-    (void)client_->PutAsync(std::move(operation.key), std::move(operation.value))
+    (void)client_
+        ->PutAsync(std::move(operation.key), std::move(operation.value), {.ttl = operation.ttl})
         .then(std::move(report));
   } else if (operation.kind == Operation::Kind::kBatch) {
     std::vector<Mutation> puts;
     puts.reserve(operation.batch.size());
     for (auto& [key, value] : operation.batch) {
-      puts.push_back(Mutation::Put(std::move(key), std::move(value)));
+      puts.push_back(Mutation::Put(std::move(key), std::move(value), operation.ttl));
     }
     (void)client_->BatchAsync(std::move(puts)).then(std::move(report));
   } else if (operation.kind == Operation::Kind::kScan) {

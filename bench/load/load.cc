@@ -21,10 +21,15 @@ namespace {
 // What the callers share. An operation counts when its answer comes within the measured span.
 class Run {
  public:
-  Run(Store& store, const Workload& workload, uint64_t operations, LoadResult& result)
-      : store_(store), workload_(workload), operations_(operations), result_(result) {}
+  Run(Store& store, const Workload& workload, const LoadOptions& options, LoadResult& result)
+      : store_(store),
+        workload_(workload),
+        operations_(options.operations),
+        seed_(options.seed),
+        result_(result) {}
 
   Store& store() { return store_; }
+  Random RandomOf(int caller) const { return Random((seed_ << 32) + caller); }
   MonoTime Now() const { return clock_.Now(); }
   // Returns the next operation, or nothing once the load is over.
   std::optional<Operation> Draw(Random& random) {
@@ -46,12 +51,13 @@ class Run {
   void Stop() { stopped_ = true; }
 
   void Answer(MonoTime started, const absl::Status& status) {
-    if (!measuring_) return;
     if (!status.ok()) {
       MutexLock lock(mu_);
-      if (result_.failures++ == 0) result_.first_failure = status;
+      ++(measuring_ ? result_.failures : result_.unmeasured_failures);
+      result_.first_failure.Update(status);
       return;
     }
+    if (!measuring_) return;
     const MonoTime now = Now();
     gaps_->Acknowledged(now);
     result_.latencies.Record(now - started);
@@ -63,6 +69,7 @@ class Run {
   Store& store_;
   const Workload& workload_;
   const uint64_t operations_;
+  const uint64_t seed_;
   const PosixClock clock_;
   std::atomic<uint64_t> started_{0};
   std::atomic<bool> stopped_{false};
@@ -85,7 +92,7 @@ class ThreadCallers final : public Callers {
  public:
   ThreadCallers(Run& run, int count) {
     for (int i = 0; i < count; ++i) {
-      threads_.emplace_back([&run, random = Random(i)]() mutable {
+      threads_.emplace_back([&run, random = run.RandomOf(i)]() mutable {
         while (std::optional<Operation> operation = run.Draw(random)) {
           const MonoTime started = run.Now();
           run.Answer(started, run.store().Execute(*std::move(operation)));
@@ -104,7 +111,7 @@ class ThreadCallers final : public Callers {
 class EventCallers final : public Callers {
  public:
   EventCallers(Run& run, int count) : run_(run), finished_(count) {
-    for (int i = 0; i < count; ++i) callers_.push_back(std::make_unique<Caller>(Random(i)));
+    for (int i = 0; i < count; ++i) callers_.push_back(std::make_unique<Caller>(run.RandomOf(i)));
     for (const auto& caller : callers_) Send(*caller);
   }
   void Join() override { finished_.wait(); }
@@ -144,7 +151,7 @@ class OpenLoop final : public Callers {
 
  private:
   void Send(std::chrono::duration<double> interval) {
-    Random random(0);
+    Random random = run_.RandomOf(0);
     MonoTime due = run_.Now();
     while (std::optional<Operation> operation = run_.Draw(random)) {
       due += std::chrono::duration_cast<Duration>(interval);
@@ -188,7 +195,7 @@ absl::Status Measure(Run& run, const LoadOptions& options, LoadResult& result) {
 
 absl::Status RunLoad(Store& store, const Workload& workload, const LoadOptions& options,
                      LoadResult* result) {
-  Run run(store, workload, options.operations, *result);
+  Run run(store, workload, options, *result);
   if (options.operations > 0) {
     run.Begin();
     StartCallers(run, options)->Join();

@@ -32,6 +32,8 @@ struct LoadOptions {
   double per_second = 0;
   // Above zero the load makes so many operations, and the two durations are unused.
   uint64_t operations = 0;
+  // Loads with the same seed draw the same keys, so the first would warm the caches for the second.
+  uint32_t seed = 0;
   Duration warm_up = std::chrono::seconds(2);
   Duration measured = std::chrono::seconds(5);
   std::vector<pid_t> servers;  // whose CPU time is charged to the operations
@@ -41,7 +43,8 @@ struct LoadOptions {
 struct LoadResult {
   Duration span{0};
   uint64_t failures = 0;
-  absl::Status first_failure;
+  uint64_t unmeasured_failures = 0;      // before and after the span
+  absl::Status first_failure;            // of either kind
   LatencyHistogram latencies;            // of the operations that succeeded
   std::deque<LatencyHistogram> seconds;  // the same for each whole second
   Duration longest_gap{0};               // between two successes

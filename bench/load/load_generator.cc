@@ -22,6 +22,8 @@ namespace flotilla::bench {
 
 namespace {
 
+constexpr double kTtlSecondsMax = 1e9;
+
 struct Arguments {
   std::string store = "flotilla";
   std::vector<std::string> endpoints;
@@ -30,6 +32,7 @@ struct Arguments {
   std::string mix = "put";
   double warm_up_seconds = 2;
   double seconds = 5;
+  double ttl_seconds = 0;
   ClientOptions client;
   WorkloadOptions workload;
   LoadOptions load;
@@ -42,6 +45,8 @@ Duration FromSeconds(double seconds) {
 void Describe(CLI::App& app, Arguments& arguments) {
   static const std::map<std::string, CallStyle> kStyles = {{"threads", CallStyle::kThreads},
                                                            {"events", CallStyle::kEvents}};
+  static const std::map<std::string, ValueKind> kValues = {{"noise", ValueKind::kNoise},
+                                                           {"json", ValueKind::kJson}};
   app.add_option("--store", arguments.store)->check(CLI::IsMember({"flotilla", "unary", "etcd"}));
   app.add_option("--endpoints", arguments.endpoints, "host:port,...")->delimiter(',')->required();
   app.add_option("--connections", arguments.connections, "etcd, unary: TCP connections")
@@ -49,7 +54,8 @@ void Describe(CLI::App& app, Arguments& arguments) {
   app.add_option("--timeout", arguments.timeout_seconds, "etcd, unary: seconds for a call");
   app.add_option("--pending-bytes", arguments.client.max_pending_bytes,
                  "flotilla: what the client admits");
-  app.add_option("--workload", arguments.mix, "fill writes each key once, and ends")
+  app.add_option("--workload", arguments.mix,
+                 "fill writes each key once, and ends; insert writes only new keys")
       ->check(CLI::IsMember(Mixes()));
   app.add_option("--rate", arguments.load.per_second, "an open loop: operations a second")
       ->check(CLI::NonNegativeNumber);
@@ -59,6 +65,14 @@ void Describe(CLI::App& app, Arguments& arguments) {
   app.add_option("--keys", arguments.workload.keys)->check(CLI::PositiveNumber);
   app.add_option("--key-bytes", arguments.workload.key_bytes)->check(CLI::PositiveNumber);
   app.add_option("--value-bytes", arguments.workload.value_bytes);
+  app.add_option("--values", arguments.workload.values, "noise, or json, which compresses")
+      ->transform(CLI::CheckedTransformer(kValues));
+  app.add_option("--first-key", arguments.workload.first_key, "the number of the first key");
+  app.add_option("--ttl", arguments.ttl_seconds, "flotilla, unary: seconds until a key expires")
+      ->check(CLI::Range(0.0, kTtlSecondsMax));
+  app.add_option("--fill-batch", arguments.workload.fill_batch, "etcd: keys in each call of a fill")
+      ->check(CLI::PositiveNumber);
+  app.add_option("--seed", arguments.load.seed, "another seed draws other keys");
   app.add_option("--warm-up", arguments.warm_up_seconds, "seconds");
   app.add_option("--seconds", arguments.seconds, "measured")->check(CLI::PositiveNumber);
   app.add_option("--server-pids", arguments.load.servers, "whose CPU time is measured")
@@ -68,7 +82,13 @@ void Describe(CLI::App& app, Arguments& arguments) {
 absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments) {
   const UnaryOptions unary{arguments.endpoints, arguments.connections,
                            FromSeconds(arguments.timeout_seconds)};
-  if (arguments.store == "etcd") return NewEtcdStore(unary);
+  if (arguments.store == "etcd") {
+    if (arguments.ttl_seconds > 0) return absl::InvalidArgumentError("--store etcd lacks --ttl");
+    return NewEtcdStore(unary);
+  }
+  if (arguments.workload.fill_batch > 1) {
+    return absl::InvalidArgumentError("--fill-batch needs --store etcd");
+  }
   if (arguments.store == "unary") return NewUnaryFlotillaStore(unary);
   auto client = Client::Connect(absl::StrJoin(arguments.endpoints, ","), arguments.client);
   if (!client.ok()) return absl::InvalidArgumentError(client.status().ToString());
@@ -97,6 +117,7 @@ nlohmann::ordered_json Report(const Arguments& arguments, const LoadResult& resu
       {"callers", arguments.load.callers},
       {"operations", result.latencies.count()},
       {"failures", result.failures},
+      {"unmeasured_failures", result.unmeasured_failures},
       {"first_failure", std::string(result.first_failure.message())},
       {"per_s", count / Milliseconds(result.span) * 1000},
       {"p50_ms", percentile(0.5)},
@@ -119,7 +140,10 @@ int Main(int argc, char** argv) {
   arguments.load.warm_up = FromSeconds(arguments.warm_up_seconds);
   arguments.load.measured = FromSeconds(arguments.seconds);
   const Mix& mix = arguments.workload.mix = Mixes().at(arguments.mix);
-  if (mix.keys == KeyChoice::kInOrder) arguments.load.operations = arguments.workload.keys;
+  arguments.workload.ttl =
+      std::chrono::ceil<std::chrono::milliseconds>(FromSeconds(arguments.ttl_seconds));
+  const Workload workload(arguments.workload);
+  arguments.load.operations = workload.Length();
 
   const auto store = Connect(arguments);
   absl::Status status = store.status();
@@ -127,7 +151,7 @@ int Main(int argc, char** argv) {
   if (store.ok() && !(*store)->Takes(mix.usual)) {
     status = absl::InvalidArgumentError("--store " + arguments.store + " lacks " + arguments.mix);
   } else if (store.ok()) {
-    status = RunLoad(**store, Workload(arguments.workload), arguments.load, &result);
+    status = RunLoad(**store, workload, arguments.load, &result);
   }
   if (!status.ok()) {
     std::fprintf(stderr, "load_generator: %s\n", status.ToString().c_str());

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_BENCH_LOAD_STORE_H_
 #define FLOTILLA_BENCH_LOAD_STORE_H_
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -21,6 +22,7 @@ struct Operation {
   std::string value;
   std::vector<std::pair<std::string, std::string>> batch;  // keys and values, written atomically
   std::string scan_end;
+  std::chrono::milliseconds ttl{0};  // of the keys that it writes; zero: none
 };
 
 // Thread-safe.

@@ -29,6 +29,7 @@ class UnaryFlotillaStore final : public Store {
     row.set_key(std::move(operation.key));
     row.set_value(std::move(operation.value));
     const bool puts = operation.kind == Kind::kPut;
+    if (puts) row.set_ttl_ms(operation.ttl.count());
     calls_.Start(puts ? "/flotilla.v1.KvService/Put" : "/flotilla.v1.KvService/Get", row,
                  std::move(done));
   }

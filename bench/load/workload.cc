@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numbers>
+
+#include "absl/numeric/int128.h"
 
 namespace flotilla::bench {
 
@@ -10,8 +13,6 @@ namespace {
 using enum Operation::Kind;
 using enum KeyChoice;
 
-constexpr size_t kNoiseBytes = 1 << 20;
-constexpr uint64_t kNoiseSeed = 1;
 constexpr double kZipfExponent = 0.99;
 constexpr double kFirstRankWeight = 1e15;
 // Multiplying by a large prime permutes the ranks, so popular keys lie apart.
@@ -23,6 +24,18 @@ std::string Key(uint64_t number, size_t width) {
   std::string key(std::max(width, digits.size()), '0');
   std::copy_backward(digits.begin(), digits.end(), key.end());
   return key;
+}
+
+// Permutes the numbers that have up to `width` digits. Keys that arrive in order would spare an LSM
+// tree nearly all compaction.
+uint64_t Scattered(uint64_t number, size_t width) {
+  constexpr size_t kDigitsMax = 18;
+  uint64_t span = 1;
+  for (size_t digit = 0; digit < std::min(width, kDigitsMax); ++digit) span *= 10;
+  // The golden ratio spreads best, and a last digit of 7 leaves no factor in common with the span.
+  const uint64_t step =
+      static_cast<uint64_t>(static_cast<double>(span) / std::numbers::phi) / 10 * 10 + 7;
+  return absl::Uint128Low64(absl::uint128(number) * step % span);
 }
 
 // The keys of a batch share a hash tag.
@@ -40,6 +53,7 @@ const std::map<std::string, Mix>& Mixes() {
       {"batch", {.usual = kBatch}},
       {"scan", {.usual = kScan}},
       {"fill", {.usual = kPut, .keys = kInOrder}},
+      {"insert", {.usual = kPut, .keys = kNew}},
       {"ycsb-a", {.usual = kGet, .other_percent = 50, .keys = kZipfian}},
       {"ycsb-b", {.usual = kGet, .other_percent = 5, .keys = kZipfian}},
       {"ycsb-c", {.usual = kGet, .keys = kZipfian}},
@@ -50,10 +64,8 @@ const std::map<std::string, Mix>& Mixes() {
   return kMixes;
 }
 
-Workload::Workload(const WorkloadOptions& options) : options_(options) {
-  Random random(kNoiseSeed);
-  noise_.resize(kNoiseBytes + options.value_bytes);
-  for (char& byte : noise_) byte = static_cast<char>(random.Next());
+Workload::Workload(const WorkloadOptions& options)
+    : options_(options), values_(options.values, options.value_bytes) {
   if (options.mix.keys != kZipfian && options.mix.keys != kLatest) return;
   uint64_t sum = 0;
   for (uint64_t rank = 1; rank <= options.keys; ++rank) {
@@ -64,21 +76,29 @@ Workload::Workload(const WorkloadOptions& options) : options_(options) {
 
 Operation Workload::Draw(Random& random) const {
   const Mix& mix = options_.mix;
+  if (mix.keys == kInOrder && options_.fill_batch > 1) return DrawFillBatch(random);
   Operation operation{.kind = random.Chance(mix.other_percent, 100) ? mix.other : mix.usual};
+  operation.ttl = options_.ttl;
   const bool inserts = operation.kind == kPut && mix.puts_insert;
   const uint64_t key = inserts ? options_.keys + counter_++ : DrawKey(random);
-  operation.key = Key(key, options_.key_bytes);
+  operation.key = KeyOf(key);
   if (operation.kind == kBatch) {
+    const uint64_t batch = (options_.first_key + key) / kBatchKeys;
     for (uint64_t place = 0; place < kBatchKeys; ++place) {
-      operation.batch.emplace_back(BatchKey(key / kBatchKeys, place, options_.key_bytes),
-                                   Value(random));
+      operation.batch.emplace_back(BatchKey(batch, place, options_.key_bytes),
+                                   values_.Draw(random));
     }
   } else if (operation.kind == kScan) {
-    operation.scan_end = Key(key + random.Between(1, kScanRowsMax), options_.key_bytes);
+    operation.scan_end = KeyOf(key + random.Between(1, kScanRowsMax));
   } else if (operation.kind != kGet) {
-    operation.value = Value(random);
+    operation.value = values_.Draw(random);
   }
   return operation;
+}
+
+uint64_t Workload::Length() const {
+  if (options_.mix.keys != kInOrder) return 0;
+  return (options_.keys + options_.fill_batch - 1) / options_.fill_batch;
 }
 
 uint64_t Workload::DrawKey(Random& random) const {
@@ -89,6 +109,8 @@ uint64_t Workload::DrawKey(Random& random) const {
       return options_.keys + counter_ - 1 - DrawRank(random);
     case kInOrder:
       return counter_++ % options_.keys;
+    case kNew:
+      return counter_++;
     case kUniform:
       break;
   }
@@ -101,8 +123,19 @@ uint64_t Workload::DrawRank(Random& random) const {
          rank_weights_.begin();
 }
 
-std::string Workload::Value(Random& random) const {
-  return noise_.substr(random.Below(kNoiseBytes), options_.value_bytes);
+Operation Workload::DrawFillBatch(Random& random) const {
+  Operation operation{.kind = kBatch};
+  const uint64_t first = counter_++ % Length() * options_.fill_batch;
+  for (uint64_t key = first; key < std::min(first + options_.fill_batch, options_.keys); ++key) {
+    operation.batch.emplace_back(KeyOf(key), values_.Draw(random));
+  }
+  return operation;
+}
+
+std::string Workload::KeyOf(uint64_t number) const {
+  number += options_.first_key;
+  const size_t width = options_.key_bytes;
+  return Key(options_.mix.keys == kNew ? Scattered(number, width) : number, width);
 }
 
 }  // namespace flotilla::bench

@@ -3,6 +3,7 @@
 #define FLOTILLA_BENCH_LOAD_WORKLOAD_H_
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -11,6 +12,7 @@
 
 #include "base/random.h"
 #include "bench/load/store.h"
+#include "bench/load/value_pool.h"
 
 namespace flotilla::bench {
 
@@ -19,6 +21,7 @@ enum class KeyChoice : uint8_t {
   kZipfian,  // a few scattered keys get most calls
   kLatest,   // like kZipfian, and the newest keys are the popular ones
   kInOrder,  // each key in turn
+  kNew,      // each key once, in an order that is scattered over all keys of that size
 };
 
 // The kinds of operations in a load.
@@ -30,7 +33,7 @@ struct Mix {
   bool puts_insert = false;  // each put makes a new key
 };
 
-// By name: put, get, batch, scan, fill, and ycsb-a to ycsb-f (Cooper et al., SoCC 2010).
+// By name: put, get, batch, scan, fill, insert, and ycsb-a to ycsb-f (Cooper et al., SoCC 2010).
 const std::map<std::string, Mix>& Mixes();
 
 struct WorkloadOptions {
@@ -38,6 +41,12 @@ struct WorkloadOptions {
   size_t key_bytes = 16;
   size_t value_bytes = 256;
   uint64_t keys = 100'000;
+  uint64_t first_key = 0;  // added to the number of each key, which keeps two loads apart
+  ValueKind values = ValueKind::kNoise;
+  std::chrono::milliseconds ttl{0};  // of all that is written; zero: none
+  // Above 1, a fill writes batches of so many keys. They have no slot in common, so only etcd takes
+  // them.
+  uint64_t fill_batch = 1;
 };
 
 // Thread-safe, given a Random per caller.
@@ -49,16 +58,18 @@ class Workload {
   explicit Workload(const WorkloadOptions& options);
 
   Operation Draw(Random& random) const;
+  // After so many operations a fill has written every key. Zero for other mixes, which have no end.
+  uint64_t Length() const;
 
  private:
   uint64_t DrawKey(Random& random) const;
   // Rank 0 is the most popular.
   uint64_t DrawRank(Random& random) const;
-  std::string Value(Random& random) const;
+  Operation DrawFillBatch(Random& random) const;
+  std::string KeyOf(uint64_t number) const;
 
   const WorkloadOptions options_;
-  // Values are cut from this: random, so that no store wins by compressing them.
-  std::string noise_;
+  const ValuePool values_;
   // For each rank, the summed weight of the ranks up to it.
   std::vector<uint64_t> rank_weights_;
   // Counts the keys that were inserted or drawn in order.

@@ -45,6 +45,59 @@ TEST(Workload, AFillWritesEachKeyOnceInTheOrderOfAScan) {
   }
 }
 
+TEST(Workload, AFillInBatchesWritesTheSameKeys) {
+  const Workload single({.mix = Mixes().at("fill"), .keys = 250});
+  const Workload batched({.mix = Mixes().at("fill"), .keys = 250, .fill_batch = 100});
+  Random random(1);
+  ASSERT_EQ(batched.Length(), 3);
+  uint64_t keys = 0;
+  for (uint64_t i = 0; i < batched.Length(); ++i) {
+    for (const auto& [key, value] : batched.Draw(random).batch) {
+      EXPECT_EQ(key, single.Draw(random).key);
+      ++keys;
+    }
+  }
+  EXPECT_EQ(keys, single.Length());
+}
+
+TEST(Workload, InsertsNeverRepeatAKeyAndComeOutOfOrder) {
+  for (const size_t width : {3, 16, 40}) {
+    const Workload workload({.mix = Mixes().at("insert"), .key_bytes = width, .keys = 10});
+    Random random(1);
+    std::set<std::string> keys;
+    int largest_so_far = 0;
+    for (int i = 0; i < 1000; ++i) {
+      const std::string key = workload.Draw(random).key;
+      EXPECT_EQ(key.size(), width);
+      keys.insert(key);
+      if (key == *keys.rbegin()) ++largest_so_far;
+    }
+    EXPECT_EQ(keys.size(), 1000);
+    EXPECT_LT(largest_so_far, 50);
+  }
+}
+
+TEST(Workload, KeysBeginAtTheFirstKey) {
+  const Workload workload({.key_bytes = 4, .keys = 1, .first_key = 77});
+  Random random(1);
+  EXPECT_EQ(workload.Draw(random).key, "0077");
+}
+
+TEST(Workload, PutsCarryTheTtl) {
+  const Workload workload({.ttl = std::chrono::seconds(3)});
+  Random random(1);
+  EXPECT_EQ(workload.Draw(random).ttl, std::chrono::seconds(3));
+}
+
+TEST(Workload, JsonValuesHaveTheAskedSizeAndRepeatTheirFieldNames) {
+  const Workload workload({.value_bytes = 1024, .values = ValueKind::kJson});
+  Random random(1);
+  const std::string value = workload.Draw(random).value;
+  EXPECT_EQ(value.size(), 1024);
+  EXPECT_LT(value.find(R"("email":)"), value.rfind(R"("email":)"));
+  EXPECT_NE(value, workload.Draw(random).value);
+}
+
 TEST(Workload, ABatchHasDistinctKeysOfOneSlot) {
   const Workload workload({.mix = Mixes().at("batch")});
   Random random(1);
