@@ -4,7 +4,7 @@
 targets := setup build demo reshard-demo test test-all test-asan test-tsan lint format sim mutants \
            up down compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
            image docs-test console-pictures sim-coverage \
-           bench bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
+           bench bench-real bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
            backup-test security-test upgrade-test clean
 .PHONY: help $(targets)
 
@@ -42,6 +42,7 @@ help:
 	@echo 'make recovery      leaders killed, cut off and connected again: how long clients wait'
 	@echo 'make bench-smoke   a short benchmark beside etcd'
 	@echo 'make bench         the headline figures beside etcd (ROUNDS=3)'
+	@echo 'make bench-real    large data, TTLs, light loads and a long run, beside etcd (ONLY=ttl, SCALE=0.05)'
 	@echo 'make bench-full    every dimension, with pictures; it resumes (ONLY=shards,ycsb)'
 	@echo 'make bench-redis   redis-benchmark against three nodes, beside one Redis (ROUNDS=3)'
 	@echo 'make bench-shards  a split, a move and idle shards: pause, time, memory (SIZE_MB=1000)'

@@ -20,7 +20,12 @@ class Case:
     pending_bytes: int = 256 << 20  # what the C++ client admits; this is its default
     keys: int = 100_000
     value_bytes: int = 256
+    values: str = "noise"  # or "json", which compresses
+    first_key: int = 0
+    ttl: float = 0  # seconds; etcd takes none
+    seed: int = 0
     filled: bool = False  # every key is written first
+    fill_batch: int = 1  # keys in each call of the fill; only etcd takes more than one
     warm_up: float = 1
     seconds: float = 3
     # Each is "kill", "split" or "move". They are spread evenly over the measured time.
@@ -34,12 +39,12 @@ class Case:
         return dataclasses.replace(self, flags=(*self.flags, f"--shards={shards}"))
 
     def fill(self) -> "Case":
-        return dataclasses.replace(self, workload="fill", style="events", callers=1024, rate=0,
-                                   events=(), may_fail=False)
+        return dataclasses.replace(self, workload="fill", style="events", rate=0, events=(),
+                                   callers=max(1, 1024 // self.fill_batch), may_fail=False)
 
     def load_arguments(self) -> list[str]:
         names = ("store", "workload", "style", "callers", "rate", "keys", "value_bytes", "warm_up",
-                 "seconds", "pending_bytes")
+                 "seconds", "pending_bytes", "values", "first_key", "ttl", "seed", "fill_batch")
         return [f"--{name.replace('_', '-')}={getattr(self, name)}" for name in names]
 
 

@@ -10,7 +10,7 @@ import os
 import pathlib
 import statistics
 
-from bench.suite import machine, picture
+from bench.suite import machine, picture, rounds
 from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure, progress_line
 from chaos.clusters import processes
@@ -84,9 +84,7 @@ def _write_page(folder: pathlib.Path, reports: dict[str, Report]) -> None:
 
 
 def main() -> None:
-    chosen = (os.environ.get("ONLY") or ",".join(GROUPS)).split(",")
-    if unknown := set(chosen) - GROUPS.keys():
-        raise RuntimeError(f"ONLY takes {', '.join(GROUPS)}; not {', '.join(sorted(unknown))}")
+    chosen = rounds.chosen(GROUPS)
     folder = pathlib.Path(os.environ.get("REPORTS") or SOURCE / "build" / "bench-full")
     programs = b"".join((PROGRAMS / name).read_bytes() for name in ("flotillad", "load_generator"))
     results = Results(folder, hashlib.sha256(programs).hexdigest())

@@ -1,11 +1,13 @@
-"""Runs one case once, on a cluster of its own."""
+"""Runs one case once, on a cluster of its own or on one that is given."""
 
 import json
+import os
 import subprocess
 import time
 
 from bench.suite import machine, targets
 from bench.suite.case import Case, Report
+from chaos.clusters import processes
 from chaos.clusters.node import PROGRAMS
 
 QUIET_SECONDS_MAX = 3
@@ -20,6 +22,21 @@ def measure(case: Case) -> Report:
         if case.filled:
             _load(case.fill(), target, [])
         report = _load(case, target, []) if "kill" in case.events else _with_costs(case, target)
+    return {**report, "other_work": others.share()}
+
+
+def measure_on(target: targets.Target, case: Case, settle_seconds: float) -> Report:
+    """First waits up to `settle_seconds` for the compactions that earlier loads left behind.
+
+    Any failed call raises, in the warm-up too, and so does a server that has ended.
+    """
+    machine.wait_until_quiet(settle_seconds)
+    os.sync()
+    others = machine.OtherWork(target.pids)
+    report = _with_costs(case, target, flush=True)
+    if report["unmeasured_failures"]:
+        raise RuntimeError(f"{report['unmeasured_failures']} calls failed outside the measured "
+                           f"time ({report['first_failure']}): {case}")
     return {**report, "other_work": others.share()}
 
 
@@ -39,12 +56,18 @@ def noise_note(report: Report) -> str:
     return noise if is_disturbed(report) else ""
 
 
-def _with_costs(case: Case, target: targets.Target) -> Report:
+def _with_costs(case: Case, target: targets.Target, flush: bool = False) -> Report:
+    """With `flush`, the bytes written include what the load left dirty in the page cache."""
     def counters() -> dict[str, float]:
         return {"syncs": target.log_syncs(), "bytes_written": machine.bytes_written()}
 
     before = counters()
     report = _load(case, target, [f"--server-pids={','.join(map(str, target.pids))}"])
+    # Two nodes of three would go on answering.
+    if not all(map(processes.identity, target.pids)):
+        raise RuntimeError(f"a server has ended: {case}")
+    if flush:
+        os.sync()
     for name, after in counters().items():
         report[name] = (after - before[name]) / report["started"]
     report["memory_mib"] = max(map(machine.peak_memory_bytes, target.pids)) / 2**20

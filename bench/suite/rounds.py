@@ -2,7 +2,7 @@
 
 import os
 import statistics
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 Figures = Mapping[str, float]
 
@@ -12,6 +12,14 @@ def setting(name: str, default: int) -> int:
     if not text.isdecimal() or int(text) == 0:
         raise RuntimeError(f"{name} must be a number from 1 on, not {text!r}")
     return int(text)
+
+
+def chosen(names: Collection[str]) -> list[str]:
+    """Those of `names` that ONLY lists, or all."""
+    only = (os.environ.get("ONLY") or ",".join(names)).split(",")
+    if unknown := set(only).difference(names):
+        raise RuntimeError(f"ONLY takes {', '.join(names)}; not {', '.join(sorted(unknown))}")
+    return [name for name in names if name in only]
 
 
 def medians(rounds: Sequence[Figures]) -> dict[str, float]:
@@ -26,8 +34,12 @@ def print_spread(rounds: Sequence[Figures], disturbed: Sequence[bool]) -> None:
         values = [each[name] for each in rounds]
         columns = (statistics.median(values), min(values), max(values))
         print(f"{name:28}" + "".join(f"{_rounded(name, value):>10}" for value in columns))
-    print(f"The machine was NOT QUIET in {sum(disturbed)} of {len(disturbed)} runs."
-          if any(disturbed) else "The machine was quiet.")
+    print(quietness(disturbed))
+
+
+def quietness(disturbed: Sequence[bool]) -> str:
+    return (f"The machine was NOT QUIET in {sum(disturbed)} of {len(disturbed)} runs."
+            if any(disturbed) else "The machine was quiet.")
 
 
 def _rounded(name: str, value: float) -> float:

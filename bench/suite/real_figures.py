@@ -1,0 +1,126 @@
+"""What the runs of `make bench-real` amount to: its table, its picture and its last line.
+
+A ratio is the median of the rounds' own ratios, and above 1 when Flotilla is better.
+"""
+
+import json
+import statistics
+from collections.abc import Callable, Iterator
+
+from bench.suite import picture
+from bench.suite.case import Report
+from bench.suite.full import slowest_second
+from bench.suite.rounds import medians
+
+# The reports of each load in the order of their runs. Those of etcd are under "NAME etcd".
+Runs = dict[str, list[Report]]
+
+NODES = 3
+KEY_BYTES = 16
+# Of four minutes, these are the first 10 seconds and the last 30.
+FIRST_PART, LAST_PART = 24, 8
+LAST_LINE = ("ttl_present_share", "put_ttl_share", "get_3m_ratio", "put_16k_ratio",
+             "put_16callers_ratio", "put5k_cores", "put5k_p99_ratio", "scan1_ratio", "sustained_gb",
+             "sustained_last_share", "sustained_slowest_second", "write_amplification")
+# The loads whose rates are compared, with their labels in the picture.
+RATES = {
+    "put256": "puts, 256 callers",
+    "unary256": "puts, 256 callers, unary gRPC",
+    "put_16callers": "puts, 16 callers",
+    "put_json": "puts of 1 KiB of JSON, 256 callers",
+    "put_16k": "puts of 16 KiB, 64 callers",
+    "scan1": "scans, one caller",
+    "put_3m": "puts on {keys:,} keys, 256 callers",
+    "get_3m": "gets on {keys:,} keys, 256 callers",
+}
+# etcd has only unary calls, so one run of it serves both of Flotilla's clients.
+SHARED_ANCHORS = {"unary256": "put256"}
+
+
+def cores(report: Report) -> float:
+    return float(report["server_cpu_us"] * report["per_s"] / 1e6)
+
+
+COLUMNS: dict[str, Callable[[Report], float]] = {
+    "calls/s": lambda report: report["per_s"],
+    "p50 ms": lambda report: report["p50_ms"],
+    "p99 ms": lambda report: report["p99_ms"],
+    "max ms": lambda report: report["max_ms"],
+    "server us": lambda report: report["server_cpu_us"],
+    "client us": lambda report: report["generator_cpu_us"],
+    "cores": cores,
+    "written B": lambda report: report["bytes_written"],
+    "peak MiB": lambda report: report["memory_mib"],
+}
+
+
+def figures(runs: Runs) -> dict[str, float]:
+    """Only those whose loads were run."""
+    found = {f"{name}_ratio": _ratio(runs[name], runs[f"{SHARED_ANCHORS.get(name, name)} etcd"])
+             for name in RATES if name in runs}
+    if "put5k" in runs:
+        found["put5k_cores"] = statistics.median(map(cores, runs["put5k"]))
+        found["put5k_p99_ratio"] = _ratio(runs["put5k etcd"], runs["put5k"], "p99_ms")
+    if "no_ttl" in runs:
+        # A compaction slows a different run on each cluster, and a median would drop those runs.
+        rates = {name: statistics.fmean(report["per_s"] for report in runs[name])
+                 for name in ("no_ttl", "ttl_present", "put_ttl")}
+        found["ttl_present_share"] = rates["ttl_present"] / rates["no_ttl"]
+        found["put_ttl_share"] = rates["put_ttl"] / rates["no_ttl"]
+    if "sustained" in runs:
+        found |= _sustained(runs["sustained"][0])
+    return medians([found])
+
+
+def last_line(anchor: str, runs: Runs) -> str:
+    """A figure whose load was left out is null."""
+    found = figures(runs)
+    return json.dumps({"anchor": anchor, **{name: found.get(name) for name in LAST_LINE}},
+                      separators=(",", ":"))
+
+
+def table(runs: Runs) -> Iterator[str]:
+    yield ("Medians of the runs. CPU (us) and bytes written are per call. Server CPU, cores and "
+           "bytes\nare of all nodes together, and memory is of the largest node.\n")
+    yield f"{'':20}" + "".join(f"{title:>10}" for title in COLUMNS)
+    for name, reports in runs.items():
+        row = medians([{title: column(report) for title, column in COLUMNS.items()}
+                       for report in reports])
+        yield f"{name:20}" + "".join(f"{value:>10,}" for value in row.values())
+    yield ""
+    for name, value in figures(runs).items():
+        yield f"{name:30}{value:>10,}"
+
+
+def beside_etcd(anchor: str, machine: str, runs: Runs) -> str | None:
+    """The picture, unless no load was compared."""
+    found = figures(runs)
+    bars = {label.format(**runs[name][0]["case"]): found[f"{name}_ratio"]
+            for name, label in RATES.items() if name in runs}
+    if "put5k" in runs:
+        bars["p99 latency at 5,000 puts a second"] = found["put5k_p99_ratio"]
+    if not bars:
+        return None
+    return picture.factors(f"Flotilla's speed as a multiple of {anchor}'s",
+                           f"Three nodes with fsync and default settings on {machine}",
+                           "etcd", bars)
+
+
+def _ratio(above: list[Report], below: list[Report], figure: str = "per_s") -> float:
+    return float(statistics.median(one[figure] / other[figure]
+                                   for one, other in zip(above, below, strict=True)))
+
+
+def _sustained(report: Report) -> dict[str, float]:
+    rates = [second["per_s"] for second in report["seconds"]]
+    first = statistics.fmean(rates[:max(1, len(rates) // FIRST_PART)])
+    last = statistics.fmean(rates[-max(1, len(rates) // LAST_PART):])
+    row_bytes = KEY_BYTES + report["case"]["value_bytes"]
+    return {
+        "sustained_gb": report["started"] * row_bytes / 1e9,
+        "sustained_first_per_s": first,
+        "sustained_last_per_s": last,
+        "sustained_last_share": last / max(1.0, first),
+        "sustained_slowest_second": slowest_second(report),
+        "write_amplification": report["bytes_written"] / NODES / row_bytes,
+    }
