@@ -1,16 +1,20 @@
 # How a node is configured: a table of settings, without gRPC.
 flotilla_library(server_config
   SOURCES
+    config/available_memory.cc
     config/breakage.cc
     config/config_file.cc
     config/configuration.cc
+    config/memory_budget.cc
     config/server_options.cc
     config/settings.cc
     config/tls_mode.cc
     config/value_text.cc
   HEADERS
+    config/available_memory.h
     config/breakage.h
     config/configuration.h
+    config/memory_budget.h
     config/server_options.h
     config/settings.h
     config/tls_mode.h

@@ -52,6 +52,16 @@ void WarnWhenOpen(const ServerOptions& options, Logger& logger) {
   }
 }
 
+void LogMemory(const Configuration& configuration, Logger& logger) {
+  const ServerOptions& options = configuration.options;
+  logger.Info("memory_budget", {{"bytes", options.memory.bytes},
+                                {"cache_bytes", options.engine_cache_bytes.bytes},
+                                {"memtable_bytes", options.engine_memtable_bytes.bytes}});
+  for (const std::string& why : configuration.memory_warnings) {
+    logger.Warning("memory_overcommitted", {{"why", why}});
+  }
+}
+
 void WarnOfTests(const ServerOptions& options, Logger& logger) {
   if (options.lose_unsynced) {
     logger.Warning("unsynced_is_lost",
@@ -84,7 +94,8 @@ Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
               "majority of the nodes is healthy"};
 }
 
-[[noreturn]] void Serve(const ServerOptions& options) {
+[[noreturn]] void Serve(const Configuration& configuration) {
+  const ServerOptions& options = configuration.options;
   // Debian builds Abseil with this debugging aid, which slows every lock of gRPC.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   PrepareSignals();
@@ -93,6 +104,7 @@ Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
   InstallCrashHandler(logger);
   StopSignals signals(options.stop_timeout + kStopGrace, logger);
   logger.Info("starting", {{"version", Version()}, {"data_dir", options.data_dir}});
+  LogMemory(configuration, logger);
   WarnWhenOpen(options, logger);
   WarnOfTests(options, logger);
 
@@ -136,6 +148,14 @@ int Main(const std::vector<std::string>& arguments, const std::vector<std::strin
     if (const std::optional<Failure> failure = CheckStart(configuration->options, &warnings)) {
       return Refuse(*failure);
     }
+    for (const std::string& why : configuration->memory_warnings) {
+      warnings.push_back(
+          {.code = ExitCode::kOk,
+           .what = "the node may run out of memory",
+           .why = why,
+           .remedy =
+               "adjust --memory or the settings that it is divided among (docs/resources.md)"});
+    }
     // The exit code says only whether the node would start, since scripts gate restarts on it.
     for (Failure& warning : warnings) {
       warning.what.insert(0, "warning: ");
@@ -148,7 +168,7 @@ int Main(const std::vector<std::string>& arguments, const std::vector<std::strin
     std::cout << PrintConfiguration(*configuration);
     return 0;
   }
-  Serve(configuration->options);
+  Serve(*configuration);
 }
 
 }  // namespace

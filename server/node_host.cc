@@ -129,6 +129,8 @@ class Host : public NodeHost {
   }
 
   std::optional<Failure> Start() {
+    metrics_.AddGauge("flotilla_memory_budget_bytes", "The node's memory budget, --memory.")
+        .Set(static_cast<double>(options_.memory.bytes));
     if (auto failure = Secure()) return failure;
     Ports ports;
     if (auto failure = BindPorts(descriptors_, &options_, metrics_, logger_, &ports))
@@ -338,7 +340,7 @@ class Host : public NodeHost {
   Clock& clock_;
   JsonLogger& logger_;
   const OnFatal on_fatal_;
-  const MemoryTrimmer trimmer_;
+  const MemoryTrimmer trimmer_{options_.memory.bytes};
   MetricsRegistry metrics_;
   RequestMetrics request_metrics_;
   InputBudget input_budget_{

@@ -1,5 +1,7 @@
 #include "server/node_options.h"
 
+#include <algorithm>
+
 namespace flotilla::server {
 namespace {
 
@@ -34,10 +36,14 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.raft.election_timeout_ticks = static_cast<int>(options.election_timeout_ticks);
   node.raft.heartbeat_ticks = static_cast<int>(options.heartbeat_ticks);
   node.raft.entry_cache_bytes = options.entry_cache_bytes.bytes;
+  node.raft.max_unapplied_bytes = options.unapplied_bytes.bytes;
+  node.raft.max_inflight_bytes_per_peer =
+      std::min<size_t>(node.raft.max_inflight_bytes_per_peer, options.unapplied_bytes.bytes);
   node.raft.quorum_of_one = options.breakage.quorum_of_one;
   node.tick = options.tick;
   node.log.segment_bytes = options.log_segment_bytes.bytes;
   node.log.budget_bytes = options.log_budget_bytes.bytes;
+  node.log.max_queued_bytes = options.log_queue_bytes.bytes;
   node.limits = LimitsOf(options);
   node.max_pending_requests = options.max_pending_requests;
   node.max_pending_bytes = options.max_pending_bytes.bytes;
@@ -58,6 +64,8 @@ PeerOptions PeerOptionsOf(const ServerOptions& options) {
   PeerOptions peers;
   peers.self = NodeId(options.node_id);
   peers.silence = options.tick * static_cast<int64_t>(options.election_timeout_ticks);
+  peers.max_queued_bytes[static_cast<int>(node::PeerChannel::kAppend)] =
+      options.peer_queue_bytes.bytes;
   return peers;
 }
 

@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/net/address_text.h"
 #include "base/status_macros.h"
+#include "server/config/available_memory.h"
+#include "server/config/memory_budget.h"
 #include "server/config/settings.h"
 
 namespace flotilla::server {
@@ -201,6 +203,7 @@ absl::StatusOr<Configuration> Configure(const CommandLine& command_line,
   all.insert(all.end(), variables.begin(), variables.end());
   all.insert(all.end(), command_line.flags.begin(), command_line.flags.end());
   FLOTILLA_ASSIGN_OR_RETURN(Configuration configuration, Merge(all));
+  FLOTILLA_RETURN_IF_ERROR(DivideMemory(AvailableMemory(), &configuration));
   FLOTILLA_RETURN_IF_ERROR(Validate(configuration.options));
   FLOTILLA_RETURN_IF_ERROR(CheckSchemes(configuration, all));
   FLOTILLA_RETURN_IF_ERROR(CheckConsent(configuration, command_line.may_lose_data));
@@ -212,8 +215,11 @@ std::string PrintConfiguration(const Configuration& configuration) {
   for (const Setting& setting : AllSettings()) {
     const auto origin = configuration.origins.find(setting.name);
     const std::string value = setting.format(configuration.options);
-    // An empty setting is printed as a comment, because the parser rejects empty values.
-    absl::StrAppend(&text, value.empty() ? "# " : "", AbslView(setting.name), ": ", ToYaml(value),
+    // An empty setting is printed as a comment, because the parser rejects empty values. So is a
+    // derived default, which must follow the machine that reads the file.
+    const bool is_comment =
+        value.empty() || (setting.is_derived && origin == configuration.origins.end());
+    absl::StrAppend(&text, is_comment ? "# " : "", AbslView(setting.name), ": ", ToYaml(value),
                     "  # ", origin == configuration.origins.end() ? "default" : origin->second,
                     "\n");
   }
@@ -247,7 +253,7 @@ Settings:
   const ServerOptions defaults;
   for (const Setting& setting : AllSettings()) {
     const std::string fallback = setting.format(defaults);
-    const bool has_default = !fallback.empty() && fallback != "0";
+    const bool has_default = !setting.is_derived && !fallback.empty() && fallback != "0";
     absl::StrAppend(&text, "  --", AbslView(setting.name),
                     has_default ? absl::StrCat(" (default: ", fallback, ")") : "", "\n",
                     IndentAndWrap(setting.help));

@@ -33,6 +33,8 @@ struct Configuration {
   ServerOptions options;
   // By name of the setting; one that is absent has its default.
   std::map<std::string, std::string, std::less<>> origins;
+  // The reasons why the node may run out of memory. They do not prevent a start.
+  std::vector<std::string> memory_warnings;
 };
 
 // All errors are kInvalidArgument and name the place. For an unknown name they suggest the nearest
@@ -53,7 +55,7 @@ std::string ToYaml(const std::string& value);
 // Applies in order: later ones win.
 absl::StatusOr<Configuration> Merge(const std::vector<Assignment>& assignments);
 
-// All of the above, validated.
+// All of the above, with this machine's memory divided, and validated.
 absl::StatusOr<Configuration> Configure(const CommandLine& command_line,
                                         const std::vector<std::string>& environment);
 

@@ -63,12 +63,19 @@ struct ServerOptions {
   bool log_stages = false;
   Duration stop_timeout = std::chrono::seconds(10);
 
+  // DivideMemory fills in this and the other sizes that have no default here.
+  ByteSize memory;
+  // These shares have no setting: committed entries per shard, the log's queue, and each peer's.
+  ByteSize unapplied_bytes;
+  ByteSize log_queue_bytes;
+  ByteSize peer_queue_bytes;
+
   Duration default_timeout = std::chrono::seconds(10);
   Duration max_timeout = std::chrono::minutes(1);
   uint64_t max_pending_requests = 100'000;
-  ByteSize max_pending_bytes{256 << 20};
-  ByteSize max_input_bytes{256 << 20};
-  ByteSize max_unsent_bytes{256 << 20};
+  ByteSize max_pending_bytes;
+  ByteSize max_input_bytes;
+  ByteSize max_unsent_bytes;
   ByteSize max_message_bytes{16 << 20};
   ByteSize max_key_bytes{4 << 10};
   ByteSize max_value_bytes{1 << 20};
@@ -78,7 +85,7 @@ struct ServerOptions {
   uint64_t election_timeout_ticks = 10;
   uint64_t heartbeat_ticks = 1;
   Duration round_spacing = std::chrono::milliseconds(8);
-  ByteSize entry_cache_bytes{32 << 20};
+  ByteSize entry_cache_bytes;
 
   ByteSize snapshot_bytes_per_second{128 << 20};
   uint64_t snapshot_max_sends = 2;
@@ -90,8 +97,8 @@ struct ServerOptions {
 
   ByteSize log_segment_bytes{64 << 20};
   ByteSize log_budget_bytes{1 << 30};
-  ByteSize engine_cache_bytes{64 << 20};
-  ByteSize engine_memtable_bytes{16 << 20};
+  ByteSize engine_cache_bytes;
+  ByteSize engine_memtable_bytes;
   ByteSize flush_log_bytes{64 << 20};
   ByteSize min_free_space{128 << 20};
 

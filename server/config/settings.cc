@@ -29,6 +29,13 @@ constexpr Setting Of(std::string_view name, std::string_view help) {
                  std::is_same_v<Value, bool>};
 }
 
+template <auto kMember>
+constexpr Setting Derived(std::string_view name, std::string_view help) {
+  Setting setting = Of<kMember>(name, help);
+  setting.is_derived = true;
+  return setting;
+}
+
 // The examples have the setting's own default port, since a node's ports are easily mixed up.
 absl::Status CheckAddress(std::string_view text, uint16_t usual_port) {
   Address address;
@@ -173,6 +180,10 @@ constexpr Setting kSettings[] = {
                        "Log the timing of each stage of writes that have a sampled traceparent."),
     Of<&O::stop_timeout>("stop-timeout", "The time allowed for a graceful stop."),
 
+    Derived<&O::memory>("memory",
+                        "The node's memory budget, at least 256MiB. Defaults to a quarter of the "
+                        "machine's or the container's memory, and to more of a small one."),
+
     Of<&O::default_timeout>("request.default-timeout",
                             "The timeout of requests that do not specify one."),
     Of<&O::max_timeout>(
@@ -181,15 +192,18 @@ constexpr Setting kSettings[] = {
     Of<&O::max_pending_requests>(
         "request.max-pending",
         "The maximum number of requests in progress. Further ones are refused."),
-    Of<&O::max_pending_bytes>("request.max-pending-size",
-                              "The maximum total size of the requests in progress."),
-    Of<&O::max_input_bytes>(
+    Derived<&O::max_pending_bytes>(
+        "request.max-pending-size",
+        "The maximum total size of the requests in progress. Defaults to a share of --memory."),
+    Derived<&O::max_input_bytes>(
         "request.max-input-size",
         "The memory for input that is being received, on all client ports together. Callers that "
-        "have not logged in share an eighth of it. At least four times --max-message-size."),
-    Of<&O::max_unsent_bytes>("request.max-answer-size",
-                             "The memory for responses that have not been sent yet. Reads beyond "
-                             "it are refused. At least four times --max-message-size."),
+        "have not logged in share an eighth of it. At least four times --max-message-size. "
+        "Defaults to a share of --memory."),
+    Derived<&O::max_unsent_bytes>(
+        "request.max-answer-size",
+        "The memory for responses that have not been sent yet. Reads beyond "
+        "it are refused. At least four times --max-message-size. Defaults to a share of --memory."),
     Of<&O::max_message_bytes>(
         "max-message-size",
         "The largest gRPC message: at most 16MiB, and at least 2MiB more than --max-command-size."),
@@ -210,8 +224,9 @@ constexpr Setting kSettings[] = {
     Of<&O::round_spacing>("raft.round-spacing",
                           "The longest time that a batch of requests waits for the previous batch. "
                           "0s disables the wait."),
-    Of<&O::entry_cache_bytes>("raft.entry-cache",
-                              "The memory per shard for log entries that slow peers still need."),
+    Derived<&O::entry_cache_bytes>("raft.entry-cache",
+                                   "The memory per shard for log entries that slow peers still "
+                                   "need. Defaults to a share of --memory."),
 
     Of<&O::snapshot_bytes_per_second>(
         "snapshot.rate",
@@ -237,11 +252,13 @@ constexpr Setting kSettings[] = {
     Of<&O::flush_log_bytes>(
         "log.flush-after",
         "Flush a shard's storage engine after the shard has written this much to the log."),
-    Of<&O::engine_cache_bytes>("engine.cache",
-                               "The size of the block and row cache, which all shards share."),
-    Of<&O::engine_memtable_bytes>("engine.memtable",
-                                  "The memory for one shard's unflushed writes. Up to 16 shards "
-                                  "also aim to stay within it together."),
+    Derived<&O::engine_cache_bytes>("engine.cache",
+                                    "The size of the block and row cache, which all shards share. "
+                                    "Defaults to a share of --memory."),
+    Derived<&O::engine_memtable_bytes>(
+        "engine.memtable",
+        "The memory for one shard's unflushed writes. Up to 16 shards "
+        "also aim to stay within it together. Defaults to a share of --memory."),
     Of<&O::min_free_space>(
         "min-free-space",
         "Refuse all writes except deletes when the disk has less free space than this."),

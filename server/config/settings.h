@@ -20,6 +20,8 @@ struct Setting {
   std::string (*format)(const ServerOptions& options);
   // A flag alone, without a value, means true.
   bool is_switch;
+  // The default depends on the machine (memory_budget.h).
+  bool is_derived = false;
 };
 
 // Returns the settings in the order in which they are shown to users.

@@ -1,5 +1,6 @@
 #include "server/process/memory_trimmer.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -16,10 +17,19 @@ namespace {
 constexpr std::chrono::seconds kTrimInterval(5);
 // An idle node uses less than this fraction of one core.
 constexpr double kIdleLoad = 0.1;
+// The process grows at most this fast, so it needs few looks while it is far below its budget.
+constexpr uint64_t kGrowthPerMillisecond = 1 << 20;
+constexpr std::chrono::milliseconds kLeastPause(20);
+
+void Release([[maybe_unused]] size_t bytes) {
+#ifdef FLOTILLA_TCMALLOC
+  MallocExtension::instance()->ReleaseToSystem(bytes);
+#endif
+}
 
 }  // namespace
 
-MemoryTrimmer::MemoryTrimmer() {
+MemoryTrimmer::MemoryTrimmer(uint64_t budget_bytes) : trim_above_bytes_(budget_bytes / 4 * 3) {
   thread_ = std::thread([this] { Run(); });
 }
 
@@ -34,14 +44,25 @@ MemoryTrimmer::~MemoryTrimmer() {
 
 void MemoryTrimmer::Run() {
   MutexLock lock(mu_);
+  auto idle_check = std::chrono::steady_clock::now() + kTrimInterval;
   while (!stopped_) {
-    if (!stop_.WaitFor(mu_, kTrimInterval)) Look();
+    const uint64_t resident = ReadResidentBytes();
+    if (resident > trim_above_bytes_) Release(resident - trim_above_bytes_);
+    const auto now = std::chrono::steady_clock::now();
+    if (now >= idle_check) {
+      idle_check = now + kTrimInterval;
+      TrimIfIdle();
+    }
+    const uint64_t room = trim_above_bytes_ - std::min(resident, trim_above_bytes_);
+    const std::chrono::milliseconds safe(room / kGrowthPerMillisecond);
+    stop_.WaitFor(mu_, std::min(std::max(safe, kLeastPause),
+                                std::chrono::ceil<std::chrono::milliseconds>(idle_check - now)));
   }
 }
 
-// Trims only when the process is nearly idle: trimming holds the allocator's locks and stalls
-// allocating threads for some tenths of a second. Under a steady load, memory use is steady anyway.
-void MemoryTrimmer::Look() {
+// Releasing everything holds the allocator's locks, and stalls allocating threads for some tenths
+// of a second.
+void MemoryTrimmer::TrimIfIdle() {
   const double cpu_seconds = ReadProcessStats().cpu_seconds;
   const double used = cpu_seconds - std::exchange(cpu_seconds_, cpu_seconds);
   if (used > kIdleLoad * std::chrono::duration<double>(kTrimInterval).count()) return;

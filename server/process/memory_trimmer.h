@@ -1,8 +1,10 @@
 // Returns the allocator's free memory to the system. After a burst of load, the memory of memtables
-// and log caches is free, but an idle allocator would keep it forever.
+// and log caches is free, but an idle allocator would keep it forever. Under load, free
+// memory of the wrong sizes would take the process beyond its budget.
 #ifndef FLOTILLA_SERVER_PROCESS_MEMORY_TRIMMER_H_
 #define FLOTILLA_SERVER_PROCESS_MEMORY_TRIMMER_H_
 
+#include <cstdint>
 #include <thread>
 
 #include "absl/base/thread_annotations.h"
@@ -12,14 +14,15 @@ namespace flotilla::server {
 
 class MemoryTrimmer {
  public:
-  // Looks every few seconds, on a thread of its own, until it is destroyed.
-  MemoryTrimmer();
+  // Works on a thread of its own, until it is destroyed.
+  explicit MemoryTrimmer(uint64_t budget_bytes);
   ~MemoryTrimmer();
 
  private:
   void Run();
-  void Look();
+  void TrimIfIdle();
 
+  const uint64_t trim_above_bytes_;
   double cpu_seconds_ = 0;  // the process's CPU time at the last check
   Mutex mu_;
   CondVar stop_;

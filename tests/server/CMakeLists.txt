@@ -1,6 +1,7 @@
 flotilla_test(server
   SOURCES
     access_test.cc
+    available_memory_test.cc
     bound_sockets_test.cc
     configuration_test.cc
     crash_handler_test.cc
@@ -14,6 +15,7 @@ flotilla_test(server
     log_limit_test.cc
     log_writer_test.cc
     login_tickets_test.cc
+    memory_budget_test.cc
     pages_test.cc
     recent_events_test.cc
     redis_connection_test.cc

@@ -84,7 +84,7 @@ TEST(Configuration, SaysWhereEachValueComesFrom) {
 TEST(Configuration, PrintsWhatItReadsBack) {
   const auto first = FromFlags({"--listen-client=[::1]:7", "--insecure", "--join=a:1,b:2"});
   ASSERT_TRUE(first.ok()) << first.status();
-  const auto second = Merge(*ReadConfigText(PrintConfiguration(*first), "f"));
+  const auto second = Configure({.flags = *ReadConfigText(PrintConfiguration(*first), "f")}, {});
   ASSERT_TRUE(second.ok()) << second.status();
   for (const Setting& setting : AllSettings()) {
     EXPECT_EQ(setting.format(first->options), setting.format(second->options)) << setting.name;

@@ -1,0 +1,89 @@
+#include "server/config/memory_budget.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace flotilla::server {
+namespace {
+
+constexpr uint64_t kMiB = 1 << 20;
+// The program, its threads, and the buffers that the largest messages need.
+constexpr uint64_t kLeastBudget = 256 * kMiB;
+constexpr uint64_t kIdleBytes = 48 * kMiB;
+
+uint64_t WholeMiB(uint64_t bytes) { return bytes / kMiB * kMiB; }
+
+// Three nodes often share a machine, and reads need the page cache. A small machine or container
+// is unlikely to be shared. A node always starts with the default.
+uint64_t DefaultBudget(uint64_t available) {
+  return WholeMiB(std::max({available / 4, std::min(available / 4 * 3, 512 * kMiB), kLeastBudget}));
+}
+
+struct Share {
+  const char* setting;
+  ByteSize& value;
+  uint64_t bytes;       // unless the setting is given
+  uint64_t copies = 1;  // how many times the node may hold that much
+};
+
+}  // namespace
+
+absl::Status DivideMemory(uint64_t available_bytes, Configuration* configuration) {
+  ServerOptions& options = configuration->options;
+  if (!configuration->origins.contains("memory")) options.memory = {DefaultBudget(available_bytes)};
+  const uint64_t budget = options.memory.bytes;
+  if (budget < kLeastBudget) {
+    return absl::InvalidArgumentError(absl::StrCat("memory is ", FormatValue(options.memory),
+                                                   "; a node needs at least ",
+                                                   FormatValue(ByteSize{kLeastBudget})));
+  }
+  if (budget > available_bytes) {
+    configuration->memory_warnings.push_back(absl::StrCat(
+        "memory is ", FormatValue(options.memory), ", but the machine or container has ",
+        FormatValue(ByteSize{WholeMiB(available_bytes)})));
+  }
+
+  const uint64_t sixteenth = WholeMiB(budget / 16);
+  const uint64_t buffer = std::min(sixteenth, 256 * kMiB);
+  // A call gets at most a quarter of a buffer, and may need it for one whole message.
+  const uint64_t message_buffer = std::max(buffer, 4 * options.max_message_bytes.bytes);
+  const uint64_t shards = std::max<uint64_t>(options.shards, 1);
+  const uint64_t per_shard = budget / 32 / shards / 1024 * 1024;
+  const Share shares[] = {
+      {"engine.cache", options.engine_cache_bytes,
+       std::max(WholeMiB((budget - kLeastBudget) / 4), 8 * kMiB)},
+      // A memtable fills while the previous one is flushed. The default log holds both, and a
+      // restart after a crash replays them.
+      {"engine.memtable", options.engine_memtable_bytes,
+       std::min(sixteenth, ServerOptions().log_budget_bytes.bytes / 2), 2},
+      {"raft.entry-cache", options.entry_cache_bytes, std::min(per_shard, 32 * kMiB), shards},
+      {"request.max-pending-size", options.max_pending_bytes, buffer},
+      {"request.max-input-size", options.max_input_bytes, message_buffer},
+      {"request.max-answer-size", options.max_unsent_bytes, message_buffer}};
+  // A follower that gathers small writes before it applies them must not count as behind.
+  options.unapplied_bytes = {std::clamp(2 * per_shard, kMiB / 4, 64 * kMiB)};
+  options.log_queue_bytes = {std::min(sixteenth, 128 * kMiB)};
+  options.peer_queue_bytes = {std::min(sixteenth, 64 * kMiB)};
+
+  // In floating point, because a setting may be as large as 2^63.
+  double total = kIdleBytes;
+  std::vector<std::string> larger;
+  for (const Share& share : shares) {
+    if (!configuration->origins.contains(share.setting)) share.value = {share.bytes};
+    total += static_cast<double>(share.value.bytes) * static_cast<double>(share.copies);
+    if (share.value.bytes > share.bytes)
+      larger.push_back(absl::StrCat(share.setting, " ", FormatValue(share.value)));
+  }
+  if (total > static_cast<double>(budget)) {
+    configuration->memory_warnings.push_back(absl::StrCat(
+        "with ", absl::StrJoin(larger, ", "), ", caches and buffers can exceed memory, which is ",
+        FormatValue(options.memory)));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace flotilla::server
