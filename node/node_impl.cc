@@ -228,6 +228,7 @@ void NodeImpl::CheckDisk() {
 
 void NodeImpl::OnDiskChecked(absl::StatusOr<uint64_t> free_bytes) {
   if (!free_bytes.ok()) return;
+  state_.free_disk_bytes = *free_bytes;
   const uint64_t reserve = options_.disk_reserve_bytes;
   // The engines stop at a quarter of the reserve, and deletes with them. A check misses what they
   // have yet to flush, so it hands out only a part of the rest.

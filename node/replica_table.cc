@@ -216,11 +216,9 @@ void ReplicaTable::Close(const Error& error) {
 
 void ReplicaTable::KeepMemtableBudget() {
   std::vector<Unflushed> shards;
-  for (const auto& [shard, replica] : running())
-    shards.push_back({shard, replica->trimmer().FlushableBytes()});
-  const NodeOptions& options = context_.options;
-  for (const ShardId shard :
-       ShardsToFlush(std::move(shards), options.memtable_budget_bytes, options.node)) {
+  for (const auto& [shard, replica] : running()) shards.push_back(replica->trimmer().Flushable());
+  const uint64_t budget = UsableMemtableBudget(context_.options, context_.node.free_disk_bytes);
+  for (const ShardId shard : ShardsToFlush(std::move(shards), budget, context_.options.node)) {
     Find(shard)->trimmer().RequestFlush();
   }
 }

@@ -77,13 +77,15 @@ void LogTrimmer::MaybeFlush() {
   if (much || many) RequestFlush();
 }
 
-uint64_t LogTrimmer::FlushableBytes() const {
-  // An engine with so many is behind with its compactions, and more tables would stall it.
+Unflushed LogTrimmer::Flushable() const {
   constexpr int kManyLevel0Files = 5;
-  if (shared_.engine_stats.level0_files >= kManyLevel0Files) return 0;
-  if (IsFlushing() || !shared_.phase.is_running()) return 0;
-  // The first misses the engine's own flushes, and the second is as old as the last batch.
-  return std::min(bytes_since_flush_, shared_.engine_stats.memtable_bytes);
+  if (IsFlushing() || !shared_.phase.is_running()) return {.shard = shared_.shard};
+  const storage::EngineStats& stats = shared_.engine_stats;
+  return {.shard = shared_.shard,
+          // The first misses the engine's own flushes, and the second is as old as the last batch.
+          .bytes = std::min(bytes_since_flush_, stats.memtable_bytes),
+          .table_bytes = stats.bytes - std::min(stats.bytes, stats.memtable_bytes),
+          .is_behind = stats.level0_files >= kManyLevel0Files};
 }
 
 void LogTrimmer::RequestFlush() {
@@ -249,9 +251,10 @@ void LogTrimmer::ShrinkLog() {
     return context_.log.Rewrite(shared_.shard, [] {});
   }
   const LogIndex spareable = IsLogWorthKeeping() ? SpareableByPeers() : shared_.applied.index;
-  EnsureFlushed(spareable);
   // The log is compacted as far as possible now, because under load the engine is always behind.
   const LogIndex upto = std::min(durable_.index, spareable);
+  // That is usually enough, and an early flush costs compactions. Otherwise the node calls again.
+  if (compacted_ >= upto || context_.LacksSpace()) EnsureFlushed(spareable);
   const std::optional<storage::RecalledGroup> log = context_.log.Recall(shared_.shard);
   if (compacted_ < upto) {
     Compact(upto);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "node/replica/memtable_budget.h"
 #include "node/replica/replica_shared.h"
 #include "node/replica/snapshot_sender.h"
 #include "node/state/space_watch.h"
@@ -25,8 +26,8 @@ class LogTrimmer {
   bool EnsureFlushed(LogIndex upto);
   // Frees as much of the log as possible. The node calls it for groups that pin old segments.
   void ShrinkLog();
-  // The memory that RequestFlush would free; 0 while this is a bad time for it.
-  uint64_t FlushableBytes() const;
+  // What RequestFlush would free; nothing while a flush is under way.
+  Unflushed Flushable() const;
   void RequestFlush();
   // Keeps the entries behind this one, as for a lagging peer.
   void KeepForBackups(std::optional<LogIndex> after) { backed_up_ = after; }

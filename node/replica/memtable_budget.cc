@@ -7,22 +7,66 @@
 
 namespace flotilla::node {
 
+namespace {
+
+// LevelDB compacts after every fourth flush. A weight gives each replica a rhythm of its own.
+uint64_t WeightOf(NodeId node, ShardId shard) {
+  return Random(node.value() << 32 ^ shard.value()).Between(100, 200);
+}
+
+// A share is between a third and two thirds of the tables.
+uint64_t BytesBeyondShare(NodeId node, const Unflushed& shard) {
+  return shard.bytes -
+         std::min(shard.bytes, shard.table_bytes * 200 / 3 / WeightOf(node, shard.shard));
+}
+
+// Moves shards to `chosen` until the `size` of the others adds up to `limit` at most.
+template <typename Size>
+void ChooseDownTo(uint64_t limit, Size size, uint64_t spared_bytes, NodeId node,
+                  std::vector<Unflushed>& shards, std::vector<ShardId>& chosen) {
+  uint64_t total = 0;
+  for (const Unflushed& each : shards) total += size(each);
+  if (total <= limit) return;
+  std::ranges::stable_sort(shards, std::greater(), [&](const Unflushed& each) {
+    return size(each) * WeightOf(node, each.shard);
+  });
+  for (auto each = shards.begin(); each != shards.end() && total > limit;) {
+    if (size(*each) <= spared_bytes) {
+      ++each;
+      continue;
+    }
+    total -= size(*each);
+    chosen.push_back(each->shard);
+    each = shards.erase(each);
+  }
+}
+
+}  // namespace
+
+uint64_t UsableMemtableBudget(const NodeOptions& options, uint64_t free_disk_bytes) {
+  // The log must reach back to the oldest unflushed write. Memtables are half full on average and
+  // some wait longer than others, so that is up to three times what they hold.
+  const uint64_t by_log = options.log.budget_bytes / 3;
+  const uint64_t by_disk =
+      (free_disk_bytes - std::min(free_disk_bytes, options.disk_reserve_bytes)) / 4;
+  return std::min(options.memtable_budget_bytes,
+                  std::max(kBaseMemtableBytes, std::min(by_log, by_disk)));
+}
+
 std::vector<ShardId> ShardsToFlush(std::vector<Unflushed> shards, uint64_t budget_bytes,
                                    NodeId node) {
-  uint64_t total = 0;
-  for (const Unflushed& each : shards) total += each.bytes;
-  if (total <= budget_bytes) return {};
-  std::erase_if(shards, [&](const Unflushed& each) { return each.bytes <= budget_bytes / 16; });
-  // LevelDB compacts after every fourth flush. A weight gives each replica a rhythm of its own.
-  std::ranges::stable_sort(shards, std::greater(), [node](const Unflushed& each) {
-    return each.bytes * Random(node.value() << 32 ^ each.shard.value()).Between(100, 200);
-  });
+  const uint64_t base = std::min(budget_bytes, kBaseMemtableBytes);
   std::vector<ShardId> chosen;
-  for (const Unflushed& each : shards) {
-    if (total <= budget_bytes) break;
-    total -= each.bytes;
-    chosen.push_back(each.shard);
-  }
+  ChooseDownTo(
+      base,
+      [node](const Unflushed& each) { return each.is_behind ? 0 : BytesBeyondShare(node, each); },
+      base / 16, node, shards, chosen);
+  ChooseDownTo(
+      budget_bytes, [](const Unflushed& each) { return each.is_behind ? 0 : each.bytes; },
+      base / 16, node, shards, chosen);
+  ChooseDownTo(
+      budget_bytes, [](const Unflushed& each) { return each.is_behind ? each.bytes : 0; }, base,
+      node, shards, chosen);
   return chosen;
 }
 

@@ -39,6 +39,8 @@ struct HostState {
   uint64_t ticks = 0;
   // The node may write and send the formats up to this version (docs/upgrades.md). It only rises.
   uint32_t cluster_version = 1;
+  // As of the last check.
+  uint64_t free_disk_bytes = 0;
   // Less than NodeOptions::disk_reserve_bytes is free.
   bool disk_low = false;
   // While it is, changes of expiry may write this many bytes of values between two checks.

@@ -22,6 +22,8 @@ constexpr int kLevel0SlowdownFiles = 8;
 constexpr int kLevel0StopFiles = 12;
 // The smallest rows take about this many times their size in a memtable.
 constexpr uint64_t kGrowthMax = 8;
+// The disk is asked for its free space at least once in so many bytes of writes.
+constexpr uint64_t kUncheckedBytesMax = 4 << 20;
 // With so many samples, the share of garbage errs by less than 0.045 (one standard deviation).
 constexpr uint64_t kGarbageSamples = 128;
 // So many are enough to see that there is little, which is the rule.
@@ -276,7 +278,8 @@ absl::Status LevelDBEngine::CheckSpace(size_t batch_bytes) {
   // A database that failed to reopen has nothing in memory.
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   const LevelDBDurability known = open.ok() ? (*open)->env->durability() : LevelDBDurability();
-  const uint64_t unchecked = options_.write_buffer_bytes / 4;
+  const uint64_t unchecked =
+      std::min<uint64_t>(options_.write_buffer_bytes / 4, kUncheckedBytesMax);
   // LevelDB flushes a full memtable without asking.
   absl::Status space =
       free < options_.reserved_disk_bytes
