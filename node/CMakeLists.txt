@@ -56,6 +56,7 @@ flotilla_library(node
     replica/snapshot_installer.cc
     replica/snapshot_receiver.cc
     replica/snapshot_sender.cc
+    replica/write_throttle.cc
     requests/divided_get.cc
     requests/forwarder.cc
     requests/pending_reads.cc
@@ -148,6 +149,7 @@ flotilla_library(node
     replica/snapshot_installer.h
     replica/snapshot_receiver.h
     replica/snapshot_sender.h
+    replica/write_throttle.h
     requests/divided_get.h
     requests/forwarder.h
     requests/pending_reads.h

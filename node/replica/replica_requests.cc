@@ -55,6 +55,7 @@ ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed,
                                  std::optional<MonoTime> split_at)
     : shared_(shared),
       context_(shared.context),
+      throttle_(context_.env.clock, context_.env.executor, [&shared] { shared.RequestTurn(); }),
       load_(shared.Now()),
       meter_(Random(seed).Split(), context_.options.split_load > 0, shared.Now()),
       clock_(split_at.value_or(shared.Now()), OutageMax(shared, split_at.has_value())) {}
@@ -233,10 +234,13 @@ void ReplicaRequests::ProposeOrForwardWrites() {
 }
 
 void ReplicaRequests::ProposeInRound() {
+  if (!throttle_.MayPropose()) return;
   const bool joins = context_.pacing.write_rounds.MayJoin(shared_.shard);
   const bool full = writes_.waiting_bytes() >= context_.options.max_entry_bytes;
   if (!joins && !full) return;
+  const size_t waiting_bytes = writes_.waiting_bytes();
   ProposeWaiting();
+  throttle_.OnProposed(waiting_bytes - writes_.waiting_bytes());
   if (joins && writes_.in_flight() > 0) context_.pacing.write_rounds.Await(shared_.shard);
 }
 
@@ -402,6 +406,7 @@ bool ReplicaRequests::IsBehind() const {
 }
 
 void ReplicaRequests::Tick() {
+  throttle_.Tick(shared_.engine_stats.level0_files);
   load_.Tick(shared_.Now());
   meter_.Tick(shared_.Now(), CurrentLeaderTerm());
   reads_wait_for_tick_ = false;

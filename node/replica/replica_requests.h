@@ -14,6 +14,7 @@
 #include "node/replica/freshness.h"
 #include "node/replica/load_meter.h"
 #include "node/replica/replica_shared.h"
+#include "node/replica/write_throttle.h"
 #include "node/requests/pending_reads.h"
 #include "node/requests/pending_writes.h"
 #include "node/requests/request_rate.h"
@@ -88,6 +89,7 @@ class ReplicaRequests {
   ReplicaContext& context_;
 
   PendingWrites writes_;
+  WriteThrottle throttle_;
 
   PendingReads reads_;
   // Set when a read index has failed. A retry before the next tick or the next leader would spin.

@@ -45,6 +45,7 @@ flotilla_test(node
     replica/snapshot_rig.h
     replica/snapshot_test.cc
     replica/split_test.cc
+    replica/write_throttle_test.cc
     requests/any_node_test.cc
     requests/authorization_test.cc
     requests/divided_get_test.cc

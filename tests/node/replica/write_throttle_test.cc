@@ -1,0 +1,70 @@
+#include "node/replica/write_throttle.h"
+
+#include <chrono>
+#include <cstdint>
+
+#include "tests/simulation/machine/sim_clock.h"
+#include "tests/simulation/machine/sim_executor.h"
+#include "tests/simulation/machine/sim_world.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::node {
+
+namespace {
+
+class WriteThrottleTest : public ::testing::Test {
+ protected:
+  // Offers a proposal each millisecond. Returns how many of the last second's have passed.
+  int Offer(int seconds, int level0_files, uint64_t bytes = 10'000) {
+    int passed = 0;
+    for (int ms = 0; ms < seconds * 1000; ++ms) {
+      if (ms % 1000 == 0) passed = 0;
+      if (ms % 50 == 0) throttle_.Tick(level0_files);
+      if (throttle_.MayPropose()) {
+        throttle_.OnProposed(bytes);
+        ++passed;
+      }
+      world_.RunFor(std::chrono::milliseconds(1));
+    }
+    return passed;
+  }
+
+  simulation::SimWorld world_{1};
+  simulation::SimClock clock_{world_};
+  simulation::SimExecutor executor_{world_, clock_, 0, {}, world_.Stream("executor")};
+  int openings_ = 0;
+  WriteThrottle throttle_{clock_, executor_, [this] { ++openings_; }};
+};
+
+TEST_F(WriteThrottleTest, LeavesAnEngineThatKeepsUpAlone) {
+  EXPECT_EQ(Offer(5, 5), 1000);
+  EXPECT_EQ(openings_, 0);
+}
+
+TEST_F(WriteThrottleTest, SlowsDownGraduallyWithTheBacklogAndRecovers) {
+  Offer(10, 0);
+  EXPECT_NEAR(Offer(1, 8), 870, 50);
+  EXPECT_NEAR(Offer(5, 8), 200, 20);
+  EXPECT_NEAR(Offer(5, 7), 400, 20);
+  EXPECT_NEAR(Offer(5, 6), 700, 20);
+  EXPECT_NEAR(Offer(1, 0), 830, 50);
+  EXPECT_EQ(Offer(2, 0), 1000);
+}
+
+TEST_F(WriteThrottleTest, ALightLoadPassesWhateverTheBacklog) {
+  EXPECT_EQ(Offer(10, 11, 200), 1000);
+}
+
+TEST_F(WriteThrottleTest, AHugeProposalPausesBrieflyAndTheEndIsAnnounced) {
+  Offer(5, 11, 0);
+  throttle_.OnProposed(100 << 20);
+  EXPECT_FALSE(throttle_.MayPropose());
+  EXPECT_FALSE(throttle_.MayPropose());
+  world_.RunFor(WriteThrottle::kLongestPause + std::chrono::milliseconds(1));
+  EXPECT_EQ(openings_, 1);
+  EXPECT_TRUE(throttle_.MayPropose());
+}
+
+}  // namespace
+
+}  // namespace flotilla::node
