@@ -1,6 +1,6 @@
 # The libraries the tree is built on. All are packages of Debian 12 (scripts/*packages.txt).
 #
-# Targets to name in DEPS: absl::status absl::statusor absl::strings ..., leveldb::leveldb,
+# Targets to name in DEPS: absl::status absl::statusor absl::strings ..., leveldb_static,
 # isal, csv, protobuf::libprotobuf, gRPC::grpc++, CLI11::CLI11, yaml-cpp,
 # nlohmann_json::nlohmann_json, PkgConfig::HTTPLIB, PkgConfig::TCMALLOC, benchmark::benchmark,
 # GTest::gmock, OpenSSL::SSL, argon2.
@@ -17,10 +17,19 @@ endif()
 
 find_library(FLOTILLA_CSV csv REQUIRED)
 find_library(FLOTILLA_ARGON2 argon2 REQUIRED)
-find_package(leveldb REQUIRED CONFIG)
 find_package(CLI11 REQUIRED CONFIG)
 find_package(yaml-cpp REQUIRED CONFIG)
 find_package(nlohmann_json REQUIRED CONFIG)
+
+# LevelDB is linked statically, because storage/CMakeLists.txt redirects two of its internal calls.
+# Debian's CMake package, which checks the version, describes only the shared library.
+find_package(leveldb 1.23 REQUIRED CONFIG)
+find_library(FLOTILLA_LEVELDB libleveldb.a REQUIRED)
+find_library(FLOTILLA_SNAPPY snappy REQUIRED)
+add_library(leveldb_static STATIC IMPORTED)
+set_target_properties(leveldb_static PROPERTIES
+  IMPORTED_LOCATION ${FLOTILLA_LEVELDB}
+  INTERFACE_LINK_LIBRARIES "snappy;Threads::Threads")
 
 # These come without a CMake package.
 find_package(PkgConfig REQUIRED)

@@ -16,6 +16,7 @@ flotilla_library(storage
     leveldb/leveldb_files.cc
     leveldb/leveldb_garbage.cc
     leveldb/leveldb_manifest.cc
+    leveldb/leveldb_overrides.cc
     leveldb/leveldb_reader.cc
     leveldb/leveldb_recovery.cc
     leveldb/leveldb_status.cc
@@ -61,6 +62,7 @@ flotilla_library(storage
     leveldb/leveldb_files.h
     leveldb/leveldb_garbage.h
     leveldb/leveldb_manifest.h
+    leveldb/leveldb_overrides.h
     leveldb/leveldb_reader.h
     leveldb/leveldb_recovery.h
     leveldb/leveldb_status.h
@@ -94,5 +96,11 @@ flotilla_library(storage
     absl::statusor
     flotilla::base
     flotilla::raft
-    leveldb::leveldb
+    leveldb_static
 )
+
+# See leveldb/leveldb_overrides.h. --undefined makes the order of the archives irrelevant.
+foreach(symbol _ZN7leveldb6crc32c6ExtendEjPKcm _ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE)
+  target_link_options(flotilla_storage INTERFACE
+    LINKER:--wrap=${symbol},--undefined=__wrap_${symbol})
+endforeach()

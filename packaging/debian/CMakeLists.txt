@@ -23,6 +23,11 @@ install(FILES ../completion.bash DESTINATION share/bash-completion/completions R
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/flotilla.1.gz DESTINATION share/man/man1 ${tool})
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/flotilla ${tool})
 
+# Both programs contain LevelDB, whose license must accompany them.
+install(FILES ../leveldb.copyright DESTINATION share/doc/flotilla-server RENAME copyright.leveldb
+  ${server})
+install(FILES ../leveldb.copyright DESTINATION share/doc/flotilla RENAME copyright.leveldb ${tool})
+
 flotilla_install_client(library headers EXCLUDE_FROM_ALL)
 
 macro(debian_package component name section description)

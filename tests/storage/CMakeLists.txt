@@ -15,6 +15,7 @@ flotilla_test(storage
     leveldb_lost_files_test.cc
     leveldb_manifest_test.cc
     leveldb_memory_test.cc
+    leveldb_overrides_test.cc
     leveldb_recovery_test.cc
     log_crash_test.cc
     log_damage_test.cc

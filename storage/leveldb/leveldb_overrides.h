@@ -1,0 +1,27 @@
+// Replaces two internal functions of LevelDB 1.23, for which it has no options. The linker
+// redirects LevelDB's own calls (--wrap in storage/CMakeLists.txt). The files on disk are
+// unaffected.
+//
+//   crc32c::Extend        Debian builds LevelDB without the processor's CRC32C instruction.
+//   Version::UpdateStats  LevelDB compacts a table once gets have searched it in vain, once for
+//   each
+//                         16 KiB of it. That assumes a disk seek for each, but the bloom filter
+//                         answers them from memory. So only a sample of those gets counts.
+#ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_OVERRIDES_H_
+#define FLOTILLA_STORAGE_LEVELDB_LEVELDB_OVERRIDES_H_
+
+#include <cstdint>
+
+namespace flotilla::storage {
+
+// A search in vain takes about a microsecond, and the compaction that it counts towards some
+// hundreds for each 16 KiB.
+inline constexpr uint32_t kGetsPerCountedSeek = 512;
+
+// The bytes that LevelDB has checksummed with base/crc32c.h on this thread. Without the redirection
+// LevelDB would only be slower, so a test watches this.
+uint64_t BytesChecksummedForLevelDB();
+
+}  // namespace flotilla::storage
+
+#endif  // FLOTILLA_STORAGE_LEVELDB_LEVELDB_OVERRIDES_H_
