@@ -31,6 +31,11 @@ class File {
 
   // Reads up to `size` bytes at `offset`; shorter only at the end of the file.
   virtual absl::StatusOr<std::string> Read(uint64_t offset, size_t size) const = 0;
+  // Fills `out` if the page cache has all `size` bytes, and never waits for the device. False is no
+  // error: Read tells what is there.
+  virtual bool ReadCached(uint64_t /*offset*/, size_t /*size*/, char* /*out*/) const {
+    return false;
+  }
   // Writes all of `data` at `offset`, growing the file when needed. Not durable before Sync.
   virtual absl::Status Write(uint64_t offset, std::string_view data) = 0;
   // Makes contents and size durable (fdatasync).
@@ -39,6 +44,12 @@ class File {
   // The two can differ after a failed Sync, even one in an earlier process. Dirty pages are kept.
   virtual absl::Status DropCache() = 0;
   virtual absl::Status Truncate(uint64_t size) = 0;
+  // Makes the file at least `size` bytes long, with space on the disk for all of them. New bytes
+  // read as zeros, but the first write to each block may cost its sync a write of metadata.
+  virtual absl::Status Allocate(uint64_t size) = 0;
+  // A hint that writes from now on are whole blocks of 4 KiB, which are synced at once and seldom
+  // read. It changes nothing about durability.
+  virtual void BypassCache() {}
   virtual absl::StatusOr<uint64_t> Size() const = 0;
   virtual absl::Status Close() = 0;
 };

@@ -16,10 +16,7 @@ uint64_t ReserveOf(const ServerOptions& options) {
 
 NodeDisks::NodeDisks(const ServerOptions& options, int first_descriptor)
     : folder_(options.data_dir),
-      reserved_(files_, JoinPath(options.data_dir, "RESERVE"), ReserveOf(options),
-                [this](const std::string& path, uint64_t bytes) {
-                  return files_.Allocate(path, bytes);
-                }) {
+      reserved_(files_, JoinPath(options.data_dir, "RESERVE"), ReserveOf(options)) {
   files_.TakeDescriptorsFrom(first_descriptor);
   if (options.lose_unsynced) top_ = &forgetful_.emplace(*top_, options.data_dir);
   // This layer swallows syncs above the forgetful one, which then loses the data as unsynced.

@@ -5,15 +5,18 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <cstring>
 #include <filesystem>
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "base/status_macros.h"
 
@@ -69,12 +72,18 @@ Descriptor MoveAbove(int first, Descriptor descriptor) {
   return moved < 0 ? std::move(descriptor) : Descriptor(moved);
 }
 
+// O_DIRECT needs memory, offsets and sizes that are aligned like this.
+struct alignas(4096) DirectBlock {
+  char bytes[4096];
+};
+
 class PosixFile : public File {
  public:
   PosixFile(Descriptor descriptor, std::string path)
       : descriptor_(std::move(descriptor)), path_(std::move(path)) {}
 
   absl::StatusOr<std::string> Read(uint64_t offset, size_t size) const override {
+    SetDirect(false);
     std::string data(size, '\0');
     size_t done = 0;
     while (done < size) {
@@ -90,17 +99,29 @@ class PosixFile : public File {
     return data;
   }
 
+  // A kernel or file system without RWF_NOWAIT refuses the call, which counts as a miss.
+  bool ReadCached(uint64_t offset, size_t size, char* out) const override {
+    if (is_direct_) return false;
+    const iovec into{.iov_base = out, .iov_len = size};
+    return ::preadv2(descriptor_.get(), &into, 1, static_cast<off_t>(offset), RWF_NOWAIT) ==
+           static_cast<ssize_t>(size);
+  }
+
   absl::Status Write(uint64_t offset, std::string_view data) override {
     const uint64_t end = offset + data.size();
     while (!data.empty()) {
+      if ((offset | data.size()) % sizeof(DirectBlock) != 0) SetDirect(false);
+      const std::string_view piece = is_direct_ ? AlignedStartOf(data) : data;
       const ssize_t put = Retry([&] {
-        return ::pwrite(descriptor_.get(), data.data(), data.size(), static_cast<off_t>(offset));
+        return ::pwrite(descriptor_.get(), piece.data(), piece.size(), static_cast<off_t>(offset));
       });
+      // The device needs larger blocks.
+      if (put < 0 && errno == EINVAL && SetDirect(false)) continue;
       if (put < 0) return Error("write");
       data.remove_prefix(static_cast<size_t>(put));
       offset += static_cast<uint64_t>(put);
     }
-    return WriteBehind(end);
+    return is_direct_ ? absl::OkStatus() : WriteBehind(end);
   }
 
   // Not retried after a signal either: what an interrupted sync did is not known.
@@ -121,6 +142,20 @@ class PosixFile : public File {
     return result == 0 ? absl::OkStatus() : Error("truncate");
   }
 
+  absl::Status Allocate(uint64_t size) override {
+    // Where the file system cannot allocate, the C library writes single bytes.
+    const bool was_direct = SetDirect(false);
+    int error = size == 0 ? 0 : EINTR;
+    while (error == EINTR)
+      error = ::posix_fallocate(descriptor_.get(), 0, static_cast<off_t>(size));
+    SetDirect(was_direct);
+    return error == 0 ? absl::OkStatus() : DiskError(error, "allocate " + path_);
+  }
+
+  // The page cache costs a small sync much of its CPU time, and may write a whole large folio for
+  // it.
+  void BypassCache() override { SetDirect(true); }
+
   absl::StatusOr<uint64_t> Size() const override {
     struct stat info;
     if (::fstat(descriptor_.get(), &info) != 0) return Error("stat");
@@ -132,6 +167,22 @@ class PosixFile : public File {
   }
 
  private:
+  // Returns whether the mode has changed.
+  bool SetDirect(bool direct) const {
+    if (direct == is_direct_ || ::fcntl(descriptor_.get(), F_SETFL, direct ? O_DIRECT : 0) != 0) {
+      return false;
+    }
+    is_direct_ = direct;
+    return true;
+  }
+  std::string_view AlignedStartOf(std::string_view data) {
+    constexpr size_t kPieceBytesMax = 1 << 20;
+    const size_t size = std::min(data.size(), kPieceBytesMax);
+    if (aligned_.size() * sizeof(DirectBlock) < size) aligned_.resize(size / sizeof(DirectBlock));
+    std::memcpy(aligned_.data(), data.data(), size);
+    return {reinterpret_cast<const char*>(aligned_.data()), size};
+  }
+
   // Has the device write a large file while it grows, and waits for what is not new: while it has
   // megabytes to write at once, each sync of the log takes tens of milliseconds, and with it every
   // write of every shard (RocksDB: strict_bytes_per_sync).
@@ -155,6 +206,9 @@ class PosixFile : public File {
 
   Descriptor descriptor_;
   const std::string path_;
+  // The first call that O_DIRECT cannot serve ends it.
+  mutable bool is_direct_ = false;
+  std::vector<DirectBlock> aligned_;
   // Invariant: waited_upto_ <= begun_upto_.
   uint64_t waited_upto_ = 0;
   uint64_t begun_upto_ = 0;
@@ -237,15 +291,6 @@ absl::StatusOr<std::unique_ptr<File>> PosixDisk::Open(const std::string& path, O
   if (S_ISDIR(info.st_mode)) return DiskError(EISDIR, "open " + path);
   return std::make_unique<PosixFile>(MoveAbove(first_descriptor_.load(), std::move(descriptor)),
                                      path);
-}
-
-absl::Status PosixDisk::Allocate(const std::string& path, uint64_t size) {
-  FLOTILLA_ASSIGN_OR_RETURN(const Descriptor descriptor, OpenDescriptor(reserve_, path, O_RDWR));
-  int error = EINTR;
-  while (error == EINTR) {
-    error = ::posix_fallocate(descriptor.get(), 0, static_cast<off_t>(size));
-  }
-  return error == 0 ? absl::OkStatus() : DiskError(error, "allocate " + path);
 }
 
 absl::StatusOr<bool> CloseToOthers(const std::string& path) {

@@ -1,6 +1,7 @@
 // Disk on the file system of the machine. Thread-safe; one object serves all.
 //
-// Every write is a pwrite, every File::Sync an fdatasync, every lock a flock. Some descriptors are
+// Every write is a pwrite, with O_DIRECT after File::BypassCache where the file system has that.
+// Every File::Sync is an fdatasync, every lock a flock. Some descriptors are
 // kept aside, so that connections never take the last from the disk. Running out of them all the
 // same is kResourceExhausted with a message that says which limit to raise; only SyncDir, whose
 // failure is fatal, waits until there is one.
@@ -24,8 +25,6 @@ class PosixDisk : public Disk {
   // From now on files take descriptors from `first` on, as long as there are any: those below are
   // left to connections, which are counted by their numbers.
   void TakeDescriptorsFrom(int first) { first_descriptor_.store(first); }
-  // Makes an existing file at least `size` bytes long, with space on the disk for all of them.
-  absl::Status Allocate(const std::string& path, uint64_t size);
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
   absl::StatusOr<bool> Exists(const std::string& path) override;

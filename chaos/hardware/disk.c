@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "hardware.h"
@@ -96,6 +97,10 @@ ssize_t pread(int fd, void* buffer, size_t size, off_t offset) {
   return fails(FAILS_READ, fd) ? -1 : NEXT(pread)(fd, buffer, size, offset);
 }
 
+ssize_t preadv2(int fd, const struct iovec* parts, int number, off_t offset, int flags) {
+  return fails(FAILS_READ, fd) ? -1 : NEXT(preadv2)(fd, parts, number, offset, flags);
+}
+
 ssize_t pwrite(int fd, const void* buffer, size_t size, off_t offset) {
   delay(hardware()->write_delay_us, fd);
   if (fails(FAILS_WRITE, fd) || has_no_space(fd, offset + (int64_t)size)) return -1;
@@ -119,4 +124,6 @@ int statvfs64(const char* restrict path, struct statvfs64* restrict info) ALSO(s
 int posix_fallocate64(int fd, off64_t offset, off64_t size) ALSO(posix_fallocate);
 int ftruncate64(int fd, off64_t size) ALSO(ftruncate);
 ssize_t pread64(int fd, void* buffer, size_t size, off64_t offset) ALSO(pread);
+ssize_t preadv64v2(int fd, const struct iovec* parts, int number, off64_t offset, int flags)
+    ALSO(preadv2);
 ssize_t pwrite64(int fd, const void* buffer, size_t size, off64_t offset) ALSO(pwrite);

@@ -64,6 +64,11 @@ class ForgetfulDisk::OpenFile : public File {
     return absl::OkStatus();
   }
 
+  absl::Status Allocate(uint64_t size) override {
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t have, Size());
+    return size > have ? Write(have, std::string(size - have, '\0')) : CheckWritable();
+  }
+
   absl::StatusOr<uint64_t> Size() const override {
     FLOTILLA_RETURN_IF_ERROR(CheckOpen());
     MutexLock lock(node_->mu);

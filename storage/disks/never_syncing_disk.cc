@@ -21,6 +21,7 @@ class NeverSyncingFile : public File {
   }
   absl::Status DropCache() override { return file_->DropCache(); }
   absl::Status Truncate(uint64_t size) override { return file_->Truncate(size); }
+  absl::Status Allocate(uint64_t size) override { return file_->Allocate(size); }
   absl::StatusOr<uint64_t> Size() const override { return file_->Size(); }
   absl::Status Close() override { return file_->Close(); }
 

@@ -79,6 +79,9 @@ class ReservedDisk::GrowingFile : public File {
   absl::Status Truncate(uint64_t size) override {
     return disk_.KeepingSpace([&] { return file_->Truncate(size); });
   }
+  // Allocating can wait, so it leaves the reserve alone.
+  absl::Status Allocate(uint64_t size) override { return file_->Allocate(size); }
+  void BypassCache() override { file_->BypassCache(); }
   absl::StatusOr<uint64_t> Size() const override { return file_->Size(); }
   absl::Status Close() override { return file_->Close(); }
 
@@ -88,8 +91,8 @@ class ReservedDisk::GrowingFile : public File {
   const uint64_t leave_;
 };
 
-ReservedDisk::ReservedDisk(Disk& disk, std::string path, uint64_t bytes, Allocate allocate)
-    : disk_(disk), path_(std::move(path)), bytes_(bytes), allocate_(std::move(allocate)) {}
+ReservedDisk::ReservedDisk(Disk& disk, std::string path, uint64_t bytes)
+    : disk_(disk), path_(std::move(path)), bytes_(bytes) {}
 
 // --- The file.
 
@@ -106,8 +109,7 @@ absl::Status ReservedDisk::SetSize(uint64_t bytes) {
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t before, Size());
   FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                             disk_.Open(path_, OpenMode::kCreateOrReuse));
-  const bool grows = bytes > before && allocate_ != nullptr;
-  const absl::Status done = grows ? allocate_(path_, bytes) : file->Truncate(bytes);
+  const absl::Status done = bytes > before ? file->Allocate(bytes) : file->Truncate(bytes);
   size_.reset();
   FLOTILLA_RETURN_IF_ERROR(done);
   size_ = bytes;

@@ -13,7 +13,6 @@
 #define FLOTILLA_STORAGE_DISKS_RESERVED_DISK_H_
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,13 +26,9 @@ namespace flotilla::storage {
 
 class ReservedDisk : public Disk {
  public:
-  // Makes a file longer, with space on the disk for all of it; Disk has no call for that. Where
-  // files cannot have holes File::Truncate does.
-  using Allocate = std::function<absl::Status(const std::string& path, uint64_t bytes)>;
-
   // `path` is the reserve file, which an earlier process may have left. `bytes` is its full size.
   // `disk` outlives this.
-  ReservedDisk(Disk& disk, std::string path, uint64_t bytes, Allocate allocate = nullptr);
+  ReservedDisk(Disk& disk, std::string path, uint64_t bytes);
 
   // Counts the whole reserve as free. A call for the reserve's own folder, which the node makes
   // periodically, also refills the reserve, taking at most as much as it leaves free.
@@ -76,7 +71,6 @@ class ReservedDisk : public Disk {
   Disk& disk_;
   const std::string path_;
   const uint64_t bytes_;
-  const Allocate allocate_;
   Mutex mu_;
   std::optional<uint64_t> size_ ABSL_GUARDED_BY(mu_);  // once it is known
 };

@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/disk.h"
@@ -101,6 +102,44 @@ TEST_P(DiskContractTest, TruncateCutsAndGrows) {
   ASSERT_TRUE(file->Truncate(2).ok());
   ASSERT_TRUE(file->Truncate(4).ok());
   EXPECT_EQ(file->Read(0, 10).value(), std::string("ab\0\0", 4));
+}
+
+TEST_P(DiskContractTest, AllocateOnlyGrows) {
+  const auto file = Open("f");
+  ASSERT_TRUE(file->Allocate(0).ok());
+  ASSERT_TRUE(file->Write(0, "ab").ok());
+  ASSERT_TRUE(file->Allocate(4).ok());
+  ASSERT_TRUE(file->Allocate(1).ok());
+  EXPECT_EQ(file->Read(0, 10).value(), std::string("ab\0\0", 4));
+}
+
+TEST_P(DiskContractTest, WritesThatBypassTheCacheReachAReaderThatHasCachedTheFile) {
+  std::string expected(3 << 20, 'o');
+  Put("f", expected);
+  const auto reader = Open("f", OpenMode::kReadOnly);
+  const auto writer = Open("f");
+  writer->BypassCache();
+  char fill = 'a';
+  // One block, more than a piece, the end of the file, and then some that are not aligned.
+  for (const auto& [offset, size] : std::vector<std::pair<size_t, size_t>>{
+           {4096, 4096}, {8192, (2 << 20) + 4096}, {3 << 20, 8192}, {5, 4096}, {0, 7}, {0, 4096}}) {
+    const std::string data(size, fill++);
+    ASSERT_TRUE(writer->Write(offset, data).ok() && writer->Sync().ok());
+    expected.replace(offset, size, data);
+    ASSERT_TRUE(reader->Read(0, 4 << 20).value() == expected) << offset << " " << size;
+  }
+  writer->BypassCache();
+  EXPECT_EQ(writer->Read(4095, 2).value(), expected.substr(4095, 2));
+}
+
+TEST_P(DiskContractTest, ACachedReadIsWholeAndRightOrRefused) {
+  Put("f", "synced");
+  const auto file = Open("f");
+  ASSERT_TRUE(file->Sync().ok());
+  ASSERT_TRUE(file->Write(0, "S").ok());
+  std::string out(7, '-');
+  EXPECT_TRUE(!file->ReadCached(0, 4, out.data()) || out == "Sync---") << out;
+  EXPECT_FALSE(file->ReadCached(0, 7, out.data()));
 }
 
 TEST_P(DiskContractTest, SyncAndCloseSucceed) {

@@ -106,6 +106,11 @@ class SimDisk::OpenFile : public File {
     return absl::OkStatus();
   }
 
+  // A simulated file has no holes.
+  absl::Status Allocate(uint64_t size) override {
+    return Truncate(std::max<uint64_t>(size, node_->image.data().size()));
+  }
+
   absl::StatusOr<uint64_t> Size() const override {
     FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kRead));
     return node_->image.data().size();
