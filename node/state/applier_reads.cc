@@ -73,8 +73,8 @@ std::shared_ptr<const std::vector<kv::ReadRequest>> Applier::Read(
 
 // Stops at the first read that needs the read sequence.
 void Applier::ReadInPlace(Reading& reading, size_t& in_place_bytes) {
-  // Looking a key up counts as so many bytes, whatever is found.
-  constexpr size_t kLookUpBytes = 64;
+  // Looking a key up, which may read the page cache, counts as so many bytes, whatever is found.
+  constexpr size_t kLookUpBytes = 128;
   const RowsInMemory rows(*reading.engine);
   reading.results.reserve(reading.reads.size());
   for (const kv::ReadRequest& read : reading.reads) {

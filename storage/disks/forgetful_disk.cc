@@ -35,6 +35,11 @@ class ForgetfulDisk::OpenFile : public File {
     return file_->Read(offset, size);
   }
 
+  bool ReadCached(uint64_t offset, size_t size, char* out) const override {
+    MutexLock lock(node_->mu);
+    return file_ != nullptr && node_->contents->empty() && file_->ReadCached(offset, size, out);
+  }
+
   absl::Status Write(uint64_t offset, std::string_view data) override {
     FLOTILLA_RETURN_IF_ERROR(CheckWritable());
     MutexLock lock(node_->mu);

@@ -16,6 +16,9 @@ class NeverSyncingFile : public File {
   absl::StatusOr<std::string> Read(uint64_t offset, size_t size) const override {
     return file_->Read(offset, size);
   }
+  bool ReadCached(uint64_t offset, size_t size, char* out) const override {
+    return file_->ReadCached(offset, size, out);
+  }
   absl::Status Write(uint64_t offset, std::string_view data) override {
     return file_->Write(offset, data);
   }

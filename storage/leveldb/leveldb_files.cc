@@ -12,6 +12,8 @@ namespace flotilla::storage {
 namespace {
 
 constexpr size_t kWriteBufferBytes = 64 << 10;
+// Copying and checking a larger block takes longer than handing its get to another thread.
+constexpr size_t kCachedReadBytesMax = 64 << 10;
 
 template <typename AnyFile>
 leveldb::Status ReadInto(const AnyFile& file, uint64_t offset, size_t n, leveldb::Slice* result,
@@ -40,7 +42,12 @@ leveldb::Status LevelDBSequentialFile::Skip(uint64_t n) {
 
 leveldb::Status LevelDBRandomAccessFile::Read(uint64_t offset, size_t n, leveldb::Slice* result,
                                               char* scratch) const {
-  if (MemoryOnly::active()) return MemoryOnly::Refusal();
+  if (MemoryOnly::active()) {
+    if (n > kCachedReadBytesMax || !file_->ReadCached(offset, n, scratch))
+      return MemoryOnly::Refusal();
+    *result = leveldb::Slice(scratch, n);
+    return leveldb::Status::OK();
+  }
   leveldb::Status status = ReadInto(*file_, offset, n, result, scratch);
   // LevelDB never reads beyond a table's end, and would decode a short footer from stale memory.
   if (status.ok() && result->size() < n) {

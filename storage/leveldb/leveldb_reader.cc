@@ -81,7 +81,10 @@ absl::StatusOr<std::optional<std::string>> GetRow(LevelDBDatabase& database,
                                                   std::string_view key) {
   if (key == kAppliedKey) return std::optional<std::string>();
   std::string value;
-  const leveldb::Status found = database.db->Get(LevelDBReading(snapshot), ToSlice(key), &value);
+  leveldb::ReadOptions reading = LevelDBReading(snapshot);
+  // The page cache has the block and the row cache gets the row, so a third copy would gain little.
+  reading.fill_cache = !MemoryOnly::active();
+  const leveldb::Status found = database.db->Get(reading, ToSlice(key), &value);
   // A test's pool would run a compaction on this thread.
   if (!MemoryOnly::active()) database.pool.Settle();
   if (found.IsNotFound()) return std::optional<std::string>();

@@ -1,5 +1,6 @@
-// While one of these lives, LevelDB's files refuse its thread. LevelDB passes the refusal on and
-// stays usable. RocksDB has options for this: kBlockCacheTier and no_slowdown.
+// While one of these lives, LevelDB's files serve its thread only from the page cache. LevelDB
+// passes a refusal on and stays usable. RocksDB has options for this: kBlockCacheTier and
+// no_slowdown.
 #ifndef FLOTILLA_STORAGE_LEVELDB_MEMORY_ONLY_H_
 #define FLOTILLA_STORAGE_LEVELDB_MEMORY_ONLY_H_
 

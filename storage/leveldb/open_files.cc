@@ -14,13 +14,20 @@ absl::StatusOr<std::string> SometimesOpenFile::Read(uint64_t offset, size_t size
   return file->Read(offset, size);
 }
 
+bool SometimesOpenFile::ReadCached(uint64_t offset, size_t size, char* out) const {
+  const std::shared_ptr<File> file = UseIfOpen();
+  return file != nullptr && file->ReadCached(offset, size, out);
+}
+
 absl::StatusOr<std::shared_ptr<File>> SometimesOpenFile::Use() const {
-  {
-    MutexLock lock(mu_);
-    used_ = true;
-    if (file_ != nullptr) return file_;
-  }
+  if (std::shared_ptr<File> file = UseIfOpen()) return file;
   return files_.OpenNow(*this);
+}
+
+std::shared_ptr<File> SometimesOpenFile::UseIfOpen() const {
+  MutexLock lock(mu_);
+  used_ = true;
+  return file_;
 }
 
 absl::StatusOr<std::unique_ptr<SometimesOpenFile>> OpenFiles::Open(const std::string& path,

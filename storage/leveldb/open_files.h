@@ -38,6 +38,8 @@ class SometimesOpenFile {
 
   // As File::Read; and, when it had to be opened again, as OpenFiles::Open.
   absl::StatusOr<std::string> Read(uint64_t offset, size_t size) const;
+  // As File::ReadCached. False if the file would have to be opened.
+  bool ReadCached(uint64_t offset, size_t size, char* out) const;
   const std::string& path() const { return path_; }
 
  private:
@@ -45,6 +47,7 @@ class SometimesOpenFile {
   SometimesOpenFile(OpenFiles& files, std::string path, OpenedFileCheck check)
       : files_(files), path_(std::move(path)), check_(std::move(check)) {}
   absl::StatusOr<std::shared_ptr<File>> Use() const;
+  std::shared_ptr<File> UseIfOpen() const;
 
   OpenFiles& files_;
   const std::string path_;

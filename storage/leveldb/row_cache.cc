@@ -6,7 +6,7 @@ namespace flotilla::storage {
 
 namespace {
 
-// A larger row fills a block, which the cache holds already.
+// A larger row fills a block, which this cache or the page cache holds already.
 constexpr size_t kRowBytesMax = 2 << 10;
 constexpr size_t kOverheadBytes = 128;
 

@@ -86,6 +86,43 @@ TEST_F(LevelDBMemoryTest, ARowThatWasReadFollowsEveryKindOfWrite) {
   }
 }
 
+class LevelDBPageCacheTest : public LevelDBMemoryTest {
+ protected:
+  void SetUp() override {
+    Store(*engine_, 1, "k", std::string(3'000, 'v'));
+    real_->AwaitDurable(LogIndex(1));
+    const std::vector<std::string> names = real_->disk().List(real_->folder()).value();
+    for (const std::string& name : names) {
+      if (!name.ends_with(".ldb")) continue;
+      table_ = real_->disk().Open(JoinPath(real_->folder(), name), OpenMode::kReadWrite).value();
+    }
+    char byte = 0;
+    if (!table_->ReadCached(0, 1, &byte)) GTEST_SKIP() << "the file system lacks RWF_NOWAIT";
+  }
+
+  const std::unique_ptr<EngineWorld> real_ = EngineWorld::Make(EngineKind::kLevelDBOnPosix);
+  const std::unique_ptr<Engine> engine_ = real_->Open().value();
+  std::unique_ptr<File> table_;
+};
+
+TEST_F(LevelDBPageCacheTest, ARowInThePageCacheCountsAsInMemory) {
+  EXPECT_EQ(engine_->GetFromMemory("k").value(), std::string(3'000, 'v'));
+}
+
+TEST_F(LevelDBPageCacheTest, ALargeRowIsLeftToAnotherThread) {
+  Store(*engine_, 2, "large", std::string(100'000, 'v'));
+  real_->AwaitDurable(LogIndex(2));
+  EXPECT_FALSE(engine_->GetFromMemory("large").ok());
+}
+
+TEST_F(LevelDBPageCacheTest, ADamagedOrMissingBlockIsNeverServed) {
+  ASSERT_TRUE(table_->Write(1'000, "x").ok());
+  EXPECT_FALSE(engine_->GetFromMemory("k").ok());
+  ASSERT_TRUE(table_->Truncate(500).ok());
+  EXPECT_FALSE(engine_->GetFromMemory("k").ok());
+  EXPECT_TRUE(absl::IsDataLoss(engine_->Get("k").status()));
+}
+
 TEST(RowCache, DatabasesShareTheBudgetAndKeepTheirRowsApart) {
   const std::unique_ptr<leveldb::Cache> shared(leveldb::NewLRUCache(64 << 10));
   RowCache one(*shared);
