@@ -91,6 +91,7 @@ uint64_t ReserveBytesOf(const ServerOptions& options) { return options.min_free_
 storage::LevelDBOptions EngineOptionsOf(const ServerOptions& options,
                                         const DescriptorBudget& descriptors) {
   storage::LevelDBOptions engine;
+  engine.compress = options.engine_compress;
   engine.open_tables_max = descriptors.tables;
   engine.write_buffer_bytes = options.engine_memtable_bytes.bytes;
   engine.block_cache_bytes = options.engine_cache_bytes.bytes;

@@ -97,6 +97,8 @@ flotilla_library(storage
     flotilla::base
     flotilla::raft
     leveldb_static
+  PRIVATE_DEPS
+    snappy
 )
 
 # See leveldb/leveldb_overrides.h. --undefined makes the order of the archives irrelevant.

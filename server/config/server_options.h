@@ -99,6 +99,7 @@ struct ServerOptions {
   ByteSize log_budget_bytes{1 << 30};
   ByteSize engine_cache_bytes;
   ByteSize engine_memtable_bytes;
+  bool engine_compress = false;
   ByteSize flush_log_bytes{64 << 20};
   ByteSize min_free_space{128 << 20};
 

@@ -259,6 +259,9 @@ constexpr Setting kSettings[] = {
         "engine.memtable",
         "The memory for one shard's unflushed writes. Up to 16 shards "
         "also aim to stay within it together. Defaults to a share of --memory."),
+    Of<&O::engine_compress>(
+        "engine.compress",
+        "Compress new tables with Snappy, which trades CPU time for disk space."),
     Of<&O::min_free_space>(
         "min-free-space",
         "Refuse all writes except deletes when the disk has less free space than this."),

@@ -24,6 +24,8 @@ struct LevelDBOptions {
   // (EngineStats::memtable_bytes) first.
   size_t write_buffer_bytes = 8 << 20;
   size_t table_bytes = 4 << 20;
+  // Whether new tables are compressed with Snappy. Both kinds are always readable.
+  bool compress = false;
   // Tables whose index and filter one database keeps in memory.
   int known_tables_max = 256;
   // All databases of a source share these two: the tables' file descriptors and the block cache.

@@ -30,8 +30,7 @@ leveldb::Options MakeOptions(const LevelDBOptions& options, leveldb::Cache* bloc
   made.max_open_files = options.known_tables_max;
   // A get walks from the nearest restart point, and each row on the way is a cache miss.
   made.block_restart_interval = 4;
-  // IdentifyTable relies on this.
-  made.compression = leveldb::kNoCompression;
+  made.compression = options.compress ? leveldb::kSnappyCompression : leveldb::kNoCompression;
   made.block_cache = block_cache;
   made.filter_policy = filter_policy;
   made.info_log = info_log;

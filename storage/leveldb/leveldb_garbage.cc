@@ -1,5 +1,7 @@
 #include "storage/leveldb/leveldb_garbage.h"
 
+#include <snappy.h>
+
 #include <algorithm>
 #include <memory>
 #include <string_view>
@@ -9,6 +11,7 @@
 #include "base/disk.h"
 #include "base/status_macros.h"
 #include "storage/leveldb/leveldb_recovery.h"
+#include "storage/leveldb/leveldb_table_check.h"
 
 namespace flotilla::storage {
 namespace {
@@ -20,6 +23,18 @@ constexpr size_t kRowTrailerBytes = 8;
 constexpr uint64_t kBlockStartBytes = 16 << 10;
 
 absl::Status MalformedTable() { return absl::DataLossError("a table is malformed"); }
+
+// Returns nothing of a malformed block.
+std::string Uncompressed(std::string block) {
+  if (!IsCompressedBlock(block)) return block;
+  std::string plain;
+  // Without the check, a damaged size could allocate gigabytes.
+  if (!snappy::IsValidCompressedBuffer(block.data(), block.size()) ||
+      !snappy::Uncompress(block.data(), block.size(), &plain)) {
+    return {};
+  }
+  return plain;
+}
 
 // Cuts off the list of restart points that ends a block. Returns nothing of a malformed block.
 std::string_view WithoutRestarts(std::string_view block) {
@@ -119,7 +134,10 @@ absl::StatusOr<GarbageSampler::Row> GarbageSampler::RowAt(uint64_t table, uint64
 absl::StatusOr<std::vector<GarbageSampler::Row>> GarbageSampler::RowsOf(uint64_t table,
                                                                         const Block& block) {
   for (const uint64_t size : {std::min(block.bytes, kBlockStartBytes), block.bytes}) {
-    FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, Read(table, block.offset, size));
+    FLOTILLA_ASSIGN_OR_RETURN(std::string stored, Read(table, block.offset, size));
+    if (size < block.bytes && IsCompressedBlock(stored)) continue;
+    const std::string bytes = Uncompressed(std::move(stored));
+    const uint64_t plain_bytes = size == block.bytes ? bytes.size() : block.bytes;
     const std::string_view all = size == block.bytes ? WithoutRestarts(bytes) : bytes;
     // No row begins in the second half of a block's start, where the restart points may be.
     const uint64_t end = size == block.bytes ? all.size() : size / 2;
@@ -128,14 +146,14 @@ absl::StatusOr<std::vector<GarbageSampler::Row>> GarbageSampler::RowsOf(uint64_t
     std::string key;
     for (uint64_t offset = 0; offset < end;) {
       const uint64_t value_bytes = TakeRowKey(in, key);
-      if (!in.ok() || value_bytes > block.bytes) in.Fail();
+      if (!in.ok() || value_bytes > plain_bytes) in.Fail();
       if (!in.ok()) break;
       offset = all.size() - in.rest().size() + value_bytes;
       const size_t key_bytes = key.size() - kRowTrailerBytes;
       rows.push_back({.key = key.substr(0, key_bytes),
                       .trailer = LoadFixed64(key.data() + key_bytes),
                       .value_bytes = value_bytes,
-                      .end = offset});
+                      .end = offset * block.bytes / plain_bytes});
       if (offset < end) in.Raw(value_bytes);
     }
     if (in.ok() && !rows.empty()) return rows;
@@ -154,7 +172,8 @@ absl::StatusOr<const std::vector<GarbageSampler::Block>*> GarbageSampler::Blocks
   places.Varint();
   const uint64_t index_offset = places.Varint();
   const uint64_t index_bytes = places.Varint();
-  FLOTILLA_ASSIGN_OR_RETURN(const std::string index, Read(table, index_offset, index_bytes));
+  FLOTILLA_ASSIGN_OR_RETURN(std::string stored, Read(table, index_offset, index_bytes));
+  const std::string index = Uncompressed(std::move(stored));
   Decoder in(WithoutRestarts(index));
   std::vector<Block> blocks;
   std::string key;

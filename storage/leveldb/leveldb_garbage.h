@@ -3,7 +3,7 @@
 // of its key. So writes keep no account, the cost is the same for a database of any size, and the
 // answer holds however the tables came about: before a restart, by a snapshot or by a split.
 //
-// The layout is LevelDB 1.23's (its doc/table_format.md), without compression. Calls block.
+// The layout is LevelDB 1.23's (its doc/table_format.md). Calls block.
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_GARBAGE_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_GARBAGE_H_
 
@@ -44,7 +44,7 @@ class GarbageSampler {
     std::string key;
     uint64_t trailer = 0;  // the sequence number and the kind
     uint64_t value_bytes = 0;
-    uint64_t end = 0;  // the offset in its block
+    uint64_t end = 0;  // the offset in its block, scaled down if that is compressed
   };
 
   absl::StatusOr<std::string> Read(uint64_t table, uint64_t offset, uint64_t bytes);

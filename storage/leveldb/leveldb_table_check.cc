@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "absl/functional/function_ref.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
@@ -33,21 +34,51 @@ class TableFile final : public leveldb::RandomAccessFile {
   const File& file_;
 };
 
+// Calls `visit` with an iterator at the first row. Each block is checked when it is entered.
+absl::Status VisitRows(const File& file, uint64_t size,
+                       absl::FunctionRef<void(leveldb::Iterator&)> visit) {
+  TableFile readable(file);
+  leveldb::Options options;
+  options.paranoid_checks = true;
+  leveldb::Table* opened = nullptr;
+  FLOTILLA_RETURN_IF_ERROR(FromLevelDB(leveldb::Table::Open(options, &readable, size, &opened)));
+  const std::unique_ptr<leveldb::Table> table(opened);
+  leveldb::ReadOptions reading;
+  reading.verify_checksums = true;
+  reading.fill_cache = false;
+  const std::unique_ptr<leveldb::Iterator> rows(table->NewIterator(reading));
+  rows->SeekToFirst();
+  visit(*rows);
+  return FromLevelDB(rows->status());
+}
+
+absl::StatusOr<TableIdentity> IdentifyCompressedTable(const File& file, uint64_t size) {
+  TableIdentity identity{.bytes = size};
+  FLOTILLA_RETURN_IF_ERROR(VisitRows(file, size, [&](leveldb::Iterator& rows) {
+    if (rows.Valid()) identity.first_key_crc32c = Crc32c(ToView(rows.key()));
+  }));
+  return identity;
+}
+
 }  // namespace
 
 bool IsLevelDBTable(std::string_view file_name) { return file_name.ends_with(".ldb"); }
 
-// Tables are uncompressed, so the file begins with a row: the length of the prefix that it shares
+// An uncompressed table begins with a row: the length of the prefix that it shares
 // with the key before, the lengths of its key and its value, and then the key.
 absl::StatusOr<TableIdentity> IdentifyTable(const File& file, const std::string& path) {
   constexpr size_t kUsualStartBytes = 256;
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t bytes, file.Size());
   FLOTILLA_ASSIGN_OR_RETURN(const std::string start, file.Read(0, kUsualStartBytes));
+  if (IsCompressedBlock(start)) {
+    absl::StatusOr<TableIdentity> identity = IdentifyCompressedTable(file, bytes);
+    return identity.ok() ? identity : Annotate(identity.status(), path);
+  }
   Decoder in(start);
-  const uint64_t shared_bytes = in.Varint();
+  in.Varint();
   const uint32_t key_bytes = TakeUint32(in);
   in.Varint();
-  if (!in.ok() || shared_bytes != 0 || key_bytes > bytes) {
+  if (!in.ok() || key_bytes > bytes) {
     return absl::DataLossError(path + " does not begin as a table does");
   }
   if (key_bytes <= in.rest().size()) return TableIdentity{bytes, Crc32c(in.Raw(key_bytes))};
@@ -69,21 +100,9 @@ absl::Status CheckSameTable(const TableIdentity& found, const TableIdentity& exp
 absl::Status CheckLevelDBTable(Disk& disk, const std::string& path) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(path, OpenMode::kReadOnly));
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  const TableFile readable(*file);
-  leveldb::Options options;
-  options.paranoid_checks = true;
-  leveldb::Table* opened = nullptr;
-  FLOTILLA_RETURN_IF_ERROR(
-      FromLevelDB(leveldb::Table::Open(options, const_cast<TableFile*>(&readable), size, &opened)));
-  const std::unique_ptr<leveldb::Table> table(opened);
-  leveldb::ReadOptions reading;
-  reading.verify_checksums = true;
-  reading.fill_cache = false;
-  const std::unique_ptr<leveldb::Iterator> rows(table->NewIterator(reading));
-  // Each block is checked when its first row is wanted.
-  rows->SeekToFirst();
-  while (rows->Valid()) rows->Next();
-  return FromLevelDB(rows->status());
+  return VisitRows(*file, size, [](leveldb::Iterator& rows) {
+    while (rows.Valid()) rows.Next();
+  });
 }
 
 }  // namespace flotilla::storage

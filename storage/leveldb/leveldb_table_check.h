@@ -15,13 +15,18 @@ namespace flotilla::storage {
 
 bool IsLevelDBTable(std::string_view file_name);
 
+// A plain block begins with a row that shares 0 bytes with the key before it, and a compressed one
+// with its plain size.
+inline bool IsCompressedBlock(std::string_view start) { return !start.empty() && start[0] != 0; }
+
 // Tells a table from another one under its name, whose blocks would pass their checksums. The first
 // key includes LevelDB's sequence number, and the MANIFEST records it along with the size.
 struct TableIdentity {
   uint64_t bytes = 0;
   uint32_t first_key_crc32c = 0;
 };
-// Reads the start of the file. kDataLoss when no row begins there.
+// Reads the start of the file, and the index if that start is compressed. kDataLoss when no row
+// begins there.
 absl::StatusOr<TableIdentity> IdentifyTable(const File& file, const std::string& path);
 // kDataLoss when they differ.
 absl::Status CheckSameTable(const TableIdentity& found, const TableIdentity& expected,

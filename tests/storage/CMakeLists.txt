@@ -6,6 +6,7 @@ flotilla_test(storage
     engine_world.cc
     engine_world.h
     forgetful_disk_test.cc
+    leveldb_compression_test.cc
     leveldb_database_test.cc
     leveldb_durability_test.cc
     leveldb_engine_test.cc

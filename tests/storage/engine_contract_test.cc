@@ -36,7 +36,8 @@ class EngineContract : public ::testing::TestWithParam<EngineKind> {
 
 INSTANTIATE_TEST_SUITE_P(Engines, EngineContract,
                          ::testing::Values(EngineKind::kLevelDBOnPosix,
-                                           EngineKind::kLevelDBInSimulator, EngineKind::kMap,
+                                           EngineKind::kLevelDBInSimulator,
+                                           EngineKind::kCompressedLevelDB, EngineKind::kMap,
                                            EngineKind::kMapInSimulator),
                          ::testing::PrintToStringParamName());
 

@@ -66,13 +66,15 @@ class SimulatedWorld : public EngineWorld {
 
 class LevelDBSimulatedWorld : public SimulatedWorld {
  public:
-  using SimulatedWorld::SimulatedWorld;
+  LevelDBSimulatedWorld(uint64_t seed, const LevelDBOptions& options)
+      : SimulatedWorld(seed),
+        source_(options, disk_, clock_, pool_,
+                [this](const absl::Status& status) { OnFatal(status); }) {}
   EngineSource& source() override { return source_; }
 
  private:
   DeferredBackgroundPool pool_;
-  LevelDBEngineSource source_{SmallLevelDBOptions(), disk_, clock_, pool_,
-                              [this](const absl::Status& status) { OnFatal(status); }};
+  LevelDBEngineSource source_;
 };
 
 class MapWorld : public SimulatedWorld {
@@ -100,6 +102,8 @@ std::ostream& operator<<(std::ostream& os, EngineKind kind) {
       return os << "LevelDBOnPosix";
     case EngineKind::kLevelDBInSimulator:
       return os << "LevelDBInSimulator";
+    case EngineKind::kCompressedLevelDB:
+      return os << "CompressedLevelDB";
     case EngineKind::kMap:
       return os << "Map";
     case EngineKind::kMapInSimulator:
@@ -113,7 +117,12 @@ std::unique_ptr<EngineWorld> EngineWorld::Make(EngineKind kind, uint64_t seed) {
     case EngineKind::kLevelDBOnPosix:
       return std::make_unique<LevelDBPosixWorld>();
     case EngineKind::kLevelDBInSimulator:
-      return std::make_unique<LevelDBSimulatedWorld>(seed);
+      return std::make_unique<LevelDBSimulatedWorld>(seed, SmallLevelDBOptions());
+    case EngineKind::kCompressedLevelDB: {
+      LevelDBOptions options = SmallLevelDBOptions();
+      options.compress = true;
+      return std::make_unique<LevelDBSimulatedWorld>(seed, options);
+    }
     case EngineKind::kMap:
       return std::make_unique<MapWorld>(seed, /*late=*/false);
     case EngineKind::kMapInSimulator:

@@ -22,6 +22,7 @@ namespace flotilla::storage {
 enum class EngineKind {
   kLevelDBOnPosix,      // real files, real background threads
   kLevelDBInSimulator,  // a simulated disk, background jobs inside the calls
+  kCompressedLevelDB,   // the same, with Snappy
   kMap,                 // flushes complete inside the calls
   kMapInSimulator,      // flushes begin by themselves and complete late
 };
