@@ -15,6 +15,9 @@ constexpr size_t kSparesMax = 2;
 // Zero-filling syncs after this many bytes, which bounds how long it delays the writer's syncs.
 // Behind 8 MiB those took 4 to 17 ms instead of 0.2, and so did every write.
 constexpr uint64_t kZeroFillBytes = 256 << 10;
+// A batch that lands on blocks that were only allocated costs its sync a write of metadata. From
+// this size on, that is cheaper than writing the blocks twice.
+constexpr uint64_t kLargeBatchBytes = 32 << 10;
 // A process's first segment is small, unless a spare is larger, because the node needs it before it
 // can vote or append.
 constexpr uint64_t kFirstSegmentBytes = 4 << 20;
@@ -48,6 +51,7 @@ struct SegmentPool::Preparation {
   uint64_t least_bytes = 0;
   uint64_t keep_free_bytes = 0;
   uint64_t take_bytes = 0;  // as many as the file has, up to this
+  bool zero_fill = true;
   std::string folder;
 
   absl::Status status;
@@ -135,6 +139,7 @@ void SegmentPool::StartPreparation() {
   // run.
   job->keep_free_bytes = is_first_ ? 0 : options_.segment_bytes / 2;
   job->take_bytes = options_.segment_bytes;
+  job->zero_fill = usual_batch_bytes_ < kLargeBatchBytes;
   job->folder = options_.folder;
   if (spares_.empty()) {
     job->path = NewSparePath();
@@ -153,7 +158,9 @@ void SegmentPool::CarryOut(Disk& disk, Preparation& job) {
     job.bytes = std::max(job.bytes, std::min(size, job.take_bytes));
     FLOTILLA_RETURN_IF_ERROR(job.FitIntoSpace(disk, size));
     if (size > job.bytes) FLOTILLA_RETURN_IF_ERROR(job.file->Truncate(job.bytes));
-    FLOTILLA_RETURN_IF_ERROR(ZeroFill(*job.file, size, job.bytes));
+    job.file->BypassCache();
+    FLOTILLA_RETURN_IF_ERROR(job.zero_fill ? ZeroFill(*job.file, size, job.bytes)
+                                           : job.file->Allocate(job.bytes));
     const std::string header = EncodeSegmentHeader(job.header);
     FLOTILLA_RETURN_IF_ERROR(job.file->Write(0, header));
     FLOTILLA_RETURN_IF_ERROR(job.file->Write(HeaderCopyOffset(job.bytes), header));

@@ -54,6 +54,8 @@ class SegmentPool {
   // Makes sure that a segment will be ready, of at least `bytes`. Called again with more bytes, the
   // larger number counts.
   void Prepare(uint64_t bytes = 0);
+  // Later segments are filled with zeros only if batches of this size gain from it.
+  void ExpectBatchesOf(uint64_t bytes) { usual_batch_bytes_ = bytes; }
   // The prepared segment, when there is one of at least `bytes`.
   std::optional<PreparedSegment> Take(uint64_t bytes);
   // Takes files back that nothing needs any more, oldest first.
@@ -93,7 +95,8 @@ class SegmentPool {
   bool recycling_ = false;
   std::optional<PreparedSegment> prepared_;
   uint64_t wanted_bytes_ = 0;  // at least
-  bool is_first_ = true;       // none was taken yet
+  uint64_t usual_batch_bytes_ = 0;
+  bool is_first_ = true;  // none was taken yet
   bool preparing_ = false;
   bool disk_full_ = false;
   bool failed_ = false;

@@ -98,6 +98,7 @@ bool LogWriter::MakeRoom(uint64_t batch_bytes) {
     pool_.Prepare(needed);
     return false;
   }
+  if (active_.has_value()) pool_.ExpectBatchesOf(active_->offset / active_->batches);
   StartRotation(*std::move(next), queue_.front().lsn);
   pool_.Prepare();
   return true;
@@ -139,6 +140,7 @@ void LogWriter::StartWrite() {
                        .lifecycle_items = batch.lifecycle_items,
                        .groups = batch.groups};
   active_->offset += RoundUpToBlock(batch.bytes.size());
+  ++active_->batches;
   in_flight_bytes_ = batch.bytes.size();
   in_flight_has_records_ = batch.has_records;
   in_flight_.bytes = std::move(batch.bytes);

@@ -83,6 +83,7 @@ class LogWriter {
   struct ActiveSegment {
     PreparedSegment segment;
     uint64_t offset = kLogBlockBytes;  // of the next batch
+    uint64_t batches = 0;
   };
 
   void MaybeWrite();

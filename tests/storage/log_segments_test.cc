@@ -74,6 +74,32 @@ TEST(LogStart, TheFirstSegmentIsSmallWhereNoSpareIsLeft) {
   }
 }
 
+// Returns the bytes of zeros that are written ahead of 8 MiB of batches.
+uint64_t ZerosWrittenFor(size_t batch_bytes) {
+  LogOptions options = SmallLog();
+  options.segment_bytes = 1 << 20;
+  options.max_batch_bytes = options.segment_bytes;
+  LogRig rig(1, options);
+  uint64_t zeros = 0;
+  rig.disk().WatchWrites([&zeros](const std::string&, uint64_t, std::string_view data) {
+    if (data.find_first_not_of('\0') == std::string_view::npos) zeros += data.size();
+  });
+  EXPECT_TRUE(rig.Open().ok() && rig.Append(kGroup, Create()));
+  const uint64_t entries = 8 * options.segment_bytes / batch_bytes;
+  for (uint64_t i = 1; i <= entries; ++i)
+    EXPECT_TRUE(rig.Append(kGroup, Append(i, i, 1, batch_bytes)));
+  rig.PowerCut(CrashModel::LoseAllUnsynced());
+  EXPECT_TRUE(rig.Open().ok());
+  EXPECT_EQ(rig.recovered(kGroup).entries.size(), entries);
+  rig.Kill();
+  return zeros;
+}
+
+TEST(LogPreparation, OnlySmallBatchesGetSegmentsThatAreFilledWithZeros) {
+  EXPECT_GE(ZerosWrittenFor(8'000), uint64_t{8 << 20});
+  EXPECT_LE(ZerosWrittenFor(200'000), uint64_t{4 << 20});
+}
+
 // Else a node that is started again and again uses up the space of a segment each time.
 TEST(LogStart, OnAFullDiskALifeLeavesNoMoreThanItHasWritten) {
   LogOptions options = SmallLog();
