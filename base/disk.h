@@ -77,6 +77,9 @@ class Disk {
   // Names in a folder (not paths), sorted.
   virtual absl::StatusOr<std::vector<std::string>> List(const std::string& folder) = 0;
   virtual absl::Status Remove(const std::string& path) = 0;
+  // Like Remove, for a large file. It frees the space in steps, because freeing much at once delays
+  // the syncs of other files. So a crash may leave the file under its name, but shorter.
+  virtual absl::Status RemoveGradually(const std::string& path) { return Remove(path); }
   // Removes a folder recursively; OK when it does not exist.
   virtual absl::Status RemoveTree(const std::string& folder) = 0;
   // Atomic; replaces `to` when it exists.

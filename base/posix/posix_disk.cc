@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <csignal>
 #include <cstring>
 #include <filesystem>
 #include <system_error>
@@ -269,6 +270,13 @@ absl::StatusCode CodeOf(int error_number) {
   }
 }
 
+// The kernel grants a write lease only if no process has another descriptor of the file. Should one
+// open it meanwhile, the kernel sends a signal, and SIGURG is ignored where SIGIO would be fatal.
+bool IsOnlyDescriptor(int fd) {
+  return ::fcntl(fd, F_SETSIG, SIGURG) == 0 && ::fcntl(fd, F_SETLEASE, F_WRLCK) == 0 &&
+         ::fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
+}
+
 bool IsFolder(const std::string& path) {
   struct stat info;
   return ::stat(path.c_str(), &info) == 0 && S_ISDIR(info.st_mode);
@@ -331,6 +339,24 @@ absl::StatusOr<std::vector<std::string>> PosixDisk::List(const std::string& fold
 
 absl::Status PosixDisk::Remove(const std::string& path) {
   return ::unlink(path.c_str()) == 0 ? absl::OkStatus() : DiskError(errno, "remove " + path);
+}
+
+// On ext4 with online discard, a sync took 10 to 30 ms behind the removal of 64 MiB, and 1 ms
+// behind a step.
+absl::Status PosixDisk::RemoveGradually(const std::string& path) {
+  constexpr off_t kStepBytes = 1 << 20;
+  const auto file = OpenDescriptor(reserve_, path, O_WRONLY | O_NOFOLLOW);
+  FLOTILLA_RETURN_IF_ERROR(Remove(path));
+  struct stat info;
+  // A checkpoint may have a link to the file, and a transfer may be reading it.
+  if (!file.ok() || ::fstat(file->get(), &info) != 0 || info.st_nlink > 0 ||
+      info.st_size <= kStepBytes || !IsOnlyDescriptor(file->get())) {
+    return absl::OkStatus();
+  }
+  // Closing frees whatever is left.
+  off_t size = info.st_size - kStepBytes;
+  while (size > 0 && ::ftruncate(file->get(), size) == 0) size -= kStepBytes;
+  return absl::OkStatus();
 }
 
 absl::Status PosixDisk::RemoveTree(const std::string& folder) {

@@ -75,7 +75,8 @@ int ftruncate(int fd, off_t size) {
   struct stat info;
   const int is_known = hardware()->is_short_of_space && is_data(fd) && fstat(fd, &info) == 0;
   const int result = NEXT(ftruncate)(fd, size);
-  if (result == 0 && is_known) give_back(info.st_size - size);
+  // The space of a file without a name was given back when it lost that.
+  if (result == 0 && is_known && info.st_nlink > 0) give_back(info.st_size - size);
   return result;
 }
 

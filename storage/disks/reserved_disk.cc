@@ -180,6 +180,10 @@ absl::Status ReservedDisk::Remove(const std::string& path) {
   return KeepingSpace([&] { return disk_.Remove(path); });
 }
 
+absl::Status ReservedDisk::RemoveGradually(const std::string& path) {
+  return KeepingSpace([&] { return disk_.RemoveGradually(path); });
+}
+
 absl::Status ReservedDisk::RemoveTree(const std::string& folder) {
   return KeepingSpace([&] { return disk_.RemoveTree(folder); });
 }

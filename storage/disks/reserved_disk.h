@@ -40,6 +40,7 @@ class ReservedDisk : public Disk {
     return disk_.List(folder);
   }
   absl::Status Remove(const std::string& path) override;
+  absl::Status RemoveGradually(const std::string& path) override;
   absl::Status RemoveTree(const std::string& folder) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
   absl::Status Link(const std::string& from, const std::string& to) override;

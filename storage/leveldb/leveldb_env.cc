@@ -282,8 +282,9 @@ leveldb::Status LevelDBEnv::RemoveFile(const std::string& path) {
   const LevelDBFileName name = LevelDBFileName::Parse(path);
   // LevelDB's request to remove the log proves durability, even if the removal fails.
   if (name.kind == Kind::kLog) LogRemoved(name.number);
-  if (name.kind == Kind::kTable && DeferRemoval(path, name.number)) return leveldb::Status::OK();
-  return ToLevelDB(world_.disk.Remove(path));
+  if (name.kind != Kind::kTable) return ToLevelDB(world_.disk.Remove(path));
+  if (DeferRemoval(path, name.number)) return leveldb::Status::OK();
+  return ToLevelDB(world_.disk.RemoveGradually(path));
 }
 
 void LevelDBEnv::LogRemoved(uint64_t number) {
@@ -322,7 +323,7 @@ void LevelDBEnv::EndRemovalPause() {
     paths.swap(deferred_removals_);
   }
   // One that cannot be removed now is removed when the database is opened again.
-  for (const std::string& path : paths) world_.disk.Remove(path).IgnoreError();
+  for (const std::string& path : paths) world_.disk.RemoveGradually(path).IgnoreError();
 }
 
 // --- Memtables. LevelDB asks for a new log, and for nothing else, when it begins one.

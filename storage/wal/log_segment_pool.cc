@@ -76,6 +76,7 @@ absl::Status SegmentPool::Preparation::FitIntoSpace(Disk& disk, uint64_t have) {
 
 struct SegmentPool::Recycling {
   SegmentNumber segment;
+  bool is_distrusted = false;
   bool keep = false;  // as a spare
 
   absl::Status status;
@@ -212,7 +213,8 @@ void SegmentPool::RecycleNext() {
   auto job = std::make_shared<Recycling>();
   job->segment = superseded_.front();
   superseded_.pop_front();
-  job->keep = spares_.size() < kSparesMax && job->segment > distrusted_;
+  job->is_distrusted = job->segment <= distrusted_;
+  job->keep = spares_.size() < kSparesMax && !job->is_distrusted;
   job->spare = NewSparePath();
   sequence_->Run([job, &disk = disk_, folder = options_.folder] { CarryOut(disk, folder, *job); },
                  [this, job] { FinishRecycling(*job); });
@@ -233,8 +235,11 @@ void SegmentPool::FinishRecycling(Recycling& job) {
 // hole is how recovery sees that a file was lost.
 void SegmentPool::CarryOut(Disk& disk, const std::string& folder, Recycling& job) {
   const std::string path = JoinPath(folder, SegmentFileName(job.segment));
-  job.status = job.keep ? disk.Rename(path, job.spare) : disk.Remove(path);
+  // Only a spare may be left shorter by a crash. A distrusted file must never be left as one.
+  job.status = job.is_distrusted ? disk.Remove(path) : disk.Rename(path, job.spare);
   if (job.status.ok()) job.status = disk.SyncDir(folder);
+  if (job.status.ok() && !job.keep && !job.is_distrusted)
+    job.status = disk.RemoveGradually(job.spare);
 }
 
 void SegmentPool::Fail(const absl::Status& status) {

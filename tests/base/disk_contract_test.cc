@@ -142,6 +142,20 @@ TEST_P(DiskContractTest, ACachedReadIsWholeAndRightOrRefused) {
   EXPECT_FALSE(file->ReadCached(0, 7, out.data()));
 }
 
+TEST_P(DiskContractTest, AGradualRemovalSparesOtherLinksAndReaders) {
+  const std::string contents(3 << 20, 'x');
+  for (const char* name : {"alone", "linked", "read"}) Put(name, contents);
+  ASSERT_TRUE(disk_->Link(Path("linked"), Path("link")).ok());
+  const auto reader = Open("read", OpenMode::kReadOnly);
+  for (const char* name : {"alone", "linked", "read"}) {
+    EXPECT_TRUE(disk_->RemoveGradually(Path(name)).ok());
+  }
+  EXPECT_EQ(disk_->List(root_).value(), Strings{"link"});
+  EXPECT_TRUE(Get("link") == contents);
+  EXPECT_TRUE(reader->Read(0, contents.size()).value() == contents);
+  EXPECT_EQ(disk_->RemoveGradually(Path("alone")).code(), Code::kNotFound);
+}
+
 TEST_P(DiskContractTest, SyncAndCloseSucceed) {
   const auto file = Open("f");
   ASSERT_TRUE(file->Write(0, "x").ok());
