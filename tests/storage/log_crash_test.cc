@@ -49,27 +49,27 @@ class LogWorkload {
 
   void Run() {
     Give(kGroup, Create());
-    Give(kOther, Create(2));
+    Give(kOtherGroup, Create(2));
     Finish();
     for (uint64_t i = 1; i <= 5; ++i) {
       Give(kGroup, Append(i, i, 1, 500));
-      Give(kOther, Append(2 * i - 1, 2 * i));
+      Give(kOtherGroup, Append(2 * i - 1, 2 * i));
       Finish();
     }
     Give(kGroup, Compact(4));
     Give(kGroup, CommitOnly(1, 5));
-    Rewrite(kOther);
-    Give(kOther, Append(9, 9, 3));
+    Rewrite(kOtherGroup);
+    Give(kOtherGroup, Append(9, 9, 3));
     Finish();
-    Give(kOther, Create(2, 30, 2));
+    Give(kOtherGroup, Create(2, 30, 2));
     Give(ShardId(9), TombstoneRecord{ReplicaId(4)});
     Finish();
     Rewrite(ShardId(9));
-    Give(kOther, Append(31, 33, 3, 12'000));
+    Give(kOtherGroup, Append(31, 33, 3, 12'000));
     Finish();
-    Give(kOther, TombstoneRecord{ReplicaId(3)});
+    Give(kOtherGroup, TombstoneRecord{ReplicaId(3)});
     Finish();
-    Give(kOther, Create(3));
+    Give(kOtherGroup, Create(3));
     Give(kGroup, Append(5, 6, 2));
     Rewrite(kGroup);
     Finish();

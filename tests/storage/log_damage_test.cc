@@ -40,14 +40,14 @@ class LogDamageTest : public ::testing::Test {
   void WriteSmallLog() {
     ASSERT_TRUE(rig_.Open().ok());
     Write(kGroup, Create());
-    Write(kOther, Create(2));
+    Write(kOtherGroup, Create(2));
     for (uint64_t i = 1; i <= 8; ++i) Write(kGroup, Append(i, i));
     Write(kGroup, Compact(8));
     Write(ShardId(9), TombstoneRecord{ReplicaId(3)});
-    Write(kOther, Create(2, 50, 2));
+    Write(kOtherGroup, Create(2, 50, 2));
     ASSERT_TRUE(rig_.Rewrite(kGroup));
     Write(kGroup, Append(9, 10));
-    Write(kOther, Vote(7, 3));
+    Write(kOtherGroup, Vote(7, 3));
     Write(kGroup, Append(10, 10, 2));
   }
 
@@ -178,7 +178,7 @@ TEST_F(LogDamageTest, AnUnreadableSectorCostsNoMoreThanTheGroupsInIt) {
     }
   }
   EXPECT_GT(suspect[kGroup], 0);
-  EXPECT_GT(suspect[kOther], 0);
+  EXPECT_GT(suspect[kOtherGroup], 0);
 }
 
 // Found by the simulator: the node could not start, because no two batches of that segment were
@@ -189,8 +189,8 @@ TEST_F(LogDamageTest, DamageToTheOnlyBatchOfTheOldestSegmentCostsNoNode) {
   const size_t whole_segment = rig_.options().segment_bytes - 3 * kLogBlockBytes;
   for (uint64_t i = 1; i <= 3; ++i) Write(kGroup, Append(i, i, 1, whole_segment));
   Write(kGroup, Compact(1));
-  Write(kOther, Create(2));
-  Write(kOther, Append(1, 1));
+  Write(kOtherGroup, Create(2));
+  Write(kOtherGroup, Append(1, 1));
   StopVouched();
   const std::vector<BatchPlace> batches = Batches();
   const std::string oldest = batches[0].path;
@@ -209,7 +209,7 @@ TEST_F(LogDamageTest, DamageToTheOnlyBatchOfTheOldestSegmentCostsNoNode) {
   rig_.Submit();
   rig_.RunFor(std::chrono::seconds(1));
   EXPECT_NE(rig_.Segments().front(), oldest);
-  EXPECT_TRUE(rig_.Append(kOther, Append(2, 2)));
+  EXPECT_TRUE(rig_.Append(kOtherGroup, Append(2, 2)));
 }
 
 // Found by the simulator: a bad sector was taken for a disk in trouble when the one that was read
@@ -281,26 +281,26 @@ TEST_F(LogDamageTest, OnlyTheUnvouchedLastBatchCanBeLostToAFlippedBit) {
 TEST_F(LogDamageTest, ADamagedBatchIsSuspicionOnlyForGroupsThatItMayHaveHeld) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
-  Write(kOther, Create());
+  Write(kOtherGroup, Create());
   Write(ShardId(9), Create());
   Write(kGroup, Append(1, 1));
-  Write(kOther, Append(1, 1));  // damaged below
+  Write(kOtherGroup, Append(1, 1));  // damaged below
   Write(kGroup, Append(2, 2));
-  Write(kOther, Append(2, 2));
+  Write(kOtherGroup, Append(2, 2));
   StopVouched();
   const BatchPlace damaged = Batches()[4];
   ASSERT_TRUE(rig_.disk().FlipBit(damaged.path, damaged.offset + 70, 0).ok());
   ASSERT_TRUE(rig_.Open().ok());
   EXPECT_FALSE(rig_.recovered(kGroup).suspect) << "its next item follows without a gap";
   EXPECT_EQ(Describe(rig_.recovered(kGroup).entries), "1@1 2@1");
-  EXPECT_TRUE(rig_.recovered(kOther).suspect);
+  EXPECT_TRUE(rig_.recovered(kOtherGroup).suspect);
   EXPECT_FALSE(rig_.recovered(ShardId(9)).suspect) << "the marker says that it came no further";
 }
 
 TEST_F(LogDamageTest, WithoutACensusAGroupThatIsNotHeardOfAgainIsSuspect) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
-  Write(kOther, Create());
+  Write(kOtherGroup, Create());
   Write(kGroup, Append(1, 1));
   Write(kGroup, Append(2, 2));  // damaged below
   Write(kGroup, Append(3, 3));
@@ -308,13 +308,13 @@ TEST_F(LogDamageTest, WithoutACensusAGroupThatIsNotHeardOfAgainIsSuspect) {
   const BatchPlace damaged = Batches()[3];
   ASSERT_TRUE(rig_.disk().FlipBit(damaged.path, damaged.offset + 70, 0).ok());
   ASSERT_TRUE(rig_.Open().ok());
-  EXPECT_TRUE(rig_.recovered(kOther).suspect);
+  EXPECT_TRUE(rig_.recovered(kOtherGroup).suspect);
 }
 
 // Its records were written again, in one batch, when their segments were released.
 TEST_F(LogDamageTest, AnIdleGroupOfWhichNothingIsLeftIsNamedByTheNextBatch) {
   ASSERT_TRUE(rig_.Open().ok());
-  Write(kOther, Create(2));
+  Write(kOtherGroup, Create(2));
   Write(ShardId(9), TombstoneRecord{ReplicaId(3)});
   Write(kGroup, Create());
   for (uint64_t i = 1; i <= 8; ++i) Write(kGroup, Append(i, i));
@@ -324,7 +324,7 @@ TEST_F(LogDamageTest, AnIdleGroupOfWhichNothingIsLeftIsNamedByTheNextBatch) {
   ASSERT_TRUE(rig_.Rewrite(ShardId(9)));
   Write(kGroup, Compact(8));
   Write(kGroup, Append(9, 9));
-  ASSERT_TRUE(rig_.Rewrite(kOther));
+  ASSERT_TRUE(rig_.Rewrite(kOtherGroup));
   for (uint64_t i = 10; i <= 14; ++i) Write(kGroup, Append(i, i));
   StopUnvouched();
   ASSERT_EQ(rig_.Segments().front().find("0001.wal"), std::string::npos) << "it is not released";
@@ -338,7 +338,7 @@ TEST_F(LogDamageTest, AnIdleGroupOfWhichNothingIsLeftIsNamedByTheNextBatch) {
                ASSERT_EQ(SilentLoss(log, truth), "") << path << " byte " << byte;
                ASSERT_TRUE(log.ok()) << log.status();
                for (const RecoveredGroup& group : log->recovery.groups) {
-                 if (group.group == kOther && group.generation.is_none()) ++named;
+                 if (group.group == kOtherGroup && group.generation.is_none()) ++named;
                }
              });
   }
@@ -361,24 +361,24 @@ TEST_F(LogDamageTest, ALostVoteIsNoticedAlthoughTheEntriesGoOn) {
 TEST_F(LogDamageTest, ARewriteOrASnapshotAfterTheDamageClearsTheSuspicion) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
-  Write(kOther, Create());
+  Write(kOtherGroup, Create());
   Write(kGroup, Append(1, 2));  // damaged below
-  Write(kOther, Append(1, 1));
+  Write(kOtherGroup, Append(1, 1));
   ASSERT_TRUE(rig_.Rewrite(kGroup));
-  Write(kOther, Create(1, 9, 2));
+  Write(kOtherGroup, Create(1, 9, 2));
   StopVouched();
   const BatchPlace damaged = Batches()[2];
   ASSERT_TRUE(rig_.disk().FlipBit(damaged.path, damaged.offset, 3).ok());
   ASSERT_TRUE(rig_.Open().ok());
   EXPECT_FALSE(rig_.recovered(kGroup).suspect);
   EXPECT_EQ(Describe(rig_.recovered(kGroup).entries), "1@1 2@1");
-  EXPECT_FALSE(rig_.recovered(kOther).suspect);
+  EXPECT_FALSE(rig_.recovered(kOtherGroup).suspect);
 }
 
 TEST_F(LogDamageTest, ALostCreationIsRefusedBecauseNobodyKnowsWhoWasCreated) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
-  Write(kOther, Create());  // damaged below, and so is the next one, which has a census
+  Write(kOtherGroup, Create());  // damaged below, and so is the next one, which has a census
   Write(kGroup, Append(1, 2));
   Write(kGroup, Append(3, 3));
   StopUnvouched();
@@ -392,11 +392,11 @@ TEST_F(LogDamageTest, ALostCreationIsRefusedBecauseNobodyKnowsWhoWasCreated) {
 TEST_F(LogDamageTest, WhoWasCreatedAndRemovedInALostPartIsKnownFromTheNextCensus) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
-  Write(kOther, Create());
+  Write(kOtherGroup, Create());
   // All damaged below.
   Write(ShardId(9), Create(4));
-  Write(kOther, TombstoneRecord{ReplicaId(2)});
-  Write(kOther, Create(5));
+  Write(kOtherGroup, TombstoneRecord{ReplicaId(2)});
+  Write(kOtherGroup, Create(5));
   Write(kGroup, TombstoneRecord{ReplicaId(3)});
   Write(ShardId(10), Create());  // and this is not
   StopVouched();
@@ -410,8 +410,8 @@ TEST_F(LogDamageTest, WhoWasCreatedAndRemovedInALostPartIsKnownFromTheNextCensus
     ASSERT_EQ(rig_.recovery().tombstones.size(), 2u);
     EXPECT_EQ(rig_.recovery().tombstones[0].lowest_allowed, ReplicaId(3));
     EXPECT_EQ(rig_.recovery().tombstones[1].lowest_allowed, ReplicaId(2));
-    EXPECT_TRUE(rig_.recovered(kOther).suspect);
-    EXPECT_EQ(rig_.recovered(kOther).replica, ReplicaId(5)) << "which must not vote again";
+    EXPECT_TRUE(rig_.recovered(kOtherGroup).suspect);
+    EXPECT_EQ(rig_.recovered(kOtherGroup).replica, ReplicaId(5)) << "which must not vote again";
     EXPECT_TRUE(rig_.recovered(ShardId(9)).suspect);
     EXPECT_EQ(rig_.recovered(ShardId(9)).replica, ReplicaId(4));
     EXPECT_FALSE(rig_.recovered(ShardId(10)).suspect);
@@ -429,58 +429,58 @@ TEST_F(LogDamageTest, WhoWasCreatedAndRemovedInALostPartIsKnownFromTheNextCensus
 TEST_F(LogDamageTest, ASuspicionOutlivesTheDamagedSegment) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
-  Write(kOther, Create());
-  Write(kOther, Append(1, 2));  // damaged below
+  Write(kOtherGroup, Create());
+  Write(kOtherGroup, Append(1, 2));  // damaged below
   Write(kGroup, Append(1, 1));
   StopVouched();
   const BatchPlace damaged = Batches()[2];
   ASSERT_TRUE(rig_.disk().FlipBit(damaged.path, damaged.offset, 3).ok());
   ASSERT_TRUE(rig_.Open().ok());
-  ASSERT_TRUE(rig_.recovered(kOther).suspect);
-  EXPECT_TRUE(rig_.recovered(kOther).entries.empty());
-  EXPECT_EQ(rig_.recovered(kOther).generation, Generation(1)) << "a source of snapshot files";
+  ASSERT_TRUE(rig_.recovered(kOtherGroup).suspect);
+  EXPECT_TRUE(rig_.recovered(kOtherGroup).entries.empty());
+  EXPECT_EQ(rig_.recovered(kOtherGroup).generation, Generation(1)) << "a source of snapshot files";
   ASSERT_FALSE(rig_.recovered(kGroup).suspect);
   for (uint64_t i = 2; i <= 20; ++i) ASSERT_TRUE(rig_.Append(kGroup, Append(i, i)));
   ASSERT_TRUE(rig_.Append(kGroup, Create(1, 100, 2)));
   StopVouched();
   ASSERT_NE(rig_.Segments().front(), damaged.path) << "the damage is gone";
   ASSERT_TRUE(rig_.Open().ok());
-  EXPECT_TRUE(rig_.recovered(kOther).suspect);
+  EXPECT_TRUE(rig_.recovered(kOtherGroup).suspect);
   EXPECT_FALSE(rig_.recovered(kGroup).suspect);
-  ASSERT_TRUE(rig_.Rewrite(kOther)) << "which does not whitewash it";
+  ASSERT_TRUE(rig_.Rewrite(kOtherGroup)) << "which does not whitewash it";
   StopVouched();
   ASSERT_TRUE(rig_.Open().ok());
-  EXPECT_TRUE(rig_.recovered(kOther).suspect);
-  ASSERT_TRUE(rig_.Append(kOther, Create(5)));
+  EXPECT_TRUE(rig_.recovered(kOtherGroup).suspect);
+  ASSERT_TRUE(rig_.Append(kOtherGroup, Create(5)));
   StopVouched();
   ASSERT_TRUE(rig_.Open().ok());
-  EXPECT_FALSE(rig_.recovered(kOther).suspect) << "another replica, above suspicion";
+  EXPECT_FALSE(rig_.recovered(kOtherGroup).suspect) << "another replica, above suspicion";
 }
 
 TEST_F(LogDamageTest, AReplicaThatIsSaidToBeSuspectStaysSo) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
-  Write(kOther, Create());
-  Write(kOther, Append(1, 2));
-  Write(kOther, SuspectRecord());
+  Write(kOtherGroup, Create());
+  Write(kOtherGroup, Append(1, 2));
+  Write(kOtherGroup, SuspectRecord());
   Write(kGroup, Append(1, 1));
-  ASSERT_TRUE(rig_.Rewrite(kOther));
+  ASSERT_TRUE(rig_.Rewrite(kOtherGroup));
   StopVouched();
   ASSERT_TRUE(rig_.Open().ok());
-  EXPECT_TRUE(rig_.recovered(kOther).suspect);
-  EXPECT_TRUE(rig_.recovered(kOther).entries.empty());
+  EXPECT_TRUE(rig_.recovered(kOtherGroup).suspect);
+  EXPECT_TRUE(rig_.recovered(kOtherGroup).entries.empty());
   EXPECT_FALSE(rig_.recovered(kGroup).suspect);
-  ASSERT_TRUE(rig_.Append(kOther, Create(5)));
+  ASSERT_TRUE(rig_.Append(kOtherGroup, Create(5)));
   StopVouched();
   ASSERT_TRUE(rig_.Open().ok());
-  EXPECT_FALSE(rig_.recovered(kOther).suspect);
+  EXPECT_FALSE(rig_.recovered(kOtherGroup).suspect);
 }
 
 TEST_F(LogDamageTest, AnImageOfTheLogInsideAValueIsNotTakenForTheLog) {
   rig_.options().segment_bytes = 16 * kLogBlockBytes;
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
-  Write(kOther, Create());
+  Write(kOtherGroup, Create());
   Write(kGroup, Append(1, 1));  // with a census
   // Where a payload begins inside its batch is the same for the next one of its size.
   Write(kGroup, Append(2, 2, 1, 9000));
@@ -493,7 +493,7 @@ TEST_F(LogDamageTest, AnImageOfTheLogInsideAValueIsNotTakenForTheLog) {
   AppendRecord record = Append(3, 3);
   record.entries[0].payload = MakeBytes(payload);
   Write(kGroup, record);
-  Write(kOther, Append(1, 1));
+  Write(kOtherGroup, Append(1, 1));
   StopVouched();
   const BatchPlace holder = Batches()[4];
   auto reader = SegmentReader::Open(rig_.disk(), holder.path);
@@ -501,7 +501,7 @@ TEST_F(LogDamageTest, AnImageOfTheLogInsideAValueIsNotTakenForTheLog) {
   ASSERT_TRUE(rig_.disk().FlipBit(holder.path, holder.offset + 20, 0).ok());
   ASSERT_TRUE(rig_.Open().ok());
   EXPECT_TRUE(rig_.recovered(kGroup).suspect);
-  EXPECT_FALSE(rig_.recovered(kOther).suspect);
+  EXPECT_FALSE(rig_.recovered(kOtherGroup).suspect);
 }
 
 // A crash never shortens a segment. A file system's repair or an interrupted copy does, and takes

@@ -18,7 +18,7 @@ class LogDumpTest : public ::testing::Test {
     AppendRecord record = Append(1, 2);
     record.hard_state = raft::HardState{.term = Term(1), .vote = ReplicaId(2)};
     rig_.Append(kGroup, record);
-    rig_.Append(kOther, TombstoneRecord{ReplicaId(5)});
+    rig_.Append(kOtherGroup, TombstoneRecord{ReplicaId(5)});
   }
 
   std::string Dump(DumpFormat format) {

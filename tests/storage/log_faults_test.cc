@@ -211,14 +211,14 @@ class LogUnreadableEntryTest : public LogFaultsTest {
   void SetUp() override {
     rig_.options().budget_bytes = 4 * rig_.options().segment_bytes;
     Start();
-    ASSERT_TRUE(rig_.Append(kOther, Create()));
+    ASSERT_TRUE(rig_.Append(kOtherGroup, Create()));
     ASSERT_TRUE(rig_.Append(kGroup, Append(1, 1)));
     ASSERT_TRUE(rig_.disk().LoseSector(rig_.Segments().front(), 3 * kLogBlockBytes).ok());
   }
   // Shrinks the log once a second, as a node does, and perhaps writes to the other group.
   void ShrinkFor(int seconds, bool writes) {
     for (; seconds > 0 && rig_.fatal().empty(); --seconds) {
-      if (writes) rig_.Append(kOther, Vote(++term_, 1));
+      if (writes) rig_.Append(kOtherGroup, Vote(++term_, 1));
       for (const ShardId group : rig_.log().GroupsPinningOldest()) rig_.Rewrite(group);
       rig_.RunFor(std::chrono::seconds(1));
     }
@@ -235,7 +235,7 @@ TEST_F(LogUnreadableEntryTest, EndsTheLogInsteadOfPinningItAndTheRestartFreesIt)
   rig_.Kill();
   ASSERT_TRUE(rig_.Open().ok());
   EXPECT_TRUE(rig_.recovered(kGroup).suspect);
-  EXPECT_FALSE(rig_.recovered(kOther).suspect);
+  EXPECT_FALSE(rig_.recovered(kOtherGroup).suspect);
   ShrinkFor(5, true);
   EXPECT_LE(rig_.log().Status().bytes, rig_.options().budget_bytes + rig_.options().segment_bytes);
 }
@@ -371,7 +371,7 @@ TEST_F(LogRoundsTest, ALoneCallerNeverWaits) {
 TEST_F(LogRoundsTest, UnderLoadWritesKeepTheirDistance) {
   EXPECT_TRUE(rig_.Append(kGroup, Append(1, 5))) << "the first of a burst goes at once";
   EXPECT_FALSE(rig_.Append(kGroup, Append(6, 9)));
-  const size_t second = rig_.Queue(kOther, Create());
+  const size_t second = rig_.Queue(kOtherGroup, Create());
   rig_.Submit();
   rig_.RunFor(microseconds(1500));
   EXPECT_FALSE(rig_.acked(second));

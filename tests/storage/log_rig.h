@@ -100,7 +100,7 @@ class LogRig {
 // --- Records and what they look like. ------------------------------------------------------------
 
 inline constexpr ShardId kGroup{7};
-inline constexpr ShardId kOther{8};
+inline constexpr ShardId kOtherGroup{8};
 
 raft::Configuration ThreeMembers();
 SnapshotRecord Create(uint64_t replica = 1, uint64_t index = 0, uint64_t generation = 1);

@@ -209,19 +209,19 @@ TEST_F(LogSegmentsTest, SegmentsGoWhenNothingInThemIsNeeded) {
 
 // Entries of a leader that was deposed; nothing is compacted afterwards.
 TEST_F(LogSegmentsTest, SegmentsGoWhenWhatTheyHoldIsOverwritten) {
-  rig_.Append(kOther, Create());
-  rig_.Append(kOther, Append(1, 1));
+  rig_.Append(kOtherGroup, Create());
+  rig_.Append(kOtherGroup, Append(1, 1));
   Fill(kGroup, 30);
   rig_.Append(kGroup, Compact(29));
-  rig_.Append(kOther, Compact(0));
+  rig_.Append(kOtherGroup, Compact(0));
   LetMarkersPass();
   const size_t before = rig_.Segments().size();
   ASSERT_GT(before, 2u) << "the other group's entry holds the oldest segment";
-  rig_.Append(kOther, Append(1, 1, 2));
+  rig_.Append(kOtherGroup, Append(1, 1, 2));
   LetMarkersPass();
   EXPECT_LT(rig_.Segments().size(), before);
   Restart();
-  EXPECT_EQ(Describe(rig_.recovered(kOther).entries), "1@2");
+  EXPECT_EQ(Describe(rig_.recovered(kOtherGroup).entries), "1@2");
 }
 
 TEST_F(LogSegmentsTest, ASegmentStaysUntilWhatSupersedesItIsDurable) {  // clickhouse#112101
@@ -378,18 +378,18 @@ TEST_F(LogSegmentsTest, ADamagedFooterLosesNothingThatTheNextSegmentCanVouchFor)
 }
 
 TEST_F(LogSegmentsTest, ADamagedSegmentHeaderLosesNothing) {
-  rig_.Append(kOther, Create());
+  rig_.Append(kOtherGroup, Create());
   Fill(kGroup, 20);
   for (const std::string& path : rig_.Segments()) Damage(path, 9);
   Restart();
   EXPECT_FALSE(rig_.recovered(kGroup).suspect);
-  EXPECT_FALSE(rig_.recovered(kOther).suspect);
+  EXPECT_FALSE(rig_.recovered(kOtherGroup).suspect);
   EXPECT_EQ(rig_.recovered(kGroup).entries.size(), 20u);
 }
 
 // Its copy is not there any more, or never was: older builds wrote none.
 TEST_F(LogSegmentsTest, ASegmentWithoutAHeaderIsReadByItsFirstBatch) {
-  rig_.Append(kOther, Create());
+  rig_.Append(kOtherGroup, Create());
   Fill(kGroup, 20);
   for (const std::string& path : rig_.Segments()) DamageHeader(path);
   Restart();
@@ -398,15 +398,15 @@ TEST_F(LogSegmentsTest, ASegmentWithoutAHeaderIsReadByItsFirstBatch) {
 }
 
 TEST_F(LogSegmentsTest, ASegmentOfWhichNothingIsKnownMakesItsGroupsSuspectAndLeavesOthersAlone) {
-  rig_.Append(kOther, Create());
+  rig_.Append(kOtherGroup, Create());
   Fill(kGroup, 20);
-  rig_.Append(kOther, Append(1, 1));
+  rig_.Append(kOtherGroup, Append(1, 1));
   LetMarkersPass();
   DamageHeader(rig_.Segments()[1]);
   Damage(rig_.Segments()[1], kLogBlockBytes + 9);
   Restart();
   EXPECT_TRUE(rig_.recovered(kGroup).suspect);
-  EXPECT_FALSE(rig_.recovered(kOther).suspect);
+  EXPECT_FALSE(rig_.recovered(kOtherGroup).suspect);
 }
 
 TEST_F(LogSegmentsTest, ALastSegmentOfWhichNothingIsKnownIsRefused) {
@@ -419,19 +419,19 @@ TEST_F(LogSegmentsTest, ALastSegmentOfWhichNothingIsKnownIsRefused) {
 
 TEST_F(LogSegmentsTest, IdleGroupsThatPinTheOldestSegmentsAreNamedWorstFirst) {
   EXPECT_TRUE(rig_.log().GroupsPinningOldest().empty());
-  rig_.Append(kOther, Create());
-  rig_.Append(kOther, Append(1, 2));
+  rig_.Append(kOtherGroup, Create());
+  rig_.Append(kOtherGroup, Append(1, 2));
   rig_.Append(ShardId(3), TombstoneRecord{ReplicaId(9)});
   Fill(kGroup, 60);
   rig_.Append(kGroup, Create(1, 60, 2));
   LetMarkersPass();
   ASSERT_GT(rig_.log().Status().bytes, rig_.options().budget_bytes);
-  EXPECT_EQ(rig_.log().GroupsPinningOldest(), (std::vector<ShardId>{kOther, ShardId(3)}));
+  EXPECT_EQ(rig_.log().GroupsPinningOldest(), (std::vector<ShardId>{kOtherGroup, ShardId(3)}));
 }
 
 // One bad sector is survived, and so is the next one: but not for ever in the same place.
 TEST_F(LogSegmentsTest, GroupsMoveOutOfSegmentsThatCannotBeReadWhole) {
-  rig_.Append(kOther, Create());
+  rig_.Append(kOtherGroup, Create());
   Fill(kGroup, 10);
   LetMarkersPass();
   rig_.Kill();
@@ -452,10 +452,10 @@ TEST_F(LogSegmentsTest, GroupsMoveOutOfSegmentsThatCannotBeReadWhole) {
 
 // raft-engine: rewrite_and_recover, rewrite_atomic_group.
 TEST_F(LogSegmentsTest, ARewriteFreesTheOldSegmentsAndKeepsTheGroup) {
-  rig_.Append(kOther, Create());
-  rig_.Append(kOther, Append(1, 5));
-  rig_.Append(kOther, Compact(2, 1, "note"));
-  rig_.Append(kOther, Vote(6, 3));
+  rig_.Append(kOtherGroup, Create());
+  rig_.Append(kOtherGroup, Append(1, 5));
+  rig_.Append(kOtherGroup, Compact(2, 1, "note"));
+  rig_.Append(kOtherGroup, Vote(6, 3));
   rig_.Append(ShardId(3), TombstoneRecord{ReplicaId(9)});
   Fill(kGroup, 60);
   rig_.Append(kGroup, Create(1, 60, 2));
@@ -463,9 +463,9 @@ TEST_F(LogSegmentsTest, ARewriteFreesTheOldSegmentsAndKeepsTheGroup) {
   LetMarkersPass();
   EXPECT_TRUE(rig_.log().GroupsPinningOldest().empty());
   EXPECT_LT(rig_.Segments().size(), 3u);
-  EXPECT_EQ(rig_.Read(kOther, 3, 5)->size(), 3u);
+  EXPECT_EQ(rig_.Read(kOtherGroup, 3, 5)->size(), 3u);
   Restart();
-  const RecoveredGroup& group = rig_.recovered(kOther);
+  const RecoveredGroup& group = rig_.recovered(kOtherGroup);
   EXPECT_EQ(Describe(group.entries), "3@1 4@1 5@1");
   EXPECT_EQ(group.hard_state.term, Term(6));
   EXPECT_EQ(group.engine_note, "note");
@@ -542,7 +542,7 @@ TEST_F(LogSegmentsTest, ReadsStopAtTheirBudgetButNotBeforeOneEntry) {
   EXPECT_EQ(rig_.Read(kGroup, 1, 10, 3500)->size(), 3u);
   EXPECT_EQ(rig_.Read(kGroup, 8, 20, 1 << 20)->size(), 3u);
   EXPECT_EQ(rig_.Read(kGroup, 11, 20).status().code(), absl::StatusCode::kNotFound);
-  EXPECT_EQ(rig_.Read(kOther, 1, 1).status().code(), absl::StatusCode::kNotFound);
+  EXPECT_EQ(rig_.Read(kOtherGroup, 1, 1).status().code(), absl::StatusCode::kNotFound);
 }
 
 TEST_F(LogSegmentsTest, AnEntryDamagedOnDiskIsNotReadBack) {  // raft-engine: file_read_error

@@ -101,9 +101,9 @@ TEST_F(LogTest, WhateverQueuedGoesOutWithOneSync) {
 TEST_F(LogTest, CallbacksRunInTheOrderOfTheCalls) {
   rig_.Queue(kGroup, Create());
   rig_.Queue(kGroup, CommitOnly(1, 0));
-  rig_.Queue(kOther, Create());
+  rig_.Queue(kOtherGroup, Create());
   rig_.Submit();
-  rig_.Queue(kOther, CommitOnly(1, 0));
+  rig_.Queue(kOtherGroup, CommitOnly(1, 0));
   rig_.Queue(kGroup, Append(1, 1));
   rig_.Submit();
   rig_.Settle();
@@ -119,7 +119,7 @@ TEST_F(LogTest, ACommitIndexAloneCausesNoWrite) {
   rig_.RunFor(std::chrono::seconds(1));
   EXPECT_TRUE(rig_.acked(record));
   EXPECT_EQ(rig_.disk().calls(), calls);
-  rig_.Append(kOther, Create());
+  rig_.Append(kOtherGroup, Create());
   EXPECT_EQ(rig_.disk().calls(), calls + 2) << "it went along with the next batch";
 }
 
@@ -216,17 +216,17 @@ TEST_F(LogTest, ATombstoneOutlivesTheReplicaAndBindsTheNextOne) {
 TEST_F(LogTest, TheRemovalOfOneGroupLeavesOthersAlone) {
   // tan: RemovedEntriesMultiplexedLogSetup
   rig_.Append(kGroup, Create());
-  rig_.Append(kOther, Create());
+  rig_.Append(kOtherGroup, Create());
   for (uint64_t i = 1; i <= 20; ++i) {
     rig_.Append(kGroup, Append(i, i));
-    rig_.Append(kOther, Append(i, i));
+    rig_.Append(kOtherGroup, Append(i, i));
   }
   rig_.Append(kGroup, TombstoneRecord{ReplicaId(2)});
   rig_.RunFor(std::chrono::seconds(1));
   Restart();
   EXPECT_FALSE(rig_.HasRecovered(kGroup));
-  EXPECT_EQ(rig_.recovered(kOther).entries.size(), 20u);
-  EXPECT_EQ(rig_.Read(kOther, 1, 20)->size(), 20u);
+  EXPECT_EQ(rig_.recovered(kOtherGroup).entries.size(), 20u);
+  EXPECT_EQ(rig_.Read(kOtherGroup, 1, 20)->size(), 20u);
 }
 
 TEST_F(LogTest, AnOrderlyStopLosesNothing) {
