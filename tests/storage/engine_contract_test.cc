@@ -263,7 +263,10 @@ TEST_P(EngineContract, ACheckpointNeverOverwrites) {
 TEST_P(EngineContract, StatsTellWhatIsNotDurableYet) {
   const auto engine = Open();
   EXPECT_EQ(engine->Stats().memtable_bytes, 0u);
-  Write(*engine, Put("a", std::string(10000, 'x')), 1);
+  Random random(1);
+  std::string noise(10000, 'x');
+  for (char& byte : noise) byte = static_cast<char>(random.Next());
+  Write(*engine, Put("a", noise), 1);
   EXPECT_GE(engine->Stats().memtable_bytes, 10000u);
   EXPECT_GE(engine->Stats().bytes, 10000u);
   FlushAndAwait(*engine, 1);

@@ -24,7 +24,9 @@ using simulation::SimWorld;
 
 class LevelDBPosixWorld : public EngineWorld {
  public:
-  LevelDBPosixWorld() {
+  explicit LevelDBPosixWorld(const LevelDBOptions& options)
+      : source_(options, disk_, clock_, pool_,
+                [this](const absl::Status& status) { OnFatal(status); }) {
     std::string pattern = ::testing::TempDir() + "engine_XXXXXX";
     EXPECT_NE(mkdtemp(pattern.data()), nullptr);
     root_ = pattern;
@@ -41,8 +43,7 @@ class LevelDBPosixWorld : public EngineWorld {
   PosixDisk disk_;
   PosixClock clock_;
   PosixBackgroundPool pool_{2};
-  LevelDBEngineSource source_{SmallLevelDBOptions(), disk_, clock_, pool_,
-                              [this](const absl::Status& status) { OnFatal(status); }};
+  LevelDBEngineSource source_;
 };
 
 class SimulatedWorld : public EngineWorld {
@@ -66,15 +67,13 @@ class SimulatedWorld : public EngineWorld {
 
 class LevelDBSimulatedWorld : public SimulatedWorld {
  public:
-  LevelDBSimulatedWorld(uint64_t seed, const LevelDBOptions& options)
-      : SimulatedWorld(seed),
-        source_(options, disk_, clock_, pool_,
-                [this](const absl::Status& status) { OnFatal(status); }) {}
+  using SimulatedWorld::SimulatedWorld;
   EngineSource& source() override { return source_; }
 
  private:
   DeferredBackgroundPool pool_;
-  LevelDBEngineSource source_;
+  LevelDBEngineSource source_{SmallLevelDBOptions(), disk_, clock_, pool_,
+                              [this](const absl::Status& status) { OnFatal(status); }};
 };
 
 class MapWorld : public SimulatedWorld {
@@ -100,10 +99,10 @@ std::ostream& operator<<(std::ostream& os, EngineKind kind) {
   switch (kind) {
     case EngineKind::kLevelDBOnPosix:
       return os << "LevelDBOnPosix";
-    case EngineKind::kLevelDBInSimulator:
-      return os << "LevelDBInSimulator";
     case EngineKind::kCompressedLevelDB:
       return os << "CompressedLevelDB";
+    case EngineKind::kLevelDBInSimulator:
+      return os << "LevelDBInSimulator";
     case EngineKind::kMap:
       return os << "Map";
     case EngineKind::kMapInSimulator:
@@ -115,14 +114,14 @@ std::ostream& operator<<(std::ostream& os, EngineKind kind) {
 std::unique_ptr<EngineWorld> EngineWorld::Make(EngineKind kind, uint64_t seed) {
   switch (kind) {
     case EngineKind::kLevelDBOnPosix:
-      return std::make_unique<LevelDBPosixWorld>();
-    case EngineKind::kLevelDBInSimulator:
-      return std::make_unique<LevelDBSimulatedWorld>(seed, SmallLevelDBOptions());
+      return std::make_unique<LevelDBPosixWorld>(SmallLevelDBOptions());
     case EngineKind::kCompressedLevelDB: {
       LevelDBOptions options = SmallLevelDBOptions();
       options.compress = true;
-      return std::make_unique<LevelDBSimulatedWorld>(seed, options);
+      return std::make_unique<LevelDBPosixWorld>(options);
     }
+    case EngineKind::kLevelDBInSimulator:
+      return std::make_unique<LevelDBSimulatedWorld>(seed);
     case EngineKind::kMap:
       return std::make_unique<MapWorld>(seed, /*late=*/false);
     case EngineKind::kMapInSimulator:

@@ -21,8 +21,8 @@ namespace flotilla::storage {
 
 enum class EngineKind {
   kLevelDBOnPosix,      // real files, real background threads
-  kLevelDBInSimulator,  // a simulated disk, background jobs inside the calls
   kCompressedLevelDB,   // the same, with Snappy
+  kLevelDBInSimulator,  // a simulated disk, background jobs inside the calls
   kMap,                 // flushes complete inside the calls
   kMapInSimulator,      // flushes begin by themselves and complete late
 };

@@ -33,6 +33,7 @@ class LevelDBCompressionTest : public ::testing::TestWithParam<size_t> {
     }
     ApplyTo(model_, batch);
     ASSERT_TRUE(engine_->Write(batch, LogIndex(++index_)).ok() && engine_->Flush().ok());
+    world_->AwaitDurable(LogIndex(index_));
   }
   std::vector<std::string> Tables() {
     std::vector<std::string> names = world_->disk().List(world_->folder()).value();
@@ -81,8 +82,8 @@ TEST_P(LevelDBCompressionTest, GarbageIsMeasuredAndReclaimed) {
 TEST_P(LevelDBCompressionTest, ADamagedFirstBlockIsDataLoss) {
   Change(1);
   const std::string table = Tables().front();
-  ASSERT_TRUE(world_->sim_disk()->FlipBit(table, 20, 3).ok());
-  const auto file = world_->disk().Open(table, OpenMode::kReadOnly).value();
+  const auto file = world_->disk().Open(table, OpenMode::kReadWrite).value();
+  ASSERT_TRUE(file->Write(20, "damage").ok());
   EXPECT_TRUE(absl::IsDataLoss(IdentifyTable(*file, table).status()));
   EXPECT_TRUE(absl::IsDataLoss(CheckLevelDBTable(world_->disk(), table)));
 }
