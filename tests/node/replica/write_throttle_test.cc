@@ -15,9 +15,9 @@ namespace {
 class WriteThrottleTest : public ::testing::Test {
  protected:
   // Offers a proposal each millisecond. Returns how many of the last second's have passed.
-  int Offer(int seconds, int level0_files, uint64_t bytes = 10'000) {
+  int Offer(int whole_seconds, int level0_files, uint64_t bytes = 10'000) {
     int passed = 0;
-    for (int ms = 0; ms < seconds * 1000; ++ms) {
+    for (int ms = 0; ms < whole_seconds * 1000; ++ms) {
       if (ms % 1000 == 0) passed = 0;
       if (ms % 50 == 0) throttle_.Tick(level0_files);
       if (throttle_.MayPropose()) {
