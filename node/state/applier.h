@@ -114,7 +114,7 @@ class Applier {
 
   // Executes reads on the newest state. `done` gets one result per read, in order; in several calls
   // when they are large, so that few of them are in memory at once.
-  static constexpr size_t kReadResultBytes = 8 << 20;
+  static constexpr size_t kReadResultBytes = 1 << 20;
   using ReadResults = std::vector<absl::StatusOr<kv::ReadResult>>;
   // Returns shared ownership of the reads, for a caller that needs them again.
   std::shared_ptr<const std::vector<kv::ReadRequest>> Read(
