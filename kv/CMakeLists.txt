@@ -29,7 +29,9 @@ flotilla_library(kv
     restore/restoring.cc
     rows/digest.cc
     rows/key_rows.cc
+    rows/leftovers.cc
     rows/pending_rows.cc
+    rows/reaper.cc
     rows/replica_rows.cc
     rows/rows.cc
     sessions/sessions.cc
@@ -67,7 +69,9 @@ flotilla_library(kv
     rows/digest.h
     rows/entry_budget.h
     rows/key_rows.h
+    rows/leftovers.h
     rows/pending_rows.h
+    rows/reaper.h
     rows/rows.h
     sessions/sessions.h
   DEPS

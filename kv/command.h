@@ -86,8 +86,7 @@ CommandSummary Summarize(std::string_view command);
 
 std::string EncodeCommand(const Command& command);
 absl::StatusOr<Command> DecodeCommand(std::string_view bytes);
-// Reads only the head of an encoded command. Returns nullopt unless it is a Put without a time to
-// live.
+// Reads only the head of an encoded command. Returns nullopt unless it is a Put.
 std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes);
 
 // The payload of an EntryKind::kCommand.

@@ -128,7 +128,8 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
 
 std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
   const CommandHead head = HeadOf(bytes);
-  return head.tag == Put::kPlain.number ? std::optional(head.identity) : std::nullopt;
+  const bool is_put = head.tag == Put::kPlain.number || head.tag == Put::kExpiring.number;
+  return is_put ? std::optional(head.identity) : std::nullopt;
 }
 
 uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {

@@ -62,14 +62,22 @@ struct LastTick {
 // A shard's clock, and what it knows about the rows that it must reap.
 struct ExpiryState {
   uint64_t clock_ms = 0;           // it runs only while there is a deadline
-  uint64_t first_deadline_ms = 0;  // every deadline is at or behind it; 0: there is none
-  // These keys own further rows: a deadline's, or a hash's fields. Without any, a put can be blind.
+  uint64_t first_deadline_ms = 0;  // no row of the deadline index is due earlier; 0: there is none
+  // Below cluster version 3, the number of keys with a deadline or with fields. From then on it
+  // stays as it is until every hash has an owner row, and then it is 0. Puts read unless it is 0.
   uint64_t owning_keys = 0;
   // The hashes with numbers in [dropped_begin, dropped_end) have left their fields behind.
   uint64_t dropped_begin = 0;
   uint64_t dropped_end = 0;
   LastTick last_tick{};
+  // Whether any hash may have an owner row.
+  bool has_owner_rows = false;
+  // The search for leftovers must reach its end this many more times (kv/rows/leftovers.h).
+  uint8_t passes_left = 0;
 
+  // A pass that is under way may already have passed the new leftover, so a whole one must follow.
+  void ExpectLeftovers() { passes_left = 2; }
+  bool MayHaveHashes() const { return owning_keys > 0 || has_owner_rows; }
   bool HasDeadlines() const { return first_deadline_ms != 0; }
   bool HasExpiredRows() const { return HasDeadlines() && clock_ms > first_deadline_ms; }
   bool HasDroppedFields() const { return dropped_begin < dropped_end; }

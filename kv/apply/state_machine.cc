@@ -15,7 +15,9 @@
 #include "kv/restore/restoring.h"
 #include "kv/rows/entry_budget.h"
 #include "kv/rows/key_rows.h"
+#include "kv/rows/leftovers.h"
 #include "kv/rows/pending_rows.h"
+#include "kv/rows/reaper.h"
 #include "kv/rows/rows.h"
 #include "kv/sessions/sessions.h"
 #include "raft/message_codec.h"
@@ -78,7 +80,6 @@ class KvStateMachine final : public StateMachine {
                              std::vector<CommandResult>* results);
   void AdvanceClock(const EntryPayload& payload);
   void AdvanceTime(const EntryPayload& payload);
-  absl::Status FindFirstDeadline(Scope scope);
   void NoteTick(const std::optional<MajorityTime>& majority);
 
   absl::StatusOr<CommandResult> ApplyCommand(const Command& command, uint32_t position,
@@ -154,7 +155,9 @@ bool KvStateMachine::AreBlind(std::span<const raft::Entry> entries) const {
     if (entry.kind != raft::EntryKind::kCommand) return false;
     const absl::StatusOr<EntryPayload> payload = DecodeEntryPayload(View(entry.payload));
     if (!payload.ok()) return false;
+    const bool ttl_reads = ClusterVersionOf(*payload) < kVersionWithBlindPuts;
     for (const std::string_view command : payload->commands) {
+      if (ttl_reads && VersionNeededBy(command) >= Put::kExpiring.since) return false;
       const std::optional<WriteIdentity> put = IdentityOfPut(command);
       if (!put.has_value() || sessions_.HoldsAnswer(*put)) return false;
     }
@@ -188,6 +191,10 @@ absl::Status KvStateMachine::ApplyCommands(const raft::Entry& entry, Scope scope
   FLOTILLA_ASSIGN_OR_RETURN(const EntryPayload payload, DecodeEntryPayload(View(entry.payload)));
   AdvanceClock(payload);
   AdvanceTime(payload);
+  // The search also gives owner rows to the hashes of earlier cluster versions.
+  if (cluster_version_ >= kVersionWithBlindPuts && applied_.expiry.owning_keys > 0) {
+    applied_.expiry.ExpectLeftovers();
+  }
   sessions_.BeginEntry(entry.index, applied_.session_time, scope.rows);
   results->reserve(payload.commands.size());
   for (uint32_t position = 0; position < payload.commands.size(); ++position) {
@@ -316,9 +323,9 @@ bool KvStateMachine::Owns(const Command& command) const {
 }
 
 CommandScope KvStateMachine::ScopeOf(uint32_t keyspace, uint64_t& revision, Scope scope) {
-  return {keyspace,        applied_.limits, applied_.descriptor.arc,
-          scope.engine,    scope.rows,      revision,
-          applied_.expiry, budget_,         UnixMillis(stamp_)};
+  return {keyspace,           applied_.limits, applied_.descriptor.arc, scope.engine,
+          scope.rows,         revision,        applied_.expiry,         budget_,
+          UnixMillis(stamp_), cluster_version_};
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::ApplyToKeys(const Command& command, Scope scope) {
@@ -363,24 +370,13 @@ CommandResult KvStateMachine::Run(const DigestPage& page, const Context&) {
 absl::StatusOr<CommandResult> KvStateMachine::Run(const Reap& reap, const Context& context) {
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
-  FLOTILLA_RETURN_IF_ERROR(KeyRows(scope).Reap(reap.rows));
-  if (cluster_version_ >= 3) FLOTILLA_RETURN_IF_ERROR(FindFirstDeadline(context.scope));
-  return CommandResult{};
-}
-
-// A deadline that was removed would keep the shard ticking, and waiting for clocks after an outage,
-// until its time had come. Older builds go on like that, so their entries must not get here.
-absl::Status KvStateMachine::FindFirstDeadline(Scope scope) {
-  ExpiryState& expiry = applied_.expiry;
-  if (!expiry.HasDeadlines() || expiry.HasExpiredRows()) return absl::OkStatus();
-  const std::string from = DeadlineRowKey({.deadline_ms = expiry.first_deadline_ms});
-  expiry.first_deadline_ms = 0;
-  budget_.SpendOnWalk();
-  const auto visit = [&expiry](std::string_view row_key, std::string_view) {
-    expiry.first_deadline_ms = DecodeDeadlineRowKey(row_key).deadline_ms;
-    return false;
-  };
-  return scope.rows.Walk(scope.engine, from, DeadlineRowsEnd(), visit);
+  FLOTILLA_RETURN_IF_ERROR(ReapRows(scope, reap.rows));
+  // Older builds stop here, so their entries must too.
+  if (cluster_version_ < kVersionWithBlindPuts) return CommandResult{};
+  CommandResult result;
+  FLOTILLA_ASSIGN_OR_RETURN(result.deleted, RemoveLeftovers(scope, reap.checks));
+  FLOTILLA_RETURN_IF_ERROR(FindFirstDeadline(scope));
+  return result;
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::Run(const RestorePage& page, const Context& context) {

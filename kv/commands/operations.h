@@ -322,14 +322,22 @@ struct SweepShard {
   void Validate(Validator&) const {}
 };
 
-// Deletes a page of expired keys and of dropped fields. Its entry also moves the shard's clock.
+// Deletes a page of expired keys and of dropped fields, and searches for leftovers
+// (kv/rows/leftovers.h). Its entry also moves the shard's clock. The result counts the leftovers.
 struct Reap {
   uint32_t rows = 0;
+  uint32_t checks = 0;  // the most rows that the search looks at
 
   static constexpr std::string_view kName = "reap";
   static constexpr Role kRole = Role::kInternal;
-  static constexpr Tag kTags[] = {{.number = 18, .since = 2}};
-  static void Fields(auto& self, auto& codec) { codec(self.rows); }
+  static constexpr Tag kPlain{.number = 18, .since = 2};
+  static constexpr Tag kSearching{.number = 28, .since = 3};
+  static constexpr Tag kTags[] = {kPlain, kSearching};
+  Tag tag() const { return checks == 0 ? kPlain : kSearching; }
+  static void Fields(auto& self, auto& codec) {
+    codec(self.rows);
+    if (codec.Has(kSearching)) codec(self.checks);
+  }
   void Validate(Validator&) const {}
 };
 

@@ -19,14 +19,13 @@ using Step = RestorePage::Step;
 CommandResult Unfit(const char* why) { return {.code = ResultCode::kCompareFailed, .value = why}; }
 
 absl::StatusOr<bool> HasKeys(const CommandScope& scope) {
-  // The fields of a dropped hash count, since reaping them would take restored ones along.
-  bool found = scope.expiry.HasDroppedFields();
-  FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(scope.engine, DataRowKey(0, ""), DataRowsEnd(0),
-                                           [&found](std::string_view, std::string_view) {
-                                             found = true;
-                                             return false;
-                                           }));
-  return found;
+  // The fields of a dropped or replaced hash count, since reaping them would take restored ones
+  // along.
+  if (scope.expiry.HasDroppedFields()) return true;
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_hashes,
+                            scope.rows.HasAny(scope.engine, OwnerRowKey(0), OwnerRowsEnd()));
+  if (has_hashes) return true;
+  return scope.rows.HasAny(scope.engine, DataRowKey(0, ""), DataRowsEnd(0));
 }
 
 // A key ends at the same wall time as it would have in the old cluster.

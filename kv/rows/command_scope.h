@@ -26,7 +26,8 @@ struct CommandScope {
   uint64_t& revision;  // the newest version given out so far
   ExpiryState& expiry;
   EntryBudget& budget;
-  uint64_t unix_ms;  // the wall clock of the entry's leader
+  uint64_t unix_ms;              // the wall clock of the entry's leader
+  uint32_t cluster_version = 1;  // under which the entry was written
 
   Expiry ExpiryAfter(uint64_t ttl_ms) const {
     if (ttl_ms == 0) return {};
@@ -45,8 +46,8 @@ class NestedScope {
         rows_(outer.rows, batch_),
         revision_(outer.revision),
         expiry_(outer.expiry),
-        scope_{outer.keyspace, outer.limits, outer.arc,    outer.engine, rows_,
-               revision_,      expiry_,      outer.budget, outer.unix_ms} {}
+        scope_{outer.keyspace, outer.limits, outer.arc,    outer.engine,  rows_,
+               revision_,      expiry_,      outer.budget, outer.unix_ms, outer.cluster_version} {}
 
   const CommandScope& scope() const { return scope_; }
   // Call it at most once, as the last use.

@@ -87,6 +87,7 @@ std::string DescribeRowKey(std::string_view row_key) {
   if (AreOfOneKind(row_key, DeadlineRowKey({}))) return "deadlines";
   if (AreOfOneKind(row_key, FieldRowKey({}))) return "hash fields";
   if (AreOfOneKind(row_key, DroppedRowKey(0))) return "dropped hashes";
+  if (AreOfOneKind(row_key, OwnerRowKey(0))) return "owners of hashes";
   return "row " + quoted(row_key);
 }
 

@@ -1,13 +1,28 @@
 #include "kv/rows/key_rows.h"
 
+#include <algorithm>
+#include <bit>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "base/check.h"
+#include "base/crc32c.h"
 #include "base/status_macros.h"
 
 namespace flotilla::kv {
+
+namespace {
+
+// Rounds a deadline down by at most half of the time that is left. All renewals within one step
+// then write the same index row, so a key has a few rows however often it is written. The steps of
+// each key have their own offset, or all keys would be due at once.
+uint64_t DueTime(std::string_view row_key, uint64_t deadline_ms, uint64_t clock_ms) {
+  const uint64_t left_ms = deadline_ms - std::min(deadline_ms, clock_ms);
+  const uint64_t step_ms = std::bit_floor(std::max<uint64_t>(left_ms / 2, 1));
+  return deadline_ms - ((deadline_ms + Crc32c(row_key)) & (step_ms - 1));
+}
+
+}  // namespace
 
 absl::StatusOr<std::optional<DataRow>> DecodeLiveRow(std::string_view bytes, uint64_t clock_ms) {
   FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(bytes));
@@ -51,106 +66,70 @@ absl::Status KeyRows::Restore(std::string_view key, const DataRow& row) {
   return Store(DataRowKey(scope_.keyspace, key), row);
 }
 
+absl::Status KeyRows::DiscardExpired(std::string row_key, const DataRow& row) {
+  FLOTILLA_CHECK(row.expiry.HasPassed(expiry_.clock_ms));
+  FLOTILLA_RETURN_IF_ERROR(Release(row_key, row, 0).status());
+  rows_.Delete(std::move(row_key));
+  return absl::OkStatus();
+}
+
+void KeyRows::DropHash(uint64_t hash) {
+  rows_.Put(DroppedRowKey(expiry_.dropped_end++), FieldRowKey({.hash = hash}));
+  if (expiry_.has_owner_rows) rows_.Delete(OwnerRowKey(hash));
+}
+
+void KeyRows::RecordOwner(uint64_t hash, std::string row_key) {
+  rows_.Put(OwnerRowKey(hash), std::move(row_key));
+  expiry_.has_owner_rows = true;
+}
+
 absl::Status KeyRows::Store(std::string row_key, const DataRow& row) {
-  redis::HashHead head;
-  if (row.is_hash) {
-    FLOTILLA_ASSIGN_OR_RETURN(head, DecodeHashHead(row.value));
+  if (MayLeaveRows() && !row.is_hash && expiry_.owning_keys == 0) {
+    if (expiry_.HasDeadlines() || expiry_.has_owner_rows) expiry_.ExpectLeftovers();
+  } else {
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(row));
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t old_hash, Release(row_key, hash));
+    if (!MayLeaveRows() && (row.expiry.is_set() || row.is_hash)) ++expiry_.owning_keys;
+    if (MayLeaveRows() && row.is_hash && hash != old_hash) RecordOwner(hash, row_key);
   }
-  FLOTILLA_RETURN_IF_ERROR(Release(row_key, head.id));
-  if (row.expiry.is_set() || row.is_hash) ++expiry_.owning_keys;
   if (row.expiry.is_set()) {
     const uint64_t deadline = row.expiry.deadline_ms;
-    rows_.Put(DeadlineRowKey({deadline, row_key}), "");
-    if (!expiry_.HasDeadlines() || deadline < expiry_.first_deadline_ms)
-      expiry_.first_deadline_ms = deadline;
+    const uint64_t due = MayLeaveRows() ? DueTime(row_key, deadline, expiry_.clock_ms) : deadline;
+    const DeadlineRowId id{due, row_key};
+    rows_.Put(DeadlineRowKey(id), EncodeDeadlineRow(id, deadline));
+    if (!expiry_.HasDeadlines() || due < expiry_.first_deadline_ms) expiry_.first_deadline_ms = due;
   }
   rows_.Put(std::move(row_key), EncodeDataRow(row));
   return absl::OkStatus();
 }
 
 absl::Status KeyRows::Remove(std::string row_key, uint64_t kept_hash) {
-  FLOTILLA_RETURN_IF_ERROR(Release(row_key, kept_hash));
+  FLOTILLA_RETURN_IF_ERROR(Release(row_key, kept_hash).status());
   rows_.Delete(std::move(row_key));
   return absl::OkStatus();
 }
 
-absl::Status KeyRows::Release(const std::string& row_key, uint64_t kept_hash) {
-  if (expiry_.owning_keys == 0) return absl::OkStatus();
+absl::StatusOr<uint64_t> KeyRows::Release(const std::string& row_key, uint64_t kept_hash) {
+  // The old row does not say when its index row is due, so reading it would not help.
+  if (MayLeaveRows() && expiry_.HasDeadlines()) expiry_.ExpectLeftovers();
+  if (!expiry_.MayHaveHashes()) return 0;
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, rows_.Get(row_key));
-  if (!bytes.has_value()) return absl::OkStatus();
+  if (!bytes.has_value()) return 0;
   budget_.Spend(bytes->size());
   FLOTILLA_ASSIGN_OR_RETURN(const DataRow old, DecodeDataRow(*bytes));
-  if (old.expiry.is_set() || old.is_hash) --expiry_.owning_keys;
-  if (expiry_.owning_keys == 0) expiry_.first_deadline_ms = 0;
-  if (old.expiry.is_set()) rows_.Delete(DeadlineRowKey({old.expiry.deadline_ms, row_key}));
-  if (!old.is_hash) return absl::OkStatus();
-  FLOTILLA_ASSIGN_OR_RETURN(const redis::HashHead head, DecodeHashHead(old.value));
-  if (head.id != kept_hash)
-    rows_.Put(DroppedRowKey(expiry_.dropped_end++), FieldRowKey({.hash = head.id}));
-  return absl::OkStatus();
+  return Release(row_key, old, kept_hash);
 }
 
-absl::Status KeyRows::Reap(uint32_t rows) {
-  if (expiry_.HasExpiredRows()) FLOTILLA_RETURN_IF_ERROR(ReapKeys(rows));
-  while (expiry_.HasDroppedFields() && rows > 0 && !budget_.IsSpent()) {
-    FLOTILLA_RETURN_IF_ERROR(ReapFields(rows));
+absl::StatusOr<uint64_t> KeyRows::Release(const std::string& row_key, const DataRow& old,
+                                          uint64_t kept_hash) {
+  if (!MayLeaveRows() && expiry_.owning_keys > 0) {
+    if (old.expiry.is_set() || old.is_hash) --expiry_.owning_keys;
+    if (expiry_.owning_keys == 0) expiry_.first_deadline_ms = 0;
+    if (old.expiry.is_set()) rows_.Delete(DeadlineRowKey({old.expiry.deadline_ms, row_key}));
   }
-  return absl::OkStatus();
-}
-
-absl::Status KeyRows::ReapKeys(uint32_t rows) {
-  std::vector<std::string> expired;
-  uint64_t next_deadline = 0;
-  const auto visit = [&](std::string_view row_key, std::string_view) {
-    const DeadlineRowId id = DecodeDeadlineRowKey(row_key);
-    if (expired.size() == rows || !Expiry{id.deadline_ms}.HasPassed(expiry_.clock_ms)) {
-      next_deadline = id.deadline_ms;
-      return false;
-    }
-    expired.emplace_back(id.data_row_key);
-    return true;
-  };
-  // Starting at the first deadline passes over the engine's tombstones of earlier pages.
-  FLOTILLA_RETURN_IF_ERROR(rows_.Walk(scope_.engine,
-                                      DeadlineRowKey({.deadline_ms = expiry_.first_deadline_ms}),
-                                      DeadlineRowsEnd(), visit));
-  for (std::string& row_key : expired) {
-    if (budget_.IsSpent()) return absl::OkStatus();
-    FLOTILLA_RETURN_IF_ERROR(Discard(std::move(row_key)));
-  }
-  expiry_.first_deadline_ms = next_deadline;
-  return absl::OkStatus();
-}
-
-// Works on the hash that was dropped first.
-absl::Status KeyRows::ReapFields(uint32_t& rows_left) {
-  const std::string dropped_key = DroppedRowKey(expiry_.dropped_begin);
-  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> from, rows_.Get(dropped_key));
-  if (!from.has_value() || from->empty())
-    return absl::DataLossError("the row of a dropped hash is missing");
-  std::vector<std::string> fields;
-  std::optional<std::string> next;
-  const auto visit = [&](std::string_view row_key, std::string_view value) {
-    if (rows_left == 0 || budget_.IsSpent()) {
-      next = row_key;
-      return false;
-    }
-    --rows_left;
-    budget_.Spend(value.size());
-    fields.emplace_back(row_key);
-    return true;
-  };
-  FLOTILLA_RETURN_IF_ERROR(rows_.Walk(
-      scope_.engine, *from, FieldRowKey({.hash = DecodeFieldRowKey(*from).hash + 1}), visit));
-  budget_.SpendOnWalk();
-  for (std::string& row_key : fields) rows_.Delete(std::move(row_key));
-  if (next.has_value()) {
-    rows_.Put(dropped_key, *std::move(next));
-  } else {
-    rows_.Delete(dropped_key);
-    ++expiry_.dropped_begin;
-  }
-  return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(old));
+  if (old.is_hash && hash != kept_hash) DropHash(hash);
+  return hash;
 }
 
 }  // namespace flotilla::kv

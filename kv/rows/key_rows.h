@@ -1,6 +1,10 @@
 // The one layer through which commands change keys, whichever API they came by. It decodes
-// rows, hides expired ones, gives out versions, and maintains the rows that a key owns: its entry
-// in the index of deadlines, and the fields of a hash.
+// rows, hides expired ones, gives out versions, and maintains the rows that a key owns: its row
+// in the deadline index, and the fields and the owner row of a hash.
+//
+// From cluster version 3 on, a write may leave such rows behind, which saves a put from reading
+// (decision 34). Two rules hold: a key with a deadline has an index row for that deadline, and a
+// hash has an owner row until it is dropped.
 #ifndef FLOTILLA_KV_ROWS_KEY_ROWS_H_
 #define FLOTILLA_KV_ROWS_KEY_ROWS_H_
 
@@ -13,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "kv/cluster_version.h"
 #include "kv/row.h"
 #include "kv/rows/command_scope.h"
 #include "kv/rows/rows.h"
@@ -35,8 +40,8 @@ class KeyRows {
   size_t bytes_found() const { return found_.size(); }
 
   // Each of these takes the next revision and returns it. Write makes it the row's version, and
-  // also its created_version if that is 0. Write reads nothing while no key of the shard owns
-  // other rows.
+  // also its created_version if that is 0. It reads only to write a hash, or while
+  // ExpiryState::owning_keys is above 0.
   absl::StatusOr<uint64_t> Write(std::string_view key, DataRow row);
   // The fields of `kept_hash` stay, because another key takes them over.
   absl::StatusOr<uint64_t> Delete(std::string_view key, uint64_t kept_hash = 0);
@@ -44,19 +49,23 @@ class KeyRows {
 
   // These take no revision. Restore writes a row of a backup with the versions that it has.
   absl::Status Restore(std::string_view key, const DataRow& row);
-  // Removes a row that has expired or belongs to another shard, in any keyspace.
+  // Removes a row that belongs to another shard, in any keyspace.
   absl::Status Discard(std::string row_key) { return Remove(std::move(row_key), 0); }
-  // Discards up to `rows` expired keys, and as many fields of dropped hashes.
-  absl::Status Reap(uint32_t rows);
+  // Removes an expired row that the caller has read. The caller deletes its index row.
+  absl::Status DiscardExpired(std::string row_key, const DataRow& row);
+  // Queues the fields of a hash for deletion.
+  void DropHash(uint64_t hash);
+  void RecordOwner(uint64_t hash, std::string row_key);
 
  private:
-  // Every change of a data row ends in one of these two.
+  bool MayLeaveRows() const { return scope_.cluster_version >= kVersionWithBlindPuts; }
+  // Every change of a data row ends in Store or Remove.
   absl::Status Store(std::string row_key, const DataRow& row);
   absl::Status Remove(std::string row_key, uint64_t kept_hash);
-  // Gives up what the present row owns.
-  absl::Status Release(const std::string& row_key, uint64_t kept_hash);
-  absl::Status ReapKeys(uint32_t rows);
-  absl::Status ReapFields(uint32_t& rows_left);
+  // Gives up what the present row owns. Returns the id of its hash, or 0.
+  absl::StatusOr<uint64_t> Release(const std::string& row_key, uint64_t kept_hash);
+  absl::StatusOr<uint64_t> Release(const std::string& row_key, const DataRow& old,
+                                   uint64_t kept_hash);
 
   const CommandScope& scope_;
   PendingRows& rows_ = scope_.rows;

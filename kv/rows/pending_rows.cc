@@ -70,4 +70,14 @@ absl::Status PendingRows::Walk(
   }
 }
 
+absl::StatusOr<bool> PendingRows::HasAny(const storage::StateReader& engine,
+                                         const std::string& from, const std::string& to) const {
+  bool found = false;
+  FLOTILLA_RETURN_IF_ERROR(Walk(engine, from, to, [&found](std::string_view, std::string_view) {
+    found = true;
+    return false;
+  }));
+  return found;
+}
+
 }  // namespace flotilla::kv

@@ -65,6 +65,8 @@ class PendingRows final : public RowSource {
   absl::Status Walk(
       const storage::StateReader& engine, const std::string& from, const std::string& to,
       absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) const;
+  absl::StatusOr<bool> HasAny(const storage::StateReader& engine, const std::string& from,
+                              const std::string& to) const;
 
  private:
   // The index holds positions in the batch, one per key.

@@ -21,6 +21,7 @@ constexpr uint8_t kShardRowWithRestore = 3;
 constexpr uint8_t kAppliedRowWithBytes = 2;
 constexpr uint8_t kAppliedRowWithExpiry = 3;
 constexpr uint8_t kAppliedRowWithLastTick = 4;
+constexpr uint8_t kAppliedRowWithLeftovers = 5;
 constexpr uint64_t ExpiryState::*kExpiryFields[] = {
     &ExpiryState::clock_ms, &ExpiryState::first_deadline_ms, &ExpiryState::owning_keys,
     &ExpiryState::dropped_begin, &ExpiryState::dropped_end};
@@ -76,6 +77,9 @@ std::string EncodeAppliedRow(const AppliedState& state) {
   if (state.expiry != ExpiryState()) version = kAppliedRowWithExpiry;
   const LastTick& tick = state.expiry.last_tick;
   if (tick != LastTick()) version = kAppliedRowWithLastTick;
+  if (state.expiry.has_owner_rows || state.expiry.passes_left > 0) {
+    version = kAppliedRowWithLeftovers;
+  }
   std::string out;
   PutFormatHeader(out, static_cast<uint8_t>(Format::kAppliedRow), version);
   PutVarint(out, state.index.value());
@@ -92,6 +96,9 @@ std::string EncodeAppliedRow(const AppliedState& state) {
   PutVarint(out, tick.term.value());
   PutVarint(out, tick.latest_ms);
   PutVarint(out, tick.stamp_ms);
+  if (version < kAppliedRowWithLeftovers) return out;
+  PutFixed8(out, state.expiry.has_owner_rows ? 1 : 0);
+  PutFixed8(out, state.expiry.passes_left);
   return out;
 }
 
@@ -99,7 +106,7 @@ absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state) {
   Decoder in(row);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kAppliedRow),
-                                            kAppliedRowWithLastTick, kAppliedName, &header));
+                                            kAppliedRowWithLeftovers, kAppliedName, &header));
   state->index = LogIndex(in.Varint());
   state->term = Term(in.Varint());
   state->log_time = WallTime(TakeDuration(in));
@@ -114,6 +121,10 @@ absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state) {
   if (header.version >= kAppliedRowWithLastTick) {
     state->expiry.last_tick = {
         .term = Term(in.Varint()), .latest_ms = in.Varint(), .stamp_ms = in.Varint()};
+  }
+  if (header.version >= kAppliedRowWithLeftovers) {
+    state->expiry.has_owner_rows = in.Bool();
+    state->expiry.passes_left = in.Fixed8();
   }
   return in.Finish(kAppliedName);
 }

@@ -18,6 +18,7 @@ constexpr char kDataPrefix = 0x10;
 constexpr char kDeadlinePrefix = 0x14;
 constexpr char kFieldPrefix = 0x15;
 constexpr char kDroppedPrefix = 0x16;
+constexpr char kOwnerPrefix = 0x17;
 constexpr size_t kDataPrefixBytes = 1 + sizeof(uint32_t);
 
 constexpr std::string_view kDataRowName = "data row";
@@ -38,6 +39,7 @@ std::string DataRowsBegin(uint32_t keyspace) {
 
 std::string AppliedRowKey() { return {kReplicaPrefix, 'a'}; }
 std::string ShardRowKey() { return {kReplicaPrefix, 's'}; }
+std::string PassRowKey() { return {kReplicaPrefix, 'p'}; }
 
 std::string DataRowKey(uint32_t keyspace, std::string_view key) {
   std::string out;
@@ -92,8 +94,10 @@ absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes) {
 }
 
 std::string DeadlineRowKey(const DeadlineRowId& id) {
-  std::string out(1, kDeadlinePrefix);
-  PutOrdered64(out, id.deadline_ms);
+  std::string out;
+  out.reserve(1 + sizeof(id.due_ms) + id.data_row_key.size());
+  out.push_back(kDeadlinePrefix);
+  PutOrdered64(out, id.due_ms);
   out.append(id.data_row_key);
   return out;
 }
@@ -102,7 +106,22 @@ std::string DeadlineRowsEnd() { return std::string(1, kDeadlinePrefix + 1); }
 
 DeadlineRowId DecodeDeadlineRowKey(std::string_view row_key) {
   Decoder in(row_key.substr(1));
-  return {.deadline_ms = in.Ordered64(), .data_row_key = in.rest()};
+  return {.due_ms = in.Ordered64(), .data_row_key = in.rest()};
+}
+
+std::string EncodeDeadlineRow(const DeadlineRowId& id, uint64_t deadline_ms) {
+  FLOTILLA_CHECK_LE(id.due_ms, deadline_ms);
+  std::string out;
+  if (deadline_ms != id.due_ms) PutVarint(out, deadline_ms - id.due_ms);
+  return out;
+}
+
+absl::StatusOr<uint64_t> DecodeDeadlineRow(const DeadlineRowId& id, std::string_view bytes) {
+  if (bytes.empty()) return id.due_ms;
+  Decoder in(bytes);
+  const uint64_t deadline_ms = id.due_ms + in.Varint();
+  FLOTILLA_RETURN_IF_ERROR(in.Finish("deadline row"));
+  return deadline_ms;
 }
 
 std::string EncodeHashHead(const redis::HashHead& head) {
@@ -118,6 +137,12 @@ absl::StatusOr<redis::HashHead> DecodeHashHead(std::string_view bytes) {
       .id = in.Varint(), .fields = in.Varint(), .bytes = in.Varint(), .added = in.Varint()};
   FLOTILLA_RETURN_IF_ERROR(in.Finish("hash row"));
   return head;
+}
+
+absl::StatusOr<uint64_t> HashIdOf(const DataRow& row) {
+  if (!row.is_hash) return 0;
+  FLOTILLA_ASSIGN_OR_RETURN(const redis::HashHead head, DecodeHashHead(row.value));
+  return head.id;
 }
 
 uint64_t BytesOfFields(std::string_view data_row) {
@@ -148,6 +173,18 @@ std::string DroppedRowKey(uint64_t number) {
   std::string out(1, kDroppedPrefix);
   PutOrdered64(out, number);
   return out;
+}
+
+std::string OwnerRowKey(uint64_t hash) {
+  std::string out(1, kOwnerPrefix);
+  PutOrdered64(out, hash);
+  return out;
+}
+
+std::string OwnerRowsEnd() { return std::string(1, kOwnerPrefix + 1); }
+
+uint64_t DecodeOwnerRowKey(std::string_view row_key) {
+  return Decoder(row_key.substr(1)).Ordered64();
 }
 
 std::string SessionRowsBegin() { return std::string(1, kSessionPrefix); }

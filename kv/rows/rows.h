@@ -2,13 +2,15 @@
 // (docs/formats.md, "Rows").
 //
 //   0x01 'a'                                  AppliedRow: written with every batch
+//   0x01 'p'                                  where the search for leftovers goes on
 //   0x01 's'                                  ShardRow: what rarely changes
 //   0x02 shard index position entry           SessionRow: what one entry did in one session
 //   0x10 keyspace key                         DataRow
 //   0x11, 0x12, 0x13                          kept for locks, leases and the change log
-//   0x14 deadline data-row-key                empty: the index of deadlines
+//   0x14 due-time data-row-key                the deadline index
 //   0x15 hash checksum field                  a field of a hash
 //   0x16 number                               where the fields of a dropped hash go on
+//   0x17 hash                                 the owner row: the key of the hash's data row
 //
 // Numbers in keys are big-endian, so that rows are in the order of the numbers, and the rows of a
 // keyspace in the order of the users' keys: a range scan is one iterator.
@@ -35,6 +37,7 @@ namespace flotilla::kv {
 
 std::string AppliedRowKey();
 std::string ShardRowKey();
+std::string PassRowKey();
 std::string EncodeAppliedRow(const AppliedState& state);
 std::string EncodeShardRow(const AppliedState& state);
 // Each sets its own fields. kDataLoss, kUnimplemented.
@@ -67,16 +70,22 @@ absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes);
 
 // --- What keys own. -----------------------------------------------------------------------------
 
+// A row of the deadline index says when to look at a key: at its deadline, or earlier.
 struct DeadlineRowId {
-  uint64_t deadline_ms = 0;
+  uint64_t due_ms = 0;
   std::string_view data_row_key;
 };
 std::string DeadlineRowKey(const DeadlineRowId& id);
 std::string DeadlineRowsEnd();
 DeadlineRowId DecodeDeadlineRowKey(std::string_view row_key);
+// The row's value names the deadline for which it was written.
+std::string EncodeDeadlineRow(const DeadlineRowId& id, uint64_t deadline_ms);
+absl::StatusOr<uint64_t> DecodeDeadlineRow(const DeadlineRowId& id, std::string_view bytes);
 
 std::string EncodeHashHead(const redis::HashHead& head);
 absl::StatusOr<redis::HashHead> DecodeHashHead(std::string_view bytes);
+// Returns 0 unless the row is that of a hash.
+absl::StatusOr<uint64_t> HashIdOf(const DataRow& row);
 // Returns 0 unless the encoded row is that of a hash.
 uint64_t BytesOfFields(std::string_view data_row);
 
@@ -91,6 +100,11 @@ std::string FieldRowKey(const FieldRowId& id);
 std::string FieldRowsPrefix(uint64_t hash);
 FieldRowId DecodeFieldRowKey(std::string_view row_key);
 std::string DroppedRowKey(uint64_t number);
+
+// All owner rows are in [OwnerRowKey(0), OwnerRowsEnd).
+std::string OwnerRowKey(uint64_t hash);
+std::string OwnerRowsEnd();
+uint64_t DecodeOwnerRowKey(std::string_view row_key);
 
 // --- Sessions. ----------------------------------------------------------------------------------
 

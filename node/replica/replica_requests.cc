@@ -163,14 +163,20 @@ void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
 
 void ReplicaRequests::ReapWhenDue() {
   const MonoTime earliest = reap_pace_.earliest();
-  const std::optional<MonoTime> due =
+  std::optional<MonoTime> due =
       AwaitsFirstTick() ? earliest : clock_.NextReapAt(shared_.applied.expiry, earliest);
+  if (const std::optional<MonoTime> search = reap_pace_.NextSearchAt(shared_.applied.expiry)) {
+    due = std::min(due.value_or(*search), *search);
+  }
   if (!due.has_value() || reaping_ || !shared_.IsLeader()) return;
   const MonoTime now = shared_.Now();
   if (*due <= now) {
     reaping_ = true;
     RunCommand(reap_pace_.BeginPage(now, shared_.applied, shared_.fields_written),
-               shared_.Alive([this](const WriteReply&) { reaping_ = false; }));
+               shared_.Alive([this](const WriteReply& reply) {
+                 reaping_ = false;
+                 reap_pace_.EndPage(reply.result.deleted);
+               }));
   } else if (*due < now + context_.options.tick) {
     context_.env.executor.Cancel(reap_timer_);
     reap_timer_ =

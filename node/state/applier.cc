@@ -109,7 +109,7 @@ Applier::Applied Applier::TakeApplied(Holder& holder) {
   holder.applied.state = state;
   holder.applied.stats = holder.stats;
   holder.applied.batch_bytes = holder.batch.bytes();
-  if (state.expiry.owning_keys > 0 || state.expiry.HasDroppedFields()) {
+  if (state.expiry.MayHaveHashes() || state.expiry.HasDroppedFields()) {
     holder.applied.fields_written = CountWrittenFields(holder.batch);
   }
   holder.batch = {};

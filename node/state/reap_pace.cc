@@ -16,7 +16,37 @@ constexpr uint64_t kMostReapRows = 256 << 10;
 // the commands of clients.
 constexpr uint64_t kManyHashes = 256;
 
+constexpr Duration kBetweenSearches = std::chrono::seconds(1);
+constexpr uint64_t kFewestChecks = 128;
+constexpr uint64_t kMostChecks = 4096;
+constexpr uint64_t kWritesPerCheck = 32;
+// A search hurries while it needs no more checks than this to find a leftover.
+constexpr uint64_t kChecksPerLeftover = 4;
+
 }  // namespace
+
+std::optional<MonoTime> ReapPace::NextSearchAt(const kv::ExpiryState& expiry) const {
+  if (expiry.passes_left == 0) return std::nullopt;
+  return std::max(search_at_, earliest_);
+}
+
+uint32_t ReapPace::BeginSearch(MonoTime now, const kv::AppliedState& applied) {
+  if (applied.expiry.passes_left == 0 || now < search_at_) return 0;
+  const uint64_t written = applied.revision - std::min(applied.revision, searched_revision_);
+  searched_revision_ = applied.revision;
+  // Puts stay slow until the hashes of an earlier cluster version have their owner rows.
+  if (applied.expiry.owning_keys > 0) return kMostChecks;
+  search_at_ = now + kBetweenSearches;
+  const uint64_t checks = kFewestChecks + written / kWritesPerCheck;
+  return static_cast<uint32_t>(std::min(std::max<uint64_t>(checks, hurried_checks_), kMostChecks));
+}
+
+void ReapPace::EndPage(uint64_t leftovers) {
+  if (checks_ == 0) return;
+  const bool found_much = leftovers * kChecksPerLeftover >= checks_;
+  hurried_checks_ = found_much ? 2 * checks_ : 0;
+  if (found_much) search_at_ = earliest_;
+}
 
 kv::Reap ReapPace::BeginPage(MonoTime now, const kv::AppliedState& applied,
                              uint64_t fields_written) {
@@ -27,7 +57,8 @@ kv::Reap ReapPace::BeginPage(MonoTime now, const kv::AppliedState& applied,
   const bool follows = backlog_rows_ > 0 && now < earliest_ + 2 * kv::kLongestTick;
   uint64_t written = 0;
   if (follows) {
-    written = applied.revision - std::min(applied.revision, revision_);
+    // The index row of a key can be due twice: once early, and once at the deadline.
+    written = 2 * (applied.revision - std::min(applied.revision, revision_));
     // Twice as many, so that a backlog shrinks under a steady load.
     written += 2 * (fields_written - fields_written_);
   }
@@ -42,7 +73,9 @@ kv::Reap ReapPace::BeginPage(MonoTime now, const kv::AppliedState& applied,
   revision_ = applied.revision;
   fields_written_ = fields_written;
   expiry_ = expiry;
-  return {.rows = static_cast<uint32_t>(std::min(backlog_rows_ + written, kMostReapRows))};
+  checks_ = BeginSearch(now, applied);
+  return {.rows = static_cast<uint32_t>(std::min(backlog_rows_ + written, kMostReapRows)),
+          .checks = checks_};
 }
 
 }  // namespace flotilla::node

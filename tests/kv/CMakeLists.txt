@@ -7,6 +7,7 @@ flotilla_test(kv
     directory_test.cc
     entry_budget_test.cc
     expiry_test.cc
+    leftovers_test.cc
     model.cc
     model.h
     operations_test.cc

@@ -71,7 +71,7 @@ class TestShard {
   }
   // Applies the commands as one entry.
   std::vector<CommandResult> Apply(const std::vector<Command>& commands) {
-    auto results = TryApply({MakeEntry(commands)});
+    auto results = TryApply({MakeEntry(commands, elapsed_)});
     EXPECT_TRUE(results.ok()) << results.status();
     if (!results.ok() || results->size() != 1) return std::vector<CommandResult>(commands.size());
     return std::move(results->front().results);
@@ -108,6 +108,8 @@ class TestShard {
     return row->value;
   }
 
+  // From now on, Apply and Do write their entries as cluster version 3 does.
+  void UseVersion3() { elapsed_.majority = MajorityTime(); }
   void PassTime(Duration duration) { now_ += duration; }
   void SetTime(WallTime now) { now_ = now; }
   WallTime now() const { return now_; }
@@ -123,6 +125,7 @@ class TestShard {
   ShardId shard_;
   tests::MemoryState state_;
   std::unique_ptr<StateMachine> machine_;
+  Elapsed elapsed_;
   WallTime now_ = WallTime(std::chrono::hours(500'000));
 };
 

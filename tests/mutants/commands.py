@@ -55,7 +55,7 @@ MUTANTS = [
            "request.store.Erase(request.key(), item->hash.value_or(HashHead()).id);",
            "request.store.Erase(request.key(), 0);", ROWS),
     mutant("hash_replaced_by_hash_leaks_fields", "A hash that another replaces keeps its fields.",
-           "kv/rows/key_rows.cc", "if (head.id != kept_hash)", "if (kept_hash == 0)", ROWS),
+           "kv/rows/key_rows.cc", "&& hash != kept_hash)", "&& kept_hash == 0)", ROWS),
     mutant("hincrby_saves_head_only_for_new_hash", "HINCRBY counts only a hash's first field.",
            "kv/redis/hash_commands.cc",
            "  hash.Save();\n"

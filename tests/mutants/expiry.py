@@ -11,6 +11,8 @@ WRONG = ("impossible answer", *EARLY, *LATE)
 LEFT = ("leftover", "rows:")
 
 REQUESTS = "node/replica/replica_requests.cc"
+KEY_ROWS = "kv/rows/key_rows.cc"
+REAPER = "kv/rows/reaper.cc"
 CALLER = "server/gateway/shard_caller.cc"
 
 mutant = functools.partial(mutants.mutant, world="expiry")
@@ -28,7 +30,7 @@ MUTANTS = [
            REQUESTS, "entry.kind == raft::EntryKind::kCommand && entry.term != own_term",
            "entry.kind != raft::EntryKind::kCommand || entry.term != own_term", LATE),
     mutant("leader_reaps_once", "After a leader's first reap, only writes move the clock.",
-           REQUESTS, "{ reaping_ = false; }", "{ reaping_ = true; }", LATE + LEFT),
+           REQUESTS, "reaping_ = false;", "reaping_ = true;", LATE + LEFT),
     mutant("scan_shows_expired_keys", "Scans and counts see a key until it is reaped.",
            "kv/apply/read.cc",
            "DecodeLiveRow(rows.value(), clock_ms_)", "DecodeLiveRow(rows.value(), 0)", WRONG),
@@ -45,17 +47,29 @@ MUTANTS = [
     mutant("text_compares_as_zero", "A value that is no number counts as 0 in a comparison.",
            "kv/apply/data_operations.cc", "number.has_value() && Relates(*number,",
            "Relates(number.value_or(0),", WRONG),
-    mutant("old_deadline_stays_in_the_index", "A key goes at a deadline that was replaced.",
-           "kv/rows/key_rows.cc",
-           "if (old.expiry.is_set()) rows_.Delete(",
-           "if (old.expiry.HasPassed(expiry_.clock_ms)) rows_.Delete(", WRONG + LEFT),
+    mutant("reaper_trusts_the_index", "A key goes at a deadline that was replaced.",
+           REAPER, "if (row.expiry.deadline_ms != deadline) return 0;",
+           "if (row.expiry.deadline_ms != deadline) return scope.rows.Delete(row_key), 0;",
+           WRONG + LEFT),
+    mutant("early_row_is_not_moved", "A key loses its index row before its deadline.",
+           REAPER, "  scope.rows.Put(DeadlineRowKey(moved), EncodeDeadlineRow(moved, deadline));",
+           "  static_cast<void>(moved);", LATE + LEFT),
+    mutant("moved_row_is_overlooked", "A shard does not wait for an index row that has moved.",
+           REAPER, " || moved_to < next_due", "", LATE + LEFT),
+    mutant("blind_write_starts_no_search", "What a put leaves behind stays for ever.",
+           KEY_ROWS, "expiry_.HasDeadlines() || expiry_.has_owner_rows", "false", LEFT),
+    mutant("replaced_hash_keeps_its_fields", "The search removes only a replaced hash's owner row.",
+           "kv/rows/leftovers.cc", "keys_.DropHash(hash);", "rows_.Delete(owner_key);", LEFT),
+    mutant("renamed_hash_keeps_its_owner_row", "The search drops a hash that has a new name.",
+           KEY_ROWS, "row.is_hash && hash != old_hash",
+           "row.is_hash && hash != old_hash && hash + 1 == row.version", WRONG + LEFT),
     mutant("earlier_deadline_is_overlooked", "A shard waits for the deadline that was set first.",
-           "kv/rows/key_rows.cc", " || deadline < expiry_.first_deadline_ms", "", LATE + LEFT),
-    mutant("reap_takes_living_keys", "A reap also deletes the keys that are due soon.",
-           "kv/rows/key_rows.cc", "HasPassed(expiry_.clock_ms)", "HasPassed(expiry_.clock_ms + 50)",
-           EARLY),
+           KEY_ROWS, " || due < expiry_.first_deadline_ms", "", LATE + LEFT),
+    mutant("reap_takes_living_keys", "A reap deletes a key as soon as its index row is due.",
+           REAPER, "  scope.rows.Put(DeadlineRowKey(moved), EncodeDeadlineRow(moved, deadline));",
+           "  scope.rows.Delete(std::string(moved.data_row_key));", WRONG + LEFT),
     mutant("large_hash_is_reaped_in_part", "Only the first page of a dropped hash's fields goes.",
-           "kv/rows/key_rows.cc", "      next = row_key;\n", "", LEFT),
+           REAPER, "      next = row_key;\n", "", LEFT),
     mutant("sweep_leaves_owned_rows", "After a split, the other half's deadlines and fields stay.",
            "kv/apply/state_machine.cc",
            "FLOTILLA_RETURN_IF_ERROR(keys.Discard(std::move(row_key)));",
@@ -69,8 +83,4 @@ MUTANTS = [
            "SessionPool::Release(write->ticket);", WRONG),
     mutant("redis_error_tells_of_the_last_try", "A refused retry hides that a write took effect.",
            CALLER, "write->may_be_applied |= ", "write->may_be_applied = ", WRONG),
-    mutant("earlier_deadline_not_noted", "The reaper starts behind a new, earlier deadline.",
-           "kv/rows/key_rows.cc",
-           "if (!expiry_.HasDeadlines() || deadline < expiry_.first_deadline_ms)",
-           "if (!expiry_.HasDeadlines())", LEFT),
 ]

@@ -364,6 +364,7 @@ flotilla_library(simulation_operated
     flotilla::simulation_worlds
   PRIVATE_DEPS
     absl::strings
+    flotilla::simulation_expiry
 )
 # The stored policy and the client library each have a namespace `internal`.
 set_source_files_properties(users/rights.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -58,5 +58,29 @@ TEST_F(ReapPaceTest, WritesLongAgoMakeNoLargePage) {
   EXPECT_EQ(pace_.BeginPage(MonoTime() + std::chrono::hours(1), applied_, fields_).rows, 64u);
 }
 
+TEST_F(ReapPaceTest, OnlyAShardWithLeftoversSearches) {
+  EXPECT_EQ(pace_.NextSearchAt(applied_.expiry), std::nullopt);
+  EXPECT_EQ(pace_.BeginPage(MonoTime(), applied_, 0).checks, 0u);
+}
+
+TEST_F(ReapPaceTest, ASearchThatFindsLittleCostsASmallShareOfTheWrites) {
+  applied_.expiry.ExpectLeftovers();
+  applied_.revision = 3200;
+  EXPECT_EQ(pace_.BeginPage(MonoTime(), applied_, 0).checks, 228u);
+  pace_.EndPage(50);
+  EXPECT_EQ(pace_.NextSearchAt(applied_.expiry), MonoTime() + std::chrono::seconds(1));
+  EXPECT_EQ(pace_.BeginPage(pace_.earliest(), applied_, 0).checks, 0u);
+}
+
+TEST_F(ReapPaceTest, ASearchHurriesWhileItFindsMuch) {
+  applied_.expiry.ExpectLeftovers();
+  uint32_t checks = 0;
+  for (int i = 0; i < 10; ++i) {
+    checks = pace_.BeginPage(pace_.earliest(), applied_, 0).checks;
+    pace_.EndPage(checks / 4);
+  }
+  EXPECT_EQ(checks, 4096u);
+}
+
 }  // namespace
 }  // namespace flotilla::node

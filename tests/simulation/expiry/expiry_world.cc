@@ -99,12 +99,14 @@ std::string LeftoverIn(const storage::Engine& engine, ShardId shard) {
     ++hashes;
     fields += kv::DecodeHashHead(row->value).value_or(kv::redis::HashHead()).fields;
   }
-  for (; rows->Valid(); rows->Next(), --fields) {
+  for (; rows->Valid() && rows->key() < kv::OwnerRowKey(0); rows->Next(), --fields) {
     if (rows->key() < kv::DeadlineRowsEnd()) return "the row of a deadline";
     if (rows->key() >= kv::DroppedRowKey(0)) return "the row of a dropped hash";
   }
   if (fields != 0) return "other fields than its hashes have";
-  if (state->expiry.owning_keys != hashes) return "a wrong count of the keys that own rows";
+  for (; rows->Valid(); rows->Next()) --hashes;
+  if (hashes != 0) return "other owner rows than it has hashes";
+  if (state->expiry.passes_left != 0) return "a search for leftovers";
   return state->expiry.HasDeadlines() ? "a running clock" : "";
 }
 

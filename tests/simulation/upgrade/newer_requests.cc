@@ -87,6 +87,10 @@ NewerRequests::Request NewerRequests::Make(uint64_t kind, const std::string& key
     case 9:
       return {2, CommandOf(kv::redis::Call{.commands = {{"set", key, "v"}}}), true};
     default:
+      // A hash that outlasts its cluster version must get an owner row.
+      if (brief_ms % 4 == 0) {
+        return {2, CommandOf(kv::redis::Call{.commands = {{"hset", key, "a", "1"}}})};
+      }
       // The shard must reap this hash and its fields, in the formats of its version.
       return {2,
               CommandOf(kv::redis::Call{.commands = {{"hset", key, "a", "1", "b", "2"},

@@ -8,6 +8,7 @@
 #include "tests/simulation/cluster/healing_cluster.h"
 #include "tests/simulation/cluster/oracle/state_witness.h"
 #include "tests/simulation/cluster/world/library_clients.h"
+#include "tests/simulation/expiry/row_audit.h"
 #include "tests/simulation/history/history_checks.h"
 #include "tests/simulation/upgrade/newer_requests.h"
 #include "tests/simulation/upgrade/upgrader.h"
@@ -110,6 +111,11 @@ void UpgradeWorld::OnRows(ShardId shard, const storage::WriteBatch& batch,
                           const storage::StateReader& state) {
   judge_.OnRows(batch);
   requests_.OnRows(batch);
+  if (const auto applied = kv::LoadApplied(state, shard); applied.ok()) {
+    // The rows of deadlines and hashes change their form while a search is under way.
+    const std::string misfit = applied->expiry.passes_left == 1 ? AuditRows(state, shard) : "";
+    if (!misfit.empty()) run_.record.Fail("rows: shard " + ToString(shard) + " has " + misfit);
+  }
   if (run_.options.clients == 0) return;
   for (HistoryCall& seen : WitnessesOf(shard, batch, state, run_.world.now())) {
     if (seen.tag != TagOf(NewerRequests::kSystemTag)) run_.history.AddWitness(std::move(seen));

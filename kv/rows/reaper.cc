@@ -1,0 +1,120 @@
+#include "kv/rows/reaper.h"
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/status_macros.h"
+#include "kv/rows/key_rows.h"
+#include "kv/rows/rows.h"
+
+namespace flotilla::kv {
+
+namespace {
+
+// Deletes a due index row, and its key if that has expired. A row that was due early moves to the
+// key's deadline, which is then returned. The result is 0 otherwise.
+absl::StatusOr<uint64_t> ReapDueRow(const CommandScope& scope, const std::string& index_key,
+                                    std::string_view index_value) {
+  const DeadlineRowId id = DecodeDeadlineRowKey(index_key);
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t deadline, DecodeDeadlineRow(id, index_value));
+  scope.rows.Delete(index_key);
+  std::string row_key(id.data_row_key);
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, scope.rows.Get(row_key));
+  if (!bytes.has_value()) return 0;
+  scope.budget.Spend(bytes->size());
+  FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
+  if (row.expiry.HasPassed(scope.expiry.clock_ms)) {
+    FLOTILLA_RETURN_IF_ERROR(KeyRows(scope).DiscardExpired(std::move(row_key), row));
+    return 0;
+  }
+  // A key with another deadline has another index row.
+  if (row.expiry.deadline_ms != deadline) return 0;
+  const DeadlineRowId moved{deadline, row_key};
+  scope.rows.Put(DeadlineRowKey(moved), EncodeDeadlineRow(moved, deadline));
+  return deadline;
+}
+
+absl::Status ReapKeys(const CommandScope& scope, uint32_t rows) {
+  ExpiryState& expiry = scope.expiry;
+  std::vector<std::pair<std::string, std::string>> due;
+  uint64_t next_due = 0;
+  const auto visit = [&](std::string_view index_key, std::string_view value) {
+    const uint64_t due_ms = DecodeDeadlineRowKey(index_key).due_ms;
+    if (due.size() == rows || !Expiry{due_ms}.HasPassed(expiry.clock_ms)) {
+      next_due = due_ms;
+      return false;
+    }
+    due.emplace_back(index_key, value);
+    return true;
+  };
+  // Starting at the first deadline passes over the engine's tombstones of earlier pages.
+  FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(scope.engine,
+                                           DeadlineRowKey({.due_ms = expiry.first_deadline_ms}),
+                                           DeadlineRowsEnd(), visit));
+  for (const auto& [index_key, value] : due) {
+    if (scope.budget.IsSpent()) return absl::OkStatus();
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t moved_to, ReapDueRow(scope, index_key, value));
+    if (moved_to != 0 && (next_due == 0 || moved_to < next_due)) next_due = moved_to;
+  }
+  expiry.first_deadline_ms = next_due;
+  return absl::OkStatus();
+}
+
+// Works on the hash that was dropped first.
+absl::Status ReapFields(const CommandScope& scope, uint32_t& rows_left) {
+  const std::string dropped_key = DroppedRowKey(scope.expiry.dropped_begin);
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> from, scope.rows.Get(dropped_key));
+  if (!from.has_value() || from->empty())
+    return absl::DataLossError("the row of a dropped hash is missing");
+  std::vector<std::string> fields;
+  std::optional<std::string> next;
+  const auto visit = [&](std::string_view row_key, std::string_view value) {
+    if (rows_left == 0 || scope.budget.IsSpent()) {
+      next = row_key;
+      return false;
+    }
+    --rows_left;
+    scope.budget.Spend(value.size());
+    fields.emplace_back(row_key);
+    return true;
+  };
+  FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(
+      scope.engine, *from, FieldRowKey({.hash = DecodeFieldRowKey(*from).hash + 1}), visit));
+  scope.budget.SpendOnWalk();
+  for (std::string& row_key : fields) scope.rows.Delete(std::move(row_key));
+  if (next.has_value()) {
+    scope.rows.Put(dropped_key, *std::move(next));
+  } else {
+    scope.rows.Delete(dropped_key);
+    ++scope.expiry.dropped_begin;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status ReapRows(const CommandScope& scope, uint32_t rows) {
+  if (scope.expiry.HasExpiredRows()) FLOTILLA_RETURN_IF_ERROR(ReapKeys(scope, rows));
+  while (scope.expiry.HasDroppedFields() && rows > 0 && !scope.budget.IsSpent()) {
+    FLOTILLA_RETURN_IF_ERROR(ReapFields(scope, rows));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FindFirstDeadline(const CommandScope& scope) {
+  ExpiryState& expiry = scope.expiry;
+  if (!expiry.HasDeadlines() || expiry.HasExpiredRows()) return absl::OkStatus();
+  const std::string from = DeadlineRowKey({.due_ms = expiry.first_deadline_ms});
+  expiry.first_deadline_ms = 0;
+  scope.budget.SpendOnWalk();
+  const auto visit = [&expiry](std::string_view row_key, std::string_view) {
+    expiry.first_deadline_ms = DecodeDeadlineRowKey(row_key).due_ms;
+    return false;
+  };
+  return scope.rows.Walk(scope.engine, from, DeadlineRowsEnd(), visit);
+}
+
+}  // namespace flotilla::kv
