@@ -59,7 +59,7 @@ NodeImpl::NodeImpl(NodeOptions options, NodeEnvironment env)
       metrics_(env_.metrics != nullptr ? *env_.metrics : unseen_metrics_),
       pacing_(options_, env_, host_),
       budget_(options_.max_pending_requests, options_.max_pending_bytes),
-      outbox_(env_.transport, env_.clock),
+      outbox_(env_.transport, env_.clock, env_.executor, options_.round_spacing),
       forwarder_(outbox_, env_.clock, env_.executor, random_.Next() >> 1),
       retries_(env_.clock, env_.executor,
                {.write = [this](PendingWrite write) { router_->Try(std::move(write)); },

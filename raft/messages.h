@@ -92,6 +92,9 @@ struct Message {
   // The sender's term, except in pre-votes: there the term that is (or would be) campaigned in.
   Term term;
   Body body;
+  // A quorum is expected without this message, so the host may delay it briefly in order to send
+  // several at once (decision 35). It is not encoded.
+  bool may_wait = false;
 };
 
 }  // namespace flotilla::raft

@@ -1,11 +1,15 @@
 #include "node/peer/outbox.h"
 
+#include <algorithm>
+
 namespace flotilla::node {
 
 namespace {
 
 // Well below gRPC's message limit of 16 MiB, whatever the last item adds.
 constexpr size_t kMaxEnvelopeBytes = 4 << 20;
+// A sync of this much costs more than the fixed part that holding would save.
+constexpr size_t kMaxHeldBytes = 256 << 10;
 
 PeerChannel ChannelOf(const PeerItem& item) {
   if (const auto* message = std::get_if<raft::Message>(&item)) {
@@ -25,6 +29,40 @@ PeerChannel ChannelOf(const PeerItem& item) {
 
 }  // namespace
 
+void Outbox::Add(const raft::Message& message) {
+  const NodeId to = message.to.node;
+  const auto* append = std::get_if<raft::AppendRequest>(&message.body);
+  if (!message.may_wait || longest_hold_ == Duration::zero() || held_[to].is_released) {
+    // An append must not overtake earlier ones, and a follower's read waits for their entries.
+    if (append != nullptr || std::holds_alternative<raft::ReadIndexResponse>(message.body)) {
+      Release(to);
+    }
+    return Add(to, message);
+  }
+  Held& held = held_[to];
+  held.messages.push_back(message);
+  if (append != nullptr) {
+    for (const raft::Entry& entry : append->entries) held.bytes += entry.ByteSize();
+  }
+  if (held.bytes >= kMaxHeldBytes) return Release(to);
+  if (timer_ == 0) timer_ = executor_.PostAt(clock_.Now() + longest_hold_, [this] { OnTimeout(); });
+}
+
+void Outbox::Release(NodeId to) {
+  Held& held = held_[to];
+  for (const raft::Message& message : held.messages) Add(to, message);
+  held = {.messages = {}, .is_released = true};
+  if (std::ranges::all_of(held_, [](const auto& each) { return each.second.messages.empty(); })) {
+    executor_.Cancel(std::exchange(timer_, 0));
+  }
+}
+
+void Outbox::OnTimeout() {
+  timer_ = 0;
+  for (const auto& [to, held] : held_) Release(to);
+  Flush();
+}
+
 void Outbox::Add(NodeId to, const PeerItem& item) {
   const PeerChannel channel = ChannelOf(item);
   Leaving& leaving = leaving_[{to, channel}];
@@ -42,6 +80,7 @@ void Outbox::Send(NodeId to, PeerChannel channel, Leaving& leaving) {
 }
 
 void Outbox::Flush() {
+  for (auto& [to, held] : held_) held.is_released = false;
   for (auto& [key, leaving] : leaving_) {
     if (!leaving.envelope.empty()) Send(key.first, key.second, leaving);
   }

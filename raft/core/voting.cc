@@ -90,6 +90,11 @@ void RaftCore::Impl::Handle(const Message& message, const VoteRequest& request) 
 // After a leader dies, all voters notice within moments of each other. The first to notice has sent
 // its requests to voters that still trusted that leader.
 void RaftCore::Impl::MeetRival(const Member& rival, const VoteRequest& request, bool granted) {
+  if (const auto* follower = std::get_if<Follower>(&role_)) {
+    // The rival may have been a spare follower. It cannot win, so waiting for it only costs time.
+    if (!granted && follower->AwaitsItsCampaign()) StartCampaign(Candidate::Kind::kPreVote);
+    return;
+  }
   auto* candidate = std::get_if<Candidate>(&role_);
   if (candidate == nullptr || !candidate->is_pre_vote()) return;
   if (!granted) {

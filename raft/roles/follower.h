@@ -50,6 +50,8 @@ class Follower {
   const Member& leader() const { return leader_; }
   // Whether a leader was heard of so recently that others' campaigns are refused (thesis 4.2.3).
   bool HearsLeader() const;
+  // It has lost its leader, and lets other voters campaign first.
+  bool AwaitsItsCampaign() const { return campaign_in_ticks_.has_value(); }
 
  private:
   // After this many silent ticks the leader counts as lost, as if its connection had broken, and

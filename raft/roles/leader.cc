@@ -111,6 +111,7 @@ Leader::Verdict Leader::AdvanceCommit() {
   }));
   // Entries of earlier terms are never committed by counting (Raft thesis 3.6.2, figure 3.7).
   if (agreed <= log.commit() || agreed < first_own_index_) return Verdict::kStays;
+  preferred_sufficed_ = AllPreferred([&](const Progress& peer) { return peer.match() >= agreed; });
   state_.CommitTo(agreed);
   dirty_ = true;
   return OnCommitAdvanced();

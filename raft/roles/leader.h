@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/bytes.h"
@@ -89,6 +90,10 @@ class Leader {
   absl::Status CheckMayPropose(size_t bytes) const;
 
   // leader_replication.cc
+  // The leader and its preferred followers make a majority (decision 35).
+  bool IsPreferred(const Peer& peer) const;
+  bool AllPreferred(absl::FunctionRef<bool(const Progress&)> holds) const;
+  void ChooseSpares();
   PeerSender SenderTo(Peer& peer);
   void AnnounceCommit(Progress& progress);
   void OnAccepted(Peer& peer, LogIndex index);
@@ -123,6 +128,8 @@ class Leader {
   int quorum_elapsed_ticks_ = 0;
   // The own disk hangs, and leadership was offered to another.
   bool offered_transfer_ = false;
+  // The last commit or read round has needed none but the preferred followers.
+  bool preferred_sufficed_ = false;
   bool dirty_ = true;
 };
 

@@ -50,7 +50,11 @@ void Leader::ConfirmReads() {
     const Peer* peer = FindPeer(replica);
     return peer == nullptr ? 0 : peer->progress.acknowledged();
   });
-  for (const ConfirmedRead& read : reads_.Confirm(round)) FinishRead(read.reader, read.index);
+  const std::vector<ConfirmedRead> confirmed = reads_.Confirm(round);
+  if (confirmed.empty()) return;
+  preferred_sufficed_ =
+      AllPreferred([round](const Progress& peer) { return peer.acknowledged() >= round; });
+  for (const ConfirmedRead& read : confirmed) FinishRead(read.reader, read.index);
 }
 
 void Leader::FinishRead(const Reader& reader, LogIndex index) {

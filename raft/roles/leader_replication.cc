@@ -10,8 +10,44 @@ void Leader::Flush() {
   // A lone voter needs nobody else's word, and a smaller configuration fewer than before.
   ConfirmReads();
   dirty_ = false;
+  ChooseSpares();
   for (Peer& peer : peers_) SenderTo(peer).SendAll();
   state_.fetch.Drop();
+}
+
+// The nodes that follow this one in the order of ids, so that all groups of a node prefer the same
+// peers and each node is preferred equally often.
+bool Leader::IsPreferred(const Peer& peer) const {
+  const std::vector<Member>& voters = state_.configuration().voters;
+  const Member& member = peer.progress.member();
+  const auto distance = [this](const Member& to) {
+    return to.node.value() - state_.self.node.value();
+  };
+  const auto is_nearer = [&](const Member& other) {
+    return other != state_.self && distance(other) < distance(member);
+  };
+  return HasMember(voters, member) &&
+         static_cast<size_t>(std::ranges::count_if(voters, is_nearer)) < voters.size() / 2;
+}
+
+bool Leader::AllPreferred(absl::FunctionRef<bool(const Progress&)> holds) const {
+  return std::ranges::all_of(
+      peers_, [&](const Peer& peer) { return holds(peer.progress) || !IsPreferred(peer); });
+}
+
+void Leader::ChooseSpares() {
+  const Configuration& configuration = state_.configuration();
+  const auto keeps_up = [](const Progress& progress) {
+    return progress.state() == Progress::State::kReplicate && progress.answers();
+  };
+  const bool is_settled = !transfer_.has_value() && !configuration.IsJoint() &&
+                          state_.configurations().active_index() <= state_.log().commit();
+  const bool has_spares = preferred_sufficed_ && is_settled && AllPreferred(keeps_up);
+  for (Peer& peer : peers_) {
+    Progress& progress = peer.progress;
+    progress.is_spare = has_spares && keeps_up(progress) && !IsPreferred(peer) &&
+                        HasMember(configuration.voters, progress.member());
+  }
 }
 
 PeerSender Leader::SenderTo(Peer& peer) {
@@ -23,6 +59,7 @@ void Leader::AnnounceCommit() {
 }
 
 void Leader::AnnounceCommit(Progress& progress) {
+  if (progress.is_spare) progress.awaited_commit = state_.log().commit();
   const LogIndex commit = std::min(state_.log().commit(), progress.match());
   if (commit <= progress.sent_commit) return;
   progress.heartbeat_due = true;
@@ -38,6 +75,7 @@ void Leader::OnAccepted(Peer& peer, LogIndex index) {
   }
   if (!progress.OnAccepted(index)) return;
   dirty_ = true;
+  if (progress.sent_commit < progress.awaited_commit) progress.heartbeat_due = true;
   switch (progress.state()) {
     case Progress::State::kProbe:
       progress.BecomeReplicate();

@@ -72,6 +72,7 @@ bool PeerSender::SendEntries(Term prev_term) {
   const uint64_t bytes = log.BytesBetween(first.prev(), last);
   state_.Send(progress_.member(), AppendRequest{first.prev(), prev_term, log.commit(), read_round_,
                                                 std::move(entries)});
+  state_.outputs.messages.back().may_wait = progress_.is_spare;
   progress_.OnSent(last, bytes);
   progress_.sent_commit = std::max(progress_.sent_commit, std::min(log.commit(), last));
   progress_.sent_counter = read_round_;
@@ -99,6 +100,7 @@ bool PeerSender::NeedsHeartbeat() const {
 void PeerSender::SendHeartbeat() {
   const LogIndex commit = std::min(state_.log().commit(), progress_.match());
   state_.Send(progress_.member(), Heartbeat{commit, read_round_});
+  state_.outputs.messages.back().may_wait = progress_.is_spare && !progress_.heartbeat_due;
   progress_.heartbeat_due = false;
   progress_.sent_commit = std::max(progress_.sent_commit, commit);
   progress_.sent_counter = read_round_;

@@ -86,6 +86,10 @@ class Progress {
   LogIndex sent_commit = LogIndex(0);
   ReadCounter sent_counter = 0;
   bool heartbeat_due = false;
+  // The last flush has expected a quorum without this peer.
+  bool is_spare = false;
+  // A spare peer is told of this commit as soon as it has the entries.
+  LogIndex awaited_commit = LogIndex(0);
 
  private:
   Member member_;

@@ -13,6 +13,7 @@ flotilla_test(node
     transfer_meter_test.cc
     peer/envelope_test.cc
     peer/golden_test.cc
+    peer/outbox_test.cc
     peer/peer_clocks_test.cc
     placement/balancer_rig.cc
     placement/balancer_rig.h

@@ -34,6 +34,7 @@ flotilla_test(raft
     scenario_test.cc
     shorthand.h
     snapshot_test.cc
+    spare_follower_test.cc
     storage_test.cc
     test_member.cc
     test_member.h

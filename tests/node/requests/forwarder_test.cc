@@ -36,7 +36,7 @@ class ForwarderTest : public testing::Test {
   simulation::SimClock clock_{world_};
   simulation::SimExecutor executor_{world_, clock_, 0, {}, Random(1)};
   FakeTransport transport_;
-  Outbox outbox_{transport_, clock_};
+  Outbox outbox_{transport_, clock_, executor_, Duration::zero()};
   Forwarder forwarder_{outbox_, clock_, executor_, 100};
   std::vector<WriteReply> replies_;
 };
