@@ -105,6 +105,8 @@ absl::Status KeyRows::Store(std::string row_key, const DataRow& row) {
 
 absl::Status KeyRows::Remove(std::string row_key, uint64_t kept_hash) {
   FLOTILLA_RETURN_IF_ERROR(Release(row_key, kept_hash).status());
+  // The hash has no fields left, or gets a new owner row with the key that takes it over.
+  if (kept_hash != 0 && expiry_.has_owner_rows) rows_.Delete(OwnerRowKey(kept_hash));
   rows_.Delete(std::move(row_key));
   return absl::OkStatus();
 }

@@ -118,6 +118,13 @@ TEST_F(LeftoversTest, TheSearchDropsReplacedHashesAndKeepsRenamedOnes) {
   EXPECT_EQ(expiry().passes_left, 0);
 }
 
+TEST_F(LeftoversTest, AHashThatLosesItsLastFieldLeavesNoRow) {
+  shard_.UseVersion3();
+  Call({"hset", "k", "f", "v"});
+  Call({"hdel", "k", "f"});
+  EXPECT_EQ(RowsFrom(AllDataRowsBegin()), 0);
+}
+
 TEST_F(LeftoversTest, APageEndsEarlyAtLargeValues) {
   shard_.UseVersion3();
   for (const uint64_t ttl_ms : {1'000'000, 0}) {

@@ -60,7 +60,7 @@ MUTANTS = [
            KEY_ROWS, "expiry_.HasDeadlines() || expiry_.has_owner_rows", "false", LEFT),
     mutant("replaced_hash_keeps_its_fields", "The search removes only a replaced hash's owner row.",
            "kv/rows/leftovers.cc", "keys_.DropHash(hash);", "rows_.Delete(owner_key);", LEFT),
-    mutant("renamed_hash_keeps_its_owner_row", "The search drops a hash that has a new name.",
+    mutant("renamed_hash_has_no_owner_row", "A renamed hash gets no new owner row.",
            KEY_ROWS, "row.is_hash && hash != old_hash",
            "row.is_hash && hash != old_hash && hash + 1 == row.version", WRONG + LEFT),
     mutant("earlier_deadline_is_overlooked", "A shard waits for the deadline that was set first.",
