@@ -32,6 +32,7 @@ void Progress::BecomeProbe() {
   pending_snapshot_ = LogIndex(0);
   probe_sent_ = false;
   wants_empty_append_ = false;
+  awaited_commit = LogIndex(0);
 }
 
 void Progress::BecomeReplicate() {
