@@ -207,8 +207,8 @@ std::unique_ptr<File> WriteLog(storage::LogRig& rig) {
   rig.Queue(storage::kGroup, storage::Vote(1, 1));
   rig.Queue(storage::kGroup, storage::Append(1, 3));
   rig.Queue(storage::kGroup, storage::Compact(1));
-  rig.Queue(storage::kOther, storage::Create());
-  EXPECT_TRUE(rig.Append(storage::kOther, storage::TombstoneRecord{ReplicaId(2)}));
+  rig.Queue(storage::kOtherGroup, storage::Create());
+  EXPECT_TRUE(rig.Append(storage::kOtherGroup, storage::TombstoneRecord{ReplicaId(2)}));
   rig.Close();
   return rig.disk().Open(rig.Segments().front(), OpenMode::kReadWrite).value();
 }
