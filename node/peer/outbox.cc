@@ -50,8 +50,11 @@ void Outbox::Add(const raft::Message& message) {
 
 void Outbox::Release(NodeId to) {
   Held& held = held_[to];
+  held.is_released = true;
+  if (held.messages.empty()) return;
   for (const raft::Message& message : held.messages) Add(to, message);
-  held = {.messages = {}, .is_released = true};
+  held.messages.clear();
+  held.bytes = 0;
   if (std::ranges::all_of(held_, [](const auto& each) { return each.second.messages.empty(); })) {
     executor_.Cancel(std::exchange(timer_, 0));
   }
