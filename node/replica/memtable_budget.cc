@@ -10,14 +10,14 @@ namespace flotilla::node {
 namespace {
 
 // LevelDB compacts after every fourth flush. A weight gives each replica a rhythm of its own.
-uint64_t WeightOf(NodeId node, ShardId shard) {
+uint64_t FlushWeight(NodeId node, ShardId shard) {
   return Random(node.value() << 32 ^ shard.value()).Between(100, 200);
 }
 
 // A share is between a third and two thirds of the tables.
 uint64_t BytesBeyondShare(NodeId node, const Unflushed& shard) {
   return shard.bytes -
-         std::min(shard.bytes, shard.table_bytes * 200 / 3 / WeightOf(node, shard.shard));
+         std::min(shard.bytes, shard.table_bytes * 200 / 3 / FlushWeight(node, shard.shard));
 }
 
 // Moves shards to `chosen` until the `size` of the others adds up to `limit` at most.
@@ -28,7 +28,7 @@ void ChooseDownTo(uint64_t limit, Size size, uint64_t spared_bytes, NodeId node,
   for (const Unflushed& each : shards) total += size(each);
   if (total <= limit) return;
   std::ranges::stable_sort(shards, std::greater(), [&](const Unflushed& each) {
-    return size(each) * WeightOf(node, each.shard);
+    return size(each) * FlushWeight(node, each.shard);
   });
   for (auto each = shards.begin(); each != shards.end() && total > limit;) {
     if (size(*each) <= spared_bytes) {
