@@ -66,9 +66,7 @@ void MemoryTrimmer::TrimIfIdle() {
   const double cpu_seconds = ReadProcessStats().cpu_seconds;
   const double used = cpu_seconds - std::exchange(cpu_seconds_, cpu_seconds);
   if (used > kIdleLoad * std::chrono::duration<double>(kTrimInterval).count()) return;
-#ifdef FLOTILLA_TCMALLOC
-  MallocExtension::instance()->ReleaseFreeMemory();
-#endif
+  Release(SIZE_MAX);
 }
 
 }  // namespace flotilla::server
