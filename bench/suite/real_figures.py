@@ -4,6 +4,7 @@ A ratio is the median of the rounds' own ratios, and above 1 when Flotilla is be
 """
 
 import json
+import operator
 import statistics
 from collections.abc import Callable, Iterator
 
@@ -42,15 +43,15 @@ def cores(report: Report) -> float:
 
 
 COLUMNS: dict[str, Callable[[Report], float]] = {
-    "calls/s": lambda report: report["per_s"],
-    "p50 ms": lambda report: report["p50_ms"],
-    "p99 ms": lambda report: report["p99_ms"],
-    "max ms": lambda report: report["max_ms"],
-    "server us": lambda report: report["server_cpu_us"],
-    "client us": lambda report: report["generator_cpu_us"],
+    "calls/s": operator.itemgetter("per_s"),
+    "p50 ms": operator.itemgetter("p50_ms"),
+    "p99 ms": operator.itemgetter("p99_ms"),
+    "max ms": operator.itemgetter("max_ms"),
+    "server us": operator.itemgetter("server_cpu_us"),
+    "client us": operator.itemgetter("generator_cpu_us"),
     "cores": cores,
-    "written B": lambda report: report["bytes_written"],
-    "peak MiB": lambda report: report["memory_mib"],
+    "written B": operator.itemgetter("bytes_written"),
+    "peak MiB": operator.itemgetter("memory_mib"),
 }
 
 
