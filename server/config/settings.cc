@@ -255,10 +255,9 @@ constexpr Setting kSettings[] = {
     Derived<&O::engine_cache_bytes>("engine.cache",
                                     "The size of the block and row cache, which all shards share. "
                                     "Defaults to a share of --memory."),
-    Derived<&O::engine_memtable_bytes>(
-        "engine.memtable",
-        "The memory for one shard's unflushed writes. Up to 16 shards "
-        "also aim to stay within it together. Defaults to a share of --memory."),
+    Derived<&O::engine_memtable_bytes>("engine.memtable",
+                                       "The memory for the unflushed writes of all shards "
+                                       "together. Defaults to a share of --memory."),
     Of<&O::engine_compress>(
         "engine.compress",
         "Compress new tables with Snappy, which trades CPU time for disk space."),

@@ -2,11 +2,10 @@
 // redirects LevelDB's own calls (--wrap in storage/CMakeLists.txt). The files on disk are
 // unaffected.
 //
-//   crc32c::Extend        Debian builds LevelDB without the processor's CRC32C instruction.
-//   Version::UpdateStats  LevelDB compacts a table once gets have searched it in vain, once for
-//   each
-//                         16 KiB of it. That assumes a disk seek for each, but the bloom filter
-//                         answers them from memory. So only a sample of those gets counts.
+// - crc32c::Extend: Debian builds LevelDB without the processor's CRC32C instruction.
+// - Version::UpdateStats: LevelDB compacts a table after one unsuccessful lookup per 16 KiB of its
+//   size. That rule assumes a disk seek per lookup, but the bloom filter answers from memory. So
+//   only a sample of those lookups is counted.
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_OVERRIDES_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_OVERRIDES_H_
 
@@ -14,8 +13,7 @@
 
 namespace flotilla::storage {
 
-// A search in vain takes about a microsecond, and the compaction that it counts towards some
-// hundreds for each 16 KiB.
+// An unsuccessful lookup takes about a microsecond. Compacting 16 KiB takes several hundred.
 inline constexpr uint32_t kGetsPerCountedSeek = 512;
 
 // The bytes that LevelDB has checksummed with base/crc32c.h on this thread. Without the redirection
