@@ -4,11 +4,18 @@
 #ifndef FLOTILLA_RAFT_CONFIGURATION_H_
 #define FLOTILLA_RAFT_CONFIGURATION_H_
 
+#include <algorithm>
+#include <vector>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "raft/types.h"
 
 namespace flotilla::raft {
+
+inline bool HasMember(const std::vector<Member>& members, const Member& member) {
+  return std::ranges::find(members, member) != members.end();
+}
 
 // Whether a configuration is sound: lists sorted without duplicates, at least one voter, nobody
 // both voter and learner, at most one replica per node, next_replica_id unused so far.

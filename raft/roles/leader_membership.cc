@@ -15,14 +15,6 @@
 
 namespace flotilla::raft {
 
-namespace {
-
-bool HasMember(const std::vector<Member>& members, const Member& member) {
-  return std::find(members.begin(), members.end(), member) != members.end();
-}
-
-}  // namespace
-
 absl::StatusOr<Position> Leader::ProposeConfiguration(const ConfigurationChange& change) {
   FLOTILLA_RETURN_IF_ERROR(CheckMayPropose(0));
   // Else two leaders of different terms could each work on a change of its own, with quorums that

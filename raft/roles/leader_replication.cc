@@ -1,6 +1,7 @@
 // How a leader keeps its peers' logs up to date, and what it learns from their answers.
 #include <algorithm>
 
+#include "raft/configuration.h"
 #include "raft/roles/leader.h"
 
 namespace flotilla::raft {
