@@ -1,5 +1,6 @@
 // A small run in which one node loses its power at every disk call and at every message, one after
 // the other: nothing that was acknowledged is lost, and the cluster serves again.
+#include <chrono>
 #include <cstdio>
 #include <string>
 
@@ -39,7 +40,8 @@ CutReport Play(uint64_t seed, NodeIndex victim, CutSite site, uint64_t k) {
   EXPECT_EQ(client.Get("list"), "01234567");
   EXPECT_EQ(client.Get("n"), "24");
   if (!scenario.running(victim)) scenario.Restart(victim);
-  scenario.AwaitAgreement();
+  // The states are compared after the cuts have ended, because a cut would fail the scans.
+  EXPECT_TRUE(scenario.Await([&] { return scenario.Agree(); }, std::chrono::seconds(60)));
   const CutReport report = cut.End();
   scenario.AwaitAgreement();
   EXPECT_TRUE(k > 0 || scenario.Seen("snapshot_installed") > 0);
