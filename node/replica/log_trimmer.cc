@@ -258,9 +258,20 @@ void LogTrimmer::ShrinkLog() {
   const std::optional<storage::RecalledGroup> log = context_.log.Recall(shared_.shard);
   if (compacted_ < upto) {
     Compact(upto);
-  } else if (log.has_value() && log->entry_bytes < kMovedBytesMax) {
+  } else if (log.has_value() && TakeRoomToMove(log->entry_bytes)) {
     context_.log.Rewrite(shared_.shard, [] {});
   }
+}
+
+// Moved entries take new space before any is freed. If they filled the disk, the log could not
+// write the records that release its old segments.
+bool LogTrimmer::TakeRoomToMove(uint64_t bytes) {
+  if (bytes >= kMovedBytesMax) return false;
+  if (!context_.LacksSpace() || bytes < kMovedBytesMax / 64) return true;
+  uint64_t& taken = context_.pacing.rewritten_bytes;
+  if (IsFlushing() || taken + bytes > context_.node.rewrite_bytes_max) return false;
+  taken += bytes;
+  return true;
 }
 
 }  // namespace flotilla::node

@@ -46,6 +46,7 @@ class LogTrimmer {
   // Peers that keep up, or are being sent the state, need only the entries behind this one.
   LogIndex SpareableByPeers() const;
   bool IsLogWorthKeeping() const;
+  bool TakeRoomToMove(uint64_t bytes);
   void MaybeCompact();
   void Compact(LogIndex upto);
   void ForgetDelivered();

@@ -43,7 +43,8 @@ struct HostState {
   uint64_t free_disk_bytes = 0;
   // Less than NodeOptions::disk_reserve_bytes is free.
   bool disk_low = false;
-  // While it is, changes of expiry may write this many bytes of values between two checks.
+  // While it is, changes of expiry and moves within the log may write this many bytes between two
+  // checks.
   uint64_t rewrite_bytes_max = 0;
   PeerClocks peer_clocks{};
 };
