@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "storage/disks/reserved_disk.h"
+
 namespace flotilla::server {
 namespace {
 
@@ -97,6 +99,7 @@ storage::LevelDBOptions EngineOptionsOf(const ServerOptions& options,
   engine.block_cache_bytes = options.engine_cache_bytes.bytes;
   // Writes proposed before the node noticed the low space must still fit.
   engine.reserved_disk_bytes = options.min_free_space.bytes / 4;
+  engine.disk_bytes_for_others = storage::ReservedDisk::KeptFromTables(ReserveBytesOf(options));
   // A node's own writes stop above this, so it still compacts a disk that it has filled itself.
   engine.compaction_room_bytes = options.min_free_space.bytes / 4 * 3;
   return engine;

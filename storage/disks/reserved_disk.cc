@@ -171,8 +171,7 @@ absl::StatusOr<std::unique_ptr<File>> ReservedDisk::Open(const std::string& path
     file = WithSpace(kNameBytes, 0, [&] { return disk_.Open(path, mode); });
   }
   FLOTILLA_RETURN_IF_ERROR(file.status());
-  // Tables can be written later, so they leave some reserve for the files needed to open a shard.
-  const uint64_t leave = path.ends_with(".ldb") ? bytes_ / 4 : 0;
+  const uint64_t leave = path.ends_with(".ldb") ? KeptFromTables(bytes_) : 0;
   return std::make_unique<GrowingFile>(*this, *std::move(file), leave);
 }
 

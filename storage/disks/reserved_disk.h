@@ -30,6 +30,9 @@ class ReservedDisk : public Disk {
   // `disk` outlives this.
   ReservedDisk(Disk& disk, std::string path, uint64_t bytes);
 
+  // Tables can be written later, so they leave some reserve for the files needed to open a shard.
+  static constexpr uint64_t KeptFromTables(uint64_t bytes) { return bytes / 4; }
+
   // Counts the whole reserve as free. A call for the reserve's own folder, which the node makes
   // periodically, also refills the reserve, taking at most as much as it leaves free.
   absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) override;

@@ -62,4 +62,18 @@ void CompactionRoom::AllowEarlyTry(const std::string& folder) {
   if (found != shortages_.end()) found->second.may_try_early = true;
 }
 
+bool CompactionRoom::Reserve(const std::string& folder, uint64_t bytes, uint64_t free_bytes) {
+  MutexLock lock(mu_);
+  uint64_t total = bytes;
+  for (const auto& [other, of_other] : reserved_) total += other == folder ? 0 : of_other;
+  if (total > free_bytes) return false;
+  reserved_[folder] = bytes;
+  return true;
+}
+
+void CompactionRoom::Release(const std::string& folder) {
+  MutexLock lock(mu_);
+  reserved_.erase(folder);
+}
+
 }  // namespace flotilla::storage

@@ -6,6 +6,8 @@
 // runs again once there is half as much room again, or after a growing pause if a caller needs it:
 // deletions may have made it smaller meanwhile.
 //
+// The size of a flush is known. Flushes reserve it, because many may begin at the same moment.
+//
 // All databases of a disk share one. Thread-safe.
 #ifndef FLOTILLA_STORAGE_LEVELDB_COMPACTION_ROOM_H_
 #define FLOTILLA_STORAGE_LEVELDB_COMPACTION_ROOM_H_
@@ -42,6 +44,11 @@ class CompactionRoom {
   // failure begins the next, longer pause.
   void AllowEarlyTry(const std::string& folder);
 
+  // Sets `bytes` aside for the database's flushes, in place of what it has set aside before.
+  // Returns false, and changes nothing, if the flushes of other databases leave less.
+  [[nodiscard]] bool Reserve(const std::string& folder, uint64_t bytes, uint64_t free_bytes);
+  void Release(const std::string& folder);
+
  private:
   struct Shortage {
     uint64_t written_bytes = 0;  // the most of any failed job
@@ -55,6 +62,7 @@ class CompactionRoom {
   const Clock& clock_;
   mutable Mutex mu_;
   std::map<std::pair<std::string, Kind>, Shortage> shortages_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, uint64_t> reserved_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace flotilla::storage

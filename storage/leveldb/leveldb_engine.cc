@@ -56,6 +56,11 @@ absl::Status DiskIsFull(uint64_t free_bytes, const std::string& detail) {
                                       " bytes free, " + detail);
 }
 
+uint64_t SpaceToFlush(uint64_t unflushed_bytes) {
+  constexpr uint64_t kOverhead = 64 << 10;
+  return unflushed_bytes + unflushed_bytes / 4 + kOverhead;
+}
+
 // In key order each insertion finds most of its way through the memtable in the processor's cache.
 std::vector<const WriteBatch::Operation*> LastOfEachKey(const WriteBatch& batch) {
   std::vector<const WriteBatch::Operation*> sorted;
@@ -84,6 +89,7 @@ absl::StatusOr<std::unique_ptr<Engine>> LevelDBEngine::Open(const LevelDBOptions
 }
 
 LevelDBEngine::~LevelDBEngine() {
+  opener_.world.compaction_room.Release(folder_);
   MutexLock lock(database_mu_);
   FLOTILLA_CHECK_MSG(!database_.ok() || database_->use_count() == 1,
                      "views and iterators must go before their engine");
@@ -139,25 +145,27 @@ absl::StatusOr<std::optional<std::string>> LevelDBEngine::GetFromMemory(std::str
 
 // --- Writing.
 
-void LevelDBEngine::FillRows(const WriteBatch& batch, LogIndex applied) {
-  rows_.Clear();
+// A buffer kept for the next batch would hold megabytes in every shard.
+leveldb::WriteBatch LevelDBEngine::RowsOf(const WriteBatch& batch, LogIndex applied) {
+  leveldb::WriteBatch rows;
   rows_have_deletion_ = false;
   for (const WriteBatch::Operation* const last : LastOfEachKey(batch)) {
     const WriteBatch::Operation& operation = *last;
     FLOTILLA_CHECK_MSG(operation.key != kAppliedKey, "the empty key is the engine's");
     read_rows_.Forget(operation.key);
     if (operation.value.has_value()) {
-      rows_.Put(operation.key, *operation.value);
+      rows.Put(operation.key, *operation.value);
     } else {
-      rows_.Delete(operation.key);
+      rows.Delete(operation.key);
       rows_have_deletion_ = true;
     }
   }
-  rows_.Put(ToSlice(kAppliedKey), EncodeAppliedRow(applied));
+  rows.Put(ToSlice(kAppliedKey), EncodeAppliedRow(applied));
+  return rows;
 }
 
-void LevelDBEngine::RowsWritten(LevelDBDatabase& open, LogIndex applied) {
-  open.env->BatchReturned(applied, rows_.ApproximateSize());
+void LevelDBEngine::RowsWritten(LevelDBDatabase& open, LogIndex applied, size_t bytes) {
+  open.env->BatchReturned(applied, bytes);
   applied_ = applied;
   if (rows_have_deletion_) last_deletion_ = applied.value();
 }
@@ -167,10 +175,10 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
   FLOTILLA_RETURN_IF_ERROR(CheckSpace(batch.bytes()));
   FLOTILLA_RETURN_IF_ERROR(ReopenWhenManifestIsLarge());
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
-  FillRows(batch, applied);
+  leveldb::WriteBatch rows = RowsOf(batch, applied);
   MutexLock writing(write_mu_);
-  FLOTILLA_RETURN_IF_ERROR(WriteNow(*open, &rows_));
-  RowsWritten(*open, applied);
+  FLOTILLA_RETURN_IF_ERROR(WriteNow(*open, &rows));
+  RowsWritten(*open, applied, rows.ApproximateSize());
   return absl::OkStatus();
 }
 
@@ -180,13 +188,13 @@ bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   if (!open.ok() || !reclaim_mu_.TryLock()) return false;
   const MemoryOnly memory_only;
-  const bool may_write = !NeedsWriterThread(**open);
-  if (may_write) FillRows(batch, applied);
-  const bool written = may_write && (*open)->db->Write({}, &rows_).ok();
-  if (written) {
-    RowsWritten(**open, applied);
-    bytes_until_space_check_ -= batch.bytes();
+  bool written = false;
+  if (!NeedsWriterThread(**open)) {
+    leveldb::WriteBatch rows = RowsOf(batch, applied);
+    written = (*open)->db->Write({}, &rows).ok();
+    if (written) RowsWritten(**open, applied, rows.ApproximateSize());
   }
+  if (written) bytes_until_space_check_ -= batch.bytes();
   reclaim_mu_.Unlock();
   return written;
 }
@@ -214,9 +222,11 @@ absl::Status LevelDBEngine::Flush() {
   if (known.durable().batches == known.written().batches) {
     return FailedInBackground(open->env->CheckWritable());
   }
-  FLOTILLA_RETURN_IF_ERROR(CheckSpaceToFlush(known));
+  FLOTILLA_RETURN_IF_ERROR(ReserveSpaceToFlush(known));
   MutexLock writing(write_mu_);
-  return WriteNow(*open, nullptr);
+  absl::Status begun = WriteNow(*open, nullptr);
+  if (!begun.ok()) opener_.world.compaction_room.Release(folder_);
+  return begun;
 }
 
 absl::Status LevelDBEngine::WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows) const {
@@ -252,16 +262,23 @@ absl::Status LevelDBEngine::CheckSpaceToCompact() const {
   return DiskIsFull(free, "too few for a compaction");
 }
 
-absl::Status LevelDBEngine::CheckSpaceToFlush(const LevelDBDurability& known) const {
+absl::Status LevelDBEngine::ReserveSpaceToFlush(const LevelDBDurability& known) {
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(folder_));
-  return CheckFlushFits(known.written().bytes - known.durable().bytes, free);
+  const uint64_t unflushed = known.written().bytes - known.durable().bytes;
+  FLOTILLA_RETURN_IF_ERROR(CheckFlushFits(unflushed, free));
+  if (unflushed == 0) return absl::OkStatus();
+  reserved_for_batch_ = known.written().batches;
+  if (opener_.world.compaction_room.Reserve(folder_, SpaceToFlush(unflushed),
+                                            free - options_.disk_bytes_for_others)) {
+    return absl::OkStatus();
+  }
+  return DiskIsFull(free, "which other flushes need");
 }
 
 // A flush that runs out of space disables the engine until it is reopened.
 absl::Status LevelDBEngine::CheckFlushFits(uint64_t unflushed_bytes, uint64_t free_bytes) const {
-  constexpr uint64_t kOverhead = 64 << 10;
   const CompactionRoom::Job job{.kind = CompactionRoom::Kind::kFlush, .free_bytes = free_bytes};
-  if (free_bytes >= unflushed_bytes + unflushed_bytes / 4 + kOverhead &&
+  if (free_bytes >= options_.disk_bytes_for_others + SpaceToFlush(unflushed_bytes) &&
       opener_.world.compaction_room.Admits(folder_, job)) {
     return absl::OkStatus();
   }
@@ -310,6 +327,7 @@ DurablePoint LevelDBEngine::Durable() const {
 }
 
 void LevelDBEngine::OnDurable(const WrittenPoint& point, const ManifestPosition& position) {
+  if (point.batches >= reserved_for_batch_) opener_.world.compaction_room.Release(folder_);
   {
     MutexLock lock(durable_mu_);
     durable_ = {.index = point.index, .note = EncodeManifestPosition(position)};
@@ -395,7 +413,7 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   if (part_bytes < options_.table_bytes / 4) return from;
   // The latest deletions are still in the memtable.
   if (from.empty() || Durable().index < LogIndex(measured_index_.load())) {
-    if (!CheckSpaceToFlush((*open)->env->durability()).ok()) return from;
+    if (!ReserveSpaceToFlush((*open)->env->durability()).ok()) return from;
     // The deletions go first, so that a compaction that was put off has less to write.
     if (!FlushNewDeletions(**open)) WriteNow(**open, nullptr).IgnoreError();
     FlushAndWait(**open);
@@ -439,7 +457,7 @@ absl::StatusOr<bool> LevelDBEngine::TouchTablesWithGarbage(LevelDBDatabase& open
   }
   if (keys.empty()) return false;
   FLOTILLA_RETURN_IF_ERROR(CheckSpaceToCompact());
-  FLOTILLA_RETURN_IF_ERROR(CheckSpaceToFlush(open.env->durability()));
+  FLOTILLA_RETURN_IF_ERROR(ReserveSpaceToFlush(open.env->durability()));
   for (const std::string& key : keys) FLOTILLA_RETURN_IF_ERROR(Touch(open, key));
   return true;
 }
@@ -467,7 +485,7 @@ bool LevelDBEngine::FlushNewDeletions(LevelDBDatabase& open) {
   if (known.durable().index < last) {
     // The writer may add one more file meanwhile.
     const int files = Level0Files(*open.db) + (known.flushing() ? 1 : 0);
-    if (files + 1 >= kLevel0StopFiles || !CheckSpaceToFlush(known).ok()) return false;
+    if (files + 1 >= kLevel0StopFiles || !ReserveSpaceToFlush(known).ok()) return false;
     const leveldb::Status written = open.db->Write(leveldb::WriteOptions(), nullptr);
     open.pool.Settle();
     // Without a new log, a batch of the writer has absorbed the request.

@@ -35,6 +35,8 @@ struct LevelDBOptions {
   uint64_t manifest_bytes_max = 4 << 20;
   // Writes are refused while the disk has less free: compaction needs room to make room.
   uint64_t reserved_disk_bytes = 64 << 20;
+  // So much of the free space is kept for other files than tables.
+  uint64_t disk_bytes_for_others = 0;
   // With less free, LevelDB compacts only when a caller waits for it.
   uint64_t compaction_room_bytes = 0;
 };
@@ -73,14 +75,15 @@ class LevelDBEngine : public Engine {
   absl::StatusOr<std::shared_ptr<LevelDBDatabase>> database() const;
   void OnDurable(const WrittenPoint& point, const ManifestPosition& position);
   void TellDurable();
-  void FillRows(const WriteBatch& batch, LogIndex applied);
-  void RowsWritten(LevelDBDatabase& open, LogIndex applied);
+  leveldb::WriteBatch RowsOf(const WriteBatch& batch, LogIndex applied);
+  void RowsWritten(LevelDBDatabase& open, LogIndex applied, size_t bytes);
   // Whether a write might wait for a compaction, or has upkeep to do.
   bool NeedsWriterThread(LevelDBDatabase& open) const;
   // kResourceExhausted when the disk is nearly full and memory as well. Asks the disk now and then
   // only.
   absl::Status CheckSpace(size_t batch_bytes);
-  absl::Status CheckSpaceToFlush(const LevelDBDurability& known) const;
+  // The space stays reserved until all of `known` is durable, or the engine is destroyed.
+  absl::Status ReserveSpaceToFlush(const LevelDBDurability& known);
   absl::Status CheckFlushFits(uint64_t unflushed_bytes, uint64_t free_bytes) const;
   // kResourceExhausted while a compaction would only run out of space again.
   absl::Status CheckSpaceToCompact() const;
@@ -113,7 +116,6 @@ class LevelDBEngine : public Engine {
   const std::string folder_;
 
   // Used only by the writer.
-  leveldb::WriteBatch rows_;
   bool rows_have_deletion_ = false;
   RowCache read_rows_{*opener_.options.block_cache};
   LogIndex applied_;
@@ -124,6 +126,8 @@ class LevelDBEngine : public Engine {
   Mutex reclaim_mu_;
   // Keeps the writer's batches and flushes apart from a Touch.
   Mutex write_mu_;
+  // The last batch for whose flush space is reserved.
+  std::atomic<uint64_t> reserved_for_batch_ = 0;
   // The applied index at the last MeasureSpace.
   mutable std::atomic<uint64_t> measured_index_ = 0;
   // The applied index of the last batch that deleted a row, and of the last such batch that

@@ -75,6 +75,15 @@ TEST_F(CompactionRoomTest, OnlyAJobThatHadTheRoomOrTheSizeEndsAShortage) {
   EXPECT_TRUE(room_.Admits("a", Compaction(1000)));
 }
 
+TEST_F(CompactionRoomTest, FlushesDoNotCountOnTheSameFreeBytes) {
+  EXPECT_TRUE(room_.Reserve("a", 600, 1000));
+  EXPECT_FALSE(room_.Reserve("b", 600, 1000));
+  EXPECT_TRUE(room_.Reserve("a", 700, 1000));
+  EXPECT_TRUE(room_.Reserve("b", 300, 1000));
+  room_.Release("a");
+  EXPECT_TRUE(room_.Reserve("c", 700, 1000));
+}
+
 // An owner that writes on, and opens the engine again whenever it fails, as a replica does.
 class EngineShortOfSpace : public CompactionRoomTest {
  protected:
