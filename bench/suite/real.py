@@ -113,18 +113,23 @@ def _large(runner: Runner) -> None:
 
 
 def _ttl(runner: Runner) -> None:
-    """Three clusters of the same size and age take turns, forwards and then backwards.
+    """Each load has a cluster of its own, so that it inherits no other's compactions or TTLs.
 
-    On one cluster, each load would inherit the compactions and the TTLs of the one before.
+    Puts with TTLs run last and alone: their cluster goes on deleting the index rows of replaced
+    TTLs after a run, which would slow the other clusters.
     """
     plain = dataclasses.replace(LARGE, seconds=4)
-    cases = {"no_ttl": plain, "ttl_present": plain,
-             "put_ttl": dataclasses.replace(plain, ttl=TTL_SECONDS)}
+    cases = {"no_ttl": plain, "ttl_present": plain}
     with contextlib.ExitStack() as stack:
         clusters = runner.filled(stack, cases)
         runner.fill(clusters["ttl_present"], KEYS_WITH_TTL)
         for name in [*cases, *reversed(cases)] * runner.rounds:
-            runner.run(name, clusters[name], cases[name])
+            runner.run(name, clusters[name], plain)
+    expiring = dataclasses.replace(plain, ttl=TTL_SECONDS)
+    with contextlib.ExitStack() as stack:
+        cluster = runner.filled(stack, {"put_ttl": expiring})["put_ttl"]
+        for _ in range(2 * runner.rounds):
+            runner.run("put_ttl", cluster, expiring)
 
 
 def _sustained(runner: Runner) -> None:
