@@ -115,21 +115,18 @@ def _large(runner: Runner) -> None:
 def _ttl(runner: Runner) -> None:
     """Each load has a cluster of its own, so that it inherits no other's compactions or TTLs.
 
-    Puts with TTLs run last and alone: their cluster goes on deleting the index rows of replaced
-    TTLs after a run, which would slow the other clusters.
+    Only one cluster runs at a time, because one that waits goes on flushing and compacting.
     """
     plain = dataclasses.replace(LARGE, seconds=4)
-    cases = {"no_ttl": plain, "ttl_present": plain}
-    with contextlib.ExitStack() as stack:
-        clusters = runner.filled(stack, cases)
-        runner.fill(clusters["ttl_present"], KEYS_WITH_TTL)
-        for name in [*cases, *reversed(cases)] * runner.rounds:
-            runner.run(name, clusters[name], plain)
-    expiring = dataclasses.replace(plain, ttl=TTL_SECONDS)
-    with contextlib.ExitStack() as stack:
-        cluster = runner.filled(stack, {"put_ttl": expiring})["put_ttl"]
-        for _ in range(2 * runner.rounds):
-            runner.run("put_ttl", cluster, expiring)
+    cases = {"no_ttl": plain, "ttl_present": plain,
+             "put_ttl": dataclasses.replace(plain, ttl=TTL_SECONDS)}
+    for name, case in cases.items():
+        with contextlib.ExitStack() as stack:
+            cluster = runner.filled(stack, {name: case})[name]
+            if name == "ttl_present":
+                runner.fill(cluster, KEYS_WITH_TTL)
+            for _ in range(2 * runner.rounds):
+                runner.run(name, cluster, case)
 
 
 def _sustained(runner: Runner) -> None:
