@@ -267,12 +267,12 @@ absl::Status LevelDBEngine::ReserveSpaceToFlush(const LevelDBDurability& known) 
   const uint64_t unflushed = known.written().bytes - known.durable().bytes;
   FLOTILLA_RETURN_IF_ERROR(CheckFlushFits(unflushed, free));
   if (unflushed == 0) return absl::OkStatus();
-  reserved_for_batch_ = known.written().batches;
-  if (opener_.world.compaction_room.Reserve(folder_, SpaceToFlush(unflushed),
-                                            free - options_.disk_bytes_for_others)) {
-    return absl::OkStatus();
+  if (!opener_.world.compaction_room.Reserve(folder_, SpaceToFlush(unflushed),
+                                             free - options_.disk_bytes_for_others)) {
+    return DiskIsFull(free, "which other flushes need");
   }
-  return DiskIsFull(free, "which other flushes need");
+  reserved_for_batch_ = known.written().batches;
+  return absl::OkStatus();
 }
 
 // A flush that runs out of space disables the engine until it is reopened.
