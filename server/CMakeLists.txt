@@ -293,6 +293,7 @@ flotilla_library(server
     rpc/grpc_loop.cc
     rpc/input_watch.cc
     rpc/server_calls.cc
+    rpc/stream_window.cc
     system/last_backup.cc
   HEADERS
     http_routes.h
@@ -373,6 +374,7 @@ flotilla_library(server
     rpc/outstanding.h
     rpc/rpc_service.h
     rpc/server_calls.h
+    rpc/stream_window.h
     system/last_backup.h
   DEPS
     absl::statusor
@@ -405,6 +407,10 @@ flotilla_library(server
     nlohmann_json::nlohmann_json
     OpenSSL::SSL
 )
+# See rpc/stream_window.h. Nothing in the program calls this function, only gRPC's library does.
+set(symbol _ZNK9grpc_core6chttp217StreamFlowControl19DesiredAnnounceSizeEv)
+target_link_options(flotilla_server INTERFACE
+  LINKER:--undefined=${symbol},--export-dynamic-symbol=${symbol})
 # tcmalloc saves a tenth of a put's CPU time. Sanitizers bring an allocator of their own.
 if(NOT FLOTILLA_SANITIZE)
   target_link_libraries(flotilla_server PRIVATE PkgConfig::TCMALLOC)

@@ -14,6 +14,7 @@
 #include "gtest/gtest.h"
 #include "server/net/grpc_endpoint.h"
 #include "server/peer/grpc_peer_transport.h"
+#include "server/rpc/stream_window.h"
 #include "tests/support/fixed_names.h"
 
 namespace flotilla::server {
@@ -154,6 +155,21 @@ TEST(PeerTransport, DeliversInOrderOnEveryChannel) {
   EXPECT_THAT(two.events.Take(1), ElementsAre("1 bulk b"));
   one.Send(2, PeerChannel::kUrgent, std::string(500, 'u'));
   EXPECT_THAT(two.events.Take(1), ElementsAre("1 urgent " + std::string(500, 'u')));
+}
+
+TEST(PeerTransport, AcknowledgesSmallMessagesInLargeSteps) {
+  Peer one(1);
+  Peer two(2);
+  one.Know(2, two.address());
+  one.AwaitChannels(2);
+  for (int i = 0; i < 200; ++i) {
+    one.Send(2, PeerChannel::kAppend, std::string(900, 'a'));
+    ASSERT_EQ(two.events.Take(1).size(), 1);
+  }
+  uint64_t updates = 0;
+  two.Run([&] { updates = SmallWindowUpdates(); });
+  EXPECT_GT(updates, 0) << "gRPC no longer calls the replaced function";
+  EXPECT_LT(updates, 100);
 }
 
 TEST(PeerTransport, ReportsALostPeerAndReconnectsWhenItIsBack) {
