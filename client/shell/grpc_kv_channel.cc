@@ -71,18 +71,18 @@ class Stream : public std::enable_shared_from_this<Stream> {
     if (target_.is_known()) {
       Start();
     } else if (target_.pending && clock_.Now() < open_by_) {
-      open_timer_ = loop_.PostAt(clock_.Now() + name_interval_, [this] { Open(); });
+      timer_ = loop_.PostAt(clock_.Now() + name_interval_, [this] { Open(); });
       name_interval_ = std::min(2 * name_interval_, kResolvePollMax);
     } else {
       // The look-up goes on: the next attempt may find its answer.
-      open_timer_ = loop_.PostAt(clock_.Now(), [this] { ReportClosed(); });
+      timer_ = loop_.PostAt(clock_.Now(), [this] { ReportClosed(); });
     }
   }
 
   // Stops delivering events and starting operations, because the queue may be shutting down.
   void Abandon() {
     events_ = nullptr;
-    loop_.Cancel(std::exchange(open_timer_, 0));
+    loop_.Cancel(std::exchange(timer_, 0));
     context_.TryCancel();
     if (map_event_.armed()) map_context_->TryCancel();
   }
@@ -114,8 +114,8 @@ class Stream : public std::enable_shared_from_this<Stream> {
     call_ = kv_->PrepareAsyncPipeline(&context_, &loop_.queue());
     call_->StartCall(start_.Arm(shared_from_this()));
     // A connection attempt may hang for as long as TCP likes.
-    open_timer_ = loop_.PostAt(clock_.Now() + kConnectLimit, [this] {
-      open_timer_ = 0;
+    timer_ = loop_.PostAt(clock_.Now() + kConnectLimit, [this] {
+      timer_ = 0;
       gave_up_ = true;
       context_.TryCancel();
     });
@@ -123,7 +123,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
 
   void OnStarted(bool ok) {
     if (events_ == nullptr) return;
-    loop_.Cancel(std::exchange(open_timer_, 0));
+    loop_.Cancel(std::exchange(timer_, 0));
     if (!ok) {
       Finish();
       return;
@@ -149,7 +149,12 @@ class Stream : public std::enable_shared_from_this<Stream> {
     std::vector<Reply> replies;
     replies.reserve(static_cast<size_t>(response_->results_size()));
     for (auto& result : *response_->mutable_results()) replies.push_back(DecodeReply(result));
-    Read();
+    // gRPC sends a window update when a read begins, in a packet of its own unless a write has
+    // carried it before. So the callers of these replies get the chance to write first.
+    timer_ = loop_.PostAt(clock_.Now(), [this] {
+      timer_ = 0;
+      Read();
+    });
     events_->OnReplies(std::move(replies));
   }
 
@@ -169,7 +174,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   }
   void ReportClosed() {
     const auto alive = shared_from_this();
-    open_timer_ = 0;
+    timer_ = 0;
     // gRPC reports only "cancelled" when the connect timeout ends the call.
     if (gave_up_) status_ = grpc::Status(grpc::StatusCode::UNAVAILABLE, "the connection timed out");
     const Status failure = TakeFailure(status_, target_);
@@ -183,11 +188,10 @@ class Stream : public std::enable_shared_from_this<Stream> {
 
   void AwaitProbe(const Status& failure) {
     const auto alive = shared_from_this();
-    open_timer_ = 0;
+    timer_ = 0;
     const std::optional<Status> mismatch = probe_->Poll();
     if (!mismatch.has_value()) {
-      open_timer_ =
-          loop_.PostAt(clock_.Now() + kProbePoll, [this, failure] { AwaitProbe(failure); });
+      timer_ = loop_.PostAt(clock_.Now() + kProbePoll, [this, failure] { AwaitProbe(failure); });
       return;
     }
     // A probe after every failure could take each turn of a load balancer's only good node.
@@ -222,7 +226,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   google::protobuf::Arena response_arena_;
   v1::PipelineResponse* response_ = nullptr;
   grpc::Status status_;
-  TimerId open_timer_ = 0;
+  TimerId timer_ = 0;
   std::unique_ptr<HandshakeProbe> probe_;
   bool gave_up_ = false;
   bool broken_ = false;
