@@ -21,6 +21,7 @@ flotilla_library(storage
     leveldb/leveldb_recovery.cc
     leveldb/leveldb_status.cc
     leveldb/leveldb_table_check.cc
+    leveldb/memory_only.cc
     leveldb/open_files.cc
     leveldb/row_cache.cc
     snapshot/snapshot_cursor.cc
@@ -102,7 +103,11 @@ flotilla_library(storage
 )
 
 # See leveldb/leveldb_overrides.h. --undefined makes the order of the archives irrelevant.
-foreach(symbol _ZN7leveldb6crc32c6ExtendEjPKcm _ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE)
+foreach(symbol
+    _ZN7leveldb6crc32c6ExtendEjPKcm
+    _ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE
+    _ZN7leveldb18NewMergingIteratorEPKNS_10ComparatorEPPNS_8IteratorEi
+    _ZN7leveldb19NewTwoLevelIteratorEPNS_8IteratorEPFS1_PvRKNS_11ReadOptionsERKNS_5SliceEES2_S5_)
   target_link_options(flotilla_storage INTERFACE
     LINKER:--wrap=${symbol},--undefined=__wrap_${symbol})
 endforeach()

@@ -8,9 +8,9 @@
 // reported durable point, and the owner replays the rest. Every batch includes the applied index,
 // which Durable() returns right after opening.
 //
-// Calls block and belong on a Sequence, except WriteToMemory and GetFromMemory. Only the single
-// writer may call those two, Write and Flush. All other methods may run beside the writer, on other
-// sequences. Destroy views and iterators before their engine.
+// Calls block and belong on a Sequence, except WriteToMemory, GetFromMemory and ScanMemory. Only
+// the single writer may call those three, Write and Flush. All other methods may run beside the
+// writer, on other sequences. Destroy views and iterators before their engine.
 #ifndef FLOTILLA_STORAGE_ENGINE_H_
 #define FLOTILLA_STORAGE_ENGINE_H_
 
@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/ids.h"
@@ -146,13 +147,17 @@ class Engine : public StateReader {
   //                       opened again (and the log replayed). Reads go on.
   virtual absl::Status Write(const WriteBatch& batch, LogIndex applied) = 0;
 
-  // These two never block, so the writer can call them without a switch of threads. They fail if
-  // they would need the disk or a compaction, or on any error. The caller then uses Write or Get.
+  // These three never block, so the writer can call them without a switch of threads. They fail if
+  // they would need the disk or a compaction, or on any error. The caller then uses a sequence.
   //
   // Returns whether the batch was applied.
   virtual bool WriteToMemory(const WriteBatch& /*batch*/, LogIndex /*applied*/) { return false; }
   virtual absl::StatusOr<std::optional<std::string>> GetFromMemory(std::string_view /*key*/) {
     return absl::UnavailableError("not in memory");
+  }
+  // Calls `scan`, unless the engine is busy. Its iterators deduct the rows that they pass from
+  // `bytes`, deleted ones included, and fail when nothing is left. They must not outlive the call.
+  virtual void ScanMemory(size_t& /*bytes*/, absl::FunctionRef<void(const StateReader&)> /*scan*/) {
   }
 
   // A consistent view of the state as of now, unaffected by later writes. Thread-safe.

@@ -19,7 +19,7 @@ size_t BytesOf(const kv::ReadResult& result) {
   return bytes;
 }
 
-bool MayRunInPlace(const kv::ReadRequest& read) {
+bool IsSmallLookUp(const kv::ReadRequest& read) {
   constexpr size_t kFewWords = 64;
   const auto* redis = std::get_if<kv::redis::ReadCall>(&read.operation);
   if (redis == nullptr) return std::holds_alternative<kv::Get>(read.operation);
@@ -41,6 +41,25 @@ class RowsInMemory final : public storage::StateReader {
  private:
   storage::Engine& engine_;
 };
+
+// Returns nullopt if the read needs the read sequence.
+std::optional<kv::ReadResult> ReadFromMemory(storage::Engine& engine, const kv::AppliedState& state,
+                                             const kv::ReadRequest& read, size_t& bytes_left) {
+  // Looking a key up, which may read the page cache, counts as so many bytes, whatever is found.
+  constexpr size_t kLookUpBytes = 128;
+  std::optional<kv::ReadResult> found;
+  const auto execute = [&](const storage::StateReader& rows) {
+    absl::StatusOr<kv::ReadResult> result = kv::ExecuteRead(rows, state, read);
+    if (result.ok()) found = *std::move(result);
+  };
+  if (const auto* page = std::get_if<kv::ScanPage>(&read.operation)) {
+    if (!page->count_only) engine.ScanMemory(bytes_left, execute);
+  } else if (IsSmallLookUp(read)) {
+    execute(RowsInMemory(engine));
+    if (found.has_value()) bytes_left -= std::min(bytes_left, kLookUpBytes + BytesOf(*found));
+  }
+  return found;
+}
 
 }  // namespace
 
@@ -73,16 +92,13 @@ std::shared_ptr<const std::vector<kv::ReadRequest>> Applier::Read(
 
 // Stops at the first read that needs the read sequence.
 void Applier::ReadInPlace(Reading& reading, size_t& in_place_bytes) {
-  // Looking a key up, which may read the page cache, counts as so many bytes, whatever is found.
-  constexpr size_t kLookUpBytes = 128;
-  const RowsInMemory rows(*reading.engine);
   reading.results.reserve(reading.reads.size());
   for (const kv::ReadRequest& read : reading.reads) {
-    if (in_place_bytes == 0 || !MayRunInPlace(read)) return;
-    absl::StatusOr<kv::ReadResult> result = kv::ExecuteRead(rows, state(), read);
-    if (!result.ok()) return;
-    in_place_bytes -= std::min(in_place_bytes, kLookUpBytes + BytesOf(*result));
-    reading.results.push_back(std::move(result));
+    if (in_place_bytes == 0) return;
+    std::optional<kv::ReadResult> result =
+        ReadFromMemory(*reading.engine, state(), read, in_place_bytes);
+    if (!result.has_value()) return;
+    reading.results.push_back(*std::move(result));
     ++reading.executed;
   }
 }

@@ -136,11 +136,19 @@ absl::StatusOr<std::unique_ptr<StateReader>> LevelDBEngine::OpenView() const {
 absl::StatusOr<std::optional<std::string>> LevelDBEngine::GetFromMemory(std::string_view key) {
   if (std::optional<std::string> known = read_rows_.Find(key)) return known;
   if (!reclaim_mu_.TryLock()) return Engine::GetFromMemory(key);
-  const MemoryOnly memory_only;
+  MemoryOnly memory_only;
   absl::StatusOr<std::optional<std::string>> row = Get(key);
   reclaim_mu_.Unlock();
   if (row.ok() && row->has_value()) read_rows_.Add(key, **row);
   return row;
+}
+
+void LevelDBEngine::ScanMemory(size_t& bytes, absl::FunctionRef<void(const StateReader&)> scan) {
+  if (!reclaim_mu_.TryLock()) return;
+  MemoryOnly memory_only(bytes);
+  scan(*this);
+  bytes = memory_only.scan_bytes_left();
+  reclaim_mu_.Unlock();
 }
 
 // --- Writing.
@@ -187,7 +195,7 @@ bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
   if (batch.bytes() >= bytes_until_space_check_) return false;
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   if (!open.ok() || !reclaim_mu_.TryLock()) return false;
-  const MemoryOnly memory_only;
+  MemoryOnly memory_only;
   bool written = false;
   if (!NeedsWriterThread(**open)) {
     leveldb::WriteBatch rows = RowsOf(batch, applied);

@@ -55,6 +55,7 @@ class LevelDBEngine : public Engine {
   absl::Status Write(const WriteBatch& batch, LogIndex applied) override;
   bool WriteToMemory(const WriteBatch& batch, LogIndex applied) override;
   absl::StatusOr<std::optional<std::string>> GetFromMemory(std::string_view key) override;
+  void ScanMemory(size_t& bytes, absl::FunctionRef<void(const StateReader&)> scan) override;
   absl::StatusOr<std::unique_ptr<StateReader>> OpenView() const override;
   absl::Status Flush() override;
   void SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listener) override;

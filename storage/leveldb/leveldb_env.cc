@@ -140,7 +140,7 @@ leveldb::Status LevelDBEnv::NewSequentialFile(const std::string& path,
 leveldb::Status LevelDBEnv::NewRandomAccessFile(const std::string& path,
                                                 leveldb::RandomAccessFile** result) {
   *result = nullptr;
-  if (MemoryOnly::active()) return MemoryOnly::Refusal();
+  if (MemoryOnly::active()) return MemoryOnly::Refuse();
   absl::StatusOr<std::unique_ptr<SometimesOpenFile>> file = world_.files.Open(
       path, [this, path](const File& opened) { return CheckOpenedTable(opened, path); });
   if (!file.ok()) return Remember(file.status());
@@ -215,7 +215,7 @@ leveldb::Status LevelDBEnv::NewWritableFile(const std::string& path,
     return leveldb::Status::OK();
   }
   if (name.kind == Kind::kLog) {
-    if (MemoryOnly::active()) return MemoryOnly::Refusal();
+    if (MemoryOnly::active()) return MemoryOnly::Refuse();
     if (IsMemtableHeld()) return leveldb::Status::IOError("no new memtable now", path);
     const absl::Status created = CreateEmptyLog(path, name.number);
     if (created.ok()) *result = new LevelDBNullFile;

@@ -44,7 +44,7 @@ leveldb::Status LevelDBRandomAccessFile::Read(uint64_t offset, size_t n, leveldb
                                               char* scratch) const {
   if (MemoryOnly::active()) {
     if (n > kCachedReadBytesMax || !file_->ReadCached(offset, n, scratch))
-      return MemoryOnly::Refusal();
+      return MemoryOnly::Refuse();
     *result = leveldb::Slice(scratch, n);
     return leveldb::Status::OK();
   }

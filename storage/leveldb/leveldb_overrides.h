@@ -1,4 +1,4 @@
-// Replaces two internal functions of LevelDB 1.23, for which it has no options. The linker
+// Replaces four internal functions of LevelDB 1.23, for which it has no options. The linker
 // redirects LevelDB's own calls (--wrap in storage/CMakeLists.txt). The files on disk are
 // unaffected.
 //
@@ -6,6 +6,8 @@
 // - Version::UpdateStats: LevelDB compacts a table after one unsuccessful lookup per 16 KiB of its
 //   size. That rule assumes a disk seek per lookup, but the bloom filter answers from memory. So
 //   only a sample of those lookups is counted.
+// - NewMergingIterator and NewTwoLevelIterator: one step of LevelDB's iterator may pass any number
+//   of deleted rows or unreadable blocks. These two let MemoryOnly bound that work.
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_OVERRIDES_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_OVERRIDES_H_
 

@@ -45,7 +45,7 @@ class LevelDBRowIterator : public RowIterator {
   // LevelDB walks on past a damaged block and tells only in status(): stop there.
   void Arrived() {
     valid_ = it_->Valid() && ToView(it_->key()) != kAppliedKey && it_->status().ok();
-    database_->pool.Settle();
+    if (!MemoryOnly::active()) database_->pool.Settle();
   }
 
   const std::shared_ptr<LevelDBDatabase> database_;

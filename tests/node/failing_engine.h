@@ -36,6 +36,10 @@ class FailingEngine : public storage::Engine {
   absl::StatusOr<std::optional<std::string>> GetFromMemory(std::string_view key) override {
     return engine_->GetFromMemory(key);
   }
+  void ScanMemory(size_t& bytes,
+                  absl::FunctionRef<void(const storage::StateReader&)> scan) override {
+    engine_->ScanMemory(bytes, scan);
+  }
   absl::Status Flush() override {
     failure_.Update(error_);
     return failure_.ok() ? engine_->Flush() : failure_;

@@ -18,6 +18,18 @@ class LevelDBMemoryTest : public ::testing::Test {
     batch.Put(std::move(key), std::move(value));
     ASSERT_TRUE(engine.Write(batch, LogIndex(index)).ok() && engine.Flush().ok());
   }
+  // Returns the number of rows, or nullopt if the scan was refused.
+  static std::optional<int> CountInMemory(Engine& engine, size_t bytes, bool reverse = false) {
+    std::optional<int> count;
+    engine.ScanMemory(bytes, [&](const StateReader& state) {
+      const std::unique_ptr<RowIterator> rows = state.NewIterator();
+      int seen = 0;
+      reverse ? rows->SeekForPrev("z") : rows->Seek("");
+      for (; rows->Valid(); reverse ? rows->Prev() : rows->Next()) ++seen;
+      if (rows->status().ok()) count = seen;
+    });
+    return count;
+  }
   std::vector<std::string> Files() { return world_->sim_disk()->List(world_->folder()).value(); }
 
   const std::unique_ptr<EngineWorld> world_ = EngineWorld::Make(EngineKind::kLevelDBInSimulator);
@@ -48,6 +60,45 @@ TEST_F(LevelDBMemoryTest, AnUncachedWalkLeavesItsRowsOnDisk) {
   EXPECT_FALSE(engine->GetFromMemory("k").ok());
   EXPECT_EQ(first_value(view->NewIterator()), "v");
   EXPECT_TRUE(engine->GetFromMemory("k").ok());
+}
+
+TEST_F(LevelDBMemoryTest, AScanIsRefusedUntilAllItsRowsAreCached) {
+  const auto engine = world_->Open().value();
+  Store(*engine, 1, "k1", "on disk");
+  Store(*engine, 2, "k2", "cached");
+  EXPECT_EQ(engine->Get("k2").value(), "cached");
+  EXPECT_EQ(CountInMemory(*engine, 1 << 20), std::nullopt);
+  EXPECT_EQ(engine->Get("k1").value(), "on disk");
+  EXPECT_EQ(CountInMemory(*engine, 1 << 20), 2);
+}
+
+TEST_F(LevelDBMemoryTest, DeletedRowsCountAgainstTheLimitOfAScan) {
+  const auto engine = world_->Open().value();
+  WriteBatch batch;
+  batch.Put("a", "v");
+  for (int i = 0; i < 500; ++i) batch.Delete("k" + std::to_string(i));
+  batch.Put("y", "v");
+  ASSERT_TRUE(engine->Write(batch, LogIndex(1)).ok());
+  for (const bool reverse : {false, true}) {
+    EXPECT_EQ(CountInMemory(*engine, 10'000, reverse), std::nullopt);
+    EXPECT_EQ(CountInMemory(*engine, 1 << 20, reverse), 2);
+  }
+}
+
+TEST_F(LevelDBMemoryTest, AScanThatReachesItsLimitAnywhereNeverPassesForComplete) {
+  const auto engine = world_->Open().value();
+  for (uint64_t i = 1; i <= 6; ++i) {
+    const std::string key = "k" + std::to_string(i % 5);
+    Store(*engine, i, key, "v");
+  }
+  const auto caching = engine->NewIterator();
+  caching->Seek("");
+  while (caching->Valid()) caching->Next();
+  for (const bool reverse : {false, true}) {
+    for (size_t bytes = 0; bytes < 10'000; bytes += 50)
+      ASSERT_EQ(CountInMemory(*engine, bytes, reverse).value_or(5), 5) << bytes;
+    EXPECT_EQ(CountInMemory(*engine, 1 << 20, reverse), 5);
+  }
 }
 
 TEST_F(LevelDBMemoryTest, WritesToMemoryLeaveNewMemtablesToWriteAndBecomeDurable) {

@@ -109,6 +109,13 @@ absl::StatusOr<std::optional<std::string>> MapEngine::GetFromMemory(std::string_
   return MissesMemory() ? Engine::GetFromMemory(key) : Get(key);
 }
 
+void MapEngine::ScanMemory(size_t& bytes,
+                           absl::FunctionRef<void(const storage::StateReader&)> scan) {
+  if (MissesMemory()) return;
+  bytes /= 2;
+  scan(*this);
+}
+
 bool MapEngine::MissesMemory() {
   return options_.miss_one_in_memory_calls > 0 &&
          random_.Chance(1, options_.miss_one_in_memory_calls);

@@ -48,6 +48,14 @@ TEST_F(ApplierTest, SmallPutsAndGetsRunInPlace) {
   EXPECT_EQ(rig_.Get(leader_, "k"), "v");
 }
 
+TEST_F(ApplierTest, AScanRunsInPlaceButACountIsHandedOver) {
+  rig_.sequences(leader_).Hold(Use::kRead);
+  const ReadReply page = rig_.Read(leader_, {.operation = kv::ScanPage()});
+  ASSERT_EQ(page.result.rows.size(), 1) << page.error.message;
+  EXPECT_EQ(page.result.rows[0]->key, "n");
+  EXPECT_FALSE(rig_.Read(leader_, {.operation = kv::ScanPage{.count_only = true}}).error.ok());
+}
+
 TEST_F(ApplierTest, ALargePutIsHandedOverAndHoldsUpNoConsensus) {
   EXPECT_FALSE(WritesInPlace(PutCommand("k", std::string(1000, 'v'))));
   EXPECT_EQ(rig_.Get(follower_, "k"), std::string(1000, 'v'));

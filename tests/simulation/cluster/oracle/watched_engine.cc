@@ -75,6 +75,10 @@ class WatchedEngine : public storage::Engine {
   absl::StatusOr<std::optional<std::string>> GetFromMemory(std::string_view key) override {
     return engine_->GetFromMemory(key);
   }
+  void ScanMemory(size_t& bytes,
+                  absl::FunctionRef<void(const storage::StateReader&)> scan) override {
+    engine_->ScanMemory(bytes, scan);
+  }
   std::unique_ptr<storage::RowIterator> NewIterator() const override {
     return engine_->NewIterator();
   }
