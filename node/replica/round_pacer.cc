@@ -1,6 +1,7 @@
 #include "node/replica/round_pacer.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "base/check.h"
@@ -11,9 +12,9 @@ namespace {
 
 constexpr double kRoundsAveraged = 8;
 // Callers wander between nodes, so fewer than usual may come back.
-constexpr double kExpectedShare = 0.8;
-// For fewer callers, lingering costs more time than it saves.
-constexpr size_t kLeastExpected = 4;
+constexpr double kExpectedShare = 0.9;
+// A lone caller has nobody to wait for.
+constexpr size_t kLeastExpected = 2;
 
 }  // namespace
 
@@ -66,6 +67,8 @@ void RoundPacer::EndTurn() {
     const auto is_slow = std::bind_front(&RoundPacer::IsSlow, this);
     if (std::ranges::all_of(unanswered_, is_slow) && !std::ranges::all_of(refused_, is_slow))
       Open();
+  } else if (waiting_ > waiting_at_last_turn_) {
+    WaitForNextRequest();
   }
 }
 
@@ -73,11 +76,17 @@ void RoundPacer::Linger() {
   FLOTILLA_CHECK(state_ == State::kUnderWay);
   const auto callers = static_cast<double>(carried_ + waiting_);
   usual_callers_ += (callers - usual_callers_) / kRoundsAveraged;
-  expected_ = static_cast<size_t>(kExpectedShare * std::min(callers, usual_callers_));
+  expected_ = static_cast<size_t>(std::lround(kExpectedShare * std::min(callers, usual_callers_)));
   if (expected_ < kLeastExpected || waiting_ >= expected_) return Open();
   state_ = State::kLingering;
-  // The callers may stay away, so they get about as long as the round took.
-  OpenAt(began_ + std::min(2 * (clock_.Now() - began_), longest_wait_));
+  took_ = clock_.Now() - began_;
+  WaitForNextRequest();
+}
+
+// The other callers may stay away, so the next one gets twice as long as the round took.
+void RoundPacer::WaitForNextRequest() {
+  waiting_at_last_turn_ = waiting_;
+  OpenAt(std::min(clock_.Now() + 2 * took_, began_ + longest_wait_));
 }
 
 void RoundPacer::OpenAt(MonoTime when) {

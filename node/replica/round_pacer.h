@@ -2,8 +2,8 @@
 //
 // A round costs its syncs, messages and wake-ups whatever it carries. So the next round waits until
 // the last one is answered, and then takes all that has come meanwhile. Under load it also lingers
-// until the answered callers are back. Nodes that share callers thereby fall into one beat, and
-// share their syncs. A lone caller never waits.
+// until the answered callers are back, as long as requests keep coming. Nodes that share callers
+// thereby fall into one beat, and share their syncs. A lone caller never waits.
 //
 //   open --EndTurn--> under way --last OnAnswered--> lingering --enough OnRequest--> open
 #ifndef FLOTILLA_NODE_REPLICA_ROUND_PACER_H_
@@ -45,6 +45,7 @@ class RoundPacer {
   bool IsSlow(ShardId shard) const;
   void OnTimeout();
   void Linger();
+  void WaitForNextRequest();
   void OpenAt(MonoTime when);
   void Open();
 
@@ -61,10 +62,12 @@ class RoundPacer {
   // Pending unless the next round is open.
   TimerId timer_ = 0;
   MonoTime began_;
+  Duration took_{0};  // the last round, until it was answered
 
   // These count requests: in the last round, since it began, and both together on average.
   size_t carried_ = 0;
   size_t waiting_ = 0;
+  size_t waiting_at_last_turn_ = 0;  // while lingering
   double usual_callers_ = 0;
   // Lingering ends when so many wait.
   size_t expected_ = 0;

@@ -99,18 +99,30 @@ TEST_F(RoundPacerTest, ASlowShardHoldsUpOnlyItselfUntilItRecovers) {
 
 TEST_F(RoundPacerTest, LingersUntilMostCallersAreBack) {
   RunRounds(100);
-  Request(70);
+  Request(80);
   EXPECT_FALSE(pacer_.MayJoin(kA));
   Request(10);
   EXPECT_THAT(turns_, ElementsAre(kA));
 }
 
-TEST_F(RoundPacerTest, CallersThatStayAwayCostTheTimeOfOneRound) {
+TEST_F(RoundPacerTest, CallersThatStayAwayCostTheTimeOfTwoRoundsOnce) {
   RunRounds(100);
-  world_.RunFor(milliseconds(90));
+  world_.RunFor(milliseconds(190));
   EXPECT_FALSE(pacer_.MayJoin(kA));
   world_.RunFor(milliseconds(30));
   RunRounds(1);
+}
+
+TEST_F(RoundPacerTest, LingersWhileRequestsKeepComingButNotBeyondTheLongestWait) {
+  RunRounds(100);
+  for (int i = 0; i < 4; ++i) {
+    world_.RunFor(milliseconds(160));
+    Request(1);
+    EXPECT_FALSE(pacer_.MayJoin(kA));
+    pacer_.EndTurn();
+  }
+  world_.RunFor(milliseconds(80));
+  EXPECT_TRUE(pacer_.MayJoin(kA));
 }
 
 TEST_F(RoundPacerTest, WithoutALongestWaitEveryTurnIsARound) {
