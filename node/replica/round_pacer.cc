@@ -83,7 +83,7 @@ void RoundPacer::Linger() {
   WaitForNextRequest();
 }
 
-// The other callers may stay away, so the next one gets twice as long as the round took.
+// The other callers may never return, so each wait is limited to twice the last round's duration.
 void RoundPacer::WaitForNextRequest() {
   waiting_at_last_turn_ = waiting_;
   OpenAt(std::min(clock_.Now() + 2 * took_, began_ + longest_wait_));

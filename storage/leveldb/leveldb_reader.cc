@@ -8,6 +8,11 @@
 namespace flotilla::storage {
 namespace {
 
+// A test's pool would run a compaction on this thread, which MemoryOnly does not allow.
+void SettleAfterRead(LevelDBDatabase& database) {
+  if (!MemoryOnly::active()) database.pool.Settle();
+}
+
 class LevelDBRowIterator : public RowIterator {
  public:
   LevelDBRowIterator(std::shared_ptr<LevelDBDatabase> database, const leveldb::ReadOptions& reading)
@@ -45,7 +50,7 @@ class LevelDBRowIterator : public RowIterator {
   // LevelDB walks on past a damaged block and tells only in status(): stop there.
   void Arrived() {
     valid_ = it_->Valid() && ToView(it_->key()) != kAppliedKey && it_->status().ok();
-    if (!MemoryOnly::active()) database_->pool.Settle();
+    SettleAfterRead(*database_);
   }
 
   const std::shared_ptr<LevelDBDatabase> database_;
@@ -85,8 +90,7 @@ absl::StatusOr<std::optional<std::string>> GetRow(LevelDBDatabase& database,
   // The page cache has the block and the row cache gets the row, so a third copy would gain little.
   reading.fill_cache = !MemoryOnly::active();
   const leveldb::Status found = database.db->Get(reading, ToSlice(key), &value);
-  // A test's pool would run a compaction on this thread.
-  if (!MemoryOnly::active()) database.pool.Settle();
+  SettleAfterRead(database);
   if (found.IsNotFound()) return std::optional<std::string>();
   if (!found.ok()) return database.Explain(found);
   return std::optional<std::string>(std::move(value));
