@@ -214,15 +214,26 @@ void Churn(uint64_t seed, bool unreliable) {
                                     .lists = {"l"},
                                     .think_mean = milliseconds(20)});
   Random& random = scenario.random();
-  for (int round = 0; round < 20; ++round) {
+  std::set<NodeIndex> cut_off;
+  const auto is_available = [&](NodeIndex node) {
+    return scenario.running(node) && !cut_off.contains(node);
+  };
+  // The faults may leave no majority for a long time. Such rounds are played but not counted.
+  for (int round = 0; round < 20;) {
     const auto some = [&] { return static_cast<NodeIndex>(random.Below(5)); };
-    if (random.Chance(1, 5)) scenario.Isolate(some());
+    if (random.Chance(1, 5)) {
+      const NodeIndex node = some();
+      scenario.Isolate(node);
+      cut_off.insert(node);
+    }
     if (random.Chance(1, 2)) {
       const NodeIndex node = some();
       if (!scenario.running(node)) scenario.Restart(node);
       scenario.Rejoin(node);
+      cut_off.erase(node);
     }
     if (random.Chance(1, 5)) scenario.PowerOff(some());
+    if (std::ranges::count_if(scenario.All(), is_available) >= 3) ++round;
     scenario.RunFor(kElectionTimeout * 7 / 10);
   }
   scenario.Heal();
