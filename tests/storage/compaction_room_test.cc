@@ -84,6 +84,38 @@ TEST_F(CompactionRoomTest, FlushesDoNotCountOnTheSameFreeBytes) {
   EXPECT_TRUE(room_.Reserve("c", 700, 1000));
 }
 
+class PausablePool : public DeferredBackgroundPool {
+ public:
+  void Settle() override {
+    if (!paused) DeferredBackgroundPool::Settle();
+  }
+  bool paused = false;
+};
+
+TEST_F(CompactionRoomTest, AFlushReleasesItsSpaceEvenIfALaterOneWasRefused) {
+  simulation::SimDisk disk(1);
+  PausablePool pool;
+  LevelDBEngineSource source(SmallLevelDBOptions(), disk, clock_, pool,
+                             [](const absl::Status& status) { ADD_FAILURE() << status; });
+  const std::unique_ptr<Engine> a = source.Open("a", "", /*create=*/true).value();
+  const std::unique_ptr<Engine> b = source.Open("b", "", /*create=*/true).value();
+  const auto write_and_flush = [](Engine& engine, uint64_t index, size_t bytes) {
+    WriteBatch batch;
+    batch.Put("k", std::string(bytes, 'v'));
+    EXPECT_EQ(engine.Write(batch, LogIndex(index)), absl::OkStatus());
+    return engine.Flush();
+  };
+  // A flush reserves 64 KiB more than its rows take, so this is enough for two small ones.
+  disk.SetCapacity(disk.UsedBytes() + 140'000);
+  pool.paused = true;
+  EXPECT_EQ(write_and_flush(*a, 1, 100), absl::OkStatus());
+  EXPECT_EQ(write_and_flush(*b, 1, 100), absl::OkStatus());
+  EXPECT_TRUE(absl::IsResourceExhausted(write_and_flush(*a, 2, 20'000)));
+  pool.paused = false;
+  pool.Settle();
+  EXPECT_EQ(write_and_flush(*b, 2, 20'000), absl::OkStatus());
+}
+
 // An owner that writes on, and opens the engine again whenever it fails, as a replica does.
 class EngineShortOfSpace : public CompactionRoomTest {
  protected:

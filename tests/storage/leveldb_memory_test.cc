@@ -1,9 +1,11 @@
 // The calls of the LevelDB engine that keep to memory.
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/random.h"
+#include "storage/leveldb/leveldb_overrides.h"
 #include "storage/leveldb/row_cache.h"
 #include "tests/storage/engine_world.h"
 #include <gtest/gtest.h>
@@ -164,6 +166,23 @@ TEST_F(LevelDBPageCacheTest, ALargeRowIsLeftToAnotherThread) {
   Store(*engine_, 2, "large", std::string(100'000, 'v'));
   real_->AwaitDurable(LogIndex(2));
   EXPECT_FALSE(engine_->GetFromMemory("large").ok());
+}
+
+// LevelDB would try all later blocks of the table, in search of one that it can read.
+TEST_F(LevelDBPageCacheTest, AScanReadsNoBlockAfterOneThatWasRefused) {
+  WriteBatch batch;
+  batch.Put("m1", std::string(100'000, 'v'));
+  batch.Put("m2", "v");
+  ASSERT_TRUE(engine_->Write(batch, LogIndex(2)).ok() && engine_->Flush().ok());
+  real_->AwaitDurable(LogIndex(2));
+  const auto bytes_read_by_seek = [this](std::string_view key) {
+    const uint64_t before = BytesChecksummedForLevelDB();
+    size_t bytes = 1 << 20;
+    engine_->ScanMemory(bytes, [&](const StateReader& state) { state.NewIterator()->Seek(key); });
+    return BytesChecksummedForLevelDB() - before;
+  };
+  EXPECT_EQ(bytes_read_by_seek("m1"), 0u);
+  EXPECT_GT(bytes_read_by_seek("m2"), 0u);
 }
 
 TEST_F(LevelDBPageCacheTest, ADamagedOrMissingBlockIsNeverServed) {
