@@ -222,8 +222,9 @@ constexpr Setting kSettings[] = {
     Of<&O::heartbeat_ticks>("raft.heartbeat-ticks",
                             "The interval between a leader's heartbeats, in ticks."),
     Of<&O::round_spacing>("raft.round-spacing",
-                          "The longest time that a batch of requests waits for the previous batch. "
-                          "0s disables the wait."),
+                          "The longest time that a batch of requests waits for the previous batch, "
+                          "and that entries for a follower wait if the majority does not need it. "
+                          "0s disables both waits."),
     Derived<&O::entry_cache_bytes>("raft.entry-cache",
                                    "The memory per shard for log entries that slow peers still "
                                    "need. Defaults to a share of --memory."),
