@@ -278,6 +278,7 @@ flotilla_library(server
     process/crash_handler.cc
     process/descriptor_budget.cc
     process/failure.cc
+    process/huge_pages.cc
     process/memory_trimmer.cc
     process/process_stats.cc
     process/resource_monitor.cc
@@ -357,6 +358,7 @@ flotilla_library(server
     process/crash_handler.h
     process/descriptor_budget.h
     process/failure.h
+    process/huge_pages.h
     process/memory_trimmer.h
     process/process_stats.h
     process/resource_monitor.h
@@ -414,7 +416,7 @@ target_link_options(flotilla_server INTERFACE
 # tcmalloc saves a tenth of a put's CPU time. Sanitizers bring an allocator of their own.
 if(NOT FLOTILLA_SANITIZE)
   target_link_libraries(flotilla_server PRIVATE PkgConfig::TCMALLOC)
-  set_source_files_properties(process/memory_trimmer.cc PROPERTIES
+  set_source_files_properties(process/huge_pages.cc process/memory_trimmer.cc PROPERTIES
     COMPILE_DEFINITIONS FLOTILLA_TCMALLOC)
 endif()
 set_source_files_properties(process/version.cc PROPERTIES

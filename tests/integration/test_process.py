@@ -176,3 +176,33 @@ def test_the_start_time_never_changes(make_cluster: MakeCluster) -> None:
     age = time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
     assert abs(time.time() - age - float(first)) < 1
     assert metric(node, "process_start_time_seconds") == first
+
+
+def may_get_huge_pages(pid: int) -> bool:
+    return "THP_enabled:\t1" in pathlib.Path(f"/proc/{pid}/status").read_text()
+
+
+def has_asked_for_huge_pages(pid: int) -> bool:
+    return bool(re.search(r"(?m)^VmFlags:.* hg", pathlib.Path(f"/proc/{pid}/smaps").read_text()))
+
+
+@pytest.mark.skipif(not may_get_huge_pages(os.getpid()), reason="huge pages are disabled")
+def test_only_a_busy_node_with_a_large_budget_gets_huge_pages(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(2)
+    large, small = cluster.nodes
+    large.flags += ["--memory=1GiB"]
+    small.flags += ["--memory=1023MiB"]
+    cluster.start()
+    assert large.process is not None and small.process is not None
+    pid = large.process.pid
+    wait_until(lambda: not may_get_huge_pages(pid), "an idle node suspends huge pages")
+
+    def is_resumed_under_load() -> bool:
+        for key in range(16):
+            retry(lambda key=key: large.kv.Put(
+                api.kv.PutRequest(key=b"%d" % key, value=bytes(1 << 20)), timeout=10))
+        return may_get_huge_pages(pid)
+
+    wait_until(is_resumed_under_load, "a busy node resumes huge pages", pause=0)
+    assert has_asked_for_huge_pages(pid)
+    assert not has_asked_for_huge_pages(small.process.pid)
