@@ -1,10 +1,11 @@
 """What the kernel knows of the machine, and of the work that others do on it."""
 
+import contextlib
 import os
 import pathlib
 import re
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from chaos.clusters import processes
 
@@ -26,6 +27,15 @@ def bytes_written() -> int:
 
 def peak_memory_bytes(pid: int) -> int:
     return 1024 * _number_after("VmHWM", f"/proc/{pid}/status")
+
+
+def cache_files(paths: Iterable[pathlib.Path]) -> None:
+    """Reads the files into the page cache. A compaction may remove some of them meanwhile."""
+    block = bytearray(1 << 20)
+    for path in paths:
+        with contextlib.suppress(FileNotFoundError), path.open("rb", buffering=0) as file:
+            while file.readinto(block):
+                pass
 
 
 class OtherWork:

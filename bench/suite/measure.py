@@ -32,6 +32,9 @@ def measure_on(target: targets.Target, case: Case, settle_seconds: float) -> Rep
     """
     machine.wait_until_quiet(settle_seconds)
     os.sync()
+    # Some machines evict pages that are idle for a minute, even while memory is free.
+    if case.workload == "get":
+        machine.cache_files(target.data_files())
     others = machine.OtherWork(target.pids)
     report = _with_costs(case, target, flush=True)
     if report["unmeasured_failures"]:

@@ -38,7 +38,7 @@ def flotilla(folder: pathlib.Path) -> Iterator[Server]:
     """Three nodes with default settings, behind the port of the first."""
     nodes = with_redis_ports(plan(folder))
     with LocalCluster(nodes) as cluster:
-        yield Server(nodes[0].host, nodes[0].redis_port, targets.Flotilla(cluster).pids)
+        yield Server(nodes[0].host, nodes[0].redis_port, targets.Flotilla(cluster, folder).pids)
 
 
 @contextlib.contextmanager

@@ -16,8 +16,9 @@ from chaos.clusters.node import READY_SECONDS_MAX, plan
 
 
 class Flotilla:
-    def __init__(self, cluster: LocalCluster) -> None:
+    def __init__(self, cluster: LocalCluster, folder: pathlib.Path) -> None:
         self._cluster = cluster
+        self._folder = folder
         processes.wait_until(lambda: not placement.unsettled(cluster, cluster.nodes),
                              "the shards settle", READY_SECONDS_MAX, pause=0.1)
         self.pids: list[int] = cluster.pids
@@ -26,6 +27,9 @@ class Flotilla:
     def log_syncs(self) -> float:
         return _sum_of("flotilla_log_syncs_total",
                        (node.http for node in self._cluster.running.values()))
+
+    def data_files(self) -> Iterable[pathlib.Path]:
+        return self._folder.rglob("*.ldb")
 
     def undergo(self, event: str) -> None:
         client = self._cluster.client
@@ -44,7 +48,8 @@ class Flotilla:
 class Etcd:
     """etcd as it is served best: all calls go to its leader, unless that will be killed."""
 
-    def __init__(self, cluster: etcd.EtcdCluster, case: Case) -> None:
+    def __init__(self, cluster: etcd.EtcdCluster, case: Case, folder: pathlib.Path) -> None:
+        self._folder = folder
         self._endpoints: list[str] = cluster.endpoints
         self._leader: str = cluster.leader_endpoint()
         self.pids: list[int] = cluster.pids
@@ -56,6 +61,9 @@ class Etcd:
 
     def log_syncs(self) -> float:
         return _sum_of("etcd_disk_wal_fsync_duration_seconds_count", self._endpoints)
+
+    def data_files(self) -> Iterable[pathlib.Path]:
+        return self._folder.rglob("snap/db")
 
     def undergo(self, event: str) -> None:
         if event != "kill":
@@ -72,10 +80,10 @@ def fresh(case: Case) -> Iterator[Target]:
         folder = pathlib.Path(name)
         if case.store == "etcd":
             with etcd.EtcdCluster(etcd.program(), folder, case.nodes) as anchor:
-                yield Etcd(anchor, case)
+                yield Etcd(anchor, case, folder)
         else:
             with LocalCluster(plan(folder, case.nodes), case.flags) as cluster:
-                yield Flotilla(cluster)
+                yield Flotilla(cluster, folder)
 
 
 def anchor_name() -> str:
