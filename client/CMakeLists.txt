@@ -7,15 +7,20 @@ set(public_headers
   include/flotilla/client.h
   include/flotilla/cluster_plan.h
   include/flotilla/cluster_status.h
+  include/flotilla/coordination.h
   include/flotilla/credentials.h
   include/flotilla/export.h
   include/flotilla/future.h
   include/flotilla/kv_client.h
+  include/flotilla/lease.h
+  include/flotilla/lock.h
+  include/flotilla/mirror.h
   include/flotilla/redis.h
   include/flotilla/scan.h
   include/flotilla/status.h
   include/flotilla/types.h
-  include/flotilla/upgrade.h)
+  include/flotilla/upgrade.h
+  include/flotilla/watch.h)
 
 flotilla_library(client_core
   SOURCES

@@ -154,6 +154,8 @@ class FakeKvClient::Store {
         const std::optional<int64_t> number = row == nullptr ? 0 : ParseDecimal(row->value);
         return number.has_value() && Relates(*number, condition.relation, condition.number);
       }
+      case Condition::Kind::kCreatedVersion:
+        return row != nullptr && row->created_version == condition.version;
     }
     return false;
   }

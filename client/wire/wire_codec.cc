@@ -53,6 +53,9 @@ void Encode(const Condition& condition, v1::Condition& message) {
     case Condition::Kind::kCompareNumber:
       ComparisonOf(condition, message).set_number(condition.number);
       break;
+    case Condition::Kind::kCreatedVersion:
+      message.set_created_version(condition.version);
+      break;
   }
 }
 

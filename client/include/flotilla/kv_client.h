@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "flotilla/coordination.h"
 #include "flotilla/export.h"
 #include "flotilla/future.h"
 #include "flotilla/redis.h"
@@ -31,13 +32,13 @@ FLOTILLA_EXPORT uint16_t HashSlot(std::string_view key);
 
 // Reads are linearizable unless their options say otherwise. Writes are exactly-once: the client
 // retries them until the timeout, and each takes effect at most once. Status::outcome tells whether
-// a failed write was applied.
-class FLOTILLA_EXPORT KvClient {
+// a failed write was applied. The calls for watches, leases and locks are in coordination.h.
+class FLOTILLA_EXPORT KvClient : public CoordinationClient {
  public:
   KvClient() = default;
   KvClient(const KvClient&) = delete;
   KvClient& operator=(const KvClient&) = delete;
-  virtual ~KvClient();
+  ~KvClient() override;
 
   // NOT_FOUND (reason::kKeyNotFound) when there is no such key.
   StatusOr<GetResult> Get(std::string key, ReadOptions options = {}) {

@@ -61,6 +61,8 @@ inline constexpr std::string_view kNotANumber = "NOT_A_NUMBER";
 inline constexpr std::string_view kSessionUnknown = "SESSION_UNKNOWN";
 inline constexpr std::string_view kRateLimited = "RATE_LIMITED";
 inline constexpr std::string_view kQuotaExceeded = "QUOTA_EXCEEDED";
+inline constexpr std::string_view kLeaseNotFound = "LEASE_NOT_FOUND";
+inline constexpr std::string_view kCompacted = "COMPACTED";
 // Reasons that the client itself produces:
 inline constexpr std::string_view kUnreachable = "UNREACHABLE";             // no node answered
 inline constexpr std::string_view kClientClosed = "CLIENT_CLOSED";          // destroyed meanwhile
@@ -68,6 +70,11 @@ inline constexpr std::string_view kClientOverloaded = "CLIENT_OVERLOADED";  // m
 inline constexpr std::string_view kConflict = "CONFLICT";  // Update lost too many races
 // The client's TLS settings or port do not match the nodes'. The message says what to change.
 inline constexpr std::string_view kHandshakeFailed = "HANDSHAKE_FAILED";
+inline constexpr std::string_view kCancelled = "CANCELLED";   // the program ended a watch or wait
+inline constexpr std::string_view kLeaseLost = "LEASE_LOST";  // no renewal succeeded in time
+inline constexpr std::string_view kLockHeld = "LOCK_HELD";    // the wait for a lock has ended
+inline constexpr std::string_view kLockLost = "LOCK_LOST";    // its key was deleted or overwritten
+inline constexpr std::string_view kStale = "STALE";           // a mirror's lag is above max_lag
 }  // namespace reason
 
 // Immutable and cheap to copy; an OK status allocates nothing. Const methods are thread-safe.

@@ -30,6 +30,8 @@ struct Entry {
   uint64_t expire_time_ms = 0;
   // The key holds a Redis hash, and `value` is empty.
   bool is_hash = false;
+  // The key is attached to a lease, and is deleted when that ends.
+  bool is_leased = false;
 };
 
 // A century: the longest time to live below cluster version 3. From that version on, any will do.
@@ -113,10 +115,11 @@ struct Condition {
     kCompareVersion = 5,
     kCompareValue = 6,
     kCompareNumber = 7,
+    kCreatedVersion = 8,
   };
   Kind kind = Kind::kAbsent;
   std::string key{};
-  uint64_t version = 0;                  // kVersion, kCompareVersion
+  uint64_t version = 0;                  // kVersion, kCompareVersion, kCreatedVersion
   std::string value{};                   // kValue, kCompareValue
   int64_t number = 0;                    // kCompareNumber
   Relation relation = Relation::kEqual;  // kCompareVersion, kCompareValue, kCompareNumber
@@ -128,6 +131,10 @@ struct Condition {
   }
   static Condition ValueIs(std::string key, std::string value) {
     return {Kind::kValue, std::move(key), 0, std::move(value)};
+  }
+  // The key exists and has this created_version, such as a lock's fencing token.
+  static Condition CreatedVersionIs(std::string key, uint64_t created_version) {
+    return {Kind::kCreatedVersion, std::move(key), created_version, {}};
   }
   // An absent key has version 0.
   static Condition Version(std::string key, Relation relation, uint64_t version) {
