@@ -1,4 +1,4 @@
-# The libraries the tree is built on. All are packages of Debian 12 (scripts/*packages.txt).
+# The libraries the tree is built on. All are packages of Debian 12 (scripts/packages).
 #
 # Targets to name in DEPS: absl::status absl::statusor absl::strings ..., leveldb_static,
 # isal, csv, protobuf::libprotobuf, gRPC::grpc++, CLI11::CLI11, yaml-cpp,
