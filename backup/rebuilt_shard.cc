@@ -133,6 +133,8 @@ absl::Status RebuiltShard::ForEachKey(
                       if (!applied().descriptor.arc.Contains(sharding::SlotOf(key)))
                         return absl::OkStatus();
                       FLOTILLA_ASSIGN_OR_RETURN(const kv::DataRow row, kv::DecodeDataRow(bytes));
+                      // Leases are not restored, so nothing would ever delete such a key.
+                      if (row.lease != 0) return absl::OkStatus();
                       return row.expiry.HasPassed(applied().expiry.clock_ms) ? absl::OkStatus()
                                                                              : visit(key, row);
                     });

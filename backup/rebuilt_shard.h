@@ -39,7 +39,8 @@ class RebuiltShard {
   using RowVisitor = absl::FunctionRef<absl::Status(std::string_view key, std::string_view value)>;
   // Visits the engine's rows whose keys begin with `prefix`, until the first error.
   absl::Status ForEachRow(std::string_view prefix, RowVisitor visit) const;
-  // Visits those of the users' keys with that prefix that the shard owned, and that were alive.
+  // Visits those of the users' keys with that prefix that the shard owned, and that were neither
+  // expired nor leased.
   absl::Status ForEachKey(
       std::string_view prefix,
       absl::FunctionRef<absl::Status(std::string_view key, const kv::DataRow& row)> visit) const;

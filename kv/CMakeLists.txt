@@ -2,6 +2,7 @@ flotilla_library(kv
   SOURCES
     command.cc
     command_codec.cc
+    history.cc
     read_codec.cc
     request_facts.cc
     result.cc
@@ -27,8 +28,12 @@ flotilla_library(kv
     redis/shortening.cc
     redis/string_commands.cc
     restore/restoring.cc
+    rows/change_log.cc
     rows/digest.cc
+    rows/history_rows.cc
+    rows/kept_ranges.cc
     rows/key_rows.cc
+    rows/leases.cc
     rows/leftovers.cc
     rows/pending_rows.cc
     rows/reaper.cc
@@ -41,6 +46,7 @@ flotilla_library(kv
     command.h
     expiry.h
     formats.h
+    history.h
     read.h
     result.h
     row.h
@@ -50,6 +56,8 @@ flotilla_library(kv
     commands/condition.h
     commands/definition.h
     commands/field_codec.h
+    commands/history_operations.h
+    commands/lease_operations.h
     commands/limits.h
     commands/operations.h
     commands/reads.h
@@ -65,10 +73,14 @@ flotilla_library(kv
     redis/shortening.h
     redis/store.h
     restore/restoring.h
+    rows/change_log.h
     rows/command_scope.h
     rows/digest.h
     rows/entry_budget.h
+    rows/history_rows.h
+    rows/kept_ranges.h
     rows/key_rows.h
+    rows/leases.h
     rows/leftovers.h
     rows/pending_rows.h
     rows/reaper.h

@@ -13,6 +13,7 @@
 #include "kv/commands/limits.h"
 #include "kv/commands/restore_page.h"
 #include "kv/expiry.h"
+#include "kv/history.h"
 #include "raft/types.h"
 #include "sharding/shard_descriptor.h"
 #include "storage/engine.h"
@@ -47,6 +48,7 @@ struct AppliedState {
   Duration session_time{0};
   uint64_t revision = 0;  // the newest version given out; only grows
   ExpiryState expiry;
+  HistoryState history{};
 
   raft::Configuration configuration;  // as of index
   LogIndex configuration_index;

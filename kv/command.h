@@ -64,14 +64,18 @@ struct Command {
 absl::Status Validate(const Command& command, const Limits& limits);
 
 Role RoleOf(const Operation& operation);
+bool IsOutsideSessions(const Operation& operation);
 // Reports the keys and ranges of a data operation. The other roles have none.
 void ListKeys(const Command& command, KeyVisitor use);
 // Returns the key that decides the command's shard; null for a range and for a command without
 // keys.
 const std::string* FirstKeyOf(const Command& command);
-// Returns the slot of that key.
+// Returns the slot that the command addresses in place of a key, if it does.
+std::optional<sharding::Slot> AddressedSlotOf(const Command& command);
+// Returns that slot, or else the slot of the first key.
 std::optional<sharding::Slot> SlotOf(const Command& command);
-// Returns that key or the start of the range, as a view into the command; empty if it has neither.
+// Returns the first key or the start of the range, as a view into the command; empty if it has
+// neither.
 std::string_view RoutingKeyOf(const Command& command);
 
 // What a node needs to know about a command that it otherwise passes on as bytes.
@@ -88,6 +92,10 @@ std::string EncodeCommand(const Command& command);
 absl::StatusOr<Command> DecodeCommand(std::string_view bytes);
 // Reads only the head of an encoded command. Returns nullopt unless it is a Put.
 std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes);
+// These read only the head, too. Renewals and revocations must get through an overload, or it would
+// end leases and keep locks.
+bool IsLock(std::string_view bytes);
+bool PassesOverload(std::string_view bytes);
 
 // The payload of an EntryKind::kCommand.
 //

@@ -132,6 +132,13 @@ std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
   return is_put ? std::optional(head.identity) : std::nullopt;
 }
 
+bool IsLock(std::string_view bytes) { return HeadOf(bytes).tag == Lock::kTags[0].number; }
+
+bool PassesOverload(std::string_view bytes) {
+  const uint8_t tag = HeadOf(bytes).tag;
+  return tag == RenewLease::kTags[0].number || tag == RevokeLease::kTags[0].number;
+}
+
 uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
   constexpr uint32_t kVersionWithSystemRows = 2;
   constexpr uint32_t kVersionWithFarTtls = 3;

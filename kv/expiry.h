@@ -5,6 +5,7 @@
 #ifndef FLOTILLA_KV_EXPIRY_H_
 #define FLOTILLA_KV_EXPIRY_H_
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -46,6 +47,13 @@ struct Expiry {
 
   bool is_set() const { return deadline_ms != 0; }
   bool HasPassed(uint64_t clock_ms) const { return is_set() && clock_ms > deadline_ms; }
+  // The shard's clock may have stood for `stood_ms_max` since its last entry. The wall time
+  // `now_ms` says how much has passed since then, within what is possible.
+  uint64_t MillisLeft(uint64_t clock_ms, uint64_t now_ms, uint64_t stood_ms_max) const {
+    const uint64_t most = deadline_ms - std::min(deadline_ms, clock_ms);
+    const uint64_t by_wall = unix_ms - std::min(unix_ms, now_ms);
+    return std::clamp(by_wall, most - std::min(most, stood_ms_max), most);
+  }
 };
 
 // The last entry that has moved a shard's clock, from which an outage counts. It is empty without
@@ -74,9 +82,15 @@ struct ExpiryState {
   bool has_owner_rows = false;
   // The search for leftovers must reach its end this many more times (kv/rows/leftovers.h).
   uint8_t passes_left = 0;
+  // Each lease has a row in the deadline index, and so keeps the clock running.
+  uint64_t leases = 0;
 
   // A pass that is under way may already have passed the new leftover, so a whole one must follow.
   void ExpectLeftovers() { passes_left = 2; }
+  // Call this for each new row of the deadline index.
+  void NoteDue(uint64_t due_ms) {
+    if (!HasDeadlines() || due_ms < first_deadline_ms) first_deadline_ms = due_ms;
+  }
   bool MayHaveHashes() const { return owning_keys > 0 || has_owner_rows; }
   bool HasDeadlines() const { return first_deadline_ms != 0; }
   bool HasExpiredRows() const { return HasDeadlines() && clock_ms > first_deadline_ms; }

@@ -18,12 +18,17 @@ enum class Format : uint8_t {
   kEntryPayload = 'E',
   kShardRow = 'G',
   kHashRow = 'H',
+  kRangeRow = 'K',
+  kLeaseRow = 'L',
+  kLeaseKeysRow = 'M',
   kReadResult = 'P',
   kReadRequest = 'Q',
   kResult = 'R',
   kSessionRow = 'S',
   kSessionToken = 'T',
   kDataRow = 'V',
+  kLeasedDataRow = 'W',
+  kChangeRow = 'X',
 };
 
 inline constexpr uint8_t kFormatVersion = 1;

@@ -13,10 +13,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/clock.h"
 #include "base/ids.h"
 #include "kv/applied_state.h"
 #include "kv/commands/limits.h"
 #include "kv/commands/reads.h"
+#include "kv/history.h"
 #include "kv/row.h"
 #include "sharding/slot.h"
 #include "storage/engine.h"
@@ -32,17 +34,20 @@ struct ReadResult {
   // The state that was read does not own a key's slot.
   bool wrong_shard = false;
   // Get: zero or one. BatchGet: one optional per key, in order. ScanPage: rows in scan order.
-  // redis::ReadCall: one per reply, as its value.
+  // redis::ReadCall: one per reply, as its value. GetLease: the keys.
   std::vector<std::optional<Row>> rows;
-  uint64_t count = 0;  // ScanPage with count_only
+  uint64_t count = 0;  // ScanPage with count_only. GetLease: the milliseconds that are left.
   // ScanPage: the next page's `from`, or with `reverse` its `to`; nullopt: the range is done. It
   // stays valid whichever shards own the rest of the range by then.
   std::optional<std::string> resume_key;
   LogIndex applied;            // the applied index of the state that was read
   uint64_t revision = 0;       // the shard's newest version in that state
   uint64_t shard_version = 0;  // of the descriptor in that state
-  // ScanPage: that descriptor's slots. The page covers only these.
+  // ScanPage, ReadChanges: that descriptor's slots. The page covers only these.
   std::optional<sharding::Arc> arc;
+  uint64_t lease_ttl_ms = 0;  // GetLease; 0: there is no such lease
+  // ReadChanges: one page. A vector keeps the results of other reads small.
+  std::vector<ChangePage> change_pages{};
 
   friend bool operator==(const ReadResult&, const ReadResult&) = default;
 };
@@ -55,10 +60,14 @@ void ListKeys(const ReadRequest& read, KeyVisitor use);
 // Returns the first key or the start of the range, as a view into the read; empty if it has
 // neither.
 std::string_view RoutingKeyOf(const ReadRequest& read);
+// Returns the slot that the read addresses in place of a key, if it does.
+std::optional<sharding::Slot> AddressedSlotOf(const ReadRequest& read);
 // Returns the slot that all its keys share, if there is one.
 std::optional<sharding::Slot> SlotOf(const ReadRequest& read);
 // Returns the memory that the request holds while it waits.
 size_t BytesOf(const ReadRequest& read);
+// Returns how long a replica may keep the read waiting for a change.
+Duration WaitOf(const ReadRequest& read);
 
 // `as_of` is LoadApplied of `state`. Returns kInvalidArgument for a malformed request, and
 // kDataLoss if the engine is damaged.

@@ -26,8 +26,31 @@ static_assert(std::size(kLastReadTagOfVersion) + 1 == kNewestClusterVersion);
 static_assert(kReadTags.FitsReleases(kLastReadTagOfVersion),
               "a new tag takes a new number and the newest cluster version");
 
-enum ResultFlag : uint8_t { kWrongShard = 1 << 0, kHasResumeKey = 1 << 1, kNamesArc = 1 << 2 };
-constexpr uint8_t kAllResultFlags = kWrongShard | kHasResumeKey | kNamesArc;
+enum ResultFlag : uint8_t {
+  kWrongShard = 1 << 0,
+  kHasResumeKey = 1 << 1,
+  kNamesArc = 1 << 2,
+  kHasLease = 1 << 3,
+  kHasChanges = 1 << 4,
+};
+constexpr uint8_t kAllResultFlags = (1 << 5) - 1;
+
+void PutChangePage(std::string& out, const ChangePage& page) {
+  out.reserve(out.size() + page.ByteSize());
+  FieldWriter{out}.Flags(page.has_more, page.is_partial, page.is_compacted);
+  PutVarint(out, page.through);
+  PutVarint(out, page.changes.size());
+  for (const Change& change : page.changes) PutChange(out, change);
+}
+
+ChangePage TakeChangePage(Decoder& in) {
+  ChangePage page;
+  FieldReader{in}.Flags(page.has_more, page.is_partial, page.is_compacted);
+  page.through = in.Varint();
+  const uint64_t count = in.Varint();
+  for (uint64_t i = 0; in.ok() && i < count; ++i) page.changes.push_back(TakeChange(in));
+  return page;
+}
 
 std::string TakeString(Decoder& in) { return std::string(in.String()); }
 
@@ -68,6 +91,8 @@ std::string EncodeReadResult(const ReadResult& result) {
   if (result.wrong_shard) flags |= kWrongShard;
   if (result.resume_key.has_value()) flags |= kHasResumeKey;
   if (result.arc.has_value()) flags |= kNamesArc;
+  if (result.lease_ttl_ms != 0) flags |= kHasLease;
+  if (!result.change_pages.empty()) flags |= kHasChanges;
   PutFixed8(out, flags);
   PutVarint(out, result.applied.value());
   PutVarint(out, result.revision);
@@ -77,6 +102,8 @@ std::string EncodeReadResult(const ReadResult& result) {
   if (result.arc.has_value()) PutArc(out, *result.arc);
   PutVarint(out, result.rows.size());
   for (const std::optional<Row>& row : result.rows) PutRow(out, row ? &*row : nullptr);
+  if ((flags & kHasLease) != 0) PutVarint(out, result.lease_ttl_ms);
+  if ((flags & kHasChanges) != 0) PutChangePage(out, result.change_pages.front());
   return out;
 }
 
@@ -95,6 +122,8 @@ absl::StatusOr<ReadResult> DecodeReadResult(std::string_view bytes) {
   if ((flags & kNamesArc) != 0) result.arc = TakeArc(in);
   const uint64_t count = in.Varint();
   for (uint64_t i = 0; in.ok() && i < count; ++i) result.rows.push_back(TakeRow(in));
+  if ((flags & kHasLease) != 0) result.lease_ttl_ms = in.Varint();
+  if ((flags & kHasChanges) != 0) result.change_pages.push_back(TakeChangePage(in));
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kResultName));
   return result;
 }

@@ -1,4 +1,5 @@
 // What follows from the definitions of operations and reads: role, keys, slot and size.
+#include <chrono>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,9 +35,18 @@ FirstUse FirstUseOf(const std::variant<Ts...>& request) {
   return std::visit([](const auto& one) { return FirstUseOf(one); }, request);
 }
 
+template <typename... Ts>
+std::optional<sharding::Slot> AddressedSlotOfAny(const std::variant<Ts...>& request) {
+  const auto slot_of = []<typename T>(const T& one) -> std::optional<sharding::Slot> {
+    if constexpr (AddressesSlot<T>) return one.AddressedSlot();
+    return std::nullopt;
+  };
+  return std::visit(slot_of, request);
+}
+
 template <typename T>
 bool NeedsSpace(const T& operation) {
-  if constexpr (DataOperation<T>) {
+  if constexpr (requires { operation.Grows(); }) {
     return operation.Grows();
   } else {
     return T::kRole == Role::kInternal;
@@ -47,6 +57,10 @@ bool NeedsSpace(const T& operation) {
 
 Role RoleOf(const Operation& operation) {
   return std::visit([]<typename T>(const T&) { return T::kRole; }, operation);
+}
+
+bool IsOutsideSessions(const Operation& operation) {
+  return std::visit([]<typename T>(const T&) { return RunsOutsideSessions<T>; }, operation);
 }
 
 void ListKeys(const Command& command, KeyVisitor use) {
@@ -75,7 +89,16 @@ std::string_view RoutingKeyOf(const ReadRequest& read) {
   return key == nullptr ? std::string_view() : *key;
 }
 
+std::optional<sharding::Slot> AddressedSlotOf(const Command& command) {
+  return AddressedSlotOfAny(command.operation);
+}
+
+std::optional<sharding::Slot> AddressedSlotOf(const ReadRequest& read) {
+  return AddressedSlotOfAny(read.operation);
+}
+
 std::optional<sharding::Slot> SlotOf(const Command& command) {
+  if (const std::optional<sharding::Slot> slot = AddressedSlotOf(command)) return slot;
   const std::string* const key = FirstKeyOf(command);
   if (key == nullptr) return std::nullopt;
   return sharding::SlotOf(*key);
@@ -97,6 +120,11 @@ std::optional<sharding::Slot> SlotOf(const ReadRequest& read) {
 
 size_t BytesOf(const ReadRequest& read) {
   return std::visit([](const auto& operation) { return operation.ByteSize(); }, read.operation);
+}
+
+Duration WaitOf(const ReadRequest& read) {
+  const auto* const changes = std::get_if<ReadChanges>(&read.operation);
+  return std::chrono::milliseconds(changes == nullptr ? 0 : changes->wait_ms);
 }
 
 CommandSummary Summarize(std::string_view command) {

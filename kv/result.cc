@@ -143,6 +143,12 @@ std::string_view ToString(ResultCode code) {
       return "wrong type";
     case ResultCode::kSessionOfOtherShard:
       return "session of another shard";
+    case ResultCode::kLeaseNotFound:
+      return "lease not found";
+    case ResultCode::kTooManyLeases:
+      return "too many leases";
+    case ResultCode::kTooManyLeasedKeys:
+      return "too many leased keys";
   }
   return kUnknownCode;
 }
@@ -152,7 +158,8 @@ bool CommandResult::HoldsRows() const {
 }
 
 bool IsRecorded(ResultCode code) {
-  return code <= ResultCode::kTooLarge || code == ResultCode::kWrongType;
+  return code <= ResultCode::kTooLarge || code == ResultCode::kWrongType ||
+         code >= ResultCode::kLeaseNotFound;
 }
 
 std::string EncodeResult(const CommandResult& result) {

@@ -40,6 +40,10 @@ enum class ResultCode : uint8_t {
   // The session is unknown because it was opened in a shard that never had this key. It stays
   // within the node, which reports it as an error.
   kSessionOfOtherShard = 15,
+  // Answers of the operations on leases.
+  kLeaseNotFound = 16,
+  kTooManyLeases = 17,
+  kTooManyLeasedKeys = 18,
 };
 std::string_view ToString(ResultCode code);
 // Whether a session records a result with this code.

@@ -19,6 +19,7 @@ struct Row {
   uint64_t created_version = 0;
   uint64_t expire_unix_ms = 0;  // Expiry::unix_ms; 0: the key does not expire
   bool is_hash = false;         // the value is then empty
+  bool is_leased = false;
 
   friend bool operator==(const Row&, const Row&) = default;
 };

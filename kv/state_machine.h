@@ -36,7 +36,8 @@ class StateMachine {
   // The rows of a replica that contains nothing yet.
   static storage::WriteBatch InitialRows(const AppliedState& state);
 
-  // Reads the rows about the replica and its sessions, but no data rows. Fails as LoadApplied does.
+  // Reads the rows about the replica, its sessions and its kept ranges, but no data rows. Fails as
+  // LoadApplied does.
   static absl::StatusOr<std::unique_ptr<StateMachine>> Load(const storage::StateReader& state,
                                                             ShardId shard);
 

@@ -56,6 +56,9 @@ absl::Status Validate(const Command& command, const Limits& limits) {
   Validator check = ValidatorFor(command.keyspace, limits);
   const auto check_operation = [&]<typename T>(const T& operation) {
     CheckIdentity(command.identity, T::kRole, check);
+    if constexpr (RunsOutsideSessions<T>) {
+      check.Require(!command.identity.session.has_value(), "the operation takes no session");
+    }
     if (T::kRole == Role::kData) check.RequireAtomic();
     CheckArguments(operation, check);
   };

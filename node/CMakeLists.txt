@@ -59,6 +59,7 @@ flotilla_library(node
     replica/write_throttle.cc
     requests/divided_get.cc
     requests/forwarder.cc
+    requests/lock_queues.cc
     requests/pending_reads.cc
     requests/pending_request.cc
     requests/pending_writes.cc
@@ -152,6 +153,8 @@ flotilla_library(node
     replica/write_throttle.h
     requests/divided_get.h
     requests/forwarder.h
+    requests/lock_queues.h
+    requests/parked_reads.h
     requests/pending_reads.h
     requests/pending_request.h
     requests/pending_writes.h
@@ -165,6 +168,7 @@ flotilla_library(node
     state/applier.h
     state/child_draft.h
     state/data_folder.h
+    state/history_pace.h
     state/leaving_folders.h
     state/reap_pace.h
     state/outage_watch.h

@@ -16,6 +16,16 @@ namespace {
 
 Error TooManyPending() { return Overloaded("too many requests are pending on this node"); }
 
+// Returns the share of the request budget up to which the command is admitted. Waiting locks leave
+// half to the others, and renewals have a reserve.
+double ShareFor(std::string_view command, const RequestBudget& budget) {
+  constexpr double kHalf = 0.5;
+  constexpr double kWithReserve = 1.25;
+  if (!budget.HasUsed(kHalf)) return 1;
+  if (kv::IsLock(command)) return kHalf;
+  return kv::PassesOverload(command) ? kWithReserve : 1;
+}
+
 void HandTo(Replica& replica, PendingWrite write) { replica.requests().Write(std::move(write)); }
 void HandTo(Replica& replica, PendingRead read) { replica.requests().Read(std::move(read)); }
 
@@ -33,7 +43,8 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(View(request.command));
   std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
-    permit = AcquirePermit(request.context, View(request.command).size());
+    const std::string_view bytes = View(request.command);
+    permit = AcquirePermit(request.context, bytes.size(), ShareFor(bytes, budget_));
     if (!permit.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {
@@ -93,8 +104,8 @@ std::optional<Error> RequestRouter::Authorize(const RequestContext& context,
 
 // A node's own requests are few, and must get through while clients overload it.
 std::optional<RequestBudget::Permit> RequestRouter::AcquirePermit(const RequestContext& context,
-                                                                  size_t bytes) {
-  return context.principal == kNodePrincipal ? RequestBudget::Permit() : budget_.Take(bytes);
+                                                                  size_t bytes, double share) {
+  return context.principal == kNodePrincipal ? RequestBudget::Permit() : budget_.Take(bytes, share);
 }
 
 // A caller that names a shard does its own routing and gets every refusal. So does a node that
@@ -115,6 +126,10 @@ void RequestRouter::Try(PendingWrite write) {
 void RequestRouter::Try(PendingRead read) {
   Target& target = read.request.target;
   if (!target.shard.is_none()) return TryAt("", read);
+  if (const std::optional<sharding::Slot> slot = kv::AddressedSlotOf(read.request.read)) {
+    locator_.NameShardOf(*slot, target);
+    return TryAt("", read);
+  }
   if (auto* page = std::get_if<kv::ScanPage>(&read.request.read.operation)) {
     if (std::optional<Error> refusal = locator_.NameShardOfPage(target, *page)) {
       return read.Answer({.error = *std::move(refusal), .result = {}, .lag = {}});
@@ -179,7 +194,10 @@ bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingWrite
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead& read) const {
   if (read.retry.queue == nullptr) return false;
   if (replica.HasFailed()) return true;
-  if (read.request.level == ReadLevel::kStale || !replica.requests().IsBehind()) return false;
+  // The leader is the first to apply the change for which a read waits.
+  const bool waits = !replica.IsLeader() && kv::WaitOf(read.request.read) > Duration::zero();
+  const bool lags = read.request.level != ReadLevel::kStale && replica.requests().IsBehind();
+  if (!waits && !lags) return false;
   const NodeId leader = replica.CurrentRoute().leader;
   if (!context_.host.CanAsk(read.retry.hint) && context_.host.CanAsk(leader))
     read.retry.hint = leader;

@@ -37,7 +37,8 @@ class RequestRouter {
   bool IsRestricted(const RequestContext& context) const;
   template <typename Request>
   std::optional<Error> Authorize(const RequestContext& context, const Request& request) const;
-  std::optional<RequestBudget::Permit> AcquirePermit(const RequestContext& context, size_t bytes);
+  std::optional<RequestBudget::Permit> AcquirePermit(const RequestContext& context, size_t bytes,
+                                                     double share = 1);
   RetryState RetryStateOf(const Target& target);
   void TryUnnamed(PendingWrite write, kv::Command command);
   // `key` may point into the request.

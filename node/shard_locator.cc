@@ -85,6 +85,10 @@ std::optional<Error> ShardLocator::FindShardOf(kv::Command& command, Target& tar
     NameShardOf(*range->slot, target);
     return std::nullopt;
   }
+  if (const std::optional<sharding::Slot> slot = kv::AddressedSlotOf(command)) {
+    NameShardOf(*slot, target);
+    return std::nullopt;
+  }
   if (kv::FirstKeyOf(command) != nullptr) return std::nullopt;
   if (!command.identity.session.has_value()) {
     const std::optional<Error> refusal = NameOnlyShard(target, version);

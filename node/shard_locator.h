@@ -28,6 +28,7 @@ class ShardLocator {
   // refuse a range that spans several shards.
   std::optional<Error> FindShardOf(kv::Command& command, Target& target) const;
   std::optional<Error> NameShardOfPage(Target& target, kv::ScanPage& page) const;
+  void NameShardOf(sharding::Slot slot, Target& target) const;
   // For a batch of gets without keys, which any shard can answer.
   void NameAnyShard(Target& target) const { NameShardOf(sharding::Slot{0}, target); }
   // Returns null while the slot's owner is unknown.
@@ -54,7 +55,6 @@ class ShardLocator {
   NodeId RemoteLeader(const Target& target, std::string_view key) const;
   NodeId ConnectedMemberOf(const sharding::MappedShard& shard) const;
   std::optional<Error> NameOnlyShard(Target& target, uint64_t& version) const;
-  void NameShardOf(sharding::Slot slot, Target& target) const;
 
   const ReplicaContext& context_;
   const ReplicaTable& replicas_;

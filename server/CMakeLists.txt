@@ -33,12 +33,16 @@ flotilla_library(server_codec
   SOURCES
     codec/client_operation.cc
     codec/error_codec.cc
+    codec/lease_codec.cc
+    codec/message_parts.cc
     codec/operation_codec.cc
     codec/reply_codec.cc
     codec/request_codec.cc
   HEADERS
     codec/client_operation.h
     codec/error_codec.h
+    codec/lease_codec.h
+    codec/message_parts.h
     codec/operation_codec.h
     codec/reply_codec.h
     codec/request_codec.h
@@ -46,6 +50,7 @@ flotilla_library(server_codec
     absl::statusor
     flotilla::base
     flotilla::kv
+    flotilla::node
     flotilla::proto_kv
   PRIVATE_DEPS
     absl::strings
@@ -131,6 +136,30 @@ flotilla_library(server_gateway
   PRIVATE_DEPS
     absl::strings
     flotilla::proto_cluster
+)
+
+# Watches without their ports, so that the simulator can link them too.
+flotilla_library(server_watch
+  SOURCES
+    watch/change_feeds.cc
+    watch/range_watch.cc
+    watch/range_watch_requests.cc
+    watch/watch_hub.cc
+    watch/watch_index.cc
+    watch/watched_range.cc
+  HEADERS
+    watch/change_feeds.h
+    watch/range_watch.h
+    watch/request_queue.h
+    watch/watch_context.h
+    watch/watch_hub.h
+    watch/watch_index.h
+    watch/watched_range.h
+  DEPS
+    flotilla::server_gateway
+  PRIVATE_DEPS
+    absl::strings
+    flotilla::proto_watch
 )
 
 # The Redis protocol without its sockets, so that the simulator can link it too.
@@ -240,6 +269,7 @@ flotilla_library(server
     grpc/reflection_service.cc
     grpc/scan_stream.cc
     grpc/upgrade_service.cc
+    grpc/watch_service.cc
     http/browser_guard.cc
     http/guarded_pages.cc
     http/health_pages.cc
@@ -388,6 +418,7 @@ flotilla_library(server
     flotilla::server_config
     flotilla::server_gateway
     flotilla::server_redis
+    flotilla::server_watch
     flotilla::storage
     gRPC::grpc++
   PRIVATE_DEPS
@@ -399,6 +430,7 @@ flotilla_library(server
     flotilla::proto_health
     flotilla::proto_peer
     flotilla::proto_upgrade
+    flotilla::proto_watch
     flotilla::proto_reflection
     flotilla::proto_relay
     flotilla::proto_report
@@ -406,6 +438,7 @@ flotilla_library(server
     # Whole, because the descriptors of files without messages are only looked up by name.
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_cluster_service>
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_kv_service>
+    $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_lease_service>
     nlohmann_json::nlohmann_json
     OpenSSL::SSL
 )

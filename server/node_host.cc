@@ -52,6 +52,7 @@
 #include "server/rpc/grpc_loop.h"
 #include "server/start_checks.h"
 #include "server/system/last_backup.h"
+#include "server/watch/watch_hub.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 
 namespace flotilla::server {
@@ -154,7 +155,10 @@ class Host : public NodeHost {
   }
 
   void Stop(Duration limit) override {
-    RunOnExecutor([this] { board_->Stop(); });
+    RunOnExecutor([this] {
+      board_->Stop();
+      watch_hub_->Stop();
+    });
     std::promise<void> stopped;
     executor_.Post(
         [this, limit, &stopped] { node_->Stop(limit, [&stopped] { stopped.set_value(); }); });
@@ -259,6 +263,9 @@ class Host : public NodeHost {
     shard_caller_ = std::make_shared<ShardCaller>(*node_, *gateway_);
     codec_.emplace(RequestOptionsOf(options_));
     kv_service_ = NewKvService(*gateway_, *codec_);
+    lease_service_ = NewLeaseService(*gateway_, *codec_);
+    watch_hub_.emplace(*node_, *gateway_, metrics_, WatchHub::Options{.limits = codec_->limits()});
+    watch_service_ = NewWatchService(*gateway_, *watch_hub_);
     relay_ = NewPeerRelay(*node_, guard_, transport_->environment());
     cluster_service_ = NewClusterService(*node_, &guard_, relay_.get(), credentials_, SystemNames(),
                                          std::string(Version()),
@@ -268,8 +275,9 @@ class Host : public NodeHost {
     backup_service_ = NewBackupService(*node_, guard_, *relay_, *policy_editor_, *last_backup_);
     debug_service_ = NewDebugService(guard_, *relay_, [this] { return Diagnose(); });
     std::vector<RpcService*> services = {
-        kv_service_.get(),    cluster_service_.get(), auth_service_.get(), backup_service_.get(),
-        debug_service_.get(), upgrade_service_.get(), health_.get()};
+        kv_service_.get(),     cluster_service_.get(), auth_service_.get(),
+        backup_service_.get(), debug_service_.get(),   upgrade_service_.get(),
+        lease_service_.get(),  watch_service_.get(),   health_.get()};
     if (options_.reflection) {
       reflection_service_ = NewReflectionService(services);
       services.push_back(reflection_service_.get());
@@ -376,6 +384,9 @@ class Host : public NodeHost {
   std::optional<Gateway> gateway_;
   std::optional<RequestCodec> codec_;
   std::unique_ptr<RpcService> kv_service_;
+  std::unique_ptr<RpcService> lease_service_;
+  std::optional<WatchHub> watch_hub_;
+  std::unique_ptr<RpcService> watch_service_;
   std::unique_ptr<Relay> relay_;
   std::unique_ptr<StatusService> cluster_service_;
   std::unique_ptr<RpcService> auth_service_;
@@ -384,7 +395,8 @@ class Host : public NodeHost {
   std::unique_ptr<RpcService> debug_service_;
   std::unique_ptr<RpcService> reflection_service_;
   const std::unique_ptr<HealthService> health_ = HealthService::Create(
-      {"", "flotilla.v1.KvService", "flotilla.v1.ClusterService", "flotilla.v1.AuthService"});
+      {"", "flotilla.v1.KvService", "flotilla.v1.ClusterService", "flotilla.v1.AuthService",
+       "flotilla.v1.LeaseService", "flotilla.v1.WatchService"});
   std::unique_ptr<Reporter> reporter_;
   std::unique_ptr<Survey> survey_;
   std::unique_ptr<HttpEndpoint> http_;

@@ -30,6 +30,7 @@ struct ScanRow {
   uint64_t created_version = 0;
   uint64_t expire_time_ms = 0;
   bool is_hash = false;
+  bool is_leased = false;
 
   friend bool operator==(const ScanRow&, const ScanRow&) = default;
 };

@@ -13,6 +13,7 @@
 #include "base/status_macros.h"
 #include "kv/apply/redis_calls.h"
 #include "kv/rows/key_rows.h"
+#include "kv/rows/leases.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::kv {
@@ -44,6 +45,8 @@ bool Matches(const Condition& condition, const std::optional<DataRow>& row) {
       const std::optional<int64_t> number = row ? ParseDecimal(row->plain_value()) : 0;
       return number.has_value() && Relates(*number, condition.relation, condition.number);
     }
+    case Condition::Kind::kCreatedVersion:
+      return row.has_value() && row->created_version == condition.version;
   }
   return false;
 }
@@ -75,15 +78,14 @@ class DataOperations {
     const std::optional<int64_t> sum = AddExactly(*number, increment.delta);
     if (!sum.has_value()) return Failure(ResultCode::kOverflow);
     std::string text = std::to_string(*sum);
-    const Expiry expiry = before ? before->expiry : Expiry();
-    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, Write(increment.key, text, before, expiry));
+    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, Update(increment.key, text, before));
     result.value = std::move(text);
     return result;
   }
 
   absl::StatusOr<CommandResult> Run(const Append& append) {
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> before, FindAndPay(append.key));
-    if (!before.has_value()) return Write(append.key, append.value, before, Expiry());
+    if (!before.has_value()) return Update(append.key, append.value, before);
     if (before->is_hash) return Failure(ResultCode::kWrongType);
     if (before->value.size() + append.value.size() > scope_.limits.max_value_bytes) {
       return Failure(ResultCode::kTooLarge);
@@ -92,7 +94,7 @@ class DataOperations {
     std::string value;
     value.reserve(before->value.size() + append.value.size());
     value.append(before->value).append(append.value);
-    return Write(append.key, value, before, before->expiry);
+    return Update(append.key, value, before);
   }
 
   absl::StatusOr<CommandResult> Run(const CompareAndSwap& cas) {
@@ -122,7 +124,7 @@ class DataOperations {
 
   absl::StatusOr<CommandResult> Run(const SetValue& set) {
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> before, FindAndPay(set.key));
-    return Write(set.key, set.value, before, before ? before->expiry : Expiry());
+    return Update(set.key, set.value, before);
   }
 
   absl::StatusOr<CommandResult> Run(const ReadKey& read) {
@@ -184,6 +186,53 @@ class DataOperations {
     return ApplyRedisCall(call, scope_);
   }
 
+  absl::StatusOr<CommandResult> Run(const GrantLease& grant) {
+    if (scope_.expiry.leases >= kMaxLeasesPerShard) return Failure(ResultCode::kTooManyLeases);
+    const LeaseId id = CreateLease(scope_, sharding::SlotOf(grant.key), grant.ttl_ms);
+    return CommandResult{.version = id.number, .arc = sharding::Arc{id.slot, id.slot}};
+  }
+
+  absl::StatusOr<CommandResult> Run(const RenewLease& renew) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease,
+                              FindLease(scope_.rows, renew.lease));
+    if (!lease.has_value()) return Failure(ResultCode::kLeaseNotFound);
+    FLOTILLA_ASSIGN_OR_RETURN(const bool holds, Holds(renew.condition));
+    if (!holds) return Failure(ResultCode::kCompareFailed);
+    RestartTtl(scope_, *lease);
+    return CommandResult{.version = lease->ttl_ms};
+  }
+
+  absl::StatusOr<CommandResult> Run(const LeasePut& put) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(scope_.rows, put.lease));
+    if (!lease.has_value()) return Failure(ResultCode::kLeaseNotFound);
+    FLOTILLA_ASSIGN_OR_RETURN(const bool holds, Holds(put.condition));
+    if (!holds) return Failure(ResultCode::kCompareFailed);
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> before, FindAndPay(put.key));
+    return WriteLeased(put.key, put.value, before, put.lease);
+  }
+
+  absl::StatusOr<CommandResult> Run(const RevokeLease& revoke) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease,
+                              FindLease(scope_.rows, revoke.lease));
+    if (!lease.has_value()) return Failure(ResultCode::kNotFound);
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t keys, EndLease(scope_, *lease, Change::Type::kDelete));
+    return CommandResult{.deleted = keys};
+  }
+
+  // One command checks the lease and takes the key, so an ended lease never gets a lock.
+  absl::StatusOr<CommandResult> Run(const Lock& lock) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(scope_.rows, lock.lease));
+    if (!lease.has_value()) return Failure(ResultCode::kLeaseNotFound);
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> holder, FindAndPay(lock.key));
+    if (holder.has_value()) {
+      const bool is_own = holder->lease == lock.lease.number;
+      return CommandResult{.code = is_own ? ResultCode::kOk : ResultCode::kCompareFailed,
+                           .version = holder->created_version};
+    }
+    if (lock.yields) return Failure(ResultCode::kCompareFailed);
+    return WriteLeased(lock.key, lock.value, std::nullopt, lock.lease);
+  }
+
  private:
   static CommandResult Failure(ResultCode code) { return {.code = code}; }
 
@@ -209,13 +258,37 @@ class DataOperations {
     return row;
   }
 
-  // `before` is the row that it replaces.
+  absl::StatusOr<bool> Holds(const std::optional<Condition>& condition) {
+    if (!condition.has_value()) return true;
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> row, FindAndPay(condition->key));
+    return Matches(*condition, row);
+  }
+
+  // `before` is the row that it replaces. A key whose lease changes counts as new, so that two
+  // holders of a lock never share a fencing token.
   absl::StatusOr<CommandResult> Write(std::string_view key, std::string_view value,
-                                      const std::optional<DataRow>& before, Expiry expiry) {
-    const uint64_t created = before ? before->created_version : 0;
-    const DataRow row{.created_version = created, .value = value, .expiry = expiry};
+                                      const std::optional<DataRow>& before, Expiry expiry,
+                                      uint64_t lease = 0) {
+    const uint64_t created = before && before->lease == lease ? before->created_version : 0;
+    const DataRow row{.created_version = created, .value = value, .expiry = expiry, .lease = lease};
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t version, keys_.Write(key, row));
     return CommandResult{.version = version};
+  }
+
+  // Writes a new value. An existing key keeps its TTL and its lease.
+  absl::StatusOr<CommandResult> Update(std::string_view key, std::string_view value,
+                                       const std::optional<DataRow>& before) {
+    if (!before.has_value()) return Write(key, value, before, Expiry());
+    return Write(key, value, before, before->expiry, before->lease);
+  }
+
+  absl::StatusOr<CommandResult> WriteLeased(const std::string& key, std::string_view value,
+                                            const std::optional<DataRow>& before, LeaseId lease) {
+    if (!before.has_value() || before->lease != lease.number) {
+      FLOTILLA_ASSIGN_OR_RETURN(const bool is_listed, ListKeyInLease(scope_, lease, key));
+      if (!is_listed) return Failure(ResultCode::kTooManyLeasedKeys);
+    }
+    return Write(key, value, before, Expiry(), lease.number);
   }
 
   // Applies all of them, or none and returns the first failure.

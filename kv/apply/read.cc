@@ -4,11 +4,14 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/apply/redis_calls.h"
+#include "kv/rows/change_log.h"
 #include "kv/rows/key_rows.h"
+#include "kv/rows/leases.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::kv {
@@ -57,6 +60,27 @@ class Reader {
     FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> replies,
                               ReadRedisCall(read.call, keyspace_, state_, as_of_));
     for (std::string& reply : replies) result_.rows.emplace_back(Row{.value = std::move(reply)});
+    return absl::OkStatus();
+  }
+
+  absl::Status operator()(const GetLease& get) {
+    if (!as_of_.descriptor.arc.Contains(get.lease.slot)) return WrongShard();
+    const EngineRows rows(state_);
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(rows, get.lease));
+    if (!lease.has_value()) return absl::OkStatus();
+    FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> keys,
+                              AttachedKeys(rows, get.lease, clock_ms_));
+    for (std::string& key : keys) result_.rows.emplace_back(Row{.key = std::move(key)});
+    result_.lease_ttl_ms = lease->ttl_ms;
+    result_.count = lease->expiry.MillisLeft(clock_ms_, get.unix_ms, kLongestTick.count());
+    return absl::OkStatus();
+  }
+
+  absl::Status operator()(const ReadChanges& read) {
+    if (!as_of_.descriptor.arc.Contains(read.slots.first)) return WrongShard();
+    result_.arc = as_of_.descriptor.arc;
+    FLOTILLA_ASSIGN_OR_RETURN(ChangePage page, ReadChangePage(state_, as_of_, read));
+    result_.change_pages.push_back(std::move(page));
     return absl::OkStatus();
   }
 

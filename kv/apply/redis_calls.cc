@@ -32,7 +32,7 @@ redis::Field DecodeField(std::string_view row) {
 class ShardStore final : public redis::Store {
  public:
   // The shard's clock may have stood for `stood_ms_max` since its last entry.
-  ShardStore(const CommandScope& scope, int64_t stood_ms_max)
+  ShardStore(const CommandScope& scope, uint64_t stood_ms_max)
       : scope_(scope), keys_(scope), stood_ms_max_(stood_ms_max) {}
 
   const absl::Status& status() const { return status_; }
@@ -45,7 +45,7 @@ class ShardStore final : public redis::Store {
     scope_.budget.Spend(keys_.bytes_found());
     if (!found.has_value()) return std::nullopt;
     const DataRow& row = *found;
-    Item item{.version = row.version, .created_version = row.created_version};
+    Item item{.version = row.version, .created_version = row.created_version, .lease = row.lease};
     if (row.expiry.is_set()) item.lifetime = LifetimeOf(row.expiry);
     if (row.is_hash) {
       item.hash = Checked(DecodeHashHead(row.value));
@@ -60,7 +60,8 @@ class ShardStore final : public redis::Store {
     const std::string head = item.hash.has_value() ? EncodeHashHead(*item.hash) : "";
     DataRow row{.created_version = item.created_version,
                 .value = item.hash.has_value() ? head : item.value,
-                .is_hash = item.hash.has_value()};
+                .is_hash = item.hash.has_value(),
+                .lease = item.created_version == 0 ? 0 : item.lease};
     if (item.lifetime.has_value()) {
       row.expiry.deadline_ms = scope_.expiry.clock_ms + item.lifetime->left_ms;
       row.expiry.unix_ms = item.lifetime->end_unix_ms;
@@ -140,18 +141,17 @@ class ShardStore final : public redis::Store {
     return row;
   }
 
-  // The wall clock says how much has passed since the last entry, within what is possible.
   redis::Lifetime LifetimeOf(const Expiry& expiry) const {
     FLOTILLA_DCHECK(!expiry.HasPassed(scope_.expiry.clock_ms));
-    const auto most = static_cast<int64_t>(expiry.deadline_ms - scope_.expiry.clock_ms);
-    const auto end = static_cast<int64_t>(expiry.unix_ms);
-    return {.left_ms = std::clamp(end - unix_ms(), most - std::min(most, stood_ms_max_), most),
-            .end_unix_ms = end};
+    const uint64_t left_ms =
+        expiry.MillisLeft(scope_.expiry.clock_ms, scope_.unix_ms, stood_ms_max_);
+    return {.left_ms = static_cast<int64_t>(left_ms),
+            .end_unix_ms = static_cast<int64_t>(expiry.unix_ms)};
   }
 
   const CommandScope& scope_;
   KeyRows keys_;
-  const int64_t stood_ms_max_;
+  const uint64_t stood_ms_max_;
   const uint64_t spent_before_ = scope_.budget.spent();
   absl::Status status_;
 };

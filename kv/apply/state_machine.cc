@@ -13,7 +13,9 @@
 #include "kv/apply/data_operations.h"
 #include "kv/command.h"
 #include "kv/restore/restoring.h"
+#include "kv/rows/change_log.h"
 #include "kv/rows/entry_budget.h"
+#include "kv/rows/kept_ranges.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leftovers.h"
 #include "kv/rows/pending_rows.h"
@@ -52,7 +54,10 @@ class KvStateMachine final : public StateMachine {
   explicit KvStateMachine(AppliedState applied)
       : applied_(std::move(applied)), sessions_(applied_.session_limits) {}
 
-  absl::Status LoadSessions(const storage::StateReader& state) { return sessions_.Load(state); }
+  absl::Status LoadIndexes(const storage::StateReader& state) {
+    if (applied_.history.ranges > 0) FLOTILLA_RETURN_IF_ERROR(ranges_.Load(state));
+    return sessions_.Load(state);
+  }
 
   absl::Status Apply(const storage::StateReader& state, std::span<const raft::Entry> entries,
                      storage::WriteBatch* batch, std::vector<EntryResult>* results) override;
@@ -63,6 +68,7 @@ class KvStateMachine final : public StateMachine {
   std::unique_ptr<StateMachine> MakeChild() const override {
     auto child = std::make_unique<KvStateMachine>(applied_.ChildState());
     child->sessions_.CopyFrom(sessions_);
+    child->ranges_ = ranges_;
     return child;
   }
 
@@ -108,9 +114,12 @@ class KvStateMachine final : public StateMachine {
   absl::StatusOr<CommandResult> Run(const SweepShard& sweep, const Context& context);
   absl::StatusOr<CommandResult> Run(const Reap& reap, const Context& context);
   absl::StatusOr<CommandResult> Run(const RestorePage& page, const Context& context);
+  CommandResult Run(const KeepHistory& keep, const Context& context);
+  absl::StatusOr<CommandResult> Run(const TrimHistory& trim, const Context& context);
 
   AppliedState applied_;
   Sessions sessions_;
+  KeptRanges ranges_;
   EntryBudget budget_;
   WallTime stamp_;                            // of the entry that is being applied
   uint32_t cluster_version_ = 1;              // under which that entry was written
@@ -151,11 +160,14 @@ absl::Status KvStateMachine::Apply(const storage::StateReader& state,
 
 bool KvStateMachine::AreBlind(std::span<const raft::Entry> entries) const {
   if (applied_.expiry.owning_keys > 0) return false;
+  // A put of a watched key reads the old row if that may have expired.
+  const bool is_watched = !ranges_.empty();
+  if (is_watched && applied_.expiry.HasDeadlines()) return false;
   for (const raft::Entry& entry : entries) {
     if (entry.kind != raft::EntryKind::kCommand) return false;
     const absl::StatusOr<EntryPayload> payload = DecodeEntryPayload(View(entry.payload));
     if (!payload.ok()) return false;
-    const bool ttl_reads = ClusterVersionOf(*payload) < kVersionWithBlindPuts;
+    const bool ttl_reads = is_watched || ClusterVersionOf(*payload) < kVersionWithBlindPuts;
     for (const std::string_view command : payload->commands) {
       if (ttl_reads && VersionNeededBy(command) >= Put::kExpiring.since) return false;
       const std::optional<WriteIdentity> put = IdentityOfPut(command);
@@ -323,9 +335,15 @@ bool KvStateMachine::Owns(const Command& command) const {
 }
 
 CommandScope KvStateMachine::ScopeOf(uint32_t keyspace, uint64_t& revision, Scope scope) {
-  return {keyspace,           applied_.limits, applied_.descriptor.arc, scope.engine,
-          scope.rows,         revision,        applied_.expiry,         budget_,
-          UnixMillis(stamp_), cluster_version_};
+  const Recording recording{
+      .history = &applied_.history,
+      .ranges = ranges_.empty() ? nullptr : &ranges_,
+      .time_ms = static_cast<uint64_t>(applied_.session_time / std::chrono::milliseconds(1)),
+      .command = revision};
+  return {keyspace,         applied_.limits, applied_.descriptor.arc,
+          scope.engine,     scope.rows,      revision,
+          applied_.expiry,  budget_,         UnixMillis(stamp_),
+          cluster_version_, recording};
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::ApplyToKeys(const Command& command, Scope scope) {
@@ -386,8 +404,28 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const RestorePage& page, const
         .code = ResultCode::kCompareFailed,
         .value = "the backup needs cluster version 3; run flotilla cluster upgrade"};
   }
-  return ApplyRestorePage(page, context.position, ScopeOf(0, applied_.revision, context.scope),
-                          applied_, sessions_);
+  const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
+  absl::StatusOr<CommandResult> result =
+      ApplyRestorePage(page, context.position, scope, applied_, sessions_);
+  // Restored rows are not recorded, so watches must list them.
+  if (applied_.restore.running) ranges_.DropAll(scope);
+  return result;
+}
+
+CommandResult KvStateMachine::Run(const KeepHistory& keep, const Context& context) {
+  const sharding::Arc& arc = applied_.descriptor.arc;
+  if (!arc.Contains(keep.slot)) return {.code = ResultCode::kWrongShard};
+  if (applied_.restore.running) return {.code = ResultCode::kShardChanging};
+  ranges_.Keep(ScopeOf(0, applied_.revision, context.scope), {keep.from, keep.to});
+  return {.version = applied_.revision, .arc = arc};
+}
+
+absl::StatusOr<CommandResult> KvStateMachine::Run(const TrimHistory& trim, const Context& context) {
+  if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
+  const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_trimmed_all, TrimChanges(scope, trim));
+  const bool has_dropped_all = ranges_.Lapse(scope, trim);
+  return CommandResult{.conditions_held = has_trimmed_all && has_dropped_all};
 }
 
 // The replica makes the child out of the state that this entry leaves behind.
@@ -470,7 +508,7 @@ absl::StatusOr<std::unique_ptr<StateMachine>> StateMachine::Load(const storage::
                                                                  ShardId shard) {
   FLOTILLA_ASSIGN_OR_RETURN(AppliedState applied, LoadApplied(state, shard));
   auto machine = std::make_unique<KvStateMachine>(std::move(applied));
-  FLOTILLA_RETURN_IF_ERROR(machine->LoadSessions(state));
+  FLOTILLA_RETURN_IF_ERROR(machine->LoadIndexes(state));
   return machine;
 }
 

@@ -31,25 +31,27 @@ struct Condition {
     kExists = 2,
     kVersion = 3,
     kValue = 4,
-    // These have a relation.
+    // These three have a relation.
     kCompareVersion = 5,
     kCompareValue = 6,
     kCompareNumber = 7,
+    // The key exists and has this created_version, which is the fencing token of a lock.
+    kCreatedVersion = 8,
   };
   Kind kind = Kind::kAbsent;
   std::string key;
-  uint64_t version = 0;  // kVersion, kCompareVersion
+  uint64_t version = 0;  // kVersion, kCompareVersion, kCreatedVersion
   std::string value;     // kValue, kCompareValue
   int64_t number = 0;    // kCompareNumber
   Relation relation = Relation::kEqual;
 
   static constexpr uint32_t kNewestVersion = 3;
-  bool HasRelation() const { return kind >= Kind::kCompareVersion; }
-  uint32_t VersionNeeded() const { return HasRelation() ? 3 : 1; }
+  bool HasRelation() const { return kind >= Kind::kCompareVersion && kind <= Kind::kCompareNumber; }
+  uint32_t VersionNeeded() const { return kind > Kind::kValue ? 3 : 1; }
 
   static void Fields(auto& self, auto& codec) {
     codec(self.kind, self.key);
-    codec.Require(self.kind >= Kind::kAbsent && self.kind <= Kind::kCompareNumber);
+    codec.Require(self.kind >= Kind::kAbsent && self.kind <= Kind::kCreatedVersion);
     if (self.HasRelation()) {
       codec(self.relation);
       codec.Require(self.relation >= Relation::kLess && self.relation <= Relation::kGreaterOrEqual);
@@ -57,6 +59,7 @@ struct Condition {
     if (self.kind == Kind::kVersion || self.kind == Kind::kCompareVersion) codec(self.version);
     if (self.kind == Kind::kValue || self.kind == Kind::kCompareValue) codec(self.value);
     if (self.kind == Kind::kCompareNumber) codec(self.number);
+    if (self.kind == Kind::kCreatedVersion) codec(self.version);
   }
 };
 

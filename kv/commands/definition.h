@@ -88,6 +88,18 @@ concept ReadDefinition = Definition<T> && ListsKeys<T> && requires(const T& self
 template <typename T>
 concept HasVersionedContents = requires(const T& self) { self.VersionNeeded(); };
 
+// Optional, for a request that goes to the owner of a slot although it may have no key.
+template <typename T>
+concept AddressesSlot = requires(const T& self) { self.AddressedSlot(); };
+
+// Optional, for a data operation that is safe to repeat and whose result no session may record.
+template <typename T>
+concept RunsOutsideSessions = T::kRunsOutsideSessions;
+
+// Optional, for a kind of read that only nodes send.
+template <typename T>
+concept InternalRead = T::kIsInternal;
+
 template <OperationDefinition... Ts>
 using OperationVariant = std::variant<Ts...>;
 template <ReadDefinition... Ts>

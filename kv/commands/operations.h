@@ -13,6 +13,8 @@
 #include "base/ids.h"
 #include "kv/commands/condition.h"
 #include "kv/commands/definition.h"
+#include "kv/commands/history_operations.h"
+#include "kv/commands/lease_operations.h"
 #include "kv/commands/redis_call.h"
 #include "kv/commands/restore_page.h"
 #include "kv/commands/validator.h"
@@ -322,7 +324,7 @@ struct SweepShard {
   void Validate(Validator&) const {}
 };
 
-// Deletes a page of expired keys and of dropped fields, and searches for leftovers
+// Deletes a page of expired keys and leases and of dropped fields, and searches for leftovers
 // (kv/rows/leftovers.h). Its entry also moves the shard's clock. The result counts the leftovers.
 struct Reap {
   uint32_t rows = 0;
@@ -360,7 +362,8 @@ struct DigestPage {
 using Operation =
     OperationVariant<Put, Delete, CompareAndSwap, Increment, Append, DeleteRange, Batch, Txn,
                      OpenSession, CloseSession, KeepAlive, SplitShard, CallOffSplit, SweepShard,
-                     Reap, redis::Call, DigestPage, RestorePage, CompareAndDelete, Expire>;
+                     Reap, redis::Call, DigestPage, RestorePage, CompareAndDelete, Expire,
+                     GrantLease, RenewLease, LeasePut, RevokeLease, Lock, KeepHistory, TrimHistory>;
 
 }  // namespace flotilla::kv
 

@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "kv/commands/definition.h"
+#include "kv/commands/history_operations.h"
+#include "kv/commands/lease_operations.h"
 #include "kv/commands/redis_call.h"
 #include "kv/commands/validator.h"
 #include "sharding/slot.h"
@@ -90,7 +92,7 @@ struct ScanPage {
   }
 };
 
-using ReadOperation = ReadVariant<Get, BatchGet, ScanPage, redis::ReadCall>;
+using ReadOperation = ReadVariant<Get, BatchGet, ScanPage, redis::ReadCall, GetLease, ReadChanges>;
 
 }  // namespace flotilla::kv
 

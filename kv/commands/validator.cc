@@ -38,6 +38,12 @@ void Validator::Key(std::string_view key) {
 
 // This applies also while one shard owns all slots: a split must not change what is accepted.
 void Validator::CheckSlot(std::string_view key) {
+  if (lease_slot_.has_value() && sharding::SlotOf(key) != *lease_slot_) {
+    return Refuse("the key " + QuoteKey(key) + " is in slot " +
+                  std::to_string(sharding::SlotOf(key).value) + ", but its lease is in slot " +
+                  std::to_string(lease_slot_->value) +
+                  "; give the keys of a lease a common {hash tag}");
+  }
   if (first_key_.empty()) {
     first_key_ = key;
     return;
@@ -67,6 +73,11 @@ void Validator::Value(std::string_view value) {
 void Validator::TimeToLive(uint64_t ttl_ms) {
   // As far as Redis commands can name an expiry.
   Limit("a time to live, in milliseconds,", ttl_ms, std::numeric_limits<int64_t>::max());
+}
+
+void Validator::LeaseSlot(sharding::Slot slot) {
+  Require(slot.value < sharding::kSlotCount, "the lease id is malformed");
+  lease_slot_ = slot;
 }
 
 absl::Status Validator::Finish() {

@@ -38,6 +38,8 @@ class Validator {
   void Range(std::string_view from, std::string_view to);
   void Value(std::string_view value);
   void TimeToLive(uint64_t ttl_ms);
+  // The keys that follow must be in the slot of the request's lease.
+  void LeaseSlot(sharding::Slot slot);
 
   // From here on, all keys must share a slot. Keys and values together must fit one command.
   void RequireAtomic() { is_atomic_ = true; }
@@ -52,6 +54,7 @@ class Validator {
   absl::Status status_;
   bool is_atomic_ = false;
   size_t bytes_ = 0;  // of the keys and values so far
+  std::optional<sharding::Slot> lease_slot_;
   std::string_view first_key_;
   std::optional<sharding::Slot> slot_;  // of first_key_; computed once there is a second key
 };

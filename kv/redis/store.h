@@ -30,6 +30,7 @@ struct Item {
   std::optional<Lifetime> lifetime;
   uint64_t version = 0;
   uint64_t created_version = 0;  // 0: the item is new
+  uint64_t lease = 0;            // a new item has none, whatever this says
 };
 
 struct Field {

@@ -130,7 +130,7 @@ bool NeedsVersion3(const RestorePage& page) {
     const absl::StatusOr<std::vector<StoredAnswer>> answers = ListAnswers(session.answers);
     for (const StoredAnswer& stored : answers.value_or(std::vector<StoredAnswer>())) {
       const CommandResult answer = DecodeAnswer(session.answers, stored).value_or(CommandResult());
-      if (answer.HoldsRows()) return true;
+      if (answer.HoldsRows() || answer.code >= ResultCode::kLeaseNotFound) return true;
     }
   }
   return false;

@@ -10,12 +10,23 @@
 #include "base/check.h"
 #include "kv/commands/limits.h"
 #include "kv/expiry.h"
+#include "kv/history.h"
 #include "kv/rows/entry_budget.h"
 #include "kv/rows/pending_rows.h"
 #include "sharding/slot.h"
 #include "storage/engine.h"
 
 namespace flotilla::kv {
+
+class KeptRanges;
+
+// Where a command records its changes to watched keys.
+struct Recording {
+  HistoryState* history = nullptr;     // null only if `ranges` is
+  const KeptRanges* ranges = nullptr;  // null: no key is watched
+  uint64_t time_ms = 0;                // the session time of the entry
+  uint64_t command = 0;                // as in Change
+};
 
 struct CommandScope {
   uint32_t keyspace;
@@ -28,6 +39,14 @@ struct CommandScope {
   EntryBudget& budget;
   uint64_t unix_ms;              // the wall clock of the entry's leader
   uint32_t cluster_version = 1;  // under which the entry was written
+  Recording recording{};
+
+  // Watches see what is changed through the returned scope as a command of its own.
+  CommandScope AsNewCommand() const {
+    CommandScope scope = *this;
+    scope.recording.command = revision;
+    return scope;
+  }
 
   Expiry ExpiryAfter(uint64_t ttl_ms) const {
     if (ttl_ms == 0) return {};
@@ -47,7 +66,12 @@ class NestedScope {
         revision_(outer.revision),
         expiry_(outer.expiry),
         scope_{outer.keyspace, outer.limits, outer.arc,    outer.engine,  rows_,
-               revision_,      expiry_,      outer.budget, outer.unix_ms, outer.cluster_version} {}
+               revision_,      expiry_,      outer.budget, outer.unix_ms, outer.cluster_version,
+               outer.recording} {
+    if (outer.recording.history == nullptr) return;
+    history_ = *outer.recording.history;
+    scope_.recording.history = &history_;
+  }
 
   const CommandScope& scope() const { return scope_; }
   // Call it at most once, as the last use.
@@ -55,6 +79,7 @@ class NestedScope {
     FLOTILLA_CHECK_EQ(outer_.revision, outer_revision_);
     outer_.revision = revision_;
     outer_.expiry = expiry_;
+    if (outer_.recording.history != nullptr) *outer_.recording.history = history_;
     outer_.rows.Append(std::move(batch_));
   }
 
@@ -65,7 +90,8 @@ class NestedScope {
   PendingRows rows_;
   uint64_t revision_;
   ExpiryState expiry_;
-  const CommandScope scope_;
+  HistoryState history_;
+  CommandScope scope_;
 };
 
 }  // namespace flotilla::kv

@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
+#include "kv/rows/history_rows.h"
+#include "kv/rows/leases.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::kv {
@@ -84,6 +86,9 @@ std::string DescribeRowKey(std::string_view row_key) {
   if (row_key.starts_with(DataRowKey(kSystemKeyspace, ""))) {
     return "system key " + quoted(UserKey(row_key));
   }
+  if (IsLeaseRowKey(row_key)) return "leases";
+  if (AreOfOneKind(row_key, ChangeRowKey(0))) return "history";
+  if (AreOfOneKind(row_key, RangeRowKey({}))) return "watched ranges";
   if (AreOfOneKind(row_key, DeadlineRowKey({}))) return "deadlines";
   if (AreOfOneKind(row_key, FieldRowKey({}))) return "hash fields";
   if (AreOfOneKind(row_key, DroppedRowKey(0))) return "dropped hashes";

@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
+#include "kv/rows/change_log.h"
+#include "kv/rows/kept_ranges.h"
 
 namespace flotilla::kv {
 
@@ -36,7 +38,8 @@ Row ToRow(std::string_view key, const DataRow& row) {
           .version = row.version,
           .created_version = row.created_version,
           .expire_unix_ms = row.expiry.unix_ms,
-          .is_hash = row.is_hash};
+          .is_hash = row.is_hash,
+          .is_leased = row.lease != 0};
 }
 
 absl::StatusOr<std::optional<DataRow>> KeyRows::Find(std::string_view key) {
@@ -49,15 +52,46 @@ absl::StatusOr<std::optional<DataRow>> KeyRows::Find(std::string_view key) {
 }
 
 absl::StatusOr<uint64_t> KeyRows::Write(std::string_view key, DataRow row) {
+  const bool is_watched = IsWatched(key);
+  if (is_watched && expiry_.HasExpiredRows()) {
+    // The reaper will never see the row that this write replaces.
+    FLOTILLA_ASSIGN_OR_RETURN(const Presence before, PresenceOf(key));
+    if (before == Presence::kExpired) RecordRemoval(key, Change::Type::kExpire);
+  }
   row.version = ++scope_.revision;
   if (row.created_version == 0) row.created_version = row.version;
+  if (is_watched) RecordChange(scope_, Change::Type::kPut, ToRow(key, row));
   FLOTILLA_RETURN_IF_ERROR(Store(DataRowKey(scope_.keyspace, key), row));
   return row.version;
 }
 
-absl::StatusOr<uint64_t> KeyRows::Delete(std::string_view key, uint64_t kept_hash) {
+absl::StatusOr<uint64_t> KeyRows::Delete(std::string_view key, uint64_t kept_hash,
+                                         Change::Type how) {
+  Presence recorded = Presence::kAbsent;
+  if (IsWatched(key)) {
+    FLOTILLA_ASSIGN_OR_RETURN(recorded, PresenceOf(key));
+  }
   FLOTILLA_RETURN_IF_ERROR(Remove(DataRowKey(scope_.keyspace, key), kept_hash));
-  return ++scope_.revision;
+  if (recorded == Presence::kAbsent) return ++scope_.revision;
+  RecordRemoval(key, recorded == Presence::kExpired ? Change::Type::kExpire : how);
+  return scope_.revision;
+}
+
+bool KeyRows::IsWatched(std::string_view key) const {
+  const KeptRanges* const ranges = scope_.recording.ranges;
+  return ranges != nullptr && scope_.keyspace == 0 && ranges->Covers(key);
+}
+
+absl::StatusOr<KeyRows::Presence> KeyRows::PresenceOf(std::string_view key) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                            rows_.Get(DataRowKey(scope_.keyspace, key)));
+  if (!bytes.has_value()) return Presence::kAbsent;
+  FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
+  return row.expiry.HasPassed(expiry_.clock_ms) ? Presence::kExpired : Presence::kLive;
+}
+
+void KeyRows::RecordRemoval(std::string_view key, Change::Type how) {
+  RecordChange(scope_, how, {.key = std::string(key), .version = ++scope_.revision});
 }
 
 absl::Status KeyRows::Restore(std::string_view key, const DataRow& row) {
@@ -69,6 +103,9 @@ absl::Status KeyRows::Restore(std::string_view key, const DataRow& row) {
 absl::Status KeyRows::DiscardExpired(std::string row_key, const DataRow& row) {
   FLOTILLA_CHECK(row.expiry.HasPassed(expiry_.clock_ms));
   FLOTILLA_RETURN_IF_ERROR(Release(row_key, row, 0).status());
+  if (IsWatched(UserKey(row_key)) && row_key < DataRowsEnd(0)) {
+    RecordRemoval(UserKey(row_key), Change::Type::kExpire);
+  }
   rows_.Delete(std::move(row_key));
   return absl::OkStatus();
 }
@@ -97,7 +134,7 @@ absl::Status KeyRows::Store(std::string row_key, const DataRow& row) {
     const uint64_t due = MayLeaveRows() ? DueTime(row_key, deadline, expiry_.clock_ms) : deadline;
     const DeadlineRowId id{due, row_key};
     rows_.Put(DeadlineRowKey(id), EncodeDeadlineRow(id, deadline));
-    if (!expiry_.HasDeadlines() || due < expiry_.first_deadline_ms) expiry_.first_deadline_ms = due;
+    expiry_.NoteDue(due);
   }
   rows_.Put(std::move(row_key), EncodeDataRow(row));
   return absl::OkStatus();
@@ -126,7 +163,7 @@ absl::StatusOr<uint64_t> KeyRows::Release(const std::string& row_key, const Data
                                           uint64_t kept_hash) {
   if (!MayLeaveRows() && expiry_.owning_keys > 0) {
     if (old.expiry.is_set() || old.is_hash) --expiry_.owning_keys;
-    if (expiry_.owning_keys == 0) expiry_.first_deadline_ms = 0;
+    if (expiry_.owning_keys == 0 && expiry_.leases == 0) expiry_.first_deadline_ms = 0;
     if (old.expiry.is_set()) rows_.Delete(DeadlineRowKey({old.expiry.deadline_ms, row_key}));
   }
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(old));

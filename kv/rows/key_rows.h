@@ -1,6 +1,7 @@
 // The one layer through which commands change keys, whichever API they came by. It decodes
-// rows, hides expired ones, gives out versions, and maintains the rows that a key owns: its row
-// in the deadline index, and the fields and the owner row of a hash.
+// rows, hides expired ones, gives out versions, records the changes to watched keys, and maintains
+// the rows that a key owns: its row in the deadline index, and the fields and the owner row of a
+// hash.
 //
 // From cluster version 3 on, a write may leave such rows behind, which saves a put from reading
 // (decision 34). Two rules hold: a key with a deadline has an index row for that deadline, and a
@@ -18,6 +19,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kv/cluster_version.h"
+#include "kv/history.h"
 #include "kv/row.h"
 #include "kv/rows/command_scope.h"
 #include "kv/rows/rows.h"
@@ -40,18 +42,21 @@ class KeyRows {
   size_t bytes_found() const { return found_.size(); }
 
   // Each of these takes the next revision and returns it. Write makes it the row's version, and
-  // also its created_version if that is 0. It reads only to write a hash, or while
-  // ExpiryState::owning_keys is above 0.
+  // also its created_version if that is 0. It reads only to write a hash, while
+  // ExpiryState::owning_keys is above 0, or if the key is watched and may have expired.
   absl::StatusOr<uint64_t> Write(std::string_view key, DataRow row);
   // The fields of `kept_hash` stay, because another key takes them over.
-  absl::StatusOr<uint64_t> Delete(std::string_view key, uint64_t kept_hash = 0);
+  absl::StatusOr<uint64_t> Delete(std::string_view key, uint64_t kept_hash = 0,
+                                  Change::Type how = Change::Type::kDelete);
   uint64_t NewHashId() { return ++scope_.revision; }
 
   // These take no revision. Restore writes a row of a backup with the versions that it has.
   absl::Status Restore(std::string_view key, const DataRow& row);
   // Removes a row that belongs to another shard, in any keyspace.
   absl::Status Discard(std::string row_key) { return Remove(std::move(row_key), 0); }
-  // Removes an expired row that the caller has read. The caller deletes its index row.
+
+  // Removes an expired row that the caller has read, and takes a revision if its key is watched.
+  // The caller deletes its index row.
   absl::Status DiscardExpired(std::string row_key, const DataRow& row);
   // Queues the fields of a hash for deletion.
   void DropHash(uint64_t hash);
@@ -59,6 +64,12 @@ class KeyRows {
 
  private:
   bool MayLeaveRows() const { return scope_.cluster_version >= kVersionWithBlindPuts; }
+  bool IsWatched(std::string_view key) const;
+  enum class Presence : uint8_t { kAbsent, kLive, kExpired };
+  // Unlike Find, it leaves the value of the last row valid.
+  absl::StatusOr<Presence> PresenceOf(std::string_view key);
+  // Takes the next revision.
+  void RecordRemoval(std::string_view key, Change::Type how);
   // Every change of a data row ends in Store or Remove.
   absl::Status Store(std::string row_key, const DataRow& row);
   absl::Status Remove(std::string row_key, uint64_t kept_hash);

@@ -9,6 +9,7 @@
 
 #include "base/status_macros.h"
 #include "kv/rows/key_rows.h"
+#include "kv/rows/leases.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::kv {
@@ -102,6 +103,7 @@ class LeftoverSearch {
 
   absl::Status CheckDeadline(const std::string& index_key, const std::string& value) {
     const DeadlineRowId id = DecodeDeadlineRowKey(index_key);
+    if (IsLeaseRowKey(id.data_row_key)) return absl::OkStatus();
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t deadline, DecodeDeadlineRow(id, value));
     FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, ReadDataRow(std::string(id.data_row_key)));
     if (row.expiry.deadline_ms == deadline) return absl::OkStatus();

@@ -8,19 +8,21 @@
 
 #include "base/status_macros.h"
 #include "kv/rows/key_rows.h"
+#include "kv/rows/leases.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::kv {
 
 namespace {
 
-// Deletes a due index row, and its key if that has expired. A row that was due early moves to the
-// key's deadline, which is then returned. The result is 0 otherwise.
+// Deletes a due index row, and its key or lease if that has expired. A row that was due early moves
+// to the deadline, which is then returned. The result is 0 otherwise.
 absl::StatusOr<uint64_t> ReapDueRow(const CommandScope& scope, const std::string& index_key,
                                     std::string_view index_value) {
   const DeadlineRowId id = DecodeDeadlineRowKey(index_key);
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t deadline, DecodeDeadlineRow(id, index_value));
   scope.rows.Delete(index_key);
+  if (IsLeaseRowKey(id.data_row_key)) return ReapLease(scope, id.data_row_key);
   std::string row_key(id.data_row_key);
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, scope.rows.Get(row_key));
   if (!bytes.has_value()) return 0;
@@ -56,7 +58,8 @@ absl::Status ReapKeys(const CommandScope& scope, uint32_t rows) {
                                            DeadlineRowsEnd(), visit));
   for (const auto& [index_key, value] : due) {
     if (scope.budget.IsSpent()) return absl::OkStatus();
-    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t moved_to, ReapDueRow(scope, index_key, value));
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t moved_to,
+                              ReapDueRow(scope.AsNewCommand(), index_key, value));
     if (moved_to != 0 && (next_due == 0 || moved_to < next_due)) next_due = moved_to;
   }
   expiry.first_deadline_ms = next_due;

@@ -1,4 +1,4 @@
-// Deletes expired keys, and the fields of dropped hashes.
+// Deletes expired keys and leases, and the fields of dropped hashes.
 #ifndef FLOTILLA_KV_ROWS_REAPER_H_
 #define FLOTILLA_KV_ROWS_REAPER_H_
 

@@ -22,6 +22,9 @@ constexpr uint8_t kAppliedRowWithBytes = 2;
 constexpr uint8_t kAppliedRowWithExpiry = 3;
 constexpr uint8_t kAppliedRowWithLastTick = 4;
 constexpr uint8_t kAppliedRowWithLeftovers = 5;
+constexpr uint8_t kAppliedRowWithHistory = 6;
+constexpr uint64_t HistoryState::*kHistoryFields[] = {&HistoryState::floor, &HistoryState::newest,
+                                                      &HistoryState::bytes, &HistoryState::ranges};
 constexpr uint64_t ExpiryState::*kExpiryFields[] = {
     &ExpiryState::clock_ms, &ExpiryState::first_deadline_ms, &ExpiryState::owning_keys,
     &ExpiryState::dropped_begin, &ExpiryState::dropped_end};
@@ -80,6 +83,7 @@ std::string EncodeAppliedRow(const AppliedState& state) {
   if (state.expiry.has_owner_rows || state.expiry.passes_left > 0) {
     version = kAppliedRowWithLeftovers;
   }
+  if (state.expiry.leases > 0 || state.history != HistoryState()) version = kAppliedRowWithHistory;
   std::string out;
   PutFormatHeader(out, static_cast<uint8_t>(Format::kAppliedRow), version);
   PutVarint(out, state.index.value());
@@ -99,6 +103,9 @@ std::string EncodeAppliedRow(const AppliedState& state) {
   if (version < kAppliedRowWithLeftovers) return out;
   PutFixed8(out, state.expiry.has_owner_rows ? 1 : 0);
   PutFixed8(out, state.expiry.passes_left);
+  if (version < kAppliedRowWithHistory) return out;
+  PutVarint(out, state.expiry.leases);
+  for (const auto field : kHistoryFields) PutVarint(out, state.history.*field);
   return out;
 }
 
@@ -106,7 +113,7 @@ absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state) {
   Decoder in(row);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kAppliedRow),
-                                            kAppliedRowWithLeftovers, kAppliedName, &header));
+                                            kAppliedRowWithHistory, kAppliedName, &header));
   state->index = LogIndex(in.Varint());
   state->term = Term(in.Varint());
   state->log_time = WallTime(TakeDuration(in));
@@ -125,6 +132,10 @@ absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state) {
   if (header.version >= kAppliedRowWithLeftovers) {
     state->expiry.has_owner_rows = in.Bool();
     state->expiry.passes_left = in.Fixed8();
+  }
+  if (header.version >= kAppliedRowWithHistory) {
+    state->expiry.leases = in.Varint();
+    for (const auto field : kHistoryFields) state->history.*field = in.Varint();
   }
   return in.Finish(kAppliedName);
 }

@@ -67,11 +67,15 @@ std::string EncodeDataRow(const DataRow& row) {
   constexpr size_t kLongestHeader = 3 + 10 + 10 + 1;
   std::string out;
   out.reserve(kLongestHeader + row.value.size());
-  PutFormat(out, row.is_hash ? Format::kHashRow : Format::kDataRow);
+  FLOTILLA_CHECK(!row.is_hash || row.lease == 0);
+  PutFormat(out, row.is_hash      ? Format::kHashRow
+                 : row.lease != 0 ? Format::kLeasedDataRow
+                                  : Format::kDataRow);
   PutVarint(out, row.version);
   PutVarint(out, row.version - row.created_version);
   PutVarint(out, row.expiry.deadline_ms);
   if (row.expiry.is_set()) PutVarint(out, row.expiry.unix_ms);
+  if (row.lease != 0) PutVarint(out, row.lease);
   out.append(row.value);
   return out;
 }
@@ -79,12 +83,14 @@ std::string EncodeDataRow(const DataRow& row) {
 absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes) {
   Decoder in(bytes);
   const bool is_hash = bytes.starts_with(static_cast<char>(Format::kHashRow));
-  FLOTILLA_RETURN_IF_ERROR(
-      ReadFormat(in, is_hash ? Format::kHashRow : Format::kDataRow, kDataRowName));
+  const bool is_leased = bytes.starts_with(static_cast<char>(Format::kLeasedDataRow));
+  const Format format = is_hash || is_leased ? static_cast<Format>(bytes[0]) : Format::kDataRow;
+  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, format, kDataRowName));
   DataRow row{.version = in.Varint(), .is_hash = is_hash};
   const uint64_t since_creation = in.Varint();
   row.expiry.deadline_ms = in.Varint();
   if (row.expiry.is_set()) row.expiry.unix_ms = in.Varint();
+  if (is_leased) row.lease = in.Varint();
   if (!in.ok() || since_creation >= row.version) {
     return absl::DataLossError("data row is malformed");
   }

@@ -1,16 +1,19 @@
-// The rows of a replica's engine: every key prefix and every row format of kv/, in one place
-// (docs/formats.md, "Rows").
+// The rows of a replica's engine: every key prefix of kv/, and the formats of the rows that have no
+// file of their own (docs/formats.md, "Rows").
 //
 //   0x01 'a'                                  AppliedRow: written with every batch
 //   0x01 'p'                                  where the search for leftovers goes on
 //   0x01 's'                                  ShardRow: what rarely changes
 //   0x02 shard index position entry           SessionRow: what one entry did in one session
 //   0x10 keyspace key                         DataRow
-//   0x11, 0x12, 0x13                          kept for locks, leases and the change log
-//   0x14 due-time data-row-key                the deadline index
+//   0x11                                      reserved for the locks of transactions
+//   0x12 number slot ['k']                    a lease, and the list of its keys (leases.h)
+//   0x13 revision                             a change to a watched key (history_rows.h)
+//   0x14 due-time row-key                     the deadline index, for data rows and leases
 //   0x15 hash checksum field                  a field of a hash
 //   0x16 number                               where the fields of a dropped hash go on
 //   0x17 hash                                 the owner row: the key of the hash's data row
+//   0x18 from to                              a range whose changes are recorded (history_rows.h)
 //
 // Numbers in keys are big-endian, so that rows are in the order of the numbers, and the rows of a
 // keyspace in the order of the users' keys: a range scan is one iterator.
@@ -61,6 +64,7 @@ struct DataRow {
   std::string_view value;  // into the decoded bytes
   Expiry expiry;
   bool is_hash = false;  // the value is then a HashHead
+  uint64_t lease = 0;    // LeaseId::number; 0: the key has none, which is true of every hash
 
   // Outside the Redis commands, a hash shows as an empty value.
   std::string_view plain_value() const { return is_hash ? std::string_view() : value; }

@@ -59,6 +59,15 @@ Error QuotaExceeded(std::string what) {
   return error;
 }
 
+Error LeaseNotFound(std::string why) {
+  return Make(absl::StatusCode::kNotFound, Reason::kLeaseNotFound, std::move(why));
+}
+
+Error Compacted(const std::string& why) {
+  return Make(absl::StatusCode::kOutOfRange, Reason::kCompacted,
+              why + "; watch again without a cursor, and ask for the initial state");
+}
+
 Error NotLeader(const Route& route) {
   Error error = Make(absl::StatusCode::kUnavailable, Reason::kNotLeader,
                      "this node does not lead shard " + ToString(route.shard));

@@ -82,6 +82,10 @@ struct NodeOptions {
   // After a restart, a leader counts at most this much downtime towards the expiry of keys, by its
   // own wall clock. nullopt: it counts all that the wall clocks of a majority vouch for.
   std::optional<Duration> expiry_outage_max;
+  // The shards that this node leads keep the changes to watched keys up to either limit. They stop
+  // recording a range when no watch has renewed it for the retention time.
+  Duration history_retention = std::chrono::hours(1);
+  uint64_t history_bytes = 128 << 20;
   // A replica flushes its engine when the log after the durable index exceeds either limit.
   uint64_t flush_log_bytes = 64 << 20;
   uint64_t flush_log_entries = 200'000;

@@ -30,6 +30,8 @@ enum class Reason : uint8_t {
   kUnauthenticated,   // UNAUTHENTICATED: credentials are missing or wrong
   kRateLimited,       // RESOURCE_EXHAUSTED: the user is too fast; retry after
   kQuotaExceeded,     // RESOURCE_EXHAUSTED: the user has too much data or too many connections
+  kLeaseNotFound,     // NOT_FOUND
+  kCompacted,         // OUT_OF_RANGE: the history of a watch is gone
 };
 
 // What must happen before another attempt can succeed.
@@ -91,6 +93,10 @@ constexpr ReasonFacts FactsOf(Reason reason) {
       return {"RATE_LIMITED", 23, Recovery::kAwaitRateLimit};
     case Reason::kQuotaExceeded:
       return {"QUOTA_EXCEEDED", 24, Recovery::kNone};
+    case Reason::kLeaseNotFound:
+      return {"LEASE_NOT_FOUND", 25, Recovery::kNone};
+    case Reason::kCompacted:
+      return {"COMPACTED", 26, Recovery::kNone};
   }
   return kUnknownReason;
 }

@@ -171,6 +171,7 @@ void Replica::Turn() {
   if (shared_.core.leader().node.is_none()) requests_.RefuseRetriedByForwarder();
   if (!shared_.phase.holds_snapshot()) {
     requests_.ReapWhenDue();
+    requests_.TrimHistoryWhenDue();
     requests_.ProposeOrForwardWrites();
     requests_.RegisterReads();
   }
@@ -286,6 +287,7 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   apply_queue_.PutBack(std::move(applied->rest));
   shared_.core.ApplyDone(shared_.applied.index);
   requests_.OnApplied(std::move(applied->results));
+  requests_.WakeWaiters(applied->deleted_keys);
   membership_.SettleWaiters();
   splitter_.OnApplied(std::move(applied->draft));
   if (applied->page != nullptr) scrubber_.OnPage(std::move(applied->page));

@@ -56,6 +56,11 @@ ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed,
     : shared_(shared),
       context_(shared.context),
       throttle_(context_.env.clock, context_.env.executor, [&shared] { shared.RequestTurn(); }),
+      locks_(context_.env.clock,
+             [this](PendingWrite attempt) {
+               writes_.Add(std::move(attempt));
+               shared_.RequestTurn();
+             }),
       load_(shared.Now()),
       meter_(Random(seed).Split(), context_.options.split_load > 0, shared.Now()),
       clock_(split_at.value_or(shared.Now()), OutageMax(shared, split_at.has_value())) {}
@@ -90,6 +95,8 @@ void ReplicaRequests::Write(PendingWrite write) {
     } else if (shared_.engine_stats.stalled && writes_.has_waiting()) {
       refusal = Overloaded("the storage engine is behind with its compactions");
     }
+    const bool is_overloaded = refusal.has_value() && refusal->reason == Reason::kOverloaded;
+    if (is_overloaded && kv::PassesOverload(View(request.command))) refusal.reset();
   }
   if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
   if (context_.node.disk_low && shared_.IsLeader()) return WriteIfShortening(std::move(write));
@@ -142,6 +149,11 @@ void ReplicaRequests::Queue(PendingWrite write) {
   if (shared_.IsLeader()) {
     CountServed([&write] { return kv::Summarize(View(write.request.command)).slot; });
     context_.pacing.write_rounds.OnRequest();
+    if (kv::IsLock(View(write.request.command))) {
+      absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(write.request.command));
+      if (!command.ok()) return write.Answer({.error = InvalidRequest(command.status())});
+      return locks_.Add(std::move(write), std::get<kv::Lock>(std::move(command->operation)));
+    }
   }
   writes_.Add(std::move(write));
   shared_.RequestTurn();
@@ -182,6 +194,16 @@ void ReplicaRequests::ReapWhenDue() {
     reap_timer_ =
         context_.env.executor.PostAt(*due, shared_.Alive([this] { shared_.RequestTurn(); }));
   }
+}
+
+void ReplicaRequests::TrimHistoryWhenDue() {
+  if (!shared_.IsLeader() || shared_.applied.history.empty()) return;
+  const std::optional<kv::TrimHistory> page =
+      history_pace_.BeginPage(shared_.applied, context_.options, shared_.Now());
+  if (!page.has_value()) return;
+  RunCommand(*page, shared_.Alive([this](const WriteReply& reply) {
+    history_pace_.EndPage(reply.error.ok() && !reply.result.conditions_held);
+  }));
 }
 
 void ReplicaRequests::OnAppended(const std::vector<raft::Entry>& entries) {
@@ -293,6 +315,20 @@ void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
   if (writes_.in_flight() == 0) context_.pacing.write_rounds.OnAnswered(shared_.shard);
 }
 
+void ReplicaRequests::WakeWaiters(const std::vector<std::string>& deleted_keys) {
+  ReleaseParkedReads(MonoTime::min());
+  const sharding::ShardDescriptor& shard = shared_.applied.descriptor;
+  const bool has_split = std::exchange(locks_shard_version_, shard.version) != shard.version;
+  if (locks_.empty()) return;
+  if (has_split) locks_.Fail(WrongShard(shared_.CurrentRoute()), shard.arc);
+  for (const std::string& key : deleted_keys) locks_.OnDeleted(key);
+}
+
+void ReplicaRequests::ReleaseParkedReads(MonoTime now) {
+  if (parked_reads_.empty()) return;
+  for (PendingRead& read : parked_reads_.TakeDue(shared_.applied, now)) Queue(std::move(read));
+}
+
 void ReplicaRequests::OnSnapshotInstalled(LogIndex index) {
   writes_.AppliedWithoutResults(index);
   freshness_.Applied(ReadableIndex());
@@ -331,6 +367,13 @@ void ReplicaRequests::Read(PendingRead read) {
   if (read.request.context.principal != kNodePrincipal) {
     CountServed([&read] { return kv::SlotOf(read.request.read); });
   }
+  if (shared_.applier.has_state() && ParkedReads::ShouldWait(read, shared_.applied)) {
+    return parked_reads_.Add(std::move(read), shared_.Now());
+  }
+  Queue(std::move(read));
+}
+
+void ReplicaRequests::Queue(PendingRead read) {
   if (read.request.level == ReadLevel::kLinearizable) {
     context_.pacing.read_rounds.OnRequest();
     reads_.Add(std::move(read));
@@ -416,6 +459,9 @@ void ReplicaRequests::Tick() {
   load_.Tick(shared_.Now());
   meter_.Tick(shared_.Now(), CurrentLeaderTerm());
   reads_wait_for_tick_ = false;
+  ReleaseParkedReads(shared_.Now());
+  // A waiting lock would hold up the shutdown of a node that nobody takes over from.
+  if (context_.node.phase == NodePhase::kStopping) locks_.Fail(ShuttingDown());
   if (!IsBehind()) return;
   // Catching up may take minutes. The router retries these reads at another member.
   for (PendingRead& read : reads_.TakeRetriedByNode(shared_.applied.index)) {
@@ -426,16 +472,20 @@ void ReplicaRequests::Tick() {
 void ReplicaRequests::OnRoleChange() {
   // The new leader can be asked at once.
   reads_wait_for_tick_ = false;
+  ReleaseParkedReads(MonoTime::max());
   if (writes_.has_waiting() || reads_.has_waiting()) shared_.RequestTurn();
 }
 
 void ReplicaRequests::OnLeadershipLost() {
+  locks_.Fail(LeadershipLost(Outcome::kNotApplied));
   writes_.FailProposed(LeadershipLost(Outcome::kUnknown));
 }
 
 void ReplicaRequests::FailAll(const Error& error) {
   Error unknown = error;
   unknown.outcome = Outcome::kUnknown;
+  locks_.Fail(error);
+  ReleaseParkedReads(MonoTime::max());
   writes_.FailProposed(unknown);
   writes_.FailWaiting(error);
   reads_.FailAll(error);
@@ -452,8 +502,8 @@ void ReplicaRequests::RefuseRetriedByForwarder() {
 
 void ReplicaRequests::ArmDeadlineTimer() {
   std::optional<MonoTime> earliest = writes_.EarliestDeadline();
-  if (const auto reads = reads_.EarliestDeadline(); reads.has_value()) {
-    earliest = std::min(earliest.value_or(*reads), *reads);
+  for (const auto other : {reads_.EarliestDeadline(), locks_.EarliestDeadline()}) {
+    if (other.has_value()) earliest = std::min(earliest.value_or(*other), *other);
   }
   if (!earliest.has_value()) return;
   if (deadline_armed_for_.has_value() && *deadline_armed_for_ <= *earliest) return;
@@ -467,6 +517,7 @@ void ReplicaRequests::OnDeadline() {
   deadline_armed_for_.reset();
   writes_.Expire(shared_.Now(), WhyWaiting());
   reads_.Expire(shared_.Now(), WhyWaiting());
+  locks_.Expire(shared_.Now());
   shared_.RequestTurn();
 }
 

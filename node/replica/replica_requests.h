@@ -8,6 +8,7 @@
 #define FLOTILLA_NODE_REPLICA_REPLICA_REQUESTS_H_
 
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -15,9 +16,12 @@
 #include "node/replica/load_meter.h"
 #include "node/replica/replica_shared.h"
 #include "node/replica/write_throttle.h"
+#include "node/requests/lock_queues.h"
+#include "node/requests/parked_reads.h"
 #include "node/requests/pending_reads.h"
 #include "node/requests/pending_writes.h"
 #include "node/requests/request_rate.h"
+#include "node/state/history_pace.h"
 #include "node/state/outage_watch.h"
 #include "node/state/reap_pace.h"
 #include "node/state/shard_clock.h"
@@ -39,6 +43,7 @@ class ReplicaRequests {
   // A turn calls these, in this order.
   void RefuseRetriedByForwarder();
   void ReapWhenDue();
+  void TrimHistoryWhenDue();
   void ProposeOrForwardWrites();
   void RegisterReads();
   void ArmDeadlineTimer();
@@ -51,6 +56,8 @@ class ReplicaRequests {
   void OnReadReady(const raft::ReadReady& ready);
   // Answers the writes of these entries.
   void OnApplied(std::vector<kv::EntryResult> results);
+  // Follows OnApplied, and continues the locks and the reads that waited for those entries.
+  void WakeWaiters(const std::vector<std::string>& deleted_keys);
   void OnSnapshotOffered(LogIndex index) { offered_index_ = index; }
   void OnSnapshotInstalled(LogIndex index);
   // Records that the writes up to this entry have reached a stage, and tells the stage observer.
@@ -70,6 +77,9 @@ class ReplicaRequests {
   void WriteIfShortening(PendingWrite write);
   std::optional<Error> TakeRoomToRewrite(std::optional<uint64_t> bytes);
   void Queue(PendingWrite write);
+  void Queue(PendingRead read);
+  // Continues the parked reads that have news, or whose wait is over by `now`.
+  void ReleaseParkedReads(MonoTime now);
   void CountServed(LoadMeter::SlotOf slot_of);
   LeaderTerm CurrentLeaderTerm() const;
   // Whether the applied state has deadlines, and lacks the time since its newest leader took over.
@@ -90,8 +100,11 @@ class ReplicaRequests {
 
   PendingWrites writes_;
   WriteThrottle throttle_;
+  LockQueues locks_;
+  uint64_t locks_shard_version_ = 0;  // as of the last batch that was applied
 
   PendingReads reads_;
+  ParkedReads parked_reads_;
   // Set when a read index has failed. A retry before the next tick or the next leader would spin.
   bool reads_wait_for_tick_ = false;
   MonoTime last_read_round_;
@@ -109,6 +122,7 @@ class ReplicaRequests {
   ReapPace reap_pace_{shared_.Now()};
   bool reaping_ = false;
   TimerId reap_timer_ = 0;
+  HistoryPace history_pace_;
 
   // The timer is pending while `deadline_armed_for_` has a value.
   TimerId deadline_timer_ = 0;

@@ -69,7 +69,8 @@ void Forwarder::Read(NodeId to, PendingRead read) {
   MonoTime patience = read.request.context.deadline;
   if (read.retry.queue != nullptr) {
     const uint32_t doublings = std::min(read.retry.tries, kPatienceDoublings);
-    patience = std::min(patience, now + kReadPatience * (1U << doublings));
+    patience =
+        std::min(patience, now + kv::WaitOf(read.request.read) + kReadPatience * (1U << doublings));
   }
   read.milestones = {.begun = now, .forwarded_to = to};
   Send<ForwardedRead>(outbox_, to, id, now, read.request);

@@ -51,9 +51,16 @@ class RequestBudget {
     size_t bytes_ = 0;
   };
 
-  // Returns nullopt when the budget is used up. Until then a request of any size gets a permit.
-  std::optional<Permit> Take(size_t bytes) {
-    if (requests_ >= max_requests_ || bytes_ >= max_bytes_) return std::nullopt;
+  // Whether this share of either limit is in use.
+  bool HasUsed(double share) const {
+    return static_cast<double>(requests_) >= share * static_cast<double>(max_requests_) ||
+           static_cast<double>(bytes_) >= share * static_cast<double>(max_bytes_);
+  }
+
+  // Returns nullopt when that share of the budget is used up. Until then a request of any size gets
+  // a permit.
+  std::optional<Permit> Take(size_t bytes, double share = 1) {
+    if (HasUsed(share)) return std::nullopt;
     ++requests_;
     bytes_ += bytes;
     return Permit(*this, bytes);

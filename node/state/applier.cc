@@ -21,6 +21,15 @@ uint64_t CountWrittenFields(const storage::WriteBatch& batch) {
   }));
 }
 
+std::vector<std::string> DeletedKeysOf(const storage::WriteBatch& batch) {
+  const std::string prefix = kv::DataRowKey(0, "");
+  std::vector<std::string> keys;
+  for (const auto& [row_key, value] : batch.operations()) {
+    if (!value.has_value() && row_key.starts_with(prefix)) keys.emplace_back(kv::UserKey(row_key));
+  }
+  return keys;
+}
+
 }  // namespace
 
 Applier::Applier(ShardId shard, ReplicaState state, SequenceSource& sequences, Executor& home,
@@ -112,6 +121,7 @@ Applier::Applied Applier::TakeApplied(Holder& holder) {
   if (state.expiry.MayHaveHashes() || state.expiry.HasDroppedFields()) {
     holder.applied.fields_written = CountWrittenFields(holder.batch);
   }
+  if (state.expiry.leases > 0) holder.applied.deleted_keys = DeletedKeysOf(holder.batch);
   holder.batch = {};
   if (state.StandsAtSplit()) holder.applied.draft = TakeDraftAtSplit(holder);
   const std::vector<kv::EntryResult>& results = holder.applied.results;

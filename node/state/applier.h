@@ -76,6 +76,8 @@ class Applier {
     uint64_t fields_written = 0;    // of hashes
     uint64_t log_bytes = 0;         // of the entries that were applied
     std::vector<raft::Entry> rest;  // did not fit in the batch; apply these next
+    // Listed only while the shard has leases, without which nobody waits for a lock.
+    std::vector<std::string> deleted_keys;
     // Set when the state and the child's draft have both reached a split. The draft is being
     // flushed.
     std::unique_ptr<ChildDraft> draft;

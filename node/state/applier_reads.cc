@@ -16,6 +16,7 @@ size_t BytesOf(const kv::ReadResult& result) {
   for (const std::optional<kv::Row>& row : result.rows) {
     if (row.has_value()) bytes += row->key.size() + row->value.size();
   }
+  for (const kv::ChangePage& page : result.change_pages) bytes += page.ByteSize();
   return bytes;
 }
 
@@ -54,6 +55,8 @@ std::optional<kv::ReadResult> ReadFromMemory(storage::Engine& engine, const kv::
   };
   if (const auto* page = std::get_if<kv::ScanPage>(&read.operation)) {
     if (!page->count_only) engine.ScanMemory(bytes_left, execute);
+  } else if (const auto* changes = std::get_if<kv::ReadChanges>(&read.operation)) {
+    if (changes->is_shared) engine.ScanMemory(bytes_left, execute);
   } else if (IsSmallLookUp(read)) {
     execute(RowsInMemory(engine));
     if (found.has_value()) bytes_left -= std::min(bytes_left, kLookUpBytes + BytesOf(*found));

@@ -16,7 +16,8 @@ constexpr std::array<KindFacts, kOperationKinds> ListKinds(
     std::type_identity<std::variant<Reads...>>, std::type_identity<std::variant<Writes...>>) {
   return {
       KindFacts{.name = "unknown"},
-      KindFacts{.name = Reads::kName, .is_read = true, .is_for_clients = true}...,
+      KindFacts{
+          .name = Reads::kName, .is_read = true, .is_for_clients = !kv::InternalRead<Reads>}...,
       KindFacts{.name = Writes::kName, .is_for_clients = Writes::kRole != kv::Role::kInternal}...};
 }
 

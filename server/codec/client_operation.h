@@ -80,6 +80,8 @@ struct ClientOperation {
   // The caller, if the sink serves many. It must outlive the answer. The gateway then fills in the
   // request's principal.
   AuthContext* auth = nullptr;
+  // The cluster that granted the request's lease; none if the request names no lease.
+  ClusterId lease_cluster{};
 };
 
 struct ClientAnswer {

@@ -103,6 +103,17 @@ Failure FailureOf(kv::ResultCode code) {
     case kv::ResultCode::kShardChanging:
       return {Code::kResourceExhausted, v1::REASON_OVERLOADED, v1::OUTCOME_NOT_APPLIED,
               "the shard's members are changing; try again"};
+    case kv::ResultCode::kLeaseNotFound:
+      return {Code::kNotFound, v1::REASON_LEASE_NOT_FOUND, v1::OUTCOME_NOT_APPLIED,
+              "the lease has run out or was revoked"};
+    case kv::ResultCode::kTooManyLeases:
+      static_assert(kv::kMaxLeasesPerShard == 100'000);
+      return {Code::kResourceExhausted, v1::REASON_QUOTA_EXCEEDED, v1::OUTCOME_NOT_APPLIED,
+              "the key's shard has reached its limit of 100,000 leases"};
+    case kv::ResultCode::kTooManyLeasedKeys:
+      static_assert(kv::kMaxKeysPerLease == 256);
+      return {Code::kResourceExhausted, v1::REASON_QUOTA_EXCEEDED, v1::OUTCOME_NOT_APPLIED,
+              "the lease has reached its limit of 256 keys"};
     case kv::ResultCode::kOk:
     case kv::ResultCode::kNotFound:
     case kv::ResultCode::kCompareFailed:

@@ -16,88 +16,25 @@
 #include "base/status_macros.h"
 #include "flotilla/v1/kv.pb.h"
 #include "kv/commands/validator.h"
+#include "server/codec/lease_codec.h"
+#include "server/codec/message_parts.h"
 #include "sharding/page_token.h"
 
 namespace flotilla::server {
+
+template <>
+inline constexpr kv::ResultCode kAlsoSucceeds<kv::Delete> = kv::ResultCode::kNotFound;
+template <>
+inline constexpr kv::ResultCode kAlsoSucceeds<kv::CompareAndSwap> = kv::ResultCode::kCompareFailed;
+template <>
+inline constexpr kv::ResultCode kAlsoSucceeds<kv::CompareAndDelete> =
+    kv::ResultCode::kCompareFailed;
+template <>
+inline constexpr kv::ResultCode kAlsoSucceeds<kv::Expire> = kv::ResultCode::kNotFound;
+
 namespace {
 
-struct Decoding {
-  const kv::Limits& limits;
-  uint32_t range_fingerprint = 0;  // set by the operations that have page tokens
-};
-
-// The outcome of an operation of type T.
-template <typename T>
-struct Applied {
-  kv::CommandResult& result;
-  uint32_t range_fingerprint;
-};
-template <typename T>
-struct Served {
-  node::ReadReply& reply;
-  uint32_t range_fingerprint;
-};
-
-// A second code for which the operation has a response. All others become an Error.
-template <typename T>
-constexpr kv::ResultCode kAlsoSucceeds = kv::ResultCode::kOk;
-
 // --- Parts of several messages. -----------------------------------------------------------------
-
-absl::Status DecodeComparison(v1::Comparison& comparison, kv::Condition& decoded) {
-  if (comparison.relation() == v1::Comparison::RELATION_UNSPECIFIED ||
-      !v1::Comparison::Relation_IsValid(comparison.relation())) {
-    return absl::InvalidArgumentError("the comparison has no valid `relation`");
-  }
-  decoded.relation = static_cast<kv::Relation>(comparison.relation());
-  switch (comparison.operand_case()) {
-    case v1::Comparison::kVersion:
-      decoded.kind = kv::Condition::Kind::kCompareVersion;
-      decoded.version = comparison.version();
-      return absl::OkStatus();
-    case v1::Comparison::kValue:
-      decoded.kind = kv::Condition::Kind::kCompareValue;
-      decoded.value = std::move(*comparison.mutable_value());
-      return absl::OkStatus();
-    case v1::Comparison::kNumber:
-      decoded.kind = kv::Condition::Kind::kCompareNumber;
-      decoded.number = comparison.number();
-      return absl::OkStatus();
-    case v1::Comparison::OPERAND_NOT_SET:
-      break;
-  }
-  return absl::InvalidArgumentError("the comparison has no operand: set version, value or number");
-}
-
-absl::StatusOr<kv::Condition> DecodeCondition(v1::Condition& condition) {
-  kv::Condition decoded;
-  decoded.key = std::move(*condition.mutable_key());
-  switch (condition.expected_case()) {
-    case v1::Condition::kAbsent:
-      if (!condition.absent()) return absl::InvalidArgumentError("`absent` must be true");
-      decoded.kind = kv::Condition::Kind::kAbsent;
-      return decoded;
-    case v1::Condition::kExists:
-      if (!condition.exists()) return absl::InvalidArgumentError("`exists` must be true");
-      decoded.kind = kv::Condition::Kind::kExists;
-      return decoded;
-    case v1::Condition::kVersion:
-      decoded.kind = kv::Condition::Kind::kVersion;
-      decoded.version = condition.version();
-      return decoded;
-    case v1::Condition::kValue:
-      decoded.kind = kv::Condition::Kind::kValue;
-      decoded.value = std::move(*condition.mutable_value());
-      return decoded;
-    case v1::Condition::kCompare:
-      FLOTILLA_RETURN_IF_ERROR(DecodeComparison(*condition.mutable_compare(), decoded));
-      return decoded;
-    case v1::Condition::EXPECTED_NOT_SET:
-      break;
-  }
-  return absl::InvalidArgumentError(
-      "the condition expects nothing: set absent, exists, version, value or compare");
-}
 
 absl::StatusOr<kv::SimpleOperation> DecodeWriteOperation(v1::WriteOperation& operation) {
   switch (operation.operation_case()) {
@@ -164,15 +101,6 @@ Response* Written(const kv::CommandResult& result, Response* response) {
   response->set_version(result.version);
   response->set_replayed(result.replayed);
   return response;
-}
-
-void EncodeRow(kv::Row row, v1::KeyValue* out) {
-  out->set_key(std::move(row.key));
-  out->set_value(std::move(row.value));
-  out->set_version(row.version);
-  out->set_created_version(row.created_version);
-  out->set_expire_time_ms(row.expire_unix_ms);
-  out->set_is_hash(row.is_hash);
 }
 
 template <typename Response>
@@ -288,8 +216,6 @@ void ToProto(Applied<kv::Put> put, v1::PipelineResult* out) {
 absl::StatusOr<kv::Delete> FromProto(v1::DeleteRequest& request, Decoding&) {
   return kv::Delete{std::move(*request.mutable_key())};
 }
-template <>
-constexpr kv::ResultCode kAlsoSucceeds<kv::Delete> = kv::ResultCode::kNotFound;
 void ToProto(Applied<kv::Delete> del, v1::PipelineResult* out) {
   Written(del.result, out->mutable_delete_())->set_found(del.result.code == kv::ResultCode::kOk);
 }
@@ -299,8 +225,6 @@ absl::StatusOr<kv::CompareAndSwap> FromProto(v1::CompareAndSwapRequest& request,
   return kv::CompareAndSwap{std::move(condition), std::move(*request.mutable_value()),
                             request.ttl_ms()};
 }
-template <>
-constexpr kv::ResultCode kAlsoSucceeds<kv::CompareAndSwap> = kv::ResultCode::kCompareFailed;
 void ToProto(Applied<kv::CompareAndSwap> cas, v1::PipelineResult* out) {
   EncodeCompared(cas.result, out->mutable_compare_and_swap());
 }
@@ -309,8 +233,6 @@ absl::StatusOr<kv::CompareAndDelete> FromProto(v1::CompareAndDeleteRequest& requ
   FLOTILLA_ASSIGN_OR_RETURN(kv::Condition condition, DecodeCondition(*request.mutable_condition()));
   return kv::CompareAndDelete{std::move(condition)};
 }
-template <>
-constexpr kv::ResultCode kAlsoSucceeds<kv::CompareAndDelete> = kv::ResultCode::kCompareFailed;
 void ToProto(Applied<kv::CompareAndDelete> del, v1::PipelineResult* out) {
   EncodeCompared(del.result, out->mutable_compare_and_delete());
 }
@@ -318,8 +240,6 @@ void ToProto(Applied<kv::CompareAndDelete> del, v1::PipelineResult* out) {
 absl::StatusOr<kv::Expire> FromProto(v1::ExpireRequest& request, Decoding&) {
   return kv::Expire{std::move(*request.mutable_key()), request.ttl_ms()};
 }
-template <>
-constexpr kv::ResultCode kAlsoSucceeds<kv::Expire> = kv::ResultCode::kNotFound;
 void ToProto(Applied<kv::Expire> expire, v1::PipelineResult* out) {
   Written(expire.result, out->mutable_expire())
       ->set_found(expire.result.code == kv::ResultCode::kOk);
@@ -470,13 +390,13 @@ absl::StatusOr<node::ReadLevel> DecodeConsistency(int consistency) {
 }
 
 template <typename Request>
-DecodedOperation DecodeRequest(Request* request, const kv::Limits& limits) {
-  Decoding decoding{limits};
+DecodedOperation DecodeRequest(Request* request, Decoding decoding) {
   auto operation = FromProto(*request, decoding);
   using T = typename decltype(operation)::value_type;
   DecodedOperation decoded{.kind = kKindOf<T>,
                            .header = &request->header(),
-                           .range_fingerprint = decoding.range_fingerprint};
+                           .range_fingerprint = decoding.range_fingerprint,
+                           .lease_cluster = decoding.lease_cluster};
   if (!operation.ok()) {
     decoded.body = operation.status();
   } else if constexpr (kv::OperationDefinition<T>) {
@@ -504,7 +424,9 @@ void EncodeIfOfKind(const AnswerContext& answer, kv::CommandResult& result,
 
 template <typename T>
 void EncodeIfOfKind(const AnswerContext& answer, node::ReadReply& reply, v1::PipelineResult* out) {
-  if (answer.kind == kKindOf<T>) ToProto(Served<T>{reply, answer.range_fingerprint}, out);
+  if constexpr (!kv::InternalRead<T>) {
+    if (answer.kind == kKindOf<T>) ToProto(Served<T>{reply, answer.range_fingerprint}, out);
+  }
 }
 
 template <typename... Ts>
@@ -519,45 +441,59 @@ bool EncodeAsOneOf(std::type_identity<std::variant<Ts...>>, const AnswerContext&
 // A request of the .proto file that has no case here is an error in every build.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic error "-Wswitch"
-DecodedOperation DecodeOperation(v1::PipelineOperation& operation, const kv::Limits& limits) {
+DecodedOperation DecodeOperation(v1::PipelineOperation& operation, const kv::Limits& limits,
+                                 SessionSeal* seal) {
+  const Decoding decoding{limits, seal};
   using Case = v1::PipelineOperation;
   switch (operation.operation_case()) {
     case Case::kGet:
-      return DecodeRequest(operation.mutable_get(), limits);
+      return DecodeRequest(operation.mutable_get(), decoding);
     case Case::kBatchGet:
-      return DecodeRequest(operation.mutable_batch_get(), limits);
+      return DecodeRequest(operation.mutable_batch_get(), decoding);
     case Case::kPut:
-      return DecodeRequest(operation.mutable_put(), limits);
+      return DecodeRequest(operation.mutable_put(), decoding);
     case Case::kDelete:
-      return DecodeRequest(operation.mutable_delete_(), limits);
+      return DecodeRequest(operation.mutable_delete_(), decoding);
     case Case::kCompareAndSwap:
-      return DecodeRequest(operation.mutable_compare_and_swap(), limits);
+      return DecodeRequest(operation.mutable_compare_and_swap(), decoding);
     case Case::kCompareAndDelete:
-      return DecodeRequest(operation.mutable_compare_and_delete(), limits);
+      return DecodeRequest(operation.mutable_compare_and_delete(), decoding);
     case Case::kExpire:
-      return DecodeRequest(operation.mutable_expire(), limits);
+      return DecodeRequest(operation.mutable_expire(), decoding);
     case Case::kIncrement:
-      return DecodeRequest(operation.mutable_increment(), limits);
+      return DecodeRequest(operation.mutable_increment(), decoding);
     case Case::kAppend:
-      return DecodeRequest(operation.mutable_append(), limits);
+      return DecodeRequest(operation.mutable_append(), decoding);
     case Case::kDeleteRange:
-      return DecodeRequest(operation.mutable_delete_range(), limits);
+      return DecodeRequest(operation.mutable_delete_range(), decoding);
     case Case::kBatch:
-      return DecodeRequest(operation.mutable_batch(), limits);
+      return DecodeRequest(operation.mutable_batch(), decoding);
     case Case::kTxn:
-      return DecodeRequest(operation.mutable_txn(), limits);
+      return DecodeRequest(operation.mutable_txn(), decoding);
     case Case::kScan:
-      return DecodeRequest(operation.mutable_scan(), limits);
+      return DecodeRequest(operation.mutable_scan(), decoding);
     case Case::kOpenSession:
-      return DecodeRequest(operation.mutable_open_session(), limits);
+      return DecodeRequest(operation.mutable_open_session(), decoding);
     case Case::kCloseSession:
-      return DecodeRequest(operation.mutable_close_session(), limits);
+      return DecodeRequest(operation.mutable_close_session(), decoding);
     case Case::kKeepSessionAlive:
-      return DecodeRequest(operation.mutable_keep_session_alive(), limits);
+      return DecodeRequest(operation.mutable_keep_session_alive(), decoding);
     case Case::kRedisRead:
-      return DecodeRequest(operation.mutable_redis_read(), limits);
+      return DecodeRequest(operation.mutable_redis_read(), decoding);
     case Case::kRedisWrite:
-      return DecodeRequest(operation.mutable_redis_write(), limits);
+      return DecodeRequest(operation.mutable_redis_write(), decoding);
+    case Case::kGrantLease:
+      return DecodeRequest(operation.mutable_grant_lease(), decoding);
+    case Case::kRenewLease:
+      return DecodeRequest(operation.mutable_renew_lease(), decoding);
+    case Case::kLeasePut:
+      return DecodeRequest(operation.mutable_lease_put(), decoding);
+    case Case::kRevokeLease:
+      return DecodeRequest(operation.mutable_revoke_lease(), decoding);
+    case Case::kGetLease:
+      return DecodeRequest(operation.mutable_get_lease(), decoding);
+    case Case::kLock:
+      return DecodeRequest(operation.mutable_lock(), decoding);
     case Case::OPERATION_NOT_SET:
       break;
   }

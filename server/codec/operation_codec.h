@@ -24,6 +24,8 @@ class SlotRange;
 
 namespace flotilla::server {
 
+class SessionSeal;
+
 struct DecodedRead {
   kv::ReadRequest read;
   node::ReadLevel level = node::ReadLevel::kLinearizable;
@@ -32,13 +34,16 @@ struct DecodedOperation {
   OperationKind kind = OperationKind::kNone;
   const v1::RequestHeader* header = nullptr;  // the request's own, in the message; never null
   // The status is kInvalidArgument for a meaningless message (a missing condition, an unknown
-  // consistency, a page token of another range) and kUnimplemented for an unknown operation.
+  // consistency, a page token of another range), kNotFound for the lease of another user, and
+  // kUnimplemented for an unknown operation.
   std::variant<absl::Status, kv::Command, DecodedRead> body;
   uint32_t range_fingerprint = 0;  // Scan, DeleteRange
+  ClusterId lease_cluster{};       // as in ClientOperation
 };
 
 // The session and the shard come from the header later, and kv::Validate checks the sizes.
-DecodedOperation DecodeOperation(v1::PipelineOperation& operation, const kv::Limits& limits);
+DecodedOperation DecodeOperation(v1::PipelineOperation& operation, const kv::Limits& limits,
+                                 SessionSeal* seal = nullptr);
 
 // These set the response that belongs to the kind of operation. They return false, and set none, if
 // the result is a failure or does not fit that kind.

@@ -79,9 +79,16 @@ bool IsSampled(std::string_view traceparent) {
          kOddDigits.find(traceparent[kLength - 1]) != std::string_view::npos;
 }
 
+Duration LockWaitOf(const DecodedOperation& decoded) {
+  const auto* const command = std::get_if<kv::Command>(&decoded.body);
+  const auto* const lock =
+      command == nullptr ? nullptr : std::get_if<kv::Lock>(&command->operation);
+  return std::chrono::milliseconds(lock == nullptr ? 0 : lock->wait_ms);
+}
+
 node::RequestContext ContextOf(const EffectiveHeader& header, Trace trace, const CallInfo& call,
-                               const RequestOptions& options) {
-  const Duration asked = header.timeout_ms() == 0 ? options.default_timeout
+                               const RequestOptions& options, Duration wait) {
+  const Duration asked = header.timeout_ms() == 0 ? options.default_timeout + wait
                                                   : std::chrono::milliseconds(header.timeout_ms());
   node::RequestContext context;
   const MonoTime patience = call.now + std::min(asked, options.max_timeout);
@@ -132,6 +139,7 @@ node::Error Refusal(const absl::Status& status) {
   error.code = status.code();
   error.reason = node::Reason::kInvalidRequest;
   if (absl::IsFailedPrecondition(status)) error.reason = node::Reason::kSessionUnknown;
+  if (absl::IsNotFound(status)) error.reason = node::Reason::kLeaseNotFound;
   if (absl::IsUnavailable(status)) {
     error.reason = node::Reason::kNotReady;
     error.retry_after = std::chrono::milliseconds(20);
@@ -144,8 +152,10 @@ absl::StatusOr<NodeRequest> ToWrite(kv::Command command, const EffectiveHeader& 
                                     uint64_t sequence, node::RequestContext context,
                                     const RequestOptions& options) {
   const kv::Role role = kv::RoleOf(command.operation);
-  FLOTILLA_ASSIGN_OR_RETURN(command.identity,
-                            IdentityOf(header, sequence != 0 ? sequence : header.sequence(), role));
+  if (!kv::IsOutsideSessions(command.operation)) {
+    FLOTILLA_ASSIGN_OR_RETURN(
+        command.identity, IdentityOf(header, sequence != 0 ? sequence : header.sequence(), role));
+  }
   if (options.no_sessions && role != kv::Role::kOnSession) command.identity = {};
   if (auto* range = std::get_if<kv::DeleteRange>(&command.operation)) {
     range->shard_version = header.shard_version();
@@ -204,8 +214,10 @@ struct RequestCodec::Shared {
 
 absl::StatusOr<NodeRequest> RequestCodec::ToRequest(v1::PipelineOperation& operation,
                                                     const Shared& shared,
-                                                    AnswerContext* answer) const {
-  DecodedOperation decoded = DecodeOperation(operation, options_.limits);
+                                                    ClientOperation& out) const {
+  DecodedOperation decoded = DecodeOperation(operation, options_.limits, shared.call.seal);
+  out.lease_cluster = decoded.lease_cluster;
+  AnswerContext* const answer = &out.answer;
   answer->kind = decoded.kind;
   answer->range_fingerprint = decoded.range_fingerprint;
   const v1::RequestHeader& own = *decoded.header;
@@ -217,15 +229,16 @@ absl::StatusOr<NodeRequest> RequestCodec::ToRequest(v1::PipelineOperation& opera
   if (const auto* refusal = std::get_if<absl::Status>(&decoded.body)) return *refusal;
   FLOTILLA_ASSIGN_OR_RETURN(Trace trace,
                             TraceOf(own.request_id(), own.traceparent(), shared.trace));
-  return ToNode(std::move(decoded), header, operation.sequence(),
-                ContextOf(header, std::move(trace), shared.call, options_), options_);
+  node::RequestContext context =
+      ContextOf(header, std::move(trace), shared.call, options_, LockWaitOf(decoded));
+  return ToNode(std::move(decoded), header, operation.sequence(), std::move(context), options_);
 }
 
 ClientOperation RequestCodec::Decode(v1::PipelineOperation& operation, const Shared& shared) const {
   ClientOperation decoded;
   decoded.answer.id = operation.id();
   decoded.answer.received = shared.call.now;
-  absl::StatusOr<NodeRequest> request = ToRequest(operation, shared, &decoded.answer);
+  absl::StatusOr<NodeRequest> request = ToRequest(operation, shared, decoded);
   if (request.ok()) {
     decoded.request = *std::move(request);
   } else {

@@ -37,7 +37,7 @@ struct RequestOptions {
 // deadline, so a later answer could not report the call's outcome (node::AnswerBy).
 inline constexpr Duration kWayToCaller = std::chrono::milliseconds(100);
 
-// Ties session tokens to a caller.
+// Ties session tokens and lease ids to a caller.
 class SessionSeal {
  public:
   virtual ~SessionSeal() = default;
@@ -79,7 +79,7 @@ class RequestCodec {
   struct Shared;
   ClientOperation Decode(v1::PipelineOperation& operation, const Shared& shared) const;
   absl::StatusOr<NodeRequest> ToRequest(v1::PipelineOperation& operation, const Shared& shared,
-                                        AnswerContext* answer) const;
+                                        ClientOperation& out) const;
 
   const RequestOptions options_;
 };

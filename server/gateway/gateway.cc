@@ -9,6 +9,7 @@
 #include "kv/expiry.h"
 #include "kv/read.h"
 #include "node/api/errors.h"
+#include "server/codec/lease_codec.h"
 #include "server/codec/reply_codec.h"
 #include "server/gateway/range_deletion.h"
 
@@ -54,8 +55,12 @@ void Replace(ClientAnswer& answer, node::Error error,
   answer.bytes = EstimateBytes(answer);
 }
 
-// The node's wall clock refines the TTL that a Redis command reads.
-void StampRedisRead(node::ReadRequest& request, const Clock& clock) {
+// The node's wall clock refines the remaining time of a lease, and the TTL that a Redis command
+// reads.
+void StampRead(node::ReadRequest& request, const Clock& clock) {
+  if (auto* const get = std::get_if<kv::GetLease>(&request.read.operation)) {
+    get->unix_ms = kv::UnixMillis(clock.WallNow());
+  }
   auto* const read = std::get_if<kv::redis::ReadCall>(&request.read.operation);
   if (read != nullptr && read->call.unix_ms == 0)
     read->call.unix_ms = kv::UnixMillis(clock.WallNow());
@@ -84,6 +89,11 @@ Gateway::Gateway(node::Node& node, Executor& executor, Clock& clock, Logger& log
       metrics_(metrics),
       options_(options) {}
 
+ClusterId Gateway::cluster() {
+  if (cluster_.is_none()) cluster_ = node_.Status().cluster;
+  return cluster_;
+}
+
 void Gateway::Submit(std::vector<ClientOperation> operations, std::shared_ptr<AnswerSink> sink) {
   executor_.Post([this, operations = std::move(operations), sink = std::move(sink)]() mutable {
     if (sink->auth() != nullptr) sink->auth()->Check();
@@ -99,6 +109,10 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
              guard() != nullptr && !guard()->IsCertain()) {
     // The request names no key, so the node would not ask the guard.
     operation.request = node::NotAuthorized(guard()->CheckCertain());
+  } else if (!operation.lease_cluster.is_none() && !cluster().is_none() &&
+             operation.lease_cluster != cluster()) {
+    operation.request = node::LeaseNotFound(
+        "the lease is from another cluster, or from before a restore or a recovery");
   }
   if (auto* refused = std::get_if<node::Error>(&operation.request)) {
     return Finish({context, std::move(*refused)}, {}, *sink);
@@ -115,8 +129,7 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
     if (!auth.refusal().ok()) return Finish(RefusalOf(context, auth.refusal()), {}, *sink);
     of_request.principal = auth.user();
   }
-  if (read != nullptr && context.kind == kKindOf<kv::redis::ReadCall>)
-    StampRedisRead(*read, clock_);
+  if (read != nullptr) StampRead(*read, clock_);
   InFlight request{of_request.request_id, of_request.traceparent};
   if (guard() != nullptr) request.quota = guard()->LimitedQuotaOf(of_request.principal);
   if (request.quota != nullptr) {
@@ -203,18 +216,30 @@ void Gateway::LogSlow(const ClientAnswer& answer, Duration duration, const InFli
   slow_requests_.Add(std::move(slow));
 }
 
-void Gateway::Finish(ClientAnswer answer, const InFlight& request, AnswerSink& sink) {
-  if (answer.context.kind == kKindOf<kv::OpenSession> && ErrorOf(answer).ok() &&
-      sink.auth() != nullptr) {
-    std::string& token = std::get<node::WriteReply>(answer.reply).result.session_token;
-    token = sink.auth()->Seal(token);
+void Gateway::SealToken(ClientAnswer& answer, const AnswerSink& sink) {
+  const auto seal = [&sink](const std::string& token) {
+    return sink.auth() == nullptr ? token : sink.auth()->Seal(token);
+  };
+  kv::CommandResult& result = std::get<node::WriteReply>(answer.reply).result;
+  if (answer.context.kind == kKindOf<kv::OpenSession>) {
+    result.session_token = seal(result.session_token);
+  } else if (result.code == kv::ResultCode::kOk && result.arc.has_value()) {
+    result.value = seal(EncodeLeaseId(cluster(), {result.arc->first, result.version}));
   }
+}
+
+void Gateway::Finish(ClientAnswer answer, const InFlight& request, AnswerSink& sink) {
+  const OperationKind kind = answer.context.kind;
+  const bool has_token = kind == kKindOf<kv::OpenSession> || kind == kKindOf<kv::GrantLease>;
+  if (has_token && ErrorOf(answer).ok()) SealToken(answer, sink);
   EnforceSizeLimits(answer, sink);
   if (request.quota != nullptr) request.quota->Add(0, answer.bytes, clock_.Now());
   sink.account().Take(answer.bytes);
   const Duration duration = clock_.Now() - answer.context.received;
-  metrics_.CountAnswer(answer.context.kind, duration, ErrorOf(answer));
-  if (duration > options_.slow_request) LogSlow(answer, duration, request);
+  metrics_.CountAnswer(kind, duration, ErrorOf(answer));
+  // A lock waits because its caller has asked for that.
+  if (duration > options_.slow_request && kind != kKindOf<kv::Lock>)
+    LogSlow(answer, duration, request);
   sink.OnAnswer(std::move(answer));
 }
 

@@ -80,6 +80,8 @@ class Gateway {
   void Submit(std::vector<ClientOperation> operations, std::shared_ptr<AnswerSink> sink);
 
   Executor& executor() { return executor_; }
+  // None until the node has joined a cluster.
+  ClusterId cluster();
   Guard* guard() const { return options_.guard; }
   Clock& clock() { return clock_; }
   RequestMetrics& metrics() { return metrics_; }
@@ -102,6 +104,8 @@ class Gateway {
   void RefuseAfterDelay(const AnswerContext& context, MonoTime deadline, node::Error why,
                         const std::shared_ptr<AnswerSink>& sink);
   void Finish(ClientAnswer answer, const InFlight& request, AnswerSink& sink);
+  // Turns a new session or lease into a token that only its user can present.
+  void SealToken(ClientAnswer& answer, const AnswerSink& sink);
   void LogSlow(const ClientAnswer& answer, Duration duration, const InFlight& request);
   // Replaces the answer with an error if it is too large to send or to buffer.
   void EnforceSizeLimits(ClientAnswer& answer, AnswerSink& sink) const;
@@ -112,6 +116,7 @@ class Gateway {
   Logger& logger_;
   RequestMetrics& metrics_;
   const Options options_;
+  ClusterId cluster_;
   LogLimit slow_lines_{kSlowLinesPerSecond};
   SlowRequests slow_requests_;
   AnswerBudget budget_{options_.max_unsent_bytes};

@@ -32,7 +32,8 @@ void RequestMetrics::CountAnswer(OperationKind kind, Duration duration, const no
 RequestMetrics::Totals RequestMetrics::Sum() const {
   Totals totals;
   for (int kind = 0; kind < kOperationKinds; ++kind) {
-    if (seconds_[kind] == nullptr) continue;
+    // The time of a lock is mostly its wait for another holder.
+    if (seconds_[kind] == nullptr || kind == static_cast<int>(kKindOf<kv::Lock>)) continue;
     Totals::Buckets& sum = IsRead(static_cast<OperationKind>(kind)) ? totals.reads : totals.writes;
     for (int i = 0; i <= Histogram::kBounds; ++i) sum[i] += seconds_[kind]->bucket_count(i);
   }

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "flotilla/v1/kv_service.grpc.pb.h"
+#include "flotilla/v1/lease_service.grpc.pb.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/message.h"
 #include "server/codec/grpc_status.h"
@@ -38,26 +39,26 @@ const google::protobuf::FieldDescriptor* FieldOfType(const google::protobuf::Des
   FLOTILLA_CHECK_MSG(false, message->name() + " has no field for " + type->name());
 }
 
-class KvService final : public RpcService {
+// Serves the unary methods of a service.
+class OperationService : public RpcService {
  public:
-  KvService(Gateway& gateway, const RequestCodec& codec) : gateway_(gateway), codec_(codec) {}
+  OperationService(const char* name, Gateway& gateway, const RequestCodec& codec)
+      : gateway_(gateway), codec_(codec), name_(name) {}
 
-  const char* name() const override { return v1::KvService::service_full_name(); }
+  const char* name() const override { return name_; }
 
   void Serve(CallAcceptor& calls) override {
     for (int i = 0; i < calls.service().method_count(); ++i) {
       const google::protobuf::MethodDescriptor& method = *calls.service().method(i);
       if (!method.client_streaming() && !method.server_streaming()) ServeUnary(calls, method);
     }
-    calls.Serve(&Methods::RequestScan,
-                [this](const auto& call) { StartScanStream(gateway_, codec_, call); });
-    calls.Serve(&Methods::RequestPipeline,
-                [this](const auto& call) { PipelineStream::Start(gateway_, codec_, call); });
   }
 
- private:
-  using Methods = v1::KvService::AsyncService;
+ protected:
+  Gateway& gateway_;
+  const RequestCodec& codec_;
 
+ private:
   // Every unary method is an operation of a Pipeline, so a new one needs no code here.
   void ServeUnary(CallAcceptor& calls, const google::protobuf::MethodDescriptor& method) {
     const auto* const request =
@@ -81,11 +82,29 @@ class KvService final : public RpcService {
     });
   }
 
-  Gateway& gateway_;
-  const RequestCodec& codec_;
+  const char* const name_;
+};
+
+class KvService final : public OperationService {
+ public:
+  KvService(Gateway& gateway, const RequestCodec& codec)
+      : OperationService(v1::KvService::service_full_name(), gateway, codec) {}
+
+  void Serve(CallAcceptor& calls) override {
+    using Methods = v1::KvService::AsyncService;
+    OperationService::Serve(calls);
+    calls.Serve(&Methods::RequestScan,
+                [this](const auto& call) { StartScanStream(gateway_, codec_, call); });
+    calls.Serve(&Methods::RequestPipeline,
+                [this](const auto& call) { PipelineStream::Start(gateway_, codec_, call); });
+  }
 };
 
 }  // namespace
+
+std::unique_ptr<RpcService> NewLeaseService(Gateway& gateway, const RequestCodec& codec) {
+  return std::make_unique<OperationService>(v1::LeaseService::service_full_name(), gateway, codec);
+}
 
 std::unique_ptr<RpcService> NewKvService(Gateway& gateway, const RequestCodec& codec) {
   return std::make_unique<KvService>(gateway, codec);

@@ -20,9 +20,16 @@
 namespace flotilla::server {
 
 class Relay;
+class WatchHub;
 
 // flotilla.v1.KvService.
 std::unique_ptr<RpcService> NewKvService(Gateway& gateway, const RequestCodec& codec);
+
+// flotilla.v1.LeaseService.
+std::unique_ptr<RpcService> NewLeaseService(Gateway& gateway, const RequestCodec& codec);
+
+// flotilla.v1.WatchService.
+std::unique_ptr<RpcService> NewWatchService(Gateway& gateway, WatchHub& hub);
 
 // flotilla.v1.AuthService.
 std::unique_ptr<RpcService> NewAuthService(Guard& guard, PolicyEditor& editor, Executor& executor);

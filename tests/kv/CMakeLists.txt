@@ -7,6 +7,8 @@ flotilla_test(kv
     directory_test.cc
     entry_budget_test.cc
     expiry_test.cc
+    history_test.cc
+    leases_test.cc
     leftovers_test.cc
     model.cc
     model.h

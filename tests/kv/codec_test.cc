@@ -12,6 +12,7 @@
 #include "kv/command.h"
 #include "kv/read.h"
 #include "kv/result.h"
+#include "kv/rows/history_rows.h"
 #include "kv/rows/rows.h"
 #include "tests/kv/random_commands.h"
 #include "tests/support/golden_file.h"
@@ -184,11 +185,11 @@ std::vector<Codec> PlainCodecs() {
           {.name = "applied_row",
            .golden = EncodeAppliedRow(GoldenState()),
            .recode = RecodeAppliedRow,
-           .newest_version = 5},
+           .newest_version = 6},
           {.name = "applied_row_after_splits",
            .golden = EncodeAppliedRow(GoldenStateAfterSplits()),
            .recode = RecodeAppliedRow,
-           .newest_version = 5},
+           .newest_version = 6},
           {.name = "shard_row",
            .golden = EncodeShardRow(GoldenState()),
            .recode = RecodeShardRow,
@@ -240,7 +241,7 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
           {.name = "applied_row_with_upkeep",
            .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5}, .owned_bytes_max = 6}),
            .recode = RecodeAppliedRow,
-           .newest_version = 5},
+           .newest_version = 6},
           {.name = "entry_payload_with_majority",
            .golden = EncodeEntryPayload(WallTime(), {"c"}, {5, 60, MajorityTime{7, 9}}),
            .recode = RecodeEntryPayload,
@@ -249,12 +250,12 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
           {.name = "applied_row_with_last_tick",
            .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5, {Term(6), 7, 8}}}),
            .recode = RecodeAppliedRow,
-           .newest_version = 5,
+           .newest_version = 6,
            .folder = "clock/"},
           {.name = "applied_row_with_leftovers",
            .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5, {Term(6), 7, 8}, true, 2}}),
            .recode = RecodeAppliedRow,
-           .newest_version = 5,
+           .newest_version = 6,
            .folder = "leftovers/"},
           {.name = "reap_with_checks",
            .golden = EncodeCommand({.operation = Reap{64, 128}}),
@@ -316,11 +317,51 @@ std::vector<Codec> Version3Codecs() {
            .folder = "operations/"}};
 }
 
+std::vector<Codec> CoordinationCodecs() {
+  const auto command = [](std::string name, Operation operation) {
+    return Codec{std::move(name), EncodeCommand({.operation = std::move(operation)}),
+                 Recode<DecodeCommand, EncodeCommand>};
+  };
+  const auto read = [](std::string name, ReadOperation operation) {
+    return Codec{std::move(name), EncodeReadRequest({.operation = std::move(operation)}),
+                 Recode<DecodeReadRequest, EncodeReadRequest>};
+  };
+  const LeaseId lease{{258}, 7};
+  const ChangePage page{{{Change::Type::kPut, 7, {"k", "v", 9, 8, 0, false, true}}}, 9, true, true};
+  std::vector<Codec> codecs = {
+      command("grant_lease", GrantLease{"k", 1000}),
+      command("renew_lease",
+              RenewLease{lease, Condition{Condition::Kind::kCreatedVersion, "k", 9}}),
+      command("lease_put", LeasePut{lease, "k", "v"}),
+      command("revoke_lease", RevokeLease{lease}),
+      command("lock", Lock{lease, "k", "v", 5, true}),
+      command("keep_history", KeepHistory{"a", "b", {258}}),
+      command("trim_history", TrimHistory{1, 2, 3}),
+      read("get_lease", GetLease{lease, 9}),
+      read("read_changes", ReadChanges{"a", "b", {{1}, {2}}, 3, 4, true, 5}),
+      {"read_result_with_changes", EncodeReadResult({.lease_ttl_ms = 5, .change_pages = {page}}),
+       Recode<DecodeReadResult, EncodeReadResult>},
+      {.name = "leased_data_row",
+       .golden = EncodeDataRow({.version = 9, .created_version = 8, .value = "v", .lease = 7}),
+       .recode = Recode<DecodeDataRow, EncodeDataRow>,
+       .open_ended = true},
+      {"change_row", EncodeChangeRow({5, {Change::Type::kExpire, 7, {"k", "", 9}}}),
+       Recode<DecodeChangeRow, EncodeChangeRow>},
+      {"range_row", EncodeRangeRow({9, 5}), Recode<DecodeRangeRow, EncodeRangeRow>},
+      {.name = "applied_row_with_history",
+       .golden = EncodeAppliedRow({.expiry = {.leases = 1}, .history = {2, 3, 4, 5}}),
+       .recode = RecodeAppliedRow,
+       .newest_version = 6}};
+  for (Codec& codec : codecs) codec.folder = "coordination/";
+  return codecs;
+}
+
 std::vector<Codec> AllCodecs() {
   std::vector<Codec> all = PlainCodecs();
   for (Codec& codec : ExpiryAndRedisCodecs()) all.push_back(std::move(codec));
   for (Codec& codec : RestoreCodecs()) all.push_back(std::move(codec));
   for (Codec& codec : Version3Codecs()) all.push_back(std::move(codec));
+  for (Codec& codec : CoordinationCodecs()) all.push_back(std::move(codec));
   return all;
 }
 

@@ -51,6 +51,7 @@ flotilla_test(node
     requests/authorization_test.cc
     requests/divided_get_test.cc
     requests/forwarder_test.cc
+    requests/lock_queues_test.cc
     requests/node_requests_test.cc
     requests/pending_reads_test.cc
     requests/pending_writes_test.cc

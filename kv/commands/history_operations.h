@@ -1,0 +1,82 @@
+// The operations and the read with which nodes serve watches (kv/history.h). Clients never send
+// them.
+#ifndef FLOTILLA_KV_COMMANDS_HISTORY_OPERATIONS_H_
+#define FLOTILLA_KV_COMMANDS_HISTORY_OPERATIONS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <string_view>
+
+#include "kv/commands/definition.h"
+#include "kv/commands/validator.h"
+#include "sharding/slot.h"
+
+namespace flotilla::kv {
+
+// Has the owner of `slot` record the changes of [from, to), or keeps that range from lapsing. The
+// result has the shard's arc, and as its version a revision after which every change is recorded.
+struct KeepHistory {
+  std::string from;
+  std::string to;  // empty: no end
+  sharding::Slot slot;
+
+  static constexpr std::string_view kName = "keep_history";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 34, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.from, self.to, self.slot); }
+  sharding::Slot AddressedSlot() const { return slot; }
+  // A shard has a bounded number of ranges, and a nearly full disk must not end its watches.
+  bool Grows() const { return false; }
+  void Validate(Validator& check) const { check.Range(from, to); }
+};
+
+// Deletes a page of the changes beyond either limit, and of the ranges that were not renewed for
+// `keep_ms`. The result's `conditions_held` says that nothing more is due.
+struct TrimHistory {
+  uint64_t keep_ms = 0;
+  uint64_t keep_bytes = 0;
+  uint32_t rows = 0;  // the size of the page
+
+  static constexpr std::string_view kName = "trim_history";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 35, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.keep_ms, self.keep_bytes, self.rows); }
+  void Validate(Validator&) const {}
+};
+
+// Reads a page of the changes that follow the revision `after`. The owner of the first of `slots`
+// answers, and ReadResult::arc tells which of the others the page covers.
+struct ReadChanges {
+  // As `after` of a shared read, this asks only for the present revision.
+  static constexpr uint64_t kFromNow = std::numeric_limits<uint64_t>::max();
+
+  std::string from;
+  std::string to;  // empty: no end
+  sharding::Arc slots;
+  uint64_t after = 0;
+  uint64_t max_bytes = 256 << 10;
+  // The read serves many watches. It ignores [from, to), returns whatever was recorded, and reports
+  // the ranges that have lapsed. Only such a read may be stale.
+  bool is_shared = false;
+  // How long the replica may keep the read waiting for a change (node/requests/parked_reads.h).
+  uint32_t wait_ms = 0;
+
+  static constexpr std::string_view kName = "read_changes";
+  static constexpr bool kIsInternal = true;
+  static constexpr Tag kTags[] = {{.number = 6, .since = 3}};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.from, self.to, self.slots, self.after, self.max_bytes, self.is_shared, self.wait_ms);
+  }
+  sharding::Slot AddressedSlot() const { return slots.first; }
+  void ListKeys(KeyVisitor use) const { use({Access::kRead, from, &to}); }
+  size_t ByteSize() const { return from.size() + to.size(); }
+  void Validate(Validator& check) const {
+    check.Require(max_bytes > 0, "a page of no bytes; max_bytes must be 1 at least");
+  }
+};
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_COMMANDS_HISTORY_OPERATIONS_H_

@@ -1,0 +1,117 @@
+#include "kv/rows/change_log.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/status_macros.h"
+#include "kv/rows/history_rows.h"
+#include "sharding/slot.h"
+
+namespace flotilla::kv {
+
+namespace {
+
+// A trim ends after this many bytes. The number is part of the log's meaning.
+constexpr uint64_t kMaxBytesPerTrim = 4 << 20;
+
+// Whether the shard has recorded [from, to) ever since the revision `after`.
+absl::StatusOr<bool> WasKeptSince(const storage::StateReader& state, const std::string& from,
+                                  const std::string& to, uint64_t after) {
+  for (const std::string& row_key : {RangeRowKey({from, to}), RangeRowKey({})}) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, state.Get(row_key));
+    if (!bytes.has_value()) continue;
+    FLOTILLA_ASSIGN_OR_RETURN(const RangeRow range, DecodeRangeRow(*bytes));
+    if (range.start <= after) return true;
+  }
+  return false;
+}
+
+absl::StatusOr<bool> HasHistory(const storage::StateReader& state, const AppliedState& as_of,
+                                const ReadChanges& read) {
+  if (read.after < as_of.history.floor) return false;
+  if (read.is_shared) return true;
+  // The read is linearizable, so a later revision cannot come from this shard's past.
+  if (read.after > as_of.revision) return false;
+  return WasKeptSince(state, read.from, read.to, read.after);
+}
+
+bool IsAskedFor(const Change& change, const ReadChanges& read, const sharding::Arc& owned) {
+  if (change.type == Change::Type::kLapse) return read.is_shared;
+  if (!read.is_shared && !IsInRange(change.row.key, read.from, read.to)) return false;
+  const sharding::Slot slot = sharding::SlotOf(change.row.key);
+  return read.slots.Contains(slot) && owned.Contains(slot);
+}
+
+}  // namespace
+
+void RecordChange(const CommandScope& scope, Change::Type type, Row row) {
+  HistoryState& history = *scope.recording.history;
+  FLOTILLA_CHECK_GT(row.version, history.newest);
+  history.newest = row.version;
+  std::string key = ChangeRowKey(row.version);
+  std::string value = EncodeChangeRow({.time_ms = scope.recording.time_ms,
+                                       .change = {type, scope.recording.command, std::move(row)}});
+  history.bytes += key.size() + value.size();
+  scope.rows.Put(std::move(key), std::move(value));
+}
+
+absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& trim) {
+  HistoryState& history = *scope.recording.history;
+  if (history.bytes == 0) return true;
+  std::vector<std::string> trimmed;
+  uint64_t bytes = 0;
+  bool is_done = true;
+  absl::Status damage;
+  const auto visit = [&](std::string_view key, std::string_view value) {
+    const absl::StatusOr<ChangeRow> row = DecodeChangeRow(value);
+    damage = row.status();
+    if (!row.ok()) return false;
+    const bool is_old = scope.recording.time_ms - row->time_ms > trim.keep_ms;
+    if (!is_old && history.bytes <= trim.keep_bytes) return false;
+    is_done = trimmed.size() < trim.rows && bytes < kMaxBytesPerTrim;
+    if (!is_done) return false;
+    trimmed.emplace_back(key);
+    bytes += key.size() + value.size();
+    history.bytes -= key.size() + value.size();
+    history.floor = row->change.revision();
+    return history.bytes > 0;
+  };
+  // Starting at the floor passes over the engine's tombstones of earlier pages.
+  FLOTILLA_RETURN_IF_ERROR(
+      scope.rows.Walk(scope.engine, ChangeRowKey(history.floor + 1), ChangeRowsEnd(), visit));
+  FLOTILLA_RETURN_IF_ERROR(damage);
+  scope.budget.SpendOnDeletePage(bytes);
+  for (std::string& key : trimmed) scope.rows.Delete(std::move(key));
+  return is_done;
+}
+
+absl::StatusOr<ChangePage> ReadChangePage(const storage::StateReader& state,
+                                          const AppliedState& as_of, const ReadChanges& read) {
+  if (read.is_shared && read.after == ReadChanges::kFromNow) {
+    return ChangePage{.through = as_of.revision};
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_history, HasHistory(state, as_of, read));
+  if (!has_history) return ChangePage{.through = read.after, .is_compacted = true};
+  ChangePager pager(read.after, read.max_bytes);
+  if (read.after >= as_of.history.newest) return std::move(pager).Finish(as_of.revision);
+  const std::unique_ptr<storage::RowIterator> rows = state.NewIterator();
+  // The loop ends at the newest change, because many tombstones may lie behind it.
+  for (rows->Seek(ChangeRowKey(read.after + 1));; rows->Next()) {
+    FLOTILLA_RETURN_IF_ERROR(rows->status());
+    if (!rows->Valid() || rows->key() >= ChangeRowsEnd()) {
+      return absl::DataLossError("the row of the newest change is missing");
+    }
+    FLOTILLA_ASSIGN_OR_RETURN(ChangeRow row, DecodeChangeRow(rows->value()));
+    const bool is_newest = row.change.revision() == as_of.history.newest;
+    if (!pager.Visit(row.change)) break;
+    const bool is_wanted = IsAskedFor(row.change, read, as_of.descriptor.arc);
+    if ((is_wanted && !pager.Take(std::move(row.change))) || is_newest) break;
+  }
+  return std::move(pager).Finish(as_of.revision);
+}
+
+}  // namespace flotilla::kv

@@ -1,0 +1,27 @@
+// Writes, trims and reads the rows of a shard's history (kv/history.h). An error means a damaged
+// engine.
+#ifndef FLOTILLA_KV_ROWS_CHANGE_LOG_H_
+#define FLOTILLA_KV_ROWS_CHANGE_LOG_H_
+
+#include "absl/status/statusor.h"
+#include "kv/applied_state.h"
+#include "kv/commands/history_operations.h"
+#include "kv/history.h"
+#include "kv/rows/command_scope.h"
+#include "storage/engine.h"
+
+namespace flotilla::kv {
+
+// The row's version is a revision that the change alone has taken.
+void RecordChange(const CommandScope& scope, Change::Type type, Row row);
+
+// Deletes a page of the oldest changes, and returns whether all that are due have gone.
+absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& trim);
+
+// Returns the changes to the slots that are both asked for and owned.
+absl::StatusOr<ChangePage> ReadChangePage(const storage::StateReader& state,
+                                          const AppliedState& as_of, const ReadChanges& read);
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_ROWS_CHANGE_LOG_H_

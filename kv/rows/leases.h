@@ -1,0 +1,58 @@
+// The rows of leases (decision 37; docs/formats.md, "Rows").
+//
+// A lease lives exactly as long as its row. It has one row in the deadline index, which renewals
+// leave alone: when that row is due, the reaper either ends the lease or moves the row.
+//
+// A leased key names its lease, and the lease lists its keys. A put detaches a key without reading
+// it, so the list may name keys that are no longer attached.
+#ifndef FLOTILLA_KV_ROWS_LEASES_H_
+#define FLOTILLA_KV_ROWS_LEASES_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "kv/commands/lease_operations.h"
+#include "kv/expiry.h"
+#include "kv/history.h"
+#include "kv/rows/command_scope.h"
+#include "kv/rows/pending_rows.h"
+
+namespace flotilla::kv {
+
+struct Lease {
+  LeaseId id;
+  uint64_t ttl_ms = 0;
+  Expiry expiry;
+  uint64_t due_ms = 0;  // of its row in the deadline index
+};
+
+// Whether the key is that of a lease's row or of its list of keys.
+bool IsLeaseRowKey(std::string_view row_key);
+
+// An error from any of these functions means a damaged engine.
+
+absl::StatusOr<std::optional<Lease>> FindLease(const RowSource& rows, const LeaseId& id);
+// Returns the unexpired keys that are attached to the lease, in the order of their attachment.
+absl::StatusOr<std::vector<std::string>> AttachedKeys(const RowSource& rows, const LeaseId& id,
+                                                      uint64_t clock_ms);
+
+// Takes a revision.
+LeaseId CreateLease(const CommandScope& scope, sharding::Slot slot, uint64_t ttl_ms);
+void RestartTtl(const CommandScope& scope, Lease lease);
+// Adds the key to the lease's list; the caller then writes the key. Returns false, and changes
+// nothing, if the lease has as many keys as it may.
+absl::StatusOr<bool> ListKeyInLease(const CommandScope& scope, const LeaseId& id,
+                                    const std::string& key);
+// Deletes the lease and its keys, whose changes get the type `how`. Returns the number of keys.
+absl::StatusOr<uint64_t> EndLease(const CommandScope& scope, const Lease& lease, Change::Type how);
+// Call this after deleting the lease's due row from the deadline index. It ends the lease and
+// returns 0, or returns the time at which the lease is due again.
+absl::StatusOr<uint64_t> ReapLease(const CommandScope& scope, std::string_view row_key);
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_ROWS_LEASES_H_

@@ -1,0 +1,150 @@
+#include "node/requests/lock_queues.h"
+
+#include <algorithm>
+#include <chrono>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "kv/command.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// A caller whose wait has ended keeps its place this long. A lock that is released meanwhile may
+// stay free for as long.
+constexpr Duration kPlaceKeptFor = std::chrono::milliseconds(200);
+
+WriteReply NotAcquired() { return {.result = {.code = kv::ResultCode::kCompareFailed}}; }
+
+}  // namespace
+
+void LockQueues::Add(PendingWrite write, kv::Lock lock) {
+  Queue& queue = queues_[lock.key];
+  auto waiter = std::ranges::find(queue, lock.lease, [](const Waiter& w) { return w.lock.lease; });
+  if (waiter == queue.end()) waiter = queue.emplace(queue.end());
+  // An earlier request under the same lease gives up its place. If its proposal takes the lock, the
+  // new one follows it in the log and gets the token.
+  Unpark(*waiter);
+  PendingWrite earlier = std::move(waiter->write);
+  const MonoTime until = std::min(clock_.Now() + std::chrono::milliseconds(lock.wait_ms),
+                                  write.request.context.deadline);
+  *waiter = {.write = std::move(write), .lock = std::move(lock), .until = until};
+  Propose(*waiter, waiter == queue.begin());
+  if (!earlier.answered()) earlier.Answer(NotAcquired());
+}
+
+void LockQueues::Propose(Waiter& waiter, bool is_first) {
+  waiter.attempt = ++last_attempt_;
+  waiter.lock.yields = !is_first;
+  PendingWrite attempt{.request = waiter.write.request};
+  // If this replica stops leading, the attempt fails here and is not forwarded.
+  attempt.request.target.forwarded = true;
+  attempt.request.command = MakeBytes(kv::EncodeCommand({.operation = waiter.lock}));
+  attempt.done = [this, key = waiter.lock.key, number = waiter.attempt](WriteReply reply) {
+    OnAnswer(key, number, std::move(reply));
+  };
+  propose_(std::move(attempt));
+}
+
+void LockQueues::OnAnswer(const std::string& key, uint64_t attempt, WriteReply reply) {
+  const auto found = queues_.find(key);
+  if (found == queues_.end()) return;
+  Queue& queue = found->second;
+  const auto waiter = std::ranges::find(queue, attempt, &Waiter::attempt);
+  if (waiter == queue.end()) return;
+  const kv::CommandResult& result = reply.result;
+  if (!reply.error.ok() || result.code != kv::ResultCode::kCompareFailed) {
+    const bool is_held = reply.error.ok() && result.code == kv::ResultCode::kOk;
+    return Remove(queue, waiter, is_held).Answer(std::move(reply));
+  }
+  // The waiter has yielded a free lock to others, who have left since.
+  if (result.version == 0 && waiter == queue.begin()) return Propose(*waiter, /*is_first=*/true);
+  if (waiter->until <= clock_.Now()) return EndWait(queue, waiter);
+  Park(*waiter);
+}
+
+void LockQueues::OnDeleted(const std::string& key) {
+  if (const auto found = queues_.find(key); found != queues_.end()) WakeFirst(found->second);
+}
+
+// A proposal that is under way comes later in the log, and so sees the deletion by itself.
+void LockQueues::WakeFirst(Queue& queue) {
+  Waiter& first = queue.front();
+  if (!first.is_parked || first.write.answered()) return;
+  Unpark(first);
+  Propose(first, /*is_first=*/true);
+}
+
+void LockQueues::Park(Waiter& waiter) {
+  waiter.is_parked = true;
+  timeouts_[{waiter.until, waiter.attempt}] = &waiter;
+}
+
+void LockQueues::Unpark(Waiter& waiter) {
+  if (std::exchange(waiter.is_parked, false)) timeouts_.erase({waiter.until, waiter.attempt});
+}
+
+void LockQueues::EndWait(Queue& queue, Queue::iterator waiter) {
+  Unpark(*waiter);
+  PendingWrite write = std::exchange(waiter->write, {});
+  if (write.answered() || waiter->lock.wait_ms == 0) {
+    Remove(queue, waiter, /*is_held=*/false);
+  } else {
+    waiter->until = clock_.Now() + kPlaceKeptFor;
+    waiter->lock.value = {};
+    Park(*waiter);
+  }
+  if (!write.answered()) write.Answer(NotAcquired());
+}
+
+PendingWrite LockQueues::Remove(Queue& queue, Queue::iterator waiter, bool is_held) {
+  FLOTILLA_CHECK(!waiter->is_parked);
+  const bool was_first = waiter == queue.begin();
+  Waiter removed = std::move(*waiter);
+  queue.erase(waiter);
+  if (queue.empty()) {
+    queues_.erase(removed.lock.key);
+  } else if (was_first && !is_held) {
+    WakeFirst(queue);
+  }
+  return std::move(removed.write);
+}
+
+void LockQueues::Expire(MonoTime now) {
+  while (!timeouts_.empty() && timeouts_.begin()->first.first <= now) {
+    const Waiter& due = *timeouts_.begin()->second;
+    Queue& queue = queues_.at(due.lock.key);
+    EndWait(queue, std::ranges::find(queue, due.attempt, &Waiter::attempt));
+  }
+}
+
+std::optional<MonoTime> LockQueues::EarliestDeadline() const {
+  if (timeouts_.empty()) return std::nullopt;
+  return timeouts_.begin()->first.first;
+}
+
+void LockQueues::Fail(const Error& error, std::optional<sharding::Arc> kept) {
+  // The answers come last, because each may bring the next request.
+  std::vector<std::pair<PendingWrite, Outcome>> failed;
+  for (auto queue = queues_.begin(); queue != queues_.end();) {
+    if (kept.has_value() && kept->Contains(sharding::SlotOf(queue->first))) {
+      ++queue;
+      continue;
+    }
+    for (Waiter& waiter : queue->second) {
+      const Outcome outcome = waiter.is_parked ? Outcome::kNotApplied : Outcome::kUnknown;
+      Unpark(waiter);
+      if (!waiter.write.answered()) failed.emplace_back(std::move(waiter.write), outcome);
+    }
+    queue = queues_.erase(queue);
+  }
+  for (auto& [write, outcome] : failed) {
+    WriteReply reply{.error = error};
+    reply.error.outcome = outcome;
+    write.Answer(std::move(reply));
+  }
+}
+
+}  // namespace flotilla::node

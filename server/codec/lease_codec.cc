@@ -1,0 +1,132 @@
+#include "server/codec/lease_codec.h"
+
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/coding.h"
+#include "base/status_macros.h"
+#include "flotilla/v1/kv.pb.h"
+#include "node/api/errors.h"
+#include "server/codec/error_codec.h"
+#include "server/codec/request_codec.h"
+
+namespace flotilla::server {
+namespace {
+
+constexpr char kLeaseIdMark = 'L';
+
+absl::StatusOr<kv::LeaseId> DecodeLeaseId(const std::string& sealed, Decoding& decoding) {
+  constexpr size_t kMaxSealedBytes = 64;
+  const auto malformed = [] {
+    return absl::InvalidArgumentError("the lease id is malformed; use one that Grant has returned");
+  };
+  if (sealed.empty() || sealed.size() > kMaxSealedBytes) return malformed();
+  const absl::StatusOr<std::string_view> bytes =
+      decoding.seal == nullptr ? std::string_view(sealed) : decoding.seal->Unseal(sealed);
+  if (absl::IsFailedPrecondition(bytes.status())) {
+    return absl::NotFoundError("this user has no such lease");
+  }
+  FLOTILLA_RETURN_IF_ERROR(bytes.status());
+  Decoder in(*bytes);
+  if (in.Fixed8() != kLeaseIdMark) in.Fail();
+  decoding.lease_cluster = ClusterId(in.Fixed64());
+  kv::LeaseId id;
+  id.number = in.Fixed64();
+  id.slot.value = static_cast<uint16_t>(in.Fixed8() << 8);
+  id.slot.value |= in.Fixed8();
+  if (!in.ok() || !in.done() || decoding.lease_cluster.is_none()) return malformed();
+  return id;
+}
+
+template <typename Request>
+absl::StatusOr<std::optional<kv::Condition>> DecodeOptionalCondition(Request& request) {
+  if (!request.has_condition()) return std::nullopt;
+  return DecodeCondition(*request.mutable_condition());
+}
+
+}  // namespace
+
+std::string EncodeLeaseId(ClusterId cluster, const kv::LeaseId& id) {
+  std::string out(1, kLeaseIdMark);
+  PutFixed64(out, cluster.value());
+  PutFixed64(out, id.number);
+  PutFixed8(out, static_cast<uint8_t>(id.slot.value >> 8));
+  PutFixed8(out, static_cast<uint8_t>(id.slot.value));
+  return out;
+}
+
+absl::StatusOr<kv::GrantLease> FromProto(v1::GrantLeaseRequest& request, Decoding&) {
+  return kv::GrantLease{std::move(*request.mutable_key()), request.ttl_ms()};
+}
+void ToProto(Applied<kv::GrantLease> grant, v1::PipelineResult* out) {
+  if (!grant.result.value.has_value()) return;
+  out->mutable_grant_lease()->set_lease_id(*std::move(grant.result.value));
+  out->mutable_grant_lease()->set_replayed(grant.result.replayed);
+}
+
+absl::StatusOr<kv::RenewLease> FromProto(v1::RenewLeaseRequest& request, Decoding& decoding) {
+  kv::RenewLease renew;
+  FLOTILLA_ASSIGN_OR_RETURN(renew.lease, DecodeLeaseId(request.lease_id(), decoding));
+  FLOTILLA_ASSIGN_OR_RETURN(renew.condition, DecodeOptionalCondition(request));
+  return renew;
+}
+void ToProto(Applied<kv::RenewLease> renew, v1::PipelineResult* out) {
+  out->mutable_renew_lease()->set_succeeded(renew.result.code == kv::ResultCode::kOk);
+  out->mutable_renew_lease()->set_ttl_ms(renew.result.version);
+}
+
+absl::StatusOr<kv::LeasePut> FromProto(v1::LeasePutRequest& request, Decoding& decoding) {
+  kv::LeasePut put{.key = std::move(*request.mutable_key()),
+                   .value = std::move(*request.mutable_value())};
+  FLOTILLA_ASSIGN_OR_RETURN(put.lease, DecodeLeaseId(request.lease_id(), decoding));
+  FLOTILLA_ASSIGN_OR_RETURN(put.condition, DecodeOptionalCondition(request));
+  return put;
+}
+void ToProto(Applied<kv::LeasePut> put, v1::PipelineResult* out) {
+  v1::LeasePutResponse* const response = out->mutable_lease_put();
+  response->set_succeeded(put.result.code == kv::ResultCode::kOk);
+  response->set_version(put.result.version);
+  response->set_replayed(put.result.replayed);
+}
+
+absl::StatusOr<kv::RevokeLease> FromProto(v1::RevokeLeaseRequest& request, Decoding& decoding) {
+  FLOTILLA_ASSIGN_OR_RETURN(const kv::LeaseId lease, DecodeLeaseId(request.lease_id(), decoding));
+  return kv::RevokeLease{lease};
+}
+void ToProto(Applied<kv::RevokeLease> revoke, v1::PipelineResult* out) {
+  v1::RevokeLeaseResponse* const response = out->mutable_revoke_lease();
+  response->set_found(revoke.result.code == kv::ResultCode::kOk);
+  response->set_deleted(revoke.result.deleted);
+  response->set_replayed(revoke.result.replayed);
+}
+
+absl::StatusOr<kv::Lock> FromProto(v1::LockRequest& request, Decoding& decoding) {
+  FLOTILLA_ASSIGN_OR_RETURN(const kv::LeaseId lease, DecodeLeaseId(request.lease_id(), decoding));
+  return kv::Lock{lease, std::move(*request.mutable_key()), std::move(*request.mutable_value()),
+                  request.wait_ms()};
+}
+void ToProto(Applied<kv::Lock> lock, v1::PipelineResult* out) {
+  const bool acquired = lock.result.code == kv::ResultCode::kOk;
+  out->mutable_lock()->set_acquired(acquired);
+  if (acquired) out->mutable_lock()->set_fencing_token(lock.result.version);
+}
+
+absl::StatusOr<kv::GetLease> FromProto(v1::GetLeaseRequest& request, Decoding& decoding) {
+  FLOTILLA_ASSIGN_OR_RETURN(const kv::LeaseId lease, DecodeLeaseId(request.lease_id(), decoding));
+  return kv::GetLease{lease};
+}
+void ToProto(Served<kv::GetLease> get, v1::PipelineResult* out) {
+  kv::ReadResult& result = get.reply.result;
+  if (result.lease_ttl_ms == 0) {
+    return EncodeError(node::LeaseNotFound(), Effect::kRead, out->mutable_error());
+  }
+  v1::GetLeaseResponse* const response = out->mutable_get_lease();
+  response->set_remaining_ms(result.count);
+  response->set_ttl_ms(result.lease_ttl_ms);
+  for (std::optional<kv::Row>& row : result.rows) {
+    if (row.has_value()) response->add_keys(std::move(row->key));
+  }
+}
+
+}  // namespace flotilla::server

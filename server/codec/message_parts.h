@@ -1,0 +1,53 @@
+// What the codecs of all operations share. Each operation has a FromProto for its request and a
+// ToProto for its response, in operation_codec.cc or lease_codec.h.
+#ifndef FLOTILLA_SERVER_CODEC_MESSAGE_PARTS_H_
+#define FLOTILLA_SERVER_CODEC_MESSAGE_PARTS_H_
+
+#include <cstdint>
+
+#include "absl/status/statusor.h"
+#include "base/ids.h"
+#include "kv/commands/condition.h"
+#include "kv/commands/limits.h"
+#include "kv/result.h"
+#include "kv/row.h"
+#include "node/api/request.h"
+
+namespace flotilla::v1 {
+class Condition;
+class KeyValue;
+}  // namespace flotilla::v1
+
+namespace flotilla::server {
+
+class SessionSeal;
+
+struct Decoding {
+  const kv::Limits& limits;
+  SessionSeal* seal = nullptr;     // null: lease ids are taken as they are
+  uint32_t range_fingerprint = 0;  // set by the operations that have page tokens
+  ClusterId lease_cluster{};       // set by the operations that name a lease
+};
+
+// The outcome of an operation of type T.
+template <typename T>
+struct Applied {
+  kv::CommandResult& result;
+  uint32_t range_fingerprint;
+};
+template <typename T>
+struct Served {
+  node::ReadReply& reply;
+  uint32_t range_fingerprint;
+};
+
+// A second code for which the operation has a response. All others become an Error.
+template <typename T>
+inline constexpr kv::ResultCode kAlsoSucceeds = kv::ResultCode::kOk;
+
+absl::StatusOr<kv::Condition> DecodeCondition(v1::Condition& condition);
+void EncodeRow(kv::Row row, v1::KeyValue* out);
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_CODEC_MESSAGE_PARTS_H_

@@ -1,0 +1,302 @@
+#include "server/watch/range_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "flotilla/v1/watch.pb.h"
+#include "node/api/errors.h"
+#include "server/codec/message_parts.h"
+
+namespace flotilla::server {
+
+namespace {
+
+// A response takes the pages of further shards only while it stays below this size.
+constexpr size_t kResponseBytes = 1 << 20;
+
+static_assert(static_cast<int>(kv::Change::Type::kPut) == v1::WatchEvent::TYPE_PUT &&
+              static_cast<int>(kv::Change::Type::kDelete) == v1::WatchEvent::TYPE_DELETE &&
+              static_cast<int>(kv::Change::Type::kExpire) == v1::WatchEvent::TYPE_EXPIRE);
+
+UserQuota* LimitedQuotaOf(Gateway& gateway, const AuthContext& auth) {
+  return gateway.guard() == nullptr ? nullptr : gateway.guard()->LimitedQuotaOf(auth.user());
+}
+
+}  // namespace
+
+RangeWatch::RangeWatch(WatchContext& context, Start start)
+    : context_(context),
+      range_(std::move(start.range)),
+      auth_(std::move(start.auth)),
+      progress_interval_(start.progress_interval),
+      is_listing_(start.lists),
+      account_(context.gateway.budget()) {
+  context_.index.Add(*this);
+  context_.watches.Add(1);
+  for (const CursorPosition& position : start.positions) {
+    parts_.push_back({.position = position, .stage = Stage::kCatchingUp});
+  }
+  if (parts_.empty()) Begin();
+  if (!start.refusal.ok()) Fail(start.refusal);
+}
+
+RangeWatch::~RangeWatch() {
+  context_.gateway.executor().Cancel(timer_);
+  if (!error_.ok()) return;
+  context_.index.Remove(*this);
+  context_.watches.Add(-1);
+}
+
+void RangeWatch::Begin() {
+  ++beginnings_;
+  parts_.clear();
+  parts_.push_back({.position = {range_.slots()}});
+  account_.Release(account_.held() - sending_bytes_);
+  must_reset_ = is_listing_;
+}
+
+void RangeWatch::Next(Done done) {
+  FLOTILLA_CHECK(done_ == nullptr);
+  done_ = std::move(done);
+  account_.Release(std::exchange(sending_bytes_, 0));
+  ScheduleStep();
+}
+
+void RangeWatch::Wake() {
+  if (!std::exchange(is_awake_, true)) {
+    AlignWithFeeds();
+    for (Part& part : parts_) part.is_idle = false;
+  }
+  // A caller that is not reading still needs the renewals that waited for a feed.
+  if (done_ != nullptr || awaits_feed_) ScheduleStep();
+}
+
+void RangeWatch::Fail(const node::Error& error) {
+  if (!error_.ok()) return;
+  error_ = error;
+  if (error.reason == node::Reason::kCompacted) context_.compactions.Add();
+  context_.index.Remove(*this);
+  context_.watches.Add(-1);
+  ScheduleStep();
+}
+
+void RangeWatch::ScheduleStep() {
+  if (std::exchange(is_step_scheduled_, true)) return;
+  context_.gateway.executor().Post(lifetime_.Guard([this] {
+    is_step_scheduled_ = false;
+    Step();
+  }));
+}
+
+void RangeWatch::Step() {
+  v1::WatchResponse response;
+  bool responds = false;
+  step_began_ = Now();
+  if (error_.ok() && Admit()) {
+    AlignWithFeeds();
+    if (done_ != nullptr) {
+      if (Now() >= throttled_until_) {
+        ReadFeeds();
+        TakeEvents(response);
+      }
+      responds = Complete(response);
+    }
+    if (error_.ok()) SendRequests();
+    ArmTimer();
+  }
+  if (done_ == nullptr || (!responds && error_.ok())) return;
+  // The callback may destroy the watch.
+  const node::Error error = responds ? node::Error() : error_;
+  std::exchange(done_, nullptr)(error, response);
+}
+
+bool RangeWatch::Admit() {
+  if (!auth_->Check()) {
+    auth_->Identify(lifetime_.Guard([this] { ScheduleStep(); }));
+    return false;
+  }
+  if (!auth_->refusal().ok()) Fail(auth_->refusal());
+  if (Guard* const guard = context_.gateway.guard(); guard != nullptr && error_.ok()) {
+    const absl::Status allowed =
+        guard->Authorize(auth_->user(), node::Action::kRead, {range_.from(), range_.to()});
+    if (!allowed.ok()) Fail(node::NotAuthorized(allowed));
+  }
+  const bool is_new = !std::exchange(is_admitted_, true);
+  if (UserQuota* const quota = LimitedQuotaOf(context_.gateway, *auth_); quota != nullptr) {
+    // A user over its rate cannot open a watch, and its open watches slow down.
+    const std::optional<node::Error> over = quota->Take(is_new ? 1 : 0, 0, Now());
+    if (over.has_value() && is_new) Fail(*over);
+    if (over.has_value()) throttled_until_ = Now() + over->retry_after;
+  }
+  return error_.ok();
+}
+
+void RangeWatch::AlignWithFeeds() {
+  for (size_t i = 0; i < parts_.size(); ++i) {
+    const ChangeFeed& feed = context_.feeds.Of(parts_[i].position.slots.first);
+    Cut(i, feed.slots().last);
+    Part& part = parts_[i];
+    if (!part.is_idle) continue;
+    FLOTILLA_CHECK(feed.end().has_value());
+    part.position.revision = std::max(part.position.revision, *feed.end());
+    part.fresh_as_of = std::max(part.fresh_as_of, feed.fresh_as_of());
+  }
+}
+
+void RangeWatch::Cut(size_t part, sharding::Slot last) {
+  Part& lower = parts_[part];
+  if (lower.position.slots.last <= last) return;
+  Part upper{.position = lower.position,
+             .stage = lower.stage,
+             .is_idle = lower.is_idle,
+             .is_inside_command = lower.is_inside_command,
+             .next_key = lower.next_key,
+             .fresh_as_of = lower.fresh_as_of,
+             .renew_at = lower.renew_at};
+  upper.position.slots.first.value = last.value + 1;
+  lower.position.slots.last = last;
+  parts_.insert(parts_.begin() + static_cast<ptrdiff_t>(part) + 1, std::move(upper));
+}
+
+void RangeWatch::ReadFeeds() {
+  for (Part& part : parts_) {
+    if (part.stage != Stage::kFollowing || part.is_idle || part.page != nullptr) continue;
+    if (Now() < part.retry_at) continue;
+    std::optional<kv::ChangePage> events =
+        context_.feeds.Of(part.position.slots.first).Read(range_, part.position, PageBytes());
+    if (!events.has_value()) {
+      part.stage = Stage::kCatchingUp;
+      continue;
+    }
+    if (events->has_more) ScheduleStep();
+    const Stage next = events->is_partial ? Stage::kCatchingUp : Stage::kFollowing;
+    Accept(part, {.events = *std::move(events), .next_stage = next});
+  }
+}
+
+void RangeWatch::Accept(Part& part, Page page) {
+  if (page.events.changes.empty()) return Advance(part, page);
+  // Refusing a page this small would save nothing.
+  constexpr size_t kSmallPage = 256;
+  page.bytes = page.events.ByteSize();
+  if (page.bytes > std::max(kSmallPage, account_.room())) {
+    return OnFailure(part, node::Overloaded("too many bytes of answers wait to be read"), Now());
+  }
+  account_.Take(page.bytes);
+  part.page = std::make_unique<Page>(std::move(page));
+}
+
+void RangeWatch::Advance(Part& part, Page& page) {
+  FLOTILLA_CHECK_GE(page.events.through, part.position.revision);
+  part.position.revision = page.events.through;
+  part.is_inside_command = page.events.is_partial;
+  part.stage = page.next_stage;
+  part.next_key = std::move(page.next_key);
+  part.fresh_as_of = std::max(part.fresh_as_of, page.fresh_as_of);
+  part.failures.Reset();
+}
+
+void RangeWatch::TakeEvents(v1::WatchResponse& response) {
+  // Each event needs a cursor, and a cursor needs the positions of all parts.
+  const auto is_registering = [](const Part& part) { return part.stage == Stage::kRegistering; };
+  if (!is_listing_ && std::ranges::any_of(parts_, is_registering)) return;
+  const bool continues_command = std::ranges::any_of(parts_, &Part::is_inside_command);
+  const size_t first = next_part_;
+  for (size_t n = 0; n < parts_.size() && !response.partial(); ++n) {
+    const size_t i = (first + n) % parts_.size();
+    Part& part = parts_[i];
+    if (part.page == nullptr || (continues_command && !part.is_inside_command)) continue;
+    if (sending_bytes_ > 0 && sending_bytes_ + part.page->bytes > kResponseBytes) break;
+    const std::unique_ptr<Page> page = std::move(part.page);
+    for (kv::Change& change : page->events.changes) {
+      // The part may have been cut since the page was requested.
+      if (!part.position.slots.Contains(sharding::SlotOf(change.row.key))) continue;
+      v1::WatchEvent* const event = response.add_events();
+      event->set_type(static_cast<v1::WatchEvent::Type>(change.type));
+      EncodeRow(std::move(change.row), event->mutable_row());
+    }
+    sending_bytes_ += page->bytes;
+    response.set_partial(page->events.is_partial);
+    Advance(part, *page);
+    next_part_ = i + 1;
+  }
+  if (response.events().empty() && sending_bytes_ > 0) {
+    account_.Release(std::exchange(sending_bytes_, 0));
+    ScheduleStep();
+  }
+}
+
+bool RangeWatch::Complete(v1::WatchResponse& response) {
+  const MonoTime now = Now();
+  bool has_positions = true;
+  bool is_following = true;
+  MonoTime fresh_as_of = now;
+  for (Part& part : parts_) {
+    const ChangeFeed& feed = context_.feeds.Of(part.position.slots.first);
+    if (part.stage == Stage::kFollowing && part.page == nullptr && feed.end().has_value() &&
+        part.position.revision >= *feed.end()) {
+      part.is_idle = true;
+      is_awake_ = false;
+      part.fresh_as_of = std::max(part.fresh_as_of, feed.fresh_as_of());
+    }
+    has_positions &= part.stage != Stage::kRegistering;
+    is_following &= part.stage == Stage::kFollowing;
+    fresh_as_of = std::min(fresh_as_of, part.fresh_as_of);
+  }
+  if (!is_listing_ && !has_positions) return false;
+  const bool has_news = !response.events().empty() || (is_following && !has_sent_cursor_);
+  if (!has_news && now < ProgressDue()) return false;
+
+  if (is_following) is_listing_ = false;
+  response.set_reset(std::exchange(must_reset_, false));
+  response.set_partial(std::ranges::any_of(parts_, &Part::is_inside_command));
+  if (!is_listing_) {
+    WatchCursor cursor{.cluster = context_.gateway.cluster()};
+    cursor.positions.reserve(parts_.size());
+    for (const Part& part : parts_) cursor.positions.push_back(part.position);
+    response.set_cursor(range_.EncodeCursor(cursor));
+    response.set_synced(true);
+    has_sent_cursor_ = true;
+  }
+  if (!is_listing_ && fresh_as_of != MonoTime::min()) {
+    response.set_lag_ms(std::chrono::ceil<std::chrono::milliseconds>(now - fresh_as_of).count());
+  }
+  response.set_elapsed_ms((now - opened_) / std::chrono::milliseconds(1));
+  last_response_ = now;
+  context_.events.Add(response.events_size());
+  UserQuota* const quota = LimitedQuotaOf(context_.gateway, *auth_);
+  if (quota != nullptr && sending_bytes_ > 0) quota->Add(1, sending_bytes_, now);
+  return true;
+}
+
+// The times are rounded down, so that the responses of many idle watches leave together.
+MonoTime RangeWatch::ProgressDue() const {
+  const Duration step = progress_interval_ / 16;
+  return MonoTime((last_response_ + progress_interval_).time_since_epoch() / step * step);
+}
+
+// What is overdue waits for an event: an answer, a feed that comes back, or a call of Next.
+void RangeWatch::ArmTimer() {
+  const MonoTime now = Now();
+  MonoTime next = MonoTime::max();
+  const auto consider = [&](MonoTime time) {
+    if (time > step_began_) next = std::min(next, std::max(time, now));
+  };
+  consider(ProgressDue());
+  consider(throttled_until_);
+  for (const Part& part : parts_) {
+    consider(part.renew_at);
+    consider(part.retry_at);
+  }
+  if (next >= timer_at_) return;
+  Executor& executor = context_.gateway.executor();
+  executor.Cancel(timer_);
+  timer_at_ = next;
+  timer_ = executor.PostAt(next, lifetime_.Guard([this] {
+    timer_at_ = MonoTime::max();
+    Step();
+  }));
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,145 @@
+// One watch. Its slots are divided into *parts*, one for each shard, which advance independently:
+//
+//   registering --> listing --> catching up <--> following
+//   (KeepHistory)   (optional)  (its own reads)  (the shard's feed)
+//
+// A watch that resumes from a cursor begins by catching up.
+//
+// The listing needs no stable view. It reports only the keys that are unchanged since the part was
+// registered, and the changes since then supply the others (decision 37).
+#ifndef FLOTILLA_SERVER_WATCH_RANGE_WATCH_H_
+#define FLOTILLA_SERVER_WATCH_RANGE_WATCH_H_
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/executor.h"
+#include "base/lifetime.h"
+#include "kv/history.h"
+#include "server/gateway/answer_budget.h"
+#include "server/watch/watch_context.h"
+
+namespace flotilla::server {
+
+// range_watch.cc produces the responses, and range_watch_requests.cc talks to the shards.
+class RangeWatch final : public Watch, private FeedReader {
+ public:
+  struct Start {
+    WatchedRange range;
+    std::shared_ptr<AuthContext> auth;
+    node::Error refusal{};                    // unless it is ok(), the watch only reports it
+    std::vector<CursorPosition> positions{};  // empty: the watch begins now
+    bool lists = false;
+    Duration progress_interval = std::chrono::seconds(10);
+  };
+  RangeWatch(WatchContext& context, Start start);
+  ~RangeWatch() override;
+
+  void Next(Done done) override;
+
+ private:
+  enum class Stage : uint8_t { kRegistering, kListing, kCatchingUp, kFollowing };
+
+  // Events that wait for a response, and where their part stands after it.
+  struct Page {
+    kv::ChangePage events;
+    Stage next_stage = Stage::kFollowing;
+    std::string next_key{};
+    MonoTime fresh_as_of = MonoTime::min();
+    size_t bytes = 0;
+  };
+  // A part may be cut at any time. Its page and its requests then stay with the lower half.
+  struct Part {
+    CursorPosition position;  // of what has been reported
+    Stage stage = Stage::kRegistering;
+    // The feed has had nothing for this watch since `position`. So an idle watch costs nothing, and
+    // moves to the feed's end only when it is woken.
+    bool is_idle = false;
+    bool is_inside_command = false;
+    bool is_reading = false;
+    bool is_renewing = false;
+    std::string next_key{};  // of the listing
+    MonoTime fresh_as_of = MonoTime::min();
+    MonoTime renew_at{};
+    MonoTime retry_at{};
+    FailureStreak failures{};
+    std::unique_ptr<Page> page{};
+  };
+
+  // FeedReader.
+  const WatchedRange& range() const override { return range_; }
+  void Wake() override;
+  void Fail(const node::Error& error) override;
+
+  void Begin();
+  void ScheduleStep();
+  void Step();
+  // Checks the caller. Returns false if the watch must wait or has failed.
+  bool Admit();
+  // Cuts the parts along the feeds, and moves the idle ones to their feeds' ends.
+  void AlignWithFeeds();
+  // Leaves the slots up to `last` in the part, and moves the others to a new one behind it.
+  void Cut(size_t part, sharding::Slot last);
+  void ReadFeeds();
+  void Accept(Part& part, Page page);
+  void Advance(Part& part, Page& page);
+  void TakeEvents(v1::WatchResponse& response);
+  // Completes the response. Returns false if there is nothing to say yet.
+  bool Complete(v1::WatchResponse& response);
+  MonoTime ProgressDue() const;
+  void ArmTimer();
+
+  void SendRequests();
+  void Renew(Part& part);
+  void ReadShard(Part& part);
+  // Wraps the handler of an answer for the part. It gets the part and the time of the request.
+  template <typename Reply>
+  auto AnswerTo(const Part& part, size_t weight,
+                void (RangeWatch::*handle)(size_t, Reply, MonoTime));
+  void OnRenewed(size_t part, node::WriteReply reply, MonoTime sent);
+  void OnRead(size_t part, node::ReadReply reply, MonoTime sent);
+  void OnFailure(Part& part, const node::Error& error, MonoTime sent);
+  size_t PageBytes() const;
+
+  MonoTime Now() const { return context_.gateway.clock().Now(); }
+
+  WatchContext& context_;
+  const WatchedRange range_;
+  const std::shared_ptr<AuthContext> auth_;
+  const Duration progress_interval_;
+  const MonoTime opened_ = Now();
+
+  std::vector<Part> parts_;  // ascending; they cover the range's slots
+  uint64_t beginnings_ = 0;  // counts the calls of Begin, which make earlier answers void
+  size_t next_part_ = 0;     // is served first, so that a busy shard cannot starve the others
+  bool is_listing_;          // the initial state is incomplete
+  bool must_reset_ = false;  // the next response is the first of a listing
+  bool has_sent_cursor_ = false;
+  bool is_admitted_ = false;  // the caller has passed the first check
+  node::Error error_;         // the watch has ended unless this is ok()
+
+  Done done_;  // null while the caller sends a response
+  AnswerAccount account_;
+  size_t sending_bytes_ = 0;
+  MonoTime last_response_ = opened_;
+  MonoTime throttled_until_{};
+  MonoTime step_began_{};
+
+  bool is_awake_ = false;  // no part is idle
+  bool is_step_scheduled_ = false;
+  bool awaits_feed_ = false;  // a request waits until its shard answers again
+  bool awaits_room_ = false;  // in the queue of requests
+  TimerId timer_ = 0;
+  MonoTime timer_at_ = MonoTime::max();
+  Lifetime lifetime_;
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_WATCH_RANGE_WATCH_H_

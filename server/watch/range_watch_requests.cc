@@ -1,0 +1,157 @@
+// The requests that a watch sends to the shards by itself.
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "kv/command.h"
+#include "kv/read.h"
+#include "node/api/errors.h"
+#include "server/watch/range_watch.h"
+
+namespace flotilla::server {
+
+void RangeWatch::SendRequests() {
+  const MonoTime now = Now();
+  awaits_feed_ = false;
+  for (Part& part : parts_) {
+    const bool renews = !part.is_renewing && part.renew_at <= now;
+    const bool is_behind = part.stage == Stage::kListing || part.stage == Stage::kCatchingUp;
+    const bool reads = is_behind && !part.is_reading && part.page == nullptr && done_ != nullptr &&
+                       throttled_until_ <= now;
+    if ((!renews && !reads) || now < part.retry_at) continue;
+    // Requests for a shard that is down would fill the queue. Its feed wakes the watch later.
+    if (!context_.feeds.Of(part.position.slots.first).is_live()) {
+      awaits_feed_ = true;
+      continue;
+    }
+    if (!context_.requests.has_room()) {
+      if (std::exchange(awaits_room_, true)) return;
+      return context_.requests.Await(lifetime_.Guard([this] {
+        awaits_room_ = false;
+        if (error_.ok()) SendRequests();
+      }));
+    }
+    // A range that has lapsed takes a new start when it is renewed, so the order does not matter.
+    if (reads) ReadShard(part);
+    if (renews) Renew(part);
+  }
+}
+
+// The node may answer before its call returns, so the handler runs in a task of its own.
+template <typename Reply>
+auto RangeWatch::AnswerTo(const Part& part, size_t weight,
+                          void (RangeWatch::*handle)(size_t, Reply, MonoTime)) {
+  context_.requests.OnSent(weight);
+  auto in_watch = lifetime_.Guard([this, handle, first = part.position.slots.first,
+                                   beginning = beginnings_, sent = Now()](Reply reply) {
+    if (!error_.ok() || beginning != beginnings_) return;
+    const auto first_of = [](const Part& one) { return one.position.slots.first; };
+    const auto found = std::ranges::lower_bound(parts_, first, {}, first_of);
+    (this->*handle)(static_cast<size_t>(found - parts_.begin()), std::move(reply), sent);
+    ScheduleStep();
+  });
+  return context_.lifetime.Guard([&context = context_, weight, in_watch](Reply reply) {
+    context.gateway.executor().Post(context.lifetime.Guard(
+        [&context, weight, then = in_watch, answer = std::move(reply)]() mutable {
+          then(std::move(answer));
+          context.requests.OnAnswered(weight);
+        }));
+  });
+}
+
+void RangeWatch::Renew(Part& part) {
+  part.is_renewing = true;
+  const kv::KeepHistory keep{range_.from(), range_.to(), part.position.slots.first};
+  context_.node.Write({.context = ContextOfWatchRequest(Now()),
+                       .command = MakeBytes(kv::EncodeCommand({.operation = keep}))},
+                      AnswerTo(part, RequestQueue::kWrite, &RangeWatch::OnRenewed));
+}
+
+void RangeWatch::OnRenewed(size_t index, node::WriteReply reply, MonoTime sent) {
+  parts_[index].is_renewing = false;
+  if (reply.error.ok() && reply.result.code != kv::ResultCode::kOk) {
+    reply.error = node::InvalidRequest(absl::InvalidArgumentError(
+        "the range exceeds the limits that the cluster was bootstrapped with"));
+  }
+  if (!reply.error.ok()) {
+    Part& part = parts_[index];
+    if (part.stage == Stage::kRegistering) return OnFailure(part, reply.error, sent);
+    // The range stays for several more intervals, and the watch works meanwhile.
+    part.renew_at = Now() + context_.options.renew_interval / 32;
+    return;
+  }
+  FLOTILLA_CHECK(reply.result.arc.has_value());
+  Cut(index, reply.result.arc->last);
+  Part& part = parts_[index];
+  part.renew_at = sent + context_.options.renew_interval;
+  if (part.stage != Stage::kRegistering) return;
+  Page start{.events = {.through = reply.result.version},
+             .next_stage = is_listing_ ? Stage::kListing : Stage::kFollowing,
+             .next_key = is_listing_ ? range_.from() : "",
+             .fresh_as_of = sent};
+  Advance(part, start);
+}
+
+void RangeWatch::ReadShard(Part& part) {
+  part.is_reading = true;
+  kv::ReadRequest read;
+  if (part.stage == Stage::kListing) {
+    read.operation = kv::ScanPage{.from = part.next_key,
+                                  .to = range_.to(),
+                                  .max_bytes = PageBytes(),
+                                  .slots = part.position.slots};
+  } else {
+    read.operation = kv::ReadChanges{.from = range_.from(),
+                                     .to = range_.to(),
+                                     .slots = part.position.slots,
+                                     .after = part.position.revision,
+                                     .max_bytes = PageBytes()};
+  }
+  context_.node.Read({.context = ContextOfWatchRequest(Now()), .read = std::move(read)},
+                     AnswerTo(part, RequestQueue::kRead, &RangeWatch::OnRead));
+}
+
+void RangeWatch::OnRead(size_t index, node::ReadReply reply, MonoTime sent) {
+  parts_[index].is_reading = false;
+  if (!reply.error.ok()) return OnFailure(parts_[index], reply.error, sent);
+  kv::ReadResult& result = reply.result;
+  FLOTILLA_CHECK(result.arc.has_value());
+  Cut(index, result.arc->last);
+  Part& part = parts_[index];
+  Page page;
+  if (part.stage == Stage::kListing) {
+    page.events.through = part.position.revision;
+    for (std::optional<kv::Row>& row : result.rows) {
+      if (!row.has_value() || row->version > part.position.revision) continue;
+      page.events.changes.push_back({.row = *std::move(row)});
+    }
+    page.next_stage = result.resume_key.has_value() ? Stage::kListing : Stage::kCatchingUp;
+    page.next_key = std::move(result.resume_key).value_or("");
+    return Accept(part, std::move(page));
+  }
+  FLOTILLA_CHECK(part.stage == Stage::kCatchingUp && !result.change_pages.empty());
+  page.events = std::move(result.change_pages.front());
+  if (page.events.is_compacted) {
+    if (is_listing_) return Begin();
+    return Fail(node::Compacted("the changes after the cursor are no longer stored"));
+  }
+  page.next_stage = page.events.has_more ? Stage::kCatchingUp : Stage::kFollowing;
+  if (!page.events.has_more) page.fresh_as_of = sent;
+  Accept(part, std::move(page));
+}
+
+void RangeWatch::OnFailure(Part& part, const node::Error& error, MonoTime sent) {
+  const MonoTime now = Now();
+  part.retry_at = now + FailureStreak::kRetryDelay;
+  if (const std::optional<node::Error> last = part.failures.Add(error, sent, now)) Fail(*last);
+}
+
+// Pages shrink while slow callers hold much of the node's memory for answers.
+size_t RangeWatch::PageBytes() const {
+  constexpr size_t kMaxPageBytes = 256 << 10;
+  return std::clamp<size_t>(account_.room() / 2 / parts_.size(), 1, kMaxPageBytes);
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,33 @@
+// What the watches of one node share. The hub owns it.
+#ifndef FLOTILLA_SERVER_WATCH_WATCH_CONTEXT_H_
+#define FLOTILLA_SERVER_WATCH_WATCH_CONTEXT_H_
+
+#include "base/lifetime.h"
+#include "base/metrics.h"
+#include "node/node.h"
+#include "server/gateway/gateway.h"
+#include "server/watch/change_feeds.h"
+#include "server/watch/request_queue.h"
+#include "server/watch/watch_hub.h"
+#include "server/watch/watch_index.h"
+
+namespace flotilla::server {
+
+struct WatchContext {
+  node::Node& node;
+  Gateway& gateway;
+  const WatchHub::Options options;
+
+  Gauge& watches;
+  Counter& events;
+  Counter& compactions;
+
+  WatchIndex index{};
+  ChangeFeeds feeds{node, gateway.executor(), gateway.clock(), index};
+  RequestQueue requests{};
+  Lifetime lifetime{};
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_WATCH_WATCH_CONTEXT_H_

@@ -1,0 +1,67 @@
+// The watches of one node, for all ports (decision 37).
+//
+//   shard --ReadChanges--> ChangeFeed --wakes, by the WatchIndex--> Watch --Next--> port
+//     ^                                                               |
+//     '---- KeepHistory; its own reads, to list keys or to catch up --'
+#ifndef FLOTILLA_SERVER_WATCH_WATCH_HUB_H_
+#define FLOTILLA_SERVER_WATCH_WATCH_HUB_H_
+
+#include <chrono>
+#include <cstddef>
+#include <memory>
+
+#include "absl/functional/any_invocable.h"
+#include "base/clock.h"
+#include "base/metrics.h"
+#include "kv/commands/limits.h"
+#include "node/node.h"
+#include "server/access/auth_context.h"
+#include "server/gateway/gateway.h"
+
+namespace flotilla::v1 {
+class WatchRequest;
+class WatchResponse;
+}  // namespace flotilla::v1
+
+namespace flotilla::server {
+
+// One caller's watch. Destroy it to cancel it.
+class Watch {
+ public:
+  using Done = absl::AnyInvocable<void(const node::Error& error, v1::WatchResponse& response)>;
+
+  virtual ~Watch() = default;
+
+  // Asks for the next response, once the last one has been sent. The watch reads only while such a
+  // call is pending. `done` runs later and may destroy the watch. An error is final.
+  virtual void Next(Done done) = 0;
+};
+
+struct WatchContext;
+
+// Lives on the node's executor, and outlives its watches.
+class WatchHub {
+ public:
+  struct Options {
+    size_t max_watches = 10'000;
+    // A watch renews its range in each shard this often: a sixth of the history's retention.
+    Duration renew_interval = std::chrono::minutes(10);
+    kv::Limits limits{};
+  };
+  // All references outlive the hub.
+  WatchHub(node::Node& node, Gateway& gateway, MetricsRegistry& metrics, const Options& options);
+  ~WatchHub();
+
+  // A refusal is reported by the watch's first Next. The watch checks the caller's login,
+  // permissions and rate limits before each response.
+  std::unique_ptr<Watch> Open(const v1::WatchRequest& request, std::shared_ptr<AuthContext> auth);
+  // Ends all watches, so that their callers move to other nodes. Call it when the node stops.
+  void Stop();
+
+ private:
+  const std::unique_ptr<WatchContext> context_;
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_WATCH_WATCH_HUB_H_

@@ -1,0 +1,157 @@
+// What leases and locks do to the keys of a shard.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "gtest/gtest.h"
+#include "tests/kv/shard_fixture.h"
+#include "tests/support/ring_halves.h"
+
+namespace flotilla::kv {
+namespace {
+
+class Leases : public testing::Test {
+ protected:
+  Leases() { shard_.UseVersion3(); }
+
+  LeaseId Grant(const std::string& key = "{t}", uint64_t ttl_ms = 1000) {
+    return {sharding::SlotOf(key), shard_.Do(GrantLease{key, ttl_ms}).version};
+  }
+  // Moves the shard's clock, and reaps what is due.
+  void Pass(uint64_t ms) {
+    const Elapsed elapsed{.measured_ms = ms, .majority = MajorityTime()};
+    const Command reap{.operation = Reap{.rows = 100, .checks = 100}};
+    ASSERT_TRUE(shard_.TryApply({shard_.MakeEntry({reap}, elapsed)}).ok());
+  }
+  ResultCode Code(Operation operation) { return shard_.Do(std::move(operation)).code; }
+  static Condition Fence(const std::string& key, uint64_t token) {
+    return {.kind = Condition::Kind::kCreatedVersion, .key = key, .version = token};
+  }
+  void Redis(redis::Words words) { shard_.Do(redis::Call{.commands = {std::move(words)}}); }
+
+  TestShard shard_;
+};
+
+TEST_F(Leases, ALeaseLastsItsTtlFromTheLastRenewalAndNeverReturns) {
+  const LeaseId lease = Grant();
+  shard_.Do(LeasePut{lease, "{t}k", "v"});
+  Pass(900);
+  EXPECT_EQ(shard_.Do(RenewLease{lease}).version, 1000U);
+  shard_.Restart();
+  Pass(1000);
+  EXPECT_EQ(shard_.Value("{t}k"), "v");
+  Pass(1);
+  EXPECT_EQ(shard_.Value("{t}k"), std::nullopt);
+  EXPECT_EQ(Code(RenewLease{lease}), ResultCode::kLeaseNotFound);
+  EXPECT_EQ(Code(LeasePut{lease, "{t}k", "v"}), ResultCode::kLeaseNotFound);
+  EXPECT_EQ(Code(Lock{lease, "{t}k"}), ResultCode::kLeaseNotFound);
+  EXPECT_EQ(Code(RevokeLease{lease}), ResultCode::kNotFound);
+  EXPECT_FALSE(shard_.applied().expiry.HasDeadlines());
+}
+
+TEST_F(Leases, TheEndDeletesOnlyTheKeysThatAreStillAttached) {
+  const LeaseId lease = Grant();
+  for (const char* key : {"put", "swapped", "renamed", "incremented", "appended", "taken"}) {
+    shard_.Do(LeasePut{lease, absl::StrCat("{t}", key), "1"});
+  }
+  shard_.Do(Put{"{t}put", "v"});
+  shard_.Do(CompareAndSwap{{.kind = Condition::Kind::kExists, .key = "{t}swapped"}, "v"});
+  Redis({"rename", "{t}renamed", "{t}target"});
+  shard_.Do(Increment{"{t}incremented"});
+  Redis({"append", "{t}appended", "2"});
+  shard_.Do(LeasePut{Grant(), "{t}taken", "v"});
+  EXPECT_EQ(shard_.Read({.operation = GetLease{lease}}).rows.size(), 2U);
+  EXPECT_EQ(shard_.Do(RevokeLease{lease}).deleted, 2U);
+  for (const char* key : {"{t}put", "{t}swapped", "{t}target", "{t}taken"}) {
+    EXPECT_NE(shard_.Value(key), std::nullopt) << key;
+  }
+}
+
+TEST_F(Leases, EachHolderOfALockGetsAHigherTokenAndKeepsIt) {
+  const LeaseId second = Grant();
+  const LeaseId first = Grant();
+  EXPECT_EQ(Code(Lock{.lease = first, .key = "{t}k", .yields = true}), ResultCode::kCompareFailed);
+  const uint64_t token = shard_.Do(Lock{first, "{t}k"}).version;
+  EXPECT_EQ(Code(LeasePut{first, "{t}k", "news", Fence("{t}k", token)}), ResultCode::kOk);
+  EXPECT_EQ(shard_.Do(Lock{first, "{t}k"}), (CommandResult{.version = token}));
+  EXPECT_EQ(Code(Lock{second, "{t}k"}), ResultCode::kCompareFailed);
+  shard_.Do(Delete{"{t}k"});
+  EXPECT_GT(shard_.Do(Lock{second, "{t}k"}).version, token);
+  EXPECT_EQ(Code(RenewLease{first, Fence("{t}k", token)}), ResultCode::kCompareFailed);
+  EXPECT_FALSE(shard_.Do(Txn{.conditions = {Fence("{t}k", token)}}).conditions_held);
+}
+
+TEST_F(Leases, AWriteThatChangesTheLeaseEndsTheFence) {
+  const uint64_t token = shard_.Do(Lock{Grant(), "{t}k"}).version;
+  EXPECT_EQ(Code(CompareAndSwap{Fence("{t}k", token), "v"}), ResultCode::kOk);
+  EXPECT_EQ(Code(CompareAndSwap{Fence("{t}k", token), "v"}), ResultCode::kCompareFailed);
+}
+
+TEST_F(Leases, DetachedKeysDoNotCountTowardsTheLimit) {
+  const LeaseId lease = Grant();
+  for (size_t i = 0; i < kMaxKeysPerLease; ++i) shard_.Do(LeasePut{lease, absl::StrCat("{t}", i)});
+  EXPECT_EQ(Code(LeasePut{lease, "{t}more"}), ResultCode::kTooManyLeasedKeys);
+  EXPECT_EQ(Code(LeasePut{lease, "{t}7", "again"}), ResultCode::kOk);
+  shard_.Do(Put{"{t}7", "v"});
+  EXPECT_EQ(Code(LeasePut{lease, "{t}more"}), ResultCode::kOk);
+}
+
+TEST_F(Leases, AShardRefusesLeasesBeyondItsLimit) {
+  AppliedState state = NewShardState();
+  state.expiry.leases = kMaxLeasesPerShard - 1;
+  TestShard shard(state);
+  EXPECT_EQ(shard.Do(GrantLease{"k", 1000}).code, ResultCode::kOk);
+  EXPECT_EQ(shard.Do(GrantLease{"k", 1000}).code, ResultCode::kTooManyLeases);
+}
+
+TEST_F(Leases, BadRequestsAreInvalid) {
+  const LeaseId lease = Grant();
+  EXPECT_EQ(Code(GrantLease{"k", kMinLeaseTtlMs - 1}), ResultCode::kInvalid);
+  EXPECT_EQ(Code(GrantLease{"k", kMaxLeaseTtlMs + 1}), ResultCode::kInvalid);
+  EXPECT_EQ(Code(LeasePut{lease, "{other}k"}), ResultCode::kInvalid);
+  EXPECT_EQ(Code(RenewLease{lease, Fence("{other}k", 1)}), ResultCode::kInvalid);
+  EXPECT_EQ(Code(RevokeLease{{{sharding::kSlotCount}, 1}}), ResultCode::kInvalid);
+  EXPECT_EQ(shard_.Do(RenewLease{lease}, InSession(shard_.OpenSession(), 1)).code,
+            ResultCode::kInvalid);
+}
+
+TEST_F(Leases, AfterASplitOnlyTheChildRenewsItsLease) {
+  const LeaseId lease = Grant(tests::Upper());
+  shard_.Do(SplitShard{ShardId(8), tests::kMiddle, shard_.applied().descriptor.version});
+  TestShard child = TestShard::ChildOf(shard_);
+  EXPECT_EQ(Code(RenewLease{lease}), ResultCode::kWrongShard);
+  EXPECT_TRUE(shard_.Read({.operation = GetLease{lease}}).wrong_shard);
+  EXPECT_EQ(child.Do(RenewLease{lease}).code, ResultCode::kOk);
+  Pass(1001);
+  EXPECT_EQ(shard_.applied().expiry.leases, 0U);
+}
+
+// A leader that has yet to hear of the upgrade writes entries of cluster version 2.
+TEST_F(Leases, TheLastExpiringKeyLeavesTheClockRunning) {
+  shard_.Do(LeasePut{Grant(), "{t}k", "v"});
+  const std::vector<Command> old = {{.operation = Put{"x", "v", 5}}, {.operation = Delete{"x"}}};
+  ASSERT_TRUE(shard_.TryApply({shard_.MakeEntry(old)}).ok());
+  Pass(1001);
+  EXPECT_EQ(shard_.Value("{t}k"), std::nullopt);
+}
+
+TEST_F(Leases, WatchesSeeTheEndAsOneCommand) {
+  const LeaseId expiring = Grant();
+  const LeaseId revoked = Grant();
+  for (const char* key : {"{t}a", "{t}b"}) shard_.Do(LeasePut{expiring, key});
+  shard_.Do(LeasePut{revoked, "{t}c"});
+  const uint64_t start = shard_.Do(KeepHistory{}).version;
+  shard_.Do(RevokeLease{revoked});
+  Pass(1001);
+  const std::vector<Change> changes =
+      shard_.Read({.operation = ReadChanges{.after = start}}).change_pages.at(0).changes;
+  EXPECT_EQ(changes,
+            (std::vector<Change>{{Change::Type::kDelete, start, {"{t}c", "", start + 1}},
+                                 {Change::Type::kExpire, start + 1, {"{t}a", "", start + 2}},
+                                 {Change::Type::kExpire, start + 1, {"{t}b", "", start + 3}}}));
+}
+
+}  // namespace
+}  // namespace flotilla::kv
