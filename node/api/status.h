@@ -43,6 +43,9 @@ struct ReplicaStatus {
   bool divergent = false;
   ClusterId restored_from;  // none unless the shard was filled from a backup
   bool restoring = false;   // a restore has begun and not finished, so clients are refused
+  uint64_t leases = 0;
+  uint64_t watched_ranges = 0;
+  uint64_t history_bytes = 0;
 };
 // The directory of nodes and shards, as this node knows it.
 struct DirectoryStatus {

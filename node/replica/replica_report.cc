@@ -58,6 +58,9 @@ ReplicaStatus Replica::Status() const {
   status.failed = shared_.phase.has_failed();
   status.divergent = !status.failed && scrubber_.ReportsDivergence();
   status.failure = std::string(StdView(failure().message()));
+  status.leases = shared_.applied.expiry.leases;
+  status.watched_ranges = shared_.applied.history.ranges;
+  status.history_bytes = shared_.applied.history.bytes;
   status.restoring = shared_.applied.restore.running;
   if (!shared_.applied.restore.running) status.restored_from = shared_.applied.restore.source;
   return status;

@@ -43,6 +43,12 @@ constexpr ReplicaFamily kReplicaFamilies[] = {
      [](const Replica& r) { return Count(r.engine_bytes); }},
     {"flotilla_storage_durable_index", "The last index that the storage engine has flushed.",
      [](const Replica& r) { return Count(r.engine_durable.value()); }},
+    {"flotilla_leases", "Leases that the replica stores.",
+     [](const Replica& r) { return Count(r.leases); }},
+    {"flotilla_watched_ranges", "Ranges of keys whose changes the replica records.",
+     [](const Replica& r) { return Count(r.watched_ranges); }},
+    {"flotilla_watch_history_bytes", "The size of the changes that the replica keeps for watches.",
+     [](const Replica& r) { return Count(r.history_bytes); }},
     {"flotilla_replica_failed", "Whether the replica has failed.",
      [](const Replica& r) { return r.failed ? 1.0 : 0.0; }},
 };
