@@ -18,7 +18,7 @@ Error TooManyPending() { return Overloaded("too many requests are pending on thi
 
 // Returns the share of the request budget up to which the command is admitted. Waiting locks leave
 // half to the others, and renewals have a reserve.
-double ShareFor(std::string_view command, const RequestBudget& budget) {
+double BudgetShareOf(std::string_view command, const RequestBudget& budget) {
   constexpr double kHalf = 0.5;
   constexpr double kWithReserve = 1.25;
   if (!budget.HasUsed(kHalf)) return 1;
@@ -44,7 +44,7 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
   std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
     const std::string_view bytes = View(request.command);
-    permit = AcquirePermit(request.context, bytes.size(), ShareFor(bytes, budget_));
+    permit = AcquirePermit(request.context, bytes.size(), BudgetShareOf(bytes, budget_));
     if (!permit.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {

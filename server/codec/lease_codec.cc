@@ -56,67 +56,69 @@ std::string EncodeLeaseId(ClusterId cluster, const kv::LeaseId& id) {
   return out;
 }
 
-absl::StatusOr<kv::GrantLease> FromProto(v1::GrantLeaseRequest& request, Decoding&) {
+absl::StatusOr<kv::GrantLease> DecodeLeaseRequest(v1::GrantLeaseRequest& request, Decoding&) {
   return kv::GrantLease{std::move(*request.mutable_key()), request.ttl_ms()};
 }
-void ToProto(Applied<kv::GrantLease> grant, v1::PipelineResult* out) {
+void EncodeLeaseResponse(Applied<kv::GrantLease> grant, v1::PipelineResult* out) {
   if (!grant.result.value.has_value()) return;
   out->mutable_grant_lease()->set_lease_id(*std::move(grant.result.value));
   out->mutable_grant_lease()->set_replayed(grant.result.replayed);
 }
 
-absl::StatusOr<kv::RenewLease> FromProto(v1::RenewLeaseRequest& request, Decoding& decoding) {
+absl::StatusOr<kv::RenewLease> DecodeLeaseRequest(v1::RenewLeaseRequest& request,
+                                                  Decoding& decoding) {
   kv::RenewLease renew;
   FLOTILLA_ASSIGN_OR_RETURN(renew.lease, DecodeLeaseId(request.lease_id(), decoding));
   FLOTILLA_ASSIGN_OR_RETURN(renew.condition, DecodeOptionalCondition(request));
   return renew;
 }
-void ToProto(Applied<kv::RenewLease> renew, v1::PipelineResult* out) {
+void EncodeLeaseResponse(Applied<kv::RenewLease> renew, v1::PipelineResult* out) {
   out->mutable_renew_lease()->set_succeeded(renew.result.code == kv::ResultCode::kOk);
   out->mutable_renew_lease()->set_ttl_ms(renew.result.version);
 }
 
-absl::StatusOr<kv::LeasePut> FromProto(v1::LeasePutRequest& request, Decoding& decoding) {
+absl::StatusOr<kv::LeasePut> DecodeLeaseRequest(v1::LeasePutRequest& request, Decoding& decoding) {
   kv::LeasePut put{.key = std::move(*request.mutable_key()),
                    .value = std::move(*request.mutable_value())};
   FLOTILLA_ASSIGN_OR_RETURN(put.lease, DecodeLeaseId(request.lease_id(), decoding));
   FLOTILLA_ASSIGN_OR_RETURN(put.condition, DecodeOptionalCondition(request));
   return put;
 }
-void ToProto(Applied<kv::LeasePut> put, v1::PipelineResult* out) {
+void EncodeLeaseResponse(Applied<kv::LeasePut> put, v1::PipelineResult* out) {
   v1::LeasePutResponse* const response = out->mutable_lease_put();
   response->set_succeeded(put.result.code == kv::ResultCode::kOk);
   response->set_version(put.result.version);
   response->set_replayed(put.result.replayed);
 }
 
-absl::StatusOr<kv::RevokeLease> FromProto(v1::RevokeLeaseRequest& request, Decoding& decoding) {
+absl::StatusOr<kv::RevokeLease> DecodeLeaseRequest(v1::RevokeLeaseRequest& request,
+                                                   Decoding& decoding) {
   FLOTILLA_ASSIGN_OR_RETURN(const kv::LeaseId lease, DecodeLeaseId(request.lease_id(), decoding));
   return kv::RevokeLease{lease};
 }
-void ToProto(Applied<kv::RevokeLease> revoke, v1::PipelineResult* out) {
+void EncodeLeaseResponse(Applied<kv::RevokeLease> revoke, v1::PipelineResult* out) {
   v1::RevokeLeaseResponse* const response = out->mutable_revoke_lease();
   response->set_found(revoke.result.code == kv::ResultCode::kOk);
   response->set_deleted(revoke.result.deleted);
   response->set_replayed(revoke.result.replayed);
 }
 
-absl::StatusOr<kv::Lock> FromProto(v1::LockRequest& request, Decoding& decoding) {
+absl::StatusOr<kv::Lock> DecodeLeaseRequest(v1::LockRequest& request, Decoding& decoding) {
   FLOTILLA_ASSIGN_OR_RETURN(const kv::LeaseId lease, DecodeLeaseId(request.lease_id(), decoding));
   return kv::Lock{lease, std::move(*request.mutable_key()), std::move(*request.mutable_value()),
                   request.wait_ms()};
 }
-void ToProto(Applied<kv::Lock> lock, v1::PipelineResult* out) {
+void EncodeLeaseResponse(Applied<kv::Lock> lock, v1::PipelineResult* out) {
   const bool acquired = lock.result.code == kv::ResultCode::kOk;
   out->mutable_lock()->set_acquired(acquired);
   if (acquired) out->mutable_lock()->set_fencing_token(lock.result.version);
 }
 
-absl::StatusOr<kv::GetLease> FromProto(v1::GetLeaseRequest& request, Decoding& decoding) {
+absl::StatusOr<kv::GetLease> DecodeLeaseRequest(v1::GetLeaseRequest& request, Decoding& decoding) {
   FLOTILLA_ASSIGN_OR_RETURN(const kv::LeaseId lease, DecodeLeaseId(request.lease_id(), decoding));
   return kv::GetLease{lease};
 }
-void ToProto(Served<kv::GetLease> get, v1::PipelineResult* out) {
+void EncodeLeaseResponse(Served<kv::GetLease> get, v1::PipelineResult* out) {
   kv::ReadResult& result = get.reply.result;
   if (result.lease_ttl_ms == 0) {
     return EncodeError(node::LeaseNotFound(), Effect::kRead, out->mutable_error());

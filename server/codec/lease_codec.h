@@ -26,12 +26,15 @@ namespace flotilla::server {
 std::string EncodeLeaseId(ClusterId cluster, const kv::LeaseId& id);
 
 // These fail with kNotFound for the lease of another user.
-absl::StatusOr<kv::GrantLease> FromProto(v1::GrantLeaseRequest& request, Decoding& decoding);
-absl::StatusOr<kv::RenewLease> FromProto(v1::RenewLeaseRequest& request, Decoding& decoding);
-absl::StatusOr<kv::LeasePut> FromProto(v1::LeasePutRequest& request, Decoding& decoding);
-absl::StatusOr<kv::RevokeLease> FromProto(v1::RevokeLeaseRequest& request, Decoding& decoding);
-absl::StatusOr<kv::Lock> FromProto(v1::LockRequest& request, Decoding& decoding);
-absl::StatusOr<kv::GetLease> FromProto(v1::GetLeaseRequest& request, Decoding& decoding);
+absl::StatusOr<kv::GrantLease> DecodeLeaseRequest(v1::GrantLeaseRequest& request,
+                                                  Decoding& decoding);
+absl::StatusOr<kv::RenewLease> DecodeLeaseRequest(v1::RenewLeaseRequest& request,
+                                                  Decoding& decoding);
+absl::StatusOr<kv::LeasePut> DecodeLeaseRequest(v1::LeasePutRequest& request, Decoding& decoding);
+absl::StatusOr<kv::RevokeLease> DecodeLeaseRequest(v1::RevokeLeaseRequest& request,
+                                                   Decoding& decoding);
+absl::StatusOr<kv::Lock> DecodeLeaseRequest(v1::LockRequest& request, Decoding& decoding);
+absl::StatusOr<kv::GetLease> DecodeLeaseRequest(v1::GetLeaseRequest& request, Decoding& decoding);
 
 template <>
 inline constexpr kv::ResultCode kAlsoSucceeds<kv::RenewLease> = kv::ResultCode::kCompareFailed;
@@ -43,12 +46,12 @@ template <>
 inline constexpr kv::ResultCode kAlsoSucceeds<kv::Lock> = kv::ResultCode::kCompareFailed;
 
 // The gateway has put the sealed id of a new lease into the result's value.
-void ToProto(Applied<kv::GrantLease> grant, v1::PipelineResult* out);
-void ToProto(Applied<kv::RenewLease> renew, v1::PipelineResult* out);
-void ToProto(Applied<kv::LeasePut> put, v1::PipelineResult* out);
-void ToProto(Applied<kv::RevokeLease> revoke, v1::PipelineResult* out);
-void ToProto(Applied<kv::Lock> lock, v1::PipelineResult* out);
-void ToProto(Served<kv::GetLease> get, v1::PipelineResult* out);
+void EncodeLeaseResponse(Applied<kv::GrantLease> grant, v1::PipelineResult* out);
+void EncodeLeaseResponse(Applied<kv::RenewLease> renew, v1::PipelineResult* out);
+void EncodeLeaseResponse(Applied<kv::LeasePut> put, v1::PipelineResult* out);
+void EncodeLeaseResponse(Applied<kv::RevokeLease> revoke, v1::PipelineResult* out);
+void EncodeLeaseResponse(Applied<kv::Lock> lock, v1::PipelineResult* out);
+void EncodeLeaseResponse(Served<kv::GetLease> get, v1::PipelineResult* out);
 
 }  // namespace flotilla::server
 

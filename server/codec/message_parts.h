@@ -1,5 +1,5 @@
-// What the codecs of all operations share. Each operation has a FromProto for its request and a
-// ToProto for its response, in operation_codec.cc or lease_codec.h.
+// What the codecs of all operations share. The codecs are in operation_codec.cc, and those of
+// leases in lease_codec.h.
 #ifndef FLOTILLA_SERVER_CODEC_MESSAGE_PARTS_H_
 #define FLOTILLA_SERVER_CODEC_MESSAGE_PARTS_H_
 

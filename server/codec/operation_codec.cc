@@ -374,6 +374,16 @@ void ToProto(Applied<kv::redis::Call> write, v1::PipelineResult* out) {
   }
 }
 
+// --- Leases (lease_codec.h). --------------------------------------------------------------------
+
+auto FromProto(auto& request, Decoding& decoding)
+    -> decltype(DecodeLeaseRequest(request, decoding)) {
+  return DecodeLeaseRequest(request, decoding);
+}
+auto ToProto(auto outcome, v1::PipelineResult* out) -> decltype(EncodeLeaseResponse(outcome, out)) {
+  EncodeLeaseResponse(outcome, out);
+}
+
 // --- What all operations share. -----------------------------------------------------------------
 
 absl::StatusOr<node::ReadLevel> DecodeConsistency(int consistency) {

@@ -213,6 +213,8 @@ bool Model::Holds(const Condition& condition) const {
       return (exists ? row->second.version : 0) == condition.version;
     case Condition::Kind::kValue:
       return exists && row->second.value == condition.value;
+    case Condition::Kind::kCreatedVersion:
+      return exists && row->second.created_version == condition.version;
     case Condition::Kind::kCompareVersion:
     case Condition::Kind::kCompareValue:
     case Condition::Kind::kCompareNumber:
