@@ -198,9 +198,12 @@ void ReplicaRequests::ReapWhenDue() {
 
 void ReplicaRequests::TrimHistoryWhenDue() {
   if (!shared_.IsLeader() || shared_.applied.history.empty()) return;
-  const std::optional<kv::TrimHistory> page =
+  std::optional<kv::TrimHistory> page =
       history_pace_.BeginPage(shared_.applied, context_.options, shared_.Now());
   if (!page.has_value()) return;
+  // Deleting keys would free no space while the history keeps their values.
+  constexpr uint64_t kHistoryOnLowDisk = 1 << 20;
+  if (context_.node.disk_low) page->keep_bytes = std::min(page->keep_bytes, kHistoryOnLowDisk);
   RunCommand(*page, shared_.Alive([this](const WriteReply& reply) {
     history_pace_.EndPage(reply.error.ok() && !reply.result.conditions_held);
   }));
