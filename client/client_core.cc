@@ -13,6 +13,8 @@ namespace {
 constexpr Duration kWheelGranularity = std::chrono::milliseconds(2);
 // Redirects that are followed at once; more mean that the nodes do not agree yet.
 constexpr uint32_t kRedirectsMax = 2;
+constexpr Duration kShortestWait = std::chrono::milliseconds(20);
+constexpr Duration kDiscoveryTime = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -52,9 +54,17 @@ void ClientCore::Execute(Call call) {
   Start(std::move(call));
 }
 
+void ClientCore::DiscoverNodes() {
+  if (closed_) return;
+  EventBatch batch(*this);
+  discover_until_ = clock_.Now() + kDiscoveryTime;
+  AskForMap();
+}
+
 void ClientCore::Close() {
   EventBatch batch(*this);
   closed_ = true;
+  discover_until_ = MonoTime::min();
   while (!calls_.empty()) Finish(calls_.front(), ClosedStatus(calls_.front()));
 }
 
@@ -67,10 +77,9 @@ void ClientCore::Start(Call call) {
   pending.self = std::prev(calls_.end());
   pending.call = std::move(call);
   pending.is_write = IsWrite(pending.call.operation);
-  pending.slot = pending.call.slot;
-  if (const std::string* key = RoutingKey(pending.call.operation)) {
-    pending.slot = sharding::SlotOf(*key);
-  }
+  pending.needs_session = NeedsSession(pending.call.operation);
+  pending.slot = RoutingSlot(pending.call.operation);
+  if (!pending.slot.has_value()) pending.slot = pending.call.slot;
   if (closed_) {
     Finish(pending, ClosedStatus(pending));
     return;
@@ -91,7 +100,7 @@ void ClientCore::Enqueue(PendingCall& call) {
     return;
   }
   call.shard = route->descriptor.shard;
-  if (call.is_write && !AssignSession(call, *route)) return;
+  if (call.needs_session && !AssignSession(call, *route)) return;
 
   // A newly split shard usually has its parent's leader, which is the node that reported the split.
   const std::string& leader = route->leader_endpoint;
@@ -165,7 +174,27 @@ void ClientCore::OnLinkReply(NodeLink& link, PendingCall& call, Reply reply) {
     return;
   }
   if (call.search.has_begun()) ended_search_ = NodeSearch();
-  Finish(call, std::move(std::get<Result>(reply.outcome)));
+  Result& result = std::get<Result>(reply.outcome);
+  if (!KeepWaiting(call, result)) Finish(call, std::move(result));
+}
+
+bool ClientCore::KeepWaiting(PendingCall& call, const Result& result) {
+  const auto* const lock = std::get_if<AcquireLock>(&call.call.operation);
+  const auto* const answer = std::get_if<LockResult>(&result);
+  if (lock == nullptr || answer == nullptr || answer->acquired) return false;
+  const MonoTime now = clock_.Now();
+  if (now >= lock->wait_until) return false;
+  call.last_error = Status();
+  call.search = NodeSearch();
+  // A node that cannot park the request answers at once, and must not be asked in a busy loop.
+  if (now - call.sent_at < kShortestWait) {
+    BackOff(call, Duration(0));
+    return true;
+  }
+  // The leader keeps the waiter's place only for a moment.
+  call.failures = call.redirects = 0;
+  Enqueue(call);
+  return true;
 }
 
 // A refusal sent at the call's deadline arrives after the call has ended. If the core ignored it, a
@@ -332,8 +361,7 @@ bool ClientCore::LacksLeader(const PendingCall& call) const {
 }
 
 void ClientCore::FinishTimedOut(PendingCall& call) {
-  const bool needs_session = call.is_write && call.session == nullptr;
-  if (call.last_error.ok() && needs_session) {
+  if (call.last_error.ok() && call.needs_session && call.session == nullptr) {
     call.last_error = sessions_.OpeningError(call.shard);
   }
   // A node that knows no leader holds the request until the deadline. Meanwhile the client sees

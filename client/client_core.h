@@ -73,6 +73,11 @@ class ClientCore final : private NodeLink::Owner, private FanOutRunner::Host {
   // Fails all pending and future calls with reason::kClientClosed.
   void Close();
 
+  // The endpoints of the options, and then those of the nodes that shard maps have named.
+  std::vector<std::string> KnownEndpoints() const { return nodes_.Endpoints(); }
+  // Fetches a shard map although no call needs one. Gives up after some seconds.
+  void DiscoverNodes();
+
   size_t pending_calls() const { return calls_.size(); }
 
   // `release` receives the Call::cost of calls that have ended, before their callbacks run.
@@ -102,6 +107,9 @@ class ClientCore final : private NodeLink::Owner, private FanOutRunner::Host {
   const RouteTable& Routes() const override { return routes_; }
   void StartPart(Call part) override { Start(std::move(part)); }
   void EndFanOut(Call call, StatusOr<Result> result) override;
+
+  // Asks again for a lock whose wait has not ended. Returns false for any other result.
+  bool KeepWaiting(PendingCall& call, const Result& result);
 
   // Refusals and retries.
   void OnRefusal(NodeLink& link, PendingCall& call, const ServerError& error);
@@ -173,7 +181,8 @@ class ClientCore final : private NodeLink::Owner, private FanOutRunner::Host {
   NodeSearch ended_search_;  // the latest unfinished search, which the next failing call resumes
   TimerEntry map_poll_;      // scheduled while polling for the map: the time of the next request
   uint32_t map_failures_ = 0;
-  Status last_link_error_;  // why unsent calls are waiting; OK if unknown
+  MonoTime discover_until_ = MonoTime::min();  // DiscoverNodes wants a map until then
+  Status last_link_error_;                     // why unsent calls are waiting; OK if unknown
 
   int open_batches_ = 0;
   std::vector<std::pair<decltype(Call::done), StatusOr<Result>>> finished_;

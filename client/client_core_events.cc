@@ -91,6 +91,13 @@ void ClientCore::OnDue(PendingCall& call, MonoTime now) {
 
 void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
   NodeLink& link = *call.link;
+  if (call.parked_until.has_value()) {
+    if (now < *call.parked_until) {
+      Schedule(call, std::min(call.call.deadline, *call.parked_until));
+      return;
+    }
+    link.Unpark(call);
+  }
   const bool sent = call.stage == PendingCall::Stage::kSent;
   MonoTime next_check = link.SilentAt(options_.silence_limit);
   if (now >= next_check) {
@@ -142,6 +149,7 @@ void ClientCore::OnLinkDown(NodeLink& link, const Status& why, CallQueue& sent, 
   if (map_asked_ == &link) OnMapFailure();
   while (PendingCall* call = sent.PopFront()) {
     call->link = nullptr;
+    call->parked_until.reset();
     call->last_error = why;
     call->ambiguous = call->ambiguous || call->is_write;
     Enqueue(*call);
@@ -155,7 +163,7 @@ void ClientCore::OnLinkDown(NodeLink& link, const Status& why, CallQueue& sent, 
 }
 
 bool ClientCore::NeedsMap() const {
-  if (!await_map_.empty()) return true;
+  if (!await_map_.empty() || clock_.Now() < discover_until_) return true;
   if (calls_.empty()) return false;
   if (nodes_.FindStalled() != nullptr) return true;
   const std::vector<ShardRoute>& shards = routes_.shards();
@@ -218,6 +226,7 @@ void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
     OnMapFailure();
     return;
   }
+  discover_until_ = MonoTime::min();
   for (const std::string& endpoint : map->endpoints) nodes_.Add(endpoint);
   for (const ShardRoute& route : routes_.shards()) {
     if (!route.leader_endpoint.empty()) nodes_.Add(route.leader_endpoint);

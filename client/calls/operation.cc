@@ -57,15 +57,36 @@ const std::string* FirstKey(const RedisCall& call) {
   return call.commands.empty() || call.commands[0].size() < 2 ? nullptr : &call.commands[0][1];
 }
 
+size_t BytesOf(const std::optional<Condition>& condition) {
+  return condition.has_value() ? BytesOf(*condition) : 0;
+}
+
+template <typename T>
+concept NamesLease = requires(T operation) { operation.lease_id; };
+
+// A lease id ends with its slot. Any shard can refuse a malformed one.
+sharding::Slot SlotOfLease(std::string_view id) {
+  if (id.size() < 2) return {};
+  const unsigned slot =
+      static_cast<uint8_t>(id[id.size() - 2]) * 256U + static_cast<uint8_t>(id.back());
+  return {static_cast<uint16_t>(slot % sharding::kSlotCount)};
+}
+
 }  // namespace
 
 bool IsWrite(const Operation& operation) {
   return std::visit(
       Overloaded{[](const Get&) { return false; }, [](const BatchGet&) { return false; },
                  [](const Scan&) { return false; }, [](const OpenSession&) { return false; },
+                 [](const GetLease&) { return false; },
                  [](const Redis& redis) { return !redis.call.read_only; },
                  [](const auto&) { return true; }},
       operation);
+}
+
+bool NeedsSession(const Operation& operation) {
+  return IsWrite(operation) && !std::holds_alternative<RenewLease>(operation) &&
+         !std::holds_alternative<AcquireLock>(operation);
 }
 
 const std::string* RoutingKey(const Operation& operation) {
@@ -86,8 +107,18 @@ const std::string* RoutingKey(const Operation& operation) {
                                  return then != nullptr ? then : FirstKey(transaction.otherwise);
                                },
                                [](const Redis& redis) -> Key { return FirstKey(redis.call); },
+                               [](const NamesLease auto&) -> Key { return nullptr; },
                                [](const auto& single) -> Key { return &single.key; }},
                     operation);
+}
+
+std::optional<sharding::Slot> RoutingSlot(const Operation& operation) {
+  if (const std::string* key = RoutingKey(operation)) return sharding::SlotOf(*key);
+  using Found = std::optional<sharding::Slot>;
+  return std::visit(
+      Overloaded{[](const NamesLease auto& call) -> Found { return SlotOfLease(call.lease_id); },
+                 [](const auto&) -> Found { return std::nullopt; }},
+      operation);
 }
 
 size_t PayloadBytes(const Operation& operation) {
@@ -104,6 +135,16 @@ size_t PayloadBytes(const Operation& operation) {
           [](const Txn& txn) { return BytesOf(txn.transaction); },
           [](const OpenSession&) { return size_t{0}; },
           [](const Redis& redis) { return BytesOf(redis.call); },
+          [](const GrantLease& grant) { return grant.key.size(); },
+          [](const RenewLease& renew) { return renew.lease_id.size() + BytesOf(renew.condition); },
+          [](const LeasePut& put) {
+            return put.lease_id.size() + put.key.size() + put.value.size() + BytesOf(put.condition);
+          },
+          [](const RevokeLease& revoke) { return revoke.lease_id.size(); },
+          [](const GetLease& get) { return get.lease_id.size(); },
+          [](const AcquireLock& lock) {
+            return lock.lease_id.size() + lock.key.size() + lock.value.size();
+          },
           [](const auto& write) { return write.key.size() + write.value.size(); }},
       operation);
 }

@@ -14,6 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/clock.h"
 #include "base/ids.h"
+#include "flotilla/lease.h"
 #include "flotilla/redis.h"
 #include "flotilla/status.h"
 #include "flotilla/types.h"
@@ -75,6 +76,33 @@ struct Txn {
 struct Redis {
   RedisCall call;
 };
+struct GrantLease {
+  std::string key;
+  std::chrono::milliseconds ttl{0};
+};
+struct RenewLease {
+  std::string lease_id;
+  std::optional<Condition> condition{};
+};
+struct LeasePut {
+  std::string lease_id;
+  std::string key;
+  std::string value;
+  std::optional<Condition> condition{};
+};
+struct RevokeLease {
+  std::string lease_id;
+};
+struct GetLease {
+  std::string lease_id;
+};
+struct AcquireLock {
+  std::string lease_id;
+  std::string key;
+  std::string value{};
+  // The core keeps asking until then. The call's deadline should leave time for the last answer.
+  MonoTime wait_until{};
+};
 // An internal operation of the core: opens the session that makes a shard's writes exactly-once.
 struct OpenSession {
   ShardId shard;
@@ -101,16 +129,24 @@ struct ShardDeletion {
 };
 
 using Operation = std::variant<Get, BatchGet, Scan, Put, Delete, CompareAndSwap, Increment, Append,
-                               DeleteRange, Batch, Txn, OpenSession, Redis>;
+                               DeleteRange, Batch, Txn, OpenSession, Redis, GrantLease, RenewLease,
+                               LeasePut, RevokeLease, GetLease, AcquireLock>;
 // A Get of an absent key gives a GetResult of version 0.
-using Result = std::variant<GetResult, BatchGetResult, ScanPage, PutResult, DeleteResult, CasResult,
-                            IncrementResult, AppendResult, DeleteRangeResult, BatchResult,
-                            TxnResult, OpenSessionResult, ShardPage, ShardDeletion, RedisResult>;
+using Result =
+    std::variant<GetResult, BatchGetResult, ScanPage, PutResult, DeleteResult, CasResult,
+                 IncrementResult, AppendResult, DeleteRangeResult, BatchResult, TxnResult,
+                 OpenSessionResult, ShardPage, ShardDeletion, RedisResult, GrantResult, RenewResult,
+                 LeasePutResult, RevokeResult, LeaseInfo, LockResult>;
 
-// Whether the operation changes user data, so that a retry needs a session.
+// Whether the operation changes user data, so that a failure has an outcome.
 bool IsWrite(const Operation& operation);
-// A key whose slot decides where the operation goes; null when it is not about one slot.
+// Whether it is a write that is unsafe to repeat. A renewal must do without a session, because a
+// replayed answer would promise time that was never added.
+bool NeedsSession(const Operation& operation);
+// A key whose slot decides where the operation goes; null when it has none.
 const std::string* RoutingKey(const Operation& operation);
+// The slot of its routing key or lease; nullopt when it is not about one slot.
+std::optional<sharding::Slot> RoutingSlot(const Operation& operation);
 // Estimates the operation's size in memory and on the wire. It counts framing for each key and
 // value, so the estimate holds for tiny ones too.
 size_t PayloadBytes(const Operation& operation);

@@ -39,6 +39,7 @@ struct PendingCall : TimerEntry, Linked<struct QueueTag> {
 
   Call call;
   bool is_write = false;
+  bool needs_session = false;
   std::optional<sharding::Slot> slot;  // none: not about one slot
 
   Stage stage = Stage::kWaiting;
@@ -48,6 +49,8 @@ struct PendingCall : TimerEntry, Linked<struct QueueTag> {
   MonoTime sent_at;            // kSent
   size_t sent_bytes = 0;       // kSent
   bool awaits_leader = false;  // kBackingOff: to be released when a leader or node comes up
+  // kSent: the try waits for a lock at the node, which owes no reply before this time.
+  std::optional<MonoTime> parked_until;
 
   uint32_t tries = 0;      // sent
   uint32_t failures = 0;   // in a row, for the back-off

@@ -7,14 +7,14 @@ namespace flotilla::client {
 
 namespace {
 
-constexpr std::array<std::string_view, 25> kReasonNames = {
+constexpr std::array<std::string_view, 27> kReasonNames = {
     "UNSPECIFIED",     "INVALID_REQUEST",    "NOT_LEADER",          "NO_LEADER",
     "WRONG_SHARD",     "OVERLOADED",         "DISK_FULL",           "DEADLINE_EXCEEDED",
     "LEADERSHIP_LOST", "SESSION_UNKNOWN",    "SHUTTING_DOWN",       "PERMISSION_DENIED",
     "REPLICA_FAILED",  "NOT_READY",          "NOT_A_NUMBER",        "NUMBER_OVERFLOW",
     "VALUE_TOO_LARGE", "SEQUENCE_FORGOTTEN", "SESSION_WINDOW_FULL", "INTERNAL",
     "UNSUPPORTED",     "SESSION_OF_PARENT",  "UNAUTHENTICATED",     "RATE_LIMITED",
-    "QUOTA_EXCEEDED",
+    "QUOTA_EXCEEDED",  "LEASE_NOT_FOUND",    "COMPACTED",
 };
 
 Remedy RemedyForCode(StatusCode code) {
@@ -71,6 +71,8 @@ Remedy RemedyFor(const ServerError& error) {
     case Reason::kSequenceForgotten:
     case Reason::kInternal:
     case Reason::kUnsupported:
+    case Reason::kLeaseNotFound:
+    case Reason::kCompacted:
       return Remedy::kGiveUp;
     case Reason::kNone:
       break;

@@ -40,6 +40,8 @@ enum class Reason : int {
   kUnauthenticated = 22,
   kRateLimited = 23,
   kQuotaExceeded = 24,
+  kLeaseNotFound = 25,
+  kCompacted = 26,
 };
 // As in "NO_LEADER"; "REASON_99" for one of a newer server.
 std::string ToString(Reason reason);

@@ -35,6 +35,7 @@ struct OutgoingOperation {
   bool first_try = false;
   Duration timeout{0};  // how long the client waits for this try
   std::string_view traceparent;
+  Duration wait{0};  // the part of the timeout for which a lock request may wait at the node
 };
 
 struct Reply {

@@ -50,10 +50,23 @@ void NodeLink::Remove(PendingCall& call) {
   if (call.stage == PendingCall::Stage::kSent) {
     by_try_.erase(call.try_id);
     unanswered_bytes_ -= call.sent_bytes;
+    if (std::exchange(call.parked_until, std::nullopt).has_value()) --parked_;
   }
   call.Linked<QueueTag>::Unlink();
   call.stage = PendingCall::Stage::kWaiting;
   call.link = nullptr;
+}
+
+void NodeLink::Unpark(PendingCall& call) {
+  call.sent_at = clock_.Now();
+  ExpectReply(call.sent_at);
+  call.parked_until.reset();
+  --parked_;
+}
+
+void NodeLink::ExpectReply(MonoTime now) {
+  if (owed() == 0) busy_since_ = now;
+  if (asked_at_ <= heard_at_) asked_at_ = now;
 }
 
 Duration NodeLink::TransferTime() const {
@@ -78,7 +91,7 @@ void NodeLink::Flush(const RouteTable& routes) {
     map_requested_ = true;
     connection_->RequestShardMap(limits_.try_timeout);
   }
-  if (!sending_ && !outbox_.empty() && by_try_.size() < limits_.max_unanswered) SendBatch(routes);
+  if (!sending_ && !outbox_.empty() && owed() < limits_.max_unanswered) SendBatch(routes);
 }
 
 void NodeLink::Connect() {
@@ -94,8 +107,6 @@ void NodeLink::ProbeIfDue() {
 
 void NodeLink::SendBatch(const RouteTable& routes) {
   const MonoTime now = clock_.Now();
-  if (by_try_.empty()) busy_since_ = now;
-  if (asked_at_ <= heard_at_) asked_at_ = now;
   std::vector<OutgoingOperation> batch;
   size_t bytes = 0;
   while (PendingCall* call = outbox_.front()) {
@@ -119,9 +130,19 @@ OutgoingOperation NodeLink::Outgoing(PendingCall& call, size_t payload, const Ro
   call.sent_bytes = payload;
   unanswered_bytes_ += payload;
   ++call.tries;
-  by_try_.emplace(call.try_id, &call);
 
   OutgoingOperation out;
+  if (const auto* lock = std::get_if<AcquireLock>(&call.call.operation);
+      lock != nullptr && lock->wait_until > now) {
+    out.wait = std::min(lock->wait_until - now, limits_.longest_wait);
+    call.parked_until = now + out.wait;
+    // The calls that queue up behind this message count their silence from here.
+    if (owed() == 0) busy_since_ = now;
+    ++parked_;
+  } else {
+    ExpectReply(now);
+  }
+  by_try_.emplace(call.try_id, &call);
   out.id = call.try_id;
   out.operation = &call.call.operation;
   out.level = call.call.level;
@@ -137,7 +158,7 @@ OutgoingOperation NodeLink::Outgoing(PendingCall& call, size_t payload, const Ro
     out.acknowledged_below = call.session->acknowledged_below();
     out.first_try = !call.ambiguous;
   }
-  out.timeout = std::min(call.call.deadline - now, limits_.try_timeout);
+  out.timeout = std::min(call.call.deadline - now, limits_.try_timeout + out.wait);
   out.traceparent = call.call.traceparent;
   return out;
 }
@@ -150,7 +171,7 @@ void NodeLink::Break(const Status& why) {
   broken_at_ = clock_.Now();
   breaker_.Fail(broken_at_, random_);
   by_try_.clear();
-  unanswered_bytes_ = 0;
+  unanswered_bytes_ = parked_ = 0;
   CallQueue sent;
   CallQueue unsent;
   sent.TakeAll(sent_);

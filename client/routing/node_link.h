@@ -32,6 +32,8 @@ struct LinkLimits {
   // for the leader.
   Duration stalled_after = std::chrono::milliseconds(150);
   BackoffLimits backoff;
+  // One try waits for a lock this long at most, so that a waiter notices a silent node.
+  Duration longest_wait = std::chrono::seconds(2);
 };
 
 class NodeLink final : public KvConnectionEvents {
@@ -85,7 +87,7 @@ class NodeLink final : public KvConnectionEvents {
     return std::max(heard_at_, busy_since_) + limits_.stalled_after + TransferTime();
   }
   // Whether it owes answers and has said nothing for a while.
-  bool IsStalled() const { return open_ && !by_try_.empty() && clock_.Now() >= StalledAt(); }
+  bool IsStalled() const { return open_ && owed() > 0 && clock_.Now() >= StalledAt(); }
   // The time that a slow network may need to transfer the unanswered requests.
   Duration TransferTime() const;
 
@@ -93,6 +95,8 @@ class NodeLink final : public KvConnectionEvents {
   void Enqueue(PendingCall& call);
   // Forgets a call that is queued or sent here; its reply will be ignored.
   void Remove(PendingCall& call);
+  // Ends the wait of a parked call: from now on the node owes its reply.
+  void Unpark(PendingCall& call);
   void RequestShardMap();
   // Sends what may go now; connects first where needed.
   void Flush(const RouteTable& routes);
@@ -110,6 +114,9 @@ class NodeLink final : public KvConnectionEvents {
   void OnShardMap(StatusOr<ShardMap> map) override;
   void OnClosed(const Status& why) override;
 
+  size_t owed() const { return by_try_.size() - parked_; }
+  // Starts the silence limits that are not running yet. Call it before the reply counts as owed.
+  void ExpectReply(MonoTime now);
   void Connect();
   void SendBatch(const RouteTable& routes);
   OutgoingOperation Outgoing(PendingCall& call, size_t payload, const RouteTable& routes,
@@ -129,7 +136,7 @@ class NodeLink final : public KvConnectionEvents {
   bool map_wanted_ = false;
   bool map_requested_ = false;
   MonoTime heard_at_{};     // when the node last said anything
-  MonoTime busy_since_{};   // when a call was sent while none was unanswered
+  MonoTime busy_since_{};   // when a reply became owed while none was
   MonoTime asked_at_{};     // when the first message after heard_at_ was sent
   int timeout_factor_ = 1;  // multiplies the silence limit; GiveUp raises it for a while
   MonoTime gave_up_at_{};
@@ -141,6 +148,7 @@ class NodeLink final : public KvConnectionEvents {
   CallQueue sent_;
   absl::flat_hash_map<uint64_t, PendingCall*> by_try_;  // of sent_
   size_t unanswered_bytes_ = 0;                         // of sent_
+  size_t parked_ = 0;                                   // of sent_
   uint64_t next_try_ = 1;
 };
 

@@ -103,6 +103,13 @@ void NodeSet::FlushAll(const RouteTable& routes) {
   for (const auto& link : links_) link->Flush(routes);
 }
 
+std::vector<std::string> NodeSet::Endpoints() const {
+  std::vector<std::string> endpoints;
+  endpoints.reserve(links_.size());
+  for (const auto& link : links_) endpoints.push_back(link->endpoint());
+  return endpoints;
+}
+
 std::string NodeSet::Describe() const {
   std::string names;
   for (const auto& link : links_) {

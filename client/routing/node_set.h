@@ -49,6 +49,8 @@ class NodeSet {
 
   void ProbeDue();
   void FlushAll(const RouteTable& routes);
+  // In the order in which they were added.
+  std::vector<std::string> Endpoints() const;
   // "a:1, b:2".
   std::string Describe() const;
 

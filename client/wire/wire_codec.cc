@@ -107,8 +107,8 @@ bool HasTtl(const Operation& operation) {
 // Writes one operation; returns its request, whose header the caller may need.
 class OperationWriter {
  public:
-  OperationWriter(v1::PipelineOperation& message, ReadLevel level)
-      : message_(message), level_(level) {}
+  OperationWriter(v1::PipelineOperation& message, const OutgoingOperation& out)
+      : message_(message), level_(out.level), wait_(out.wait) {}
 
   v1::RequestHeader* operator()(const Get& get) {
     auto& request = *message_.mutable_get();
@@ -217,6 +217,45 @@ class OperationWriter {
     }
     return with_commands(*message_.mutable_redis_write());
   }
+  v1::RequestHeader* operator()(const GrantLease& grant) {
+    auto& request = *message_.mutable_grant_lease();
+    request.set_key(grant.key);
+    request.set_ttl_ms(TtlOf(grant.ttl));
+    return HeaderOf(request);
+  }
+  v1::RequestHeader* operator()(const RenewLease& renew) {
+    auto& request = *message_.mutable_renew_lease();
+    request.set_lease_id(renew.lease_id);
+    if (renew.condition.has_value()) Encode(*renew.condition, *request.mutable_condition());
+    return HeaderOf(request);
+  }
+  v1::RequestHeader* operator()(const LeasePut& put) {
+    auto& request = *message_.mutable_lease_put();
+    request.set_lease_id(put.lease_id);
+    request.set_key(put.key);
+    request.set_value(put.value);
+    if (put.condition.has_value()) Encode(*put.condition, *request.mutable_condition());
+    return HeaderOf(request);
+  }
+  v1::RequestHeader* operator()(const RevokeLease& revoke) {
+    auto& request = *message_.mutable_revoke_lease();
+    request.set_lease_id(revoke.lease_id);
+    return HeaderOf(request);
+  }
+  v1::RequestHeader* operator()(const GetLease& get) {
+    auto& request = *message_.mutable_get_lease();
+    request.set_lease_id(get.lease_id);
+    request.set_consistency(ConsistencyOf(level_));
+    return HeaderOf(request);
+  }
+  v1::RequestHeader* operator()(const AcquireLock& lock) {
+    auto& request = *message_.mutable_lock();
+    request.set_lease_id(lock.lease_id);
+    request.set_key(lock.key);
+    request.set_value(lock.value);
+    if (wait_ > Duration(0)) request.set_wait_ms(MillisecondsOf(wait_));
+    return HeaderOf(request);
+  }
 
   // Whether the operation needs fields of its own.
   bool needs_header = false;
@@ -229,6 +268,7 @@ class OperationWriter {
 
   v1::PipelineOperation& message_;
   const ReadLevel level_;
+  const Duration wait_;
 };
 
 void WriteHeader(const OutgoingOperation& out, v1::RequestHeader& header) {
@@ -284,7 +324,7 @@ void EncodeBatch(std::span<const OutgoingOperation> batch, v1::PipelineRequest& 
     v1::PipelineOperation& operation = *message.add_operations();
     operation.set_id(out.id);
     operation.set_sequence(out.sequence);
-    OperationWriter writer(operation, out.level);
+    OperationWriter writer(operation, out);
     const bool fits = Fits(typical, out);
     const bool expires = HasTtl(*out.operation);
     writer.needs_header = !fits || expires;

@@ -10,6 +10,7 @@
 
 namespace flotilla::v1 {
 class GetShardMapResponse;
+class KeyValue;
 class PipelineRequest;
 class PipelineResult;
 class PlanChangesResponse;
@@ -22,6 +23,8 @@ void EncodeBatch(std::span<const OutgoingOperation> batch, v1::PipelineRequest& 
 
 // Moves keys and values out of `result`. A result of an unknown kind becomes an error.
 Reply DecodeReply(v1::PipelineResult& result);
+// Moves the key and the value out of `row`.
+void DecodeRow(v1::KeyValue& row, Entry& entry);
 
 ShardMap DecodeShardMap(const v1::GetShardMapResponse& response);
 ClusterPlan DecodePlan(const v1::PlanChangesResponse& response);

@@ -13,22 +13,13 @@ namespace {
 
 using std::chrono::milliseconds;
 
-void DecodeInto(v1::KeyValue& row, Entry& entry) {
-  entry.key = std::move(*row.mutable_key());
-  entry.value = std::move(*row.mutable_value());
-  entry.version = row.version();
-  entry.created_version = row.created_version();
-  entry.expire_time_ms = row.expire_time_ms();
-  entry.is_hash = row.is_hash();
-}
+milliseconds TimeOf(uint64_t ms) { return milliseconds(static_cast<int64_t>(ms)); }
 
-milliseconds LagOf(const v1::ReadState& state) {
-  return milliseconds(static_cast<int64_t>(state.lag_ms()));
-}
+milliseconds LagOf(const v1::ReadState& state) { return TimeOf(state.lag_ms()); }
 
 GetResult DecodeInto(v1::GetResponse& response) {
   GetResult result;
-  if (response.has_row()) DecodeInto(*response.mutable_row(), result);
+  if (response.has_row()) DecodeRow(*response.mutable_row(), result);
   result.lag = LagOf(response.state());
   return result;
 }
@@ -38,7 +29,7 @@ BatchGetResult DecodeInto(v1::BatchGetResponse& response) {
   result.entries.reserve(static_cast<size_t>(response.items_size()));
   for (auto& item : *response.mutable_items()) {
     std::optional<Entry>& entry = result.entries.emplace_back();
-    if (item.has_row()) DecodeInto(*item.mutable_row(), entry.emplace());
+    if (item.has_row()) DecodeRow(*item.mutable_row(), entry.emplace());
   }
   result.lag = LagOf(response.state());
   return result;
@@ -54,7 +45,7 @@ std::optional<sharding::Arc> ArcOf(uint32_t first_slot, uint32_t last_slot) {
 ShardPage DecodeInto(v1::ScanResponse& response) {
   ShardPage page;
   page.entries.reserve(static_cast<size_t>(response.rows_size()));
-  for (auto& row : *response.mutable_rows()) DecodeInto(row, page.entries.emplace_back());
+  for (auto& row : *response.mutable_rows()) DecodeRow(row, page.entries.emplace_back());
   page.count = response.count();
   page.resume_key = std::move(*response.mutable_resume_key());
   if (response.state().has_slots()) {
@@ -76,7 +67,7 @@ std::vector<MutationResult> DecodeResults(Results& messages) {
   results.reserve(static_cast<size_t>(messages.size()));
   for (v1::WriteResult& message : messages) {
     results.push_back({message.version(), message.number(), message.not_found()});
-    if (message.has_row()) DecodeInto(*message.mutable_row(), results.back().entry.emplace());
+    if (message.has_row()) DecodeRow(*message.mutable_row(), results.back().entry.emplace());
   }
   return results;
 }
@@ -86,6 +77,18 @@ RedisResult DecodeRedis(bool conditions_held, Response& response) {
   RedisResult result{conditions_held, {}};
   for (std::string& reply : *response.mutable_replies()) result.replies.push_back(std::move(reply));
   return result;
+}
+
+LeaseInfo DecodeInto(v1::GetLeaseResponse& response) {
+  LeaseInfo info{TimeOf(response.remaining_ms()), TimeOf(response.ttl_ms())};
+  for (std::string& key : *response.mutable_keys()) info.keys.push_back(std::move(key));
+  return info;
+}
+
+ShardDeletion DecodeInto(v1::DeleteRangeResponse& page) {
+  return {
+      page.deleted(), std::move(*page.mutable_resume_key()),
+      page.has_slots() ? ArcOf(page.slots().first_slot(), page.slots().last_slot()) : std::nullopt};
 }
 
 Outcome DecodeOutcome(v1::Outcome outcome) {
@@ -104,7 +107,7 @@ const char* FeatureThatNodeLacks(const std::string& message) {
   // Only a write with a time to live names that keyspace (EncodeBatch).
   if (message.starts_with("there is no keyspace \"default\"")) return "times to live";
   if (message == "the condition expects nothing: set absent, exists, version or value") {
-    return "ordered comparisons";
+    return "ordered comparisons and fences";
   }
   if (message == "an operation that this server does not know") return "this operation";
   return nullptr;
@@ -146,6 +149,16 @@ ServerError UnknownKind() {
 
 }  // namespace
 
+void DecodeRow(v1::KeyValue& row, Entry& entry) {
+  entry.key = std::move(*row.mutable_key());
+  entry.value = std::move(*row.mutable_value());
+  entry.version = row.version();
+  entry.created_version = row.created_version();
+  entry.expire_time_ms = row.expire_time_ms();
+  entry.is_hash = row.is_hash();
+  entry.is_leased = row.is_leased();
+}
+
 Reply DecodeReply(v1::PipelineResult& result) {
   const uint64_t id = result.id();
   using Case = v1::PipelineResult;
@@ -167,13 +180,8 @@ Reply DecodeReply(v1::PipelineResult& result) {
               Result(IncrementResult{result.increment().value(), result.increment().version()})};
     case Case::kAppend:
       return {id, Result(AppendResult{result.append().version()})};
-    case Case::kDeleteRange: {
-      auto& page = *result.mutable_delete_range();
-      return {id, Result(ShardDeletion{
-                      page.deleted(), std::move(*page.mutable_resume_key()),
-                      page.has_slots() ? ArcOf(page.slots().first_slot(), page.slots().last_slot())
-                                       : std::nullopt})};
-    }
+    case Case::kDeleteRange:
+      return {id, Result(DecodeInto(*result.mutable_delete_range()))};
     case Case::kBatch:
       return {id, Result(BatchResult{DecodeResults(*result.mutable_batch()->mutable_results())})};
     case Case::kTxn:
@@ -189,6 +197,22 @@ Reply DecodeReply(v1::PipelineResult& result) {
     case Case::kRedisWrite:
       return {id,
               Result(DecodeRedis(result.redis_write().succeeded(), *result.mutable_redis_write()))};
+    case Case::kGrantLease:
+      return {id,
+              Result(GrantResult{std::move(*result.mutable_grant_lease()->mutable_lease_id())})};
+    case Case::kRenewLease:
+      return {id, Result(RenewResult{result.renew_lease().succeeded(),
+                                     TimeOf(result.renew_lease().ttl_ms())})};
+    case Case::kLeasePut:
+      return {id,
+              Result(LeasePutResult{result.lease_put().succeeded(), result.lease_put().version()})};
+    case Case::kRevokeLease:
+      return {id,
+              Result(RevokeResult{result.revoke_lease().found(), result.revoke_lease().deleted()})};
+    case Case::kGetLease:
+      return {id, Result(DecodeInto(*result.mutable_get_lease()))};
+    case Case::kLock:
+      return {id, Result(LockResult{result.lock().acquired(), result.lock().fencing_token()})};
     case Case::kCompareAndDelete:
     case Case::kExpire:
     case Case::kCloseSession:

@@ -217,6 +217,12 @@ class Notes {
 
   void operator()(const client::OpenSession&) {}
   void operator()(const client::Redis&) {}
+  void operator()(const client::GrantLease&) {}
+  void operator()(const client::RenewLease&) {}
+  void operator()(const client::LeasePut&) {}
+  void operator()(const client::RevokeLease&) {}
+  void operator()(const client::GetLease&) {}
+  void operator()(const client::AcquireLock&) {}
 
  private:
   template <typename Result>
