@@ -39,6 +39,11 @@ flotilla_library(client_core
     calls/operation.cc
     calls/server_error.cc
     calls/session_manager.cc
+    coordination/lease_keeper.cc
+    coordination/lease_start.cc
+    coordination/lock_acquisition.cc
+    coordination/resuming_watch.cc
+    coordination/watch_router.cc
     fanout/fan_out.cc
     fanout/fan_out_delete.cc
     fanout/fan_out_get.cc
@@ -47,7 +52,14 @@ flotilla_library(client_core
     routing/node_link.cc
     routing/node_set.cc
     routing/route_table.cc
-    shell/future.cc
+    shell/handles/coordination_client.cc
+    shell/handles/coordinator.cc
+    shell/handles/lease_state.cc
+    shell/handles/lock_wait.cc
+    shell/handles/mirror_state.cc
+    shell/handles/observer.cc
+    shell/handles/watch_state.cc
+    shell/handles/future.cc
     shell/update.cc
   HEADERS
     client_core.h
@@ -62,8 +74,17 @@ flotilla_library(client_core
     calls/node_search.h
     calls/operation.h
     calls/pending_call.h
+    calls/result_as.h
     calls/server_error.h
     calls/session_manager.h
+    calls/timeouts.h
+    coordination/call_runner.h
+    coordination/lease_keeper.h
+    coordination/lease_start.h
+    coordination/lock_acquisition.h
+    coordination/resuming_watch.h
+    coordination/watch_channel.h
+    coordination/watch_router.h
     fanout/fan_out.h
     fanout/fan_out_delete.h
     fanout/fan_out_get.h
@@ -74,7 +95,13 @@ flotilla_library(client_core
     routing/node_link.h
     routing/node_set.h
     routing/route_table.h
-    shell/blocking.h
+    shell/handles/blocking.h
+    shell/handles/coordinator.h
+    shell/handles/lease_state.h
+    shell/handles/lock_wait.h
+    shell/handles/mirror_state.h
+    shell/handles/waiting.h
+    shell/handles/watch_state.h
     shell/ttl_checks.h
   DEPS
     absl::any_invocable
@@ -112,6 +139,7 @@ flotilla_library(client
     shell/grpc_connection.cc
     shell/grpc_event_loop.cc
     shell/grpc_kv_channel.cc
+    shell/grpc_watch_channel.cc
     shell/handshake_probe.cc
     shell/login.cc
     shell/node_contact.cc
@@ -122,10 +150,11 @@ flotilla_library(client
     shell/grpc_connection.h
     shell/grpc_event_loop.h
     shell/grpc_kv_channel.h
+    shell/grpc_watch_channel.h
     shell/handshake_probe.h
     shell/login.h
     shell/node_contact.h
-    shell/timeouts.h
+    shell/stream_event.h
   DEPS
     flotilla::client_core
     gRPC::grpc++
@@ -137,6 +166,7 @@ flotilla_library(client
     flotilla::proto_google_rpc
     flotilla::proto_kv_service
     flotilla::proto_upgrade
+    flotilla::proto_watch
     OpenSSL::SSL
     Threads::Threads)
 set_target_properties(flotilla_client flotilla_client_codec flotilla_client_core PROPERTIES
@@ -173,12 +203,23 @@ target_link_libraries(flotilla_client_shared PRIVATE
   flotilla::proto_google_rpc
   flotilla::proto_kv_service
   flotilla::proto_upgrade
+  flotilla::proto_watch
   flotilla::sharding
   OpenSSL::SSL
   Threads::Threads)
 
 # For tests of programs that use a KvClient.
-add_library(flotilla_testing STATIC shell/fake_kv_client.cc)
+add_library(flotilla_testing STATIC
+  shell/fake/fake_kv_client.cc
+  shell/fake/fake_checks.h
+  shell/fake/fake_leases.cc
+  shell/fake/fake_leases.h
+  shell/fake/fake_loop.cc
+  shell/fake/fake_loop.h
+  shell/fake/fake_store.cc
+  shell/fake/fake_store.h
+  shell/fake/fake_watches.cc
+  shell/fake/fake_watches.h)
 add_library(flotilla::testing ALIAS flotilla_testing)
 set_target_properties(flotilla_testing PROPERTIES EXPORT_NAME testing)
 target_sources(flotilla_testing PUBLIC

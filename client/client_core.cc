@@ -16,6 +16,19 @@ constexpr uint32_t kRedirectsMax = 2;
 constexpr Duration kShortestWait = std::chrono::milliseconds(20);
 constexpr Duration kDiscoveryTime = std::chrono::seconds(5);
 
+// Whether the hint may show a newer version of the shard than the map has.
+bool HasNewerVersion(const std::optional<RouteHint>& route, const RouteTable& routes) {
+  const ShardRoute* known = route.has_value() ? routes.Find(route->shard) : nullptr;
+  return known == nullptr || known->descriptor.version < route->shard_version;
+}
+
+// Whether the result refuses a lock for which the caller still waits.
+bool KeepsWaiting(const Operation& operation, const Result& result, MonoTime now) {
+  const auto* const lock = std::get_if<AcquireLock>(&operation);
+  const auto* const answer = std::get_if<LockResult>(&result);
+  return lock != nullptr && answer != nullptr && !answer->acquired && now < lock->wait_until;
+}
+
 }  // namespace
 
 class ClientCore::EventBatch {
@@ -117,11 +130,6 @@ void ClientCore::Enqueue(PendingCall& call) {
   if (!nodes_.IsUsable(leader)) AskForMap();
 }
 
-bool ClientCore::HasNewerVersion(const std::optional<RouteHint>& route) const {
-  const ShardRoute* known = route.has_value() ? routes_.Find(route->shard) : nullptr;
-  return known == nullptr || known->descriptor.version < route->shard_version;
-}
-
 const ShardRoute* ClientCore::RouteOf(const PendingCall& call) const {
   if (call.slot.has_value()) return routes_.Find(*call.slot);
   if (const auto* open = std::get_if<OpenSession>(&call.call.operation)) {
@@ -175,26 +183,20 @@ void ClientCore::OnLinkReply(NodeLink& link, PendingCall& call, Reply reply) {
   }
   if (call.search.has_begun()) ended_search_ = NodeSearch();
   Result& result = std::get<Result>(reply.outcome);
-  if (!KeepWaiting(call, result)) Finish(call, std::move(result));
-}
-
-bool ClientCore::KeepWaiting(PendingCall& call, const Result& result) {
-  const auto* const lock = std::get_if<AcquireLock>(&call.call.operation);
-  const auto* const answer = std::get_if<LockResult>(&result);
-  if (lock == nullptr || answer == nullptr || answer->acquired) return false;
-  const MonoTime now = clock_.Now();
-  if (now >= lock->wait_until) return false;
+  if (!KeepsWaiting(call.call.operation, result, clock_.Now())) {
+    Finish(call, std::move(result));
+    return;
+  }
   call.last_error = Status();
   call.search = NodeSearch();
   // A node that cannot park the request answers at once, and must not be asked in a busy loop.
-  if (now - call.sent_at < kShortestWait) {
+  if (clock_.Now() - call.sent_at < kShortestWait) {
     BackOff(call, Duration(0));
-    return true;
+    return;
   }
   // The leader keeps the waiter's place only for a moment.
   call.failures = call.redirects = 0;
   Enqueue(call);
-  return true;
 }
 
 // A refusal sent at the call's deadline arrives after the call has ended. If the core ignored it, a
@@ -261,7 +263,7 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
       break;
     }
     case Remedy::kRefreshRoutes:
-      if (HasNewerVersion(error.route)) {
+      if (HasNewerVersion(error.route, routes_)) {
         map_source_ = link.endpoint();
         map_search_.Restart();
       }

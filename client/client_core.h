@@ -96,8 +96,6 @@ class ClientCore final : private NodeLink::Owner, private FanOutRunner::Host {
   // again. A call past its deadline fails.
   void Enqueue(PendingCall& call);
   const ShardRoute* RouteOf(const PendingCall& call) const;
-  // Whether the hint may show a newer version of the shard than the map has.
-  bool HasNewerVersion(const std::optional<RouteHint>& route) const;
   // Returns false if the write must wait for a session, or for room in the session's window.
   bool AssignSession(PendingCall& call, const ShardRoute& route);
   void OpenSessionOf(ShardId shard);
@@ -107,9 +105,6 @@ class ClientCore final : private NodeLink::Owner, private FanOutRunner::Host {
   const RouteTable& Routes() const override { return routes_; }
   void StartPart(Call part) override { Start(std::move(part)); }
   void EndFanOut(Call call, StatusOr<Result> result) override;
-
-  // Asks again for a lock whose wait has not ended. Returns false for any other result.
-  bool KeepWaiting(PendingCall& call, const Result& result);
 
   // Refusals and retries.
   void OnRefusal(NodeLink& link, PendingCall& call, const ServerError& error);

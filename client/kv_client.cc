@@ -24,9 +24,6 @@ Status MissingResult() {
 
 uint16_t HashSlot(std::string_view key) { return sharding::SlotOf(key).value; }
 
-CoordinationClient::~CoordinationClient() = default;
-std::shared_ptr<internal::Coordinator> CoordinationClient::coordinator() { return nullptr; }
-
 KvClient::~KvClient() = default;
 
 StatusOr<uint64_t> KvClient::Count(const KeyRange& range, ScanOptions options) {

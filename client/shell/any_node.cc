@@ -6,9 +6,9 @@
 
 #include "base/net/connect_error.h"
 #include "client/admin/cluster_admin.h"
+#include "client/calls/timeouts.h"
 #include "client/endpoints.h"
 #include "client/shell/grpc_cluster.h"
-#include "client/shell/timeouts.h"
 #include <grpcpp/client_context.h>
 
 namespace flotilla::client {

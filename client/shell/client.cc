@@ -11,12 +11,15 @@
 #include "base/mutex.h"
 #include "base/posix/posix_clock.h"
 #include "base/random.h"
+#include "client/calls/result_as.h"
+#include "client/calls/timeouts.h"
 #include "client/client_core.h"
 #include "client/endpoints.h"
 #include "client/shell/grpc_cluster.h"
 #include "client/shell/grpc_event_loop.h"
 #include "client/shell/grpc_kv_channel.h"
-#include "client/shell/timeouts.h"
+#include "client/shell/grpc_watch_channel.h"
+#include "client/shell/handles/coordinator.h"
 #include "client/shell/ttl_checks.h"
 
 namespace flotilla {
@@ -29,26 +32,8 @@ namespace {
 constexpr size_t kMaxCallBytes = 15 << 20;
 // The approximate memory cost of a pending call besides its payload.
 constexpr size_t kCallOverheadBytes = 512;
-
-template <typename T>
-Status CheckAnswer(const T&) {
-  return Status();
-}
-Status CheckAnswer(const GetResult& found) {
-  if (found.version != 0) return Status();
-  return Status(StatusCode::kNotFound, "there is no such key", reason::kKeyNotFound);
-}
-
-template <typename T>
-StatusOr<T> As(StatusOr<client::Result> result) {
-  if (!result.ok()) return std::move(result).status();
-  T* answer = std::get_if<T>(&*result);
-  if (answer == nullptr) {
-    return Status(StatusCode::kInternal, "the server answered another kind of call", "INTERNAL");
-  }
-  if (Status failed = CheckAnswer(*answer); !failed.ok()) return failed;
-  return std::move(*answer);
-}
+// How long the destructor waits for the revocations of leases whose handles are gone.
+constexpr Duration kRevocationTime = std::chrono::milliseconds(500);
 
 template <typename T>
 Future<StatusOr<T>> Refused(const Status& why) {
@@ -88,22 +73,26 @@ class Client::Impl {
         endpoints_(std::move(endpoints)),
         loop_(clock_, [this] { (void)Turn(); }),
         channel_(loop_, clock_, login_),
+        watch_channel_(loop_, clock_, login_),
         core_(std::make_unique<client::ClientCore>(
             CoreOptionsOf(options, endpoints_), clock_, loop_,
             // Only for jitter; different clients must not keep in step.
-            Random(std::random_device{}()), channel_)) {
+            Random(std::random_device{}()), channel_)),
+        coordinator_(std::make_shared<internal::Coordinator>(CoordinationHost())) {
     core_->ReleaseCostsTo(
         [this](size_t cost) { pending_bytes_.fetch_sub(cost, std::memory_order_relaxed); });
     loop_.Start();
   }
 
   ~Impl() {
+    coordinator_->Close(kRevocationTime);
     loop_.Stop([this] {
       core_->Close();
       // Continuations may have made new calls; those end at once.
       while (Turn()) {
       }
       core_.reset();
+      watch_channel_.RetireConnections();
     });
   }
 
@@ -112,20 +101,14 @@ class Client::Impl {
                               std::string traceparent, ReadLevel level = ReadLevel::kLinearizable) {
     Promise<StatusOr<T>> promise;
     Future<StatusOr<T>> future = promise.future();
-    const size_t payload = PayloadBytes(operation);
-    if (Status refused = TakeIn(payload); !refused.ok()) {
-      promise.set(std::move(refused));
-      return future;
-    }
     client::Call call;
     call.operation = std::move(operation);
     call.level = level;
     call.deadline =
         clock_.Now() + client::AtMostAYear(timeout.count() > 0 ? timeout : options_.timeout);
     call.traceparent = std::move(traceparent);
-    call.cost = payload + kCallOverheadBytes;
     call.done = [promise = std::move(promise)](StatusOr<client::Result> result) mutable {
-      promise.set(As<T>(std::move(result)));
+      promise.set(client::ResultAs<T>(std::move(result)));
     };
     Submit(std::move(call));
     return future;
@@ -133,8 +116,26 @@ class Client::Impl {
 
   const std::vector<std::string>& endpoints() const { return endpoints_; }
   const client::Login& login() const { return login_; }
+  const std::shared_ptr<internal::Coordinator>& coordinator() const { return coordinator_; }
 
  private:
+  internal::Coordinator::Host CoordinationHost() {
+    internal::Coordinator::Host host;
+    host.clock = std::make_shared<PosixClock>();
+    host.executor = &loop_;
+    host.execute = [this](client::Call call) { core_->Execute(std::move(call)); };
+    host.submit = [this](client::Call call) { Submit(std::move(call)); };
+    host.watch_channel = &watch_channel_;
+    host.watch_router = {.endpoints = endpoints_,
+                         .known_endpoints = [this] { return core_->KnownEndpoints(); },
+                         .discover = [this] { core_->DiscoverNodes(); },
+                         .backoff = {options_.backoff_min, options_.backoff_max},
+                         .patience = 4 * options_.attempt_timeout,
+                         .seed = std::random_device{}()};
+    host.default_timeout = options_.timeout;
+    return host;
+  }
+
   Status TakeIn(size_t bytes) {
     if (bytes > kMaxCallBytes) {
       return Status(StatusCode::kInvalidArgument,
@@ -157,6 +158,9 @@ class Client::Impl {
   }
 
   void Submit(client::Call call) {
+    const size_t payload = PayloadBytes(call.operation);
+    if (Status refused = TakeIn(payload); !refused.ok()) return call.done(std::move(refused));
+    call.cost = payload + kCallOverheadBytes;
     {
       MutexLock lock(mu_);
       inbox_.push_back(std::move(call));
@@ -182,8 +186,10 @@ class Client::Impl {
   PosixClock clock_;
   client::GrpcEventLoop loop_;
   client::GrpcKvChannel channel_;
+  client::GrpcWatchChannel watch_channel_;
 
   std::unique_ptr<client::ClientCore> core_;  // on the loop's thread
+  const std::shared_ptr<internal::Coordinator> coordinator_;
 
   std::atomic<size_t> pending_bytes_{0};
   Mutex mu_;
@@ -210,6 +216,8 @@ Client::~Client() = default;
 ClusterStatus Client::DescribeCluster(std::chrono::milliseconds timeout) {
   return client::AskAllNodes(impl_->endpoints(), impl_->login(), client::AtMostAYear(timeout));
 }
+
+std::shared_ptr<internal::Coordinator> Client::coordinator() { return impl_->coordinator(); }
 
 Future<StatusOr<GetResult>> Client::DoGet(std::string key, ReadOptions options) {
   return impl_->Execute<GetResult>(client::Get{std::move(key)}, options.timeout,

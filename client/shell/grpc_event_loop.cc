@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "client/shell/blocking.h"
+#include "client/shell/handles/blocking.h"
 #include <grpc/support/time.h>
 
 namespace flotilla::client {
@@ -74,7 +74,7 @@ void GrpcEventLoop::Cancel(TimerId timer) {
 }
 
 void GrpcEventLoop::Run() {
-  ForbidWaitingOnThisThread();
+  const internal::ScopedNoWaiting no_waiting;
   while (!stopping_) {
     wanted_.store(false);
     turn_();

@@ -9,6 +9,7 @@
 #include "base/posix/posix_name_resolver.h"
 #include "client/shell/grpc_connection.h"
 #include "client/shell/handshake_probe.h"
+#include "client/shell/stream_event.h"
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "flotilla/v1/kv_service.grpc.pb.h"
@@ -30,27 +31,6 @@ constexpr Duration kResolvePollMax = std::chrono::milliseconds(32);
 // series of failed handshakes is worth a probe.
 constexpr int kFailuresBeforeProbe = 4;
 constexpr Duration kProbePoll = std::chrono::milliseconds(2);
-
-class Stream;
-
-// The tag for one kind of stream operation, of which at most one is pending. It keeps the stream
-// alive until the operation completes.
-class StreamEvent final : public CompletionEvent {
- public:
-  using Handler = void (Stream::*)(bool ok);
-  explicit StreamEvent(Handler handler) : handler_(handler) {}
-
-  void* Arm(std::shared_ptr<Stream> stream) {
-    stream_ = std::move(stream);
-    return static_cast<CompletionEvent*>(this);
-  }
-  bool armed() const { return stream_ != nullptr; }
-  void OnCompletion(bool ok) override;
-
- private:
-  const Handler handler_;
-  std::shared_ptr<Stream> stream_;
-};
 
 // A Pipeline call plus a shard map request. The connection shares ownership with the pending
 // completions, which arrive even after cancellation.
@@ -230,22 +210,17 @@ class Stream : public std::enable_shared_from_this<Stream> {
   std::unique_ptr<HandshakeProbe> probe_;
   bool gave_up_ = false;
   bool broken_ = false;
-  StreamEvent start_{&Stream::OnStarted};
-  StreamEvent read_{&Stream::OnRead};
-  StreamEvent write_{&Stream::OnWritten};
-  StreamEvent finish_{&Stream::OnFinished};
+  StreamEvent<Stream> start_{&Stream::OnStarted};
+  StreamEvent<Stream> read_{&Stream::OnRead};
+  StreamEvent<Stream> write_{&Stream::OnWritten};
+  StreamEvent<Stream> finish_{&Stream::OnFinished};
 
   std::unique_ptr<grpc::ClientContext> map_context_;
   std::unique_ptr<grpc::ClientAsyncResponseReader<v1::GetShardMapResponse>> map_call_;
   v1::GetShardMapResponse map_;
   grpc::Status map_status_;
-  StreamEvent map_event_{&Stream::OnShardMap};
+  StreamEvent<Stream> map_event_{&Stream::OnShardMap};
 };
-
-void StreamEvent::OnCompletion(bool ok) {
-  const std::shared_ptr<Stream> stream = std::move(stream_);
-  ((*stream).*handler_)(ok);
-}
 
 class GrpcKvConnection final : public KvConnection {
  public:

@@ -60,12 +60,15 @@ ROOMS = {
     },
     "client": {
         "calls": "",
+        "coordination": "calls",
         "routing": "calls",
         "fanout": "calls routing",
         ".": "calls routing fanout",
         "admin": "",
         "wire": "routing",
-        "shell": ". admin calls routing wire",
+        "shell/handles": "calls coordination",
+        "shell": ". admin calls routing wire coordination shell/handles",
+        "shell/fake": "calls coordination shell/handles shell",
         "examples": "",
     },
     "cli": {

@@ -50,8 +50,9 @@ class FLOTILLA_EXPORT Client final : public KvClient {
                                                    ClientOptions options = {});
 
   // Fails pending calls with reason::kClientClosed; a write that was already sent gets the outcome
-  // UNKNOWN. Returns within a second, whatever the network does. No other thread may be inside a
-  // call.
+  // UNKNOWN. Watches end and leases count as lost, with the same reason; their handles stay usable.
+  // Returns within a second, whatever the network does. No other thread may be inside a call of the
+  // client itself.
   ~Client() override;
 
   // Requests the status of every node in parallel.
@@ -61,6 +62,7 @@ class FLOTILLA_EXPORT Client final : public KvClient {
   class Impl;
   explicit Client(std::unique_ptr<Impl> impl);
 
+  std::shared_ptr<internal::Coordinator> coordinator() override;
   Future<StatusOr<GetResult>> DoGet(std::string key, ReadOptions options) override;
   Future<StatusOr<BatchGetResult>> DoBatchGet(std::vector<std::string> keys,
                                               ReadOptions options) override;

@@ -120,8 +120,8 @@ class NextIterator {
 
 }  // namespace internal
 
-// A watch whose batches the consumer fetches, from one thread at a time. The client reads only one
-// batch ahead, so a slow consumer costs no memory. Destroying the watcher cancels the watch.
+// A watch whose batches the consumer fetches, from one thread at a time. The client reads only a
+// few batches ahead, so a slow consumer costs bounded memory. Destroying the watcher cancels it.
 class FLOTILLA_EXPORT Watcher {
  public:
   using Iterator = internal::NextIterator<Watcher, WatchBatch>;

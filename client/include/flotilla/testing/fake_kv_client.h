@@ -1,5 +1,6 @@
 // An in-memory store for testing programs that take a KvClient. It keeps the real client's
-// contract: versions, conditions, one hash slot per atomic write, limits, scan order and paging.
+// contract: versions, conditions, one hash slot per atomic write, limits, scan order and paging,
+// and watches, leases and locks.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TESTING_FAKE_KV_CLIENT_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TESTING_FAKE_KV_CLIENT_H_
 
@@ -15,26 +16,38 @@ namespace flotilla {
 inline namespace client_v1 {
 namespace testing {
 
-// Futures are ready when they are returned. Thread-safe.
+// Futures are ready when they are returned, unless they wait for a lock. The fake has no thread: a
+// call delivers its events and runs the callbacks before it returns. Those must not wait, as with
+// the real client. Thread-safe.
+//
+// TTLs, renewals, progress reports and LockOptions::wait follow the fake clock. The limits of
+// Watcher::Next, Lease::WaitUntilLost and Mirror::Sync are in real time.
 class FakeKvClient final : public KvClient {
  public:
-  // The fake clock starts at the current time, or at `start_ms` since 1970. Only AdvanceTime moves
-  // it.
+  // The fake clock starts at the current time, or at `start_ms` since 1970. Only AdvanceTime and
+  // Pause move it.
   FakeKvClient();
   explicit FakeKvClient(uint64_t start_ms);
   ~FakeKvClient() override;
 
   // Makes the next call fail with `error`. A write is still applied if the error's outcome is
-  // kApplied or kUnknown. Repeated calls queue more errors.
+  // kApplied or kUnknown. Repeated calls queue more errors. Watches and the renewals of a handle
+  // never fail this way.
   void FailNext(Status error);
 
-  // Advances the fake clock; a negative time counts as 0. A key is gone once more than its ttl has
-  // passed.
+  // Advances the fake clock; a negative time counts as 0. A key or lease is gone once more than its
+  // ttl has passed. Handles renew their leases meanwhile.
   void AdvanceTime(std::chrono::milliseconds time);
+  // Like AdvanceTime, as if the program were stopped: nothing is renewed until the time has passed.
+  void Pause(std::chrono::milliseconds time);
+
+  // Discards all changes so far. A watch or cursor that still needs them gets reason::kCompacted.
+  void CompactHistory();
 
  private:
   class Store;
 
+  std::shared_ptr<internal::Coordinator> coordinator() override;
   Future<StatusOr<GetResult>> DoGet(std::string key, ReadOptions options) override;
   Future<StatusOr<BatchGetResult>> DoBatchGet(std::vector<std::string> keys,
                                               ReadOptions options) override;

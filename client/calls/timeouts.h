@@ -1,6 +1,6 @@
 // Callers write milliseconds::max() for "no timeout", which overflows a clock's nanoseconds.
-#ifndef FLOTILLA_CLIENT_SHELL_TIMEOUTS_H_
-#define FLOTILLA_CLIENT_SHELL_TIMEOUTS_H_
+#ifndef FLOTILLA_CLIENT_CALLS_TIMEOUTS_H_
+#define FLOTILLA_CLIENT_CALLS_TIMEOUTS_H_
 
 #include <algorithm>
 #include <chrono>
@@ -13,4 +13,4 @@ inline std::chrono::milliseconds AtMostAYear(std::chrono::milliseconds timeout) 
 
 }  // namespace flotilla::client
 
-#endif  // FLOTILLA_CLIENT_SHELL_TIMEOUTS_H_
+#endif  // FLOTILLA_CLIENT_CALLS_TIMEOUTS_H_

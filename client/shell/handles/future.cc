@@ -10,8 +10,9 @@
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
+#include <utility>
 
-#include "client/shell/blocking.h"
+#include "client/shell/handles/blocking.h"
 
 namespace flotilla {
 
@@ -21,7 +22,10 @@ namespace {
 thread_local bool waiting_is_forbidden = false;
 }  // namespace
 
-void ForbidWaitingOnThisThread() { waiting_is_forbidden = true; }
+void AbortIfWaitingIsForbidden() {
+  if (!waiting_is_forbidden) return;
+  internal::AbortOnMisuse("a callback waits for something that only its own thread can deliver");
+}
 
 }  // namespace client
 
@@ -47,6 +51,11 @@ void FutexWakeAll(std::atomic<uint32_t>& phase) {
 }
 
 }  // namespace
+
+ScopedNoWaiting::ScopedNoWaiting()
+    : was_forbidden_(std::exchange(client::waiting_is_forbidden, true)) {}
+
+ScopedNoWaiting::~ScopedNoWaiting() { client::waiting_is_forbidden = was_forbidden_; }
 
 FutureStateBase::~FutureStateBase() = default;
 

@@ -1,0 +1,40 @@
+// The WatchChannel of the library. Watches share connections with each other, but not with calls: a
+// call that gives up on a node must not break its watches, nor wait behind their data.
+#ifndef FLOTILLA_CLIENT_SHELL_GRPC_WATCH_CHANNEL_H_
+#define FLOTILLA_CLIENT_SHELL_GRPC_WATCH_CHANNEL_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/coordination/watch_channel.h"
+#include "client/shell/grpc_event_loop.h"
+#include "client/shell/login.h"
+
+namespace flotilla::client {
+
+struct WatchConnection;
+
+class GrpcWatchChannel final : public WatchChannel {
+ public:
+  // All three outlive the channel.
+  GrpcWatchChannel(GrpcEventLoop& loop, const Clock& clock, const Login& login)
+      : loop_(loop), clock_(clock), login_(login) {}
+
+  std::unique_ptr<WatchStream> Open(const std::string& endpoint, const WatchRequest& request,
+                                    WatchStreamEvents& events) override;
+  void RetireConnections() override { connections_.clear(); }
+
+ private:
+  std::shared_ptr<WatchConnection> ConnectionTo(const std::string& endpoint);
+
+  GrpcEventLoop& loop_;
+  const Clock& clock_;
+  const Login& login_;
+  // Each stream shares ownership of its connection.
+  std::vector<std::shared_ptr<WatchConnection>> connections_;
+};
+
+}  // namespace flotilla::client
+
+#endif  // FLOTILLA_CLIENT_SHELL_GRPC_WATCH_CHANNEL_H_
