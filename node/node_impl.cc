@@ -310,6 +310,8 @@ void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
   for (const auto& [shard, replica] : replicas_->running()) {
     replica->membership().GiveUpLeadership();
   }
+  // They would wait at their leader for longer than the stop may take.
+  forwarder_.FailLockWaiters(ShuttingDown());
   const bool handing_over =
       std::any_of(replicas_->running().begin(), replicas_->running().end(),
                   [](const auto& replica) { return replica.second->membership().IsHandingOver(); });

@@ -1,8 +1,12 @@
 #include "node/requests/forwarder.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
+#include <variant>
 
+#include "base/bytes.h"
+#include "kv/command.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -135,6 +139,17 @@ void Forwarder::OnTimer() {
   for (const auto& [id, sent] : writes_) next = std::min(next, sent.patience);
   for (const auto& [id, sent] : reads_) next = std::min(next, sent.patience);
   if (next != MonoTime::max()) Arm(next);
+}
+
+void Forwarder::FailLockWaiters(Error error) {
+  const auto waits = [](const Sent<PendingWrite>& sent) {
+    const std::string_view bytes = View(sent.request.request.command);
+    if (!kv::IsLock(bytes)) return false;
+    const absl::StatusOr<kv::Command> command = kv::DecodeCommand(bytes);
+    return command.ok() && std::get<kv::Lock>(command->operation).wait_ms > 0;
+  };
+  error.outcome = Outcome::kUnknown;
+  for (auto& sent : Extract(writes_, waits)) sent.request.Answer({.error = error, .result = {}});
 }
 
 void Forwarder::FailAll(const Error& error) {

@@ -33,6 +33,8 @@ class Forwarder {
   void OnPeerLost(NodeId node);
   // The transport dropped these requests before sending them.
   void OnUnsent(const std::vector<ForwardId>& requests);
+  // Fails the requests that may wait for a lock. Their outcome is unknown, and a repeat is safe.
+  void FailLockWaiters(Error error);
   // Fails every request that awaits a reply.
   void FailAll(const Error& error);
   size_t size() const { return writes_.size() + reads_.size(); }
