@@ -58,6 +58,8 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.snapshot_keep = options.snapshot_keep;
   node.scrub_interval = options.scrub_interval;
   node.scrub_bytes_per_second = options.scrub_bytes_per_second.bytes;
+  node.history_retention = options.watch_retention;
+  node.history_bytes = options.watch_history_bytes.bytes;
   node.disk_reserve_bytes = options.min_free_space.bytes;
   return node;
 }
@@ -86,6 +88,13 @@ Gateway::Options GatewayOptionsOf(const ServerOptions& options) {
   return {.max_answer_bytes = message > 2 * kFrame ? message - kFrame : message / 2,
           .max_unsent_bytes = options.max_unsent_bytes.bytes,
           .slow_request = options.slow_request};
+}
+
+WatchHub::Options WatchOptionsOf(const ServerOptions& options) {
+  // A range lapses after the retention, so several renewals in a row may fail.
+  return {.max_watches = options.max_watches,
+          .renew_interval = options.watch_retention / 6,
+          .limits = LimitsOf(options)};
 }
 
 uint64_t ReserveBytesOf(const ServerOptions& options) { return options.min_free_space.bytes / 2; }

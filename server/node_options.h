@@ -8,6 +8,7 @@
 #include "server/gateway/gateway.h"
 #include "server/peer/peer_environment.h"
 #include "server/process/descriptor_budget.h"
+#include "server/watch/watch_hub.h"
 #include "storage/leveldb/leveldb_engine.h"
 
 namespace flotilla::server {
@@ -17,6 +18,7 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options);
 PeerOptions PeerOptionsOf(const ServerOptions& options);
 RequestOptions RequestOptionsOf(const ServerOptions& options);
 Gateway::Options GatewayOptionsOf(const ServerOptions& options);
+WatchHub::Options WatchOptionsOf(const ServerOptions& options);
 // Returns how much of the minimum free space the node preallocates as a reserve.
 uint64_t ReserveBytesOf(const ServerOptions& options);
 storage::LevelDBOptions EngineOptionsOf(const ServerOptions& options,

@@ -175,6 +175,26 @@ absl::Status ValidateLimits(const ServerOptions& options) {
   return absl::OkStatus();
 }
 
+absl::Status ValidateWatches(const ServerOptions& options) {
+  constexpr ByteSize kLeastHistory{64 << 10};
+  if (options.watch_retention < std::chrono::seconds(1) ||
+      options.watch_retention > std::chrono::days(30)) {
+    return absl::InvalidArgumentError(absl::StrCat("watch.retention is ",
+                                                   FormatValue(options.watch_retention),
+                                                   "; it must be from 1s to 720h"));
+  }
+  if (options.watch_history_bytes.bytes < kLeastHistory.bytes) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("watch.history-size is ", FormatValue(options.watch_history_bytes),
+                     "; it must be at least ", FormatValue(kLeastHistory)));
+  }
+  if (options.max_watches == 0) {
+    return absl::InvalidArgumentError(
+        "watch.max-count is 0, which refuses all watches; it must be at least 1");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 bool IsLoopback(const Address& address) {
@@ -198,6 +218,7 @@ absl::Status Validate(const ServerOptions& options) {
   FLOTILLA_RETURN_IF_ERROR(ValidateCluster(options));
   FLOTILLA_RETURN_IF_ERROR(ValidateSecurity(options));
   FLOTILLA_RETURN_IF_ERROR(ValidatePorts(options));
+  FLOTILLA_RETURN_IF_ERROR(ValidateWatches(options));
   return ValidateLimits(options);
 }
 

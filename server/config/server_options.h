@@ -95,6 +95,10 @@ struct ServerOptions {
   Duration scrub_interval = std::chrono::hours(24);
   ByteSize scrub_bytes_per_second{4 << 20};
 
+  Duration watch_retention = std::chrono::hours(1);
+  ByteSize watch_history_bytes{128 << 20};
+  uint64_t max_watches = 10'000;
+
   ByteSize log_segment_bytes{64 << 20};
   ByteSize log_budget_bytes{1 << 30};
   ByteSize engine_cache_bytes;

@@ -141,8 +141,9 @@ constexpr Setting kSettings[] = {
         "Answer MOVED to Redis clients for keys whose leader is on another node."),
     Of<&O::http_console>("http.console",
                          "Serve the console and the cluster's status on the HTTP port."),
-    Of<&O::http_keys>("http.keys",
-                      "Allow reading and writing keys on the HTTP port, for curl and the console."),
+    Of<&O::http_keys>(
+        "http.keys",
+        "Allow reading, writing and watching keys on the HTTP port, for curl and the console."),
     Of<&O::http_hosts>("http.hosts",
                        "Additional host names under which the console and keys may be requested, "
                        "comma-separated."),
@@ -213,6 +214,18 @@ constexpr Setting kSettings[] = {
     Of<&O::max_command_bytes>(
         "max-command-size",
         "The largest write, including all its values, at most 8MiB. Fixed at bootstrap."),
+
+    Of<&O::watch_retention>(
+        "watch.retention",
+        "How long shards keep the changes of watched keys, so that a watch can resume: from 1s to "
+        "720h. Use the same value on all nodes."),
+    Of<&O::watch_history_bytes>(
+        "watch.history-size",
+        "The size of the changes that each shard keeps, at least 64KiB. Older ones are dropped. "
+        "Use the same value on all nodes."),
+    Of<&O::max_watches>(
+        "watch.max-count",
+        "The maximum number of open watches on this node. Further ones are refused."),
 
     Of<&O::tick>("raft.tick", "The unit of Raft's timers."),
     Of<&O::election_timeout_ticks>(
