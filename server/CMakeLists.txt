@@ -318,6 +318,10 @@ flotilla_library(server
     rest/key_call.cc
     rest/key_reply.cc
     rest/key_request.cc
+    rest/parameters.cc
+    rest/watch_events.cc
+    rest/watch_query.cc
+    rest/watch_streams.cc
     rpc/call_acceptor.cc
     rpc/connection_input.cc
     rpc/field_count.cc
@@ -398,6 +402,10 @@ flotilla_library(server
     rest/key_call.h
     rest/key_reply.h
     rest/key_request.h
+    rest/parameters.h
+    rest/watch_events.h
+    rest/watch_query.h
+    rest/watch_streams.h
     rpc/call_acceptor.h
     rpc/connection_input.h
     rpc/field_count.h

@@ -1,5 +1,6 @@
 #include "server/http_routes.h"
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -17,6 +18,7 @@
 #include "server/rest/json_reply.h"
 #include "server/rest/key_call.h"
 #include "server/rest/key_request.h"
+#include "server/rest/watch_query.h"
 
 namespace flotilla::server {
 
@@ -25,9 +27,12 @@ namespace {
 constexpr const char* kClusterPath = "/v1/cluster";
 constexpr const char* kSlowRequestsPath = "/v1/slow-requests";
 
+bool IsAtOrBelow(std::string_view route, std::string_view path) {
+  return path.starts_with(route) && (path.size() == route.size() || path[route.size()] == '/');
+}
+
 bool IsAboutKeys(std::string_view path) {
-  return path.starts_with(kKeysPath) &&
-         (path.size() == kKeysPath.size() || path[kKeysPath.size()] == '/');
+  return IsAtOrBelow(kKeysPath, path) || IsAtOrBelow(kWatchPath, path);
 }
 
 // Limits the requests of one kind that wait for the node, also after their callers have left, and
@@ -102,22 +107,13 @@ GuardedHandler SlowRequestsHandler(const Reporter& reporter, const ServerOptions
   });
 }
 
-// Counts a large reply until its caller has read it. Only reads have large replies, so one that
-// finds no room can be refused. `reserve` may be null.
+// `reserve` may be null.
 HttpReply WithinBudget(HttpReply reply, AnswerBudget& budget, AnswerBudget* reserve) {
-  constexpr size_t kSmallReplyBytes = 4 << 10;
-  if (reply.status != 200 || reply.body.size() <= kSmallReplyBytes) return reply;
-  const auto account = std::make_shared<AnswerAccount>(budget);
-  if (reply.body.size() > account->room() && budget.used() > 0) {
-    if (reserve != nullptr) return WithinBudget(std::move(reply), *reserve, nullptr);
-    HttpReply refusal = ErrorReply(
-        ToHttpError(false, node::Overloaded("too many bytes of answers wait to be read")));
-    Confine(refusal);
-    return refusal;
-  }
-  account->Take(reply.body.size());
-  reply.held_until_sent = account;
-  return reply;
+  if (CountInBudget(reply, budget) || (reserve != nullptr && CountInBudget(reply, *reserve)))
+    return reply;
+  HttpReply refusal = ErrorReply(NoRoomForReply());
+  Confine(refusal);
+  return refusal;
 }
 
 // Runs on the endpoint's thread.
@@ -165,8 +161,8 @@ class Routes {
           absl::StrCat("this node does not go by the name ", AbslView(request.Header("host")),
                        "; use its address, or add the name to --http.hosts"));
     }
-    const bool changes_keys =
-        IsAboutKeys(request.path) && (request.method == "PUT" || request.method == "DELETE");
+    const bool changes_keys = IsAtOrBelow(kKeysPath, request.path) &&
+                              (request.method == "PUT" || request.method == "DELETE");
     if (is_write && !changes_keys) {
       return Refusal(is_write, 405, "INVALID_REQUEST",
                      absl::StrCat("the methods here are ", MethodsOf(request)));
@@ -197,11 +193,13 @@ class Routes {
   }
 
   static const char* MethodsOf(const HttpRequest& request) {
-    return IsAboutKeys(request.path) ? "GET, HEAD, PUT, DELETE" : "GET, HEAD";
+    return IsAtOrBelow(kKeysPath, request.path) ? "GET, HEAD, PUT, DELETE" : "GET, HEAD";
   }
 
   // Returns a responder that counts its reply in the budget.
   HttpResponder Counting(const HttpRequest& request, const HttpResponder& respond) {
+    // A watch counts its own parts, because it must word a refusal as an event.
+    if (IsAtOrBelow(kWatchPath, request.path)) return respond;
     AnswerBudget* const reserve = IsAboutKeys(request.path) ? nullptr : &page_reserve_;
     return [budget = &answers_, reserve, respond](std::function<HttpReply()> make_reply) {
       respond([budget, reserve, make = std::move(make_reply)] {
@@ -251,11 +249,13 @@ HttpHandler RouteHttp(const ServerOptions& options, const HttpBackends& backends
   const auto tickets = std::make_shared<const LoginTickets>(*backends.gateway.guard());
   const auto routes = std::make_shared<Routes>(
       options, backends.gateway.budget(), std::move(paths),
-      GuardPages(*backends.gateway.guard(), backends.gateway.executor(), tickets, std::move(pages),
-                 {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
-                  {kClusterPath,
-                   ClusterHandler(backends.survey, backends.reporter, tickets, options.http_keys)},
-                  {kSlowRequestsPath, SlowRequestsHandler(backends.reporter, options)}}));
+      GuardPages(
+          *backends.gateway.guard(), backends.gateway.executor(), tickets, std::move(pages),
+          {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},
+           {std::string(kWatchPath), std::bind_front(&WatchStreams::Open, &backends.watches)},
+           {kClusterPath,
+            ClusterHandler(backends.survey, backends.reporter, tickets, options.http_keys)},
+           {kSlowRequestsPath, SlowRequestsHandler(backends.reporter, options)}}));
   return
       [routes](HttpRequest request, CallerCredentials credentials, const HttpResponder& respond) {
         routes->Serve(std::move(request), std::move(credentials), respond);

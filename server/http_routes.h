@@ -10,6 +10,7 @@
 #include "server/console/survey.h"
 #include "server/gateway/gateway.h"
 #include "server/http/http_endpoint.h"
+#include "server/rest/watch_streams.h"
 
 namespace flotilla::server {
 
@@ -17,6 +18,7 @@ namespace flotilla::server {
 struct HttpBackends {
   Gateway& gateway;
   const RequestCodec& codec;
+  WatchStreams& watches;
   Reporter& reporter;
   Survey& survey;
 };

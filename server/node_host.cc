@@ -49,6 +49,7 @@
 #include "server/process/version.h"
 #include "server/redis_endpoint.h"
 #include "server/rest/json_reply.h"
+#include "server/rest/watch_streams.h"
 #include "server/rpc/grpc_loop.h"
 #include "server/start_checks.h"
 #include "server/system/last_backup.h"
@@ -246,13 +247,14 @@ class Host : public NodeHost {
 
   void ServeHttp(std::unique_ptr<Listener> listener) {
     survey_ = Survey::Create(*reporter_, transport_->environment());
+    http_watches_.emplace(*watch_hub_, *gateway_);
     http_ = HttpEndpoint::Create(std::move(listener),
                                  {clock_, credentials_, input_budget_, RefusalReply},
                                  {descriptors_.peers, descriptors_.http});
     http_->Serve(
         {{"/livez", [this](const HttpQuery& query) { return LivePage(*board_, query); }},
          {"/readyz", [this](const HttpQuery& query) { return ReadyPage(*board_, query); }}},
-        RouteHttp(options_, {*gateway_, *codec_, *reporter_, *survey_},
+        RouteHttp(options_, {*gateway_, *codec_, *http_watches_, *reporter_, *survey_},
                   {{"/metrics", [this](const HttpQuery&) { return ServeMetrics(); }}}));
   }
 
@@ -264,7 +266,7 @@ class Host : public NodeHost {
     codec_.emplace(RequestOptionsOf(options_));
     kv_service_ = NewKvService(*gateway_, *codec_);
     lease_service_ = NewLeaseService(*gateway_, *codec_);
-    watch_hub_.emplace(*node_, *gateway_, metrics_, WatchHub::Options{.limits = codec_->limits()});
+    watch_hub_.emplace(*node_, *gateway_, metrics_, WatchOptionsOf(options_));
     watch_service_ = NewWatchService(*gateway_, *watch_hub_);
     relay_ = NewPeerRelay(*node_, guard_, transport_->environment());
     cluster_service_ = NewClusterService(*node_, &guard_, relay_.get(), credentials_, SystemNames(),
@@ -399,6 +401,7 @@ class Host : public NodeHost {
        "flotilla.v1.LeaseService", "flotilla.v1.WatchService"});
   std::unique_ptr<Reporter> reporter_;
   std::unique_ptr<Survey> survey_;
+  std::optional<WatchStreams> http_watches_;
   std::unique_ptr<HttpEndpoint> http_;
   std::unique_ptr<GrpcEndpoint> peers_;
   std::unique_ptr<GrpcEndpoint> clients_;

@@ -53,6 +53,7 @@ bool HttpConnection::is_receiving() const {
 
 short HttpConnection::events() const {
   if (stage_ == Stage::kWaiting) return 0;
+  if (stage_ == Stage::kStreaming) return POLLRDHUP;
   return stage_ == Stage::kSending || (is_receiving() && socket_.WaitsToWrite()) ? POLLOUT : POLLIN;
 }
 
@@ -78,7 +79,7 @@ std::optional<HttpRequest> HttpConnection::Advance() {
   } else if (stage_ == Stage::kClosing) {
     DiscardInput();
   } else {
-    // Only a broken connection has events while it waits.
+    // Only a connection that is broken, or that the client has closed, has events while it waits.
     Enter(Stage::kDone);
   }
   return std::nullopt;
@@ -162,8 +163,10 @@ void HttpConnection::TakeBody() {
 }
 
 void HttpConnection::Reply(HttpReply reply, bool may_keep_alive) {
+  if (stage_ == Stage::kStreaming) return SendPart("", std::move(reply));
   if (stage_ != Stage::kWaiting) return;
   if (reply.status == 100) return AskForBody(reply.max_body_bytes);
+  if (reply.ask_for_more != nullptr) return BeginStream(std::move(reply));
   // An unread body must never be taken for the next request.
   const bool stays = may_keep_alive && request_.AllowsKeepAlive() && !request_.has_unread_body;
   const bool is_reused = keep_alive_.count() > 0 || request_.HeaderHas("connection", "keep-alive");
@@ -174,6 +177,24 @@ void HttpConnection::Reply(HttpReply reply, bool may_keep_alive) {
   held_until_sent_ = std::move(reply.held_until_sent);
   StartSending(FormatHttpReply(reply, head_only, keep_alive_),
                stays ? Stage::kIdle : Stage::kClosing);
+}
+
+void HttpConnection::BeginStream(HttpReply reply) {
+  const HttpRequest request = std::exchange(request_, {});
+  sends_chunks_ = !request.is_http_1_0;
+  FreeString(received_);
+  reserved_.Shrink(reserved_.bytes());
+  std::string head = FormatHttpStreamHead(reply, sends_chunks_);
+  if (request.head_only) return StartSending(std::move(head), Stage::kClosing);
+  DetectDeadHost(socket_.fd());
+  SendPart(std::move(head), std::move(reply));
+}
+
+void HttpConnection::SendPart(std::string head, HttpReply part) {
+  head += FormatHttpStreamPart(part, sends_chunks_);
+  held_until_sent_ = std::move(part.held_until_sent);
+  ask_for_more_ = std::move(part.ask_for_more);
+  StartSending(std::move(head), is_stream() ? Stage::kStreaming : Stage::kClosing);
 }
 
 void HttpConnection::Refuse(const HttpRefusal& why) {
@@ -199,6 +220,7 @@ void HttpConnection::Send() {
   FreeString(output_);
   held_until_sent_.reset();
   Enter(after_sending_);
+  if (stage_ == Stage::kStreaming) ask_for_more_();
 }
 
 // Reads below TLS, since nothing needs to be decrypted.
@@ -214,7 +236,7 @@ void HttpConnection::DiscardInput() {
 }
 
 void HttpConnection::CheckDeadline(MonoTime now) {
-  if (now < deadline_) return;
+  if (now < deadline_ || stage_ == Stage::kStreaming) return;
   if (stage_ == Stage::kHead) return Refuse({408, "the head of the request took more than 5 s"});
   if (stage_ == Stage::kBody) return Refuse({408, "the body of the request took more than 30 s"});
   if (stage_ == Stage::kWaiting)

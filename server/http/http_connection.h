@@ -37,7 +37,8 @@ class HttpConnection {
     kWaiting,  // for Reply
     kBody,
     kSending,
-    kClosing,  // discards input, because a close with unread bytes would destroy the reply
+    kStreaming,  // waits for the next part of a body that goes on
+    kClosing,    // discards input, because a close with unread bytes would destroy the reply
     kDone,
   };
 
@@ -46,6 +47,8 @@ class HttpConnection {
   const ClientSocket& socket() const { return socket_; }
   Stage stage() const { return stage_; }
   MonoTime stage_began() const { return stage_began_; }
+  // Whether it sends a body that goes on.
+  bool is_stream() const { return ask_for_more_ != nullptr; }
   // What poll should wait for.
   short events() const;
   // Whether Advance is due without an event.
@@ -54,7 +57,7 @@ class HttpConnection {
   // Runs when poll reports an event. Returns a request once its head is there, and again with its
   // body after HttpReply::Continue.
   std::optional<HttpRequest> Advance();
-  // Does nothing if the request has been refused meanwhile.
+  // Also takes the further parts of a body. Does nothing if the request has been refused meanwhile.
   void Reply(HttpReply reply, bool may_keep_alive);
   // Answers, and then closes.
   void Refuse(const HttpRefusal& why);
@@ -71,6 +74,8 @@ class HttpConnection {
   void TakeHead();
   void TakeBody();
   void AskForBody(size_t max_bytes);
+  void BeginStream(HttpReply reply);
+  void SendPart(std::string head, HttpReply part);
   void StartSending(std::string bytes, Stage then);
   void Send();
   void DiscardInput();
@@ -96,6 +101,8 @@ class HttpConnection {
   size_t sent_ = 0;  // of the output
   std::shared_ptr<void> held_until_sent_;
   Stage after_sending_ = Stage::kClosing;
+  std::function<void()> ask_for_more_;
+  bool sends_chunks_ = false;
 };
 
 }  // namespace flotilla::server

@@ -7,11 +7,13 @@
 
 #include <algorithm>
 #include <atomic>
+#include <deque>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/mutex.h"
 
@@ -25,6 +27,8 @@ constexpr int kLeastHttpConnections = 64;
 constexpr size_t kMaxArrived = 8;
 // For the connections that have arrived, or are being accepted.
 constexpr int kSpareDescriptors = 24;
+// A large part of a stream takes milliseconds to make, and probes must not wait for hundreds.
+constexpr int kPartsPerTurn = 16;
 constexpr Duration kHttpStopLimit = std::chrono::seconds(1);
 
 class Endpoint : public HttpEndpoint {
@@ -92,12 +96,14 @@ class Endpoint : public HttpEndpoint {
     for (auto& [id, one] : connections_)
       one.Abort({504, "the node stopped before it had an answer", "DEADLINE_EXCEEDED"});
     connections_.clear();
+    parts_.clear();
   }
 
   void Turn() {
     Wait();
     RemoveEnded();
     TakeArrived();
+    SendParts();
     RemoveEnded();
   }
 
@@ -105,6 +111,7 @@ class Endpoint : public HttpEndpoint {
   void Wait() {
     constexpr int kDeadlineCheckMs = 100;
     int timeout_ms = connections_.empty() ? -1 : kDeadlineCheckMs;
+    if (!parts_.empty()) timeout_ms = 0;
     std::vector<pollfd> events = {{wake_.get(), POLLIN, 0}};
     for (const auto& [id, one] : connections_) {
       events.push_back({one.socket().fd(), one.events(), 0});
@@ -167,8 +174,13 @@ class Endpoint : public HttpEndpoint {
       replies.swap(replies_);
       arrivals_taken_.NotifyOne();
     }
-    for (const auto& [id, make_reply] : replies) {
-      if (connections_.contains(id)) connections_.at(id).Reply(make_reply(), MayKeepAlive());
+    for (auto& [id, make_reply] : replies) {
+      if (!connections_.contains(id)) continue;
+      if (connections_.at(id).is_stream()) {
+        parts_.emplace_back(id, std::move(make_reply));
+      } else {
+        Answer(connections_.at(id), make_reply());
+      }
     }
     for (Descriptor& socket : arrived) {
       if (connections_.size() >= max_connections_) MakeRoom();
@@ -176,12 +188,34 @@ class Endpoint : public HttpEndpoint {
     }
   }
 
+  void Answer(HttpConnection& connection, HttpReply reply) {
+    const size_t max_streams = max_connections_ / 2;
+    const auto is_stream = [](const auto& one) { return one.second.is_stream(); };
+    if (reply.ask_for_more != nullptr && connection.stage() == HttpStage::kWaiting &&
+        std::cmp_greater_equal(std::ranges::count_if(connections_, is_stream), max_streams)) {
+      return connection.Refuse({429,
+                                absl::StrCat("the HTTP port of this node has its maximum of ",
+                                             max_streams, " open streams"),
+                                "QUOTA_EXCEEDED"});
+    }
+    connection.Reply(std::move(reply), MayKeepAlive());
+  }
+
+  void SendParts() {
+    for (int sent = 0; sent < kPartsPerTurn && !parts_.empty(); ++sent) {
+      const auto& [id, make_part] = parts_.front();
+      if (connections_.contains(id)) connections_.at(id).Reply(make_part(), false);
+      parts_.pop_front();
+    }
+  }
+
   // Ends the oldest connection of the stage that has the most, so that a flood displaces only its
-  // own kind. The handler limits the requests that wait for the node, and they stay.
+  // own kind. Streams, and the requests that wait for the node, are limited in number and stay.
   void MakeRoom() {
     std::map<HttpStage, std::vector<uint64_t>> by_stage;
     for (const auto& [id, one] : connections_) {
-      if (one.stage() != HttpStage::kWaiting) by_stage[one.stage()].push_back(id);
+      if (one.stage() != HttpStage::kWaiting && !one.is_stream())
+        by_stage[one.stage()].push_back(id);
     }
     if (by_stage.empty()) return;
     const auto most =
@@ -204,6 +238,7 @@ class Endpoint : public HttpEndpoint {
   std::map<std::string, HttpPage> probes_;
   HttpHandler others_;
   std::map<uint64_t, HttpConnection> connections_;
+  std::deque<std::pair<uint64_t, std::function<HttpReply()>>> parts_;  // of streams, not yet made
   uint64_t last_id_ = 0;
   std::thread thread_;
 

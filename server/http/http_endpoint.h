@@ -18,7 +18,8 @@ namespace flotilla::server {
 // Runs on the endpoint's thread; must not wait for long.
 using HttpPage = std::function<HttpReply(const HttpQuery&)>;
 
-// Answers a request, once, from any thread. The function that it gets runs on the endpoint's.
+// Answers a request from any thread: once, and once more after each HttpReply::ask_for_more. The
+// function that it gets runs on the endpoint's thread.
 using HttpResponder = std::function<void(std::function<HttpReply()> make_reply)>;
 // Runs on the endpoint's thread, for every path that is not a probe's. If the request has an unread
 // body, the answer HttpReply::Continue brings the request again with its body. Any other answer
@@ -28,7 +29,7 @@ using HttpHandler = std::function<void(HttpRequest, CallerCredentials, HttpRespo
 class HttpEndpoint {
  public:
   // The descriptors [from, to) that are set aside for this port. Their number decides how many
-  // connections it keeps, but it keeps at least 64.
+  // connections it keeps, but it keeps at least 64. Half of them may carry bodies that go on.
   struct DescriptorRange {
     int from = 0;
     int to = 0;

@@ -34,6 +34,7 @@ const char* ReasonOf(int status) {
                                                       {405, "Method Not Allowed"},
                                                       {408, "Request Timeout"},
                                                       {409, "Conflict"},
+                                                      {410, "Gone"},
                                                       {411, "Length Required"},
                                                       {412, "Precondition Failed"},
                                                       {413, "Content Too Large"},
@@ -156,6 +157,16 @@ HttpRequest ParseHead(std::string_view head) {
   return request;
 }
 
+// Leaves the last line open.
+std::string BeginHead(const HttpReply& reply) {
+  return absl::StrCat("HTTP/1.1 ", reply.status, " ", ReasonOf(reply.status),
+                      "\r\nContent-Type: ", reply.content_type);
+}
+
+void AppendHeaders(const HttpReply& reply, std::string& text) {
+  for (const auto& [name, value] : reply.headers) absl::StrAppend(&text, "\r\n", name, ": ", value);
+}
+
 }  // namespace
 
 HttpRefusal HttpRefusal::BodyTooLarge(size_t limit) {
@@ -191,11 +202,10 @@ std::optional<HttpRequest> ParseHttpRequest(std::string_view received) {
 
 std::string FormatHttpReply(const HttpReply& reply, bool head_only,
                             std::chrono::seconds keep_alive) {
-  std::string text = absl::StrCat("HTTP/1.1 ", reply.status, " ", ReasonOf(reply.status),
-                                  "\r\nContent-Type: ", reply.content_type);
+  std::string text = BeginHead(reply);
   // The length in a 304 would be taken for that of the body which it stands for.
   if (reply.status != 304) absl::StrAppend(&text, "\r\nContent-Length: ", reply.body.size());
-  for (const auto& [name, value] : reply.headers) absl::StrAppend(&text, "\r\n", name, ": ", value);
+  AppendHeaders(reply, text);
   if (keep_alive.count() > 0) {
     absl::StrAppend(&text,
                     "\r\nConnection: keep-alive\r\nKeep-Alive: timeout=", keep_alive.count());
@@ -203,6 +213,24 @@ std::string FormatHttpReply(const HttpReply& reply, bool head_only,
     text += "\r\nConnection: close";
   }
   absl::StrAppend(&text, "\r\n\r\n", head_only ? absl::string_view() : AbslView(reply.body));
+  return text;
+}
+
+std::string FormatHttpStreamHead(const HttpReply& reply, bool is_chunked) {
+  std::string text = BeginHead(reply);
+  if (is_chunked) text += "\r\nTransfer-Encoding: chunked";
+  AppendHeaders(reply, text);
+  text += "\r\nConnection: close\r\n\r\n";
+  return text;
+}
+
+std::string FormatHttpStreamPart(const HttpReply& part, bool is_chunked) {
+  if (!is_chunked) return part.body;
+  std::string text;
+  // An empty chunk ends the body.
+  if (!part.body.empty())
+    text = absl::StrCat(absl::Hex(part.body.size()), "\r\n", part.body, "\r\n");
+  if (part.ask_for_more == nullptr) text += "0\r\n\r\n";
   return text;
 }
 

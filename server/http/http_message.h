@@ -4,6 +4,7 @@
 #define FLOTILLA_SERVER_HTTP_HTTP_MESSAGE_H_
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -29,6 +30,10 @@ struct HttpReply {
   std::map<std::string, std::string> headers;
   size_t max_body_bytes = 0;
   std::shared_ptr<void> held_until_sent;
+  // If set, the body goes on. The endpoint calls this once it has sent the reply, and takes the
+  // responder's next reply as the next part of the body. The last part lacks the function. The
+  // endpoint drops it when the caller has gone.
+  std::function<void()> ask_for_more;
 };
 
 // Why the server gives up on a request and its connection.
@@ -69,6 +74,11 @@ std::optional<HttpRequest> ParseHttpRequest(std::string_view received);
 // `keep_alive` is how long the connection then waits for a request. Zero says that it closes.
 std::string FormatHttpReply(const HttpReply& reply, bool head_only,
                             std::chrono::seconds keep_alive);
+
+// The head and the parts of a body that goes on. Without chunks, which HTTP/1.0 lacks, the end of
+// the connection ends the body.
+std::string FormatHttpStreamHead(const HttpReply& reply, bool is_chunked);
+std::string FormatHttpStreamPart(const HttpReply& part, bool is_chunked);
 
 }  // namespace flotilla::server
 

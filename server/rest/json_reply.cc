@@ -1,10 +1,12 @@
 #include "server/rest/json_reply.h"
 
+#include <memory>
 #include <utility>
 
 #include "absl/strings/strip.h"
 #include "flotilla/v1/error.pb.h"
 #include "nlohmann/json.hpp"
+#include "node/api/errors.h"
 #include "server/codec/error_codec.h"
 #include "server/http/browser_guard.h"
 
@@ -21,6 +23,8 @@ int HttpStatusOf(v1::Reason reason) {
       return 401;
     case v1::REASON_PERMISSION_DENIED:
       return 403;
+    case v1::REASON_COMPACTED:
+      return 410;
     case v1::REASON_VALUE_TOO_LARGE:
       return 413;
     case v1::REASON_RATE_LIMITED:
@@ -88,6 +92,20 @@ HttpReply RefusalReply(const HttpRequest& request, const HttpRefusal& why) {
   HttpReply reply = ErrorReply(error);
   Confine(reply);
   return reply;
+}
+
+bool CountInBudget(HttpReply& reply, AnswerBudget& budget) {
+  constexpr size_t kSmallReplyBytes = 4 << 10;
+  if (reply.status != 200 || reply.body.size() <= kSmallReplyBytes) return true;
+  const auto account = std::make_shared<AnswerAccount>(budget);
+  if (reply.body.size() > account->room() && budget.used() > 0) return false;
+  account->Take(reply.body.size());
+  reply.held_until_sent = account;
+  return true;
+}
+
+HttpError NoRoomForReply() {
+  return ToHttpError(false, node::Overloaded("too many bytes of answers wait to be read"));
 }
 
 }  // namespace flotilla::server

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "node/api/request.h"
+#include "server/gateway/answer_budget.h"
 #include "server/http/http_message.h"
 
 namespace flotilla::v1 {
@@ -33,6 +34,11 @@ HttpError ToHttpError(bool is_write, const node::Error& error);
 
 HttpReply ErrorReply(const HttpError& error);
 HttpReply RefusalReply(const HttpRequest& request, const HttpRefusal& why);
+
+// Counts a large reply until its caller has read it. Returns false if it finds no room. Only reads
+// have large replies, so the caller can be refused with NoRoomForReply.
+bool CountInBudget(HttpReply& reply, AnswerBudget& budget);
+HttpError NoRoomForReply();
 
 }  // namespace flotilla::server
 

@@ -16,9 +16,11 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-HttpReply Reply(const Json& json) {
-  return JsonReply(json.dump(-1, ' ', false, Json::error_handler_t::replace));
+std::string OneLine(const Json& json) {
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
+
+HttpReply Reply(const Json& json) { return JsonReply(OneLine(json)); }
 
 // The tool's JSON has the same form.
 Json JsonOf(const std::string& bytes) {
@@ -26,12 +28,13 @@ Json JsonOf(const std::string& bytes) {
   return {{"base64", absl::Base64Escape(bytes)}};
 }
 
-Json JsonOf(const v1::KeyValue& row, const KeyRequest& asked) {
+Json JsonOf(const v1::KeyValue& row, bool keys_only) {
   Json json = {{"key", JsonOf(row.key())}};
-  if (!asked.keys_only) json["value"] = row.is_hash() ? Json() : JsonOf(row.value());
+  if (!keys_only) json["value"] = row.is_hash() ? Json() : JsonOf(row.value());
   json["version"] = row.version();
   if (row.expire_time_ms() != 0) json["expire_time_ms"] = row.expire_time_ms();
   if (row.is_hash()) json["is_hash"] = true;
+  if (row.is_leased()) json["is_leased"] = true;
   return json;
 }
 
@@ -69,14 +72,14 @@ HttpReply Found(const KeyRequest& asked, const v1::GetResponse& got) {
   if (asked.if_none_match.has_value() && asked.if_none_match->Matches(version))
     return {.status = 304};
   if (asked.raw) return RawValue(got.row());
-  Json json = JsonOf(got.row(), asked);
+  Json json = JsonOf(got.row(), asked.keys_only);
   json["key"] = JsonOf(asked.key);
   return Reply(json);
 }
 
 HttpReply Listing(const KeyRequest& asked, const v1::ScanResponse& page) {
   Json json = {{"keys", Json::array()}};
-  for (const v1::KeyValue& row : page.rows()) json["keys"].push_back(JsonOf(row, asked));
+  for (const v1::KeyValue& row : page.rows()) json["keys"].push_back(JsonOf(row, asked.keys_only));
   if (!page.next_page_token().empty())
     json["next_page_token"] = absl::WebSafeBase64Escape(page.next_page_token());
   return Reply(json);
@@ -88,6 +91,10 @@ HttpReply WithLag(HttpReply reply, const KeyRequest& asked, const v1::ReadState&
 }
 
 }  // namespace
+
+std::string RowJson(const v1::KeyValue& row, bool keys_only) {
+  return OneLine(JsonOf(row, keys_only));
+}
 
 HttpReply KeyReply(const KeyRequest& asked, const v1::PipelineResult& result) {
   using Result = v1::PipelineResult;

@@ -2,14 +2,20 @@
 #ifndef FLOTILLA_SERVER_REST_KEY_REPLY_H_
 #define FLOTILLA_SERVER_REST_KEY_REPLY_H_
 
+#include <string>
+
 #include "server/http/http_message.h"
 #include "server/rest/key_request.h"
 
 namespace flotilla::v1 {
+class KeyValue;
 class PipelineResult;
 }  // namespace flotilla::v1
 
 namespace flotilla::server {
+
+// One line without its end.
+std::string RowJson(const v1::KeyValue& row, bool keys_only);
 
 // Thread-safe. It may take milliseconds, so keep it off the node's executor.
 HttpReply KeyReply(const KeyRequest& asked, const v1::PipelineResult& result);

@@ -6,10 +6,9 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "base/decimal.h"
 #include "base/status_macros.h"
 #include "server/config/value_text.h"
+#include "server/rest/parameters.h"
 
 namespace flotilla::server {
 
@@ -26,25 +25,6 @@ std::vector<std::string> ParametersOf(Kind kind) {
   if (kind == Kind::kPut) return {"key", "ttl", "timeout"};
   if (kind == Kind::kDelete) return {"key", "timeout"};
   return {"prefix", "limit", "page_token", "keys_only", "consistency", "timeout"};
-}
-
-// The bare name switches it on.
-absl::Status ParseSwitch(const std::string& text, bool& value) {
-  return ParseValue(text.empty() ? "true" : text, &value);
-}
-
-// Rounds up, because 0 would mean "none".
-absl::StatusOr<uint64_t> ParseMillis(const std::string& text) {
-  // A Duration ends after 292 years, and a time to live may be longer.
-  constexpr int64_t kYearMs = int64_t{365} * 86'400'000;
-  constexpr Unit kUnits[] = {{"h", 3'600'000}, {"m", 60'000}, {"s", 1'000}, {"ms", 1}};
-  if (const int64_t millis = ParseQuantity(text, kUnits).value_or(0); millis > kYearMs) {
-    return static_cast<uint64_t>(millis);
-  }
-  Duration time{0};
-  FLOTILLA_RETURN_IF_ERROR(ParseValue(text, &time));
-  if (time <= Duration(0)) return Invalid("it must be more than 0");
-  return static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(time).count());
 }
 
 absl::Status TakeParameter(const std::string& name, const std::string& text, KeyRequest& asked) {
@@ -67,19 +47,6 @@ absl::Status TakeParameter(const std::string& name, const std::string& text, Key
     asked.limit = static_cast<uint32_t>(limit);
   } else if (!absl::WebSafeBase64Unescape(text, &asked.page_token)) {
     return Invalid("it must be the next_page_token of a listing");
-  }
-  return absl::OkStatus();
-}
-
-absl::Status TakeParameters(const HttpQuery& query, KeyRequest& asked) {
-  const std::vector<std::string> known = ParametersOf(asked.kind);
-  for (const auto& [name, text] : query.values) {
-    if (std::ranges::count(known, name) == 0) {
-      return Invalid(absl::StrCat("this request has no parameter \"", name, "\", only ",
-                                  absl::StrJoin(known, ", ")));
-    }
-    const absl::Status taken = TakeParameter(name, text, asked);
-    if (!taken.ok()) return Invalid(absl::StrCat(name, ": ", taken.message()));
   }
   return absl::OkStatus();
 }
@@ -128,7 +95,9 @@ absl::StatusOr<KeyRequest> ParseKeyRequest(HttpRequest& request) {
     asked.kind = Kind::kList;
   }
   if (key_in_path) asked.key = request.path.substr(kKeysPath.size() + 1);
-  FLOTILLA_RETURN_IF_ERROR(TakeParameters(request.query, asked));
+  FLOTILLA_RETURN_IF_ERROR(TakeParameters(
+      request.query, ParametersOf(asked.kind),
+      [&asked](const auto& name, const auto& text) { return TakeParameter(name, text, asked); }));
   FLOTILLA_RETURN_IF_ERROR(TakeConditions(request, asked));
   if (asked.kind != Kind::kPut && (request.has_unread_body || !request.body.empty()))
     return Invalid("only a put has a body");
