@@ -111,7 +111,11 @@ void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
   const MonoTime stalled_at = link.StalledAt();
   if (now < stalled_at) next_check = std::min(next_check, stalled_at);
   if (sent) {
-    const Duration timeout = kSlowTryFactor * options_.silence_limit + link.TransferTime();
+    Duration timeout = kSlowTryFactor * options_.silence_limit + link.TransferTime();
+    if (const auto* lock = std::get_if<AcquireLock>(&call.call.operation)) {
+      timeout +=
+          std::clamp(lock->wait_until - call.sent_at, Duration(0), options_.link.longest_wait);
+    }
     next_check = std::min(next_check, call.sent_at + timeout);
   }
   if (now < next_check) {

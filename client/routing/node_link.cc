@@ -58,8 +58,7 @@ void NodeLink::Remove(PendingCall& call) {
 }
 
 void NodeLink::Unpark(PendingCall& call) {
-  call.sent_at = clock_.Now();
-  ExpectReply(call.sent_at);
+  ExpectReply(clock_.Now());
   call.parked_until.reset();
   --parked_;
 }

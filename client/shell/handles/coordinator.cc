@@ -4,7 +4,6 @@
 
 #include "base/posix/posix_clock.h"
 #include "client/calls/timeouts.h"
-#include "client/shell/handles/waiting.h"
 
 namespace flotilla {
 inline namespace client_v1 {
@@ -39,8 +38,9 @@ void Coordinator::Close(Duration limit) {
     Post([this](bool) { CountPending(-1); });
   });
   MutexLock lock(mu_);
-  const client::RealDeadline deadline(limit);
-  while (pending_ > 0 && deadline.Wait(none_pending_, mu_)) {
+  // Not a RealDeadline, because the callback of another client may destroy this one.
+  const auto deadline = std::chrono::steady_clock::now() + limit;
+  while (pending_ > 0 && none_pending_.WaitFor(mu_, deadline - std::chrono::steady_clock::now())) {
   }
   closed_ = true;
 }
