@@ -2,8 +2,12 @@ flotilla_test(client
   SOURCES
     cluster_admin_test.cc
     cluster_health_test.cc
+    coordination_contract.h
+    coordination_contract_leases.cc
+    coordination_contract_watches.cc
     core_fan_out_test.cc
     core_fixture.h
+    core_lease_test.cc
     core_mismatch_test.cc
     core_parts_test.cc
     core_random_test.cc
@@ -19,6 +23,8 @@ flotilla_test(client
     kv_client_contract.cc
     kv_client_contract.h
     kv_client_contract_conditions.cc
+    lease_keeper_test.cc
+    resuming_watch_test.cc
     status_test.cc
     virtual_time.cc
     virtual_time.h

@@ -33,6 +33,36 @@ TEST(Client, RefusesMalformedEndpointsAndOptions) {
   EXPECT_EQ(Client::Connect("host:1", options).status().code(), StatusCode::kInvalidArgument);
 }
 
+TEST(Client, AWatchSaysThatTheNodeIsOfAnOlderRelease) {
+  const FakeServer server;
+  auto client = *Client::Connect(server.endpoint());
+  const Status refusal = client->Watch("k").Next().status();
+  EXPECT_EQ(refusal.code(), StatusCode::kUnimplemented);
+  EXPECT_THAT(refusal.message(), ::testing::HasSubstr("runs a release without watches"));
+}
+
+TEST(Client, TheCallbackOfOneClientMayDestroyAnother) {
+  const FakeServer server;
+  auto first = *Client::Connect(server.endpoint());
+  auto second = *Client::Connect(server.endpoint());
+  Promise<void> destroyed;
+  const Subscription subscription = first->Watch("k", {}, [&](const StatusOr<WatchBatch>&) {
+    second.reset();
+    destroyed.set();
+  });
+  destroyed.future().get();
+  EXPECT_EQ(second, nullptr);
+}
+
+TEST(Client, AWatchAndALockFailWhenNoNodeIsThere) {
+  FakeServer server;
+  server.Stop();
+  auto client = *Client::Connect(server.endpoint(), Hasty());
+  EXPECT_EQ(client->Watch("k").Next().status().reason(), reason::kUnreachable);
+  EXPECT_EQ(client->OpenMirror(KeyRange::All()).status().reason(), reason::kUnreachable);
+  EXPECT_EQ(client->Lock("k").status().reason(), reason::kUnreachable);
+}
+
 TEST(Client, AnUnreachableClusterShowsInTheFirstCallAtItsDeadline) {
   auto client = Client::Connect("127.0.0.1:1", Hasty());
   ASSERT_TRUE(client.ok());

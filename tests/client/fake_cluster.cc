@@ -43,7 +43,7 @@ class FakeConnection final : public KvConnection {
                         *out.operation,    out.shard,
                         out.shard_version, std::string(out.session_token),
                         out.sequence,      out.acknowledged_below,
-                        out.first_try};
+                        out.first_try,     out.wait};
       After(transfer + kHop, [this, id = out.id, received = std::move(received)] {
         if (!cluster_.nodes_[endpoint_].isolated) cluster_.Arrive(*this, received, id);
       });
@@ -182,6 +182,10 @@ void FakeCluster::Arrive(FakeConnection& connection, const Received& received, u
     connection.Later([&connection] { connection.Close("connection reset"); });
     return;
   }
+  if (received.wait > Duration(0) && outcome.index() == 0 && parks_locks && !lock_is_free) {
+    connection.After(received.wait, [&connection, id, outcome] { connection.Answer(id, outcome); });
+    return;
+  }
   connection.Answer(id, Told(received, std::move(outcome)));
 }
 
@@ -245,7 +249,7 @@ std::variant<Result, ServerError> FakeCluster::Apply(const Received& received) {
     sessions_[token];
     return Result(OpenSessionResult{token});
   }
-  if (!IsWrite(received.operation)) return Execute(received);
+  if (!NeedsSession(received.operation)) return Execute(received);
   auto found = sessions_.find(received.token);
   if (found == sessions_.end()) {
     return ServerError{StatusCode::kFailedPrecondition,
@@ -284,6 +288,8 @@ std::variant<Result, ServerError> FakeCluster::Apply(const Received& received) {
 
 Result FakeCluster::Execute(const Received& received) {
   const Operation& operation = received.operation;
+  if (std::holds_alternative<RenewLease>(operation)) return RenewResult{.renewed = true};
+  if (std::holds_alternative<AcquireLock>(operation)) return LockResult{.acquired = lock_is_free};
   if (const auto* get = std::get_if<BatchGet>(&operation)) return ExecuteBatchGet(*get);
   if (const auto* scan = std::get_if<Scan>(&operation)) {
     return ExecuteScan(*scan, ArcOf(received.shard));

@@ -31,6 +31,7 @@ struct Received {
   uint64_t sequence = 0;
   uint64_t acknowledged_below = 0;
   bool first_try = false;
+  Duration wait{0};
 };
 
 class FakeCluster final : public KvChannel {
@@ -59,6 +60,10 @@ class FakeCluster final : public KvChannel {
   // Errors tell what became of a write, as far as its client has said what was tried before; those
   // of a server of the first release only what became of the try.
   bool errors_are_of_writes = true;
+
+  // A request for a lock that is not free is answered at the end of its wait, or else at once.
+  bool lock_is_free = false;
+  bool parks_locks = true;
 
   // The process died: connections break, new ones are refused.
   void Kill(const std::string& endpoint);

@@ -1,8 +1,13 @@
 // The contract of the fake for users' tests.
 #include "flotilla/testing/fake_kv_client.h"
 
+#include <chrono>
 #include <memory>
+#include <optional>
+#include <string>
+#include <vector>
 
+#include "tests/client/coordination_contract.h"
 #include "tests/client/kv_client_contract.h"
 
 namespace flotilla::client {
@@ -11,6 +16,7 @@ namespace {
 class InMemory final : public Way {
  public:
   KvClient& kv() override { return client_; }
+  void MoveFakeClock(std::chrono::milliseconds time) override { client_.AdvanceTime(time); }
 
  private:
   testing::FakeKvClient client_;
@@ -19,6 +25,110 @@ class InMemory final : public Way {
 INSTANTIATE_TEST_SUITE_P(InMemory, KvClientContract,
                          ::testing::Values(NamedWay{"in memory",
                                                     [] { return std::make_unique<InMemory>(); }}));
+INSTANTIATE_TEST_SUITE_P(InMemory, CoordinationContract,
+                         ::testing::Values(NamedWay{"in memory",
+                                                    [] { return std::make_unique<InMemory>(); }}));
+
+TEST(FakeKvClient, APausedHolderLosesItsLockAtNineTenthsOfTheTtl) {
+  using namespace std::chrono_literals;
+  testing::FakeKvClient kv;
+  auto lock = kv.Lock("lock", {.ttl = 9s});
+  kv.AdvanceTime(1h);
+  kv.Pause(8099ms);
+  EXPECT_FALSE(lock->Lost());
+  kv.Pause(8100ms);
+  EXPECT_EQ(lock->status().reason(), reason::kLeaseLost);
+  EXPECT_TRUE(kv.Get("lock").ok());
+  kv.AdvanceTime(901ms);
+  EXPECT_TRUE(IsNotFound(kv.Get("lock").status()));
+}
+
+TEST(FakeKvClient, WaitersAreServedInArrivalOrder) {
+  using namespace std::chrono_literals;
+  testing::FakeKvClient kv;
+  auto holder = kv.Lock("lock");
+  std::string order;
+  for (const char* name : {"a", "b", "c"}) {
+    (void)kv.LockAsync("lock").then([&order, name](const StatusOr<HeldLock>&) { order += name; });
+    kv.AdvanceTime(7s);
+  }
+  ASSERT_TRUE(holder->Unlock().ok());
+  EXPECT_EQ(order, "abc");
+}
+
+TEST(FakeKvClient, ALossCallbackMayDestroyItsHandle) {
+  using namespace std::chrono_literals;
+  testing::FakeKvClient kv;
+  std::optional<Lease> lease = *kv.GrantLease("k");
+  lease->OnLost([&](const Status&) { lease.reset(); });
+  lease->OnLost([](const Status&) { ADD_FAILURE() << "the destructor drops this callback"; });
+  kv.Pause(10s);
+  EXPECT_FALSE(lease.has_value());
+}
+
+TEST(FakeKvClient, AWatchThatFallsBehindTheHistoryIsCompacted) {
+  testing::FakeKvClient kv;
+  Watcher watcher = kv.Watch("k");
+  Observer observer = kv.Observe("k");
+  for (const char* value : {"1", "2", "3"}) ASSERT_TRUE(kv.Put("k", value).ok());
+  kv.CompactHistory();
+  EXPECT_EQ(NextEvents(watcher, 1), std::vector<std::string>{"put k=1"});
+  EXPECT_EQ(watcher.Next().status().reason(), reason::kCompacted);
+  for (const char* value : {"", "1", "3"}) EXPECT_EQ(observer.Next()->value, value);
+}
+
+TEST(FakeKvClient, AMirrorListsAgainAfterCompactionAndReportsTheDifferences) {
+  testing::FakeKvClient kv;
+  ASSERT_TRUE(kv.Put("gone", "1").ok() && kv.Put("same", "1").ok());
+  std::vector<std::string> changes;
+  MirrorOptions options;
+  options.on_change = [&](const std::vector<WatchEvent>& events) {
+    for (const WatchEvent& event : events) changes.push_back(Describe(event));
+    if (changes.size() > 1) return;
+    // The mirror reads nothing while its callback runs.
+    ASSERT_TRUE(kv.Delete("gone").ok() && kv.Put("new", "2").ok());
+    kv.CompactHistory();
+  };
+  auto mirror = kv.OpenMirror(KeyRange::All(), options);
+  ASSERT_TRUE(kv.Put("new", "1").ok());
+  EXPECT_EQ(changes, (std::vector<std::string>{"put new=1", "delete gone", "put new=2"}));
+  EXPECT_EQ(mirror->size(), 2);
+}
+
+TEST(FakeKvClient, AMirrorRefusesReadsWhileItsLagIsAboveTheLimit) {
+  using namespace std::chrono_literals;
+  testing::FakeKvClient kv;
+  ASSERT_TRUE(kv.Put("k", "v").ok());
+  auto mirror = kv.OpenMirror(KeyRange::All(), {.max_lag = 1s, .progress_interval = 5s});
+  kv.AdvanceTime(1s);
+  EXPECT_EQ(mirror->Get("k")->lag, 1s);
+  kv.AdvanceTime(1ms);
+  EXPECT_EQ(mirror->Get("absent").status().reason(), reason::kStale);
+  kv.AdvanceTime(4s);
+  EXPECT_TRUE(mirror->Scan().ok());
+}
+
+TEST(FakeKvClient, FailNextAppliesToLeaseCalls) {
+  testing::FakeKvClient kv;
+  auto lease = kv.GrantLease("k");
+  kv.FailNext(Status({.code = StatusCode::kUnavailable, .outcome = Outcome::kUnknown}));
+  EXPECT_EQ(lease->Put("k", "v").status().code(), StatusCode::kUnavailable);
+  EXPECT_TRUE(kv.Get("k")->is_leased);
+}
+
+TEST(CoordinationClient, ASubclassRefusesTheCallsUnlessItForwardsThem) {
+  class Wrapper final : public CoordinationClient {
+    std::shared_ptr<internal::Coordinator> coordinator() override { return CoordinatorOf(inner_); }
+    testing::FakeKvClient inner_;
+  };
+  EXPECT_TRUE(Wrapper().Lock("k").ok());
+  CoordinationClient plain;
+  for (const Status& refusal :
+       {plain.Watch("k").Next().status(), plain.Lock("k").status(), plain.GrantLease("k").status(),
+        plain.leases().Renew("id").status(), plain.OpenMirror(KeyRange::All()).status()}) {
+    EXPECT_EQ(refusal.code(), StatusCode::kUnimplemented) << refusal;
+  }
+}
 
 TEST(FakeKvClient, AKeyIsGoneOnceMoreThanItsTtlHasPassed) {
   using std::chrono::milliseconds;

@@ -4,6 +4,7 @@
 #ifndef FLOTILLA_TESTS_CLIENT_KV_CLIENT_CONTRACT_H_
 #define FLOTILLA_TESTS_CLIENT_KV_CLIENT_CONTRACT_H_
 
+#include <chrono>
 #include <functional>
 #include <initializer_list>
 #include <memory>
@@ -21,6 +22,8 @@ class Way {
  public:
   virtual ~Way() = default;
   virtual KvClient& kv() = 0;
+  // Does nothing where time passes by itself, so the test must then wait for an event.
+  virtual void MoveFakeClock(std::chrono::milliseconds) {}
 };
 
 struct NamedWay {

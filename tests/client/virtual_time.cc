@@ -21,7 +21,7 @@ void VirtualTime::Cancel(TimerId timer) {
 
 void VirtualTime::RunFirst() {
   auto first = tasks_.begin();
-  now_ = first->first.first;
+  now_ = std::max(now_, first->first.first);
   times_.erase(first->first.second);
   Task task = std::move(first->second);
   tasks_.erase(first);

@@ -24,6 +24,8 @@ class VirtualTime final : public Clock, public Executor {
   void RunFor(Duration duration);
   // Runs event after event until `done` holds. False when that took longer than `limit`.
   bool RunUntil(const std::function<bool()>& done, Duration limit = std::chrono::minutes(1));
+  // Moves the clock and runs nothing, like a pause of the process.
+  void Skip(Duration duration) { now_ += duration; }
   bool idle() const { return tasks_.empty(); }
 
  private:

@@ -6,12 +6,14 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <iostream>
 #include <map>
 #include <memory>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "tests/client/coordination_contract.h"
 #include "tests/client/kv_client_contract.h"
 #include <gtest/gtest.h>
 
@@ -39,6 +41,40 @@ class RealCluster final : public Way {
 INSTANTIATE_TEST_SUITE_P(RealCluster, KvClientContract,
                          ::testing::Values(NamedWay{
                              "real cluster", [] { return std::make_unique<RealCluster>(); }}));
+INSTANTIATE_TEST_SUITE_P(RealCluster, CoordinationContract,
+                         ::testing::Values(NamedWay{
+                             "real cluster", [] { return std::make_unique<RealCluster>(); }}));
+
+// A node takes 2,000 calls on one connection.
+TEST(RealClusterContract, ThousandsOfWatchesAndLeasesShareOneClient) {
+  const char* wanted = std::getenv("FLOTILLA_TEST_HANDLES");
+  const size_t count = wanted == nullptr ? 2500 : std::stoul(wanted);
+  RealCluster cluster;
+  KvClient& kv = cluster.kv();
+  std::vector<Watcher> watchers;
+  std::vector<Future<StatusOr<Lease>>> grants;
+  for (size_t i = 0; i < count; ++i) {
+    watchers.push_back(kv.Watch("shared", {.timeout = kLongWait}));
+    grants.push_back(kv.GrantLeaseAsync(std::to_string(i), {.timeout = kLongWait}));
+  }
+  std::vector<Lease> leases;
+  leases.reserve(count);
+  for (auto& grant : grants) leases.push_back(*grant.get());
+  for (Watcher& watcher : watchers) ASSERT_TRUE(NextBatch(watcher).synced);
+  ASSERT_TRUE(kv.Put("shared", "v").ok());
+  for (Watcher& watcher : watchers) ASSERT_EQ(NextEvents(watcher, 1).size(), 1);
+  for (const Lease& lease : leases) ASSERT_FALSE(lease.Lost()) << lease.status();
+}
+
+TEST(RealClusterContract, ALockIsFreeOnceItsHandleAndItsClientAreDestroyed) {
+  RealCluster cluster;
+  {
+    auto client = *Client::Connect(Endpoints());
+    const auto lock = client->Lock("scoped", {.ttl = seconds(100)});
+    ASSERT_TRUE(lock.ok()) << lock.status();
+  }
+  EXPECT_TRUE(cluster.kv().Lock("scoped", {.wait = seconds(10)}).ok());
+}
 
 // The answers fill the session three times over, in the random order of the retries.
 TEST(RealClusterContract, ABurstOfLargeReadsInTransactionsIsAnsweredInFull) {
@@ -132,6 +168,35 @@ TEST(ClientUnderKills, LosesNoAcknowledgedWriteAndRepeatsNone) {
   }
   std::cout << total << " increments, the longest took "
             << std::chrono::duration_cast<milliseconds>(longest).count() << " ms\n";
+}
+
+// test_client.py stops or kills the one node that the clients are given, once they say "ready".
+TEST(ClientWhoseNodeFails, AWatchResumesWithoutAGapAndALockIsKept) {
+  auto reader = *Client::Connect(Endpoints());
+  Watcher watcher = reader->Watch("job/count", {.progress_interval = milliseconds(100)});
+  auto writer = *Client::Connect(Endpoints(), {.timeout = kLongWait});
+  auto lock = writer->Lock("job/lock", {.ttl = seconds(30)});
+  ASSERT_TRUE(lock.ok()) << lock.status();
+  // By the third report, the reader has had time to discover the other nodes.
+  for (int reports = 0; reports < 3; ++reports) ASSERT_TRUE(NextBatch(watcher).synced);
+  auto waiter = writer->LockAsync("job/lock");
+  std::atomic<bool> has_failed{false};
+  std::thread told([&] {
+    std::cin.get();
+    has_failed = true;
+  });
+  std::cout << "ready" << std::endl;
+  std::vector<std::string> expected;
+  for (int after_failure = 0; after_failure < 20 && !HasFailure(); after_failure += has_failed) {
+    const auto sum = writer->Increment("job/count");
+    EXPECT_TRUE(sum.ok()) << sum.status();
+    if (sum.ok()) expected.push_back("put job/count=" + std::to_string(sum->value));
+  }
+  told.join();
+  EXPECT_EQ(NextEvents(watcher, expected.size()), expected);
+  EXPECT_FALSE(lock->Lost() || waiter.ready());
+  EXPECT_TRUE(lock->Unlock().ok());
+  EXPECT_GT(waiter.get()->token(), lock->token());
 }
 
 }  // namespace

@@ -1,11 +1,17 @@
 """The C++ client library against real nodes that are killed under it."""
 
 import os
+import pathlib
+import signal
 import subprocess
 import threading
 import time
+from collections.abc import Callable
 
 import pytest
+
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.node import Node
 
 TEST_SECONDS = 12
 
@@ -60,3 +66,29 @@ def test_nothing_is_lost_or_repeated_while_leaders_are_killed(client_test, clust
     finally:
         killer.join()
     assert not failures
+
+
+def run_while_a_node_fails(client_test: pathlib.Path, node: Node, failure: signal.Signals,
+                           **environment: str) -> None:
+    assert node.process is not None
+    with subprocess.Popen([client_test, "--gtest_filter=ClientWhoseNodeFails.*"], text=True,
+                          env={**os.environ, **environment},
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as running:
+        try:
+            assert running.stdout is not None
+            before = ""
+            while (line := running.stdout.readline()) != "ready\n":
+                assert line, before
+                before += line
+            node.process.send_signal(failure)
+            said = running.communicate("\n", timeout=120)[0]
+        finally:
+            running.kill()
+            node.kill()
+    assert "[  PASSED  ] 1 test." in said, said
+
+
+def test_a_watch_and_a_lock_move_away_from_a_stopped_node(
+        client_test: pathlib.Path, make_cluster: Callable[..., GrpcCluster]) -> None:
+    node = make_cluster().start().leader()
+    run_while_a_node_fails(client_test, node, signal.SIGSTOP, FLOTILLA_ENDPOINTS=node.client)

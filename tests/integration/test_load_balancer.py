@@ -5,6 +5,7 @@ import itertools
 import json
 import pathlib
 import select
+import signal
 import socket
 import socketserver
 import tarfile
@@ -20,6 +21,7 @@ from chaos.clusters.node import Node, events_in
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 from shell import Shell
+from test_client import run_while_a_node_fails
 from web import ADA_PASSWORD, ROOT_PASSWORD, add_users, basic, call
 
 MakeCluster = Callable[..., GrpcCluster]
@@ -136,6 +138,25 @@ def test_one_node_without_replicas_leads_to_all_others(
             entry.admin.GetClusterStatus(api.cluster.GetClusterStatusRequest(), timeout=30,
                                          metadata=[("flotilla-node-id", named)])
         assert caught.value.code() == code
+
+
+def test_a_watch_and_a_lock_of_a_user_survive_their_node_over_tls(
+        program: pathlib.Path, make_cluster: MakeCluster, balancer: LoadBalancer, outside: Shell,
+        closed_address: str) -> None:
+    outside.run("flotilla cert ca && flotilla cert client root && "
+                "for n in 1 2 3; do flotilla cert node $n 127.0.0.1; done")
+    certs = outside.folder / "certs"
+    first, *rest = make_cluster(flags=(f"--advertise-client={closed_address}",
+                                       f"--tls.dir={certs}", "--tls.mode=peers")).start().nodes
+    balancer.turns = map(lambda other: first if first.running else other, itertools.cycle(rest))
+    root = "flotilla --certs certs --user root"
+    outside.run(f"{root} user add root --role admin --no-password && "
+                f"{root} role add jobs --read job/ --write job/ && "
+                f"echo long-enough-secret | {root} user add ada --role jobs && {root} auth enable")
+    run_while_a_node_fails(program.parents[1] / "tests/integration/client_integration_test", first,
+                           signal.SIGKILL, FLOTILLA_ENDPOINTS=balancer.address,
+                           FLOTILLA_CA_FILE=str(certs / "ca.crt"), FLOTILLA_USER="ada",
+                           FLOTILLA_PASSWORD="long-enough-secret")
 
 
 def test_a_call_that_is_passed_on_keeps_its_user(
