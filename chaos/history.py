@@ -108,6 +108,7 @@ class Operation:
     completed_as: int | None
     read: str | None = None  # the consistency, where it is not linearizable
     staleness_ms: float | None = None
+    versions: tuple[int | None, ...] = ()  # of a call on several keys
 
     @property
     def happened(self) -> bool:
@@ -177,4 +178,4 @@ def _operation(invoke: dict[str, Any], completion: dict[str, Any] | None) -> Ope
         begin=invoke["time"],
         end=told["time"] if completion is not None and told["type"] != "info" else None,
         invoked_as=invoke["index"], completed_as=told.get("index"), read=invoke.get("read"),
-        staleness_ms=told.get("staleness_ms"))
+        staleness_ms=told.get("staleness_ms"), versions=tuple(told.get("versions") or ()))

@@ -10,8 +10,8 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from chaos.checkers import (append, bank, counter, exactly_once, expiry, members, monotonic, scan,
-                            values, versions)
+from chaos.checkers import (append, bank, counter, exactly_once, expiry, lock, members, monotonic,
+                            scan, values, versions, watch)
 from chaos.checkers.finding import Finding
 from chaos.history import Operation
 
@@ -34,6 +34,8 @@ CHECKERS: Mapping[str, tuple[Checker, ...]] = {
     "bank": (bank.check,),
     "expiry": (expiry.check,),
     "redis-counter": (counter.check, exactly_once.check),
+    "watch": (watch.check,),
+    "lock": (lock.check, lock.check_coverage),
 }
 
 
