@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable
 from chaos.calls import Call, Reply
 from chaos.clients.client import Client
 from chaos.history import Recorder
-from chaos.workloads.workload import Workload
+from chaos.workloads.workload import Script, Workload
 
 _TRIES_MAX = 60
 
@@ -22,6 +22,7 @@ class Caller:
 
     workload: Workload
     client: Client
+    uses_library: bool = False
 
 
 class Callers:
@@ -29,6 +30,8 @@ class Callers:
 
     def __init__(self, callers: Iterable[Caller], recorder: Recorder, per_second: float) -> None:
         self._callers = list(callers)
+        self._scripts: dict[Caller, Script] = {
+            caller: caller.workload.script(caller.uses_library) for caller in self._callers}
         self._recorder = recorder
         # Of each; they all draw their pauses around it.
         self._pause = len(self._callers) / per_second
@@ -70,6 +73,9 @@ class Callers:
         """Reads all that was written, while nobody writes."""
         time.sleep(max(caller.workload.rest_seconds for caller in self._callers))
         self._ask_all(lambda workload: workload.last())
+        for caller, script in self._scripts.items():
+            for call in script.finish():
+                script.learn(call, ask(self._recorder, caller.client, call))
 
     def _ask_all(self, calls: Callable[[Workload], list[Call]]) -> None:
         """Each call until it succeeds, by the callers of its workload in turn."""
@@ -87,7 +93,8 @@ class Callers:
         process = self._recorder.new_process()
         for place, call in enumerate(calls):
             for attempt in range(_TRIES_MAX):
-                reply = self._ask(process, clients[(place + attempt) % len(clients)], call)
+                reply = ask(self._recorder, clients[(place + attempt) % len(clients)], call,
+                            process)
                 if reply.type == "ok":
                     break
                 if reply.type == "info":
@@ -97,12 +104,13 @@ class Callers:
     def _work(self, caller: Caller) -> None:
         process = self._recorder.new_process()
         chance = random.Random(process)
+        script = self._scripts[caller]
         while not self._over.wait(chance.uniform(0, 2 * self._pause)):
             with caller.workload.lock:
-                call = caller.workload.next()
-            reply = self._ask(process, caller.client, call)
+                call = script.next()
+            reply = ask(self._recorder, caller.client, call, process)
             with caller.workload.lock:
-                caller.workload.learn(call, reply)
+                script.learn(call, reply)
             if reply.type == "ok":
                 with self._news:
                     self._answered.add(caller)
@@ -111,11 +119,14 @@ class Callers:
                 # Nobody knows when it happens: it runs beside what this caller does next.
                 process = self._recorder.new_process()
 
-    def _ask(self, process: int, client: Client, call: Call) -> Reply:
-        self._recorder.invoke(process, call)
-        try:
-            reply = client.perform(call)
-        except Exception as error:  # noqa: B902 - whatever goes wrong here, the call may be done
-            reply = Reply("info", error=f"{type(error).__name__}: {error}")
-        self._recorder.complete(process, call, reply)
-        return reply
+
+def ask(recorder: Recorder, client: Client, call: Call, process: int | None = None) -> Reply:
+    """Carries out a call and records it. Without `process`, it is the only call of a new one."""
+    process = process or recorder.new_process()
+    recorder.invoke(process, call)
+    try:
+        reply = client.perform(call)
+    except Exception as error:  # noqa: B902 - whatever goes wrong here, the call may be done
+        reply = Reply("info", error=f"{type(error).__name__}: {error}")
+    recorder.complete(process, call, reply)
+    return reply

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import binascii
 import dataclasses
 from typing import Any, Literal
 
 Type = Literal["ok", "fail", "info"]
+_SLOTS = 16384
 
 
 @dataclasses.dataclass(frozen=True)
@@ -45,3 +47,8 @@ def tag_of(key: str) -> str:
     begin = key.find("{")
     end = key.find("}", begin + 1) if begin >= 0 else -1
     return key[begin + 1:end] if end > begin + 1 else key
+
+
+def slot_of(key: str) -> int:
+    """CRC16-XMODEM of the hash tag."""
+    return binascii.crc_hqx(tag_of(key).encode(), 0) % _SLOTS

@@ -17,12 +17,16 @@ from chaos.clusters.node import PROGRAMS
 from chaos.options import Options
 from chaos.schedule import Schedule
 from chaos.service import Service
+from chaos.workloads.lock import Lock
 from chaos.workloads.redis_port import Expiry
+from chaos.workloads.watch import Watch
 
 # The worst counts. Nothing but "valid" is a pass.
 VERDICTS = ("valid", "void", "unknown", "invalid")
 # Exit codes of check_history that come with a verdict.
 CHECKED = (0, 1, 3)
+# check_history has no rules for these workloads.
+NOT_SEARCHED = (Expiry.name, Watch.name, Lock.name)
 # Of each workload, in each period of a run.
 SUCCESSES_MIN = 10
 # Not told on the last line.
@@ -37,8 +41,8 @@ def worst(verdicts: Iterable[str]) -> str:
 def judge_file(path: pathlib.Path, periods: Sequence[traffic.Period] = ()) -> dict[str, Any]:
     """What all checkers say of a history, whoever wrote it; void where a period has no traffic."""
     operations = history.pair(history.read_events(path))
-    expires = any(operation.workload == Expiry.name for operation in operations)
-    searched = search_without_expiry(path) if expires else search(path)
+    is_mixed = any(operation.workload in NOT_SEARCHED for operation in operations)
+    searched = search_the_rest(path) if is_mixed else search(path)
     findings = searched["findings"]
     by_workload: dict[str, list[history.Operation]] = collections.defaultdict(list)
     for operation in operations:
@@ -68,12 +72,12 @@ def search(path: pathlib.Path) -> dict[str, Any]:
     return verdict
 
 
-def search_without_expiry(path: pathlib.Path) -> dict[str, Any]:
-    """check_history lacks rules for that workload. Notes replace its events, so indexes stay."""
+def search_the_rest(path: pathlib.Path) -> dict[str, Any]:
+    """Notes replace the events of the workloads in NOT_SEARCHED, so that the indexes stay."""
     with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=f".{path.name}") as copy:
         print(json.dumps(history.read_header(path)), file=copy)
         for event in history.read_events(path):
-            if event.get("workload") == Expiry.name:
+            if event.get("workload") in NOT_SEARCHED:
                 event = {"index": event["index"], "time": event["time"],
                          "process": history.NEMESIS, "type": "info", "f": "left-out"}
             print(json.dumps(event), file=copy)

@@ -21,10 +21,12 @@ from typing import Any
 from chaos import judge, report
 from chaos.callers import Caller, Callers
 from chaos.clients.client import Client
+from chaos.clients.leases import LeaseClient
 from chaos.clients.library import Library
 from chaos.clients.plain import PlainClient
 from chaos.clients.redis_port import BothPorts, RedisClient
 from chaos.clients.sessions import SessionClient
+from chaos.clients.watches import WatchClient
 from chaos.clusters import network_cluster, processes, python_api
 from chaos.clusters.cluster import Cluster
 from chaos.clusters.compose import DockerCluster, compose_program
@@ -36,7 +38,9 @@ from chaos.options import BadOption, Options
 from chaos.schedule import Schedule
 from chaos.service import Service
 from chaos.workloads.collections import ExactlyOnce
+from chaos.workloads.lock import Lock
 from chaos.workloads.redis_port import OF_REDIS_PORT
+from chaos.workloads.watch import Watch
 from chaos.workloads.workload import Workload
 
 WARM_UP_SECONDS = 5.0
@@ -45,6 +49,9 @@ RECONNECT_SECONDS_MAX = 30.0
 # Of all writes, those whose only aim is to show when a part of the ring does not answer.
 STEADY_SHARE = 0.5
 NO_TARGET = 3
+# The workloads that need more than a PlainClient.
+_GRPC_CLIENTS: dict[type[Workload], type[PlainClient]] = {
+    ExactlyOnce: SessionClient, Watch: WatchClient, Lock: LeaseClient}
 
 
 def say(text: str) -> None:
@@ -103,7 +110,7 @@ class Run:
             seed = self._random.getrandbits(32)
             if kind in OF_REDIS_PORT:
                 return RedisClient(redis_ports, home, seed)
-            return (SessionClient if kind is ExactlyOnce else PlainClient)(nodes, home, seed)
+            return _GRPC_CLIENTS.get(kind, PlainClient)(nodes, home, seed)
 
         names = cluster.names(cluster.machines)
         callers = []
@@ -113,7 +120,7 @@ class Run:
             clients: list[Client] = [client(kind, home), client(kind, None), library]
             if kind in OF_REDIS_PORT:
                 clients[-1] = BothPorts(writer=client(kind, None), reader=library)
-            callers += [Caller(workload, each) for each in clients]
+            callers += [Caller(workload, each, each is library) for each in clients]
         return callers
 
 

@@ -42,6 +42,9 @@ class Library:
         processes.stop(self._process)
         self._reader.join()
 
+    def send_signal(self, number: int) -> None:
+        self._process.send_signal(number)
+
     def perform(self, call: Call) -> Reply:
         answer: queue.SimpleQueue[Reply] = queue.SimpleQueue()
         question: dict[str, Any] = {"f": call.f, "key": call.key, "value": call.value}

@@ -9,7 +9,8 @@ from chaos.calls import Call, Reply
 from chaos.clients.client import LIST_END
 from chaos.clusters.python_api import api
 
-WRITES = frozenset({"write", "delete", "cas", "increment", "add", "append", "batch"})
+WRITES = frozenset({"write", "write-expiring", "delete", "cas", "increment", "add", "append",
+                    "batch"})
 STALE = "stale"
 
 
@@ -44,6 +45,11 @@ def _read(call: Call) -> tuple[str, Any]:
 
 def _write(call: Call) -> tuple[str, Any]:
     return "Put", api.kv.PutRequest(key=_key(call), value=str(call.value).encode())
+
+
+def _write_expiring(call: Call) -> tuple[str, Any]:
+    value, ttl_ms = call.value
+    return "Put", api.kv.PutRequest(key=_key(call), value=value.encode(), ttl_ms=ttl_ms)
 
 
 def _delete(call: Call) -> tuple[str, Any]:
@@ -89,7 +95,7 @@ def _batch(call: Call) -> tuple[str, Any]:
 _REQUESTS: Mapping[str, Callable[[Call], tuple[str, Any]]] = {
     "read": _read, "read-list": _read, "write": _write, "add": _write, "delete": _delete,
     "cas": _cas, "increment": _increment, "append": _append, "read-many": _read_many,
-    "batch": _batch,
+    "batch": _batch, "write-expiring": _write_expiring, "read-settled": _read,
 }
 
 
@@ -140,4 +146,5 @@ _REPLIES: Mapping[str, Callable[[Call, Any, dict[str, Any]], Reply]] = {
     "read": _was_read, "read-list": _was_read, "write": _was_written, "add": _was_written,
     "delete": _was_written, "cas": _was_swapped, "increment": _was_incremented,
     "append": _was_written, "read-many": _were_read, "batch": _were_written,
+    "write-expiring": _was_written, "read-settled": _was_read,
 }

@@ -34,6 +34,8 @@ class Line:
         self._ready = threading.Event()
         self._channel.subscribe(self._on_state, try_to_connect=True)
         self.kv = api.kv_service.KvServiceStub(self._channel)
+        self.leases = api.lease_service.LeaseServiceStub(self._channel)
+        self.watches = api.watch_service.WatchServiceStub(self._channel)
         self.cluster = api.cluster_service.ClusterServiceStub(self._channel)
 
     def is_up(self) -> bool:
@@ -97,11 +99,13 @@ class PlainClient:
         try:
             if not line.is_up():
                 return Reply("fail", error="NOT_CONNECTED", node=line.name)
-            if call.f in _STEPS:
-                return _STEPS[call.f](self, line, call)
-            return self.ask(line, call)
+            return self.carry_out(line, call)
         except Refused as refused:
             return refused.reply
+
+    def carry_out(self, line: Line, call: Call) -> Reply:
+        """All requests of a call; Refused when one fails."""
+        return _STEPS.get(call.f, PlainClient.ask)(self, line, call)
 
     def ask(self, line: Line, call: Call, header: Any = None, **more: Any) -> Reply:
         """One request; Refused when it fails."""
@@ -115,7 +119,7 @@ class PlainClient:
         try:
             return getattr(line.kv, method)(request, timeout=PATIENCE_SECONDS)
         except grpc.RpcError as error:
-            raise _refusal(line, error, writes) from None
+            raise refusal(line, error, writes) from None
 
     def transfer(self, line: Line, call: Call) -> Reply:
         """Only if both accounts are still what they were when it looked."""
@@ -158,16 +162,17 @@ class PlainClient:
             for page in line.kv.Scan(request, timeout=2 * PATIENCE_SECONDS):
                 rows += [[row.key.decode(), messages.row_text(row)] for row in page.rows]
         except grpc.RpcError as error:
-            raise _refusal(line, error, writes=False) from None
+            raise refusal(line, error, writes=False) from None
         value = [account_of(key) for key, _ in rows] if call.f == "read-all" else rows
         return Reply("ok", value=value, node=line.name)
 
 
-_STEPS = {"transfer": PlainClient.transfer, "read-accounts": PlainClient.read_accounts,
-          "scan": PlainClient.scan, "read-all": PlainClient.scan}
+_STEPS: dict[str, Callable[[PlainClient, Line, Call], Reply]] = {
+    "transfer": PlainClient.transfer, "read-accounts": PlainClient.read_accounts,
+    "scan": PlainClient.scan, "read-all": PlainClient.scan}
 
 
-def _refusal(line: Line, error: Any, writes: bool) -> Refused:
+def refusal(line: Line, error: Any, writes: bool) -> Refused:
     detail = error_of(error)
     code = error.code().name
     reason = "" if detail is None else api.error.Reason.Name(detail.reason).removeprefix("REASON_")

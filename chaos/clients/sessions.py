@@ -2,27 +2,20 @@
 
 from __future__ import annotations
 
-import binascii
 import dataclasses
 import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
 import grpc
-from chaos.calls import Call, Reply, tag_of
+from chaos.calls import Call, Reply, slot_of
 from chaos.clients import messages
 from chaos.clients.client import PATIENCE_SECONDS
 from chaos.clients.plain import Line, PlainClient, Refused
 from chaos.clusters.python_api import api
 
 _PAUSE_SECONDS = 0.05
-_SLOTS = 16384
 _FOR_GOOD = {"INVALID_ARGUMENT", "FAILED_PRECONDITION", "OUT_OF_RANGE"}
-
-
-def slot_of(key: str) -> int:
-    """CRC16-XMODEM of the hash tag."""
-    return binascii.crc_hqx(tag_of(key).encode(), 0) % _SLOTS
 
 
 @dataclasses.dataclass

@@ -26,11 +26,19 @@ flotilla_executable(history_recorder
 flotilla_library(chaos_calls
   SOURCES
     answer_writer.cc
+    answers.cc
     chaos_calls.cc
+    lock_calls.cc
+    watch_calls.cc
   HEADERS
     answer_writer.h
+    answers.h
     chaos_calls.h
+    lock_calls.h
+    question.h
+    watch_calls.h
   DEPS
+    absl::strings
     flotilla::base
     flotilla::client
     nlohmann_json::nlohmann_json)

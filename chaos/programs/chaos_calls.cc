@@ -11,55 +11,17 @@
 #include <vector>
 
 #include "base/decimal.h"
+#include "chaos/programs/answers.h"
+#include "chaos/programs/question.h"
 
 namespace flotilla::chaos {
 
 namespace {
 
-using Json = ChaosCalls::Json;
 using std::chrono::steady_clock;
 
 // As in chaos/clients/client.py: what ends an element of a list.
 constexpr char kListEnd = ',';
-
-Json Ok(Json value, uint64_t version = 0) {
-  Json answer = {{"type", "ok"}, {"value", std::move(value)}};
-  if (version != 0) answer["version"] = version;
-  return answer;
-}
-
-// Of what was written together.
-Json Ok(Json value, const std::vector<MutationResult>& results) {
-  Json answer = Ok(std::move(value));
-  answer["versions"] = Json::array();
-  for (const MutationResult& result : results) {
-    answer["versions"].push_back(result.version != 0 ? Json(result.version) : Json());
-  }
-  return answer;
-}
-// Of what was read together.
-Json Ok(Json value, const std::vector<std::optional<Entry>>& rows) {
-  Json answer = Ok(std::move(value));
-  answer["versions"] = Json::array();
-  for (const std::optional<Entry>& row : rows) {
-    answer["versions"].push_back(row.has_value() ? Json(row->version) : Json());
-  }
-  return answer;
-}
-
-Json Failure(std::string error) { return {{"type", "fail"}, {"error", std::move(error)}}; }
-
-// Of a read.
-Json FailureOf(const Status& status) {
-  std::string error(ToString(status.code()));
-  if (!status.reason().empty()) error += ' ' + status.reason();
-  return Failure(std::move(error));
-}
-Json FailureOfWrite(const Status& status) {
-  Json failure = FailureOf(status);
-  if (status.outcome() != Outcome::kNotApplied) failure["type"] = "info";
-  return failure;
-}
 
 Json ElementsOf(const std::string& list) {
   Json elements = Json::array();
@@ -71,69 +33,6 @@ Json ElementsOf(const std::string& list) {
   }
   return elements;
 }
-
-// A question, read field by field; knows the first that is not as it should be.
-class Question {
- public:
-  explicit Question(const Json& json) : json_(json) {
-    if (!json.is_object()) Complain("a question is an object");
-    const Json& read = Field("read");
-    if (read == "stale") {
-      level = ReadLevel::kStale;
-    } else if (!read.is_null() && read != "linearizable") {
-      Complain("\"read\" is stale or linearizable");
-    }
-  }
-
-  const std::string& problem() const { return problem_; }
-  void Complain(std::string what) {
-    if (problem_.empty()) problem_ = std::move(what);
-  }
-
-  const Json& Field(const char* name) const { return In(json_, name); }
-  static const Json& In(const Json& object, const char* name) {
-    static const Json kNull;
-    const bool there = object.is_object() && object.contains(name);
-    return there ? object[name] : kNull;
-  }
-
-  std::string Key() { return Text(Field("key")); }
-  // Numbers are written as their digits.
-  std::string Text(const Json& value) {
-    if (value.is_string()) return value.get<std::string>();
-    if (value.is_number_integer()) return value.dump();
-    Complain("where a text belongs stands " + Brief(value));
-    return "";
-  }
-  int64_t Number(const Json& value) {
-    if (value.is_number_integer()) return value.get<int64_t>();
-    Complain("where a whole number belongs stands " + Brief(value));
-    return 0;
-  }
-  // A list of them, or an object that has a place for the answer to each.
-  std::vector<Json> Names(const Json& value) {
-    if (!value.is_object()) return List(value);
-    std::vector<Json> names;
-    for (const auto& [name, answer] : value.items()) names.emplace_back(name);
-    return names;
-  }
-  std::vector<Json> List(const Json& value, std::optional<size_t> size = std::nullopt) {
-    const bool fits = value.is_array() && value.size() == size.value_or(value.size());
-    if (fits) return value.get<std::vector<Json>>();
-    Complain("where a list belongs stands " + Brief(value));
-    return std::vector<Json>(size.value_or(0));
-  }
-
-  ReadLevel level = ReadLevel::kLinearizable;
-
- private:
-  static std::string Brief(const Json& value) {
-    return value.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace).substr(0, 40);
-  }
-
-  const Json& json_;
-  std::string problem_;
-};
 
 // A call on its way: reads what it needs of the question, asks the client, and leaves the rest to
 // what it hangs on the answer, which must not come back here.
@@ -155,17 +54,16 @@ class Performer {
         {"increment", &Performer::Increment}, {"append", &Performer::Append},
         {"read-many", &Performer::ReadMany},  {"read-accounts", &Performer::ReadAccounts},
         {"batch", &Performer::Batch},         {"transfer", &Performer::Transfer},
-        {"scan", &Performer::Scan},           {"read-all", &Performer::Scan}};
+        {"scan", &Performer::Scan},           {"read-all", &Performer::Scan},
+        {"read-settled", &Performer::Read},   {"write-expiring", &Performer::WriteExpiring}};
     const auto handler = kHandlers.find(f_);
     if (handler == kHandlers.end()) question_.Complain("there is no operation \"" + f_ + '"');
     return is_bad() ? Refused() : (this->*handler->second)();
   }
 
  private:
-  bool is_bad() const { return !question_.problem().empty(); }
-  Future<Json> Refused() const {
-    return MakeReadyFuture(Failure("INVALID_QUESTION " + question_.problem()));
-  }
+  bool is_bad() const { return question_.is_bad(); }
+  Future<Json> Refused() const { return question_.Refused(); }
   std::string AccountKey(const Json& account) {
     return '{' + question_.Key() + "}/" + question_.Text(account);
   }
@@ -256,6 +154,14 @@ class Performer {
   Future<Json> Write() {
     std::string key = question_.Key();
     std::string value = question_.Text(question_.Field("value"));
+    if (is_bad()) return Refused();
+    return Written(client_.PutAsync(std::move(key), std::move(value), write_));
+  }
+  Future<Json> WriteExpiring() {
+    const std::vector<Json> pair = question_.List(question_.Field("value"), 2);
+    std::string key = question_.Key();
+    std::string value = question_.Text(pair[0]);
+    write_.ttl = std::chrono::milliseconds(question_.Number(pair[1]));
     if (is_bad()) return Refused();
     return Written(client_.PutAsync(std::move(key), std::move(value), write_));
   }
@@ -421,7 +327,9 @@ Future<Json> Performer::Scan() {
 
 }  // namespace
 
-Future<ChaosCalls::Json> ChaosCalls::Perform(const Json& question) {
+Future<Json> ChaosCalls::Perform(const Json& question) {
+  if (std::optional<Future<Json>> answer = watches_.Perform(question)) return *std::move(answer);
+  if (std::optional<Future<Json>> answer = locks_.Perform(question)) return *std::move(answer);
   return Performer(client_, timeout_, question).Run();
 }
 

@@ -5,20 +5,20 @@
 
 #include <chrono>
 
+#include "chaos/programs/answers.h"
+#include "chaos/programs/lock_calls.h"
+#include "chaos/programs/watch_calls.h"
 #include "flotilla/future.h"
 #include "flotilla/kv_client.h"
-#include <nlohmann/json.hpp>
 
 namespace flotilla::chaos {
 
 // Thread-safe.
 class ChaosCalls {
  public:
-  using Json = nlohmann::ordered_json;
-
-  // The client outlives this and all answers. `timeout` is that of its calls.
+  // The client outlives this, and this outlives all answers. `timeout` is that of its calls.
   ChaosCalls(KvClient& client, std::chrono::milliseconds timeout)
-      : client_(client), timeout_(timeout) {}
+      : client_(client), timeout_(timeout), watches_(client, timeout), locks_(client, timeout) {}
 
   // `question` has the fields of Call in chaos/calls.py, the answer those of Reply. What is no
   // question is a failure, and nothing happens.
@@ -27,6 +27,8 @@ class ChaosCalls {
  private:
   KvClient& client_;
   const std::chrono::milliseconds timeout_;
+  WatchCalls watches_;
+  LockCalls locks_;
 };
 
 }  // namespace flotilla::chaos

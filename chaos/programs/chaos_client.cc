@@ -22,8 +22,6 @@ namespace flotilla::chaos {
 
 namespace {
 
-using Json = ChaosCalls::Json;
-
 // Bytes that are no text are replaced: nobody has written such a value, and so it shows.
 std::string LineOf(const Json& answer) {
   return answer.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace);

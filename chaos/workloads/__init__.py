@@ -2,10 +2,13 @@
 away."""
 
 from chaos.workloads.collections import COLLECTIONS
+from chaos.workloads.lock import Lock
 from chaos.workloads.ranges import RANGES
 from chaos.workloads.redis_port import OF_REDIS_PORT
 from chaos.workloads.registers import REGISTERS
+from chaos.workloads.watch import Watch
 from chaos.workloads.workload import Workload
 
 WORKLOADS: dict[str, type[Workload]] = {
-    workload.name: workload for workload in REGISTERS + COLLECTIONS + RANGES + OF_REDIS_PORT}
+    workload.name: workload
+    for workload in (*REGISTERS, *COLLECTIONS, *RANGES, *OF_REDIS_PORT, Watch, Lock)}

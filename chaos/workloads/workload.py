@@ -6,12 +6,28 @@ import abc
 import itertools
 import random
 import threading
+from collections.abc import Iterator
 from typing import Any, ClassVar
 
 from chaos.calls import Call, Reply
 
 
-class Workload(abc.ABC):
+class Script(abc.ABC):
+    """Chooses the calls of a caller, and hears the reply to each before it chooses the next."""
+
+    @abc.abstractmethod
+    def next(self) -> Call:
+        """Never the same write twice: what is read shows whose it is."""
+
+    def learn(self, call: Call, reply: Reply) -> None:
+        """What was told may be used for later questions."""
+
+    def finish(self) -> Iterator[Call]:
+        """The caller's own last calls, after those of `Workload.last`. Nobody else is active."""
+        return iter(())
+
+
+class Workload(Script):
     """Shared by all its callers. Thread-safe by `lock`, which they hold for every method."""
 
     name: ClassVar[str]
@@ -23,9 +39,9 @@ class Workload(abc.ABC):
         self.lock = threading.Lock()
         self._marks = itertools.count(1)
 
-    @abc.abstractmethod
-    def next(self) -> Call:
-        """Never the same write twice: what is read shows whose it is."""
+    def script(self, uses_library: bool) -> Script:
+        """For one more caller. Callers without a state of their own share the workload itself."""
+        return self
 
     def first(self) -> list[Call]:
         """What must have happened before any other call."""
@@ -34,9 +50,6 @@ class Workload(abc.ABC):
     def last(self) -> list[Call]:
         """Reads of all that was written, when everything is well again."""
         return []
-
-    def learn(self, call: Call, reply: Reply) -> None:
-        """What was told may be used for later questions."""
 
     def mark(self) -> str:
         """A new value. In this form a checker finds it in any answer."""

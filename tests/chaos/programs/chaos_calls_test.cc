@@ -8,7 +8,7 @@
 namespace flotilla::chaos {
 namespace {
 
-using CallJson = ChaosCalls::Json;
+using CallJson = Json;
 
 Status Failure(Outcome outcome) {
   return Status({.code = StatusCode::kUnavailable,
@@ -42,6 +42,45 @@ TEST_F(ChaosCallsTest, AWriteEchoesItsValueAndTellsTheVersion) {
   EXPECT_EQ(Ask(R"({"f":"read","key":"k"})"), written);
   EXPECT_EQ(Value(R"({"f":"delete","key":"k","value":null})"), CallJson());
   EXPECT_EQ(Value(R"({"f":"read","key":"k"})"), CallJson());
+}
+
+TEST_F(ChaosCallsTest, AWatcherResumesFromItsCursor) {
+  CallJson poll = CallJson::parse(R"({"f":"watch","value":{"watcher":"w","wait_ms":60000,
+      "open":{"from":"a","to":"b","initial_state":true,"progress_ms":60000,"cursor":null}}})");
+  const CallJson put = Ask(R"({"f":"write","key":"a","value":"v"})").at("version");
+  const CallJson listed = calls_.Perform(poll).get().at("value");
+  EXPECT_EQ(listed.at("responses").at(0).at("reset"), true);
+  EXPECT_EQ(listed.at("responses").at(0).at("events").at(0),
+            CallJson::array({"PUT", "a", "v", put}));
+
+  const CallJson deletion = Ask(R"({"f":"delete","key":"a"})").at("version");
+  poll["value"]["open"]["cursor"] = listed.at("cursor");
+  const CallJson resumed = calls_.Perform(poll).get().at("value").at("responses");
+  EXPECT_EQ(resumed.at(0).at("reset"), false);
+  EXPECT_EQ(resumed.at(0).at("events").at(0), CallJson::array({"DELETE", "a", nullptr, deletion}));
+
+  poll["value"]["open"]["cursor"] = "xyz";
+  EXPECT_EQ(calls_.Perform(poll).get().at("error"),
+            R"(INVALID_QUESTION expected hexadecimal digits, but got "xyz")");
+}
+
+TEST_F(ChaosCallsTest, AnAbandonedLockPassesToTheNextHolderAndFencesTheFormerOne) {
+  const auto ask = [&](const char* f, const char* holder, const CallJson& token = {}) {
+    const CallJson value = {{"holder", holder}, {"ttl_ms", 1000},   {"wait_ms", 0},
+                            {"token", token},   {"key", "{j}data"}, {"value", "v"}};
+    return calls_.Perform({{"f", f}, {"key", "{j}lock"}, {"value", value}}).get();
+  };
+  const CallJson token = ask("acquire", "a").at("value");
+  EXPECT_EQ(ask("is-held", "a").at("value"), true);
+  EXPECT_GT(ask("fenced-write", "a", token).at("version"), token);
+  EXPECT_EQ(ask("abandon", "a").at("type"), "ok");
+  EXPECT_EQ(ask("acquire", "b").at("value"), CallJson());
+
+  client_.AdvanceTime(std::chrono::seconds(2));
+  EXPECT_GT(ask("acquire", "c").at("value"), token);
+  EXPECT_EQ(ask("fenced-write", "a", token).at("error"), "MISMATCH");
+  EXPECT_EQ(ask("release", "c").at("type"), "ok");
+  EXPECT_EQ(Value(R"({"f":"read-settled","key":"{j}lock","value":5000})"), CallJson());
 }
 
 TEST_F(ChaosCallsTest, AStaleReadSaysHowOldItIs) {
