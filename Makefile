@@ -5,12 +5,13 @@ targets := setup build demo reshard-demo test test-all test-asan test-tsan lint 
            up down compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
            image docs-test console-pictures sim-coverage \
            bench bench-real bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
-           backup-test security-test upgrade-test clean
+           backup-test security-test upgrade-test coordination-demo clean
 .PHONY: help $(targets)
 
 help:
 	@echo 'make demo          three nodes, a real data set, a killed leader: see it work'
 	@echo 'make reshard-demo  nodes come, go and die, shards split and move, all under load'
+	@echo 'make coordination-demo  a lock and a watch survive a pause, a killed leader and a split'
 	@echo 'make test          unit, simulator and integration tests, and a short chaos run'
 	@echo 'make up, make down start a local cluster of three nodes in the background; stop it'
 	@echo
