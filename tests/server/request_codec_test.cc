@@ -94,7 +94,7 @@ TEST(RequestCodec, EveryRequestOfTheApiHasTheKindAndTheResponseOfItsName) {
                         .reply = node::WriteReply{.result = {.value = "1"}}};
     EXPECT_EQ(ToString(answer.context.kind), field->name());
     EXPECT_TRUE(IsForClients(answer.context.kind));
-    if (IsRead(answer.context.kind)) answer.reply = node::ReadReply();
+    if (IsRead(answer.context.kind)) answer.reply = node::ReadReply{.result = {.lease_ttl_ms = 1}};
     v1::PipelineResult result;
     EncodeAnswer(std::move(answer), &result);
     EXPECT_EQ(result.result_case(), field->number()) << field->name();
