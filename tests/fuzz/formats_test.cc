@@ -52,24 +52,26 @@ TEST(Fuzz, SessionToken) {
 }
 
 TEST(Fuzz, KvCommand) {
-  Fuzz(Golden({"kv_command", "kv_expiring_put", "kv_expiring_swap", "kv_reap", "kv_redis_call"}),
+  Fuzz(Golden({"kv_command", "kv_expiring_put", "kv_expiring_swap", "kv_reap", "kv_redis_call",
+               "coordination/kv_renew_lease", "coordination/kv_lock"}),
        RoundTrip(kv::DecodeCommand, kv::EncodeCommand));
 }
 
 TEST(Fuzz, KvResult) { Fuzz(Golden({"kv_result"}), RoundTrip(kv::DecodeResult, kv::EncodeResult)); }
 
 TEST(Fuzz, KvReadRequest) {
-  Fuzz(Golden({"kv_read_request", "kv_read_request_of_slots"}),
+  Fuzz(Golden({"kv_read_request", "kv_read_request_of_slots", "coordination/kv_read_changes"}),
        RoundTrip(kv::DecodeReadRequest, kv::EncodeReadRequest));
 }
 
 TEST(Fuzz, KvReadResult) {
-  Fuzz(Golden({"kv_read_result", "kv_read_result_of_scan", "kv_read_result_with_expiry"}),
+  Fuzz(Golden({"kv_read_result", "kv_read_result_of_scan", "kv_read_result_with_expiry",
+               "coordination/kv_read_result_with_changes"}),
        RoundTrip(kv::DecodeReadResult, kv::EncodeReadResult));
 }
 
 TEST(Fuzz, KvDataRow) {
-  Fuzz(Golden({"kv_data_row", "kv_expiring_hash_row"}),
+  Fuzz(Golden({"kv_data_row", "kv_expiring_hash_row", "coordination/kv_leased_data_row"}),
        RoundTrip(kv::DecodeDataRow, kv::EncodeDataRow));
 }
 
