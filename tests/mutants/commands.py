@@ -65,7 +65,7 @@ MUTANTS = [
            ROWS),
     mutant("native_append_clears_ttl", "An append removes the key's TTL.",
            "kv/apply/data_operations.cc",
-           "return Write(append.key, value, before, before->expiry);",
+           "return Update(append.key, value, before);",
            "return Write(append.key, value, before, Expiry());"),
     mutant("expire_gt_on_persistent_key", "EXPIRE GT sets a TTL on a key that has none.",
            "kv/redis/key_commands.cc", "if (!old.has_value()) return !xx && !gt;",

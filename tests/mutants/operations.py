@@ -43,7 +43,7 @@ MUTANTS = [
     mutant("conditional_write_makes_the_row_new",
            "A compare-and-swap, an increment and an append forget when the row was made.",
            "kv/apply/data_operations.cc",
-           "before ? before->created_version : 0;",
+           "before && before->lease == lease ? before->created_version : 0;",
            "before && before->plain_value().empty() ? before->created_version : 0;"),
     mutant("refusal_names_the_next_operation",
            "Who is refused a batch hears of the operation behind the one that failed.",

@@ -18,7 +18,7 @@ MUTANTS = [
         wrong="A state that is opened again, or came as a snapshot, knows no sessions.",
         changes=(
             Change("kv/apply/state_machine.cc",
-                   "  FLOTILLA_RETURN_IF_ERROR(machine->LoadSessions(state));\n", ""),
+                   "return sessions_.Load(state);", "return absl::OkStatus();"),
         ),
         expected=("the states of machines",)),
     Mutant(

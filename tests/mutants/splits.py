@@ -32,9 +32,8 @@ MUTANTS = [
         wrong="A child does not know the sessions of its parent.",
         changes=(
             Change("kv/apply/state_machine.cc",
-                   "  FLOTILLA_RETURN_IF_ERROR(machine->LoadSessions(state));\n",
-                   "  if (!machine->applied().IsNewborn()) "
-                   "FLOTILLA_RETURN_IF_ERROR(machine->LoadSessions(state));\n"),
+                   "return sessions_.Load(state);",
+                   "return applied_.IsNewborn() ? absl::OkStatus() : sessions_.Load(state);"),
         ),
         expected=("the states of machines", "not linearizable")),
     Mutant(

@@ -14,6 +14,13 @@ namespace {
 using kv::CommandResult;
 using kv::ResultCode;
 
+// redis_model.cc has the Redis commands, and the coordination world has the leases.
+template <typename T>
+constexpr bool kHasAnotherModel =
+    std::is_same_v<T, kv::redis::Call> || std::is_same_v<T, kv::GrantLease> ||
+    std::is_same_v<T, kv::RenewLease> || std::is_same_v<T, kv::LeasePut> ||
+    std::is_same_v<T, kv::RevokeLease> || std::is_same_v<T, kv::Lock>;
+
 template <typename T>
 bool IsInRelation(const T& left, kv::Relation relation, const T& right) {
   switch (relation) {
@@ -140,7 +147,7 @@ class NativeWrites {
 
   template <typename Other>
   ResultCode Run(const Other& /*operation*/, const CommandResult* /*seen*/) {
-    static_assert(!kv::DataOperation<Other> || std::is_same_v<Other, kv::redis::Call>,
+    static_assert(!kv::DataOperation<Other> || kHasAnotherModel<Other>,
                   "the model and its callers must know every operation on keys");
     FLOTILLA_CHECK_MSG(false, "callers send no such operation");
   }

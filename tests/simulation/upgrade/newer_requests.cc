@@ -19,11 +19,12 @@ constexpr uint64_t kYearMs = uint64_t{365} * 24 * 60 * 60 * 1000;
 
 kv::Command CommandOf(kv::Operation operation) { return {.operation = std::move(operation)}; }
 
-// None of these changes a key, because the key of `never` is absent.
+// None of these changes a key, because the key of `never` is absent and no lease exists.
 kv::Operation OperationOfVersion3(uint64_t choice, const kv::Condition& never) {
   const std::string& key = never.key;
   const kv::Condition compared{
       .kind = kv::Condition::Kind::kCompareNumber, .key = key, .relation = kv::Relation::kLess};
+  const kv::LeaseId lease{sharding::SlotOf(key), 1};
   const std::vector<kv::Operation> operations = {
       kv::CompareAndSwap{compared, "v"},
       kv::Txn{.conditions = {never, compared}},
@@ -32,6 +33,11 @@ kv::Operation OperationOfVersion3(uint64_t choice, const kv::Condition& never) {
       kv::Batch{{kv::ReadKey{key}}},
       kv::Txn{.conditions = {never}, .then = {kv::SetValue{key, "v"}}},
       kv::OpenSession{key},
+      kv::CompareAndSwap{{.kind = kv::Condition::Kind::kCreatedVersion, .key = key}, "v"},
+      kv::RenewLease{lease},
+      kv::LeasePut{lease, key, "v"},
+      kv::RevokeLease{lease},
+      kv::Lock{lease, key, "v"},
       kv::DeleteRange{.from = key, .to = key + '\0', .limit = 1, .slot = sharding::SlotOf(key)}};
   return operations[choice % operations.size()];
 }
