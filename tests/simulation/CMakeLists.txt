@@ -369,6 +369,42 @@ flotilla_library(simulation_operated
 # The stored policy and the client library each have a namespace `internal`.
 set_source_files_properties(users/rights.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
+# Watches, leases and locks.
+flotilla_library(simulation_coordination
+  SOURCES
+    coordination/command_effects.cc
+    coordination/committed_log.cc
+    coordination/coordination_oracle.cc
+    coordination/coordination_ports.cc
+    coordination/coordination_world.cc
+    coordination/key_writers.cc
+    coordination/lease_holders.cc
+    coordination/lease_judge.cc
+    coordination/shard_replay.cc
+    coordination/watch_judge.cc
+    coordination/watchers.cc
+  HEADERS
+    coordination/applied_command.h
+    coordination/change_history.h
+    coordination/command_effects.h
+    coordination/committed_log.h
+    coordination/coordination_oracle.h
+    coordination/coordination_ports.h
+    coordination/coordination_world.h
+    coordination/key_writers.h
+    coordination/lease_holders.h
+    coordination/lease_judge.h
+    coordination/shard_replay.h
+    coordination/watch_judge.h
+    coordination/watchers.h
+  DEPS
+    flotilla::server_watch
+    flotilla::simulation_operated
+  PRIVATE_DEPS
+    absl::strings
+    flotilla::proto_kv
+)
+
 flotilla_test(simulation
   SOURCES
     shrink_test.cc
@@ -380,6 +416,8 @@ flotilla_test(simulation
     cluster/oracle/cluster_oracle_test.cc
     cluster/oracle/group_oracle_test.cc
     cluster/quiet_world.h
+    coordination/lease_judge_test.cc
+    coordination/watch_judge_test.cc
     faults/fault_chain_test.cc
     faults/fault_schedule_test.cc
     faults/nemesis_test.cc
@@ -397,6 +435,7 @@ flotilla_test(simulation
     machine/sim_world_test.cc
   DEPS
     flotilla::simulation
+    flotilla::simulation_coordination
     flotilla::simulation_transport
     flotilla::simulation_worlds
 )
@@ -431,6 +470,7 @@ flotilla_test(flotilla_simulation
     regression_seeds.h
     backup/backup_sweep_test.cc
     cluster/cluster_sweep_test.cc
+    coordination/coordination_sweep_test.cc
     expiry/expiry_sweep_test.cc
     raft/raft_sweep_test.cc
     scrub/scrub_sweep_test.cc
@@ -439,6 +479,7 @@ flotilla_test(flotilla_simulation
   DEPS
     ${allocator}
     flotilla::simulation_backup
+    flotilla::simulation_coordination
     flotilla::simulation_expiry
     flotilla::simulation_operated
     flotilla::simulation_scrub
@@ -504,6 +545,7 @@ flotilla_executable(simulate
     CLI11::CLI11
     ${allocator}
     flotilla::simulation_backup
+    flotilla::simulation_coordination
     flotilla::simulation_expiry
     flotilla::simulation_operated
     flotilla::simulation_scrub

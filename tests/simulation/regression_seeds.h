@@ -69,6 +69,12 @@ inline constexpr RegressionSeed kExpiryRegressions[] = {
     {1798202764279, "a child that restarted before its first flush did not count the outage"},
 };
 
+inline constexpr RegressionSeed kCoordinationRegressions[] = {
+    {58, "the checker took a full disk for no reason to refuse a new watch"},
+    {538, "the checker counted a lease as late while a new leader waited for the wall clocks"},
+    {1798501900171, "the checker expected a watch to keep up while its node awaited a lost read"},
+};
+
 inline constexpr RegressionSeed kScrubRegressions[] = {
     {556, "a shard that logged an entry each second never noticed that it had no deadline left"},
 };

@@ -3,7 +3,7 @@
 //                                                                  those of its faults
 // simulate --seed=S --shrink [--world=...]                          finds the faults that it needs
 //
-// The worlds are cluster, expiry and raft.
+// docs/testing.md describes the worlds.
 //
 // Exits with 0 when every seed passed, 1 when one failed or a situation that so many seeds must
 // have seen never came up, 2 on bad usage.
@@ -16,6 +16,7 @@
 #include "CLI/CLI.hpp"
 #include "tests/simulation/backup/backup_world.h"
 #include "tests/simulation/cluster/cluster_world.h"
+#include "tests/simulation/coordination/coordination_world.h"
 #include "tests/simulation/expiry/expiry_world.h"
 #include "tests/simulation/raft/raft_world.h"
 #include "tests/simulation/scrub/scrub_world.h"
@@ -77,6 +78,7 @@ int Main(int argc, char** argv) {
   const std::map<std::string, World> worlds = {
       {"backup", {RunBackupWorld, RequiredBackupMarks()}},
       {"cluster", {RunClusterWorld, RequiredClusterMarks()}},
+      {"coordination", {RunCoordinationWorld, RequiredCoordinationMarks()}},
       {"expiry", {RunExpiryWorld, RequiredExpiryMarks()}},
       {"upgrade", {RunUpgradeWorld, RequiredUpgradeMarks()}},
       {"users", {RunUsersWorld, RequiredUsersMarks()}},

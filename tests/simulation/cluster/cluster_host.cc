@@ -124,6 +124,7 @@ void ClusterHost::Start(NodeIndex node) {
   SimMachine& machine = *machines_[node];
   Process& process = processes_[node];
   machine.Start([this, node] {
+    events_.ending(node);
     processes_[node].node.reset();
     processes_[node] = {};
     events_.died(node);

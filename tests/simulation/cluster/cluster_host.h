@@ -69,6 +69,8 @@ class ClusterHost {
     std::function<node::Authorizer*(NodeIndex, node::NodeOptions&)> starting =
         [](NodeIndex, node::NodeOptions&) { return nullptr; };
     std::function<void(NodeIndex)> started = [](NodeIndex) {};
+    // A process has ended, and its node and its front door are about to be destroyed.
+    std::function<void(NodeIndex)> ending = [](NodeIndex) {};
     // A node has handed an envelope to the network.
     std::function<void(NodeIndex, std::string_view envelope)> sent = [](NodeIndex,
                                                                         std::string_view) {};

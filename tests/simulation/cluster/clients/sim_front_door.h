@@ -58,6 +58,7 @@ class SimFrontDoor {
   std::shared_ptr<StreamedScan> StartScan();
   // As much of the memory for answers is taken by somebody who does not read his.
   void Occupy(size_t bytes);
+  server::Gateway& gateway() { return gateway_; }
 
  private:
   class Connection;
