@@ -33,6 +33,11 @@ flotilla_library(cli_commands
     commands/shard_command.cc
     commands/txn_command.cc
     commands/upgrade_command.cc
+    coordination/caught_signals.cc
+    coordination/child_process.cc
+    coordination/lease_commands.cc
+    coordination/lock_commands.cc
+    coordination/watch_command.cc
     io/client_port.cc
     io/context.cc
     io/duration_text.cc
@@ -85,6 +90,12 @@ flotilla_library(cli_commands
     commands/shard_command.h
     commands/transfer_commands.h
     commands/txn_command.h
+    coordination/caught_signals.h
+    coordination/child_process.h
+    coordination/lease_commands.h
+    coordination/lock_commands.h
+    coordination/streaming.h
+    coordination/watch_command.h
     io/client_port.h
     io/context.h
     io/duration_text.h
@@ -139,6 +150,7 @@ flotilla_library(cli
     backup_options.cc
     command_line.cc
     command_tree.cc
+    coordination_options.cc
     data_options.cc
     examples.cc
     help.cc

@@ -49,9 +49,6 @@ std::string Spelling(const Suggestion& guess) {
 UsageError UnknownCommand(const CLI::App& parent, std::span<const std::string> words) {
   const std::string why = "there is no command " + Quoted(words.front()) +
                           (parent.get_parent() == nullptr ? "" : " in " + InvocationOf(parent));
-  if (parent.get_parent() == nullptr && words.front() == "watch") {
-    return WithHelp(parent, why + "; Flotilla cannot watch keys, so poll them with get or scan");
-  }
   const Suggestion guess = SuggestCommand(parent, words);
   if (guess.command == nullptr) return WithHelp(parent, why);
   return WithHelp(*guess.command, why + "; did you mean \"" + Spelling(guess) + "\"?");
@@ -74,8 +71,22 @@ UsageError UnknownOption(const CLI::App& command, const std::string& name) {
   const std::string meant = is_same_command ? guess.option : Spelling(guess);
   // A global option is described on the first page only.
   const CLI::App* page = guess.command;
-  while (page->get_option_no_throw(guess.option) == nullptr) page = page->get_parent();
+  while (!guess.option.empty() && page->get_option_no_throw(guess.option) == nullptr) {
+    page = page->get_parent();
+  }
   return WithHelp(*page, why + "; did you mean \"" + meant + "\"?");
+}
+
+// lock and elect run the words after "--". CLI11 would take the first of them for a missing key or
+// value, and the CLI would then hold the lock forever without running anything.
+std::optional<UsageError> CheckProgram(const CLI::App& command, size_t given,
+                                       std::span<const std::string> rest) {
+  const std::string path = PathOf(command);
+  if (path != "lock" && path != "elect") return std::nullopt;
+  if (rest.empty()) return WithHelp(command, "a command must follow --");
+  if (given >= (path == "lock" ? 1 : 2) || rest.front().starts_with('-')) return std::nullopt;
+  return WithHelp(command, absl::StrCat(path == "lock" ? "KEY" : "NAME and VALUE",
+                                        " must come before -- and the command"));
 }
 
 }  // namespace
@@ -83,10 +94,14 @@ UsageError UnknownOption(const CLI::App& command, const std::string& name) {
 std::optional<UsageError> CheckArguments(const CLI::App& app,
                                          const std::vector<std::string>& arguments) {
   const CLI::App* command = &app;
-  for (auto word = arguments.begin(); word != arguments.end() && *word != "--"; ++word) {
+  size_t given = 0;  // arguments that are neither commands nor options
+  for (auto word = arguments.begin(); word != arguments.end(); ++word) {
+    if (*word == "--") return CheckProgram(*command, given, {word + 1, arguments.end()});
     if (*word == "++") return WithHelp(*command, "write -- before the arguments if one is ++");
-    if (!word->starts_with('-')) {
-      if (const CLI::App* named = FindSubcommand(*command, *word)) command = named;
+    if (const CLI::App* named = FindSubcommand(*command, *word)) {
+      command = named;
+    } else if (!LooksLikeOption(*word)) {
+      ++given;
     } else if (word->starts_with("--") && word->find('=') == word->size() - 1) {
       const std::string name = word->substr(0, word->size() - 1);
       if (FindOption(*command, name) == nullptr) return UnknownOption(*command, name);

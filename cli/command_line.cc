@@ -69,6 +69,7 @@ CommandLine::CommandLine(Context& context, std::vector<std::string> args)
   app_.set_version_flag("--version", kVersionLine, "Print the version and exit");
   AddGlobalOptions();
   AddDataCommands(*this);
+  AddCoordination(*this);
   AddTransfers();
   AddCluster();
   AddNodes();

@@ -70,6 +70,8 @@ std::string InvocationOf(const CLI::App& command);
 
 // Adds the commands that read and write keys.
 void AddDataCommands(CommandTree& tree);
+// Adds the commands watch, lease, lock, elect and observe.
+void AddCoordination(CommandTree& tree);
 // Adds the options for credentials, and the commands cert, auth, user and role.
 void AddSecurity(CommandTree& tree);
 void AddBackup(CommandTree& tree, const char* group);

@@ -18,19 +18,8 @@ namespace {
 constexpr const char* kReads = "Read keys";
 constexpr const char* kWrites = "Write keys";
 
-// With an ordinary list option, CLI11 would read "[a,b]" as two keys and "{}" as none. An option
-// that expects more values than it gets takes each one literally.
 void AddKeys(CLI::App& command, std::vector<std::string>& keys) {
-  constexpr int kNeverEnough = 1 << 20;
-  const auto set_keys = [&keys](const CLI::results_t& given) {
-    keys = given;
-    return true;
-  };
-  command.add_option("keys", set_keys, "One or more keys")
-      ->required()
-      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
-      ->expected(kNeverEnough, -1)
-      ->type_name("KEY");
+  AddWords(command, "keys", keys, "One or more keys")->required()->type_name("KEY");
 }
 
 void AddReads(CommandTree& tree) {
@@ -206,11 +195,7 @@ void AddDelete(CommandTree& tree) {
   CLI::App* command =
       tree.AddWithJson(tree.app(), "del", "Delete a key, a prefix or a range of keys", kWrites);
   CLI::Option_group* what = command->add_option_group("Ranges", "instead of KEY");
-  what->require_option(1, 2);
-  CLI::Option* key = what->add_option("key", del->key, "The key")->type_name("KEY");
-  AddRange(*what, del->range);
-  AddPrefix(*what, "--prefix", del->range)->excludes(key);
-  key->excludes("--from")->excludes("--to");
+  CLI::Option* key = AddKeyOrRange(*what, del->key, del->range);
   what->add_flag("--all", del->all, "Delete all keys")
       ->excludes(key)
       ->excludes("--from")
@@ -233,8 +218,9 @@ void AddTxn(CommandTree& tree) {
                     "If a condition does not hold, print the current values of the tested keys");
   command->footer(
       R"(If all conditions in "if" hold, the operations in "then" run, and otherwise those in )"
-      R"("else". A condition has a "key" and one of "absent", "exists", "version", "value" and )"
-      R"("number"; the last three take an "op" such as ">=". An operation is a "get", "put", )"
+      R"("else". A condition has a "key" and one of "absent", "exists", "created_version", )"
+      R"("version", "value" and "number"; the last three take an "op" such as ">=", and )"
+      R"("created_version" tests a lock's fencing token. An operation is a "get", "put", )"
       R"("append", "increment", "expire" or "delete". All keys must have the same {hash tag}. The )"
       R"(exit code is 3 if a condition does not hold.)");
   tree.OnRun(command, RunTxn, txn);

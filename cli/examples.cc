@@ -30,7 +30,7 @@ constexpr Example kDataExamples[] = {
     {"append", "flotilla append greeting ', world'"},
     {"incr", "flotilla incr visits"},
     {"incr", "flotilla incr stock --by -3"},
-    {"cas", "flotilla cas lock/report worker-1 --if-absent --ttl 30s",
+    {"cas", "flotilla cas claim/report worker-1 --if-absent --ttl 30s",
      "Create a key only if it does not exist"},
     {"cas", "flotilla cas greeting hi --if-value hello"},
     {"cas", "flotilla cas high-score 420 --if 'number < 420'", "Only ever raise a number"},
@@ -38,7 +38,7 @@ constexpr Example kDataExamples[] = {
     {"expire", "flotilla expire session/42 --never"},
     {"update", "flotilla update config 'jq -ce .retries=5'", "Change one field of a JSON value"},
     {"del", "flotilla del greeting"},
-    {"del", "flotilla del lock/report --if-value worker-1", "Release a lock only if you hold it"},
+    {"del", "flotilla del claim/report --if-value worker-1", "Delete a key only if it is yours"},
     {"del", "flotilla del --prefix session/"},
     {"txn", kTxnExample, "Take a lock and count it, or record that it was busy"},
     {"import", "flotilla import users.csv --dry-run", "Check a file without storing it"},
@@ -46,6 +46,23 @@ constexpr Example kDataExamples[] = {
     {"export", "flotilla export users.jsonl --prefix user/"},
     {"help", "flotilla help shard split"},
     {"version", "flotilla version"},
+};
+
+constexpr Example kCoordinationExamples[] = {
+    {"watch", "flotilla watch greeting"},
+    {"watch", "flotilla watch --prefix config/ --initial", "List the keys, and then follow them"},
+    {"watch", "flotilla watch --prefix order/ --cursor-file position",
+     "Continue where the last run stopped"},
+    {"lease grant", "flotilla lease grant services/a --ttl 10s"},
+    {"lease put", "flotilla lease put 5c1e07a2 services/a 10.0.0.7:80"},
+    {"lease keep-alive", "flotilla lease keep-alive 5c1e07a2"},
+    {"lease ttl", "flotilla lease ttl 5c1e07a2"},
+    {"lease revoke", "flotilla lease revoke 5c1e07a2"},
+    {"lock", "flotilla lock jobs/nightly -- ./run.sh --full"},
+    {"lock", "flotilla lock jobs/nightly --no-wait -- ./run.sh",
+     "Skip the job if it is running elsewhere"},
+    {"elect", "flotilla elect scheduler host-a -- ./schedule.sh"},
+    {"observe", "flotilla observe scheduler"},
 };
 
 constexpr Example kClusterExamples[] = {
@@ -120,6 +137,7 @@ constexpr Example kSecurityExamples[] = {
 
 std::vector<Example> AllExamples() {
   std::vector<Example> all(std::begin(kDataExamples), std::end(kDataExamples));
+  all.insert(all.end(), std::begin(kCoordinationExamples), std::end(kCoordinationExamples));
   all.insert(all.end(), std::begin(kClusterExamples), std::end(kClusterExamples));
   all.insert(all.end(), std::begin(kSecurityExamples), std::end(kSecurityExamples));
   return all;

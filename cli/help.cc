@@ -23,7 +23,8 @@ constexpr size_t kDescriptionColumn = 24;
 
 constexpr const char* kExitCodes =
     "Exit codes: 0 success, 1 other error, 2 usage error, 3 not found or condition failed, "
-    "4 unavailable, 5 access denied, 6 outcome of a write unknown.";
+    "4 unavailable, 5 access denied, 6 outcome of a write unknown, 7 lock or lease lost, "
+    "8 history of a watch gone.";
 
 constexpr const char* kReferenceHead = R"(# CLI reference
 

@@ -2,6 +2,8 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <cerrno>
+#include <csignal>
 #include <cstdlib>
 #include <iostream>
 #include <memory>
@@ -51,6 +53,18 @@ bool AwaitInput(std::chrono::milliseconds time) {
   return poll(&input, 1, static_cast<int>(time.count())) != 0;
 }
 
+void ProbeOutput() {
+  pollfd output{.fd = STDOUT_FILENO, .events = 0};
+  if (poll(&output, 1, 0) != 1) return;
+  (void)raise(SIGPIPE);
+  std::cout.setstate(std::ios::badbit);
+}
+
+void SyncOutput() {
+  // Pipes and terminals cannot be synced.
+  if (fdatasync(STDOUT_FILENO) != 0 && errno != EINVAL) std::cout.setstate(std::ios::badbit);
+}
+
 // The first socket would take the number of a closed standard descriptor. This opens a placeholder
 // there that fails on use.
 void OccupyStandardDescriptors() {
@@ -75,6 +89,8 @@ int Main(int argc, char** argv) {
 
                           .connect_admin = ConnectAdmin,
                           .await_input = AwaitInput,
+                          .probe_out = ProbeOutput,
+                          .sync_out = SyncOutput,
                           .credentials = Credentials::FromEnvironment()};
   environment.describe_cluster = [&](const std::string& endpoints,
                                      std::chrono::milliseconds timeout) {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/decimal.h"
 #include "cli/io/duration_text.h"
@@ -99,6 +100,20 @@ inline void AddKey(CLI::App& command, std::string& key) {
   command.add_option("key", key, "The key")->required()->type_name("KEY");
 }
 
+// With an ordinary list option, CLI11 would read "[a,b]" as two words and "{}" as none. An option
+// that expects more values than it gets takes each one literally.
+inline CLI::Option* AddWords(CLI::App& command, const char* name, std::vector<std::string>& words,
+                             const char* description) {
+  constexpr int kNeverEnough = 1 << 20;
+  const auto set_words = [&words](const CLI::results_t& given) {
+    words = given;
+    return true;
+  };
+  return command.add_option(name, set_words, description)
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
+      ->expected(kNeverEnough, -1);
+}
+
 inline void AddValue(CLI::App& command, std::optional<std::string>& value) {
   command.add_option("value", value, "The value (default: standard input)")->type_name("VALUE");
 }
@@ -116,6 +131,16 @@ inline CLI::Option* AddPrefix(CLI::App& command, const char* name, KeyRange& ran
       ->type_name("PREFIX")
       ->excludes("--from")
       ->excludes("--to");
+}
+
+// Makes the group require a key, a prefix or a range. Returns the key's option.
+inline CLI::Option* AddKeyOrRange(CLI::Option_group& group, std::optional<std::string>& key,
+                                  KeyRange& range) {
+  group.require_option(1, 2);
+  CLI::Option* option = group.add_option("key", key, "The key")->type_name("KEY");
+  AddRange(group, range);
+  AddPrefix(group, "--prefix", range)->excludes(option);
+  return option->excludes("--from")->excludes("--to");
 }
 
 inline constexpr const char* kStaleDescription =

@@ -28,11 +28,14 @@ constexpr Synonyms kCommandSynonyms[] = {
     {"locate", "keyslot slot where which"},
     {"put", "set write add create insert"},
     {"expire", "pexpire persist renew touch"},
-    {"put --ttl", "setex psetex lease"},
+    {"put --ttl", "setex psetex"},
     {"incr --by", "incrby decr decrby decrement"},
-    {"cas --if-absent", "setnx lock"},
+    {"cas --if-absent", "setnx"},
     {"del", "delete rm remove unlink"},
     {"txn", "multi exec transaction mset"},
+    {"watch", "subscribe psubscribe tail follow"},
+    {"lock", "mutex flock"},
+    {"elect", "campaign election"},
     {"import", "load"},
     {"export", "dump hget hgetall"},
     {"cluster", "endpoint"},
@@ -58,6 +61,8 @@ constexpr Synonyms kCommandSynonyms[] = {
     {"remove", "delete del rm drop forget decommission"},
     {"revoke", "delete del rm remove revoke-role revoke-permission"},
     {"grant", "grant-role grant-permission"},
+    {"keep-alive", "renew refresh"},
+    {"ttl", "timetolive show"},
     {"passwd", "password"},
     {"prune", "delete del rm remove"},
     {"verify", "check"},
@@ -87,7 +92,7 @@ constexpr Synonyms kOptionSynonyms[] = {
     {"--dry-run", "-n --check"},
     {"--force", "-f"},
     {"--stale", "--consistency"},
-    {"--ttl", "--ex --px --expire --expiry --lease"},
+    {"--ttl", "--ex --px --expire --expiry"},
     {"--expiry", "--ttl"},
     {"--if-absent", "--nx"},
     {"--if-exists", "--xx"},
@@ -103,6 +108,9 @@ constexpr Synonyms kOfOtherCommands[] = {
     {"scan --from", "get:--from get:--from-key"},
     {"scan --keys-only", "get:--keys-only"},
     {"scan --count", "get:--count get:--count-only"},
+    {"lease put", "put:--lease"},
+    {"observe", "elect:--listen elect:-l elect:--observe"},
+    {"watch --cursor-file", "watch:--rev"},
     {"cas --if-absent", "put:--if-absent put:--nx"},
     {"cas --if-exists", "put:--if-exists put:--xx"},
     {"cas --if-version", "put:--if-version"},
@@ -167,8 +175,6 @@ Suggestion GuessCommand(const CLI::App& parent, const std::string& word) {
   if (const CLI::App* child = FindSubcommand(parent, word)) return {child};
   Suggestion synonym = FindSynonym(parent, kCommandSynonyms, word);
   if (synonym.command != nullptr) return synonym;
-  // Users of etcdctl mean a watch on keys, which Flotilla lacks. `op watch` would mislead them.
-  if (word == "watch" && parent.get_parent() == nullptr) return {};
   if (const CLI::App* below = FindDescendant(parent, word)) return {below};
   std::vector<std::string> names;
   for (const CLI::App* child : SubcommandsOf(parent)) names.push_back(child->get_name());

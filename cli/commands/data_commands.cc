@@ -125,8 +125,10 @@ ExitCode RunGet(Context& context, const GetArguments& arguments) {
   Row row = arguments.expiry ? ExpiryRowOf(*get) : RowOf(*get);
   if (arguments.stale) row.push_back({"lag_ms", int64_t{get->lag.count()}, Field::Use::kDetail});
   if (arguments.expiry) {
+    const char* const without_ttl =
+        get->is_leased ? "No TTL: the key ends with its lease" : "No TTL: the key does not expire";
     context.PrintResult(row, get->expire_time_ms == 0
-                                 ? "No TTL: the key does not expire"
+                                 ? without_ttl
                                  : "Expires at " + TimeText(get->expire_time_ms));
   } else {
     context.MakePrinter().PrintSingle(row);

@@ -89,6 +89,8 @@ class Exporter {
                                 : "--format tab cannot hold hashes, but --format json can; Redis "
                                   "hashes left out");
     unreadable_hashes_.Tell(err, "a node runs an older release; Redis hashes left out");
+    leased_.Tell(err,
+                 "keys of leases and locks left out, because an import would keep them forever");
     deadlines_.Tell(err, "keys written without their expiry time (--format json keeps it)");
     return kExitOk;
   }
@@ -119,6 +121,10 @@ class Exporter {
     options.level = level();
     for (auto& entry : client_.Scan(arguments_.range, options)) {
       if (!entry.ok()) return entry.status();
+      if (entry->is_leased) {
+        leased_.Add(entry->key);
+        continue;
+      }
       if (entry->is_hash && (!is_json() || arguments_.without_hashes)) {
         hashes_.Add(entry->key);
         continue;
@@ -209,6 +215,7 @@ class Exporter {
   std::deque<Queued> queue_;
   Loss hashes_;
   Loss unreadable_hashes_;
+  Loss leased_;
   Loss deadlines_;
   bool is_unwritable_ = false;
 };

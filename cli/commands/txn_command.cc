@@ -85,13 +85,20 @@ StatusOr<Condition> ParseOperand(const json& object, std::string key, Relation r
 }
 
 StatusOr<Condition> ParseCondition(const json& object) {
-  const Status fields =
-      CheckFields(object, {"key", "absent", "exists", "version", "value", "number", "op"});
+  const Status fields = CheckFields(
+      object, {"key", "absent", "exists", "created_version", "version", "value", "number", "op"});
   if (!fields.ok()) return fields;
   auto key = BytesField(object, "key");
   if (!key.ok()) return key.status();
   if (object.size() != 2 + object.count("op")) {
-    return Malformed("a condition has a key and one of absent, exists, version, value, number");
+    return Malformed(
+        "a condition has a key and one of absent, exists, created_version, version, value, number");
+  }
+  if (const auto token = object.find("created_version"); token != object.end()) {
+    if (!token->is_number_unsigned() || *token == 0 || object.contains("op")) {
+      return Malformed(R"("created_version" must be a number from 1, and takes no "op")");
+    }
+    return Condition::CreatedVersionIs(*std::move(key), token->get<uint64_t>());
   }
   if (object.contains("op")) {
     const json& sign = object["op"];
@@ -185,6 +192,7 @@ void PrintAsJson(Context& context, const std::vector<Mutation>& ran, const TxnRe
       shown["value"] = one.not_found || entry.is_hash ? json() : json::parse(ToJson(entry.value));
       if (entry.expire_time_ms != 0) shown["expire_time_ms"] = entry.expire_time_ms;
       if (entry.is_hash) shown["is_hash"] = true;
+      if (entry.is_leased) shown["is_leased"] = true;
     }
     results.push_back(std::move(shown));
   }

@@ -25,6 +25,7 @@ inline void AddExpiryAndKind(const Entry& entry, Row& row) {
   if (entry.expire_time_ms != 0)
     row.push_back({"expire_time_ms", entry.expire_time_ms, Field::Use::kDetail});
   if (entry.is_hash) row.push_back({"is_hash", true, Field::Use::kDetail});
+  if (entry.is_leased) row.push_back({"is_leased", true, Field::Use::kDetail});
 }
 
 }  // namespace flotilla::cli

@@ -42,6 +42,10 @@ struct Environment {
   std::function<bool(std::chrono::milliseconds time)> await_input = [](std::chrono::milliseconds) {
     return true;
   };
+  // If `out` is a pipe that has lost its reader, this has the effect of a write to it.
+  std::function<void()> probe_out = [] {};
+  // If `out` is a file, this puts what was flushed on the disk, or makes `out` fail.
+  std::function<void()> sync_out = [] {};
   std::function<std::chrono::system_clock::time_point()> wall_time = std::chrono::system_clock::now;
   // The options change these, and every connection uses them.
   Credentials credentials;

@@ -40,6 +40,8 @@ ExitCode PrintError(std::ostream& err, std::string_view what, const Status& stat
 ExitCode ExitCodeOf(const Status& status) {
   if (status.ok()) return kExitOk;
   if (status.outcome() == Outcome::kUnknown) return kExitUnknownOutcome;
+  if (status.reason() == reason::kLockHeld) return kExitNotFound;
+  if (status.reason() == reason::kCompacted) return kExitCompacted;
   switch (status.code()) {
     case StatusCode::kInvalidArgument:
       return kExitUsage;

@@ -17,6 +17,12 @@ enum ExitCode : int {
   kExitUnavailable = 4,
   kExitDenied = 5,
   kExitUnknownOutcome = 6,
+  kExitLost = 7,       // a lock or lease that the command was holding
+  kExitCompacted = 8,  // the changes after a watch's cursor
+  // lock and elect use these as a shell does, and pass on any code of their command.
+  kExitCannotRun = 126,
+  kExitNoSuchCommand = 127,
+  kExitSignalBase = 128,
 };
 
 ExitCode ExitCodeOf(const Status& status);

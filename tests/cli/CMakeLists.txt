@@ -1,6 +1,7 @@
 flotilla_test(cli
   SOURCES
     cli_conditions_test.cc
+    cli_coordination_test.cc
     cli_fixture.h
     cli_help_test.cc
     cli_locate_test.cc

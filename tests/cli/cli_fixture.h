@@ -71,6 +71,8 @@ class Forwarder final : public KvClient {
     return to_.TxnAsync(std::move(transaction), o);
   }
 
+  std::shared_ptr<internal::Coordinator> coordinator() override { return CoordinatorOf(to_); }
+
   KvClient& to_;
   Paging& paging_;
 };

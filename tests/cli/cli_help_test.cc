@@ -212,6 +212,10 @@ TEST_F(CliHelpTest, AnUnknownWordGetsASuggestion) {
       {"cluster health -w", "--watch"},
       {"get --prefix a", "scan --prefix"},
       {"put k v --nx", "cas --if-absent"},
+      {"put k v --lease=1f", "lease put"},
+      {"lease timetolive 1f", "lease ttl"},
+      {"elect --listen scheduler", "observe"},
+      {"subscribe k", "watch"},
   };
   for (const auto& [line, meant] : cases) {
     const Ran ran = RunLine(line);
@@ -223,7 +227,7 @@ TEST_F(CliHelpTest, AnUnknownWordGetsASuggestion) {
 }
 
 TEST_F(CliHelpTest, AFarFetchedGuessIsNotOffered) {
-  for (const char* line : {"frobnicate", "watch k", "flushall", "node xyz", "get k --all", "''"}) {
+  for (const char* line : {"frobnicate", "flushall", "node xyz", "get k --all", "''"}) {
     const Ran ran = RunLine(line);
     EXPECT_EQ(ran.code, 2) << line;
     EXPECT_THAT(ran.err, Not(HasSubstr("did you mean"))) << line;

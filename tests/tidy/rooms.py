@@ -78,7 +78,8 @@ ROOMS = {
         "commands": "certs io records",
         "backup": "io",
         "bundle": "io commands",
-        ".": "io backup bundle commands",
+        "coordination": "io",
+        ".": "io backup bundle commands coordination",
     },
 }
 
