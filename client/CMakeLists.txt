@@ -245,7 +245,9 @@ flotilla_executable(quickstart SOURCES examples/quickstart.cc DEPS flotilla::cli
 # The programs of the README and of docs/recipes.md link the shared library, as a user's would.
 flotilla_executable(bank SOURCES examples/bank.cc DEPS flotilla_client_shared)
 flotilla_executable(bulk_load SOURCES examples/bulk_load.cc DEPS flotilla_client_shared)
+flotilla_executable(change_feed SOURCES examples/change_feed.cc DEPS flotilla_client_shared)
+flotilla_executable(config_reload SOURCES examples/config_reload.cc DEPS flotilla_client_shared)
 flotilla_executable(hello SOURCES examples/hello.cc DEPS flotilla_client_shared)
 flotilla_executable(session_store SOURCES examples/session_store.cc DEPS flotilla_client_shared)
 add_custom_target(examples)
-add_dependencies(examples bank bulk_load hello session_store)
+add_dependencies(examples bank bulk_load change_feed config_reload hello session_store)

@@ -1,9 +1,13 @@
 """The programs of client/examples, on a default cluster."""
 
 import concurrent.futures
+import contextlib
+import json
 import os
+import pathlib
 import re
 import subprocess
+from collections.abc import Iterator
 
 import pytest
 
@@ -22,6 +26,19 @@ def run(cluster, program, *arguments, text=""):
     return subprocess.run([PROGRAMS / program, *arguments], input=text, text=True, timeout=60,
                           env={**os.environ, "FLOTILLA_ENDPOINTS": ",".join(cluster.endpoints)},
                           capture_output=True, check=False)
+
+
+@contextlib.contextmanager
+def running(cluster: LocalCluster, log: pathlib.Path, program: str,
+            *arguments: object) -> Iterator[None]:
+    """Ends the program with SIGKILL."""
+    environment = {**os.environ, "FLOTILLA_ENDPOINTS": ",".join(cluster.endpoints)}
+    with processes.start([PROGRAMS / program, *arguments], log, env=environment) as process:
+        try:
+            yield
+            assert process.poll() is None, log.read_text()
+        finally:
+            process.kill()
 
 
 def test_a_check_renews_a_session_which_then_expires(cluster):
@@ -52,6 +69,56 @@ def test_the_bank_notices_money_from_nowhere(cluster):
     done = run(cluster, "bank")
     cluster.client.run("del", "--prefix", "{bank}/")
     assert done.returncode == 1 and "the total is 1001" in done.stderr
+
+
+def test_a_reload_never_shows_half_a_change(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    log = tmp_path / "log"
+    with running(cluster, log, "config_reload", "{shop}/"):
+        processes.wait_until(lambda: log.read_text() == "settings:\n", "the mirror opens")
+        for number in range(10):
+            puts = [{"put": "{shop}/" + name, "value": str(number)} for name in "ab"]
+            cluster.client.run("txn", json.dumps({"then": puts}))
+        processes.wait_until(lambda: "a=9 b=9" in log.read_text(), "the last change shows")
+    shown = re.findall(r"settings: a=(\d)(?: b=(\d))?", log.read_text())
+    assert shown == sorted(shown) and all(a == b for a, b in shown)
+
+
+def test_a_killed_feed_has_every_change_once(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    feed, log = tmp_path / "feed", tmp_path / "log"
+    command = ("change_feed", "feed/", feed)
+    with running(cluster, log, *command):
+        processes.wait_until(lambda: log.read_text() == "started\n", "the feed starts")
+        assert "temporarily unavailable" in run(cluster, *command).stderr
+    expected = []
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for turn in range(5):
+            rows = [f"feed/{number}\t{turn}" for number in range(1000)]
+            expected += [f"PUT\t{row}" for row in rows]
+            load = pool.submit(run, cluster, "bulk_load", text="\n".join(rows))
+            with running(cluster, log, *command):
+                processes.wait_until(lambda: f"\t{turn}\n" in feed.read_text(), "the feed grows",
+                                     pause=0.001)
+            assert load.result().returncode == 0
+            # A kill rarely hits the moment between the lines and the position.
+            with feed.open("a") as torn:
+                torn.write("PUT\tfeed/0\tunfinished\nPUT\tfe")
+    expected += [f"DELETE\tfeed/{number}" for number in range(1000)]
+    cluster.client.run("del", "--prefix", "feed/")
+    with running(cluster, log, *command):
+        processes.wait_until(lambda: feed.read_text().count("DELETE") >= 1000, "the feed ends")
+
+    def by_key(lines: list[str]) -> list[str]:
+        return sorted(lines, key=lambda line: line.split("\t")[1])
+
+    assert by_key(feed.read_text().splitlines()) == by_key(expected)
+
+
+def test_a_feed_keeps_a_file_that_is_not_its_own(cluster: LocalCluster,
+                                                 tmp_path: pathlib.Path) -> None:
+    (tmp_path / "notes").write_text("mine")
+    done = run(cluster, "change_feed", "feed/", tmp_path / "notes")
+    assert done.returncode == 1 and "does not match" in done.stderr
+    assert (tmp_path / "notes").read_text() == "mine"
 
 
 def test_two_banks_keep_the_total_while_a_node_is_killed(cluster):
