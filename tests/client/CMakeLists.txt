@@ -5,6 +5,7 @@ flotilla_test(client
     coordination_contract.h
     coordination_contract_leases.cc
     coordination_contract_watches.cc
+    coordination_manual_test.cc
     core_fan_out_test.cc
     core_fixture.h
     core_lease_test.cc

@@ -33,6 +33,7 @@ PAGES = [
     Page("docs/three-machines.md", setups.machines),
     Page("docs/cli.md", setups.default_cluster),
     Page("docs/recipes.md", setups.default_cluster),
+    Page("docs/coordination.md", setups.default_cluster),
     Page("docs/data-model.md", setups.default_cluster),
 ]
 # These need the image, whose first build takes minutes, so scripts/compose-test runs them.
