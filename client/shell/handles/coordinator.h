@@ -38,8 +38,8 @@ class Activity {
   virtual void Stop(const Status& why) = 0;
 };
 
-// Exported for the fake client, which is a library of its own.
-class FLOTILLA_EXPORT Coordinator {
+// The exported methods are those that the fake client needs, which is a library of its own.
+class Coordinator {
  public:
   // What the client provides. All but the clock and `drive` must last only until Close has returned
   // and the executor has run its queued tasks.
@@ -57,16 +57,16 @@ class FLOTILLA_EXPORT Coordinator {
     std::function<void()> drive;
   };
 
-  explicit Coordinator(Host host);
+  FLOTILLA_EXPORT explicit Coordinator(Host host);
   // A coordinator without a client, which refuses all work with `why`.
   explicit Coordinator(Status why);
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
-  ~Coordinator();
+  FLOTILLA_EXPORT ~Coordinator();
 
   // Stops all activities, and waits up to `limit` for pending revocations, so that a lock whose
   // handle was destroyed is free soon. Call it once, and not on the executor.
-  void Close(Duration limit);
+  FLOTILLA_EXPORT void Close(Duration limit);
 
   // Thread-safe.
   MonoTime Now() const { return host_.clock->Now(); }

@@ -44,7 +44,7 @@ bool MirrorState::OnUpdate(StatusOr<client::WatchUpdate> update) {
     return false;
   }
   WatchBatch& batch = update->batch;
-  if (batch.reset) listing_.emplace();
+  if (batch.reset) listing_ = Rows();
   if (listing_.has_value()) {
     for (WatchEvent& event : batch.events) listing_->Apply(std::move(event));
     batch.events.clear();
