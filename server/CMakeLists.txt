@@ -151,6 +151,7 @@ flotilla_library(server_watch
     watch/change_feeds.h
     watch/range_watch.h
     watch/request_queue.h
+    watch/step_queue.h
     watch/watch_context.h
     watch/watch_hub.h
     watch/watch_index.h

@@ -83,7 +83,7 @@ void RangeWatch::Fail(const node::Error& error) {
 
 void RangeWatch::ScheduleStep() {
   if (std::exchange(is_step_scheduled_, true)) return;
-  context_.gateway.executor().Post(lifetime_.Guard([this] {
+  context_.steps.Post(lifetime_.Guard([this] {
     is_step_scheduled_ = false;
     Step();
   }));

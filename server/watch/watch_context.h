@@ -8,6 +8,7 @@
 #include "server/gateway/gateway.h"
 #include "server/watch/change_feeds.h"
 #include "server/watch/request_queue.h"
+#include "server/watch/step_queue.h"
 #include "server/watch/watch_hub.h"
 #include "server/watch/watch_index.h"
 
@@ -25,6 +26,7 @@ struct WatchContext {
   WatchIndex index{};
   ChangeFeeds feeds{node, gateway.executor(), gateway.clock(), index};
   RequestQueue requests{};
+  StepQueue steps{gateway.executor()};
   Lifetime lifetime{};
 };
 
