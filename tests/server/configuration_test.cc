@@ -321,6 +321,18 @@ TEST(Configuration, RefusesLimitsThatNothingCouldMeet) {
   EXPECT_TRUE(FromFlags({"--request.max-pending=1", "--log.segment-size=12KiB"}).ok());
 }
 
+TEST(Configuration, RefusesWatchSettingsOutOfRange) {
+  for (const char* bad : {"--watch.retention=999ms", "--watch.retention=721h"})
+    EXPECT_THAT(MessageOf(FromFlags({bad}).status()), HasSubstr("it must be from 1s to 720h"));
+  EXPECT_THAT(MessageOf(FromFlags({"--watch.history-size=63KiB"}).status()),
+              HasSubstr("watch.history-size is 63KiB; it must be at least 64KiB"));
+  EXPECT_THAT(MessageOf(FromFlags({"--watch.max-count=0"}).status()),
+              HasSubstr("watch.max-count is 0"));
+  EXPECT_TRUE(
+      FromFlags({"--watch.retention=1s", "--watch.history-size=64KiB", "--watch.max-count=1"})
+          .ok());
+}
+
 TEST(Configuration, CompletesWhatFollowsFromOtherSettings) {
   ServerOptions options;
   options.listen_peer = {"127.0.0.1", 777};

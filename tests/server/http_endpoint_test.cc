@@ -10,6 +10,7 @@
 #include <cctype>
 #include <deque>
 #include <future>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -114,6 +115,7 @@ class HttpEndpointTest : public testing::Test {
   void Handle(const HttpRequest& request, const HttpResponder& respond) {
     if (request.path == "/wait") return waiting_.set_value(respond);
     HttpReply reply{.status = 404, .body = "unknown"};
+    if (request.path == "/stream") reply = {.body = "first", .ask_for_more = [] {}};
     if (request.path == "/large") reply = {.body = std::string(10 << 20, 'x')};
     if (request.path == "/echo") {
       reply = request.has_unread_body ? HttpReply::Continue(kEchoLimit)
@@ -265,6 +267,55 @@ TEST_F(HttpEndpointTest, AFloodOfSilentConnectionsDisplacesOnlyItsOwnKind) {
   EXPECT_THAT(uploading.Read(), EndsWith("<a>"));
   respond([] { return HttpReply{.body = "done"}; });
   EXPECT_THAT(waiting.Read(), EndsWith("done"));
+}
+
+TEST_F(HttpEndpointTest, AStreamWaitsForItsNextPartWithoutADeadline) {
+  const RawConnection reader(port());
+  reader.Write("GET /wait HTTP/1.1\r\n\r\n");
+  const HttpResponder respond = waiting_.get_future().get();
+  std::promise<void> asked;
+  respond([&] { return HttpReply{.body = "first", .ask_for_more = [&] { asked.set_value(); }}; });
+  EXPECT_THAT(reader.Read("\r\n\r\n5\r\nfirst\r\n"),
+              AllOf(HasSubstr("Transfer-Encoding: chunked"), Not(HasSubstr("Content-Length"))));
+  asked.get_future().wait();
+  clock_.Advance(seconds(3600));
+  Probe();
+  respond([] { return HttpReply{.body = "the last part"}; });
+  EXPECT_EQ(reader.Read(), "d\r\nthe last part\r\n0\r\n\r\n");
+}
+
+TEST_F(HttpEndpointTest, AReaderThatTakesNothingIsAskedNoMoreAndDropped) {
+  const RawConnection reader(port());
+  reader.Write("GET /wait HTTP/1.0\r\n\r\n");
+  std::promise<void> made;
+  std::promise<void> dropped;
+  waiting_.get_future().get()([&] {
+    const std::shared_ptr<void> hold(nullptr, [&](void*) { dropped.set_value(); });
+    made.set_value();
+    return HttpReply{.body = std::string(32 << 20, 'x'), .ask_for_more = [hold] { ADD_FAILURE(); }};
+  });
+  made.get_future().wait();
+  Probe();
+  clock_.Advance(seconds(30));
+  dropped.get_future().wait();
+  Probe();
+}
+
+TEST_F(HttpEndpointTest, StreamsTakeHalfOfTheConnectionsAndAreNeverDisplaced) {
+  std::deque<RawConnection> streams;
+  for (int i = 0; i < 32; ++i) {
+    streams.emplace_back(port()).Write("GET /stream HTTP/1.0\r\n\r\n");
+    EXPECT_THAT(streams.back().Read("first"), EndsWith("close\r\n\r\nfirst"));
+  }
+  std::deque<RawConnection> silent;
+  for (int i = 0; i < 100; ++i) silent.emplace_back(port());
+  Probe();
+  EXPECT_THAT(Exchange("GET /stream HTTP/1.0\r\n\r\n"),
+              AllOf(StartsWith("HTTP/1.1 429"), HasSubstr("32 open streams")));
+  streams.pop_front();
+  Probe();
+  EXPECT_THAT(Exchange("HEAD /stream HTTP/1.0\r\n\r\n"),
+              AllOf(StartsWith("HTTP/1.1 200"), EndsWith("\r\n\r\n")));
 }
 
 TEST_F(HttpEndpointTest, AStopAnswersTheRequestsUnderWay) {
