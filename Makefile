@@ -5,7 +5,7 @@ targets := setup build demo reshard-demo test test-all test-asan test-tsan lint 
            up down compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
            image docs-test console-pictures sim-coverage \
            bench bench-real bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
-           backup-test security-test upgrade-test coordination-demo clean
+           bench-coordination backup-test security-test upgrade-test coordination-demo clean
 .PHONY: help $(targets)
 
 help:
@@ -46,6 +46,7 @@ help:
 	@echo 'make bench-real    large data, TTLs, light loads and a long run, beside etcd (ONLY=ttl, SCALE=0.05)'
 	@echo 'make bench-full    every dimension, with pictures; it resumes (ONLY=shards,ycsb)'
 	@echo 'make bench-redis   redis-benchmark against three nodes, beside one Redis (ROUNDS=3)'
+	@echo 'make bench-coordination  watches, leases and locks, beside etcd (ROUNDS=3)'
 	@echo 'make bench-shards  a split, a move and idle shards: pause, time, memory (SIZE_MB=1000)'
 	@echo 'make clean         remove what the build made'
 

@@ -23,17 +23,26 @@ flotilla_proto(unary_requests
 
 flotilla_library(bench_load
   SOURCES
+    load/coordination_loads.cc
+    load/deliveries.cc
+    load/etcd_coordinator.cc
+    load/flotilla_coordinator.cc
     load/flotilla_store.cc
     load/load.cc
     load/store.cc
+    load/stream_calls.cc
     load/unary_calls.cc
     load/unary_stores.cc
     load/value_pool.cc
     load/workload.cc
   HEADERS
+    load/coordination_loads.h
+    load/coordinator.h
+    load/deliveries.h
     load/flotilla_store.h
     load/load.h
     load/store.h
+    load/stream_calls.h
     load/unary_calls.h
     load/unary_stores.h
     load/value_pool.h

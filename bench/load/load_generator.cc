@@ -2,6 +2,7 @@
 //
 //   load_generator --store flotilla --endpoints 127.0.0.1:6170 --callers 256
 //   load_generator --store etcd --endpoints 127.0.0.1:2379 --connections 16 --style events
+//   load_generator --endpoints 127.0.0.1:6170 --coordination watch --keys 1 --watchers 1000
 
 #include <cstdio>
 #include <map>
@@ -11,6 +12,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_join.h"
+#include "base/status_macros.h"
+#include "bench/load/coordination_loads.h"
 #include "bench/load/flotilla_store.h"
 #include "bench/load/load.h"
 #include "bench/load/unary_stores.h"
@@ -30,6 +33,9 @@ struct Arguments {
   int connections = 16;
   double timeout_seconds = 0;
   std::string mix = "put";
+  std::string coordination = "none";
+  size_t watchers = 1;
+  bool share_streams = false;
   double warm_up_seconds = 2;
   double seconds = 5;
   double ttl_seconds = 0;
@@ -57,6 +63,14 @@ void Describe(CLI::App& app, Arguments& arguments) {
   app.add_option("--workload", arguments.mix,
                  "fill writes each key once, and ends; insert writes only new keys")
       ->check(CLI::IsMember(Mixes()));
+  app.add_option("--coordination", arguments.coordination,
+                 "watch: the puts are watched; watch-each: one caller, who waits for the events; "
+                 "renew: --keys leases; lock: one lock; idle-keys, idle-prefixes: only watches")
+      ->check(CLI::IsMember(
+          {"none", "watch", "watch-each", "renew", "lock", "idle-keys", "idle-prefixes"}));
+  app.add_option("--watchers", arguments.watchers)->check(CLI::PositiveNumber);
+  app.add_option("--share-streams", arguments.share_streams,
+                 "etcd: true puts all watches of a connection on one stream");
   app.add_option("--rate", arguments.load.per_second, "an open loop: operations a second")
       ->check(CLI::NonNegativeNumber);
   app.add_option("--style", arguments.load.style, "threads (synchronous calls) or events")
@@ -79,9 +93,18 @@ void Describe(CLI::App& app, Arguments& arguments) {
       ->delimiter(',');
 }
 
+UnaryOptions UnaryOptionsOf(const Arguments& arguments) {
+  return {arguments.endpoints, arguments.connections, FromSeconds(arguments.timeout_seconds)};
+}
+
+absl::StatusOr<std::unique_ptr<Client>> ConnectClient(const Arguments& arguments) {
+  auto client = Client::Connect(absl::StrJoin(arguments.endpoints, ","), arguments.client);
+  if (!client.ok()) return absl::InvalidArgumentError(client.status().ToString());
+  return *std::move(client);
+}
+
 absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments) {
-  const UnaryOptions unary{arguments.endpoints, arguments.connections,
-                           FromSeconds(arguments.timeout_seconds)};
+  const UnaryOptions unary = UnaryOptionsOf(arguments);
   if (arguments.store == "etcd") {
     if (arguments.ttl_seconds > 0) return absl::InvalidArgumentError("--store etcd lacks --ttl");
     return NewEtcdStore(unary);
@@ -90,9 +113,44 @@ absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments) {
     return absl::InvalidArgumentError("--fill-batch needs --store etcd");
   }
   if (arguments.store == "unary") return NewUnaryFlotillaStore(unary);
-  auto client = Client::Connect(absl::StrJoin(arguments.endpoints, ","), arguments.client);
-  if (!client.ok()) return absl::InvalidArgumentError(client.status().ToString());
-  return std::make_unique<FlotillaStore>(*std::move(client));
+  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Client> client, ConnectClient(arguments));
+  return std::make_unique<FlotillaStore>(std::move(client));
+}
+
+// Watchers get connections and a thread of their own, as they would in another process.
+absl::StatusOr<std::unique_ptr<Coordinator>> ConnectCoordinator(const Arguments& arguments) {
+  if (arguments.store == "etcd") return NewEtcdCoordinator(UnaryOptionsOf(arguments));
+  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Client> client, ConnectClient(arguments));
+  return NewFlotillaCoordinator(std::move(client));
+}
+
+absl::Status RunCoordination(const Arguments& arguments, Store& store, const Workload& workload,
+                             LoadResult* result) {
+  const std::string& kind = arguments.coordination;
+  const bool is_idle = kind.starts_with("idle-");
+  if (arguments.store == "unary" || (is_idle && arguments.store == "etcd"))
+    return absl::InvalidArgumentError("--store " + arguments.store + " lacks " + kind);
+  if (arguments.mix != "put" || arguments.load.per_second > 0)
+    return absl::InvalidArgumentError("--coordination takes no --workload or --rate");
+  if (kind == "watch-each" && arguments.load.callers != 1)
+    return absl::InvalidArgumentError("--coordination watch-each needs --callers 1");
+  if (is_idle) {
+    return RunIdleWatches(arguments.endpoints[0], arguments.watchers, kind == "idle-prefixes",
+                          arguments.load, result);
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Coordinator> coordinator,
+                            ConnectCoordinator(arguments));
+  if (kind == "lock") return RunLockLoad(*coordinator, arguments.load, result);
+  if (kind == "renew")
+    return RunRenewalLoad(*coordinator, arguments.workload.keys, arguments.load, result);
+  // All keys consist of digits.
+  WatchLoad watches{"0", ":", arguments.watchers, kind == "watch-each", arguments.share_streams};
+  if (arguments.workload.keys == 1) {
+    Random random(0);
+    watches.key = workload.Draw(random).key;
+    watches.end.clear();
+  }
+  return RunWatchLoad(store, std::move(coordinator), watches, workload, arguments.load, result);
 }
 
 double Milliseconds(Duration duration) {
@@ -150,6 +208,8 @@ int Main(int argc, char** argv) {
   LoadResult result;
   if (store.ok() && !(*store)->Takes(mix.usual)) {
     status = absl::InvalidArgumentError("--store " + arguments.store + " lacks " + arguments.mix);
+  } else if (store.ok() && arguments.coordination != "none") {
+    status = RunCoordination(arguments, **store, workload, &result);
   } else if (store.ok()) {
     status = RunLoad(**store, workload, arguments.load, &result);
   }

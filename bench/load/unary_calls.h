@@ -18,6 +18,11 @@
 
 namespace flotilla::bench {
 
+// Returns a stub for each connection. They connect lazily.
+std::vector<grpc::GenericStub> ConnectStubs(const std::vector<std::string>& endpoints,
+                                            int connections);
+bool ParseMessage(grpc::ByteBuffer& bytes, google::protobuf::MessageLite& message);
+
 class UnaryCalls {
  public:
   // Connects lazily. A `timeout` of zero sets no deadline.
@@ -25,9 +30,9 @@ class UnaryCalls {
   // All calls must have been answered.
   ~UnaryCalls();
 
-  // Thread-safe. The response is received whole, and dropped.
+  // Thread-safe. The response is received whole, and dropped unless `response` is set.
   void Start(const std::string& method, const google::protobuf::MessageLite& request,
-             Store::Done done);
+             Store::Done done, google::protobuf::MessageLite* response = nullptr);
 
  private:
   void Poll();

@@ -31,6 +31,10 @@ class Case:
     # Each is "kill", "split" or "move". They are spread evenly over the measured time.
     events: tuple[str, ...] = ()
     may_fail: bool = False
+    coordination: str = "none"  # or a load on watches, leases or locks, as load_generator names it
+    watchers: int = 1
+    share_streams: bool = False  # etcd carries all watches of a connection on one stream
+    connections: int = 16  # of etcd and of unary calls
 
     def on_etcd(self) -> "Case":
         return dataclasses.replace(self, store="etcd", style="events", flags=())
@@ -44,7 +48,8 @@ class Case:
 
     def load_arguments(self) -> list[str]:
         names = ("store", "workload", "style", "callers", "rate", "keys", "value_bytes", "warm_up",
-                 "seconds", "pending_bytes", "values", "first_key", "ttl", "seed", "fill_batch")
+                 "seconds", "pending_bytes", "values", "first_key", "ttl", "seed", "fill_batch",
+                 "coordination", "watchers", "share_streams", "connections")
         return [f"--{name.replace('_', '-')}={getattr(self, name)}" for name in names]
 
 

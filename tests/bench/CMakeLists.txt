@@ -1,6 +1,7 @@
 flotilla_test(bench
   SOURCES
     ack_gaps_test.cc
+    deliveries_test.cc
     latency_histogram_test.cc
     machine_halts_test.cc
     workload_test.cc
