@@ -17,9 +17,11 @@ constexpr int kClockRateParts = 1000;
 // new stream replaces one whose responses seem older than this and than the progress interval.
 constexpr Duration kLargestOverstatement = std::chrono::milliseconds(500);
 constexpr Duration kShortestStream = std::chrono::seconds(10);
-// The patience for a first response grows up to this factor: while the node starts other watches,
-// and after silent streams, because a response may be large and the network slow.
+// The patience grows up to this factor: while the node starts other watches, and after silent
+// streams, because a response may be large and the network slow.
 constexpr int kPatienceFactorMax = 8;
+// A small response says nothing about the next one, so only a stream of this age resets the factor.
+constexpr Duration kPatienceFactorLasts = std::chrono::minutes(1);
 
 Status WatchTimedOut(const Status& last_error) {
   if (last_error.ok()) {
@@ -78,7 +80,7 @@ void ResumingWatch::OnResponse(WatchResponse response) {
   const MonoTime now = clock_.Now();
   if (!std::exchange(stream_has_responded_, true)) router_.Served(choice_);
   has_responded_ = true;
-  silences_ = 0;
+  if (now - opened_at_ > kPatienceFactorLasts) silences_ = 0;
   last_error_ = Status();
   give_up_at_ = MonoTime::max();
   WatchUpdate update{std::move(response.batch), std::nullopt};
@@ -167,11 +169,10 @@ MonoTime ResumingWatch::NextDue() const {
   if (!reading_) return MonoTime::max();
   if (stream_ == nullptr) return std::min(give_up_at_, retry_at_);
   const Duration patience = router_.patience();
-  if (stream_has_responded_) return read_at_ + options_.request.progress_interval + patience;
+  const Duration limit = patience * std::min(1 << std::min(silences_, 8U), kPatienceFactorMax);
+  if (stream_has_responded_) return read_at_ + options_.request.progress_interval + limit;
   const MonoTime heard_at = std::max(opened_at_, router_.ServedAt(choice_));
-  const int factor = 1 << std::min<uint32_t>(silences_, 3);
-  return std::min(
-      {give_up_at_, heard_at + factor * patience, opened_at_ + kPatienceFactorMax * patience});
+  return std::min({give_up_at_, heard_at + limit, opened_at_ + kPatienceFactorMax * patience});
 }
 
 void ResumingWatch::SetTimer() {
@@ -193,7 +194,7 @@ void ResumingWatch::OnTimer() {
     return End(WatchTimedOut(last_error_));
   }
   if (stream_ == nullptr) return Open();
-  if (!stream_has_responded_) ++silences_;
+  ++silences_;
   Resume(Status(StatusCode::kUnavailable, choice_.endpoint + " does not answer",
                 reason::kUnreachable));
 }

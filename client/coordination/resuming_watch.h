@@ -90,7 +90,7 @@ class ResumingWatch final : private WatchStreamEvents {
   MonoTime read_at_;
   MonoTime retry_at_;
   MonoTime give_up_at_;    // max: never
-  uint32_t silences_ = 0;  // streams in a row without a response
+  uint32_t silences_ = 0;  // recent streams that were abandoned as silent
   Status last_error_;      // since the last response
 
   // The timer may be early. It moves only to an earlier time, which spares work for each response.

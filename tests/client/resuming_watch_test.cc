@@ -136,6 +136,17 @@ TEST_F(ResumingWatchTest, LeavesANodeThatMissesItsProgressReport) {
   EXPECT_EQ(std::chrono::floor<seconds>(time_.Now() - start_), seconds(12));
 }
 
+TEST_F(ResumingWatchTest, ALargeResponseOnASlowNetworkArrivesInTheEnd) {
+  options_.request.progress_interval = milliseconds(500);
+  Start();
+  for (size_t streams = 0; std::exchange(streams, nodes_.opened.size()) != nodes_.opened.size();) {
+    ASSERT_LT(streams, 10);
+    Respond(At("1"));
+    time_.RunUntil([&] { return nodes_.opened.size() > streams; }, seconds(6));
+  }
+  EXPECT_EQ(nodes_.opened.size(), 3);
+}
+
 TEST_F(ResumingWatchTest, ASlowConsumerStopsTheReadingAndIsNoSilence) {
   keeps_up_ = false;
   Start();
