@@ -42,18 +42,22 @@ void LockQueues::Propose(Waiter& waiter, bool is_first) {
   // If this replica stops leading, the attempt fails here and is not forwarded.
   attempt.request.target.forwarded = true;
   attempt.request.command = MakeBytes(kv::EncodeCommand({.operation = waiter.lock}));
-  attempt.done = [this, key = waiter.lock.key, number = waiter.attempt](WriteReply reply) {
-    OnAnswer(key, number, std::move(reply));
+  // The attempt holds the permit, because it stays under way even if its request is replaced.
+  attempt.done = [this, key = waiter.lock.key, number = waiter.attempt,
+                  permit = std::move(waiter.write.permit)](WriteReply reply) mutable {
+    OnAnswer(key, number, std::move(permit), std::move(reply));
   };
   propose_(std::move(attempt));
 }
 
-void LockQueues::OnAnswer(const std::string& key, uint64_t attempt, WriteReply reply) {
+void LockQueues::OnAnswer(const std::string& key, uint64_t attempt, RequestBudget::Permit permit,
+                          WriteReply reply) {
   const auto found = queues_.find(key);
   if (found == queues_.end()) return;
   Queue& queue = found->second;
   const auto waiter = std::ranges::find(queue, attempt, &Waiter::attempt);
   if (waiter == queue.end()) return;
+  waiter->write.permit = std::move(permit);
   const kv::CommandResult& result = reply.result;
   if (!reply.error.ok() || result.code != kv::ResultCode::kCompareFailed) {
     const bool is_held = reply.error.ok() && result.code == kv::ResultCode::kOk;

@@ -56,7 +56,8 @@ class LockQueues {
   using Queue = std::list<Waiter>;
 
   void Propose(Waiter& waiter, bool is_first);
-  void OnAnswer(const std::string& key, uint64_t attempt, WriteReply reply);
+  void OnAnswer(const std::string& key, uint64_t attempt, RequestBudget::Permit permit,
+                WriteReply reply);
   void Park(Waiter& waiter);
   void Unpark(Waiter& waiter);
   void EndWait(Queue& queue, Queue::iterator waiter);

@@ -20,7 +20,7 @@ namespace {
 class LockQueuesTest : public testing::Test {
  protected:
   void Ask(uint64_t lease, uint32_t wait_ms = 1000) {
-    PendingWrite write;
+    PendingWrite write{.permit = budget_.Take(1).value_or(RequestBudget::Permit())};
     write.request.context.deadline = MonoTime::max();
     write.done = [this, lease](const WriteReply& reply) {
       const std::string what = reply.error.ok() ? std::string(kv::ToString(reply.result.code))
@@ -57,6 +57,7 @@ class LockQueuesTest : public testing::Test {
   }
 
   FakeClock clock_;
+  RequestBudget budget_{100, 100};
   std::deque<PendingWrite> proposed_;
   LockQueues queues_{clock_, [this](PendingWrite write) { proposed_.push_back(std::move(write)); }};
   uint64_t holder_ = 0;
@@ -115,6 +116,14 @@ TEST_F(LockQueuesTest, AWaiterThatHasGoneLosesItsPlace) {
   Unlock();
   Pass(200);
   EXPECT_THAT(Answers(), testing::ElementsAre("2 compare failed", "3 ok"));
+}
+
+TEST_F(LockQueuesTest, AReplacedRequestCountsUntilItsProposalIsAnswered) {
+  Ask(1);
+  for (int i = 0; i < 3; ++i) Ask(2);
+  EXPECT_EQ(budget_.requests(), 4U);
+  ApplyAll();
+  EXPECT_EQ(budget_.requests(), 1U);
 }
 
 TEST_F(LockQueuesTest, OnlyAProposedRequestFailsWithAnUnknownOutcome) {
