@@ -150,7 +150,6 @@ void RangeWatch::Cut(size_t part, sharding::Slot last) {
   Part upper{.position = lower.position,
              .stage = lower.stage,
              .is_idle = lower.is_idle,
-             .is_inside_command = lower.is_inside_command,
              .next_key = lower.next_key,
              .fresh_as_of = lower.fresh_as_of,
              .renew_at = lower.renew_at};
@@ -190,7 +189,7 @@ void RangeWatch::Accept(Part& part, Page page) {
 void RangeWatch::Advance(Part& part, Page& page) {
   FLOTILLA_CHECK_GE(page.events.through, part.position.revision);
   part.position.revision = page.events.through;
-  part.is_inside_command = page.events.is_partial;
+  part.position.is_inside_command = page.events.is_partial;
   part.stage = page.next_stage;
   part.next_key = std::move(page.next_key);
   part.fresh_as_of = std::max(part.fresh_as_of, page.fresh_as_of);
@@ -206,7 +205,7 @@ void RangeWatch::TakeEvents(v1::WatchResponse& response) {
   for (size_t n = 0; n < parts_.size() && !response.partial(); ++n) {
     const size_t i = (first + n) % parts_.size();
     Part& part = parts_[i];
-    if (part.page == nullptr || (continues_command && !part.is_inside_command)) continue;
+    if (part.page == nullptr || (continues_command && !part.is_inside_command())) continue;
     if (sending_bytes_ > 0 && sending_bytes_ + part.page->bytes > kResponseBytes) break;
     const std::unique_ptr<Page> page = std::move(part.page);
     for (kv::Change& change : page->events.changes) {

@@ -61,7 +61,6 @@ class RangeWatch final : public Watch, private FeedReader {
     // The feed has had nothing for this watch since `position`. So an idle watch costs nothing, and
     // moves to the feed's end only when it is woken.
     bool is_idle = false;
-    bool is_inside_command = false;
     bool is_reading = false;
     bool is_renewing = false;
     std::string next_key{};  // of the listing
@@ -70,6 +69,8 @@ class RangeWatch final : public Watch, private FeedReader {
     MonoTime retry_at{};
     FailureStreak failures{};
     std::unique_ptr<Page> page{};
+
+    bool is_inside_command() const { return position.is_inside_command; }
   };
 
   // FeedReader.

@@ -49,8 +49,8 @@ std::string WatchedRange::EncodeCursor(const WatchCursor& cursor) const {
   std::string out(1, kCursorVersion);
   PutFixed64(out, cursor.cluster.value());
   PutFixed32(out, fingerprint_);
-  for (const auto& [slots, revision] : cursor.positions) {
-    PutVarint(out, slots.last.value - slots.first.value);
+  for (const auto& [slots, revision, is_inside_command] : cursor.positions) {
+    PutVarint(out, 2 * (slots.last.value - slots.first.value) + (is_inside_command ? 1 : 0));
     PutVarint(out, revision);
   }
   PutFixed32(out, Crc32c(out));
@@ -69,11 +69,12 @@ absl::StatusOr<WatchCursor> WatchedRange::DecodeCursor(std::string_view bytes) c
     return absl::InvalidArgumentError("the cursor belongs to a watch of other keys");
   }
   for (uint64_t first = slots_.first.value; in.ok() && first <= slots_.last.value;) {
-    const uint64_t further = in.Varint();
+    const uint64_t head = in.Varint();
+    const uint64_t further = head / 2;
     if (further > slots_.last.value - first) in.Fail();
     const sharding::Arc slots{{static_cast<uint16_t>(first)},
                               {static_cast<uint16_t>(first + further)}};
-    cursor.positions.push_back({slots, in.Varint()});
+    cursor.positions.push_back({slots, in.Varint(), head % 2 == 1});
     first += further + 1;
   }
   if (in.ok() && in.done()) return cursor;

@@ -20,6 +20,8 @@ namespace flotilla::server {
 struct CursorPosition {
   sharding::Arc slots;
   uint64_t revision = 0;
+  // The rest of that revision's command must be reported before any other change.
+  bool is_inside_command = false;
 
   friend bool operator==(const CursorPosition&, const CursorPosition&) = default;
 };

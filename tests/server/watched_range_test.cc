@@ -13,7 +13,7 @@ namespace flotilla::server {
 namespace {
 
 WatchCursor CursorOfTwoShards() {
-  return {ClusterId(5), {{{{0}, {99}}, 7}, {{{100}, {sharding::kSlotCount - 1}}, 300}}};
+  return {ClusterId(5), {{{{0}, {99}}, 7, true}, {{{100}, {sharding::kSlotCount - 1}}, 300}}};
 }
 
 TEST(WatchedRange, ACursorKeepsItsFormat) {
