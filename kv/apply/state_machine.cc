@@ -17,6 +17,7 @@
 #include "kv/rows/entry_budget.h"
 #include "kv/rows/kept_ranges.h"
 #include "kv/rows/key_rows.h"
+#include "kv/rows/leases.h"
 #include "kv/rows/leftovers.h"
 #include "kv/rows/pending_rows.h"
 #include "kv/rows/reaper.h"
@@ -466,6 +467,7 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const SweepShard& sweep, const
   // After a split in this entry, the child still needs the rows that a sweep would delete.
   if (!applied_.sweep_from.has_value() || applied_.StandsAtSplit()) return result;
   std::vector<std::string> unowned;
+  std::vector<LeaseId> unowned_leases;
   std::optional<std::string> next;
   uint64_t bytes_read = 0;
   uint32_t rows_read = 0;
@@ -477,7 +479,10 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const SweepShard& sweep, const
     ++rows_read;
     const uint64_t bytes = row_key.size() + value.size();
     bytes_read += bytes;
-    if (applied_.descriptor.arc.Contains(sharding::SlotOf(UserKey(row_key)))) {
+    if (IsLeaseRowKey(row_key)) {
+      const LeaseId id = DecodeLeaseRowKey(row_key);
+      if (!applied_.descriptor.arc.Contains(id.slot)) unowned_leases.push_back(id);
+    } else if (applied_.descriptor.arc.Contains(sharding::SlotOf(UserKey(row_key)))) {
       if (applied_.owned_bytes_max) *applied_.owned_bytes_max += bytes + BytesOfFields(value);
     } else {
       unowned.emplace_back(row_key);
@@ -485,11 +490,16 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const SweepShard& sweep, const
     return true;
   };
   FLOTILLA_RETURN_IF_ERROR(
-      scope.rows.Walk(scope.engine, *applied_.sweep_from, AllDataRowsEnd(), visit));
+      scope.rows.Walk(scope.engine, *applied_.sweep_from, LeaseRowsEnd(), visit));
   budget_.SpendOnDeletePage(bytes_read);
   result.deleted = unowned.size();
   KeyRows keys(scope);
   for (std::string& row_key : unowned) FLOTILLA_RETURN_IF_ERROR(keys.Discard(std::move(row_key)));
+  // The rows of leases follow the data rows, so the keys of these leases are gone.
+  for (const LeaseId& id : unowned_leases) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(scope.rows, id));
+    if (lease) FLOTILLA_RETURN_IF_ERROR(EndLease(scope, *lease, Change::Type::kDelete).status());
+  }
   applied_.sweep_from = std::move(next);
   scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
   return result;

@@ -72,6 +72,16 @@ absl::StatusOr<std::vector<std::string>> OnlyAttached(std::vector<std::string> k
 
 bool IsLeaseRowKey(std::string_view row_key) { return row_key.starts_with(kLeasePrefix); }
 
+LeaseId DecodeLeaseRowKey(std::string_view row_key) {
+  Decoder in(row_key.substr(1));
+  LeaseId id;
+  id.number = in.Ordered64();
+  id.slot.value = in.Fixed16();
+  return id;
+}
+
+std::string LeaseRowsEnd() { return std::string(1, kLeasePrefix + 1); }
+
 absl::StatusOr<std::optional<Lease>> FindLease(const RowSource& rows, const LeaseId& id) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, rows.Get(LeaseRowKey(id)));
   if (!bytes.has_value()) return std::nullopt;
@@ -140,10 +150,7 @@ absl::StatusOr<uint64_t> EndLease(const CommandScope& scope, const Lease& lease,
 }
 
 absl::StatusOr<uint64_t> ReapLease(const CommandScope& scope, std::string_view row_key) {
-  Decoder in(row_key.substr(1));
-  LeaseId id;
-  id.number = in.Ordered64();
-  id.slot.value = in.Fixed16();
+  const LeaseId id = DecodeLeaseRowKey(row_key);
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(scope.rows, id));
   if (!lease.has_value()) return 0;
   if (!lease->expiry.HasPassed(scope.expiry.clock_ms)) {

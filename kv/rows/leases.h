@@ -32,6 +32,9 @@ struct Lease {
 
 // Whether the key is that of a lease's row or of its list of keys.
 bool IsLeaseRowKey(std::string_view row_key);
+// Takes such a key.
+LeaseId DecodeLeaseRowKey(std::string_view row_key);
+std::string LeaseRowsEnd();
 
 // An error from any of these functions means a damaged engine.
 

@@ -128,6 +128,17 @@ TEST_F(Leases, AfterASplitOnlyTheChildRenewsItsLease) {
   EXPECT_EQ(shard_.applied().expiry.leases, 0U);
 }
 
+TEST_F(Leases, ASweepRemovesTheOtherHalfsLeasesWithoutEvents) {
+  const LeaseId own = Grant(tests::Lower());
+  shard_.Do(LeasePut{Grant(tests::Upper()), tests::Upper()});
+  const uint64_t start = shard_.Do(KeepHistory{}).version;
+  shard_.Do(SplitShard{ShardId(8), tests::kMiddle, shard_.applied().descriptor.version});
+  shard_.Do(SweepShard{});
+  EXPECT_EQ(shard_.applied().expiry.leases, 1U);
+  EXPECT_EQ(shard_.applied().revision, start);
+  EXPECT_EQ(Code(RenewLease{own}), ResultCode::kOk);
+}
+
 // A leader that has yet to hear of the upgrade writes entries of cluster version 2.
 TEST_F(Leases, TheLastExpiringKeyLeavesTheClockRunning) {
   shard_.Do(LeasePut{Grant(), "{t}k", "v"});
