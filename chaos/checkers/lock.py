@@ -112,8 +112,9 @@ class _Holder:
 
     def _check_write(self, write: Operation) -> Iterator[Finding]:
         # A reader may reveal that a write with an unknown outcome was accepted.
-        proof = write if write.happened else next(
-            (read for read in self._reads if read.value == write.argument["value"]), None)
+        proofs = [write] if write.happened else [
+            read for read in self._reads if read.value == write.argument["value"]]
+        proof = next(iter(proofs), None)
         if proof is None:
             return
         successor = next((each for each in self._successors

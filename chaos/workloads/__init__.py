@@ -9,6 +9,5 @@ from chaos.workloads.registers import REGISTERS
 from chaos.workloads.watch import Watch
 from chaos.workloads.workload import Workload
 
-WORKLOADS: dict[str, type[Workload]] = {
-    workload.name: workload
-    for workload in (*REGISTERS, *COLLECTIONS, *RANGES, *OF_REDIS_PORT, Watch, Lock)}
+_ALL: list[type[Workload]] = [*REGISTERS, *COLLECTIONS, *RANGES, *OF_REDIS_PORT, Watch, Lock]
+WORKLOADS: dict[str, type[Workload]] = {workload.name: workload for workload in _ALL}
