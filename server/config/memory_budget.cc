@@ -23,6 +23,14 @@ uint64_t DefaultBudget(uint64_t available) {
   return WholeMiB(std::max({available / 4, std::min(available / 4 * 3, 512 * kMiB), kLeastBudget}));
 }
 
+// The buffers for the largest messages do not shrink with the budget. Under load they fill nearly
+// all of a small one, so the cache gets only what is safely left.
+uint64_t CacheShare(uint64_t budget) {
+  constexpr uint64_t kLoadedBytes = 384 * kMiB;
+  const uint64_t spare = budget - std::min(budget, kLoadedBytes);
+  return std::max(WholeMiB(std::min((budget - kLeastBudget) / 4, spare / 2)), 8 * kMiB);
+}
+
 struct Share {
   const char* setting;
   ByteSize& value;
@@ -54,8 +62,7 @@ absl::Status DivideMemory(uint64_t available_bytes, Configuration* configuration
   const uint64_t shards = std::max<uint64_t>(options.shards, 1);
   const uint64_t per_shard = budget / 32 / shards / 1024 * 1024;
   const Share shares[] = {
-      {"engine.cache", options.engine_cache_bytes,
-       std::max(WholeMiB((budget - kLeastBudget) / 4), 8 * kMiB)},
+      {"engine.cache", options.engine_cache_bytes, CacheShare(budget)},
       // A memtable fills while the previous one is flushed. The default log holds both, and a
       // restart after a crash replays them.
       {"engine.memtable", options.engine_memtable_bytes,
@@ -67,7 +74,7 @@ absl::Status DivideMemory(uint64_t available_bytes, Configuration* configuration
   // A follower that gathers small writes before it applies them must not count as behind.
   options.unapplied_bytes = {std::clamp(2 * per_shard, kMiB / 4, 64 * kMiB)};
   options.log_queue_bytes = {std::min(sixteenth, 128 * kMiB)};
-  options.peer_queue_bytes = {std::min(sixteenth, 64 * kMiB)};
+  options.peer_queue_bytes = {std::clamp(sixteenth / 2, 16 * kMiB, 64 * kMiB)};
 
   // In floating point, because a setting may be as large as 2^63.
   double total = kIdleBytes;

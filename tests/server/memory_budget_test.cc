@@ -27,6 +27,7 @@ TEST(MemoryBudget, IsAQuarterOfALargeMachineAndMostOfASmallOne) {
   const ServerOptions large = DividedOn(24576).options;
   EXPECT_EQ(large.engine_memtable_bytes.bytes, 384 * kMebibyte);
   EXPECT_EQ(large.engine_cache_bytes.bytes, 1472 * kMebibyte);
+  EXPECT_EQ(DividedOn(512).options.engine_cache_bytes.bytes, 8 * kMebibyte);
 }
 
 TEST(MemoryBudget, HoldsItsOwnSharesOnAnyMachine) {
