@@ -270,6 +270,7 @@ flotilla_library(server
     grpc/reflection_service.cc
     grpc/scan_stream.cc
     grpc/upgrade_service.cc
+    grpc/watch_many_stream.cc
     grpc/watch_service.cc
     http/browser_guard.cc
     http/guarded_pages.cc
@@ -352,6 +353,7 @@ flotilla_library(server
     grpc/relay.h
     grpc/scan_stream.h
     grpc/services.h
+    grpc/watch_many_stream.h
     http/browser_guard.h
     http/guarded_pages.h
     http/health_pages.h

@@ -8,6 +8,7 @@
 #include "server/grpc/admission.h"
 #include "server/grpc/call_info.h"
 #include "server/grpc/services.h"
+#include "server/grpc/watch_many_stream.h"
 #include "server/rpc/call_acceptor.h"
 #include "server/watch/watch_hub.h"
 
@@ -66,6 +67,10 @@ class WatchService final : public RpcService {
   void Serve(CallAcceptor& calls) override {
     calls.Serve(&v1::WatchService::AsyncService::RequestWatch,
                 [this](const std::shared_ptr<StreamRpc>& call) { Open(call); });
+    calls.Serve(&v1::WatchService::AsyncService::RequestWatchMany,
+                [this](const std::shared_ptr<StreamRpc>& call) {
+                  StartWatchManyStream(gateway_, hub_, call);
+                });
   }
 
  private:

@@ -25,15 +25,22 @@ UserQuota* LimitedQuotaOf(Gateway& gateway, const AuthContext& auth) {
 
 }  // namespace
 
+RangeWatch::Backlog& RangeWatch::Part::EnsureBacklog() {
+  if (backlog == nullptr) backlog = std::make_unique<Backlog>();
+  return *backlog;
+}
+
 RangeWatch::RangeWatch(WatchContext& context, Start start)
     : context_(context),
       range_(std::move(start.range)),
       auth_(std::move(start.auth)),
       progress_interval_(start.progress_interval),
       is_listing_(start.lists),
+      may_respond_(std::move(start.may_respond)),
       account_(context.gateway.budget()) {
   context_.index.Add(*this);
   context_.watches.Add(1);
+  parts_.reserve(start.positions.size());
   for (const CursorPosition& position : start.positions) {
     parts_.push_back({.position = position, .stage = Stage::kCatchingUp});
   }
@@ -60,7 +67,16 @@ void RangeWatch::Next(Done done) {
   FLOTILLA_CHECK(done_ == nullptr);
   done_ = std::move(done);
   account_.Release(std::exchange(sending_bytes_, 0));
-  ScheduleStep();
+  PauseUnlessAllowed();
+  if (!is_paused_) ScheduleStep();
+}
+
+void RangeWatch::Resume() {
+  if (std::exchange(is_paused_, false)) ScheduleStep();
+}
+
+void RangeWatch::PauseUnlessAllowed() {
+  if (is_asked() && error_.ok() && may_respond_ != nullptr) is_paused_ = !may_respond_();
 }
 
 void RangeWatch::Wake() {
@@ -69,7 +85,7 @@ void RangeWatch::Wake() {
     for (Part& part : parts_) part.is_idle = false;
   }
   // A caller that is not reading still needs the renewals that waited for a feed.
-  if (done_ != nullptr || awaits_feed_) ScheduleStep();
+  if (is_asked() || awaits_feed_) ScheduleStep();
 }
 
 void RangeWatch::Fail(const node::Error& error) {
@@ -95,7 +111,8 @@ void RangeWatch::Step() {
   step_began_ = Now();
   if (error_.ok() && Admit()) {
     AlignWithFeeds();
-    if (done_ != nullptr) {
+    PauseUnlessAllowed();
+    if (is_asked()) {
       if (Now() >= throttled_until_) {
         ReadFeeds();
         TakeEvents(response);
@@ -106,6 +123,7 @@ void RangeWatch::Step() {
     ArmTimer();
   }
   if (done_ == nullptr || (!responds && error_.ok())) return;
+  if (may_respond_ != nullptr) account_.Release(std::exchange(sending_bytes_, 0));
   // The callback may destroy the watch.
   const node::Error error = responds ? node::Error() : error_;
   std::exchange(done_, nullptr)(error, response);
@@ -150,9 +168,9 @@ void RangeWatch::Cut(size_t part, sharding::Slot last) {
   Part upper{.position = lower.position,
              .stage = lower.stage,
              .is_idle = lower.is_idle,
-             .next_key = lower.next_key,
              .fresh_as_of = lower.fresh_as_of,
              .renew_at = lower.renew_at};
+  if (lower.stage == Stage::kListing) upper.EnsureBacklog().next_key = lower.next_key();
   upper.position.slots.first.value = last.value + 1;
   lower.position.slots.last = last;
   parts_.insert(parts_.begin() + static_cast<ptrdiff_t>(part) + 1, std::move(upper));
@@ -160,8 +178,8 @@ void RangeWatch::Cut(size_t part, sharding::Slot last) {
 
 void RangeWatch::ReadFeeds() {
   for (Part& part : parts_) {
-    if (part.stage != Stage::kFollowing || part.is_idle || part.page != nullptr) continue;
-    if (Now() < part.retry_at) continue;
+    if (part.stage != Stage::kFollowing || part.is_idle || part.has_page()) continue;
+    if (Now() < part.retry_at()) continue;
     std::optional<kv::ChangePage> events =
         context_.feeds.Of(part.position.slots.first).Read(range_, part.position, PageBytes());
     if (!events.has_value()) {
@@ -183,7 +201,7 @@ void RangeWatch::Accept(Part& part, Page page) {
     return OnFailure(part, node::Overloaded("too many bytes of answers wait to be read"), Now());
   }
   account_.Take(page.bytes);
-  part.page = std::make_unique<Page>(std::move(page));
+  part.EnsureBacklog().page = std::move(page);
 }
 
 void RangeWatch::Advance(Part& part, Page& page) {
@@ -191,9 +209,9 @@ void RangeWatch::Advance(Part& part, Page& page) {
   part.position.revision = page.events.through;
   part.position.is_inside_command = page.events.is_partial;
   part.stage = page.next_stage;
-  part.next_key = std::move(page.next_key);
   part.fresh_as_of = std::max(part.fresh_as_of, page.fresh_as_of);
-  part.failures.Reset();
+  part.backlog.reset();
+  if (!page.next_key.empty()) part.EnsureBacklog().next_key = std::move(page.next_key);
 }
 
 void RangeWatch::TakeEvents(v1::WatchResponse& response) {
@@ -205,19 +223,19 @@ void RangeWatch::TakeEvents(v1::WatchResponse& response) {
   for (size_t n = 0; n < parts_.size() && !response.partial(); ++n) {
     const size_t i = (first + n) % parts_.size();
     Part& part = parts_[i];
-    if (part.page == nullptr || (continues_command && !part.is_inside_command())) continue;
-    if (sending_bytes_ > 0 && sending_bytes_ + part.page->bytes > kResponseBytes) break;
-    const std::unique_ptr<Page> page = std::move(part.page);
-    for (kv::Change& change : page->events.changes) {
+    if (!part.has_page() || (continues_command && !part.is_inside_command())) continue;
+    if (sending_bytes_ > 0 && sending_bytes_ + part.backlog->page->bytes > kResponseBytes) break;
+    Page page = *std::move(part.backlog->page);
+    for (kv::Change& change : page.events.changes) {
       // The part may have been cut since the page was requested.
       if (!part.position.slots.Contains(sharding::SlotOf(change.row.key))) continue;
       v1::WatchEvent* const event = response.add_events();
       event->set_type(static_cast<v1::WatchEvent::Type>(change.type));
       EncodeRow(std::move(change.row), event->mutable_row());
     }
-    sending_bytes_ += page->bytes;
-    response.set_partial(page->events.is_partial);
-    Advance(part, *page);
+    sending_bytes_ += page.bytes;
+    response.set_partial(page.events.is_partial);
+    Advance(part, page);
     next_part_ = i + 1;
   }
   if (response.events().empty() && sending_bytes_ > 0) {
@@ -233,7 +251,7 @@ bool RangeWatch::Complete(v1::WatchResponse& response) {
   MonoTime fresh_as_of = now;
   for (Part& part : parts_) {
     const ChangeFeed& feed = context_.feeds.Of(part.position.slots.first);
-    if (part.stage == Stage::kFollowing && part.page == nullptr && feed.end().has_value() &&
+    if (part.stage == Stage::kFollowing && !part.has_page() && feed.end().has_value() &&
         part.position.revision >= *feed.end()) {
       part.is_idle = true;
       is_awake_ = false;
@@ -286,7 +304,7 @@ void RangeWatch::ArmTimer() {
   consider(throttled_until_);
   for (const Part& part : parts_) {
     consider(part.renew_at);
-    consider(part.retry_at);
+    consider(part.retry_at());
   }
   if (next >= timer_at_) return;
   Executor& executor = context_.gateway.executor();

@@ -33,6 +33,7 @@ class RangeWatch final : public Watch, private FeedReader {
   struct Start {
     WatchedRange range;
     std::shared_ptr<AuthContext> auth;
+    MayRespond may_respond{};
     node::Error refusal{};                    // unless it is ok(), the watch only reports it
     std::vector<CursorPosition> positions{};  // empty: the watch begins now
     bool lists = false;
@@ -42,6 +43,7 @@ class RangeWatch final : public Watch, private FeedReader {
   ~RangeWatch() override;
 
   void Next(Done done) override;
+  void Resume() override;
 
  private:
   enum class Stage : uint8_t { kRegistering, kListing, kCatchingUp, kFollowing };
@@ -54,6 +56,13 @@ class RangeWatch final : public Watch, private FeedReader {
     MonoTime fresh_as_of = MonoTime::min();
     size_t bytes = 0;
   };
+  // What a part needs only while it is behind. An idle watch has a part for every shard.
+  struct Backlog {
+    std::string next_key{};  // of the listing
+    MonoTime retry_at{};
+    FailureStreak failures{};
+    std::optional<Page> page{};
+  };
   // A part may be cut at any time. Its page and its requests then stay with the lower half.
   struct Part {
     CursorPosition position;  // of what has been reported
@@ -63,13 +72,14 @@ class RangeWatch final : public Watch, private FeedReader {
     bool is_idle = false;
     bool is_reading = false;
     bool is_renewing = false;
-    std::string next_key{};  // of the listing
     MonoTime fresh_as_of = MonoTime::min();
     MonoTime renew_at{};
-    MonoTime retry_at{};
-    FailureStreak failures{};
-    std::unique_ptr<Page> page{};
+    std::unique_ptr<Backlog> backlog{};
 
+    Backlog& EnsureBacklog();
+    bool has_page() const { return backlog != nullptr && backlog->page.has_value(); }
+    MonoTime retry_at() const { return backlog == nullptr ? MonoTime() : backlog->retry_at; }
+    std::string next_key() const { return backlog == nullptr ? "" : backlog->next_key; }
     bool is_inside_command() const { return position.is_inside_command; }
   };
 
@@ -79,6 +89,8 @@ class RangeWatch final : public Watch, private FeedReader {
   void Fail(const node::Error& error) override;
 
   void Begin();
+  bool is_asked() const { return done_ != nullptr && !is_paused_; }
+  void PauseUnlessAllowed();
   void ScheduleStep();
   void Step();
   // Checks the caller. Returns false if the watch must wait or has failed.
@@ -126,6 +138,8 @@ class RangeWatch final : public Watch, private FeedReader {
   node::Error error_;         // the watch has ended unless this is ok()
 
   Done done_;  // null while the caller sends a response
+  MayRespond may_respond_;
+  bool is_paused_ = false;  // until Resume
   AnswerAccount account_;
   size_t sending_bytes_ = 0;
   MonoTime last_response_ = opened_;

@@ -18,9 +18,9 @@ void RangeWatch::SendRequests() {
   for (Part& part : parts_) {
     const bool renews = !part.is_renewing && part.renew_at <= now;
     const bool is_behind = part.stage == Stage::kListing || part.stage == Stage::kCatchingUp;
-    const bool reads = is_behind && !part.is_reading && part.page == nullptr && done_ != nullptr &&
-                       throttled_until_ <= now;
-    if ((!renews && !reads) || now < part.retry_at) continue;
+    const bool reads =
+        is_behind && !part.is_reading && !part.has_page() && is_asked() && throttled_until_ <= now;
+    if ((!renews && !reads) || now < part.retry_at()) continue;
     // Requests for a shard that is down would fill the queue. Its feed wakes the watch later.
     if (!context_.feeds.Of(part.position.slots.first).is_live()) {
       awaits_feed_ = true;
@@ -98,7 +98,7 @@ void RangeWatch::ReadShard(Part& part) {
   part.is_reading = true;
   kv::ReadRequest read;
   if (part.stage == Stage::kListing) {
-    read.operation = kv::ScanPage{.from = part.next_key,
+    read.operation = kv::ScanPage{.from = part.next_key(),
                                   .to = range_.to(),
                                   .max_bytes = PageBytes(),
                                   .slots = part.position.slots};
@@ -144,8 +144,9 @@ void RangeWatch::OnRead(size_t index, node::ReadReply reply, MonoTime sent) {
 
 void RangeWatch::OnFailure(Part& part, const node::Error& error, MonoTime sent) {
   const MonoTime now = Now();
-  part.retry_at = now + FailureStreak::kRetryDelay;
-  if (const std::optional<node::Error> last = part.failures.Add(error, sent, now)) Fail(*last);
+  Backlog& backlog = part.EnsureBacklog();
+  backlog.retry_at = now + FailureStreak::kRetryDelay;
+  if (const std::optional<node::Error> last = backlog.failures.Add(error, sent, now)) Fail(*last);
 }
 
 // Pages shrink while slow callers hold much of the node's memory for answers.

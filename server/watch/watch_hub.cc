@@ -67,9 +67,13 @@ void WatchHub::Stop() {
   }
 }
 
+void WatchHub::AfterDueWork(Task task) { context_->steps.Post(std::move(task)); }
+
 std::unique_ptr<Watch> WatchHub::Open(const v1::WatchRequest& request,
-                                      std::shared_ptr<AuthContext> auth) {
-  RangeWatch::Start start{.range = {"", ""}, .auth = std::move(auth)};
+                                      std::shared_ptr<AuthContext> auth,
+                                      Watch::MayRespond may_respond) {
+  RangeWatch::Start start{
+      .range = {"", ""}, .auth = std::move(auth), .may_respond = std::move(may_respond)};
   if (const absl::Status valid = CheckWatchRequest(request, context_->options.limits);
       !valid.ok()) {
     start.refusal = node::InvalidRequest(valid);

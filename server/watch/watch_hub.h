@@ -12,6 +12,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/clock.h"
+#include "base/executor.h"
 #include "base/metrics.h"
 #include "kv/commands/limits.h"
 #include "node/node.h"
@@ -29,12 +30,18 @@ namespace flotilla::server {
 class Watch {
  public:
   using Done = absl::AnyInvocable<void(const node::Error& error, v1::WatchResponse& response)>;
+  // For a port that carries several watches on one stream. The watch asks it before it reads or
+  // responds. After a no, it reports only an error until Resume is called. Such a port charges the
+  // responses to the budget for answers itself.
+  using MayRespond = absl::AnyInvocable<bool()>;
 
   virtual ~Watch() = default;
 
   // Asks for the next response, once the last one has been sent. The watch reads only while such a
   // call is pending. `done` runs later and may destroy the watch. An error is final.
   virtual void Next(Done done) = 0;
+  // Makes the watch ask MayRespond again.
+  virtual void Resume() = 0;
 };
 
 struct WatchContext;
@@ -54,7 +61,10 @@ class WatchHub {
 
   // A refusal is reported by the watch's first Next. The watch checks the caller's login,
   // permissions and rate limits before each response.
-  std::unique_ptr<Watch> Open(const v1::WatchRequest& request, std::shared_ptr<AuthContext> auth);
+  std::unique_ptr<Watch> Open(const v1::WatchRequest& request, std::shared_ptr<AuthContext> auth,
+                              Watch::MayRespond may_respond = nullptr);
+  // Runs `task` once the watches have done the work that is due now.
+  void AfterDueWork(Task task);
   // Ends all watches, so that their callers move to other nodes. Call it when the node stops.
   void Stop();
 

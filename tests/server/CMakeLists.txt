@@ -23,6 +23,7 @@ flotilla_test(server
     request_codec_test.cc
     retry_policy_test.cc
     stage_log_test.cc
+    step_queue_test.cc
     value_text_test.cc
     watched_range_test.cc
   DEPS
