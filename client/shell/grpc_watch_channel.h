@@ -1,5 +1,8 @@
-// The WatchChannel of the library. Watches share connections with each other, but not with calls: a
-// call that gives up on a node must not break its watches, nor wait behind their data.
+// The WatchChannel of the library. All watches on a node share one WatchMany call. A node of a
+// release without that method gets a Watch call for each.
+//
+// Watches share no connection with other calls: a call that gives up on a node must not break its
+// watches, nor wait behind their data.
 #ifndef FLOTILLA_CLIENT_SHELL_GRPC_WATCH_CHANNEL_H_
 #define FLOTILLA_CLIENT_SHELL_GRPC_WATCH_CHANNEL_H_
 
@@ -13,8 +16,6 @@
 
 namespace flotilla::client {
 
-struct WatchConnection;
-
 class GrpcWatchChannel final : public WatchChannel {
  public:
   // All three outlive the channel.
@@ -26,13 +27,17 @@ class GrpcWatchChannel final : public WatchChannel {
   void RetireConnections() override { connections_.clear(); }
 
  private:
-  std::shared_ptr<WatchConnection> ConnectionTo(const std::string& endpoint);
+  struct Connection;
+  class Call;
+  class Stream;
+
+  std::shared_ptr<Connection> ConnectionTo(const std::string& endpoint);
 
   GrpcEventLoop& loop_;
   const Clock& clock_;
   const Login& login_;
-  // Each stream shares ownership of its connection.
-  std::vector<std::shared_ptr<WatchConnection>> connections_;
+  // Each call shares ownership of its connection.
+  std::vector<std::shared_ptr<Connection>> connections_;
 };
 
 }  // namespace flotilla::client

@@ -48,10 +48,12 @@ flotilla_test(client_grpc
     kv_client_contract.h
     kv_client_contract_conditions.cc
     kv_client_contract_test.cc
+    watch_channel_test.cc
   DEPS
     flotilla::client
     flotilla::proto_cluster_service
     flotilla::proto_kv_service
+    flotilla::proto_watch
     flotilla::testing
   LABEL grpc
 )

@@ -45,7 +45,25 @@ INSTANTIATE_TEST_SUITE_P(RealCluster, CoordinationContract,
                          ::testing::Values(NamedWay{
                              "real cluster", [] { return std::make_unique<RealCluster>(); }}));
 
-// A node takes 2,000 calls on one connection.
+TEST(RealClusterContract, AWatchThatIsNotReadDelaysNoOtherAndMissesNothing) {
+  RealCluster cluster;
+  KvClient& kv = cluster.kv();
+  Watcher slow = kv.Watch("k");
+  Watcher fast = kv.Watch("k");
+  ASSERT_TRUE(NextBatch(slow).synced && NextBatch(fast).synced);
+  // A refusal ends only its own watch. The large request gets a call of its own.
+  for (const size_t bytes : {10, 100'000}) {
+    EXPECT_FALSE(kv.Watch("k", {.cursor = std::string(bytes, 'x')}).Next().ok());
+  }
+  decltype(NextEvents(fast, 1)) events;
+  for (int i = 0; i < 50; ++i) {
+    ASSERT_TRUE(kv.Put("k", std::to_string(i)).ok());
+    events.push_back(NextEvents(fast, 1).at(0));
+  }
+  EXPECT_EQ(NextEvents(slow, events.size()), events);
+}
+
+// These are more watches than one message can create, and than a connection takes calls.
 TEST(RealClusterContract, ThousandsOfWatchesAndLeasesShareOneClient) {
   const char* wanted = std::getenv("FLOTILLA_TEST_HANDLES");
   const size_t count = wanted == nullptr ? 2500 : std::stoul(wanted);
