@@ -12,8 +12,6 @@
 #include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
 #include "bench/load/deliveries.h"
-#include "bench/load/stream_calls.h"
-#include "bench/load/unary_requests.pb.h"
 #include "bench/process_cpu.h"
 
 namespace flotilla::bench {
@@ -157,29 +155,22 @@ absl::Status RunWatchLoad(Store& store, std::unique_ptr<Coordinator> coordinator
   return MeasureSpan(options, *result, [&] { return write_for(options.measured); });
 }
 
-absl::Status RunIdleWatches(const std::string& endpoint, size_t watchers, bool of_prefixes,
+absl::Status RunIdleWatches(std::unique_ptr<Coordinator> coordinator, const IdleWatches& watches,
                             const LoadOptions& options, LoadResult* result) {
-  constexpr int kConnections = 16;
   constexpr size_t kOpeningMax = 256;
+  const size_t watchers = watches.watchers;
   const PosixClock clock;
   OpenWatches open;
-  // The C++ client would spread the watches over all nodes.
-  StreamCalls streams({endpoint}, kConnections);
+  // Its callbacks must end before the two objects above.
+  const std::unique_ptr<Coordinator> watching = std::move(coordinator);
   for (size_t i = 0; i < watchers; ++i) {
-    wire::FlotillaWatch request;
-    if (of_prefixes) {
-      request.set_start_key(absl::StrCat("idle/", i, "/"));
-      request.set_end_key(absl::StrCat("idle/", i, "0"));
-    } else {
-      request.set_key(absl::StrCat("idle/", i));
-    }
-    auto on_message = [&, begin = clock.Now(), is_open = false](grpc::ByteBuffer&) mutable {
-      if (std::exchange(is_open, true)) return;
-      result->latencies.Record(clock.Now() - begin);
-      open.Report(absl::OkStatus());
+    const std::string key = absl::StrCat("idle/", i);
+    const auto on_status = [&, begin = clock.Now()](const absl::Status& status) {
+      if (status.ok()) result->latencies.Record(clock.Now() - begin);
+      open.Report(status);
     };
-    const auto on_end = [&open](const absl::Status& why) { open.Report(why); };
-    streams.Send(streams.Open("/flotilla.v1.WatchService/Watch", {on_message, on_end}), request);
+    watching->Watch({watches.of_prefixes ? key + "/" : key, watches.of_prefixes ? key + "0" : "",
+                     on_status, [](std::string_view) {}, watches.share_streams});
     if (i >= kOpeningMax) FLOTILLA_RETURN_IF_ERROR(open.Await(i - kOpeningMax));
   }
   FLOTILLA_RETURN_IF_ERROR(open.Await(watchers));

@@ -28,9 +28,15 @@ absl::Status RunWatchLoad(Store& store, std::unique_ptr<Coordinator> coordinator
                           const WatchLoad& watches, const Workload& workload, LoadOptions options,
                           LoadResult* result);
 
-// Opens watches on different keys, or prefixes, on one Flotilla node, and leaves them idle. An
-// operation is the opening of one, but the span and the CPU time begin after the warm-up.
-absl::Status RunIdleWatches(const std::string& endpoint, size_t watchers, bool of_prefixes,
+struct IdleWatches {
+  size_t watchers = 1;
+  bool of_prefixes = false;
+  bool share_streams = false;
+};
+
+// Opens watches on different keys, or prefixes, and leaves them idle. An operation is the opening
+// of one, but the span and the CPU time begin after the warm-up.
+absl::Status RunIdleWatches(std::unique_ptr<Coordinator> coordinator, const IdleWatches& watches,
                             const LoadOptions& options, LoadResult* result);
 
 // Renews so many leases in turn.

@@ -28,7 +28,7 @@ class Coordinator {
     std::string end;                                     // empty: only `key`
     std::function<void(absl::Status)> on_status;         // when it is open, and if it fails
     std::function<void(std::string_view value)> on_put;  // for each event
-    // Only etcd can carry several watches on a stream.
+    // Flotilla's client always shares a stream, so a watch that does not is a plain gRPC call.
     bool shares_stream = false;
   };
   // Gets the fencing token of an acquisition, while the lock is held.
@@ -47,7 +47,9 @@ class Coordinator {
                              Store::Done done) = 0;
 };
 
-std::unique_ptr<Coordinator> NewFlotillaCoordinator(std::unique_ptr<Client> client);
+// All watches go to the first endpoint.
+std::unique_ptr<Coordinator> NewFlotillaCoordinator(std::unique_ptr<Client> client,
+                                                    const UnaryOptions& options);
 std::unique_ptr<Coordinator> NewEtcdCoordinator(const UnaryOptions& options);
 
 }  // namespace flotilla::bench

@@ -3,6 +3,9 @@
 
 #include "base/mutex.h"
 #include "bench/load/coordinator.h"
+#include "bench/load/stream_calls.h"
+#include "bench/load/unary_calls.h"
+#include "bench/load/unary_requests.pb.h"
 
 namespace flotilla::bench {
 
@@ -15,9 +18,11 @@ absl::Status AbslStatusOf(const Status& status) {
 
 class FlotillaCoordinator final : public Coordinator {
  public:
-  explicit FlotillaCoordinator(std::unique_ptr<Client> client) : client_(std::move(client)) {}
+  FlotillaCoordinator(std::unique_ptr<Client> client, const UnaryOptions& options)
+      : client_(std::move(client)), streams_({options.endpoints.front()}, options.connections) {}
 
   void Watch(WatchSpec spec) override {
+    if (!spec.shares_stream) return WatchOnOwnStream(spec);
     WatchCallback deliver = [spec, is_open = false](const StatusOr<WatchBatch>& batch) mutable {
       if (!batch.ok()) return spec.on_status(AbslStatusOf(batch.status()));
       if (!std::exchange(is_open, true)) spec.on_status(absl::OkStatus());
@@ -54,16 +59,33 @@ class FlotillaCoordinator final : public Coordinator {
   }
 
  private:
+  void WatchOnOwnStream(const WatchSpec& spec) {
+    wire::FlotillaWatch request;
+    spec.end.empty() ? request.set_key(spec.key) : request.set_start_key(spec.key);
+    request.set_end_key(spec.end);
+    auto on_message = [this, spec, is_open = false](grpc::ByteBuffer& bytes) mutable {
+      if (!ParseMessage(bytes, response_))
+        return spec.on_status(absl::DataLossError("a bad response"));
+      if (!std::exchange(is_open, true)) spec.on_status(absl::OkStatus());
+      for (const auto& event : response_.events()) spec.on_put(event.row().value());
+    };
+    streams_.Send(streams_.Open("/flotilla.v1.WatchService/Watch", {on_message, spec.on_status}),
+                  request);
+  }
+
   const std::unique_ptr<Client> client_;
   const LeaseCalls leases_ = client_->leases();
   Mutex mu_;
   std::vector<Subscription> watches_ ABSL_GUARDED_BY(mu_);
+  wire::FlotillaEvents response_;  // reused by the polling thread, which saves allocations
+  StreamCalls streams_;
 };
 
 }  // namespace
 
-std::unique_ptr<Coordinator> NewFlotillaCoordinator(std::unique_ptr<Client> client) {
-  return std::make_unique<FlotillaCoordinator>(std::move(client));
+std::unique_ptr<Coordinator> NewFlotillaCoordinator(std::unique_ptr<Client> client,
+                                                    const UnaryOptions& options) {
+  return std::make_unique<FlotillaCoordinator>(std::move(client), options);
 }
 
 }  // namespace flotilla::bench

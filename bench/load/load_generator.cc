@@ -70,7 +70,7 @@ void Describe(CLI::App& app, Arguments& arguments) {
           {"none", "watch", "watch-each", "renew", "lock", "idle-keys", "idle-prefixes"}));
   app.add_option("--watchers", arguments.watchers)->check(CLI::PositiveNumber);
   app.add_option("--share-streams", arguments.share_streams,
-                 "etcd: true puts all watches of a connection on one stream");
+                 "true puts all watches of a connection on one stream");
   app.add_option("--rate", arguments.load.per_second, "an open loop: operations a second")
       ->check(CLI::NonNegativeNumber);
   app.add_option("--style", arguments.load.style, "threads (synchronous calls) or events")
@@ -121,7 +121,7 @@ absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments) {
 absl::StatusOr<std::unique_ptr<Coordinator>> ConnectCoordinator(const Arguments& arguments) {
   if (arguments.store == "etcd") return NewEtcdCoordinator(UnaryOptionsOf(arguments));
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Client> client, ConnectClient(arguments));
-  return NewFlotillaCoordinator(std::move(client));
+  return NewFlotillaCoordinator(std::move(client), UnaryOptionsOf(arguments));
 }
 
 absl::Status RunCoordination(const Arguments& arguments, Store& store, const Workload& workload,
@@ -134,12 +134,13 @@ absl::Status RunCoordination(const Arguments& arguments, Store& store, const Wor
     return absl::InvalidArgumentError("--coordination takes no --workload or --rate");
   if (kind == "watch-each" && arguments.load.callers != 1)
     return absl::InvalidArgumentError("--coordination watch-each needs --callers 1");
-  if (is_idle) {
-    return RunIdleWatches(arguments.endpoints[0], arguments.watchers, kind == "idle-prefixes",
-                          arguments.load, result);
-  }
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Coordinator> coordinator,
                             ConnectCoordinator(arguments));
+  if (is_idle) {
+    return RunIdleWatches(std::move(coordinator),
+                          {arguments.watchers, kind == "idle-prefixes", arguments.share_streams},
+                          arguments.load, result);
+  }
   if (kind == "lock") return RunLockLoad(*coordinator, arguments.load, result);
   if (kind == "renew")
     return RunRenewalLoad(*coordinator, arguments.workload.keys, arguments.load, result);

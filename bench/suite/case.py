@@ -33,7 +33,7 @@ class Case:
     may_fail: bool = False
     coordination: str = "none"  # or a load on watches, leases or locks, as load_generator names it
     watchers: int = 1
-    share_streams: bool = False  # etcd carries all watches of a connection on one stream
+    share_streams: bool = False  # all watches of a connection on one stream, as in the C++ client
     connections: int = 16  # of etcd and of unary calls
 
     def on_etcd(self) -> "Case":

@@ -22,12 +22,15 @@ FAN_OUT = dataclasses.replace(SHORT, coordination="watch", callers=1, keys=1, wa
 RENEWALS = dataclasses.replace(SHORT, coordination="renew", connections=1)
 # `connections` is the best for etcd out of 1, 4 and 16.
 CASES = {
-    "events": dataclasses.replace(SHORT, coordination="watch"),
-    "event": dataclasses.replace(SHORT, coordination="watch-each", callers=1, seconds=1),
+    "events": dataclasses.replace(SHORT, coordination="watch", share_streams=True),
+    "event": dataclasses.replace(SHORT, coordination="watch-each", callers=1, seconds=1,
+                                 share_streams=True),
     "fanout_1000": FAN_OUT,
     "fanout_shared": dataclasses.replace(FAN_OUT, share_streams=True, seconds=1),
     "fanout_each": dataclasses.replace(FAN_OUT, coordination="watch-each", seconds=1,
                                        connections=4),
+    "fanout_each_shared": dataclasses.replace(FAN_OUT, coordination="watch-each", seconds=1,
+                                              share_streams=True),
     "renewals": dataclasses.replace(RENEWALS, keys=10_000, callers=10_000),
     "renewals_256": dataclasses.replace(RENEWALS, keys=256, seconds=1),
     "lock_handovers": dataclasses.replace(SHORT, coordination="lock", callers=8),
@@ -35,7 +38,7 @@ CASES = {
 LAST_LINE = ("events_per_s_ratio", "event_p50_ratio", "fanout_1000_ratio", "renewals_ratio",
              "lock_handovers_ratio")
 # The measured time spans one progress response of every watch.
-IDLE = Case(coordination="idle-keys", watchers=10_000, seconds=10)
+IDLE = Case(coordination="idle-keys", watchers=10_000, seconds=10, share_streams=True)
 IDLE_CORES_MAX = 0.05
 IDLE_MIB_MAX = 100
 BASELINE_SECONDS = 3
@@ -82,6 +85,16 @@ def idle_line(what: str, cores: float, mib: float) -> str:
             f"{mib:.0f} MiB: {verdict} the limit of {IDLE_CORES_MAX:.0%} and {IDLE_MIB_MAX} MiB.")
 
 
+def print_idle_watches() -> None:
+    """The limits apply to watches on one stream. A stream for each adds gRPC's own memory."""
+    for what in ("keys", "prefixes"):
+        case = dataclasses.replace(IDLE, coordination=f"idle-{what}")
+        print(idle_line(what, *cost_of_idle_watches(case)), flush=True)
+        cores, mib = cost_of_idle_watches(dataclasses.replace(case, share_streams=False))
+        print(f"  With a stream for each instead of the C++ client's one: {cores:.1%} of a core "
+              f"and {mib:.0f} MiB.", flush=True)
+
+
 def main() -> None:
     count = setting("ROUNDS", 3)
     print(f"Flotilla beside {targets.anchor_name()} on {machine.describe()}. "
@@ -94,9 +107,7 @@ def main() -> None:
             print(f"{number}/{count}", progress_line(name, reports[name]), flush=True)
     print_spread([figures_of(reports) for reports in rounds],
                  [is_disturbed(report) for reports in rounds for report in reports.values()])
-    for what in ("keys", "prefixes"):
-        case = dataclasses.replace(IDLE, coordination=f"idle-{what}")
-        print(idle_line(what, *cost_of_idle_watches(case)), flush=True)
+    print_idle_watches()
     print(last_line(rounds))
 
 
