@@ -33,6 +33,7 @@ flotilla_library(kv
     rows/history_rows.cc
     rows/kept_ranges.cc
     rows/key_rows.cc
+    rows/lease_cache.cc
     rows/leases.cc
     rows/leftovers.cc
     rows/pending_rows.cc
@@ -80,6 +81,7 @@ flotilla_library(kv
     rows/history_rows.h
     rows/kept_ranges.h
     rows/key_rows.h
+    rows/lease_cache.h
     rows/leases.h
     rows/leftovers.h
     rows/pending_rows.h

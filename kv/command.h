@@ -109,8 +109,8 @@ struct EntryPayload {
   Elapsed elapsed;
 };
 absl::StatusOr<EntryPayload> DecodeEntryPayload(std::string_view bytes);
-// Whether IdentityOfPut accepts every command of the entry.
-bool HoldsOnlyPuts(std::string_view payload);
+// Reads only the heads of the entry's commands.
+bool HoldsOnlyPutsAndRenewals(std::string_view payload);
 
 }  // namespace flotilla::kv
 

@@ -67,6 +67,8 @@ CommandHead HeadOf(std::string_view command) {
   return {.keyspace = keyspace, .identity = TakeIdentity(in), .tag = in.Fixed8()};
 }
 
+bool IsPutTag(uint8_t tag) { return tag == Put::kPlain.number || tag == Put::kExpiring.number; }
+
 bool IsFarTtl(uint64_t ttl_ms) {
   constexpr uint64_t kCenturyMs = uint64_t{36'525} * 24 * 60 * 60 * 1000;
   return ttl_ms > kCenturyMs;
@@ -128,8 +130,7 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
 
 std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
   const CommandHead head = HeadOf(bytes);
-  const bool is_put = head.tag == Put::kPlain.number || head.tag == Put::kExpiring.number;
-  return is_put ? std::optional(head.identity) : std::nullopt;
+  return IsPutTag(head.tag) ? std::optional(head.identity) : std::nullopt;
 }
 
 bool IsLock(std::string_view bytes) { return HeadOf(bytes).tag == Lock::kTags[0].number; }
@@ -157,9 +158,12 @@ uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
                   std::visit([](const auto& one) { return VersionOf(one); }, decoded->operation));
 }
 
-bool HoldsOnlyPuts(std::string_view payload) {
+bool HoldsOnlyPutsAndRenewals(std::string_view payload) {
   const absl::StatusOr<EntryPayload> entry = DecodeEntryPayload(payload);
-  return entry.ok() && std::all_of(entry->commands.begin(), entry->commands.end(), IdentityOfPut);
+  return entry.ok() && std::ranges::all_of(entry->commands, [](std::string_view command) {
+           const uint8_t tag = HeadOf(command).tag;
+           return IsPutTag(tag) || tag == RenewLease::kTags[0].number;
+         });
 }
 
 }  // namespace flotilla::kv

@@ -17,6 +17,7 @@
 #include "kv/rows/entry_budget.h"
 #include "kv/rows/kept_ranges.h"
 #include "kv/rows/key_rows.h"
+#include "kv/rows/lease_cache.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/leftovers.h"
 #include "kv/rows/pending_rows.h"
@@ -121,6 +122,7 @@ class KvStateMachine final : public StateMachine {
   AppliedState applied_;
   Sessions sessions_;
   KeptRanges ranges_;
+  LeaseCache lease_cache_;
   EntryBudget budget_;
   WallTime stamp_;                            // of the entry that is being applied
   uint32_t cluster_version_ = 1;              // under which that entry was written
@@ -132,7 +134,7 @@ absl::Status KvStateMachine::Apply(const storage::StateReader& state,
                                    std::vector<EntryResult>* results) {
   if (entries.empty()) return absl::OkStatus();
   const bool newborn = applied_.IsNewborn();
-  const EngineRows engine_rows(state);
+  const LeaseCache::Rows engine_rows(lease_cache_, state);
   PendingRows rows(engine_rows, *batch);
   const Scope scope{state, rows};
   results->reserve(results->size() + entries.size());
@@ -154,25 +156,27 @@ absl::Status KvStateMachine::Apply(const storage::StateReader& state,
     }
     if (applied_.StandsAtSplit()) break;
   }
+  lease_cache_.Update(*batch);
   rows.Put(AppliedRowKey(), EncodeAppliedRow(applied_));
   if (newborn) rows.Put(ShardRowKey(), EncodeShardRow(applied_));
   return absl::OkStatus();
 }
 
 bool KvStateMachine::AreBlind(std::span<const raft::Entry> entries) const {
-  if (applied_.expiry.owning_keys > 0) return false;
   // A put of a watched key reads the old row if that may have expired.
   const bool is_watched = !ranges_.empty();
-  if (is_watched && applied_.expiry.HasDeadlines()) return false;
+  const bool puts_read =
+      applied_.expiry.owning_keys > 0 || (is_watched && applied_.expiry.HasDeadlines());
   for (const raft::Entry& entry : entries) {
     if (entry.kind != raft::EntryKind::kCommand) return false;
     const absl::StatusOr<EntryPayload> payload = DecodeEntryPayload(View(entry.payload));
     if (!payload.ok()) return false;
     const bool ttl_reads = is_watched || ClusterVersionOf(*payload) < kVersionWithBlindPuts;
     for (const std::string_view command : payload->commands) {
-      if (ttl_reads && VersionNeededBy(command) >= Put::kExpiring.since) return false;
       const std::optional<WriteIdentity> put = IdentityOfPut(command);
-      if (!put.has_value() || sessions_.HoldsAnswer(*put)) return false;
+      if (!put.has_value() && lease_cache_.CoversRenewal(command)) continue;
+      if (!put.has_value() || puts_read || sessions_.HoldsAnswer(*put)) return false;
+      if (ttl_reads && VersionNeededBy(command) >= Put::kExpiring.since) return false;
     }
   }
   return true;

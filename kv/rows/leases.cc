@@ -16,15 +16,9 @@ namespace flotilla::kv {
 namespace {
 
 constexpr char kLeasePrefix = 0x12;
+constexpr size_t kLeaseRowKeyBytes = 1 + sizeof(uint64_t) + sizeof(uint16_t);
 constexpr std::string_view kLeaseRowName = "lease row";
 constexpr std::string_view kKeyListName = "lease's list of keys";
-
-std::string LeaseRowKey(const LeaseId& id) {
-  std::string out(1, kLeasePrefix);
-  PutOrdered64(out, id.number);
-  PutFixed16(out, id.slot.value);
-  return out;
-}
 
 std::string KeyListRowKey(const LeaseId& id) { return LeaseRowKey(id) + 'k'; }
 
@@ -70,7 +64,16 @@ absl::StatusOr<std::vector<std::string>> OnlyAttached(std::vector<std::string> k
 
 }  // namespace
 
+std::string LeaseRowKey(const LeaseId& id) {
+  std::string out(1, kLeasePrefix);
+  PutOrdered64(out, id.number);
+  PutFixed16(out, id.slot.value);
+  return out;
+}
+
 bool IsLeaseRowKey(std::string_view row_key) { return row_key.starts_with(kLeasePrefix); }
+
+bool IsKeyListRowKey(std::string_view row_key) { return row_key.size() > kLeaseRowKeyBytes; }
 
 LeaseId DecodeLeaseRowKey(std::string_view row_key) {
   Decoder in(row_key.substr(1));

@@ -30,9 +30,11 @@ struct Lease {
   uint64_t due_ms = 0;  // of its row in the deadline index
 };
 
+std::string LeaseRowKey(const LeaseId& id);
 // Whether the key is that of a lease's row or of its list of keys.
 bool IsLeaseRowKey(std::string_view row_key);
-// Takes such a key.
+// These two take such a key.
+bool IsKeyListRowKey(std::string_view row_key);
 LeaseId DecodeLeaseRowKey(std::string_view row_key);
 std::string LeaseRowsEnd();
 

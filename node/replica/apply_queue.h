@@ -30,11 +30,11 @@ class ApplyQueue {
   bool empty() const { return entries_.empty(); }
   size_t bytes() const { return bytes_; }
   // Decodes only the entries that are new since the last call.
-  bool HoldsOnlyPuts() {
-    for (; leading_puts_ < entries_.size(); ++leading_puts_) {
-      const raft::Entry& entry = entries_[leading_puts_];
+  bool HoldsOnlyPutsAndRenewals() {
+    for (; checked_ < entries_.size(); ++checked_) {
+      const raft::Entry& entry = entries_[checked_];
       const bool is_command = entry.kind == raft::EntryKind::kCommand;
-      if (!is_command || !kv::HoldsOnlyPuts(View(entry.payload))) return false;
+      if (!is_command || !kv::HoldsOnlyPutsAndRenewals(View(entry.payload))) return false;
     }
     return true;
   }
@@ -42,7 +42,7 @@ class ApplyQueue {
  private:
   std::vector<raft::Entry> entries_;
   size_t bytes_ = 0;
-  size_t leading_puts_ = 0;  // entries at the front that are known to hold only puts
+  size_t checked_ = 0;  // entries at the front that hold only puts and renewals
 };
 
 }  // namespace flotilla::node

@@ -267,7 +267,7 @@ bool Replica::ShouldDelayApply() {
   return HasLeader() && !shared_.phase.holds_snapshot() &&
          apply_queue_.bytes() < context_.options.gather_bytes &&
          shared_.Now() < shared_.apply_started + context_.options.gather_for &&
-         apply_queue_.HoldsOnlyPuts();
+         apply_queue_.HoldsOnlyPutsAndRenewals();
 }
 
 void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {

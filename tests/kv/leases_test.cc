@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "kv/rows/lease_cache.h"
 #include "tests/kv/shard_fixture.h"
 #include "tests/support/ring_halves.h"
 
@@ -29,6 +30,18 @@ class Leases : public testing::Test {
   static Condition Fence(const std::string& key, uint64_t token) {
     return {.kind = Condition::Kind::kCreatedVersion, .key = key, .version = token};
   }
+  bool IsBlind(Operation operation) {
+    return shard_.machine().AreBlind({{shard_.MakeEntry({{.operation = std::move(operation)}})}});
+  }
+  // Returns the number of rows that the renewal reads from the engine.
+  int GetsToRenew(const LeaseId& lease) {
+    const bool is_blind = IsBlind(RenewLease{lease});
+    const int before = shard_.state().gets();
+    EXPECT_EQ(Code(RenewLease{lease}), ResultCode::kOk);
+    const int gets = shard_.state().gets() - before;
+    EXPECT_EQ(is_blind, gets == 0);
+    return gets;
+  }
   void Redis(redis::Words words) { shard_.Do(redis::Call{.commands = {std::move(words)}}); }
 
   TestShard shard_;
@@ -49,6 +62,67 @@ TEST_F(Leases, ALeaseLastsItsTtlFromTheLastRenewalAndNeverReturns) {
   EXPECT_EQ(Code(Lock{lease, "{t}k"}), ResultCode::kLeaseNotFound);
   EXPECT_EQ(Code(RevokeLease{lease}), ResultCode::kNotFound);
   EXPECT_FALSE(shard_.applied().expiry.HasDeadlines());
+}
+
+TEST_F(Leases, OnlyTheFirstRenewalAfterARestartReadsTheEngine) {
+  const LeaseId lease = Grant();
+  EXPECT_EQ(GetsToRenew(lease), 0);
+  shard_.Restart();
+  EXPECT_EQ(GetsToRenew(lease), 1);
+  EXPECT_EQ(GetsToRenew(lease), 0);
+  EXPECT_FALSE(IsBlind(RenewLease{lease, Fence("{t}k", 1)}));
+  EXPECT_FALSE(IsBlind(RevokeLease{lease}));
+}
+
+TEST_F(Leases, TheCacheIsBoundedAndAnEndedLeaseMakesRoom) {
+  const LeaseId first = Grant();
+  shard_.Do(LeasePut{first, "{t}k", "v"});
+  shard_.Apply(
+      std::vector<Command>(LeaseCache::kMaxRows - 2, {.operation = GrantLease{"{t}", 1000}}));
+  EXPECT_EQ(GetsToRenew(Grant()), 0);
+  const LeaseId extra = Grant();
+  EXPECT_EQ(GetsToRenew(extra), 1);
+  EXPECT_EQ(GetsToRenew(extra), 1);
+  shard_.Do(RevokeLease{first});
+  EXPECT_EQ(GetsToRenew(extra), 1);
+  EXPECT_EQ(GetsToRenew(extra), 0);
+}
+
+TEST_F(Leases, ACachedLeaseEndsForTheRestOfItsEntryAndForGood) {
+  const LeaseId lease = Grant();
+  const Command renew{.operation = RenewLease{lease}};
+  const std::vector<CommandResult> results =
+      shard_.Apply({renew, {.operation = RevokeLease{lease}}, renew});
+  EXPECT_EQ(results[0].code, ResultCode::kOk);
+  EXPECT_EQ(results[2].code, ResultCode::kLeaseNotFound);
+  EXPECT_EQ(Code(RenewLease{lease}), ResultCode::kLeaseNotFound);
+}
+
+TEST_F(Leases, TheCacheChangesNoRow) {
+  // Each restart empties the cache.
+  const auto rows_after_renewals = [this](bool restarts) {
+    shard_ = TestShard();
+    shard_.UseVersion3();
+    const LeaseId lease = Grant();
+    for (int i = 0; i < 5; ++i) {
+      if (restarts) shard_.Restart();
+      Pass(600);  // every second time, the reaper moves the lease's index row
+      if (restarts) shard_.Restart();
+      EXPECT_EQ(Code(RenewLease{lease}), ResultCode::kOk);
+    }
+    return shard_.state().rows();
+  };
+  EXPECT_EQ(rows_after_renewals(false), rows_after_renewals(true));
+}
+
+TEST_F(Leases, FollowersMayGatherRenewalsButNoRevocation) {
+  const auto may_gather = [this](Operation operation) {
+    const raft::Entry entry =
+        shard_.MakeEntry({{.operation = Put{"k", "v"}}, {.operation = std::move(operation)}});
+    return HoldsOnlyPutsAndRenewals(View(entry.payload));
+  };
+  EXPECT_TRUE(may_gather(RenewLease{Grant()}));
+  EXPECT_FALSE(may_gather(RevokeLease{Grant()}));
 }
 
 TEST_F(Leases, TheEndDeletesOnlyTheKeysThatAreStillAttached) {
