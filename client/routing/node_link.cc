@@ -26,6 +26,13 @@ bool IsMismatch(const Status& why, bool has_answered) {
          (why.code() == StatusCode::kUnimplemented && !has_answered);
 }
 
+void Prefetch(const PendingCall& call) {
+  constexpr size_t kCacheLineBytes = 64;
+  for (size_t offset = 0; offset < sizeof(call); offset += kCacheLineBytes) {
+    __builtin_prefetch(reinterpret_cast<const char*>(&call) + offset);
+  }
+}
+
 }  // namespace
 
 NodeLink::NodeLink(std::string endpoint, const LinkLimits& limits, const Clock& clock,
@@ -207,6 +214,10 @@ void NodeLink::OnReplies(std::vector<Reply> replies) {
   has_answered_ = true;
   if (timeout_factor_ > 1 && heard_at_ - gave_up_at_ > kTimeoutFactorLasts) timeout_factor_ = 1;
   breaker_.Answered();
+  // Of thousands of pending calls, few are still in the processor's cache.
+  for (const Reply& reply : replies) {
+    if (const auto found = by_try_.find(reply.id); found != by_try_.end()) Prefetch(*found->second);
+  }
   for (Reply& reply : replies) {
     auto found = by_try_.find(reply.id);
     if (found == by_try_.end()) {

@@ -2,7 +2,9 @@
 // thread.
 #include "flotilla/client.h"
 
+#include <algorithm>
 #include <atomic>
+#include <bit>
 #include <cstdint>
 #include <random>
 #include <utility>
@@ -173,11 +175,14 @@ class Client::Impl {
     std::vector<client::Call> calls;
     {
       MutexLock lock(mu_);
+      if (inbox_.empty()) return false;
       calls.swap(inbox_);
+      // Growing from nothing would move each call of the next batch once more.
+      constexpr size_t kReservedCallsMax = 4096;
+      inbox_.reserve(std::min(std::bit_ceil(calls.size()), kReservedCallsMax));
     }
-    const bool any = !calls.empty();
-    if (any) core_->Execute(std::move(calls));
-    return any;
+    core_->Execute(std::move(calls));
+    return true;
   }
 
   const ClientOptions options_;

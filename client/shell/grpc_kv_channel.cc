@@ -31,6 +31,8 @@ constexpr Duration kResolvePollMax = std::chrono::milliseconds(32);
 // series of failed handshakes is worth a probe.
 constexpr int kFailuresBeforeProbe = 4;
 constexpr Duration kProbePoll = std::chrono::milliseconds(2);
+// So many replies stay in the processor's cache from their decoding to their callbacks.
+constexpr int kRepliesAtOnce = 256;
 
 // A Pipeline call plus a shard map request. The connection shares ownership with the pending
 // completions, which arrive even after cancellation.
@@ -126,16 +128,21 @@ class Stream : public std::enable_shared_from_this<Stream> {
       if (!write_.armed()) Finish();
       return;
     }
-    std::vector<Reply> replies;
-    replies.reserve(static_cast<size_t>(response_->results_size()));
-    for (auto& result : *response_->mutable_results()) replies.push_back(DecodeReply(result));
     // gRPC sends a window update when a read begins, in a packet of its own unless a write has
     // carried it before. So the callers of these replies get the chance to write first.
     timer_ = loop_.PostAt(clock_.Now(), [this] {
       timer_ = 0;
       Read();
     });
-    events_->OnReplies(std::move(replies));
+    const int count = response_->results_size();
+    for (int first = 0; first < count && events_ != nullptr; first += kRepliesAtOnce) {
+      const int end = std::min(count, first + kRepliesAtOnce);
+      std::vector<Reply> replies;
+      replies.reserve(static_cast<size_t>(end - first));
+      for (int i = first; i < end; ++i)
+        replies.push_back(DecodeReply(*response_->mutable_results(i)));
+      events_->OnReplies(std::move(replies));
+    }
   }
 
   void OnWritten(bool ok) {
