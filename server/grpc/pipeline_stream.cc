@@ -54,13 +54,14 @@ void PipelineStream::Advance() {
   if (rpc_ == nullptr) return;
   if (!writing_ && !unsent_.empty()) WriteSome();
   while (const size_t count = Submittable()) Submit(count);
+  const size_t counted = pending_ - locks_in_flight_;
   rpc_->Hold(std::min(rpc_->held(),
-                      (accepted_.empty() ? 0 : accepted_bytes_) + pending_ * kOperationBytes));
+                      (accepted_.empty() ? 0 : accepted_bytes_) + counted * kOperationBytes));
   if (aborted_ || (half_closed_ && pending_ == 0)) {
     if (!reading_ && !writing_) std::exchange(rpc_, nullptr)->End(final_status_);
     return;
   }
-  const bool full = is_throttled() || pending_ >= kMaxPendingOperations ||
+  const bool full = is_throttled() || counted >= kMaxPendingOperations ||
                     submitted_ < accepted_.size() ||
                     (account().held() > 0 && account().room() == 0);
   if (!half_closed_ && !reading_ && !full) ReadNext();
@@ -133,10 +134,7 @@ void PipelineStream::WatchDeadlines() {
   accepted_ = std::move(waiting);
   submitted_ = 0;
   watching_ = next != MonoTime::max();
-  for (const ClientOperation& operation : late) {
-    if (IsRead(operation.answer.kind)) ++reads_in_flight_;
-  }
-  if (!late.empty()) gateway_.Submit(std::move(late), shared_from_this());
+  if (!late.empty()) HandOver(std::move(late));
   if (next == MonoTime::max()) return;
   gateway_.executor().PostAt(next, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->WatchDeadlines();
@@ -174,8 +172,13 @@ void PipelineStream::Submit(size_t count) {
       submitted_ = 0;
     }
   }
+  HandOver(std::move(operations));
+}
+
+void PipelineStream::HandOver(std::vector<ClientOperation> operations) {
   for (const ClientOperation& operation : operations) {
     if (IsRead(operation.answer.kind)) ++reads_in_flight_;
+    if (operation.answer.kind == kKindOf<kv::Lock>) ++locks_in_flight_;
   }
   gateway_.Submit(std::move(operations), shared_from_this());
 }
@@ -183,6 +186,7 @@ void PipelineStream::Submit(size_t count) {
 void PipelineStream::OnAnswer(ClientAnswer answer) {
   if (aborted_) return account().Release(answer.bytes);
   TrackReadSize(answer);
+  if (answer.context.kind == kKindOf<kv::Lock>) --locks_in_flight_;
   unsent_.push_back(std::move(answer));
   if (std::exchange(flushing_, true)) return;
   // The write also takes all answers that the executor produces before it runs this task.

@@ -26,7 +26,9 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
 
   // A message with more operations ends the stream.
   static constexpr int kMaxMessageOperations = 4096;
-  // At this limit the stream stops reading until answers have been sent.
+  // At this limit the stream stops reading until answers have been sent. Waiting locks do not
+  // count, or they would hold up the renewals and revocations behind them. The node's request
+  // budget limits their number.
   static constexpr size_t kMaxPendingOperations = 20'000;
   // Limits the operations handed to the node in one task, because its executor has other work.
   static constexpr size_t kMaxTaskOperations = 512;
@@ -53,6 +55,7 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
   void Advance();
   void ReadNext();
   void Submit(size_t count);
+  void HandOver(std::vector<ClientOperation> operations);
   void WriteSome();
 
   // How many of the accepted operations may be submitted now.
@@ -76,6 +79,7 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
   std::deque<ClientAnswer> unsent_;
   size_t pending_ = 0;                   // operations without an answer in a finished write
   size_t reads_in_flight_ = 0;           // submitted and not answered
+  size_t locks_in_flight_ = 0;           // likewise
   size_t read_bytes_ = kFirstReadBytes;  // expected size of a read's answer
   grpc::Status final_status_;            // the stream finishes with this status
   bool watching_ = false;                // WatchDeadlines is scheduled

@@ -16,6 +16,7 @@
 #include "gtest/gtest.h"
 #include "node/api/errors.h"
 #include "server/access/input_budget.h"
+#include "server/codec/lease_codec.h"
 #include "server/grpc/pipeline_stream.h"
 #include "server/grpc/services.h"
 #include "server/net/credentials.h"
@@ -189,6 +190,39 @@ TEST_F(KvServiceTest, AnswersMayComeInAnyOrder) {
   const auto stream = stub_->Pipeline(&context);
   ASSERT_TRUE(stream->Write(PutsFrom(10, 3)));
   EXPECT_THAT(ReadIds(*stream, 3), ElementsAre(12, 10, 11));
+  stream->WritesDone();
+  EXPECT_TRUE(stream->Finish().ok());
+}
+
+TEST_F(KvServiceTest, WaitingLocksDoNotHoldUpTheRenewalsBehindThem) {
+  std::vector<node::WriteDone> waiting;
+  node_.on_write = [&](const node::WriteRequest& request, node::WriteDone done) {
+    if (kv::IsLock(View(request.command))) return waiting.push_back(std::move(done));
+    done({});
+    for (node::WriteDone& lock : std::exchange(waiting, {})) lock({});
+  };
+  const std::string lease = EncodeLeaseId(ClusterId(1), {sharding::SlotOf("k"), 1});
+  v1::PipelineRequest locks;
+  for (int i = 0; i < PipelineStream::kMaxMessageOperations; ++i) {
+    v1::LockRequest& lock = *locks.add_operations()->mutable_lock();
+    lock.set_lease_id(lease);
+    lock.set_key("k");
+  }
+  v1::PipelineRequest renewal;
+  renewal.add_operations()->set_id(7);
+  renewal.mutable_operations(0)->mutable_renew_lease()->set_lease_id(lease);
+
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(30));
+  const auto stream = stub_->Pipeline(&context);
+  size_t sent = 0;
+  for (; sent < PipelineStream::kMaxPendingOperations; sent += locks.operations().size()) {
+    ASSERT_TRUE(stream->Write(locks));
+  }
+  ASSERT_TRUE(stream->Write(renewal));
+  const std::vector<uint64_t> ids = ReadIds(*stream, sent + 1);
+  ASSERT_EQ(ids.size(), sent + 1);
+  EXPECT_EQ(ids.front(), 7U);
   stream->WritesDone();
   EXPECT_TRUE(stream->Finish().ok());
 }
