@@ -19,32 +19,48 @@ void Draw(MonoTime& full_at, uint64_t amount, uint64_t per_second, MonoTime now)
 }  // namespace
 
 void UserQuota::SetLimits(const UserLimits& limits) {
-  if (limits.requests_per_second != limits_.requests_per_second) requests_full_at_ = {};
-  if (limits.bytes_per_second != limits_.bytes_per_second) bytes_full_at_ = {};
+  for (Buckets* const buckets : {&general_, &of_leases_}) {
+    if (limits.requests_per_second != limits_.requests_per_second) buckets->requests_full_at = {};
+    if (limits.bytes_per_second != limits_.bytes_per_second) buckets->bytes_full_at = {};
+  }
   if (limits.stored_bytes == 0) stored_bytes_ = 0;
   limits_ = limits;
 }
 
 std::optional<node::Error> UserQuota::Take(uint64_t requests, uint64_t bytes, MonoTime now) {
-  const Duration wait = std::max(requests_full_at_, bytes_full_at_) - (now + limits_.burst);
+  return Take(general_, requests, bytes, now);
+}
+
+std::optional<node::Error> UserQuota::TakeForLease(uint64_t bytes, MonoTime now) {
+  return Take(of_leases_, 1, bytes, now);
+}
+
+std::optional<node::Error> UserQuota::Take(Buckets& buckets, uint64_t requests, uint64_t bytes,
+                                           MonoTime now) const {
+  const Duration wait =
+      std::max(buckets.requests_full_at, buckets.bytes_full_at) - (now + limits_.burst);
   if (wait > Duration::zero()) {
     // The hints form a queue, so that many callers do not all come back for one place.
-    Draw(hinted_until_, requests, limits_.requests_per_second, now);
-    hinted_until_ = std::min(hinted_until_, now + std::chrono::seconds(1));
-    const bool by_bytes = bytes_full_at_ > requests_full_at_;
+    Draw(buckets.hinted_until, requests, limits_.requests_per_second, now);
+    buckets.hinted_until = std::min(buckets.hinted_until, now + std::chrono::seconds(1));
+    const bool by_bytes = buckets.bytes_full_at > buckets.requests_full_at;
     return node::RateLimited(
         absl::StrCat("the user is limited to ",
                      by_bytes ? limits_.bytes_per_second : limits_.requests_per_second,
                      by_bytes ? " bytes" : " requests", " a second on each node"),
-        std::max(wait, hinted_until_ - now));
+        std::max(wait, buckets.hinted_until - now));
   }
-  Add(requests, bytes, now);
+  Add(buckets, requests, bytes, now);
   return std::nullopt;
 }
 
 void UserQuota::Add(uint64_t requests, uint64_t bytes, MonoTime now) {
-  Draw(requests_full_at_, requests, limits_.requests_per_second, now);
-  Draw(bytes_full_at_, bytes, limits_.bytes_per_second, now);
+  Add(general_, requests, bytes, now);
+}
+
+void UserQuota::Add(Buckets& buckets, uint64_t requests, uint64_t bytes, MonoTime now) const {
+  Draw(buckets.requests_full_at, requests, limits_.requests_per_second, now);
+  Draw(buckets.bytes_full_at, bytes, limits_.bytes_per_second, now);
 }
 
 std::optional<node::Error> UserQuota::Connect(const std::string& address) {

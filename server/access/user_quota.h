@@ -22,6 +22,9 @@ class UserQuota {
   // Charges a request, or returns the refusal. A request of any size passes while the bucket is not
   // empty, and later requests wait for the excess.
   std::optional<node::Error> Take(uint64_t requests, uint64_t bytes, MonoTime now);
+  // The same for a renewal or revocation. These have the user's rate once more to themselves, so
+  // that other requests cannot cost the user a lock.
+  std::optional<node::Error> TakeForLease(uint64_t bytes, MonoTime now);
   // Charges for what has passed already: an answer, or a further part of a request.
   void Add(uint64_t requests, uint64_t bytes, MonoTime now);
 
@@ -34,11 +37,20 @@ class UserQuota {
   std::optional<node::Error> RefuseGrowth() const;
 
  private:
-  UserLimits limits_;
   // Each is a token bucket, kept as the time at which it is full again.
-  MonoTime requests_full_at_;
-  MonoTime bytes_full_at_;
-  MonoTime hinted_until_;
+  struct Buckets {
+    MonoTime requests_full_at;
+    MonoTime bytes_full_at;
+    MonoTime hinted_until;
+  };
+
+  std::optional<node::Error> Take(Buckets& buckets, uint64_t requests, uint64_t bytes,
+                                  MonoTime now) const;
+  void Add(Buckets& buckets, uint64_t requests, uint64_t bytes, MonoTime now) const;
+
+  UserLimits limits_;
+  Buckets general_;
+  Buckets of_leases_;
   std::map<std::string, int> calls_;  // by address
   uint64_t stored_bytes_ = 0;
 };

@@ -66,6 +66,10 @@ void StampRead(node::ReadRequest& request, const Clock& clock) {
     read->call.unix_ms = kv::UnixMillis(clock.WallNow());
 }
 
+bool RenewsOrRevokes(OperationKind kind) {
+  return kind == kKindOf<kv::RenewLease> || kind == kKindOf<kv::RevokeLease>;
+}
+
 ClientAnswer RefusalOf(const AnswerContext& context, node::Error why) {
   ClientAnswer answer{context, node::Error()};
   Replace(answer, std::move(why));
@@ -155,6 +159,7 @@ std::optional<node::Error> Gateway::Charge(UserQuota& quota, const ClientOperati
   } else {
     bytes = kv::BytesOf(std::get<node::ReadRequest>(operation.request).read);
   }
+  if (RenewsOrRevokes(operation.answer.kind)) return quota.TakeForLease(bytes, clock_.Now());
   if (operation.joint == nullptr) return quota.Take(operation.weight, bytes, clock_.Now());
   JointAdmission& joint = *operation.joint;
   if (!std::exchange(joint.is_decided, true)) {
@@ -233,7 +238,8 @@ void Gateway::Finish(ClientAnswer answer, const InFlight& request, AnswerSink& s
   const bool has_token = kind == kKindOf<kv::OpenSession> || kind == kKindOf<kv::GrantLease>;
   if (has_token && ErrorOf(answer).ok()) SealToken(answer, sink);
   EnforceSizeLimits(answer, sink);
-  if (request.quota != nullptr) request.quota->Add(0, answer.bytes, clock_.Now());
+  if (request.quota != nullptr && !RenewsOrRevokes(kind))
+    request.quota->Add(0, answer.bytes, clock_.Now());
   sink.account().Take(answer.bytes);
   const Duration duration = clock_.Now() - answer.context.received;
   metrics_.CountAnswer(kind, duration, ErrorOf(answer));

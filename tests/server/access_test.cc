@@ -288,6 +288,16 @@ TEST_F(AccessTest, AQuotaGrantsItsBurstAndThenItsRate) {
   EXPECT_NEAR(passed, 200 + 1000, 1);
 }
 
+TEST_F(AccessTest, RenewalsHaveARateOfTheirOwn) {
+  UserQuota quota;
+  quota.SetLimits({.requests_per_second = 100, .burst = seconds(2)});
+  quota.Add(10'000, 0, Now());
+  EXPECT_TRUE(quota.Take(1, 0, Now()).has_value());
+  int passed = 0;
+  for (int i = 0; i < 1000; ++i) passed += quota.TakeForLease(0, Now()).has_value() ? 0 : 1;
+  EXPECT_NEAR(passed, 200, 1);
+}
+
 }  // namespace
 
 }  // namespace flotilla::server

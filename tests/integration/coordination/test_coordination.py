@@ -238,6 +238,21 @@ def test_watches_and_renewals_count_against_a_rate_limit(guarded: Node, kind: st
     assert refusal(repeat) == ("RESOURCE_EXHAUSTED", "RATE_LIMITED")
 
 
+def test_a_user_over_its_rate_limit_still_renews_and_revokes(guarded: Node) -> None:
+    caller = shopper(guarded, "busy")
+    lease = caller.grant(b"shop/a")
+    web.as_root(guarded, "user", "limit", "busy", "--bytes", "1000", "--burst", "1s")
+
+    def overdraw() -> None:
+        for _ in range(100):
+            caller.put(b"shop/large", b"v" * 100_000)
+
+    assert refusal(overdraw) == ("RESOURCE_EXHAUSTED", "RATE_LIMITED")
+    assert caller.renew(lease)
+    assert caller.revoke(lease).found
+    assert refusal(lambda: caller.get(b"shop/a")) == ("RESOURCE_EXHAUSTED", "RATE_LIMITED")
+
+
 def test_cluster_version_2_refuses_until_it_is_raised(
         make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
     recording, = (each for each in RECORDINGS if each.name == "6887283")  # release 0.2.0
