@@ -30,7 +30,7 @@ CASES = {
     "fanout_each": dataclasses.replace(FAN_OUT, coordination="watch-each", seconds=1,
                                        connections=4),
     "fanout_each_shared": dataclasses.replace(FAN_OUT, coordination="watch-each", seconds=1,
-                                              share_streams=True),
+                                              share_streams=True, connections=16),
     "renewals": dataclasses.replace(RENEWALS, keys=10_000, callers=10_000),
     "renewals_256": dataclasses.replace(RENEWALS, keys=256, seconds=1),
     "lock_handovers": dataclasses.replace(SHORT, coordination="lock", callers=8),
