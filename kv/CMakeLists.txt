@@ -3,19 +3,26 @@ flotilla_library(kv
     command.cc
     command_codec.cc
     history.cc
+    lock_table.cc
     read_codec.cc
     request_facts.cc
     result.cc
     row.cc
+    txn_state.cc
+    txn_tally.cc
     validation.cc
     apply/data_operations.cc
     apply/read.cc
     apply/redis_calls.cc
     apply/state_machine.cc
+    apply/sweep.cc
+    apply/txn_parts.cc
+    apply/txn_steps.cc
     commands/field_codec.cc
     commands/limits.cc
     commands/operations.cc
     commands/restore_page.cc
+    commands/txn_operations.cc
     commands/validator.cc
     directory/directory.cc
     directory/directory_operations.cc
@@ -36,10 +43,12 @@ flotilla_library(kv
     rows/lease_cache.cc
     rows/leases.cc
     rows/leftovers.cc
+    rows/lock_checks.cc
     rows/pending_rows.cc
     rows/reaper.cc
     rows/replica_rows.cc
     rows/rows.cc
+    rows/txn_rows.cc
     sessions/sessions.cc
   HEADERS
     applied_state.h
@@ -48,22 +57,32 @@ flotilla_library(kv
     expiry.h
     formats.h
     history.h
+    lock_table.h
     read.h
     result.h
     row.h
     state_machine.h
+    txn_state.h
+    txn_tally.h
     apply/data_operations.h
     apply/redis_calls.h
+    apply/sweep.h
+    apply/txn_parts.h
+    apply/txn_steps.h
     commands/condition.h
     commands/definition.h
     commands/field_codec.h
     commands/history_operations.h
+    commands/key_operations.h
     commands/lease_operations.h
     commands/limits.h
     commands/operations.h
     commands/reads.h
     commands/redis_call.h
     commands/restore_page.h
+    commands/snapshot_operations.h
+    commands/txn_ids.h
+    commands/txn_operations.h
     commands/validator.h
     directory/directory.h
     directory/operation_record.h
@@ -84,9 +103,11 @@ flotilla_library(kv
     rows/lease_cache.h
     rows/leases.h
     rows/leftovers.h
+    rows/lock_checks.h
     rows/pending_rows.h
     rows/reaper.h
     rows/rows.h
+    rows/txn_rows.h
     sessions/sessions.h
   DEPS
     absl::flat_hash_map

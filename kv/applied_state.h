@@ -14,6 +14,7 @@
 #include "kv/commands/restore_page.h"
 #include "kv/expiry.h"
 #include "kv/history.h"
+#include "kv/txn_state.h"
 #include "raft/types.h"
 #include "sharding/shard_descriptor.h"
 #include "storage/engine.h"
@@ -49,6 +50,7 @@ struct AppliedState {
   uint64_t revision = 0;  // the newest version given out; only grows
   ExpiryState expiry;
   HistoryState history{};
+  TxnState txns{};
 
   raft::Configuration configuration;  // as of index
   LogIndex configuration_index;

@@ -92,9 +92,11 @@ std::string EncodeCommand(const Command& command);
 absl::StatusOr<Command> DecodeCommand(std::string_view bytes);
 // Reads only the head of an encoded command. Returns nullopt unless it is a Put.
 std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes);
-// These read only the head, too. Renewals and revocations must get through an overload, or it would
-// end leases and keep locks.
+// These read only the head, too. The tag of a malformed command is 0.
+uint8_t TagNumberOf(std::string_view bytes);
 bool IsLock(std::string_view bytes);
+// Renewals, revocations and the last steps of transactions must get through an overload, or it
+// would end leases and keep locks.
 bool PassesOverload(std::string_view bytes);
 
 // The payload of an EntryKind::kCommand.

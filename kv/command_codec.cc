@@ -133,11 +133,15 @@ std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
   return IsPutTag(head.tag) ? std::optional(head.identity) : std::nullopt;
 }
 
+uint8_t TagNumberOf(std::string_view bytes) { return HeadOf(bytes).tag; }
+
 bool IsLock(std::string_view bytes) { return HeadOf(bytes).tag == Lock::kTags[0].number; }
 
 bool PassesOverload(std::string_view bytes) {
   const uint8_t tag = HeadOf(bytes).tag;
-  return tag == RenewLease::kTags[0].number || tag == RevokeLease::kTags[0].number;
+  return tag == RenewLease::kTags[0].number || tag == RevokeLease::kTags[0].number ||
+         tag == FinishTxn::kTags[0].number || tag == ReleaseHold::kTags[0].number ||
+         tag == DropView::kTags[0].number;
 }
 
 uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {

@@ -8,15 +8,25 @@
 
 namespace flotilla::kv {
 
+namespace {
+
+constexpr uint8_t kHasLaterRevision = 0x80;  // in the byte of the type
+
+}  // namespace
+
 void PutChange(std::string& out, const Change& change) {
   FLOTILLA_CHECK_LT(change.command, change.revision());
-  PutFixed8(out, static_cast<uint8_t>(change.type));
+  const bool is_later = change.later_revision != 0;
+  PutFixed8(out, static_cast<uint8_t>(change.type) | (is_later ? kHasLaterRevision : 0));
+  if (is_later) PutVarint(out, change.later_revision);
   PutVarint(out, change.revision() - change.command);
   PutRow(out, &change.row);
 }
 
 Change TakeChange(Decoder& in) {
-  Change change{.type = static_cast<Change::Type>(in.Fixed8())};
+  const uint8_t head = in.Fixed8();
+  Change change{.type = static_cast<Change::Type>(head & ~kHasLaterRevision)};
+  if ((head & kHasLaterRevision) != 0) change.later_revision = in.Varint();
   const uint64_t since_command = in.Varint();
   change.row = TakeRow(in).value_or(Row());
   const bool is_known = change.type >= Change::Type::kPut && change.type <= Change::Type::kLapse;

@@ -42,10 +42,13 @@ struct Change {
   Type type = Type::kPut;
   // The shard's revision before the command that made the change. It identifies that command.
   uint64_t command = 0;
-  // Its version is the change's revision. Only a put has more than that and the key.
+  // Only a put has more than the key and a version.
   Row row{};
+  // A transaction across shards gives a row its version when it prepares, and the change its
+  // revision when it finishes. This is 0 for all other changes, whose revision is the version.
+  uint64_t later_revision = 0;
 
-  uint64_t revision() const { return row.version; }
+  uint64_t revision() const { return later_revision != 0 ? later_revision : row.version; }
   // An upper bound on its size in a message.
   size_t ByteSize() const { return 64 + row.key.size() + row.value.size(); }
   friend bool operator==(const Change&, const Change&) = default;

@@ -28,6 +28,8 @@ namespace flotilla::kv {
 struct ReadRequest {
   uint32_t keyspace = 0;
   ReadOperation operation;
+  // The replica sets this for a stale read, which may see half a transaction. It is not encoded.
+  bool ignores_locks = false;
 };
 
 struct ReadResult {
@@ -36,7 +38,9 @@ struct ReadResult {
   // Get: zero or one. BatchGet: one optional per key, in order. ScanPage: rows in scan order.
   // redis::ReadCall: one per reply, as its value. GetLease: the keys.
   std::vector<std::optional<Row>> rows;
-  uint64_t count = 0;  // ScanPage with count_only. GetLease: the milliseconds that are left.
+  // ScanPage with count_only. GetLease: the milliseconds that are left. GetTxn: 1 if the record
+  // exists. OpenSnapshot: the view.
+  uint64_t count = 0;
   // ScanPage: the next page's `from`, or with `reverse` its `to`; nullopt: the range is done. It
   // stays valid whichever shards own the rest of the range by then.
   std::optional<std::string> resume_key;
@@ -48,6 +52,11 @@ struct ReadResult {
   uint64_t lease_ttl_ms = 0;  // GetLease; 0: there is no such lease
   // ReadChanges: one page. A vector keeps the results of other reads small.
   std::vector<ChangePage> change_pages{};
+  // OpenSnapshot: the slots of each shard that has pinned the view, ascending.
+  std::vector<sharding::Arc> view_arcs{};
+  // The read has met a lock at `resume_key`, and has no answer. The replica keeps such a read
+  // waiting, so this is not encoded.
+  LockHolder locked_by = kNoLockHolder;
 
   friend bool operator==(const ReadResult&, const ReadResult&) = default;
 };

@@ -32,8 +32,9 @@ enum ResultFlag : uint8_t {
   kNamesArc = 1 << 2,
   kHasLease = 1 << 3,
   kHasChanges = 1 << 4,
+  kHasViewArcs = 1 << 5,
 };
-constexpr uint8_t kAllResultFlags = (1 << 5) - 1;
+constexpr uint8_t kAllResultFlags = (1 << 6) - 1;
 
 void PutChangePage(std::string& out, const ChangePage& page) {
   out.reserve(out.size() + page.ByteSize());
@@ -93,6 +94,7 @@ std::string EncodeReadResult(const ReadResult& result) {
   if (result.arc.has_value()) flags |= kNamesArc;
   if (result.lease_ttl_ms != 0) flags |= kHasLease;
   if (!result.change_pages.empty()) flags |= kHasChanges;
+  if (!result.view_arcs.empty()) flags |= kHasViewArcs;
   PutFixed8(out, flags);
   PutVarint(out, result.applied.value());
   PutVarint(out, result.revision);
@@ -104,6 +106,7 @@ std::string EncodeReadResult(const ReadResult& result) {
   for (const std::optional<Row>& row : result.rows) PutRow(out, row ? &*row : nullptr);
   if ((flags & kHasLease) != 0) PutVarint(out, result.lease_ttl_ms);
   if ((flags & kHasChanges) != 0) PutChangePage(out, result.change_pages.front());
+  if ((flags & kHasViewArcs) != 0) FieldWriter{out}(result.view_arcs);
   return out;
 }
 
@@ -124,6 +127,7 @@ absl::StatusOr<ReadResult> DecodeReadResult(std::string_view bytes) {
   for (uint64_t i = 0; in.ok() && i < count; ++i) result.rows.push_back(TakeRow(in));
   if ((flags & kHasLease) != 0) result.lease_ttl_ms = in.Varint();
   if ((flags & kHasChanges) != 0) result.change_pages.push_back(TakeChangePage(in));
+  if ((flags & kHasViewArcs) != 0) FieldReader{in}(result.view_arcs);
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kResultName));
   return result;
 }

@@ -123,6 +123,7 @@ size_t BytesOf(const ReadRequest& read) {
 }
 
 Duration WaitOf(const ReadRequest& read) {
+  if (std::holds_alternative<OpenSnapshot>(read.operation)) return OpenSnapshot::kUsualWait;
   const auto* const changes = std::get_if<ReadChanges>(&read.operation);
   return std::chrono::milliseconds(changes == nullptr ? 0 : changes->wait_ms);
 }

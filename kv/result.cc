@@ -31,7 +31,8 @@ enum Field : uint64_t {
   kReplayed = 1 << 7,        // no bytes of its own
   kHasArc = 1 << 8,
   kHasRows = 1 << 9,
-  kAllFields = (1 << 10) - 1,
+  kHasVotes = 1 << 10,
+  kAllFields = (1 << 11) - 1,
 };
 
 uint64_t FieldsOf(const CommandResult& result) {
@@ -46,6 +47,7 @@ uint64_t FieldsOf(const CommandResult& result) {
   if (result.replayed) fields |= kReplayed;
   if (result.arc.has_value()) fields |= kHasArc;
   if (!result.rows.empty()) fields |= kHasRows;
+  if (!result.votes.empty()) fields |= kHasVotes;
   return fields;
 }
 
@@ -66,6 +68,7 @@ void PutBody(std::string& out, const CommandResult& result) {
   if ((fields & kHasArc) != 0) PutArc(out, *result.arc);
   FLOTILLA_CHECK_LE(result.rows.size(), 1U);
   if ((fields & kHasRows) != 0) PutRow(out, &result.rows.front());
+  if ((fields & kHasVotes) != 0) FieldWriter{out}(result.votes);
 }
 
 enum class Level { kTop, kNested };
@@ -102,6 +105,7 @@ CommandResult TakeBody(Decoder& in, Level level) {
     if (!row.has_value()) in.Fail();
     result.rows.push_back(std::move(row).value_or(Row()));
   }
+  if ((fields & kHasVotes) != 0) FieldReader{in}(result.votes);
   result.conditions_held = (fields & kConditionsHeld) != 0;
   result.replayed = (fields & kReplayed) != 0;
   return result;
@@ -149,6 +153,12 @@ std::string_view ToString(ResultCode code) {
       return "too many leases";
     case ResultCode::kTooManyLeasedKeys:
       return "too many leased keys";
+    case ResultCode::kLocked:
+      return "locked";
+    case ResultCode::kTooManyLocks:
+      return "too many locks";
+    case ResultCode::kPrepared:
+      return "prepared";
   }
   return kUnknownCode;
 }
@@ -159,7 +169,7 @@ bool CommandResult::HoldsRows() const {
 
 bool IsRecorded(ResultCode code) {
   return code <= ResultCode::kTooLarge || code == ResultCode::kWrongType ||
-         code >= ResultCode::kLeaseNotFound;
+         (code >= ResultCode::kLeaseNotFound && code <= ResultCode::kTooManyLeasedKeys);
 }
 
 std::string EncodeResult(const CommandResult& result) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "kv/commands/txn_ids.h"
 #include "kv/row.h"
 #include "sharding/slot.h"
 
@@ -44,10 +45,31 @@ enum class ResultCode : uint8_t {
   kLeaseNotFound = 16,
   kTooManyLeases = 17,
   kTooManyLeasedKeys = 18,
+  // The command has met a lock, whose LockHolder is the version. The leader keeps such a write
+  // waiting, so the code never reaches a client.
+  kLocked = 19,
+  kTooManyLocks = 20,  // the shard holds as many locks and intents as it may; try again
+  // For a coordinator: the shard has locked its part of a transaction, and `votes` has its vote.
+  kPrepared = 21,
 };
 std::string_view ToString(ResultCode code);
 // Whether a session records a result with this code.
 bool IsRecorded(ResultCode code);
+
+// What a shard tells the coordinator about a transaction (kv/commands/txn_operations.h).
+struct Vote {
+  TxnId id;
+  LogPosition position;  // of the entry that ran the command
+  // kOk, or why the operation at CommandResult::failed_operation has failed.
+  ResultCode code = ResultCode::kOk;
+  std::vector<uint64_t> counts{};  // the shard's keys in each of the transaction's ranges
+  uint64_t intent_bytes = 0;
+
+  static void Fields(auto& self, auto& codec) {
+    codec(self.id, self.position, self.code, self.counts, self.intent_bytes);
+  }
+  friend bool operator==(const Vote&, const Vote&) = default;
+};
 
 struct CommandResult {
   ResultCode code = ResultCode::kOk;
@@ -74,6 +96,8 @@ struct CommandResult {
   std::string session_token;
   // This is the recorded answer to an earlier attempt; the write did not run again.
   bool replayed = false;
+  // The steps of a transaction across shards have one. A vector keeps other results small.
+  std::vector<Vote> votes{};
 
   // Whether a Batch or Txn has read a row.
   bool HoldsRows() const;

@@ -22,6 +22,12 @@
 
 namespace flotilla::kv {
 
+// Asks a replica to keep its rows as they are at the end of an entry, for a snapshot read.
+struct ViewToPin {
+  std::vector<uint64_t> views;  // one number for each reader
+  AppliedState as_of;           // by which the rows are to be read
+};
+
 // The outcome of one entry of any kind.
 struct EntryResult {
   LogIndex index;
@@ -29,6 +35,9 @@ struct EntryResult {
   std::vector<CommandResult> results;  // one per command of the entry, in order
   // The entry asks for a digest of this page. It is then the last one of its batch.
   std::optional<DigestPage> page_to_digest{};
+  // So is an entry that has this.
+  std::shared_ptr<const ViewToPin> view_to_pin{};
+  std::vector<uint64_t> views_to_drop{};
 };
 
 class StateMachine {
@@ -48,7 +57,8 @@ class StateMachine {
   // call.
   //
   // It applies at least one entry, and may leave the rest: it stops when the batch is large, and
-  // after an entry that splits the shard or asks for a digest, since those need that exact state.
+  // after an entry that splits the shard or asks for a digest or a view, since those need that
+  // exact state.
   //
   // An error is fatal to the replica, and `batch` must then be dropped: kDataLoss for a damaged
   // state or entry, kUnimplemented for an entry of a newer version.

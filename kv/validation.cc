@@ -1,5 +1,6 @@
 // Validate: what can be refused without looking at the state.
 #include <string>
+#include <type_traits>
 #include <variant>
 
 #include "kv/command.h"
@@ -58,6 +59,9 @@ absl::Status Validate(const Command& command, const Limits& limits) {
     CheckIdentity(command.identity, T::kRole, check);
     if constexpr (RunsOutsideSessions<T>) {
       check.Require(!command.identity.session.has_value(), "the operation takes no session");
+    }
+    if constexpr (std::is_same_v<T, BeginTxn>) {
+      check.Require(command.keyspace == 0, "only users' keys take transactions across slots");
     }
     if (T::kRole == Role::kData) check.RequireAtomic();
     CheckArguments(operation, check);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "kv/apply/redis_calls.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
+#include "kv/rows/lock_checks.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::kv {
@@ -140,12 +142,7 @@ class DataOperations {
   absl::StatusOr<CommandResult> Run(const Batch& batch) { return RunAll(batch.operations); }
 
   absl::StatusOr<CommandResult> Run(const Txn& txn) {
-    bool held = true;
-    for (const Condition& condition : txn.conditions) {
-      FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> row, FindAndPay(condition.key));
-      held = Matches(condition, row);
-      if (!held) break;
-    }
+    FLOTILLA_ASSIGN_OR_RETURN(const bool held, HoldAll(txn.conditions));
     FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, RunAll(held ? txn.then : txn.otherwise));
     result.conditions_held = held;
     return result;
@@ -215,6 +212,8 @@ class DataOperations {
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease,
                               FindLease(scope_.rows, revoke.lease));
     if (!lease.has_value()) return Failure(ResultCode::kNotFound);
+    FLOTILLA_ASSIGN_OR_RETURN(const LockHolder holder, FindLockOnLease(scope_, revoke.lease));
+    if (holder != kNoLockHolder) return LockedBy(holder);
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t keys, EndLease(scope_, *lease, Change::Type::kDelete));
     return CommandResult{.deleted = keys};
   }
@@ -231,6 +230,37 @@ class DataOperations {
     }
     if (lock.yields) return Failure(ResultCode::kCompareFailed);
     return WriteLeased(lock.key, lock.value, std::nullopt, lock.lease);
+  }
+
+  absl::StatusOr<bool> HoldAll(const std::vector<Condition>& conditions) {
+    for (const Condition& condition : conditions) {
+      FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> row, FindAndPay(condition.key));
+      if (!Matches(condition, row)) return false;
+    }
+    return true;
+  }
+
+  // Applies all of them, or none and returns the first failure.
+  absl::StatusOr<CommandResult> RunAll(const std::vector<SimpleOperation>& operations) {
+    NestedScope nested(scope_);
+    DataOperations inner(nested.scope());
+    const auto run = [&inner](const auto& operation) { return inner.Run(operation); };
+    CommandResult all;
+    scope_.budget.SpendOnResults(operations.size());
+    for (const SimpleOperation& operation : operations) {
+      FLOTILLA_ASSIGN_OR_RETURN(CommandResult one, std::visit(run, operation));
+      scope_.budget.Spend(std::exchange(inner.deleted_bytes_, 0));
+      // A get, delete or renewal of an absent key reports kNotFound, and the batch goes on.
+      if (one.code != ResultCode::kOk && one.code != ResultCode::kNotFound) {
+        CommandResult failure = Failure(one.code);
+        failure.failed_operation = static_cast<uint32_t>(all.nested.size());
+        return failure;
+      }
+      all.nested.push_back(std::move(one));
+    }
+    if (nested.scope().revision != scope_.revision) all.version = nested.scope().revision;
+    nested.Commit();
+    return all;
   }
 
  private:
@@ -291,29 +321,6 @@ class DataOperations {
     return Write(key, value, before, Expiry(), lease.number);
   }
 
-  // Applies all of them, or none and returns the first failure.
-  absl::StatusOr<CommandResult> RunAll(const std::vector<SimpleOperation>& operations) {
-    NestedScope nested(scope_);
-    DataOperations inner(nested.scope());
-    const auto run = [&inner](const auto& operation) { return inner.Run(operation); };
-    CommandResult all;
-    scope_.budget.SpendOnResults(operations.size());
-    for (const SimpleOperation& operation : operations) {
-      FLOTILLA_ASSIGN_OR_RETURN(CommandResult one, std::visit(run, operation));
-      scope_.budget.Spend(std::exchange(inner.deleted_bytes_, 0));
-      // A get, delete or renewal of an absent key reports kNotFound, and the batch goes on.
-      if (one.code != ResultCode::kOk && one.code != ResultCode::kNotFound) {
-        CommandResult failure = Failure(one.code);
-        failure.failed_operation = static_cast<uint32_t>(all.nested.size());
-        return failure;
-      }
-      all.nested.push_back(std::move(one));
-    }
-    if (nested.scope().revision != scope_.revision) all.version = nested.scope().revision;
-    nested.Commit();
-    return all;
-  }
-
   const CommandScope& scope_;
   KeyRows keys_;
   // Of the values that this command has deleted, written again, or returned.
@@ -327,20 +334,33 @@ class DataOperations {
 absl::StatusOr<CommandResult> ApplyDataOperation(const Operation& operation,
                                                  const CommandScope& scope) {
   const auto run = [&]<typename T>(const T& one) -> absl::StatusOr<CommandResult> {
-    if constexpr (DataOperation<T>) {
+    if constexpr (DataOperation<T> && !std::is_same_v<T, BeginTxn>) {
+      if (const LockHolder holder = FindLockOnKeysOf(one, scope); holder != kNoLockHolder) {
+        return LockedBy(holder);
+      }
       return DataOperations(scope).Run(one);
     } else {
-      FLOTILLA_CHECK_MSG(false, "the state machine runs the other roles itself");
+      FLOTILLA_CHECK_MSG(false, "the state machine runs the other operations itself");
     }
   };
   const uint64_t revision = scope.revision;
   absl::StatusOr<CommandResult> result = std::visit(run, operation);
   if (result.ok()) {
-    FLOTILLA_CHECK(IsRecorded(result->code));
+    FLOTILLA_CHECK(IsRecorded(result->code) || result->code == ResultCode::kLocked);
     // An operation that fails changes nothing.
     FLOTILLA_CHECK(result->code == ResultCode::kOk || scope.revision == revision);
   }
   return result;
+}
+
+absl::StatusOr<bool> ConditionsHold(const std::vector<Condition>& conditions,
+                                    const CommandScope& scope) {
+  return DataOperations(scope).HoldAll(conditions);
+}
+
+absl::StatusOr<CommandResult> ApplyAllOrNone(const std::vector<SimpleOperation>& operations,
+                                             const CommandScope& scope) {
+  return DataOperations(scope).RunAll(operations);
 }
 
 }  // namespace flotilla::kv

@@ -2,6 +2,8 @@
 #ifndef FLOTILLA_KV_APPLY_DATA_OPERATIONS_H_
 #define FLOTILLA_KV_APPLY_DATA_OPERATIONS_H_
 
+#include <vector>
+
 #include "absl/status/statusor.h"
 #include "kv/commands/operations.h"
 #include "kv/result.h"
@@ -9,10 +11,17 @@
 
 namespace flotilla::kv {
 
-// Takes a valid operation of Role::kData whose slot the shard owns. The result has a code that a
-// session records (IsRecorded). An error means a damaged engine.
+// Takes a valid operation of Role::kData, other than BeginTxn, whose slot the shard owns. The
+// result has kLocked, or a code that a session records (IsRecorded). An error means a damaged
+// engine.
 absl::StatusOr<CommandResult> ApplyDataOperation(const Operation& operation,
                                                  const CommandScope& scope);
+
+// The two halves of a Txn. They do not look at locks.
+absl::StatusOr<bool> ConditionsHold(const std::vector<Condition>& conditions,
+                                    const CommandScope& scope);
+absl::StatusOr<CommandResult> ApplyAllOrNone(const std::vector<SimpleOperation>& operations,
+                                             const CommandScope& scope);
 
 }  // namespace flotilla::kv
 

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/apply/redis_calls.h"
+#include "kv/lock_table.h"
 #include "kv/rows/change_log.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
@@ -23,8 +26,8 @@ namespace {
 class Reader {
  public:
   Reader(const storage::StateReader& state, const AppliedState& as_of, uint32_t keyspace,
-         ReadResult& result)
-      : state_(state), as_of_(as_of), keyspace_(keyspace), result_(result) {}
+         const LockTable* locks, ReadResult& result)
+      : state_(state), as_of_(as_of), keyspace_(keyspace), locks_(locks), result_(result) {}
 
   absl::Status operator()(const Get& get) {
     if (!Owns(get.key)) return WrongShard();
@@ -45,14 +48,21 @@ class Reader {
   }
 
   absl::Status operator()(const ScanPage& page) {
-    if (page.shard_version != 0 && page.shard_version != as_of_.descriptor.version) {
-      return WrongShard();
+    if (locks_ == nullptr) return Scan(page);
+    const std::optional<LockTable::Boundary> lock = locks_->FindBoundary(page);
+    if (!lock.has_value()) return Scan(page);
+    // The page ends before the locked key, which may exist only as an intent.
+    ScanPage shorter = page;
+    (page.reverse ? shorter.from : shorter.to) = lock->key;
+    if (lock->is_at_start) shorter.from = shorter.to = lock->locked_key + '\0';
+    FLOTILLA_RETURN_IF_ERROR(Scan(shorter));
+    if (result_.wrong_shard) return absl::OkStatus();
+    if (lock->is_at_start) {
+      Locked(lock->holder, lock->locked_key);
+    } else if (!result_.resume_key.has_value()) {
+      result_.resume_key = lock->key;
     }
-    const sharding::Arc& arc = as_of_.descriptor.arc;
-    if (page.slots.has_value() && !arc.Contains(page.slots->first)) return WrongShard();
-    result_.arc = arc;
-    const std::unique_ptr<storage::RowIterator> rows = state_.NewIterator();
-    return page.reverse ? ScanDown(page, *rows) : ScanUp(page, *rows);
+    return absl::OkStatus();
   }
 
   absl::Status operator()(const redis::ReadCall& read) {
@@ -84,7 +94,55 @@ class Reader {
     return absl::OkStatus();
   }
 
+  absl::Status operator()(const GetTxn& get) {
+    if (!as_of_.descriptor.arc.Contains(get.id.home)) return WrongShard();
+    result_.arc = as_of_.descriptor.arc;
+    result_.count = as_of_.txns.FindRecord(get.id) != nullptr ? 1 : 0;
+    return absl::OkStatus();
+  }
+
+  absl::Status operator()(const OpenSnapshot&) {
+    return absl::InvalidArgumentError("only a leader opens a snapshot, and it reads no rows");
+  }
+
+  // The replica passes the pinned view as the state.
+  absl::Status operator()(const ScanView& scan) { return Scan(scan.page); }
+
+  // Looks for a lock on the keys that the read names. Those of a lease are known only afterwards.
+  void CheckLocks(const ReadRequest& read) {
+    if (locks_ == nullptr || result_.wrong_shard) return;
+    std::optional<std::string> locked;
+    LockHolder holder = kNoLockHolder;
+    const auto check = [&](const KeyUse& use) {
+      if (locked.has_value() || use.range_end != nullptr) return;
+      holder = locks_->Find({Access::kRead, use.key});
+      if (holder != kNoLockHolder) locked = use.key;
+    };
+    ListKeys(read, check);
+    if (std::holds_alternative<GetLease>(read.operation)) {
+      for (const std::optional<Row>& row : result_.rows) check({Access::kRead, row->key});
+    }
+    if (locked.has_value()) Locked(holder, *locked);
+  }
+
  private:
+  absl::Status Scan(const ScanPage& page) {
+    if (page.shard_version != 0 && page.shard_version != as_of_.descriptor.version) {
+      return WrongShard();
+    }
+    const sharding::Arc& arc = as_of_.descriptor.arc;
+    if (page.slots.has_value() && !arc.Contains(page.slots->first)) return WrongShard();
+    result_.arc = arc;
+    const std::unique_ptr<storage::RowIterator> rows = state_.NewIterator();
+    return page.reverse ? ScanDown(page, *rows) : ScanUp(page, *rows);
+  }
+
+  void Locked(LockHolder holder, const std::string& key) {
+    result_.rows.clear();
+    result_.locked_by = holder;
+    result_.resume_key = key;
+  }
+
   bool Owns(std::string_view key) const {
     const sharding::Arc& arc = as_of_.descriptor.arc;
     return arc.IsWholeRing() || arc.Contains(sharding::SlotOf(key));
@@ -181,6 +239,7 @@ class Reader {
   const AppliedState& as_of_;
   const uint64_t clock_ms_ = as_of_.expiry.clock_ms;
   const uint32_t keyspace_;
+  const LockTable* const locks_;  // null: there are none, or the read ignores them
   ReadResult& result_;
   uint64_t bytes_ = 0;    // in the answer
   uint32_t visited_ = 0;  // rows looked at
@@ -195,7 +254,11 @@ absl::StatusOr<ReadResult> ExecuteRead(const storage::StateReader& state, const 
   result.applied = as_of.index;
   result.revision = as_of.revision;
   result.shard_version = as_of.descriptor.version;
-  FLOTILLA_RETURN_IF_ERROR(std::visit(Reader(state, as_of, read.keyspace, result), read.operation));
+  const LockTable locks(as_of);
+  const bool meets_locks = as_of.txns.HasLocks() && read.keyspace == 0 && !read.ignores_locks;
+  Reader reader(state, as_of, read.keyspace, meets_locks ? &locks : nullptr, result);
+  FLOTILLA_RETURN_IF_ERROR(std::visit(reader, read.operation));
+  reader.CheckLocks(read);
   // Rows that another shard owns by now may be stale.
   FLOTILLA_CHECK(!result.wrong_shard || result.rows.empty());
   return result;

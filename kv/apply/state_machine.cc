@@ -11,18 +11,20 @@
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/apply/data_operations.h"
+#include "kv/apply/sweep.h"
+#include "kv/apply/txn_steps.h"
 #include "kv/command.h"
+#include "kv/lock_table.h"
 #include "kv/restore/restoring.h"
 #include "kv/rows/change_log.h"
 #include "kv/rows/entry_budget.h"
 #include "kv/rows/kept_ranges.h"
-#include "kv/rows/key_rows.h"
 #include "kv/rows/lease_cache.h"
-#include "kv/rows/leases.h"
 #include "kv/rows/leftovers.h"
 #include "kv/rows/pending_rows.h"
 #include "kv/rows/reaper.h"
 #include "kv/rows/rows.h"
+#include "kv/rows/txn_rows.h"
 #include "kv/sessions/sessions.h"
 #include "raft/message_codec.h"
 
@@ -33,10 +35,6 @@ namespace {
 // One entry advances session time by at most idle_expiry divided by this. It is part of the log's
 // meaning, so all replicas must agree on it.
 constexpr int kSessionTimeSteps = 10;
-
-// One sweep ends after this many bytes, so that it cannot hold up the shard for long. This too is
-// part of the log's meaning.
-constexpr uint64_t kMaxBytesPerSweep = 1 << 20;
 
 // One call of Apply ends after this many bytes of entries and of spent budget. The division of
 // entries into calls does not change their effect.
@@ -118,15 +116,23 @@ class KvStateMachine final : public StateMachine {
   absl::StatusOr<CommandResult> Run(const RestorePage& page, const Context& context);
   CommandResult Run(const KeepHistory& keep, const Context& context);
   absl::StatusOr<CommandResult> Run(const TrimHistory& trim, const Context& context);
+  CommandResult Run(const DropView& drop, const Context&);
+  template <TxnStep T>
+  absl::StatusOr<CommandResult> Run(const T& step, const Context& context) {
+    return txns_.Apply(step, ScopeOf(0, applied_.revision, context.scope), context.position);
+  }
 
   AppliedState applied_;
   Sessions sessions_;
   KeptRanges ranges_;
   LeaseCache lease_cache_;
+  const LockTable locks_{applied_};
+  TxnSteps txns_{applied_, sessions_};
   EntryBudget budget_;
   WallTime stamp_;                            // of the entry that is being applied
   uint32_t cluster_version_ = 1;              // under which that entry was written
   std::optional<DigestPage> page_to_digest_;  // by that entry
+  std::vector<uint64_t> views_to_drop_;       // likewise
 };
 
 absl::Status KvStateMachine::Apply(const storage::StateReader& state,
@@ -150,13 +156,14 @@ absl::Status KvStateMachine::Apply(const storage::StateReader& state,
     absl::Status status = ApplyEntry(entry, scope, &results->back().results);
     if (!status.ok()) return Annotate(status, "entry " + ToString(entry.index));
     bytes += View(entry.payload).size() + budget_.spent();
-    if (page_to_digest_.has_value()) {
-      results->back().page_to_digest = std::exchange(page_to_digest_, std::nullopt);
-      break;
-    }
-    if (applied_.StandsAtSplit()) break;
+    EntryResult& result = results->back();
+    result.view_to_pin = txns_.EndEntry(rows);
+    result.views_to_drop = std::exchange(views_to_drop_, {});
+    result.page_to_digest = std::exchange(page_to_digest_, std::nullopt);
+    if (result.page_to_digest || result.view_to_pin || applied_.StandsAtSplit()) break;
   }
   lease_cache_.Update(*batch);
+  txns_.EndBatch(rows);
   rows.Put(AppliedRowKey(), EncodeAppliedRow(applied_));
   if (newborn) rows.Put(ShardRowKey(), EncodeShardRow(applied_));
   return absl::OkStatus();
@@ -316,7 +323,7 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
   if (!has_room) return CommandResult{.code = ResultCode::kWindowFull};
 
   FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, ApplyToKeys(command, scope));
-  sessions_.Record(session, identity.sequence, result);
+  if (IsRecorded(result.code)) sessions_.Record(session, identity.sequence, result);
   return result;
 }
 
@@ -348,14 +355,18 @@ CommandScope KvStateMachine::ScopeOf(uint32_t keyspace, uint64_t& revision, Scop
   return {keyspace,         applied_.limits, applied_.descriptor.arc,
           scope.engine,     scope.rows,      revision,
           applied_.expiry,  budget_,         UnixMillis(stamp_),
-          cluster_version_, recording};
+          cluster_version_, recording,       applied_.txns.HasLocks() ? &locks_ : nullptr};
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::ApplyToKeys(const Command& command, Scope scope) {
   // System rows take their versions from the log, and so leave no gaps in those of users.
   uint64_t of_system = applied_.index.value();
   uint64_t& revision = command.keyspace == kSystemKeyspace ? of_system : applied_.revision;
-  return ApplyDataOperation(command.operation, ScopeOf(command.keyspace, revision, scope));
+  const CommandScope keys = ScopeOf(command.keyspace, revision, scope);
+  if (const auto* const begin = std::get_if<BeginTxn>(&command.operation)) {
+    return txns_.Begin(*begin, command.identity, keys);
+  }
+  return ApplyDataOperation(command.operation, keys);
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::ApplyToShard(const Operation& operation,
@@ -466,47 +477,13 @@ CommandResult KvStateMachine::Run(const CallOffSplit& call_off, const Context& c
 
 absl::StatusOr<CommandResult> KvStateMachine::Run(const SweepShard& sweep, const Context& context) {
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
-  const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
-  CommandResult result;
-  // After a split in this entry, the child still needs the rows that a sweep would delete.
-  if (!applied_.sweep_from.has_value() || applied_.StandsAtSplit()) return result;
-  std::vector<std::string> unowned;
-  std::vector<LeaseId> unowned_leases;
-  std::optional<std::string> next;
-  uint64_t bytes_read = 0;
-  uint32_t rows_read = 0;
-  const auto visit = [&](std::string_view row_key, std::string_view value) {
-    if (rows_read == sweep.rows || bytes_read >= kMaxBytesPerSweep) {
-      next = std::string(row_key);
-      return false;
-    }
-    ++rows_read;
-    const uint64_t bytes = row_key.size() + value.size();
-    bytes_read += bytes;
-    if (IsLeaseRowKey(row_key)) {
-      const LeaseId id = DecodeLeaseRowKey(row_key);
-      if (!applied_.descriptor.arc.Contains(id.slot)) unowned_leases.push_back(id);
-    } else if (applied_.descriptor.arc.Contains(sharding::SlotOf(UserKey(row_key)))) {
-      if (applied_.owned_bytes_max) *applied_.owned_bytes_max += bytes + BytesOfFields(value);
-    } else {
-      unowned.emplace_back(row_key);
-    }
-    return true;
-  };
-  FLOTILLA_RETURN_IF_ERROR(
-      scope.rows.Walk(scope.engine, *applied_.sweep_from, LeaseRowsEnd(), visit));
-  budget_.SpendOnDeletePage(bytes_read);
-  result.deleted = unowned.size();
-  KeyRows keys(scope);
-  for (std::string& row_key : unowned) FLOTILLA_RETURN_IF_ERROR(keys.Discard(std::move(row_key)));
-  // The rows of leases follow the data rows, so the keys of these leases are gone.
-  for (const LeaseId& id : unowned_leases) {
-    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(scope.rows, id));
-    if (lease) FLOTILLA_RETURN_IF_ERROR(EndLease(scope, *lease, Change::Type::kDelete).status());
-  }
-  applied_.sweep_from = std::move(next);
-  scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
-  return result;
+  return Sweep(sweep, ScopeOf(0, applied_.revision, context.scope), applied_);
+}
+
+CommandResult KvStateMachine::Run(const DropView& drop, const Context&) {
+  if (!applied_.descriptor.arc.Contains(drop.slot)) return {.code = ResultCode::kWrongShard};
+  views_to_drop_.push_back(drop.view);
+  return {};
 }
 
 }  // namespace

@@ -36,6 +36,10 @@ void ValidateAll(const Operations& operations, Validator& check) {
 
 }  // namespace
 
+const std::string& KeyOf(const SimpleOperation& operation) {
+  return std::visit([](const auto& one) -> const std::string& { return one.key; }, operation);
+}
+
 uint32_t Batch::VersionNeeded() const { return VersionOfAll(operations); }
 void Batch::ListKeys(KeyVisitor use) const { ListKeysOfAll(operations, use); }
 bool Batch::Grows() const { return AnyGrows(operations); }

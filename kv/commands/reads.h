@@ -14,6 +14,8 @@
 #include "kv/commands/history_operations.h"
 #include "kv/commands/lease_operations.h"
 #include "kv/commands/redis_call.h"
+#include "kv/commands/snapshot_operations.h"
+#include "kv/commands/txn_operations.h"
 #include "kv/commands/validator.h"
 #include "sharding/slot.h"
 
@@ -92,7 +94,28 @@ struct ScanPage {
   }
 };
 
-using ReadOperation = ReadVariant<Get, BatchGet, ScanPage, redis::ReadCall, GetLease, ReadChanges>;
+// Reads a page from a view that an OpenSnapshot has pinned. `page.slots` must begin where one of
+// that result's arcs begins, even if the shard has split since. Any replica that has the view
+// answers, so the read needs no read index.
+struct ScanView {
+  uint64_t view = 0;
+  ScanPage page;
+
+  static constexpr std::string_view kName = "scan_view";
+  static constexpr bool kIsInternal = true;
+  static constexpr Tag kTags[] = {{.number = 9, .since = 3}};
+  static void Fields(auto& self, auto& codec) {
+    codec.Fixed64(self.view);
+    codec(self.page);
+  }
+  sharding::Slot AddressedSlot() const { return page.slots.value_or(sharding::Arc()).first; }
+  void ListKeys(KeyVisitor use) const { page.ListKeys(use); }
+  size_t ByteSize() const { return page.ByteSize(); }
+  void Validate(Validator& check) const { page.Validate(check); }
+};
+
+using ReadOperation = ReadVariant<Get, BatchGet, ScanPage, redis::ReadCall, GetLease, ReadChanges,
+                                  GetTxn, OpenSnapshot, ScanView>;
 
 }  // namespace flotilla::kv
 

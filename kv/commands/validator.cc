@@ -33,7 +33,7 @@ void Validator::Key(std::string_view key) {
   bytes_ += key.size();
   Require(!key.empty(), "a key is empty; it must have 1 byte at least");
   Limit("a key, in bytes,", key.size(), limits_.max_key_bytes);
-  if (is_atomic_ && ok()) CheckSlot(key);
+  if (is_atomic_ && !allows_any_slots_ && ok()) CheckSlot(key);
 }
 
 // This applies also while one shard owns all slots: a split must not change what is accepted.

@@ -43,6 +43,8 @@ class Validator {
 
   // From here on, all keys must share a slot. Keys and values together must fit one command.
   void RequireAtomic() { is_atomic_ = true; }
+  // Lifts the first of those two rules.
+  void AllowAnySlots() { allows_any_slots_ = true; }
   // Returns the first failure, as kInvalidArgument.
   absl::Status Finish();
 
@@ -53,6 +55,7 @@ class Validator {
   const Limits& limits_;
   absl::Status status_;
   bool is_atomic_ = false;
+  bool allows_any_slots_ = false;
   size_t bytes_ = 0;  // of the keys and values so far
   std::optional<sharding::Slot> lease_slot_;
   std::string_view first_key_;

@@ -48,13 +48,14 @@ bool IsAskedFor(const Change& change, const ReadChanges& read, const sharding::A
 
 }  // namespace
 
-void RecordChange(const CommandScope& scope, Change::Type type, Row row) {
+void RecordChange(const CommandScope& scope, Change::Type type, Row row, uint64_t later_revision) {
   HistoryState& history = *scope.recording.history;
-  FLOTILLA_CHECK_GT(row.version, history.newest);
-  history.newest = row.version;
-  std::string key = ChangeRowKey(row.version);
-  std::string value = EncodeChangeRow({.time_ms = scope.recording.time_ms,
-                                       .change = {type, scope.recording.command, std::move(row)}});
+  Change change{type, scope.recording.command, std::move(row), later_revision};
+  FLOTILLA_CHECK_GT(change.revision(), history.newest);
+  history.newest = change.revision();
+  std::string key = ChangeRowKey(change.revision());
+  std::string value =
+      EncodeChangeRow({.time_ms = scope.recording.time_ms, .change = std::move(change)});
   history.bytes += key.size() + value.size();
   scope.rows.Put(std::move(key), std::move(value));
 }

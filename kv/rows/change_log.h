@@ -12,8 +12,9 @@
 
 namespace flotilla::kv {
 
-// The row's version is a revision that the change alone has taken.
-void RecordChange(const CommandScope& scope, Change::Type type, Row row);
+// The change alone has taken `later_revision`, or else the row's version.
+void RecordChange(const CommandScope& scope, Change::Type type, Row row,
+                  uint64_t later_revision = 0);
 
 // Deletes a page of the oldest changes, and returns whether all that are due have gone.
 absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& trim);

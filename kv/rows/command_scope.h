@@ -19,6 +19,7 @@
 namespace flotilla::kv {
 
 class KeptRanges;
+class LockTable;
 
 // Where a command records its changes to watched keys.
 struct Recording {
@@ -40,6 +41,7 @@ struct CommandScope {
   uint64_t unix_ms;              // the wall clock of the entry's leader
   uint32_t cluster_version = 1;  // under which the entry was written
   Recording recording{};
+  const LockTable* locks = nullptr;  // null: nothing is locked
 
   // Watches see what is changed through the returned scope as a command of its own.
   CommandScope AsNewCommand() const {
@@ -65,9 +67,9 @@ class NestedScope {
         rows_(outer.rows, batch_),
         revision_(outer.revision),
         expiry_(outer.expiry),
-        scope_{outer.keyspace, outer.limits, outer.arc,    outer.engine,  rows_,
-               revision_,      expiry_,      outer.budget, outer.unix_ms, outer.cluster_version,
-               outer.recording} {
+        scope_{outer.keyspace,  outer.limits, outer.arc,    outer.engine,  rows_,
+               revision_,       expiry_,      outer.budget, outer.unix_ms, outer.cluster_version,
+               outer.recording, outer.locks} {
     if (outer.recording.history == nullptr) return;
     history_ = *outer.recording.history;
     scope_.recording.history = &history_;

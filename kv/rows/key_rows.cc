@@ -53,16 +53,28 @@ absl::StatusOr<std::optional<DataRow>> KeyRows::Find(std::string_view key) {
 
 absl::StatusOr<uint64_t> KeyRows::Write(std::string_view key, DataRow row) {
   const bool is_watched = IsWatched(key);
-  if (is_watched && expiry_.HasExpiredRows()) {
-    // The reaper will never see the row that this write replaces.
-    FLOTILLA_ASSIGN_OR_RETURN(const Presence before, PresenceOf(key));
-    if (before == Presence::kExpired) RecordRemoval(key, Change::Type::kExpire);
-  }
+  if (is_watched) FLOTILLA_RETURN_IF_ERROR(RecordExpiryBeforeWrite(key));
   row.version = ++scope_.revision;
   if (row.created_version == 0) row.created_version = row.version;
   if (is_watched) RecordChange(scope_, Change::Type::kPut, ToRow(key, row));
   FLOTILLA_RETURN_IF_ERROR(Store(DataRowKey(scope_.keyspace, key), row));
   return row.version;
+}
+
+absl::Status KeyRows::WritePrepared(std::string_view key, const DataRow& row) {
+  FLOTILLA_CHECK_LE(row.version, scope_.revision);
+  if (IsWatched(key)) {
+    FLOTILLA_RETURN_IF_ERROR(RecordExpiryBeforeWrite(key));
+    RecordChange(scope_, Change::Type::kPut, ToRow(key, row), ++scope_.revision);
+  }
+  return Store(DataRowKey(scope_.keyspace, key), row);
+}
+
+absl::Status KeyRows::RecordExpiryBeforeWrite(std::string_view key) {
+  if (!expiry_.HasExpiredRows()) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const Presence before, PresenceOf(key));
+  if (before == Presence::kExpired) RecordRemoval(key, Change::Type::kExpire);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<uint64_t> KeyRows::Delete(std::string_view key, uint64_t kept_hash,

@@ -48,6 +48,9 @@ class KeyRows {
   // The fields of `kept_hash` stay, because another key takes them over.
   absl::StatusOr<uint64_t> Delete(std::string_view key, uint64_t kept_hash = 0,
                                   Change::Type how = Change::Type::kDelete);
+  // Writes a row that has had its version since a transaction prepared it. It takes a revision only
+  // to record the change.
+  absl::Status WritePrepared(std::string_view key, const DataRow& row);
   uint64_t NewHashId() { return ++scope_.revision; }
 
   // These take no revision. Restore writes a row of a backup with the versions that it has.
@@ -68,6 +71,8 @@ class KeyRows {
   enum class Presence : uint8_t { kAbsent, kLive, kExpired };
   // Unlike Find, it leaves the value of the last row valid.
   absl::StatusOr<Presence> PresenceOf(std::string_view key);
+  // The reaper will never see the row that a write replaces.
+  absl::Status RecordExpiryBeforeWrite(std::string_view key);
   // Takes the next revision.
   void RecordRemoval(std::string_view key, Change::Type how);
   // Every change of a data row ends in Store or Remove.

@@ -9,6 +9,7 @@
 #include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 #include "kv/rows/key_rows.h"
+#include "kv/rows/lock_checks.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::kv {
@@ -123,8 +124,10 @@ absl::StatusOr<bool> ListKeyInLease(const CommandScope& scope, const LeaseId& id
   for (const std::string& listed : keys) scope.budget.Spend(listed.size());
   if (std::ranges::find(keys, key) != keys.end()) return true;
   if (keys.size() >= kMaxKeysPerLease) {
+    // A transaction may be about to renew a key whose own TTL has run out.
+    const uint64_t clock_ms = scope.locks == nullptr ? scope.expiry.clock_ms : 0;
     FLOTILLA_ASSIGN_OR_RETURN(
-        keys, OnlyAttached(std::move(keys), scope.rows, id, scope.expiry.clock_ms, scope.budget));
+        keys, OnlyAttached(std::move(keys), scope.rows, id, clock_ms, scope.budget));
     if (keys.size() >= kMaxKeysPerLease) return false;
   }
   keys.push_back(key);
@@ -133,6 +136,20 @@ absl::StatusOr<bool> ListKeyInLease(const CommandScope& scope, const LeaseId& id
   FieldWriter{row}(keys);
   scope.rows.Put(KeyListRowKey(id), std::move(row));
   return true;
+}
+
+absl::StatusOr<LockHolder> FindLockOnLease(const CommandScope& scope, const LeaseId& id) {
+  if (scope.locks == nullptr) return kNoLockHolder;
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> keys, ListedKeys(scope.rows, id));
+  for (const std::string& key : keys) {
+    const LockHolder holder = FindLock(scope, {Access::kWrite, key});
+    if (holder == kNoLockHolder) continue;
+    // A key whose own TTL has run out counts too, because its transaction may renew it.
+    FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> attached,
+                              OnlyAttached({key}, scope.rows, id, /*clock_ms=*/0, scope.budget));
+    if (!attached.empty()) return holder;
+  }
+  return kNoLockHolder;
 }
 
 absl::StatusOr<uint64_t> EndLease(const CommandScope& scope, const Lease& lease, Change::Type how) {
@@ -157,6 +174,11 @@ absl::StatusOr<uint64_t> ReapLease(const CommandScope& scope, std::string_view r
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(scope.rows, id));
   if (!lease.has_value()) return 0;
   if (!lease->expiry.HasPassed(scope.expiry.clock_ms)) {
+    WriteLeaseAndIndexRow(scope, *lease);
+    return lease->expiry.deadline_ms;
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(const LockHolder holder, FindLockOnLease(scope, id));
+  if (holder != kNoLockHolder) {
     WriteLeaseAndIndexRow(scope, *lease);
     return lease->expiry.deadline_ms;
   }

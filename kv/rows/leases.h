@@ -20,6 +20,7 @@
 #include "kv/history.h"
 #include "kv/rows/command_scope.h"
 #include "kv/rows/pending_rows.h"
+#include "kv/txn_state.h"
 
 namespace flotilla::kv {
 
@@ -52,6 +53,8 @@ void RestartTtl(const CommandScope& scope, Lease lease);
 // nothing, if the lease has as many keys as it may.
 absl::StatusOr<bool> ListKeyInLease(const CommandScope& scope, const LeaseId& id,
                                     const std::string& key);
+// Returns the holder of a lock on one of the lease's keys. The lease cannot end while there is one.
+absl::StatusOr<LockHolder> FindLockOnLease(const CommandScope& scope, const LeaseId& id);
 // Deletes the lease and its keys, whose changes get the type `how`. Returns the number of keys.
 absl::StatusOr<uint64_t> EndLease(const CommandScope& scope, const Lease& lease, Change::Type how);
 // Call this after deleting the lease's due row from the deadline index. It ends the lease and

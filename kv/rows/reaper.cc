@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/status_macros.h"
+#include "kv/lock_table.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/rows.h"
@@ -15,8 +16,13 @@ namespace flotilla::kv {
 
 namespace {
 
+bool IsLockedRow(const CommandScope& scope, std::string_view row_key) {
+  if (scope.locks == nullptr || row_key >= DataRowsEnd(0)) return false;
+  return scope.locks->Find({Access::kWrite, std::string(UserKey(row_key))}) != kNoLockHolder;
+}
+
 // Deletes a due index row, and its key or lease if that has expired. A row that was due early moves
-// to the deadline, which is then returned. The result is 0 otherwise.
+// to the deadline, and that of a locked key stays. The result is when the row is due again, or 0.
 absl::StatusOr<uint64_t> ReapDueRow(const CommandScope& scope, const std::string& index_key,
                                     std::string_view index_value) {
   const DeadlineRowId id = DecodeDeadlineRowKey(index_key);
@@ -29,6 +35,10 @@ absl::StatusOr<uint64_t> ReapDueRow(const CommandScope& scope, const std::string
   scope.budget.Spend(bytes->size());
   FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
   if (row.expiry.HasPassed(scope.expiry.clock_ms)) {
+    if (IsLockedRow(scope, row_key)) {
+      scope.rows.Put(index_key, std::string(index_value));
+      return id.due_ms;
+    }
     FLOTILLA_RETURN_IF_ERROR(KeyRows(scope).DiscardExpired(std::move(row_key), row));
     return 0;
   }

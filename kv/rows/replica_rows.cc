@@ -6,6 +6,7 @@
 #include "kv/commands/limits.h"
 #include "kv/formats.h"
 #include "kv/rows/rows.h"
+#include "kv/rows/txn_rows.h"
 #include "raft/message_codec.h"
 
 namespace flotilla::kv {
@@ -23,6 +24,7 @@ constexpr uint8_t kAppliedRowWithExpiry = 3;
 constexpr uint8_t kAppliedRowWithLastTick = 4;
 constexpr uint8_t kAppliedRowWithLeftovers = 5;
 constexpr uint8_t kAppliedRowWithHistory = 6;
+constexpr uint8_t kAppliedRowWithTxns = 7;
 constexpr uint64_t HistoryState::*kHistoryFields[] = {&HistoryState::floor, &HistoryState::newest,
                                                       &HistoryState::bytes, &HistoryState::ranges};
 constexpr uint64_t ExpiryState::*kExpiryFields[] = {
@@ -84,6 +86,7 @@ std::string EncodeAppliedRow(const AppliedState& state) {
     version = kAppliedRowWithLeftovers;
   }
   if (state.expiry.leases > 0 || state.history != HistoryState()) version = kAppliedRowWithHistory;
+  if (!state.txns.empty()) version = kAppliedRowWithTxns;
   std::string out;
   PutFormatHeader(out, static_cast<uint8_t>(Format::kAppliedRow), version);
   PutVarint(out, state.index.value());
@@ -109,11 +112,12 @@ std::string EncodeAppliedRow(const AppliedState& state) {
   return out;
 }
 
-absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state) {
+absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state, bool* has_txns) {
   Decoder in(row);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kAppliedRow),
-                                            kAppliedRowWithHistory, kAppliedName, &header));
+                                            kAppliedRowWithTxns, kAppliedName, &header));
+  if (has_txns != nullptr) *has_txns = header.version >= kAppliedRowWithTxns;
   state->index = LogIndex(in.Varint());
   state->term = Term(in.Varint());
   state->log_time = WallTime(TakeDuration(in));
@@ -206,7 +210,11 @@ AppliedState AppliedState::ChildState() const {
 absl::StatusOr<AppliedState> LoadApplied(const storage::StateReader& state, ShardId shard) {
   AppliedState applied;
   FLOTILLA_ASSIGN_OR_RETURN(const std::string row, ReadRow(state, AppliedRowKey(), kAppliedName));
-  FLOTILLA_RETURN_IF_ERROR(DecodeAppliedRow(row, &applied));
+  bool has_txns = false;
+  FLOTILLA_RETURN_IF_ERROR(DecodeAppliedRow(row, &applied, &has_txns));
+  if (has_txns) {
+    FLOTILLA_ASSIGN_OR_RETURN(applied.txns, LoadTxns(state));
+  }
   FLOTILLA_ASSIGN_OR_RETURN(const std::string shard_row, ReadRow(state, ShardRowKey(), kShardName));
   FLOTILLA_RETURN_IF_ERROR(DecodeShardRow(shard_row, &applied));
   if (applied.descriptor.shard == shard) return applied;

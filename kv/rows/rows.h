@@ -2,11 +2,11 @@
 // file of their own (docs/formats.md, "Rows").
 //
 //   0x01 'a'                                  AppliedRow: written with every batch
+//   0x01 'd' 'h' 'i' 'l' 'o'                  open transactions and the hold (txn_rows.h)
 //   0x01 'p'                                  where the search for leftovers goes on
 //   0x01 's'                                  ShardRow: what rarely changes
 //   0x02 shard index position entry           SessionRow: what one entry did in one session
 //   0x10 keyspace key                         DataRow
-//   0x11                                      reserved for the locks of transactions
 //   0x12 number slot ['k']                    a lease, and the list of its keys (leases.h)
 //   0x13 revision                             a change to a watched key (history_rows.h)
 //   0x14 due-time row-key                     the deadline index, for data rows and leases
@@ -44,7 +44,8 @@ std::string PassRowKey();
 std::string EncodeAppliedRow(const AppliedState& state);
 std::string EncodeShardRow(const AppliedState& state);
 // Each sets its own fields. kDataLoss, kUnimplemented.
-absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state);
+// The applied row says only whether there are transactions, which have rows of their own.
+absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state, bool* has_txns = nullptr);
 absl::Status DecodeShardRow(std::string_view row, AppliedState* state);
 
 // --- Data. --------------------------------------------------------------------------------------

@@ -1,0 +1,85 @@
+#include "kv/commands/txn_operations.h"
+
+#include <algorithm>
+#include <optional>
+#include <variant>
+
+namespace flotilla::kv {
+
+namespace {
+
+sharding::Arc SlotsOfUse(const KeyUse& use) {
+  const std::optional<sharding::Slot> slot = use.range_end == nullptr
+                                                 ? sharding::SlotOf(use.key)
+                                                 : sharding::SlotOfRange(use.key, *use.range_end);
+  return slot.has_value() ? sharding::Arc{*slot, *slot} : sharding::Arc();
+}
+
+}  // namespace
+
+void TxnBody::ListKeys(KeyVisitor use) const {
+  for (const Condition& condition : conditions) use({Access::kRead, condition.key});
+  for (const SimpleOperation& operation : operations) {
+    std::visit([&](const auto& one) { one.ListKeys(use); }, operation);
+  }
+  for (const RangeCount& range : ranges) use({Access::kRead, range.from, &range.to});
+}
+
+// A transaction that only reads must work on a nearly full disk, like any other read.
+bool TxnBody::Grows() const {
+  return std::ranges::any_of(operations, [](const SimpleOperation& operation) {
+    return !std::holds_alternative<ReadKey>(operation) &&
+           std::visit([](const auto& one) { return one.Grows(); }, operation);
+  });
+}
+
+void TxnBody::Validate(Validator& check) const {
+  const size_t most = MaxTxnOperations(check.limits());
+  check.AllowAnySlots();
+  check.Require(!conditions.empty() || !ranges.empty() || !operations.empty(),
+                "a transaction without conditions and operations");
+  check.Limit("a transaction, in operations,", operations.size(), most);
+  check.Limit("a transaction, in conditions,", conditions.size(), most);
+  check.Limit("a transaction, in ranges,", ranges.size(), kMaxTxnRanges);
+  for (const Condition& condition : conditions) check.Value(condition.value);
+  for (const SimpleOperation& operation : operations) {
+    std::visit([&](const auto& one) { one.Validate(check); }, operation);
+  }
+}
+
+std::vector<sharding::Arc> TxnBody::Slots() const {
+  std::vector<sharding::Arc> arcs;
+  ListKeys([&arcs](const KeyUse& use) { arcs.push_back(SlotsOfUse(use)); });
+  if (std::ranges::any_of(arcs, &sharding::Arc::IsWholeRing)) return {sharding::Arc()};
+  std::ranges::sort(arcs, {}, &sharding::Arc::first);
+  arcs.erase(std::ranges::unique(arcs).begin(), arcs.end());
+  return arcs;
+}
+
+sharding::Slot TxnBody::Home() const {
+  std::optional<sharding::Slot> lowest;
+  ListKeys([&lowest](const KeyUse& use) {
+    const sharding::Slot slot = SlotsOfUse(use).first;
+    lowest = std::min(lowest.value_or(slot), slot);
+  });
+  return lowest.value_or(sharding::Slot());
+}
+
+void TxnBody::ListKeysIn(const sharding::Arc& slots, KeyVisitor use) const {
+  ListKeys([&](const KeyUse& one) {
+    if (one.range_end != nullptr || slots.Contains(sharding::SlotOf(one.key))) use(one);
+  });
+}
+
+TxnBody TxnBody::PartIn(const sharding::Arc& slots) const {
+  TxnBody part{.ranges = ranges};
+  for (const Condition& condition : conditions) {
+    if (slots.Contains(sharding::SlotOf(condition.key))) part.conditions.push_back(condition);
+  }
+  for (const SimpleOperation& operation : operations) {
+    if (slots.Contains(sharding::SlotOf(KeyOf(operation)))) part.operations.push_back(operation);
+  }
+  return part;
+}
+
+}  // namespace flotilla::kv

@@ -1,0 +1,177 @@
+// The steps of a transaction across shards, a two-phase commit (decision 38). Clients send only
+// BeginTxn. The leader of its home slot sends the others (node/txn/coordinator.h).
+//
+//   home:          BeginTxn ---------------> DecideTxn --------------> ForgetTxns
+//   other shards:           \-> PrepareTxn -/          \-> FinishTxn -/
+//
+// The home has a record before any shard has a lock, so a missing record means that the transaction
+// was aborted. Each step names the entries that it depends on, which lets a restore keep it whole.
+#ifndef FLOTILLA_KV_COMMANDS_TXN_OPERATIONS_H_
+#define FLOTILLA_KV_COMMANDS_TXN_OPERATIONS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/commands/condition.h"
+#include "kv/commands/definition.h"
+#include "kv/commands/key_operations.h"
+#include "kv/commands/limits.h"
+#include "kv/commands/txn_ids.h"
+#include "kv/commands/validator.h"
+#include "sharding/slot.h"
+
+namespace flotilla::kv {
+
+inline constexpr size_t kMaxTxnRanges = 16;
+// Counting a transaction's ranges may visit this many rows in one shard.
+inline constexpr size_t kMaxRowsCounted = 10'000;
+
+// A transaction may have this many operations, and as many conditions: 4,096 by default.
+inline size_t MaxTxnOperations(const Limits& limits) { return 16 * limits.max_operations; }
+
+// The condition that [from, to) has exactly `count` keys, in all shards together.
+struct RangeCount {
+  std::string from;
+  std::string to;  // empty: no end
+  uint64_t count = 0;
+
+  static void Fields(auto& self, auto& codec) { codec(self.from, self.to, self.count); }
+};
+
+// Runs its operations in order, all or none, if all conditions hold.
+struct TxnBody {
+  std::vector<Condition> conditions{};
+  std::vector<RangeCount> ranges{};
+  std::vector<SimpleOperation> operations{};
+
+  static void Fields(auto& self, auto& codec) {
+    codec(self.conditions, self.ranges, self.operations);
+  }
+  void ListKeys(KeyVisitor use) const;
+  bool Grows() const;
+  void Validate(Validator& check) const;
+
+  // The slots of its keys and ranges, as ascending and disjoint arcs. A range has all slots, unless
+  // its keys share a hash tag.
+  std::vector<sharding::Arc> Slots() const;
+  // The lowest of those slots. Locks that are taken in the order of slots cannot deadlock.
+  sharding::Slot Home() const;
+  // What concerns these slots, in the same order. It has all the ranges.
+  TxnBody PartIn(const sharding::Arc& slots) const;
+  void ListKeysIn(const sharding::Arc& slots, KeyVisitor use) const;
+};
+
+// Commits at once if the shard owns all slots; the result is then that of a Txn. Otherwise it
+// writes a pending record and prepares the shard's own part, with the result of a PrepareTxn.
+struct BeginTxn {
+  TxnBody body;
+
+  static constexpr std::string_view kName = "begin_txn";
+  static constexpr Role kRole = Role::kData;
+  static constexpr Tag kTags[] = {{.number = 36, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.body); }
+  sharding::Slot AddressedSlot() const { return body.Home(); }
+  void ListKeys(KeyVisitor use) const { body.ListKeys(use); }
+  bool Grows() const { return body.Grows(); }
+  void Validate(Validator& check) const { body.Validate(check); }
+};
+
+// Prepares those of `slots` that the owner of the first one has; the result's arc names them. It
+// checks the conditions, counts the ranges, computes the rows, and stores those as intents under
+// locks. The result is then kPrepared, with one nested result for each operation in the arc.
+//
+// A condition that fails gives kOk without `conditions_held`, and locks nothing. A coordinator must
+// not send the command again after an unknown outcome.
+struct PrepareTxn {
+  TxnId id;
+  sharding::Arc slots;
+  TxnBody body;
+  // How long the leader may keep it waiting for locks (node/txn/lock_waiters.h).
+  uint32_t wait_ms = 0;
+
+  static constexpr std::string_view kName = "prepare_txn";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 37, .since = 3}};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.id, self.slots, self.body, self.wait_ms);
+  }
+  sharding::Slot AddressedSlot() const { return slots.first; }
+  bool Grows() const { return body.Grows(); }
+  void Validate(Validator& check) const { body.Validate(check); }
+};
+
+// Ends a pending record, and finishes the home's own part. The result has `conditions_held` if the
+// answer stands, a vote if the record is now committed, and the shard's arc. kNotFound: there is no
+// record.
+struct DecideTxn {
+  TxnId id;
+  // The encoded result for the session. Empty: the transaction is aborted without an answer.
+  std::string answer{};
+  // All parts, if the transaction commits writes. Otherwise the record is deleted.
+  std::vector<PreparedSlots> prepares{};
+
+  static constexpr std::string_view kName = "decide_txn";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 38, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.id, self.answer, self.prepares); }
+  sharding::Slot AddressedSlot() const { return id.home; }
+  bool Grows() const { return false; }
+  void Validate(Validator& check) const {
+    check.Require(!answer.empty() || prepares.empty(), "a commit without an answer");
+  }
+};
+
+// Applies or drops the intents that the owner of `slot` has, and unlocks. It is safe to repeat. The
+// result has the shard's arc, and a vote with the position of this entry.
+struct FinishTxn {
+  TxnId id;
+  sharding::Slot slot;
+  // Both are none for an abort. A commit applies only the intents that this entry has prepared.
+  LogPosition prepare{};
+  LogPosition decision{};
+
+  static constexpr std::string_view kName = "finish_txn";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 39, .since = 3}};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.id, self.slot, self.prepare, self.decision);
+  }
+  sharding::Slot AddressedSlot() const { return slot; }
+  bool Grows() const { return false; }
+  void Validate(Validator&) const {}
+};
+
+// Deletes committed records whose slots have all finished, and records that a split has left in the
+// half without their home slot.
+struct ForgetTxns {
+  std::vector<TxnId> ids;
+  std::vector<LogPosition> finishes;  // the last one in each shard
+
+  static constexpr std::string_view kName = "forget_txns";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 40, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.ids, self.finishes); }
+  bool Grows() const { return false; }
+  void Validate(Validator&) const {}
+};
+
+// Asks the owner of the home slot whether it has the record. The result also has the shard's arc.
+struct GetTxn {
+  TxnId id;
+
+  static constexpr std::string_view kName = "get_txn";
+  static constexpr bool kIsInternal = true;
+  static constexpr Tag kTags[] = {{.number = 7, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.id); }
+  sharding::Slot AddressedSlot() const { return id.home; }
+  void ListKeys(KeyVisitor) const {}
+  size_t ByteSize() const { return sizeof(id); }
+  void Validate(Validator&) const {}
+};
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_COMMANDS_TXN_OPERATIONS_H_

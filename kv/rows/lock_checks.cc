@@ -1,0 +1,25 @@
+#include "kv/rows/lock_checks.h"
+
+#include <optional>
+
+#include "kv/lock_table.h"
+#include "kv/rows/kept_ranges.h"
+#include "sharding/slot.h"
+
+namespace flotilla::kv {
+
+LockHolder FindLock(const CommandScope& scope, const KeyUse& use) {
+  if (scope.locks == nullptr || scope.keyspace != 0) return kNoLockHolder;
+  const LockHolder holder = scope.locks->Find(use);
+  const KeptRanges* const watched = scope.recording.ranges;
+  if (holder != kNoLockHolder || watched == nullptr || use.access == Access::kRead) return holder;
+  if (use.range_end == nullptr && !watched->Covers(use.key)) return kNoLockHolder;
+  const std::optional<sharding::Slot> slot = use.range_end == nullptr
+                                                 ? sharding::SlotOf(use.key)
+                                                 : sharding::SlotOfRange(use.key, *use.range_end);
+  return scope.locks->FindIntent([&](const KeyLock& lock) {
+    return lock.slot == slot.value_or(lock.slot) && watched->Covers(lock.key);
+  });
+}
+
+}  // namespace flotilla::kv

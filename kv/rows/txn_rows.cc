@@ -1,0 +1,152 @@
+#include "kv/rows/txn_rows.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "base/status_macros.h"
+#include "kv/commands/field_codec.h"
+#include "kv/formats.h"
+
+namespace flotilla::kv {
+
+namespace {
+
+struct TxnRowKind {
+  char letter;
+  Format format;
+  std::string_view name;
+};
+constexpr TxnRowKind kRecordRow{'d', Format::kTxnRecordRow, "record of a transaction"};
+constexpr TxnRowKind kHoldRow{'h', Format::kHoldRow, "hold row"};
+constexpr TxnRowKind kIntentsRow{'i', Format::kIntentsRow, "row of a transaction's intents"};
+constexpr TxnRowKind kLocksRow{'l', Format::kLocksRow, "row of a transaction's locks"};
+constexpr TxnRowKind kListRow{'o', Format::kTxnListRow, "list of open transactions"};
+
+struct TxnList {
+  std::vector<uint64_t> parts;
+  std::vector<uint64_t> records;
+  bool has_hold = false;
+
+  static void Fields(auto& self, auto& codec) { codec(self.parts, self.records, self.has_hold); }
+};
+
+// The hold and the list have no number, which is 0 here.
+std::string TxnRowKey(const TxnRowKind& kind, uint64_t number) {
+  std::string key{0x01, kind.letter};
+  if (number != 0) PutOrdered64(key, number);
+  return key;
+}
+
+void PutTxnRow(const TxnRowKind& kind, uint64_t number, const auto& contents, PendingRows& rows) {
+  std::string row;
+  PutFormat(row, kind.format);
+  FieldWriter{row}(contents);
+  rows.Put(TxnRowKey(kind, number), std::move(row));
+}
+
+template <typename T>
+absl::StatusOr<T> GetTxnRow(const TxnRowKind& kind, uint64_t number, const RowSource& rows) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> row,
+                            rows.Get(TxnRowKey(kind, number)));
+  if (!row.has_value()) return absl::DataLossError("a " + std::string(kind.name) + " is missing");
+  Decoder in(*row);
+  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, kind.format, kind.name));
+  T contents;
+  FieldReader{in}(contents);
+  FLOTILLA_RETURN_IF_ERROR(in.Finish(kind.name));
+  return contents;
+}
+
+bool HasIntents(const TxnPart& part) {
+  return std::ranges::any_of(part.keys, &KeyLock::has_intent);
+}
+
+}  // namespace
+
+absl::StatusOr<TxnState> LoadTxns(const storage::StateReader& state) {
+  const EngineRows rows(state);
+  FLOTILLA_ASSIGN_OR_RETURN(const TxnList list, GetTxnRow<TxnList>(kListRow, 0, rows));
+  TxnState txns;
+  for (const uint64_t number : list.parts) {
+    FLOTILLA_ASSIGN_OR_RETURN(TxnPart part, GetTxnRow<TxnPart>(kLocksRow, number, rows));
+    part.ComputeFilter();
+    txns.parts.push_back(std::make_shared<const TxnPart>(std::move(part)));
+  }
+  for (const uint64_t number : list.records) {
+    FLOTILLA_ASSIGN_OR_RETURN(TxnRecord record, GetTxnRow<TxnRecord>(kRecordRow, number, rows));
+    txns.records.push_back(std::make_shared<const TxnRecord>(std::move(record)));
+  }
+  if (list.has_hold) {
+    FLOTILLA_ASSIGN_OR_RETURN(Hold hold, GetTxnRow<Hold>(kHoldRow, 0, rows));
+    txns.hold = std::make_shared<const Hold>(std::move(hold));
+  }
+  return txns;
+}
+
+absl::StatusOr<std::vector<Intent>> LoadIntents(const RowSource& rows, const TxnPart& part) {
+  if (!HasIntents(part)) return std::vector<Intent>();
+  return GetTxnRow<std::vector<Intent>>(kIntentsRow, part.number, rows);
+}
+
+void TxnRows::AddPart(TxnPart part, const std::vector<Intent>& intents, PendingRows& rows) {
+  FLOTILLA_CHECK(state_.parts.empty() || state_.parts.back()->number < part.number);
+  FLOTILLA_CHECK_EQ(HasIntents(part), !intents.empty());
+  if (!intents.empty()) PutTxnRow(kIntentsRow, part.number, intents, rows);
+  PutTxnRow(kLocksRow, part.number, part, rows);
+  part.ComputeFilter();
+  state_.parts.push_back(std::make_shared<const TxnPart>(std::move(part)));
+  list_has_changed_ = true;
+}
+
+void TxnRows::RemovePart(const TxnPart& part, PendingRows& rows) {
+  if (HasIntents(part)) rows.Delete(TxnRowKey(kIntentsRow, part.number));
+  rows.Delete(TxnRowKey(kLocksRow, part.number));
+  const auto found = std::ranges::find(state_.parts, part.number, &TxnPart::number);
+  FLOTILLA_CHECK(found != state_.parts.end());
+  state_.parts.erase(found);
+  list_has_changed_ = true;
+}
+
+void TxnRows::PutRecord(TxnRecord record, PendingRows& rows) {
+  PutTxnRow(kRecordRow, record.id.number, record, rows);
+  auto place = std::ranges::find(state_.records, record.id, &TxnRecord::id);
+  if (place == state_.records.end()) place = state_.records.emplace(place);
+  *place = std::make_shared<const TxnRecord>(std::move(record));
+  list_has_changed_ = true;
+}
+
+void TxnRows::RemoveRecord(const TxnId& id, PendingRows& rows) {
+  rows.Delete(TxnRowKey(kRecordRow, id.number));
+  const auto found = std::ranges::find(state_.records, id, &TxnRecord::id);
+  FLOTILLA_CHECK(found != state_.records.end());
+  state_.records.erase(found);
+  list_has_changed_ = true;
+}
+
+void TxnRows::PutHold(Hold hold, PendingRows& rows) {
+  PutTxnRow(kHoldRow, 0, hold, rows);
+  state_.hold = std::make_shared<const Hold>(std::move(hold));
+  list_has_changed_ = true;
+}
+
+void TxnRows::RemoveHold(PendingRows& rows) {
+  rows.Delete(TxnRowKey(kHoldRow, 0));
+  state_.hold = nullptr;
+  list_has_changed_ = true;
+}
+
+void TxnRows::WriteList(PendingRows& rows) {
+  if (!std::exchange(list_has_changed_, false)) return;
+  if (state_.empty()) return rows.Delete(TxnRowKey(kListRow, 0));
+  TxnList list{.parts = {}, .records = {}, .has_hold = state_.hold != nullptr};
+  for (const auto& part : state_.parts) list.parts.push_back(part->number);
+  for (const auto& record : state_.records) list.records.push_back(record->id.number);
+  PutTxnRow(kListRow, 0, list, rows);
+}
+
+}  // namespace flotilla::kv

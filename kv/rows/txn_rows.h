@@ -1,0 +1,64 @@
+// The rows of open transactions and of the hold (kv/txn_state.h; docs/formats.md, "Rows").
+//
+//   0x01 'd' number   a TxnRecord
+//   0x01 'h'          the Hold
+//   0x01 'i' number   the intents of a TxnPart
+//   0x01 'l' number   a TxnPart
+//   0x01 'o'          lists the numbers of those that exist
+//
+// These rows live for milliseconds, and so leave many tombstones. They are found through the list
+// and never by an iterator, and they lie where no scan of other rows passes.
+#ifndef FLOTILLA_KV_ROWS_TXN_ROWS_H_
+#define FLOTILLA_KV_ROWS_TXN_ROWS_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "kv/rows/pending_rows.h"
+#include "kv/txn_state.h"
+#include "storage/engine.h"
+
+namespace flotilla::kv {
+
+// What a commit does to one key.
+struct Intent {
+  std::string key;
+  std::optional<std::string> row{};  // an encoded DataRow; nullopt: the key is deleted
+
+  static void Fields(auto& self, auto& codec) {
+    codec(self.key);
+    codec.Flags(self.row);
+    if (self.row.has_value()) codec(*self.row);
+  }
+};
+
+// Call this only if the applied row says that there are transactions.
+absl::StatusOr<TxnState> LoadTxns(const storage::StateReader& state);
+// Returns them in the order in which they are applied. They include the other half's after a split.
+absl::StatusOr<std::vector<Intent>> LoadIntents(const RowSource& rows, const TxnPart& part);
+
+// Changes the state and its rows together. The state machine owns it.
+class TxnRows {
+ public:
+  explicit TxnRows(TxnState& state) : state_(state) {}
+
+  void AddPart(TxnPart part, const std::vector<Intent>& intents, PendingRows& rows);
+  void RemovePart(const TxnPart& part, PendingRows& rows);
+  // Adds the record, or replaces the one with its id.
+  void PutRecord(TxnRecord record, PendingRows& rows);
+  void RemoveRecord(const TxnId& id, PendingRows& rows);
+  void PutHold(Hold hold, PendingRows& rows);
+  void RemoveHold(PendingRows& rows);
+  // Call this at the end of each batch.
+  void WriteList(PendingRows& rows);
+
+ private:
+  TxnState& state_;
+  bool list_has_changed_ = false;
+};
+
+}  // namespace flotilla::kv
+
+#endif  // FLOTILLA_KV_ROWS_TXN_ROWS_H_

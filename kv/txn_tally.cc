@@ -1,0 +1,69 @@
+#include "kv/txn_tally.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "base/check.h"
+
+namespace flotilla::kv {
+
+TxnTally::TxnTally(const TxnBody& body, const Limits& limits)
+    : body_(body),
+      max_bytes_(limits.max_command_bytes),
+      results_(body.operations.size()),
+      counts_(body.ranges.size()) {
+  slots_.reserve(body.operations.size());
+  for (const SimpleOperation& operation : body.operations) {
+    slots_.push_back(sharding::SlotOf(KeyOf(operation)));
+  }
+}
+
+void TxnTally::Add(CommandResult result) {
+  if (result.code != ResultCode::kPrepared) {
+    // A condition was false at some moment during the call, or the part is too large.
+    FLOTILLA_CHECK(IsRecorded(result.code) && !result.conditions_held);
+    settled_ = CommandResult{.code = result.code};
+    return;
+  }
+  FLOTILLA_CHECK(result.votes.size() == 1 && result.arc.has_value());
+  const Vote& vote = result.votes.front();
+  FLOTILLA_CHECK_EQ(vote.counts.size(), counts_.size());
+  for (size_t i = 0; i < counts_.size(); ++i) counts_[i] += vote.counts[i];
+  intent_bytes_ += vote.intent_bytes;
+  prepares_.push_back({*result.arc, vote.position});
+
+  std::vector<uint32_t> positions;  // of the part's operations in the whole transaction
+  for (uint32_t i = 0; i < slots_.size(); ++i) {
+    if (result.arc->Contains(slots_[i])) positions.push_back(i);
+  }
+  if (vote.code != ResultCode::kOk) {
+    // Operations on different keys are independent, so the first one to fail is the earliest.
+    const uint32_t failed = positions.at(result.failed_operation.value());
+    if (!failure_.has_value() || failed < *failure_->failed_operation) {
+      failure_ = {.code = vote.code, .failed_operation = failed, .conditions_held = true};
+    }
+    return;
+  }
+  FLOTILLA_CHECK_EQ(result.nested.size(), positions.size());
+  for (size_t i = 0; i < positions.size(); ++i) {
+    for (const Row& row : result.nested[i].rows)
+      returned_bytes_ += row.key.size() + row.value.size();
+    // Rows beyond the limit would only cost memory.
+    if (returned_bytes_ <= max_bytes_) results_[positions[i]] = std::move(result.nested[i]);
+  }
+}
+
+TxnTally::Decision TxnTally::Decide() && {
+  if (settled_.has_value()) return {.answer = *std::move(settled_), .prepares = {}};
+  if (!std::ranges::equal(counts_, body_.ranges, {}, {}, &RangeCount::count)) return {};
+  if (failure_.has_value()) return {.answer = *std::move(failure_), .prepares = {}};
+  if (intent_bytes_ > max_bytes_ || returned_bytes_ > max_bytes_) {
+    return {.answer = {.code = ResultCode::kTooLarge}, .prepares = {}};
+  }
+  if (intent_bytes_ == 0) prepares_.clear();
+  return {.answer = {.nested = std::move(results_), .conditions_held = true},
+          .prepares = std::move(prepares_)};
+}
+
+}  // namespace flotilla::kv
