@@ -39,7 +39,6 @@ flotilla_library(node
     replica/backup_readers.cc
     replica/checkpoint_maker.cc
     replica/child_preparation.cc
-    replica/freshness.cc
     replica/load_meter.cc
     replica/log_trimmer.cc
     replica/memtable_budget.cc
@@ -49,6 +48,7 @@ flotilla_library(node
     replica/replica_reopen.cc
     replica/replica_report.cc
     replica/replica_requests.cc
+    replica/replica_requests_reads.cc
     replica/replica_shared.cc
     replica/replica_start.cc
     replica/round_pacer.cc
@@ -59,6 +59,7 @@ flotilla_library(node
     replica/write_throttle.cc
     requests/divided_get.cc
     requests/forwarder.cc
+    requests/freshness.cc
     requests/lock_queues.cc
     requests/pending_reads.cc
     requests/pending_request.cc
@@ -74,6 +75,7 @@ flotilla_library(node
     state/data_folder.cc
     state/reap_pace.cc
     state/outage_watch.cc
+    state/pinned_views.cc
     state/recovery_marks.cc
     state/replica_state.cc
     state/retired_states.cc
@@ -81,6 +83,14 @@ flotilla_library(node
     state/space_watch.cc
     transfer/byte_rate.cc
     transfer/transfer_slots.cc
+    txn/coordinator.cc
+    txn/finisher.cc
+    txn/hold_keeper.cc
+    txn/lock_ages.cc
+    txn/lock_waiters.cc
+    txn/snapshot_opener.cc
+    txn/transactions.cc
+    txn/txn_context.cc
   HEADERS
     cluster_directory.h
     cluster_join.h
@@ -131,7 +141,6 @@ flotilla_library(node
     replica/backup_readers.h
     replica/checkpoint_maker.h
     replica/child_preparation.h
-    replica/freshness.h
     replica/load_meter.h
     replica/log_trimmer.h
     replica/memtable_budget.h
@@ -153,6 +162,7 @@ flotilla_library(node
     replica/write_throttle.h
     requests/divided_get.h
     requests/forwarder.h
+    requests/freshness.h
     requests/lock_queues.h
     requests/parked_reads.h
     requests/pending_reads.h
@@ -172,6 +182,7 @@ flotilla_library(node
     state/leaving_folders.h
     state/reap_pace.h
     state/outage_watch.h
+    state/pinned_views.h
     state/recovery_marks.h
     state/replica_state.h
     state/retired_states.h
@@ -180,6 +191,15 @@ flotilla_library(node
     state/space_watch.h
     transfer/byte_rate.h
     transfer/transfer_slots.h
+    txn/coordinator.h
+    txn/finisher.h
+    txn/footprint.h
+    txn/hold_keeper.h
+    txn/lock_ages.h
+    txn/lock_waiters.h
+    txn/snapshot_opener.h
+    txn/transactions.h
+    txn/txn_context.h
   DEPS
     flotilla::base
     flotilla::kv

@@ -113,6 +113,15 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
     void RunChild(ReplicaStart start, ShardId parent, bool campaign) override {
       node_.replicas_->RunChild(std::move(start), parent, campaign);
     }
+    void Write(WriteRequest request, WriteDone done) override {
+      node_.Write(std::move(request), std::move(done));
+    }
+    void Read(ReadRequest request, ReadDone done) override {
+      node_.Read(std::move(request), std::move(done));
+    }
+    const sharding::Arc* ArcWith(sharding::Slot slot) const override {
+      return node_.locator_->ArcWith(slot);
+    }
     void OnRemoved(ShardId shard, ReplicaId replica) override;
     void OnFailed(ShardId shard, ReplicaId replica) override;
 

@@ -197,10 +197,13 @@ bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead&
   // The leader is the first to apply the change for which a read waits.
   const bool waits = !replica.IsLeader() && kv::WaitOf(read.request.read) > Duration::zero();
   const bool lags = read.request.level != ReadLevel::kStale && replica.requests().IsBehind();
-  if (!waits && !lags) return false;
+  if (!waits && !lags && replica.requests().HasStateFor(read.request.read)) return false;
   const NodeId leader = replica.CurrentRoute().leader;
-  if (!context_.host.CanAsk(read.retry.hint) && context_.host.CanAsk(leader))
+  // The search for a view must also reach the other members.
+  const bool prefers_leader = waits || lags || read.retry.tries == 0;
+  if (prefers_leader && !context_.host.CanAsk(read.retry.hint) && context_.host.CanAsk(leader)) {
     read.retry.hint = leader;
+  }
   return true;
 }
 

@@ -68,6 +68,17 @@ Error Compacted(const std::string& why) {
               why + "; watch again without a cursor, and ask for the initial state");
 }
 
+Error TxnConflict() {
+  return Make(absl::StatusCode::kAborted, Reason::kTxnConflict,
+              "other transactions or a snapshot read had locked the keys; try again");
+}
+
+Error SnapshotLost() {
+  return Make(absl::StatusCode::kOutOfRange, Reason::kSnapshotLost,
+              "the snapshot is gone, because it was unused for a minute, or its replicas have "
+              "restarted or moved; start the read again");
+}
+
 Error NotLeader(const Route& route) {
   Error error = Make(absl::StatusCode::kUnavailable, Reason::kNotLeader,
                      "this node does not lead shard " + ToString(route.shard));
@@ -208,6 +219,9 @@ WriteReply ToReply(kv::CommandResult result) {
       break;
     case kv::ResultCode::kShardChanging:
       reply.error = Overloaded("the shard's members are changing");
+      break;
+    case kv::ResultCode::kTooManyLocks:
+      reply.error = Overloaded("the shard has too many open transactions");
       break;
     default:
       reply.result = std::move(result);

@@ -20,6 +20,8 @@ Error RateLimited(std::string what, Duration retry_after);
 Error QuotaExceeded(std::string what);
 Error LeaseNotFound(std::string why = "the lease has run out or was revoked");
 Error Compacted(const std::string& why);
+Error TxnConflict();
+Error SnapshotLost();
 Error NotLeader(const Route& route);
 Error NoLeader();
 Error WrongShard(const Route& known);

@@ -32,6 +32,31 @@ NodeMetrics::NodeMetrics(MetricsRegistry& registry)
                                        "Comparisons of a shard that this leader has finished.")),
       divergences(registry.AddCounter("flotilla_replica_divergences_total",
                                       "Pages on which this leader found replicas to differ.")),
+      txns_committed(
+          registry.AddCounter("flotilla_txn_commits_total",
+                              "Transactions across shards whose writes this node has committed.")),
+      txn_conflicts(registry.AddCounter(
+          "flotilla_txn_conflicts_total",
+          "Attempts at transactions that this node has aborted because of locks.")),
+      txns_aborted(registry.AddCounter(
+          "flotilla_txn_failures_total",
+          "Attempts at transactions that this node has aborted because a shard failed to vote.")),
+      txns_orphaned(registry.AddCounter(
+          "flotilla_txn_orphans_total",
+          "Aborted transactions whose locks a leader here removed after asking their home.")),
+      lock_waits(registry.AddCounter(
+          "flotilla_txn_lock_waits_total",
+          "Requests that have waited here for a transaction or a snapshot read.")),
+      snapshot_reads(registry.AddCounter("flotilla_snapshot_reads_total",
+                                         "Snapshot reads that this node has opened.")),
+      snapshot_read_retries(
+          registry.AddCounter("flotilla_snapshot_read_retries_total",
+                              "Attempts to open snapshot reads that have failed on this node.")),
+      lock_wait(registry.AddHistogram("flotilla_txn_lock_wait_seconds",
+                                      "How long a request has waited for locks.")),
+      snapshot_read_hold(registry.AddHistogram(
+          "flotilla_snapshot_read_hold_seconds",
+          "From asking the shards to hold writers until all have released them.")),
       log_append(registry.AddHistogram("flotilla_log_append_seconds",
                                        "From queueing a record until the log has synced it.")),
       apply(registry.AddHistogram("flotilla_apply_seconds",

@@ -23,6 +23,15 @@ struct NodeMetrics {
   Counter& scrub_pages;
   Counter& scrub_passes;
   Counter& divergences;
+  Counter& txns_committed;
+  Counter& txn_conflicts;
+  Counter& txns_aborted;
+  Counter& txns_orphaned;
+  Counter& lock_waits;
+  Counter& snapshot_reads;
+  Counter& snapshot_read_retries;
+  Histogram& lock_wait;
+  Histogram& snapshot_read_hold;
   // The time from queueing a record in the log until it is synced.
   Histogram& log_append;
   // The time from handing entries to the applier until its result arrives.

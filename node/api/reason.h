@@ -32,6 +32,8 @@ enum class Reason : uint8_t {
   kQuotaExceeded,     // RESOURCE_EXHAUSTED: the user has too much data or too many connections
   kLeaseNotFound,     // NOT_FOUND
   kCompacted,         // OUT_OF_RANGE: the history of a watch is gone
+  kTxnConflict,       // ABORTED: other transactions held the locks; retry after
+  kSnapshotLost,      // OUT_OF_RANGE: no replica has the view of a snapshot read
 };
 
 // What must happen before another attempt can succeed.
@@ -97,6 +99,10 @@ constexpr ReasonFacts FactsOf(Reason reason) {
       return {"LEASE_NOT_FOUND", 25, Recovery::kNone};
     case Reason::kCompacted:
       return {"COMPACTED", 26, Recovery::kNone};
+    case Reason::kTxnConflict:
+      return {"TXN_CONFLICT", 27, Recovery::kBackOff};
+    case Reason::kSnapshotLost:
+      return {"SNAPSHOT_LOST", 28, Recovery::kNone};
   }
   return kUnknownReason;
 }

@@ -109,7 +109,8 @@ struct ReadRequest {
 struct ReadReply {
   Error error;
   kv::ReadResult result;  // when error.ok()
-  // kStale: how long ago this replica last knew itself to be up to date (node/replica/freshness.h).
+  // kStale: how long ago this replica last knew itself to be up to date
+  // (node/requests/freshness.h).
   Duration lag{0};
   Milestones milestones = {};
 };

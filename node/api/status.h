@@ -46,6 +46,13 @@ struct ReplicaStatus {
   uint64_t leases = 0;
   uint64_t watched_ranges = 0;
   uint64_t history_bytes = 0;
+  // Transactions across shards that have locks here, and those that have their record here.
+  uint64_t txn_locks = 0;
+  uint64_t txn_records = 0;
+  Duration oldest_txn{0};  // the age of the oldest of both, since this replica saw it
+  uint64_t lock_waiters = 0;
+  bool is_held = false;  // for a snapshot read
+  uint64_t pinned_views = 0;
 };
 // The directory of nodes and shards, as this node knows it.
 struct DirectoryStatus {

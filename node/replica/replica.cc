@@ -128,6 +128,7 @@ void Replica::Tick() {
   backups_.Tick();
   if (shared_.phase.has_failed()) return;
   requests_.Tick();
+  shared_.applier.views().DropUnused(shared_.Now());
   sender_.Tick(shared_.core.configuration());
   if (shared_.applier.waits_for_space()) shared_.applier.RetryApply();
   if (!shared_.phase.holds_snapshot()) shared_.core.Tick();
@@ -286,6 +287,11 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   context_.metrics.entries_applied.Add(applied->results.size());
   apply_queue_.PutBack(std::move(applied->rest));
   shared_.core.ApplyDone(shared_.applied.index);
+  PinnedViews& views = shared_.applier.views();
+  for (const kv::EntryResult& result : applied->results) {
+    for (const uint64_t view : result.views_to_drop) views.Drop(view);
+  }
+  if (applied->view != nullptr) views.Pin(applied->view, shared_.Now());
   requests_.OnApplied(std::move(applied->results));
   requests_.WakeWaiters(applied->deleted_keys);
   membership_.SettleWaiters();

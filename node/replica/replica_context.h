@@ -21,6 +21,7 @@
 #include "node/replica/replica_host.h"
 #include "node/replica/round_pacer.h"
 #include "node/requests/forwarder.h"
+#include "node/requests/request_budget.h"
 #include "node/requests/retry_queue.h"
 #include "node/state/data_folder.h"
 #include "node/state/retired_states.h"
@@ -59,7 +60,8 @@ struct NodePacing {
         snapshot_sends(options.snapshot_max_sends, env.executor),
         snapshot_receives(options.snapshot_max_receives, env.executor),
         snapshot_rate(options.snapshot_bytes_per_second, env.clock),
-        scrub_rate(options.scrub_bytes_per_second, env.clock) {}
+        scrub_rate(options.scrub_bytes_per_second, env.clock),
+        lock_waiters(options.max_pending_requests / 2, options.max_pending_bytes / 2) {}
 
   RoundPacer write_rounds;
   RoundPacer read_rounds;
@@ -67,6 +69,8 @@ struct NodePacing {
   TransferSlots snapshot_receives;
   ByteRate snapshot_rate;
   ByteRate scrub_rate;
+  // Requests that wait for the locks of transactions leave half of the node's budget to others.
+  RequestBudget lock_waiters;
   // What this turn has left of NodeOptions::in_place_bytes.
   size_t in_place_bytes = 0;
   // What the replicas have taken of HostState::rewrite_bytes_max since the last check.

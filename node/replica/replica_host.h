@@ -6,15 +6,14 @@
 #include <string>
 
 #include "base/ids.h"
+#include "node/txn/txn_context.h"
 
 namespace flotilla::node {
 
 struct ReplicaStart;
 
-class ReplicaHost {
+class ReplicaHost : public ShardRouter {
  public:
-  virtual ~ReplicaHost() = default;
-
   // Makes sure that a turn follows, which submits the log and flushes the outbox.
   virtual void ScheduleTurn() = 0;
   // Also has the shard's Replica::Turn run in that turn.

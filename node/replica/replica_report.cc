@@ -61,6 +61,12 @@ ReplicaStatus Replica::Status() const {
   status.leases = shared_.applied.expiry.leases;
   status.watched_ranges = shared_.applied.history.ranges;
   status.history_bytes = shared_.applied.history.bytes;
+  status.txn_locks = shared_.applied.txns.parts.size();
+  status.txn_records = shared_.applied.txns.records.size();
+  status.oldest_txn = requests_.transactions().OldestAge();
+  status.lock_waiters = requests_.transactions().waiters().size();
+  status.is_held = shared_.applied.txns.hold != nullptr;
+  status.pinned_views = shared_.applier.views().size();
   status.restoring = shared_.applied.restore.running;
   if (!shared_.applied.restore.running) status.restored_from = shared_.applied.restore.source;
   return status;

@@ -1,6 +1,7 @@
 #include "node/replica/replica_requests.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 #include <variant>
 
@@ -15,32 +16,10 @@ namespace flotilla::node {
 
 namespace {
 
-// One batch of reads is executed while the next is on its way. What comes meanwhile shares a batch.
-constexpr size_t kReadBatches = 2;
-// An idle replica asks for a read index this often. The age that a stale read reports is about that
-// exact.
-constexpr Duration kIdleReadRounds = std::chrono::milliseconds(200);
-// A replica counts as behind when it was last up to date this long ago.
-constexpr Duration kLongBehind = std::chrono::seconds(1);
 // A command of the shard's own has this long to be committed and applied.
 constexpr Duration kCommandLimit = std::chrono::seconds(10);
 // Below cluster version 3, this much of an outage counts by default, by the leader's wall clock.
 constexpr Duration kOutageMaxOfOneClock = std::chrono::minutes(1);
-
-ReadReply ToReadReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Duration lag) {
-  if (!result.ok()) {
-    const bool caller = result.status().code() == absl::StatusCode::kInvalidArgument;
-    return {.error = caller ? InvalidRequest(result.status()) : ReplicaFailed(result.status()),
-            .result = {},
-            .lag = {}};
-  }
-  if (result->wrong_shard) return {.error = WrongShard(route), .result = {}, .lag = {}};
-  return {.error = {}, .result = *std::move(result), .lag = lag};
-}
-
-bool WaitsForSpace(const ReplicaShared& shared) {
-  return shared.applier.waits_for_space() || shared.context.log.Status().disk_full;
-}
 
 // A new replica, such as the child of a split, has had no outage.
 Duration OutageMax(const ReplicaShared& shared, bool is_new_child) {
@@ -56,11 +35,8 @@ ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed,
     : shared_(shared),
       context_(shared.context),
       throttle_(context_.env.clock, context_.env.executor, [&shared] { shared.RequestTurn(); }),
-      locks_(context_.env.clock,
-             [this](PendingWrite attempt) {
-               writes_.Add(std::move(attempt));
-               shared_.RequestTurn();
-             }),
+      locks_(context_.env.clock, std::bind_front(&ReplicaRequests::AddToNextEntry, this)),
+      txns_(MakeTxnContext(), Random(~seed)),
       load_(shared.Now()),
       meter_(Random(seed).Split(), context_.options.split_load > 0, shared.Now()),
       clock_(split_at.value_or(shared.Now()), OutageMax(shared, split_at.has_value())) {}
@@ -68,6 +44,20 @@ ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed,
 ReplicaRequests::~ReplicaRequests() {
   context_.env.executor.Cancel(deadline_timer_);
   context_.env.executor.Cancel(reap_timer_);
+}
+
+TxnContext ReplicaRequests::MakeTxnContext() {
+  const auto read_again = [this](PendingRead read) { reads_.AddReady(std::move(read)); };
+  return {.applied = shared_.applied,
+          .env = context_.env,
+          .metrics = context_.metrics,
+          .router = context_.host,
+          .parked = context_.pacing.lock_waiters,
+          .leader_term =
+              [this] { return shared_.phase.has_failed() ? Term() : CurrentLeaderTerm().term; },
+          .request_turn = [this] { shared_.RequestTurn(); },
+          .propose = std::bind_front(&ReplicaRequests::AddToNextEntry, this),
+          .read_again = read_again};
 }
 
 // These checks need only local knowledge. The state machine checks ownership again, per command.
@@ -149,12 +139,18 @@ void ReplicaRequests::Queue(PendingWrite write) {
   if (shared_.IsLeader()) {
     CountServed([&write] { return kv::Summarize(View(write.request.command)).slot; });
     context_.pacing.write_rounds.OnRequest();
-    if (kv::IsLock(View(write.request.command))) {
+    const uint8_t tag = kv::TagNumberOf(View(write.request.command));
+    if (Transactions::Takes(tag)) return txns_.Take(std::move(write));
+    if (tag == kv::Lock::kTags[0].number) {
       absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(write.request.command));
       if (!command.ok()) return write.Answer({.error = InvalidRequest(command.status())});
       return locks_.Add(std::move(write), std::get<kv::Lock>(std::move(command->operation)));
     }
   }
+  AddToNextEntry(std::move(write));
+}
+
+void ReplicaRequests::AddToNextEntry(PendingWrite write) {
   writes_.Add(std::move(write));
   shared_.RequestTurn();
 }
@@ -169,8 +165,7 @@ void ReplicaRequests::RunCommand(kv::Operation operation, WriteDone done) {
     return done({.error = *std::move(refusal), .result = {}});
   }
   write.done = std::move(done);
-  writes_.Add(std::move(write));
-  shared_.RequestTurn();
+  AddToNextEntry(std::move(write));
 }
 
 void ReplicaRequests::ReapWhenDue() {
@@ -197,13 +192,10 @@ void ReplicaRequests::ReapWhenDue() {
 }
 
 void ReplicaRequests::TrimHistoryWhenDue() {
-  if (!shared_.IsLeader() || shared_.applied.history.empty()) return;
-  std::optional<kv::TrimHistory> page =
-      history_pace_.BeginPage(shared_.applied, context_.options, shared_.Now());
+  if (!shared_.IsLeader()) return;
+  const std::optional<kv::TrimHistory> page = history_pace_.BeginPage(
+      shared_.applied, context_.options, shared_.Now(), context_.node.disk_low);
   if (!page.has_value()) return;
-  // Deleting keys would free no space while the history keeps their values.
-  constexpr uint64_t kHistoryOnLowDisk = 1 << 20;
-  if (context_.node.disk_low) page->keep_bytes = std::min(page->keep_bytes, kHistoryOnLowDisk);
   RunCommand(*page, shared_.Alive([this](const WriteReply& reply) {
     history_pace_.EndPage(reply.error.ok() && !reply.result.conditions_held);
   }));
@@ -255,6 +247,7 @@ std::optional<kv::Elapsed> ReplicaRequests::ElapsedToLog(MonoTime now, WallTime 
 }
 
 void ReplicaRequests::ProposeOrForwardWrites() {
+  txns_.Turn(writes_.has_waiting());
   if (!writes_.has_waiting()) return;
   if (shared_.IsLeader()) {
     ProposeInRound();
@@ -314,7 +307,12 @@ void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
     shared_.core.AnnounceCommit();
   }
   MarkStage(Stage::kApplied, shared_.applied.index);
-  for (kv::EntryResult& result : results) writes_.Applied(std::move(result));
+  for (kv::EntryResult& result : results) {
+    for (auto& [write, holder] : writes_.Applied(std::move(result))) {
+      txns_.waiters().Park(std::move(write), holder);
+    }
+  }
+  txns_.OnApplied();
   if (writes_.in_flight() == 0) context_.pacing.write_rounds.OnAnswered(shared_.shard);
 }
 
@@ -363,106 +361,13 @@ void ReplicaRequests::ForwardWaitingWrites() {
   }
 }
 
-void ReplicaRequests::Read(PendingRead read) {
-  if (std::optional<Error> refusal = Refuse(read.request.context, read.request.target)) {
-    return read.Answer({.error = *std::move(refusal), .result = {}, .lag = {}});
-  }
-  if (read.request.context.principal != kNodePrincipal) {
-    CountServed([&read] { return kv::SlotOf(read.request.read); });
-  }
-  if (shared_.applier.has_state() && ParkedReads::ShouldWait(read, shared_.applied)) {
-    return parked_reads_.Add(std::move(read), shared_.Now());
-  }
-  Queue(std::move(read));
-}
-
-void ReplicaRequests::Queue(PendingRead read) {
-  if (read.request.level == ReadLevel::kLinearizable) {
-    context_.pacing.read_rounds.OnRequest();
-    reads_.Add(std::move(read));
-  } else if (shared_.applier.has_state()) {
-    read.milestones.begun = read.milestones.agreed = shared_.Now();
-    reads_.AddReady(std::move(read));
-  } else {
-    read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
-    return;
-  }
-  shared_.RequestTurn();
-}
-
-// An idle replica also asks now and then, so that stale reads can report their age.
-void ReplicaRequests::RegisterReads() {
-  FLOTILLA_CHECK(!shared_.phase.holds_snapshot());
-  const bool idle = !reads_.has_waiting() && shared_.Now() < last_read_round_ + kIdleReadRounds;
-  if (idle || reads_wait_for_tick_) return;
-  if (!context_.pacing.read_rounds.MayJoin(shared_.shard)) return;
-  const absl::StatusOr<raft::ReadId> id = shared_.core.ReadIndex();
-  if (id.ok()) {
-    context_.metrics.read_rounds.Add();
-    if (reads_.has_waiting()) context_.pacing.read_rounds.Await(shared_.shard);
-    last_read_round_ = shared_.Now();
-    reads_.Registered(*id, last_read_round_);
-  } else {
-    reads_wait_for_tick_ = true;
-  }
-}
-
-void ReplicaRequests::OnReadReady(const raft::ReadReady& ready) {
-  if (ready.index.is_none()) reads_wait_for_tick_ = true;
-  if (const auto registered = reads_.Confirmed(ready, shared_.Now()); registered.has_value()) {
-    freshness_.Confirmed(*registered, ready.index, ReadableIndex());
-  }
-  if (!reads_.has_registered()) context_.pacing.read_rounds.OnAnswered(shared_.shard);
-}
-
-void ReplicaRequests::ServeReads() {
-  // Stale reads wait for the tick only while it is on its way. They must work without a majority.
-  if (AwaitsFirstTick() && shared_.HasLeader() && !WaitsForSpace(shared_)) return;
-  while (reads_.executing() < kReadBatches) {
-    std::optional<ReadBatch> batch = reads_.TakeReady(ReadableIndex());
-    if (!batch.has_value()) return;
-    reads_.Executing(
-        batch->id, shared_.applier.Read(
-                       std::move(batch->reads),
-                       shared_.Alive([this, id = batch->id, fresh_as_of = freshness_.fresh_as_of()](
-                                         Applier::ReadResults results) {
-                         OnReadsExecuted(id, fresh_as_of, std::move(results));
-                       }),
-                       &context_.pacing.in_place_bytes));
-  }
-}
-
-void ReplicaRequests::OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of,
-                                      Applier::ReadResults results) {
-  absl::Status lost;
-  for (size_t i = 0; i < results.size(); ++i) {
-    if (absl::IsDataLoss(results[i].status())) lost = results[i].status();
-    if (!results[i].ok() || results[i]->wrong_shard) reads_.Restore(batch, i);
-  }
-  const Route route = shared_.CurrentRoute();
-  const Duration lag = shared_.Now() - fresh_as_of;
-  std::vector<PendingRead> reads = reads_.Executed(batch, results.size());
-  for (size_t i = 0; i < reads.size(); ++i) {
-    if (reads[i].answered()) continue;
-    const bool stale = reads[i].request.level == ReadLevel::kStale;
-    reads[i].Answer(ToReadReply(std::move(results[i]), route, stale ? lag : Duration(0)));
-  }
-  if (!lost.ok()) shared_.fail(lost);
-  shared_.RequestTurn();
-}
-
-bool ReplicaRequests::IsBehind() const {
-  if (shared_.IsLeader()) return false;
-  return shared_.applied.index < offered_index_ ||
-         shared_.Now() - freshness_.fresh_as_of() > kLongBehind;
-}
-
 void ReplicaRequests::Tick() {
   throttle_.Tick(shared_.engine_stats.level0_files);
   load_.Tick(shared_.Now());
   meter_.Tick(shared_.Now(), CurrentLeaderTerm());
   reads_wait_for_tick_ = false;
   ReleaseParkedReads(shared_.Now());
+  txns_.Tick();
   // A waiting lock would hold up the shutdown of a node that nobody takes over from.
   if (context_.node.phase == NodePhase::kStopping) locks_.Fail(ShuttingDown());
   if (!IsBehind()) return;
@@ -481,6 +386,7 @@ void ReplicaRequests::OnRoleChange() {
 
 void ReplicaRequests::OnLeadershipLost() {
   locks_.Fail(LeadershipLost(Outcome::kNotApplied));
+  txns_.Fail(LeadershipLost(Outcome::kNotApplied));
   writes_.FailProposed(LeadershipLost(Outcome::kUnknown));
 }
 
@@ -488,6 +394,7 @@ void ReplicaRequests::FailAll(const Error& error) {
   Error unknown = error;
   unknown.outcome = Outcome::kUnknown;
   locks_.Fail(error);
+  txns_.Fail(error);
   ReleaseParkedReads(MonoTime::max());
   writes_.FailProposed(unknown);
   writes_.FailWaiting(error);
@@ -505,7 +412,8 @@ void ReplicaRequests::RefuseRetriedByForwarder() {
 
 void ReplicaRequests::ArmDeadlineTimer() {
   std::optional<MonoTime> earliest = writes_.EarliestDeadline();
-  for (const auto other : {reads_.EarliestDeadline(), locks_.EarliestDeadline()}) {
+  for (const auto other :
+       {reads_.EarliestDeadline(), locks_.EarliestDeadline(), txns_.waiters().EarliestDeadline()}) {
     if (other.has_value()) earliest = std::min(earliest.value_or(*other), *other);
   }
   if (!earliest.has_value()) return;
@@ -521,6 +429,7 @@ void ReplicaRequests::OnDeadline() {
   writes_.Expire(shared_.Now(), WhyWaiting());
   reads_.Expire(shared_.Now(), WhyWaiting());
   locks_.Expire(shared_.Now());
+  txns_.waiters().Expire(shared_.Now());
   shared_.RequestTurn();
 }
 

@@ -12,10 +12,10 @@
 #include <string_view>
 #include <vector>
 
-#include "node/replica/freshness.h"
 #include "node/replica/load_meter.h"
 #include "node/replica/replica_shared.h"
 #include "node/replica/write_throttle.h"
+#include "node/requests/freshness.h"
 #include "node/requests/lock_queues.h"
 #include "node/requests/parked_reads.h"
 #include "node/requests/pending_reads.h"
@@ -25,6 +25,7 @@
 #include "node/state/outage_watch.h"
 #include "node/state/reap_pace.h"
 #include "node/state/shard_clock.h"
+#include "node/txn/transactions.h"
 
 namespace flotilla::node {
 
@@ -67,6 +68,9 @@ class ReplicaRequests {
 
   // Whether this replica lags so far that another member should serve its reads.
   bool IsBehind() const;
+  // Whether this replica can serve the read, which is false of a view that it lacks.
+  bool HasStateFor(const kv::ReadRequest& read) const;
+  const Transactions& transactions() const { return txns_; }
   size_t pending_writes() const { return writes_.size(); }
   size_t pending_reads() const { return reads_.size(); }
   double per_second() const { return load_.per_second(); }
@@ -78,6 +82,8 @@ class ReplicaRequests {
   std::optional<Error> TakeRoomToRewrite(std::optional<uint64_t> bytes);
   void Queue(PendingWrite write);
   void Queue(PendingRead read);
+  void AddToNextEntry(PendingWrite write);
+  TxnContext MakeTxnContext();
   // Continues the parked reads that have news, or whose wait is over by `now`.
   void ReleaseParkedReads(MonoTime now);
   void CountServed(LoadMeter::SlotOf slot_of);
@@ -92,6 +98,7 @@ class ReplicaRequests {
   void ProposeWaiting();
   void ForwardWaitingWrites();
   void OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of, Applier::ReadResults results);
+  void WaitForLock(PendingRead read, const kv::ReadResult& refusal);
   void OnDeadline();
   std::string_view WhyWaiting() const;
 
@@ -102,6 +109,7 @@ class ReplicaRequests {
   WriteThrottle throttle_;
   LockQueues locks_;
   uint64_t locks_shard_version_ = 0;  // as of the last batch that was applied
+  Transactions txns_;
 
   PendingReads reads_;
   ParkedReads parked_reads_;

@@ -32,6 +32,9 @@ struct PendingWrite {
   Milestones milestones = {};
   // It may spend the whole budget of its entry, which would get the commands behind it refused.
   bool ends_entry = false;
+  // Its callback takes kv::ResultCode::kLocked. Any other write then waits for the lock.
+  bool handles_locks = false;
+  uint8_t locks_met = 0;
 
   bool answered() const { return done == nullptr; }
   // Call once. Frees the permit before the callback, which may send another request.

@@ -83,7 +83,9 @@ void PendingWrites::FailBatch(Batch& batch, const Error& error) {
   }
 }
 
-void PendingWrites::Applied(kv::EntryResult result) {
+std::vector<std::pair<PendingWrite, kv::LockHolder>> PendingWrites::Applied(
+    kv::EntryResult result) {
+  std::vector<std::pair<PendingWrite, kv::LockHolder>> locked;
   while (!proposed_.empty() && proposed_.front().position.index <= result.index) {
     Batch batch = std::move(proposed_.front());
     proposed_.pop_front();
@@ -98,9 +100,16 @@ void PendingWrites::Applied(kv::EntryResult result) {
     for (size_t i = 0; i < batch.writes.size(); ++i) {
       PendingWrite& write = batch.writes[i];
       write.milestones = batch.milestones;
-      if (!write.answered()) write.Answer(ToReply(std::move(result.results[i])));
+      if (write.answered()) continue;
+      kv::CommandResult& one = result.results[i];
+      if (one.code == kv::ResultCode::kLocked && !write.handles_locks) {
+        locked.emplace_back(std::move(write), one.version);
+      } else {
+        write.Answer(ToReply(std::move(one)));
+      }
     }
   }
+  return locked;
 }
 
 void PendingWrites::AppliedWithoutResults(LogIndex index) {

@@ -42,8 +42,9 @@ class PendingWrites {
   void Proposed(raft::Position position, std::vector<PendingWrite> batch);
 
   // An entry was applied: answers the writes that it carried. Writes proposed at or below its index
-  // under another term were overwritten: they were not applied, and never will be.
-  void Applied(kv::EntryResult result);
+  // under another term were overwritten: they were not applied, and never will be. Returns the
+  // writes that have met a lock, unanswered.
+  std::vector<std::pair<PendingWrite, kv::LockHolder>> Applied(kv::EntryResult result);
   // A snapshot advanced the state to `index`. Writes proposed up to there have an unknown outcome.
   void AppliedWithoutResults(LogIndex index);
 

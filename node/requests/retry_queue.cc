@@ -20,7 +20,10 @@ constexpr Duration kBetweenWakes = std::chrono::milliseconds(5);
 
 // A caller that names a shard looks it up itself, so the node only finds that shard's leader. Load,
 // limits and sessions are always left to the caller.
-bool IsRetriedByNode(const Target& target, const Error& refusal) {
+bool IsRetriedByNode(const Target& target, const Error& refusal, uint32_t tries) {
+  // Another replica may still have the view. These tries reach each member of a shard of seven.
+  constexpr uint32_t kTriesForView = 14;
+  if (refusal.reason == Reason::kSnapshotLost) return !target.IsNamed() && tries < kTriesForView;
   return MayRetry(refusal, {.leaves_node = true, .reroutes = !target.IsNamed()});
 }
 
@@ -67,7 +70,7 @@ Duration RetryQueue::PauseForAll() const {
 template <typename Request>
 bool RetryQueue::TakeAny(Request& pending, Error& refusal) {
   Target& target = pending.request.target;
-  if (closed_ || !IsRetriedByNode(target, refusal)) {
+  if (closed_ || !IsRetriedByNode(target, refusal, pending.retry.tries)) {
     if (!target.IsNamed()) refusal = InCallersTerms(std::move(refusal));
     return false;
   }

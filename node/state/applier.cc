@@ -133,6 +133,13 @@ Applier::Applied Applier::TakeApplied(Holder& holder) {
                                                 .engine = holder.engine,
                                                 .view = holder.engine->OpenView()});
   }
+  if (!results.empty() && results.back().view_to_pin != nullptr) {
+    // Readers go to the other replicas if this fails.
+    if (auto rows = holder.engine->OpenView(); rows.ok()) {
+      holder.applied.view = std::make_shared<const PinnedView>(
+          PinnedView{results.back().view_to_pin, holder.engine, *std::move(rows)});
+    }
+  }
   return std::move(holder.applied);
 }
 
@@ -244,6 +251,7 @@ void Applier::Replace(std::string folder, Opener open,
   FLOTILLA_CHECK(next_state_.second == nullptr);
   auto opened = std::make_shared<absl::StatusOr<ReplicaState>>();
   next_state_ = {std::move(folder), opened};
+  views_.Clear();
   apply_->Run(
       [holder = holder_, open = std::move(open), opened]() mutable {
         GiveUpDraft(*holder);

@@ -29,6 +29,7 @@
 #include "kv/rows/digest.h"
 #include "kv/state_machine.h"
 #include "node/state/child_draft.h"
+#include "node/state/pinned_views.h"
 #include "node/state/replica_state.h"
 #include "node/state/retired_states.h"
 #include "raft/types.h"
@@ -83,6 +84,8 @@ class Applier {
     std::unique_ptr<ChildDraft> draft;
     // Set when the last entry asks for a digest.
     std::unique_ptr<PinnedPage> page;
+    // Set when it releases a snapshot read's hold.
+    std::shared_ptr<const PinnedView> view;
   };
   using DurableListener = absl::AnyInvocable<void(storage::DurablePoint)>;
   using Opener = absl::AnyInvocable<absl::StatusOr<ReplicaState>()>;
@@ -122,6 +125,10 @@ class Applier {
   std::shared_ptr<const std::vector<kv::ReadRequest>> Read(
       std::vector<kv::ReadRequest> reads, absl::AnyInvocable<void(ReadResults)> done,
       size_t* in_place_bytes = nullptr);
+
+  // A kv::ScanView reads one of these, and fails with kNotFound if that is gone.
+  PinnedViews& views() { return views_; }
+  const PinnedViews& views() const { return views_; }
 
   // Digests the page as bulk work, so that applying and reading go on meanwhile.
   void Digest(std::unique_ptr<PinnedPage> pinned,
@@ -233,6 +240,7 @@ class Applier {
   RetiredStates& retired_;
   std::string folder_;  // of the state
   std::shared_ptr<Holder> holder_;
+  PinnedViews views_;
   ApplyDone retry_;  // null unless waits_for_space
   // Drafts stay here until their folder is removed or becomes a child's.
   std::map<Generation, std::shared_ptr<Drafting>> drafts_;

@@ -1,5 +1,6 @@
 // How an applier executes reads: in place, or on its read sequence. Digests are bulk work.
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -23,7 +24,10 @@ size_t BytesOf(const kv::ReadResult& result) {
 bool IsSmallLookUp(const kv::ReadRequest& read) {
   constexpr size_t kFewWords = 64;
   const auto* redis = std::get_if<kv::redis::ReadCall>(&read.operation);
-  if (redis == nullptr) return std::holds_alternative<kv::Get>(read.operation);
+  if (redis == nullptr) {
+    return std::holds_alternative<kv::Get>(read.operation) ||
+           std::holds_alternative<kv::GetTxn>(read.operation);
+  }
   size_t words = 0;
   for (const kv::redis::Words& command : redis->call.commands) words += command.size();
   return words <= kFewWords && !kv::redis::AnyHas(redis->call, kv::redis::kWalks);
@@ -64,15 +68,21 @@ std::optional<kv::ReadResult> ReadFromMemory(storage::Engine& engine, const kv::
   return found;
 }
 
+absl::StatusOr<kv::ReadResult> ReadPinned(const PinnedView* view, const kv::ReadRequest& read) {
+  if (view == nullptr) return absl::NotFoundError("the view is gone");
+  return kv::ExecuteRead(*view->rows, view->pinned_as->as_of, read);
+}
+
 }  // namespace
 
 struct Applier::Reading {
   ShardId shard;
   std::shared_ptr<storage::Engine> engine;
   std::vector<kv::ReadRequest> reads;
-  absl::AnyInvocable<void(ReadResults)> done;  // only on the executor
-  size_t executed = 0;                         // of the reads
-  ReadResults results;                         // of those that were executed last
+  std::map<uint64_t, std::shared_ptr<const PinnedView>> views;  // that they name; null: it is gone
+  absl::AnyInvocable<void(ReadResults)> done;                   // only on the executor
+  size_t executed = 0;                                          // of the reads
+  ReadResults results;                                          // of those that were executed last
 };
 
 std::shared_ptr<const std::vector<kv::ReadRequest>> Applier::Read(
@@ -86,6 +96,10 @@ std::shared_ptr<const std::vector<kv::ReadRequest>> Applier::Read(
   reading->done = std::move(done);
   if (in_place_bytes != nullptr && IsIdle()) ReadInPlace(*reading, *in_place_bytes);
   if (reading->executed < reading->reads.size()) {
+    for (const kv::ReadRequest& read : reading->reads) {
+      const auto* const scan = std::get_if<kv::ScanView>(&read.operation);
+      if (scan != nullptr) reading->views[scan->view] = views_.Find(scan->view);
+    }
     RunRead(reading);
   } else {
     home_.Post(Delivery(reading));
@@ -114,7 +128,12 @@ void Applier::ReadNow(Reading& reading) {
   size_t bytes = 0;
   while (reading.executed < reading.reads.size() && bytes < kReadResultBytes) {
     const kv::ReadRequest& read = reading.reads[reading.executed++];
-    reading.results.push_back(as_of.ok() ? kv::ExecuteRead(**view, *as_of, read) : as_of.status());
+    if (const auto* const scan = std::get_if<kv::ScanView>(&read.operation)) {
+      reading.results.push_back(ReadPinned(reading.views.at(scan->view).get(), read));
+    } else {
+      reading.results.push_back(as_of.ok() ? kv::ExecuteRead(**view, *as_of, read)
+                                           : as_of.status());
+    }
     if (reading.results.back().ok()) bytes += BytesOf(*reading.results.back());
   }
 }

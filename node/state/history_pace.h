@@ -18,7 +18,10 @@ class HistoryPace {
  public:
   // Returns the command for the next page, if one is due. Call EndPage when it is answered.
   std::optional<kv::TrimHistory> BeginPage(const kv::AppliedState& applied,
-                                           const NodeOptions& options, MonoTime now) {
+                                           const NodeOptions& options, MonoTime now,
+                                           bool disk_low = false) {
+    // Deleting keys would free no space while the history keeps their values.
+    constexpr uint64_t kBytesOnLowDisk = 1 << 20;
     constexpr uint32_t kRowsPerPage = 4096;
     constexpr Duration kBetweenPages = std::chrono::milliseconds(10);
     if (applied.history.empty() || is_running_ || now < last_page_ + kBetweenPages) {
@@ -32,10 +35,11 @@ class HistoryPace {
     if (!is_due) return std::nullopt;
     is_running_ = true;
     last_page_ = now;
+    // The margin keeps a busy shard from trimming a few rows at a time.
+    const uint64_t keep_bytes = options.history_bytes - options.history_bytes / 32;
     return kv::TrimHistory{
         .keep_ms = static_cast<uint64_t>(options.history_retention / std::chrono::milliseconds(1)),
-        // The margin keeps a busy shard from trimming a few rows at a time.
-        .keep_bytes = options.history_bytes - options.history_bytes / 32,
+        .keep_bytes = disk_low ? std::min(keep_bytes, kBytesOnLowDisk) : keep_bytes,
         .rows = kRowsPerPage};
   }
 

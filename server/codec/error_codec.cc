@@ -114,9 +114,14 @@ Failure FailureOf(kv::ResultCode code) {
       static_assert(kv::kMaxKeysPerLease == 256);
       return {Code::kResourceExhausted, v1::REASON_QUOTA_EXCEEDED, v1::OUTCOME_NOT_APPLIED,
               "the lease has reached its limit of 256 keys"};
+    case kv::ResultCode::kTooManyLocks:
+      return {Code::kResourceExhausted, v1::REASON_OVERLOADED, v1::OUTCOME_NOT_APPLIED,
+              "the shard has too many open transactions; try again"};
     case kv::ResultCode::kOk:
     case kv::ResultCode::kNotFound:
     case kv::ResultCode::kCompareFailed:
+    case kv::ResultCode::kLocked:
+    case kv::ResultCode::kPrepared:
       break;
   }
   return {Code::kInternal, v1::REASON_INTERNAL, v1::OUTCOME_UNKNOWN,

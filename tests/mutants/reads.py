@@ -67,7 +67,7 @@ MUTANTS = [
         name="stale_lag_understated",
         wrong="A stale read calls a state fresh that has yet to reach the confirmed index.",
         changes=(
-            Change("node/replica/freshness.cc",
+            Change("node/requests/freshness.cc",
                    "  if (index <= applied) {",
                    "  if (index <= applied || !waiting_.has_value()) {"),
         ),

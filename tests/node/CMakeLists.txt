@@ -30,7 +30,6 @@ flotilla_test(node
     recovery/offline_recovery_test.cc
     recovery/recovery_plan_test.cc
     replica/backup_readers_test.cc
-    replica/freshness_test.cc
     replica/load_meter_test.cc
     replica/membership_test.cc
     replica/memtable_budget_test.cc
@@ -51,6 +50,7 @@ flotilla_test(node
     requests/authorization_test.cc
     requests/divided_get_test.cc
     requests/forwarder_test.cc
+    requests/freshness_test.cc
     requests/lock_queues_test.cc
     requests/node_requests_test.cc
     requests/pending_reads_test.cc

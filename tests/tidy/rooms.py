@@ -34,9 +34,10 @@ ROOMS = {
         "placement": "api peer requests",
         "transfer": "api",
         "scrub": "api peer state",
-        "replica": "api peer requests state scrub transfer",
+        "txn": "api requests",
+        "replica": "api peer requests state scrub transfer txn",
         "recovery": "api state replica",
-        ".": "api peer requests state placement replica",
+        ".": "api peer requests state placement txn replica",
     },
     "server": {
         "config": "",

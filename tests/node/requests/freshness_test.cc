@@ -1,4 +1,4 @@
-#include "node/replica/freshness.h"
+#include "node/requests/freshness.h"
 
 #include "tests/node/shorthand.h"
 #include <gtest/gtest.h>

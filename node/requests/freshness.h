@@ -5,8 +5,8 @@
 // acknowledged when the replica asked, whatever the delays since. Other signals prove less: a
 // message may be long delayed, a heartbeat's commit index is capped at what its receiver has, and a
 // new leader's commit index may trail what the old one acknowledged.
-#ifndef FLOTILLA_NODE_REPLICA_FRESHNESS_H_
-#define FLOTILLA_NODE_REPLICA_FRESHNESS_H_
+#ifndef FLOTILLA_NODE_REQUESTS_FRESHNESS_H_
+#define FLOTILLA_NODE_REQUESTS_FRESHNESS_H_
 
 #include <optional>
 
@@ -38,4 +38,4 @@ class Freshness {
 
 }  // namespace flotilla::node
 
-#endif  // FLOTILLA_NODE_REPLICA_FRESHNESS_H_
+#endif  // FLOTILLA_NODE_REQUESTS_FRESHNESS_H_

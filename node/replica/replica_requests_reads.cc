@@ -1,0 +1,167 @@
+// The way of a read through ReplicaRequests: its read index, its execution, and its answer.
+#include <chrono>
+#include <optional>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/check.h"
+#include "node/api/errors.h"
+#include "node/replica/replica_requests.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// One batch of reads is executed while the next is on its way. What comes meanwhile shares a batch.
+constexpr size_t kReadBatches = 2;
+// An idle replica asks for a read index this often. The age that a stale read reports is about that
+// exact.
+constexpr Duration kIdleReadRounds = std::chrono::milliseconds(200);
+// A replica counts as behind when it was last up to date this long ago.
+constexpr Duration kLongBehind = std::chrono::seconds(1);
+
+ReadReply ToReadReply(absl::StatusOr<kv::ReadResult> result, const Route& route, Duration lag) {
+  if (absl::IsNotFound(result.status())) return {.error = SnapshotLost(), .result = {}, .lag = {}};
+  if (!result.ok()) {
+    const bool caller = result.status().code() == absl::StatusCode::kInvalidArgument;
+    return {.error = caller ? InvalidRequest(result.status()) : ReplicaFailed(result.status()),
+            .result = {},
+            .lag = {}};
+  }
+  if (result->wrong_shard) return {.error = WrongShard(route), .result = {}, .lag = {}};
+  return {.error = {}, .result = *std::move(result), .lag = lag};
+}
+
+bool WaitsForSpace(const ReplicaShared& shared) {
+  return shared.applier.waits_for_space() || shared.context.log.Status().disk_full;
+}
+
+}  // namespace
+
+void ReplicaRequests::Read(PendingRead read) {
+  if (std::optional<Error> refusal = Refuse(read.request.context, read.request.target)) {
+    return read.Answer({.error = *std::move(refusal), .result = {}, .lag = {}});
+  }
+  if (read.request.context.principal != kNodePrincipal) {
+    CountServed([&read] { return kv::SlotOf(read.request.read); });
+  }
+  const kv::ReadOperation& operation = read.request.read.operation;
+  if (std::holds_alternative<kv::OpenSnapshot>(operation)) {
+    if (shared_.IsLeader()) return txns_.OpenSnapshot(std::move(read));
+    return read.Answer({.error = NotLeader(shared_.CurrentRoute())});
+  }
+  const auto* const scan = std::get_if<kv::ScanView>(&operation);
+  if (scan != nullptr && !shared_.applier.views().Touch(scan->view, shared_.Now())) {
+    return read.Answer({.error = SnapshotLost()});
+  }
+  if (shared_.applier.has_state() && ParkedReads::ShouldWait(read, shared_.applied)) {
+    return parked_reads_.Add(std::move(read), shared_.Now());
+  }
+  Queue(std::move(read));
+}
+
+void ReplicaRequests::Queue(PendingRead read) {
+  if (read.request.level == ReadLevel::kLinearizable) {
+    context_.pacing.read_rounds.OnRequest();
+    reads_.Add(std::move(read));
+  } else if (shared_.applier.has_state()) {
+    read.request.read.ignores_locks = true;
+    read.milestones.begun = read.milestones.agreed = shared_.Now();
+    reads_.AddReady(std::move(read));
+  } else {
+    read.Answer({.error = NoLeader(), .result = {}, .lag = {}});
+    return;
+  }
+  shared_.RequestTurn();
+}
+
+// An idle replica also asks now and then, so that stale reads can report their age.
+void ReplicaRequests::RegisterReads() {
+  FLOTILLA_CHECK(!shared_.phase.holds_snapshot());
+  const bool idle = !reads_.has_waiting() && shared_.Now() < last_read_round_ + kIdleReadRounds;
+  if (idle || reads_wait_for_tick_) return;
+  if (!context_.pacing.read_rounds.MayJoin(shared_.shard)) return;
+  const absl::StatusOr<raft::ReadId> id = shared_.core.ReadIndex();
+  if (id.ok()) {
+    context_.metrics.read_rounds.Add();
+    if (reads_.has_waiting()) context_.pacing.read_rounds.Await(shared_.shard);
+    last_read_round_ = shared_.Now();
+    reads_.Registered(*id, last_read_round_);
+  } else {
+    reads_wait_for_tick_ = true;
+  }
+}
+
+void ReplicaRequests::OnReadReady(const raft::ReadReady& ready) {
+  if (ready.index.is_none()) reads_wait_for_tick_ = true;
+  if (const auto registered = reads_.Confirmed(ready, shared_.Now()); registered.has_value()) {
+    freshness_.Confirmed(*registered, ready.index, ReadableIndex());
+  }
+  if (!reads_.has_registered()) context_.pacing.read_rounds.OnAnswered(shared_.shard);
+}
+
+void ReplicaRequests::ServeReads() {
+  // Stale reads wait for the tick only while it is on its way. They must work without a majority.
+  if (AwaitsFirstTick() && shared_.HasLeader() && !WaitsForSpace(shared_)) return;
+  while (reads_.executing() < kReadBatches) {
+    std::optional<ReadBatch> batch = reads_.TakeReady(ReadableIndex());
+    if (!batch.has_value()) return;
+    reads_.Executing(
+        batch->id, shared_.applier.Read(
+                       std::move(batch->reads),
+                       shared_.Alive([this, id = batch->id, fresh_as_of = freshness_.fresh_as_of()](
+                                         Applier::ReadResults results) {
+                         OnReadsExecuted(id, fresh_as_of, std::move(results));
+                       }),
+                       &context_.pacing.in_place_bytes));
+  }
+}
+
+void ReplicaRequests::OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of,
+                                      Applier::ReadResults results) {
+  absl::Status lost;
+  for (size_t i = 0; i < results.size(); ++i) {
+    if (absl::IsDataLoss(results[i].status())) lost = results[i].status();
+    const bool is_answer = results[i].ok() && results[i]->locked_by == kv::kNoLockHolder;
+    if (!is_answer || results[i]->wrong_shard) reads_.Restore(batch, i);
+  }
+  const Route route = shared_.CurrentRoute();
+  const Duration lag = shared_.Now() - fresh_as_of;
+  std::vector<PendingRead> reads = reads_.Executed(batch, results.size());
+  for (size_t i = 0; i < reads.size(); ++i) {
+    if (reads[i].answered()) continue;
+    if (results[i].ok() && results[i]->locked_by != kv::kNoLockHolder) {
+      WaitForLock(std::move(reads[i]), *results[i]);
+      continue;
+    }
+    const bool stale = reads[i].request.level == ReadLevel::kStale;
+    reads[i].Answer(ToReadReply(std::move(results[i]), route, stale ? lag : Duration(0)));
+  }
+  if (!lost.ok()) shared_.fail(lost);
+  shared_.RequestTurn();
+}
+
+// Only the leader can keep new locks away until the read has had its turn.
+void ReplicaRequests::WaitForLock(PendingRead read, const kv::ReadResult& refusal) {
+  if (shared_.IsLeader()) return txns_.waiters().Park(std::move(read), refusal);
+  const NodeId leader = shared_.core.leader().node;
+  if (read.request.target.forwarded || !context_.host.CanAsk(leader)) {
+    return read.Answer({.error = NotLeader(shared_.CurrentRoute())});
+  }
+  read.retry.queue = &context_.retries;
+  context_.forwarder.Read(leader, std::move(read));
+}
+
+bool ReplicaRequests::HasStateFor(const kv::ReadRequest& read) const {
+  const auto* const scan = std::get_if<kv::ScanView>(&read.operation);
+  return scan == nullptr || shared_.applier.views().Find(scan->view) != nullptr;
+}
+
+bool ReplicaRequests::IsBehind() const {
+  if (shared_.IsLeader()) return false;
+  return shared_.applied.index < offered_index_ ||
+         shared_.Now() - freshness_.fresh_as_of() > kLongBehind;
+}
+
+}  // namespace flotilla::node

@@ -1,0 +1,36 @@
+#include "node/state/pinned_views.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace flotilla::node {
+
+void PinnedViews::Pin(const std::shared_ptr<const PinnedView>& view, MonoTime now) {
+  const auto worth = [](const auto& entry) {
+    return std::pair(entry.second.was_read, entry.second.used_at);
+  };
+  for (const uint64_t number : view->pinned_as->views) {
+    if (views_.size() >= kMaxViews) views_.erase(std::ranges::min_element(views_, {}, worth));
+    views_[number] = {.view = view, .used_at = now};
+  }
+}
+
+void PinnedViews::DropUnused(MonoTime now) {
+  std::erase_if(views_,
+                [now](const auto& entry) { return now - entry.second.used_at > kLongestUnused; });
+}
+
+bool PinnedViews::Touch(uint64_t number, MonoTime now) {
+  const auto entry = views_.find(number);
+  if (entry == views_.end()) return false;
+  entry->second.was_read = true;
+  entry->second.used_at = now;
+  return true;
+}
+
+std::shared_ptr<const PinnedView> PinnedViews::Find(uint64_t number) const {
+  const auto entry = views_.find(number);
+  return entry == views_.end() ? nullptr : entry->second.view;
+}
+
+}  // namespace flotilla::node

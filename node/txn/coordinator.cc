@@ -1,0 +1,168 @@
+#include "node/txn/coordinator.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "node/api/errors.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// A transaction is aborted unless all shards have voted this long after it began.
+constexpr Duration kVotingLimit = std::chrono::seconds(1);
+// The part of that time that is left for a vote to arrive after its wait.
+constexpr Duration kWayOfVote = std::chrono::milliseconds(200);
+// A prepare that may be part of a deadlock waits this long for its locks.
+constexpr Duration kShortLockWait = std::chrono::milliseconds(20);
+
+// Whatever has become of a prepare, the transaction is aborted. The error must not send its caller
+// to that other shard.
+Error FailureOfPrepare(Error error) {
+  switch (error.reason) {
+    case Reason::kTxnConflict:
+    case Reason::kOverloaded:
+    case Reason::kDiskFull:
+    case Reason::kInvalidRequest:
+      break;
+    default:
+      error = Overloaded("another shard of the transaction has not voted: " + error.message);
+  }
+  error.outcome = Outcome::kNotApplied;
+  error.route.reset();
+  return error;
+}
+
+}  // namespace
+
+void Coordinator::Run(PendingWrite write, kv::TxnBody body) {
+  Begin(std::make_unique<Call>(Call{std::move(write), std::move(body)}));
+}
+
+void Coordinator::Begin(std::unique_ptr<Call> call) {
+  const Call& begun = *call;
+  const sharding::Arc& arc = context_.applied.descriptor.arc;
+  const std::vector<sharding::Arc> slots = begun.body.Slots();
+  PendingWrite attempt = AttemptOf(
+      begun.write, lifetime_.Guard([this, call = std::move(call)](WriteReply reply) mutable {
+        OnBegun(std::move(call), std::move(reply));
+      }));
+  // Unless the shard splits first, such a transaction commits at once and takes no locks.
+  if (arc.Contains(slots.back().last)) return context_.propose(std::move(attempt));
+  waiters_.AddBegin(std::move(attempt), begun.body);
+}
+
+void Coordinator::OnBegun(std::unique_ptr<Call> call, WriteReply reply) {
+  call->write.milestones = reply.milestones;
+  if (!reply.error.ok() || reply.result.code != kv::ResultCode::kPrepared) {
+    return call->write.Answer(std::move(reply));
+  }
+  const kv::TxnId id = reply.result.votes.front().id;
+  const kv::TxnBody& body = call->body;
+  const MonoTime deadline = call->write.request.context.deadline;
+  Attempt attempt{.call = std::move(call),
+                  .tally = kv::TxnTally(body, context_.applied.limits),
+                  .give_up_at = std::min(deadline, context_.Now() + kVotingLimit),
+                  .unvoted = body.Slots(),
+                  .maybe_locked = {*reply.result.arc}};
+  RemoveSlots(attempt.unvoted, *reply.result.arc);
+  attempt.tally.Add(std::move(reply.result));
+  attempt.is_in_order =
+      attempt.call->is_retry || context_.DivideByShard(attempt.unvoted).size() == 1;
+  Prepare(id, preparing_.emplace(id, std::move(attempt)).first->second);
+}
+
+// A shard that has split votes for its first slots only, and the next round asks for the rest.
+void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
+  std::vector<sharding::Arc> shards = context_.DivideByShard(attempt.unvoted);
+  Duration wait = kShortLockWait;
+  if (attempt.is_in_order) {
+    shards.resize(1);
+    wait = std::max(wait, attempt.give_up_at - kWayOfVote - context_.Now());
+  }
+  attempt.awaited = shards.size();
+  for (const sharding::Arc& shard : shards) {
+    // The last reply may end the attempt before its call returns.
+    context_.SendStep(
+        kv::PrepareTxn{.id = id,
+                       .slots = shard,
+                       .body = attempt.call->body.PartIn(shard),
+                       .wait_ms = static_cast<uint32_t>(wait / std::chrono::milliseconds(1))},
+        attempt.give_up_at, lifetime_.Guard([this, id, shard](WriteReply reply) {
+          OnVote(id, shard, std::move(reply));
+        }));
+  }
+}
+
+void Coordinator::OnVote(const kv::TxnId& id, const sharding::Arc& asked, WriteReply reply) {
+  const auto found = preparing_.find(id);
+  if (found == preparing_.end()) return;
+  Attempt& attempt = found->second;
+  const bool is_prepared = reply.error.ok() && reply.result.code == kv::ResultCode::kPrepared;
+  if (is_prepared) {
+    attempt.maybe_locked.push_back(*reply.result.arc);
+    RemoveSlots(attempt.unvoted, *reply.result.arc);
+  } else if (reply.error.ok() && !kv::IsRecorded(reply.result.code)) {
+    reply.error = InvalidRequest(absl::InvalidArgumentError("a shard has refused its part"));
+  }
+  if (reply.error.ok()) {
+    attempt.tally.Add(std::move(reply.result));
+  } else {
+    // Only the owner of its first slot can have prepared it.
+    if (reply.error.reason != Reason::kTxnConflict) {
+      attempt.maybe_locked.push_back({asked.first, asked.first});
+    }
+    attempt.failure = FailureOfPrepare(std::move(reply.error));
+  }
+  if (--attempt.awaited > 0) return;
+  if (!attempt.unvoted.empty() && !attempt.failure.has_value() && !attempt.tally.is_settled()) {
+    return Prepare(id, attempt);
+  }
+  Decide(id, std::move(preparing_.extract(found).mapped()));
+}
+
+void Coordinator::Decide(const kv::TxnId& id, Attempt attempt) {
+  std::vector<sharding::Arc>& locked = attempt.maybe_locked;
+  std::ranges::sort(locked, {}, &sharding::Arc::first);
+  if (attempt.failure.has_value() && !attempt.tally.is_settled()) {
+    finisher_.Decide({.id = id}, std::move(locked), context_.Now() + kVotingLimit, nullptr);
+    return RetryOrFail(std::move(attempt.call), *std::move(attempt.failure));
+  }
+  auto [answer, prepares] = std::move(attempt.tally).Decide();
+  kv::DecideTxn decide{id, kv::EncodeResult(answer), std::move(prepares)};
+  const MonoTime deadline = attempt.call->write.request.context.deadline;
+  finisher_.Decide(std::move(decide), std::move(locked), deadline,
+                   lifetime_.Guard([this, call = std::move(attempt.call),
+                                    stored = std::move(answer)](WriteReply reply) mutable {
+                     OnDecided(std::move(call), std::move(stored), std::move(reply));
+                   }));
+}
+
+void Coordinator::OnDecided(std::unique_ptr<Call> call, kv::CommandResult answer,
+                            WriteReply reply) {
+  if (!reply.error.ok()) return call->write.Answer(std::move(reply));
+  // The session has refused the answer, or the record was aborted. Another BeginTxn tells which.
+  if (!reply.result.conditions_held) return RetryOrFail(std::move(call), TxnConflict());
+  if (!reply.result.votes.empty()) context_.metrics.txns_committed.Add();
+  call->write.Answer({.error = {}, .result = std::move(answer)});
+}
+
+void Coordinator::RetryOrFail(std::unique_ptr<Call> call, Error error) {
+  const bool is_conflict = error.reason == Reason::kTxnConflict;
+  (is_conflict ? context_.metrics.txn_conflicts : context_.metrics.txns_aborted).Add();
+  if (!is_conflict || call->is_retry || !context_.IsLeader()) {
+    return call->write.Answer({.error = std::move(error), .result = {}});
+  }
+  call->is_retry = true;
+  Begin(std::move(call));
+}
+
+void Coordinator::Fail(const Error& error) {
+  for (auto& [id, attempt] : std::exchange(preparing_, {})) {
+    context_.metrics.txns_aborted.Add();
+    attempt.call->write.Answer({.error = error, .result = {}});
+  }
+}
+
+}  // namespace flotilla::node

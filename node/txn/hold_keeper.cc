@@ -1,0 +1,73 @@
+#include "node/txn/hold_keeper.h"
+
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "kv/lock_table.h"
+#include "node/api/errors.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// Writers pause no longer than this, whatever becomes of the snapshot's coordinator.
+constexpr Duration kLongestHold = std::chrono::milliseconds(250);
+
+Error HoldHasEnded() {
+  return Overloaded("the transactions in its range did not finish within the time of a hold");
+}
+
+}  // namespace
+
+void HoldKeeper::Take(PendingWrite write, kv::HoldRanges hold) {
+  const kv::Hold wanted{.clock_ms = context_.applied.expiry.clock_ms,
+                        .ranges = std::move(hold.ranges)};
+  if (ages_.IsStuck(kv::LockTable(context_.applied).FindOlderThan(wanted))) {
+    return write.Answer({.error = Overloaded("an undecided transaction has locks in its range")});
+  }
+  PendingWrite attempt = AttemptOf(write, nullptr);
+  attempt.done = lifetime_.Guard([this, held = std::move(write)](WriteReply reply) mutable {
+    if (!reply.error.ok()) return held.Answer(std::move(reply));
+    Fail(HoldHasEnded());
+    draining_ = {std::move(held), std::move(reply)};
+  });
+  context_.propose(std::move(attempt));
+}
+
+void HoldKeeper::Check() {
+  if (draining_.has_value()) AnswerWhenDrained();
+  if (context_.applied.txns.hold != nullptr) EndLapsedHold();
+}
+
+void HoldKeeper::AnswerWhenDrained() {
+  const std::shared_ptr<const kv::Hold>& hold = context_.applied.txns.hold;
+  if (hold == nullptr || hold->index != draining_->reply.result.version)
+    return Fail(HoldHasEnded());
+  if (kv::LockTable(context_.applied).FindOlderThan(*hold) == kv::kNoLockHolder) {
+    Draining drained = *std::exchange(draining_, std::nullopt);
+    drained.write.Answer(std::move(drained.reply));
+  } else if (draining_->write.request.context.deadline <= context_.Now()) {
+    Fail(HoldHasEnded());
+  }
+}
+
+void HoldKeeper::EndLapsedHold() {
+  const kv::Hold& hold = *context_.applied.txns.hold;
+  const sharding::ShardDescriptor& shard = context_.applied.descriptor;
+  const MonoTime now = context_.Now();
+  if (std::exchange(seen_index_, hold.index) != hold.index) seen_at_ = now;
+  const bool has_lapsed = hold.term != context_.leader_term().value() ||
+                          hold.shard_version != shard.version || now >= seen_at_ + kLongestHold;
+  if (!has_lapsed || std::exchange(is_ending_, true)) return;
+  context_.ProposeStep(kv::ReleaseHold{.slot = shard.arc.first, .hold_index = hold.index},
+                       now + std::chrono::seconds(1),
+                       lifetime_.Guard([this](const WriteReply&) { is_ending_ = false; }));
+}
+
+void HoldKeeper::Fail(const Error& error) {
+  if (!draining_.has_value()) return;
+  std::exchange(draining_, std::nullopt)->write.Answer({.error = error, .result = {}});
+}
+
+}  // namespace flotilla::node

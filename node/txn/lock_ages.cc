@@ -1,0 +1,54 @@
+#include "node/txn/lock_ages.h"
+
+#include <chrono>
+#include <utility>
+#include <vector>
+
+namespace flotilla::node {
+
+namespace {
+
+constexpr Duration kStuckAfter = std::chrono::milliseconds(1200);
+constexpr Duration kFirstInquiryAfter = std::chrono::seconds(2);
+constexpr Duration kBetweenInquiries = std::chrono::seconds(1);
+
+}  // namespace
+
+void LockAges::Tick() {
+  const kv::TxnState& txns = context_.applied.txns;
+  if (txns.empty()) return ages_.clear();
+  const MonoTime now = context_.Now();
+  const std::map<uint64_t, Age> known = std::exchange(ages_, {});
+  const auto keep = [&](uint64_t number) -> Age& {
+    const auto age = known.find(number);
+    return ages_[number] = age != known.end() ? age->second : Age{now, now + kFirstInquiryAfter};
+  };
+  for (const auto& record : txns.records) keep(record->id.number);
+  for (const auto& part : txns.parts) {
+    Age& age = keep(part->number);
+    if (now < age.next_inquiry || !context_.IsLeader()) continue;
+    age.next_inquiry = now + kBetweenInquiries;
+    AskHome(part->id);
+  }
+}
+
+void LockAges::AskHome(const kv::TxnId& id) {
+  const auto on_reply = [this, id](const ReadReply& reply) {
+    if (!reply.error.ok() || reply.result.count != 0 || !context_.IsLeader()) return;
+    context_.metrics.txns_orphaned.Add();
+    context_.ProposeStep(kv::FinishTxn{.id = id, .slot = context_.applied.descriptor.arc.first},
+                         context_.Now() + kBetweenInquiries, [](const WriteReply&) {});
+  };
+  context_.SendRead(kv::GetTxn{id}, context_.Now() + kBetweenInquiries, lifetime_.Guard(on_reply));
+}
+
+bool LockAges::IsStuck(kv::LockHolder holder) const {
+  const auto age = ages_.find(holder);
+  return age != ages_.end() && context_.Now() - age->second.since > kStuckAfter;
+}
+
+Duration LockAges::Oldest() const {
+  return ages_.empty() ? Duration::zero() : context_.Now() - ages_.begin()->second.since;
+}
+
+}  // namespace flotilla::node

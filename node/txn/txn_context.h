@@ -1,0 +1,68 @@
+// What the parts of node/txn/ use of their replica and of the cluster. The replica owns it, and all
+// calls happen on the node's executor.
+#ifndef FLOTILLA_NODE_TXN_TXN_CONTEXT_H_
+#define FLOTILLA_NODE_TXN_TXN_CONTEXT_H_
+
+#include <functional>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "kv/applied_state.h"
+#include "kv/command.h"
+#include "kv/read.h"
+#include "node/api/environment.h"
+#include "node/api/node_metrics.h"
+#include "node/api/request.h"
+#include "node/requests/pending_request.h"
+#include "node/requests/request_budget.h"
+#include "sharding/slot.h"
+
+namespace flotilla::node {
+
+// Reaches any shard through this node's router. `done` may run before the call returns.
+class ShardRouter {
+ public:
+  virtual ~ShardRouter() = default;
+  virtual void Write(WriteRequest request, WriteDone done) = 0;
+  virtual void Read(ReadRequest request, ReadDone done) = 0;
+  // Returns the slots of the slot's owner, or null. The shard may have split since.
+  virtual const sharding::Arc* ArcWith(sharding::Slot slot) const = 0;
+};
+
+struct TxnContext {
+  const kv::AppliedState& applied;
+  NodeEnvironment& env;
+  NodeMetrics& metrics;
+  ShardRouter& router;
+  RequestBudget& parked;  // for the requests that wait for locks anywhere on this node
+
+  // Returns none unless the replica leads.
+  std::function<Term()> leader_term;
+  std::function<void()> request_turn;
+  // These queue a request at the replica, and answer it later. The read has had its read index.
+  std::function<void(PendingWrite)> propose;
+  std::function<void(PendingRead)> read_again;
+
+  MonoTime Now() const { return env.clock.Now(); }
+  bool IsLeader() const { return !leader_term().is_none(); }
+
+  // Proposes a command of the node's own to this shard. It fails unless the replica leads.
+  void ProposeStep(kv::Operation step, MonoTime deadline, WriteDone done) const;
+  // These go to the owner of the slot that they address.
+  void SendStep(kv::Operation step, MonoTime deadline, WriteDone done) const;
+  void SendRead(kv::ReadOperation read, MonoTime deadline, ReadDone done) const;
+
+  // Returns one arc for each shard that has any of the ascending `slots`, as far as this node knows
+  // the shards. Each begins at one of those slots.
+  std::vector<sharding::Arc> DivideByShard(const std::vector<sharding::Arc>& slots) const;
+};
+
+// Returns a copy of a waiting request that goes to this replica's log or nowhere.
+PendingWrite AttemptOf(const PendingWrite& write, WriteDone done);
+
+void RemoveSlots(std::vector<sharding::Arc>& slots, const sharding::Arc& removed);
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_TXN_TXN_CONTEXT_H_
