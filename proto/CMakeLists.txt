@@ -5,6 +5,7 @@ flotilla_proto(kv PROTOS flotilla/v1/error.proto flotilla/v1/kv.proto)
 flotilla_proto(cluster PROTOS flotilla/v1/cluster.proto DEPS flotilla::proto_kv)
 flotilla_proto(kv_service GRPC PROTOS flotilla/v1/kv_service.proto DEPS flotilla::proto_kv)
 flotilla_proto(lease_service GRPC PROTOS flotilla/v1/lease_service.proto DEPS flotilla::proto_kv)
+flotilla_proto(snapshot GRPC PROTOS flotilla/v1/snapshot.proto DEPS flotilla::proto_kv)
 flotilla_proto(watch GRPC PROTOS flotilla/v1/watch.proto DEPS flotilla::proto_kv)
 flotilla_proto(cluster_service GRPC PROTOS flotilla/v1/cluster_service.proto
   DEPS flotilla::proto_cluster)

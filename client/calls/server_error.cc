@@ -7,14 +7,15 @@ namespace flotilla::client {
 
 namespace {
 
-constexpr std::array<std::string_view, 27> kReasonNames = {
+constexpr std::array<std::string_view, 29> kReasonNames = {
     "UNSPECIFIED",     "INVALID_REQUEST",    "NOT_LEADER",          "NO_LEADER",
     "WRONG_SHARD",     "OVERLOADED",         "DISK_FULL",           "DEADLINE_EXCEEDED",
     "LEADERSHIP_LOST", "SESSION_UNKNOWN",    "SHUTTING_DOWN",       "PERMISSION_DENIED",
     "REPLICA_FAILED",  "NOT_READY",          "NOT_A_NUMBER",        "NUMBER_OVERFLOW",
     "VALUE_TOO_LARGE", "SEQUENCE_FORGOTTEN", "SESSION_WINDOW_FULL", "INTERNAL",
     "UNSUPPORTED",     "SESSION_OF_PARENT",  "UNAUTHENTICATED",     "RATE_LIMITED",
-    "QUOTA_EXCEEDED",  "LEASE_NOT_FOUND",    "COMPACTED",
+    "QUOTA_EXCEEDED",  "LEASE_NOT_FOUND",    "COMPACTED",           "TXN_CONFLICT",
+    "SNAPSHOT_LOST",
 };
 
 Remedy RemedyForCode(StatusCode code) {
@@ -57,6 +58,7 @@ Remedy RemedyFor(const ServerError& error) {
     case Reason::kRateLimited:
     case Reason::kSessionWindowFull:
     case Reason::kLeadershipLost:
+    case Reason::kTxnConflict:
       return Remedy::kTryLater;
     // A full disk stays full until an operator acts, so the call fails at once.
     case Reason::kDiskFull:
@@ -73,6 +75,7 @@ Remedy RemedyFor(const ServerError& error) {
     case Reason::kUnsupported:
     case Reason::kLeaseNotFound:
     case Reason::kCompacted:
+    case Reason::kSnapshotLost:
       return Remedy::kGiveUp;
     case Reason::kNone:
       break;

@@ -42,6 +42,8 @@ enum class Reason : int {
   kQuotaExceeded = 24,
   kLeaseNotFound = 25,
   kCompacted = 26,
+  kTxnConflict = 27,
+  kSnapshotLost = 28,
 };
 // As in "NO_LEADER"; "REASON_99" for one of a newer server.
 std::string ToString(Reason reason);

@@ -63,6 +63,10 @@ inline constexpr std::string_view kRateLimited = "RATE_LIMITED";
 inline constexpr std::string_view kQuotaExceeded = "QUOTA_EXCEEDED";
 inline constexpr std::string_view kLeaseNotFound = "LEASE_NOT_FOUND";
 inline constexpr std::string_view kCompacted = "COMPACTED";
+// Other transactions held the locks until the timeout. Nothing was applied.
+inline constexpr std::string_view kTxnConflict = "TXN_CONFLICT";
+// The snapshot of a scan is gone. Start the scan again.
+inline constexpr std::string_view kSnapshotLost = "SNAPSHOT_LOST";
 // Reasons that the client itself produces:
 inline constexpr std::string_view kUnreachable = "UNREACHABLE";             // no node answered
 inline constexpr std::string_view kClientClosed = "CLIENT_CLOSED";          // destroyed meanwhile

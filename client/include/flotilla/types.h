@@ -47,6 +47,8 @@ struct ReadOptions {
   ReadLevel level = ReadLevel::kLinearizable;
   std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
   std::string traceparent{};             // W3C trace context, for the server's logs
+  // BatchGet reads the keys of all slots at one moment. Such a read cannot be stale.
+  bool snapshot = false;
 };
 struct WriteOptions {
   std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
@@ -76,6 +78,9 @@ struct ScanOptions {
   // Resumes an earlier scan of the same range and direction.
   std::string page_token{};
   std::string traceparent{};
+  // All pages show one moment, at the price of a short pause for the range's writers. The snapshot
+  // lasts until it is unused for a minute (reason::kSnapshotLost). Such a scan cannot be stale.
+  bool snapshot = false;
 };
 
 struct DeleteRangeOptions {
@@ -116,6 +121,7 @@ struct Condition {
     kCompareValue = 6,
     kCompareNumber = 7,
     kCreatedVersion = 8,
+    kRangeCount = 9,
   };
   Kind kind = Kind::kAbsent;
   std::string key{};
@@ -123,6 +129,8 @@ struct Condition {
   std::string value{};                   // kValue, kCompareValue
   int64_t number = 0;                    // kCompareNumber
   Relation relation = Relation::kEqual;  // kCompareVersion, kCompareValue, kCompareNumber
+  std::string end_key{};                 // kRangeCount, whose range begins at `key`
+  uint64_t count = 0;                    // kRangeCount
 
   static Condition Absent(std::string key) { return {Kind::kAbsent, std::move(key), 0, {}}; }
   static Condition Exists(std::string key) { return {Kind::kExists, std::move(key), 0, {}}; }
@@ -148,6 +156,11 @@ struct Condition {
   // fails every comparison.
   static Condition Number(std::string key, Relation relation, int64_t number) {
     return {Kind::kCompareNumber, std::move(key), 0, {}, number, relation};
+  }
+  // The range has exactly this many keys, in all shards together. Only a transaction takes it.
+  static Condition RangeCount(KeyRange range, uint64_t count) {
+    return {Kind::kRangeCount, std::move(range.from), 0,    {}, 0,
+            Relation::kEqual,  std::move(range.to),   count};
   }
 };
 
@@ -190,8 +203,8 @@ struct Mutation {
   }
 };
 
-// Atomically runs `then` if all conditions hold, else `otherwise`. All keys must share a hash slot:
-// give them one {hash tag}.
+// Atomically runs `then` if all conditions hold, else `otherwise`. The keys may be in any slots.
+// With `otherwise` they must share a slot, so give them one {hash tag}.
 struct Transaction {
   std::vector<Condition> conditions{};
   std::vector<Mutation> then{};
