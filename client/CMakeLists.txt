@@ -18,6 +18,7 @@ set(public_headers
   include/flotilla/redis.h
   include/flotilla/scan.h
   include/flotilla/status.h
+  include/flotilla/tx.h
   include/flotilla/types.h
   include/flotilla/upgrade.h
   include/flotilla/watch.h)
@@ -28,7 +29,6 @@ flotilla_library(client_core
     client_core_events.cc
     endpoints.cc
     kv_client.cc
-    scan.cc
     types.cc
     admin/cluster_admin.cc
     admin/cluster_admin_nodes.cc
@@ -60,6 +60,10 @@ flotilla_library(client_core
     shell/handles/observer.cc
     shell/handles/watch_state.cc
     shell/handles/future.cc
+    shell/scan.cc
+    shell/transact/transact.cc
+    shell/transact/tx_attempt.cc
+    shell/transact/tx_reads.cc
     shell/update.cc
   HEADERS
     client_core.h
@@ -102,6 +106,9 @@ flotilla_library(client_core
     shell/handles/mirror_state.h
     shell/handles/waiting.h
     shell/handles/watch_state.h
+    shell/request_rules.h
+    shell/transact/tx_attempt.h
+    shell/transact/tx_reads.h
     shell/ttl_checks.h
   DEPS
     absl::any_invocable
@@ -216,6 +223,8 @@ add_library(flotilla_testing STATIC
   shell/fake/fake_leases.h
   shell/fake/fake_loop.cc
   shell/fake/fake_loop.h
+  shell/fake/fake_scans.cc
+  shell/fake/fake_scans.h
   shell/fake/fake_store.cc
   shell/fake/fake_store.h
   shell/fake/fake_watches.cc

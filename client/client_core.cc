@@ -123,7 +123,9 @@ void ClientCore::Enqueue(PendingCall& call) {
     return;
   }
   link->Enqueue(call);
-  const Duration timeout = link->is_open() ? options_.link.stalled_after : options_.silence_limit;
+  const Duration timeout = link->is_open()
+                               ? std::min(options_.link.quiet_after, options_.link.stalled_after)
+                               : options_.silence_limit;
   Schedule(call, std::min(call.call.deadline, now + timeout));
   // Any node forwards the call, but reaching the leader directly saves a hop. A fresh map may name
   // a new leader.

@@ -116,7 +116,7 @@ void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
       timeout +=
           std::clamp(lock->wait_until - call.sent_at, Duration(0), options_.link.longest_wait);
     }
-    next_check = std::min(next_check, call.sent_at + timeout);
+    next_check = std::min({next_check, call.sent_at + timeout, link.TestIfQuiet(call)});
   }
   if (now < next_check) {
     Schedule(call, std::min(call.call.deadline, next_check));

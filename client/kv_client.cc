@@ -34,10 +34,13 @@ StatusOr<uint64_t> KvClient::Count(const KeyRange& range, ScanOptions options) {
     StatusOr<ScanPage> page = DoScanPage(range, options, /*count_only=*/true).get();
     if (!page.ok()) return page.status();
     count += page->count;
-    // A server may count to the end of its page.
-    if (limit != 0 && count >= limit) return limit;
-    if (page->next_page_token.empty()) return count;
     options.page_token = std::move(page->next_page_token);
+    // A server may count to the end of its page.
+    if (limit != 0 && count >= limit) {
+      if (options.snapshot && !options.page_token.empty()) (void)DoCloseSnapshot(range, options);
+      return limit;
+    }
+    if (options.page_token.empty()) return count;
   }
 }
 
@@ -92,6 +95,11 @@ StatusOr<DeleteRangeResult> KvClient::DeleteRange(const KeyRange& range,
 Future<StatusOr<RedisResult>> KvClient::DoRedis(RedisCall /*call*/, RedisOptions /*options*/) {
   return MakeReadyFuture(StatusOr<RedisResult>(
       Status(StatusCode::kUnimplemented, "this client runs no Redis commands", "UNSUPPORTED")));
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the overrides keep their arguments
+Future<Status> KvClient::DoCloseSnapshot(KeyRange /*range*/, ScanOptions /*options*/) {
+  return MakeReadyFuture(Status());
 }
 
 }  // namespace client_v1

@@ -14,8 +14,38 @@ Overloaded(Fs...) -> Overloaded<Fs...>;
 // The maximum framing overhead of one operation, condition or key in a message.
 constexpr size_t kFrame = 24;
 
-const std::string* FirstKey(const std::vector<Mutation>& mutations) {
-  return mutations.empty() ? nullptr : &mutations.front().key;
+// Finds the home of a transaction, which is the lowest of its slots (decision 38).
+class LowestSlot {
+ public:
+  template <typename Item>
+  LowestSlot& Of(const std::vector<Item>& items) {
+    for (const Item& item : items) Add(item);
+    return *this;
+  }
+  // Null if there is no key, or if the slot is that of a range.
+  const std::string* key() const { return key_; }
+  std::optional<sharding::Slot> slot() const { return slot_; }
+
+ private:
+  void Add(const std::string& key) { Add(sharding::SlotOf(key), &key); }
+  void Add(const Mutation& mutation) { Add(mutation.key); }
+  void Add(const Condition& condition) {
+    if (condition.kind != Condition::Kind::kRangeCount) return Add(condition.key);
+    Add(sharding::SlotOfRange(condition.key, condition.end_key).value_or(sharding::Slot()),
+        nullptr);
+  }
+  void Add(sharding::Slot slot, const std::string* key) {
+    if (slot_.has_value() && *slot_ <= slot) return;
+    slot_ = slot;
+    key_ = key;
+  }
+
+  std::optional<sharding::Slot> slot_;
+  const std::string* key_ = nullptr;
+};
+
+LowestSlot HomeOf(const Transaction& transaction) {
+  return LowestSlot().Of(transaction.conditions).Of(transaction.then).Of(transaction.otherwise);
 }
 
 size_t BytesOf(const std::vector<Mutation>& mutations) {
@@ -27,7 +57,7 @@ size_t BytesOf(const std::vector<Mutation>& mutations) {
 }
 
 size_t BytesOf(const Condition& condition) {
-  return kFrame + condition.key.size() + condition.value.size();
+  return kFrame + condition.key.size() + condition.value.size() + condition.end_key.size();
 }
 
 size_t BytesOf(const Transaction& transaction) {
@@ -89,27 +119,29 @@ bool NeedsSession(const Operation& operation) {
          !std::holds_alternative<AcquireLock>(operation);
 }
 
+bool IsSnapshotRead(const Operation& operation) {
+  if (const auto* get = std::get_if<BatchGet>(&operation)) return get->snapshot;
+  const auto* scan = std::get_if<Scan>(&operation);
+  return scan != nullptr && scan->snapshot;
+}
+
 const std::string* RoutingKey(const Operation& operation) {
   using Key = const std::string*;
-  return std::visit(Overloaded{[](const BatchGet& get) -> Key {
-                                 return get.keys.empty() ? nullptr : &get.keys.front();
-                               },
-                               [](const Scan&) -> Key { return nullptr; },
-                               [](const DeleteRange&) -> Key { return nullptr; },
-                               [](const OpenSession&) -> Key { return nullptr; },
-                               [](const CompareAndSwap& cas) -> Key { return &cas.condition.key; },
-                               [](const Batch& batch) -> Key { return FirstKey(batch.mutations); },
-                               [](const Txn& txn) -> Key {
-                                 const Transaction& transaction = txn.transaction;
-                                 if (!transaction.conditions.empty())
-                                   return &transaction.conditions.front().key;
-                                 const Key then = FirstKey(transaction.then);
-                                 return then != nullptr ? then : FirstKey(transaction.otherwise);
-                               },
-                               [](const Redis& redis) -> Key { return FirstKey(redis.call); },
-                               [](const NamesLease auto&) -> Key { return nullptr; },
-                               [](const auto& single) -> Key { return &single.key; }},
-                    operation);
+  return std::visit(
+      Overloaded{[](const BatchGet& get) -> Key {
+                   if (get.snapshot) return LowestSlot().Of(get.keys).key();
+                   return get.keys.empty() ? nullptr : &get.keys.front();
+                 },
+                 [](const Scan&) -> Key { return nullptr; },
+                 [](const DeleteRange&) -> Key { return nullptr; },
+                 [](const OpenSession&) -> Key { return nullptr; },
+                 [](const CompareAndSwap& cas) -> Key { return &cas.condition.key; },
+                 [](const Batch& batch) -> Key { return LowestSlot().Of(batch.mutations).key(); },
+                 [](const Txn& txn) -> Key { return HomeOf(txn.transaction).key(); },
+                 [](const Redis& redis) -> Key { return FirstKey(redis.call); },
+                 [](const NamesLease auto&) -> Key { return nullptr; },
+                 [](const auto& single) -> Key { return &single.key; }},
+      operation);
 }
 
 std::optional<sharding::Slot> RoutingSlot(const Operation& operation) {
@@ -117,6 +149,11 @@ std::optional<sharding::Slot> RoutingSlot(const Operation& operation) {
   using Found = std::optional<sharding::Slot>;
   return std::visit(
       Overloaded{[](const NamesLease auto& call) -> Found { return SlotOfLease(call.lease_id); },
+                 [](const Txn& txn) -> Found { return HomeOf(txn.transaction).slot(); },
+                 // The leader of slot 0 opens all snapshots.
+                 [](const Scan& scan) -> Found {
+                   return scan.snapshot ? Found(sharding::Slot()) : Found();
+                 },
                  [](const auto&) -> Found { return std::nullopt; }},
       operation);
 }

@@ -27,6 +27,7 @@ struct Get {
 };
 struct BatchGet {
   std::vector<std::string> keys;
+  bool snapshot = false;
 };
 struct Scan {
   KeyRange range;
@@ -40,6 +41,9 @@ struct Scan {
   // page token.
   std::optional<sharding::Arc> slots;
   uint64_t page_bytes = 0;
+  // A node merges the pages of a snapshot, so such a scan has no parts.
+  bool snapshot = false;
+  bool closes_snapshot = false;  // ends the snapshot of the token, and gives an empty page
 };
 struct Put {
   std::string key;
@@ -143,9 +147,12 @@ bool IsWrite(const Operation& operation);
 // Whether it is a write that is unsafe to repeat. A renewal must do without a session, because a
 // replayed answer would promise time that was never added.
 bool NeedsSession(const Operation& operation);
+// Whether it reads all shards at one moment. Any node takes such a read, and it names no shard.
+bool IsSnapshotRead(const Operation& operation);
 // A key whose slot decides where the operation goes; null when it has none.
 const std::string* RoutingKey(const Operation& operation);
-// The slot of its routing key or lease; nullopt when it is not about one slot.
+// The slot whose leader should get the operation: that of its routing key or lease, or the lowest
+// slot of a transaction. nullopt if there is none.
 std::optional<sharding::Slot> RoutingSlot(const Operation& operation);
 // Estimates the operation's size in memory and on the wire. It counts framing for each key and
 // value, so the estimate holds for tiny ones too.

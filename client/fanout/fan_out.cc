@@ -12,6 +12,7 @@
 namespace flotilla::client {
 
 bool NeedsFanOut(const Operation& operation) {
+  if (IsSnapshotRead(operation)) return false;
   const auto* get = std::get_if<BatchGet>(&operation);
   if (get == nullptr) {
     return std::holds_alternative<Scan>(operation) ||

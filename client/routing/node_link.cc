@@ -33,6 +33,17 @@ void Prefetch(const PendingCall& call) {
   }
 }
 
+// Returns a key that the operation uses, or the start of its range. Never empty.
+std::string KeyNear(const Operation& operation) {
+  const std::string* key = RoutingKey(operation);
+  if (const auto* scan = std::get_if<Scan>(&operation)) key = &scan->range.from;
+  if (const auto* range = std::get_if<DeleteRange>(&operation)) key = &range->range.from;
+  if (const auto* txn = std::get_if<Txn>(&operation); txn != nullptr && key == nullptr) {
+    key = &txn->transaction.conditions.at(0).key;
+  }
+  return key == nullptr || key->empty() ? std::string(1, '\0') : *key;
+}
+
 }  // namespace
 
 NodeLink::NodeLink(std::string endpoint, const LinkLimits& limits, const Clock& clock,
@@ -86,10 +97,24 @@ Status NodeLink::Mismatch() const {
   return is_recent && !usable() ? mismatch_ : Status();
 }
 
+MonoTime NodeLink::TestIfQuiet(const PendingCall& call) {
+  const MonoTime now = clock_.Now();
+  const MonoTime quiet_at = std::max(heard_at_, busy_since_) + limits_.quiet_after;
+  if (now < quiet_at) return quiet_at;
+  if (call.slot.has_value() && !std::exchange(is_tested_, true)) {
+    // The caller has rights to its own keys, and perhaps to no others.
+    std::string key = KeyNear(call.call.operation);
+    Scan test{.range = {key, key}, .slots = sharding::Arc{*call.slot, *call.slot}};
+    unsent_test_.emplace(call.shard, std::move(test));
+  }
+  return now + limits_.quiet_after;
+}
+
 void NodeLink::RequestShardMap() { map_wanted_ = true; }
 
 void NodeLink::Flush(const RouteTable& routes) {
-  if (outbox_.empty() && !map_wanted_) return;
+  const bool has_message = !outbox_.empty() || unsent_test_.has_value();
+  if (!has_message && !map_wanted_) return;
   if (connection_ == nullptr) Connect();
   if (!open_) return;
   if (map_wanted_ && !map_requested_) {
@@ -97,7 +122,7 @@ void NodeLink::Flush(const RouteTable& routes) {
     map_requested_ = true;
     connection_->RequestShardMap(limits_.try_timeout);
   }
-  if (!sending_ && !outbox_.empty() && owed() < limits_.max_unanswered) SendBatch(routes);
+  if (!sending_ && has_message && owed() < limits_.max_unanswered) SendBatch(routes);
 }
 
 void NodeLink::Connect() {
@@ -123,6 +148,15 @@ void NodeLink::SendBatch(const RouteTable& routes) {
     bytes += payload;
     batch.push_back(Outgoing(*call, payload, routes, now));
     sent_.PushBack(*call);
+  }
+  // No call waits for its reply, which counts only as a sign of life.
+  const auto test = std::exchange(unsent_test_, std::nullopt);
+  if (test.has_value()) {
+    OutgoingOperation& out = batch.emplace_back();
+    out.id = next_try_++;
+    out.operation = &test->second;
+    out.shard = test->first;
+    out.timeout = limits_.try_timeout;
   }
   sending_ = true;
   connection_->Send(batch);
@@ -152,8 +186,8 @@ OutgoingOperation NodeLink::Outgoing(PendingCall& call, size_t payload, const Ro
   out.id = call.try_id;
   out.operation = &call.call.operation;
   out.level = call.call.level;
-  out.shard = call.shard;
-  const ShardRoute* route = routes.Find(call.shard);
+  if (!IsSnapshotRead(call.call.operation)) out.shard = call.shard;
+  const ShardRoute* route = routes.Find(out.shard);
   // A scan needs no version check, because each page states which slots it covers.
   if (route != nullptr && !std::holds_alternative<Scan>(call.call.operation)) {
     out.shard_version = route->descriptor.version;
@@ -172,7 +206,8 @@ OutgoingOperation NodeLink::Outgoing(PendingCall& call, size_t payload, const Ro
 void NodeLink::Break(const Status& why) {
   connection_.reset();
   open_ = sending_ = false;
-  map_wanted_ = map_requested_ = false;
+  map_wanted_ = map_requested_ = is_tested_ = false;
+  unsent_test_.reset();
   mismatch_ = IsMismatch(why, has_answered_) ? why : Status();
   broken_at_ = clock_.Now();
   breaker_.Fail(broken_at_, random_);
@@ -212,6 +247,7 @@ void NodeLink::OnReplies(std::vector<Reply> replies) {
   owner_.BeginEvents();
   heard_at_ = clock_.Now();
   has_answered_ = true;
+  is_tested_ = false;
   if (timeout_factor_ > 1 && heard_at_ - gave_up_at_ > kTimeoutFactorLasts) timeout_factor_ = 1;
   breaker_.Answered();
   // Of thousands of pending calls, few are still in the processor's cache.

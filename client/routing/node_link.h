@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,6 +35,8 @@ struct LinkLimits {
   BackoffLimits backoff;
   // One try waits for a lock this long at most, so that a waiter notices a silent node.
   Duration longest_wait = std::chrono::seconds(2);
+  // A node that owes replies and stays silent this long gets a test read (NodeLink::TestIfQuiet).
+  Duration quiet_after = std::chrono::milliseconds(100);
 };
 
 class NodeLink final : public KvConnectionEvents {
@@ -97,6 +100,10 @@ class NodeLink final : public KvConnectionEvents {
   void Remove(PendingCall& call);
   // Ends the wait of a parked call: from now on the node owes its reply.
   void Unpark(PendingCall& call);
+  // Any call may wait at the node for the locks of a transaction, so silence alone proves nothing.
+  // If the node has been quiet, this sends a linearizable read of an empty range to the call's
+  // shard. That meets no lock, but needs a working node and a majority. Returns when to call again.
+  MonoTime TestIfQuiet(const PendingCall& call);
   void RequestShardMap();
   // Sends what may go now; connects first where needed.
   void Flush(const RouteTable& routes);
@@ -143,6 +150,8 @@ class NodeLink final : public KvConnectionEvents {
   Status mismatch_;            // why the last connection ended, if a setting was the cause
   bool has_answered_ = false;  // on any connection
   MonoTime broken_at_{};
+  bool is_tested_ = false;  // since the last reply
+  std::optional<std::pair<ShardId, Operation>> unsent_test_;
 
   CallQueue outbox_;
   CallQueue sent_;

@@ -22,6 +22,7 @@
 #include "client/shell/grpc_kv_channel.h"
 #include "client/shell/grpc_watch_channel.h"
 #include "client/shell/handles/coordinator.h"
+#include "client/shell/request_rules.h"
 #include "client/shell/ttl_checks.h"
 
 namespace flotilla {
@@ -34,7 +35,8 @@ namespace {
 constexpr size_t kMaxCallBytes = 15 << 20;
 // The approximate memory cost of a pending call besides its payload.
 constexpr size_t kCallOverheadBytes = 512;
-// How long the destructor waits for the revocations of leases whose handles are gone.
+// How long the destructor waits for snapshots to close, and for the revocations of leases whose
+// handles are gone.
 constexpr Duration kRevocationTime = std::chrono::milliseconds(500);
 
 template <typename T>
@@ -62,6 +64,7 @@ client::CoreOptions CoreOptionsOf(const ClientOptions& options,
   core.backoff = {options.backoff_min, options.backoff_max};
   core.link.backoff = core.backoff;
   core.link.try_timeout = 4 * options.attempt_timeout;
+  core.link.quiet_after = std::min(core.link.quiet_after, core.silence_limit / 2);
   return core;
 }
 
@@ -231,13 +234,18 @@ Future<StatusOr<GetResult>> Client::DoGet(std::string key, ReadOptions options) 
 
 Future<StatusOr<BatchGetResult>> Client::DoBatchGet(std::vector<std::string> keys,
                                                     ReadOptions options) {
-  return impl_->Execute<BatchGetResult>(client::BatchGet{std::move(keys)}, options.timeout,
-                                        std::move(options.traceparent), options.level);
+  if (Status bad = client::CheckSnapshotLevel(options); !bad.ok())
+    return Refused<BatchGetResult>(bad);
+  return impl_->Execute<BatchGetResult>(client::BatchGet{std::move(keys), options.snapshot},
+                                        options.timeout, std::move(options.traceparent),
+                                        options.level);
 }
 
 Future<StatusOr<ScanPage>> Client::DoScanPage(KeyRange range, ScanOptions options,
                                               bool count_only) {
+  if (Status bad = client::CheckSnapshotLevel(options); !bad.ok()) return Refused<ScanPage>(bad);
   client::Scan scan;
+  scan.snapshot = options.snapshot;
   scan.range = std::move(range);
   scan.reverse = options.reverse;
   scan.keys_only = options.keys_only;
@@ -247,6 +255,21 @@ Future<StatusOr<ScanPage>> Client::DoScanPage(KeyRange range, ScanOptions option
   scan.page_token = std::move(options.page_token);
   return impl_->Execute<ScanPage>(std::move(scan), options.timeout, std::move(options.traceparent),
                                   options.level);
+}
+
+Future<Status> Client::DoCloseSnapshot(KeyRange range, ScanOptions options) {
+  if (options.page_token.empty()) return MakeReadyFuture(Status());
+  client::Scan scan;
+  scan.snapshot = scan.closes_snapshot = true;
+  scan.range = std::move(range);
+  scan.reverse = options.reverse;
+  scan.page_token = std::move(options.page_token);
+  impl_->coordinator()->CountPending(1);
+  return impl_->Execute<ScanPage>(std::move(scan), options.timeout, std::move(options.traceparent))
+      .then([coordinator = impl_->coordinator()](const StatusOr<ScanPage>& page) {
+        coordinator->CountPending(-1);
+        return page.status();
+      });
 }
 
 Future<StatusOr<PutResult>> Client::DoPut(std::string key, std::string value,

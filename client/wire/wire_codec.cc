@@ -56,6 +56,12 @@ void Encode(const Condition& condition, v1::Condition& message) {
     case Condition::Kind::kCreatedVersion:
       message.set_created_version(condition.version);
       break;
+    case Condition::Kind::kRangeCount:
+      message.clear_key();
+      message.mutable_range_count()->set_start_key(condition.key);
+      message.mutable_range_count()->set_end_key(condition.end_key);
+      message.mutable_range_count()->set_count(condition.count);
+      break;
   }
 }
 
@@ -117,13 +123,15 @@ class OperationWriter {
     return HeaderOf(request);
   }
   v1::RequestHeader* operator()(const BatchGet& get) {
-    auto& request = *message_.mutable_batch_get();
+    auto& request = get.snapshot ? *message_.mutable_snapshot_get() : *message_.mutable_batch_get();
     for (const std::string& key : get.keys) request.add_keys(key);
     request.set_consistency(ConsistencyOf(level_));
     return HeaderOf(request);
   }
   v1::RequestHeader* operator()(const Scan& scan) {
-    auto& request = *message_.mutable_scan();
+    auto& request = scan.closes_snapshot ? *message_.mutable_close_snapshot()
+                    : scan.snapshot      ? *message_.mutable_snapshot_scan()
+                                         : *message_.mutable_scan();
     request.set_start_key(scan.range.from);
     request.set_end_key(scan.range.to);
     request.set_consistency(ConsistencyOf(level_));
@@ -300,7 +308,7 @@ bool Fits(const OutgoingOperation& shared, const OutgoingOperation& own) {
 }
 
 // Picks the shared header, preferring a write's because it has a session. An operation cannot unset
-// a shared field, so the header omits the shard version if any operation accepts every version.
+// a shared field, so the header omits the shard or its version if any operation does.
 OutgoingOperation Typical(std::span<const OutgoingOperation> batch) {
   const auto write = std::find_if(batch.begin(), batch.end(), [](const OutgoingOperation& out) {
     return !out.session_token.empty();
@@ -309,6 +317,9 @@ OutgoingOperation Typical(std::span<const OutgoingOperation> batch) {
   const bool any_version = std::any_of(
       batch.begin(), batch.end(), [](const OutgoingOperation& o) { return o.shard_version == 0; });
   if (any_version) typical.shard_version = 0;
+  if (std::ranges::any_of(batch, [](const OutgoingOperation& o) { return o.shard.is_none(); })) {
+    typical.shard = ShardId();
+  }
   // Most writes are first tries, even if the chosen write is a retry.
   typical.first_try = true;
   return typical;

@@ -55,6 +55,11 @@ ShardPage DecodeInto(v1::ScanResponse& response) {
   return page;
 }
 
+ScanPage DecodeSnapshotPage(v1::ScanResponse& response) {
+  ShardPage page = DecodeInto(response);
+  return {std::move(page.entries), page.count, std::move(*response.mutable_next_page_token())};
+}
+
 CasResult DecodeInto(v1::CompareAndSwapResponse& response) {
   CasResult result{response.succeeded(), response.version(), std::nullopt};
   if (response.has_current_value()) result.current = std::move(*response.mutable_current_value());
@@ -189,6 +194,12 @@ Reply DecodeReply(v1::PipelineResult& result) {
                                    DecodeResults(*result.mutable_txn()->mutable_results())})};
     case Case::kScan:
       return {id, Result(DecodeInto(*result.mutable_scan()))};
+    case Case::kSnapshotScan:
+      return {id, Result(DecodeSnapshotPage(*result.mutable_snapshot_scan()))};
+    case Case::kSnapshotGet:
+      return {id, Result(DecodeInto(*result.mutable_snapshot_get()))};
+    case Case::kCloseSnapshot:
+      return {id, Result(ScanPage())};
     case Case::kOpenSession:
       return {id, Result(OpenSessionResult{
                       std::move(*result.mutable_open_session()->mutable_session_token())})};

@@ -69,6 +69,7 @@ ROOMS = {
         "wire": "routing",
         "shell/handles": "calls coordination",
         "shell": ". admin calls routing wire coordination shell/handles",
+        "shell/transact": "calls shell",
         "shell/fake": "calls coordination shell/handles shell",
         "examples": "",
     },

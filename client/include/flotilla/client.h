@@ -83,6 +83,7 @@ class FLOTILLA_EXPORT Client final : public KvClient {
                                         WriteOptions options) override;
   Future<StatusOr<TxnResult>> DoTxn(Transaction transaction, WriteOptions options) override;
   Future<StatusOr<RedisResult>> DoRedis(RedisCall call, RedisOptions options) override;
+  Future<Status> DoCloseSnapshot(KeyRange range, ScanOptions options) override;
 
   std::unique_ptr<Impl> impl_;
 };

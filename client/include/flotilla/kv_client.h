@@ -21,13 +21,14 @@
 #include "flotilla/redis.h"
 #include "flotilla/scan.h"
 #include "flotilla/status.h"
+#include "flotilla/tx.h"
 #include "flotilla/types.h"
 
 namespace flotilla {
 inline namespace client_v1 {
 
 // The hash slot of a key, in [0, 16384): CRC16 of its {hash tag}, or of the whole key. Keys of one
-// slot can be written atomically together.
+// slot stay in one shard, so a transaction on them is as fast as a single write.
 FLOTILLA_EXPORT uint16_t HashSlot(std::string_view key);
 
 // Reads are linearizable unless their options say otherwise. Writes are exactly-once: the client
@@ -48,7 +49,8 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
     return DoGet(std::move(key), std::move(options));
   }
 
-  // Reads up to 1,000 keys. Keys that share a hash slot are read atomically.
+  // Reads up to 1,000 keys. Keys that share a hash slot are read atomically, and with
+  // ReadOptions::snapshot all of them are.
   StatusOr<BatchGetResult> BatchGet(std::vector<std::string> keys, ReadOptions options = {}) {
     return BatchGetAsync(std::move(keys), std::move(options)).get();
   }
@@ -64,6 +66,12 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   // Fetches one page. Continue with its next_page_token.
   Future<StatusOr<ScanPage>> ScanPageAsync(KeyRange range, ScanOptions options = {}) {
     return DoScanPage(std::move(range), std::move(options), /*count_only=*/false);
+  }
+  // Ends the snapshot of a scan whose remaining pages nobody will fetch, so that the cluster need
+  // not keep it for another minute. Pass the scan's range and options, with its latest page token.
+  // Scan and Count do this themselves.
+  Future<Status> CloseSnapshotAsync(KeyRange range, ScanOptions options) {
+    return DoCloseSnapshot(std::move(range), std::move(options));
   }
   // Counts keys page by page, like a scan. Respects options.limit.
   StatusOr<uint64_t> Count(const KeyRange& range, ScanOptions options = {});
@@ -150,7 +158,8 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
     return DoDeleteRangePage(std::move(range), std::move(options));
   }
 
-  // Applies up to 256 operations to one hash slot, atomically and in order.
+  // Applies up to 4,096 operations to any keys, atomically and in order. Below cluster version 3 it
+  // takes 256 operations in one hash slot.
   StatusOr<BatchResult> Batch(std::vector<Mutation> mutations, WriteOptions options = {}) {
     return BatchAsync(std::move(mutations), std::move(options)).get();
   }
@@ -165,6 +174,17 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   Future<StatusOr<TxnResult>> TxnAsync(Transaction transaction, WriteOptions options = {}) {
     return DoTxn(std::move(transaction), std::move(options));
   }
+
+  using TxFunction = std::function<Status(Tx& tx)>;
+  // Runs `function` as one strictly serializable transaction (tx.h), and commits its writes if it
+  // returns OK. If another writer has changed what it read, Transact backs off and runs it again,
+  // on the calling thread, so it must have no other effects. Past the limits of `options` the
+  // result is ABORTED (reason::kConflict). It never runs again after a commit whose outcome is
+  // unknown.
+  //
+  // An attempt that is going to conflict may read values that never existed together. So an error
+  // or exception of the function reaches the caller only once its reads have proved current.
+  Status Transact(const TxFunction& function, const TransactOptions& options = {});
 
   // Runs Redis commands, such as those on hashes. UNIMPLEMENTED: the node runs an older release, or
   // this client is not a Client.
@@ -195,6 +215,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
                                                 WriteOptions options) = 0;
   virtual Future<StatusOr<TxnResult>> DoTxn(Transaction transaction, WriteOptions options) = 0;
   virtual Future<StatusOr<RedisResult>> DoRedis(RedisCall call, RedisOptions options);
+  virtual Future<Status> DoCloseSnapshot(KeyRange range, ScanOptions options);
 };
 
 }  // namespace client_v1

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <iterator>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -23,7 +24,11 @@ class KvClient;
 
 // A scan reports each key at most once, as it was at some moment between the scan's start and end,
 // and includes every key that exists throughout. Within a page, the keys of one hash slot are read
-// atomically. The scan as a whole is not a snapshot.
+// atomically. The scan as a whole is a snapshot only with ScanOptions::snapshot.
+//
+// The range keeps that snapshot alive for as long as it advances at least every 45 seconds. It
+// closes the snapshot when it reaches its limit or is destroyed, except after an error: the scan
+// can then be resumed.
 //
 // Iterate once, from one thread. The client must outlive the range.
 class FLOTILLA_EXPORT ScanRange {
@@ -63,10 +68,15 @@ class FLOTILLA_EXPORT ScanRange {
   const std::string& page_token() const { return options_.page_token; }
 
  private:
+  class Snapshot;
+
   // Brings the next element into current_; false at the end.
   bool Advance();
   // Returns false on failure, with the error in current_.
   bool FetchPage();
+  // Appends one more entry to a page that is being consumed slowly, to keep the snapshot in use.
+  void ExtendPage();
+  void NoteFetched(size_t entries);
 
   KvClient* client_;
   KeyRange range_;
@@ -77,6 +87,7 @@ class FLOTILLA_EXPORT ScanRange {
   bool done_ = false;    // no page follows
   bool failed_ = false;
   std::optional<StatusOr<Entry>> current_;
+  std::shared_ptr<Snapshot> snapshot_;  // shared with copies of the range
 };
 
 }  // namespace client_v1

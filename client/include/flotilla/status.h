@@ -71,7 +71,8 @@ inline constexpr std::string_view kSnapshotLost = "SNAPSHOT_LOST";
 inline constexpr std::string_view kUnreachable = "UNREACHABLE";             // no node answered
 inline constexpr std::string_view kClientClosed = "CLIENT_CLOSED";          // destroyed meanwhile
 inline constexpr std::string_view kClientOverloaded = "CLIENT_OVERLOADED";  // max_pending_bytes
-inline constexpr std::string_view kConflict = "CONFLICT";  // Update lost too many races
+inline constexpr std::string_view kConflict = "CONFLICT";  // Update or Transact lost too many races
+inline constexpr std::string_view kConditionFailed = "CONDITION_FAILED";  // of Tx::Require
 // The client's TLS settings or port do not match the nodes'. The message says what to change.
 inline constexpr std::string_view kHandshakeFailed = "HANDSHAKE_FAILED";
 inline constexpr std::string_view kCancelled = "CANCELLED";   // the program ended a watch or wait

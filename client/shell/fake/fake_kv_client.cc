@@ -9,9 +9,11 @@
 #include "client/shell/fake/fake_checks.h"
 #include "client/shell/fake/fake_leases.h"
 #include "client/shell/fake/fake_loop.h"
+#include "client/shell/fake/fake_scans.h"
 #include "client/shell/fake/fake_store.h"
 #include "client/shell/fake/fake_watches.h"
 #include "client/shell/handles/coordinator.h"
+#include "client/shell/request_rules.h"
 #include "client/shell/ttl_checks.h"
 
 namespace flotilla {
@@ -20,10 +22,10 @@ namespace testing {
 
 namespace {
 
-using client::fake::AtomicCheck;
+using client::kMaxBatchGetKeys;
 using client::fake::CheckKey;
+using client::fake::CheckRow;
 using client::fake::Invalid;
-using client::fake::kMaxBatchGetKeys;
 using client::fake::kMaxPageSize;
 
 template <typename T>
@@ -65,6 +67,14 @@ class FakeKvClient::Store : public client::fake::FakeStore {
 
   void CompactHistory() {
     loop_->Run([this] { watches_.Compact(); });
+  }
+
+  client::fake::FakeScans& scans() { return scans_; }
+
+  Status CloseSnapshot(ScanOptions options) {
+    Status status;
+    loop_->Run([&] { status = scans_.CloseSnapshot(std::move(options)); });
+    return status;
   }
 
   // Runs `call` on the rows, unless it is to fail.
@@ -135,6 +145,7 @@ class FakeKvClient::Store : public client::fake::FakeStore {
   const std::shared_ptr<client::fake::FakeLoop> loop_ = std::make_shared<client::fake::FakeLoop>();
   client::fake::FakeLeases leases_{*this, *loop_};
   client::fake::FakeWatches watches_{*this, *loop_};
+  client::fake::FakeScans scans_{*this};
   std::deque<Status> failures_;
   const std::shared_ptr<internal::Coordinator> coordinator_;
 };
@@ -169,8 +180,10 @@ AsyncResult<GetResult> FakeKvClient::DoGet(std::string key, ReadOptions) {
   });
 }
 
-AsyncResult<BatchGetResult> FakeKvClient::DoBatchGet(std::vector<std::string> keys, ReadOptions) {
+AsyncResult<BatchGetResult> FakeKvClient::DoBatchGet(std::vector<std::string> keys,
+                                                     ReadOptions options) {
   return store_->Run<BatchGetResult>(false, [&](Store& store) -> StatusOr<BatchGetResult> {
+    if (Status bad = client::CheckSnapshotLevel(options); !bad.ok()) return bad;
     if (keys.empty() || keys.size() > kMaxBatchGetKeys) {
       return Invalid("1 to 1000 keys, not " + std::to_string(keys.size()));
     }
@@ -185,40 +198,20 @@ AsyncResult<BatchGetResult> FakeKvClient::DoBatchGet(std::vector<std::string> ke
 
 AsyncResult<ScanPage> FakeKvClient::DoScanPage(KeyRange range, ScanOptions options,
                                                bool count_only) {
-  return store_->Run<ScanPage>(false, [&](Store& store) -> StatusOr<ScanPage> {
-    std::vector<std::string> keys;
-    for (const auto& [key, row] : store.rows()) {
-      if (key >= range.from && (range.to.empty() || key < range.to)) keys.push_back(key);
-    }
-    if (options.reverse) std::reverse(keys.begin(), keys.end());
-    // The token is the key that a page begins with.
-    const auto behind_token = [&](const std::string& key) {
-      return options.reverse ? key <= options.page_token : key >= options.page_token;
-    };
-    auto next = options.page_token.empty() ? keys.begin()
-                                           : std::find_if(keys.begin(), keys.end(), behind_token);
-    uint64_t left = options.page_size == 0 ? kMaxPageSize : options.page_size;
-    if (options.limit != 0) left = std::min(left, options.limit);
-    ScanPage page;
-    for (; next != keys.end() && left > 0; ++next, --left) {
-      ++page.count;
-      if (count_only) continue;
-      page.entries.push_back(*store.EntryOf(*next));
-      if (options.keys_only) page.entries.back().value.clear();
-    }
-    if (!count_only) page.count = 0;
-    if (next != keys.end()) page.next_page_token = *next;
-    return page;
+  return store_->Run<ScanPage>(false, [&](Store& store) {
+    return store.scans().ReadPage(range, std::move(options), count_only);
   });
+}
+
+Future<Status> FakeKvClient::DoCloseSnapshot(KeyRange /*range*/, ScanOptions options) {
+  return MakeReadyFuture(store_->CloseSnapshot(std::move(options)));
 }
 
 AsyncResult<PutResult> FakeKvClient::DoPut(std::string key, std::string value,
                                            WriteOptions options) {
   return store_->Run<PutResult>(true, [&](Store& store) -> StatusOr<PutResult> {
     if (Status bad = client::CheckTtl(options.ttl); !bad.ok()) return bad;
-    AtomicCheck check;
-    check.Add(key, value);
-    if (Status bad = check.Finish(); !bad.ok()) return bad;
+    if (Status bad = CheckRow(key, value); !bad.ok()) return bad;
     return PutResult{store.Put(key, std::move(value), options.ttl)};
   });
 }
@@ -236,9 +229,8 @@ AsyncResult<CasResult> FakeKvClient::DoCompareAndSwap(Condition condition, std::
                                                       WriteOptions options) {
   return store_->Run<CasResult>(true, [&](Store& store) -> StatusOr<CasResult> {
     if (Status bad = client::CheckTtl(options.ttl); !bad.ok()) return bad;
-    AtomicCheck check;
-    check.Add(condition.key, value);
-    if (Status bad = check.Finish(); !bad.ok()) return bad;
+    if (Status bad = client::fake::CheckNoRangeCount(condition); !bad.ok()) return bad;
+    if (Status bad = CheckRow(condition.key, value); !bad.ok()) return bad;
     if (store.Holds(condition)) {
       return CasResult{true, store.Swap(condition.key, std::move(value), options.ttl),
                        std::nullopt};
@@ -264,9 +256,7 @@ AsyncResult<AppendResult> FakeKvClient::DoAppend(std::string key, std::string va
                                                  WriteOptions options) {
   return store_->Run<AppendResult>(true, [&](Store& store) -> StatusOr<AppendResult> {
     if (Status bad = client::CheckNoTtl(options.ttl); !bad.ok()) return bad;
-    AtomicCheck check;
-    check.Add(key, value);
-    if (Status bad = check.Finish(); !bad.ok()) return bad;
+    if (Status bad = CheckRow(key, value); !bad.ok()) return bad;
     StatusOr<MutationResult> result = store.Apply(Mutation::Append(key, value));
     if (!result.ok()) return result.status();
     return AppendResult{result->version};
@@ -298,12 +288,9 @@ AsyncResult<BatchResult> FakeKvClient::DoBatch(std::vector<Mutation> mutations,
                                                WriteOptions options) {
   return store_->Run<BatchResult>(true, [&](Store& store) -> StatusOr<BatchResult> {
     if (Status bad = client::CheckTtls(mutations, options); !bad.ok()) return bad;
-    AtomicCheck check;
-    check.Add(mutations);
-    if (Status bad = check.Finish(); !bad.ok()) return bad;
-    StatusOr<std::vector<MutationResult>> results = store.ApplyAll(mutations);
-    if (!results.ok()) return results.status();
-    return BatchResult{*std::move(results)};
+    StatusOr<TxnResult> txn = store.Txn({.then = std::move(mutations)});
+    if (!txn.ok()) return txn.status();
+    return BatchResult{std::move(txn->results)};
   });
 }
 

@@ -72,6 +72,7 @@ StatusOr<Result> FakeLeases::Run(const GrantLease& grant) {
 }
 
 StatusOr<Result> FakeLeases::Run(const RenewLease& renew) {
+  if (Status bad = CheckNoRangeCount(renew.condition); !bad.ok()) return bad;
   const StatusOr<Record*> lease = Find(renew.lease_id, {KeyOf(renew.condition)});
   if (!lease.ok()) return lease.status();
   if (renew.condition.has_value() && !store_.Holds(*renew.condition)) return Result(RenewResult{});
@@ -80,6 +81,7 @@ StatusOr<Result> FakeLeases::Run(const RenewLease& renew) {
 }
 
 StatusOr<Result> FakeLeases::Run(const LeasePut& put) {
+  if (Status bad = CheckNoRangeCount(put.condition); !bad.ok()) return bad;
   if (Status bad = CheckValue(put.value); !bad.ok()) return bad;
   const StatusOr<Record*> lease = Find(put.lease_id, {&put.key, KeyOf(put.condition)});
   if (!lease.ok()) return lease.status();

@@ -1,6 +1,7 @@
 #include "client/shell/fake/fake_store.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/decimal.h"
 #include "client/shell/fake/fake_checks.h"
@@ -61,6 +62,11 @@ std::optional<Entry> FakeStore::EntryOf(const std::string& key) const {
   return ToEntry(key, *row);
 }
 
+uint64_t FakeStore::CountRange(const Condition& range) const {
+  const auto end = range.end_key.empty() ? rows_.end() : rows_.lower_bound(range.end_key);
+  return std::distance(rows_.lower_bound(range.key), end);
+}
+
 bool FakeStore::Holds(const Condition& condition) const {
   const Row* row = Find(condition.key);
   switch (condition.kind) {
@@ -83,6 +89,8 @@ bool FakeStore::Holds(const Condition& condition) const {
     }
     case Condition::Kind::kCreatedVersion:
       return row != nullptr && row->created_version == condition.version;
+    case Condition::Kind::kRangeCount:
+      return CountRange(condition) == condition.count;
   }
   return false;
 }
@@ -174,13 +182,15 @@ StatusOr<std::vector<MutationResult>> FakeStore::ApplyAll(const std::vector<Muta
 }
 
 StatusOr<TxnResult> FakeStore::Txn(const Transaction& transaction) {
-  AtomicCheck check;
+  if (Status bad = TxnCheck::Of(transaction); !bad.ok()) return bad;
+  uint64_t counted = 0;
   for (const Condition& condition : transaction.conditions) {
-    check.Add(condition.key, condition.value);
+    if (condition.kind == Condition::Kind::kRangeCount) counted += CountRange(condition);
   }
-  check.Add(transaction.then);
-  check.Add(transaction.otherwise);
-  if (Status bad = check.Finish(); !bad.ok()) return bad;
+  if (counted > kMaxRowsCounted) {
+    return Status(StatusCode::kFailedPrecondition,
+                  "the transaction counts more than 10,000 rows in one shard", "VALUE_TOO_LARGE");
+  }
   const auto holds = [&](const Condition& condition) { return Holds(condition); };
   const bool held =
       std::all_of(transaction.conditions.begin(), transaction.conditions.end(), holds);
@@ -196,16 +206,8 @@ uint64_t FakeStore::ExpireTimeAfter(std::chrono::milliseconds ttl) const {
 
 StatusOr<MutationResult> FakeStore::Increment(const std::string& key, int64_t delta) {
   const Row* row = Find(key);
-  const std::optional<int64_t> before = ParseDecimal(row == nullptr ? "0" : row->value);
-  if (!before.has_value()) {
-    return Status(StatusCode::kFailedPrecondition, "the value is not a number",
-                  reason::kNotANumber);
-  }
-  const std::optional<int64_t> after = AddExactly(*before, delta);
-  if (!after.has_value()) {
-    return Status(StatusCode::kOutOfRange, "the result does not fit a signed 64-bit integer",
-                  "NUMBER_OVERFLOW");
-  }
+  const StatusOr<int64_t> after = Incremented(row == nullptr ? "0" : row->value, delta);
+  if (!after.ok()) return after.status();
   return MutationResult{Update(key, std::to_string(*after)), *after, false};
 }
 

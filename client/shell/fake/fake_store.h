@@ -64,6 +64,7 @@ class FakeStore {
  private:
   static constexpr uint64_t kNever = std::numeric_limits<uint64_t>::max();
 
+  uint64_t CountRange(const Condition& range) const;
   uint64_t Write(const std::string& key, Row row);
   // Keeps the creation version, the deadline and the lease of an existing row.
   uint64_t Update(const std::string& key, std::string value);

@@ -76,6 +76,8 @@ class Coordinator {
   const Status& closed_status() const { return closed_status_; }
   // Runs task(true) on the executor, or task(false) at once after Close.
   void Post(absl::AnyInvocable<void(bool on_executor)> task);
+  // Counts the clean-up calls that Close waits for.
+  void CountPending(int change);
   void Submit(client::Call call);
   template <typename T>
   Future<StatusOr<T>> Submit(client::Operation operation, Duration timeout, std::string traceparent,
@@ -99,7 +101,6 @@ class Coordinator {
 
  private:
   void StopActivities();
-  void CountPending(int change);
 
   const Host host_;
   const Status closed_status_;

@@ -1,6 +1,6 @@
 // An in-memory store for testing programs that take a KvClient. It keeps the real client's
-// contract: versions, conditions, one hash slot per atomic write, limits, scan order and paging,
-// and watches, leases and locks.
+// contract: versions, conditions, transactions, limits, scan order, paging and snapshots,
+// and watches, leases and locks. It behaves like a cluster with one shard.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TESTING_FAKE_KV_CLIENT_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TESTING_FAKE_KV_CLIENT_H_
 
@@ -31,8 +31,8 @@ class FakeKvClient final : public KvClient {
   ~FakeKvClient() override;
 
   // Makes the next call fail with `error`. A write is still applied if the error's outcome is
-  // kApplied or kUnknown. Repeated calls queue more errors. Watches and the renewals of a handle
-  // never fail this way.
+  // kApplied or kUnknown. Repeated calls queue more errors. Watches, the renewals of a handle
+  // and the closing of a snapshot never fail this way.
   void FailNext(Status error);
 
   // Advances the fake clock; a negative time counts as 0. A key or lease is gone once more than its
@@ -67,6 +67,7 @@ class FakeKvClient final : public KvClient {
   Future<StatusOr<BatchResult>> DoBatch(std::vector<Mutation> mutations,
                                         WriteOptions options) override;
   Future<StatusOr<TxnResult>> DoTxn(Transaction transaction, WriteOptions options) override;
+  Future<Status> DoCloseSnapshot(KeyRange range, ScanOptions options) override;
 
   std::unique_ptr<Store> store_;
 };

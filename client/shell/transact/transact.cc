@@ -1,0 +1,78 @@
+// KvClient::Transact. It sleeps between attempts, which the client's core must not.
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <exception>
+#include <optional>
+#include <random>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "client/calls/timeouts.h"
+#include "client/shell/transact/tx_attempt.h"
+#include "flotilla/kv_client.h"
+
+namespace flotilla {
+inline namespace client_v1 {
+
+namespace {
+
+using TransactClock = std::chrono::steady_clock;
+
+// The pause after a conflict is random, up to a multiple of the time that the attempt took. That
+// time grows with the queues at the locks, so the pauses follow the load. The multiple rises to
+// thin out the crowd, and then falls: with exponential backoff, the callers that have just won
+// would keep winning, while those that have lost most often would try least often.
+TransactClock::duration LongestPause(uint32_t conflicts, TransactClock::duration attempt) {
+  constexpr std::array kMultiples = {1, 4, 16, 16, 8, 8, 4, 4, 2, 2, 1};
+  const int multiple = kMultiples[std::min<size_t>(conflicts, kMultiples.size()) - 1];
+  return multiple * std::clamp<TransactClock::duration>(attempt, std::chrono::microseconds(100),
+                                                        std::chrono::milliseconds(100));
+}
+
+// Returns nullopt after a conflict.
+std::optional<Status> RunAttempt(internal::TxAttempt& attempt,
+                                 const KvClient::TxFunction& function) {
+  Status result;
+  try {
+    result = function(attempt.tx());
+  } catch (...) {
+    std::optional<Status> end = attempt.Abandon(Status());
+    if (!end.has_value() || !end->ok()) return end;
+    // The exception is the caller's own.
+    std::rethrow_exception(std::current_exception());
+  }
+  return result.ok() ? attempt.Commit() : attempt.Abandon(std::move(result));
+}
+
+}  // namespace
+
+Status KvClient::Transact(const TxFunction& function, const TransactOptions& options) {
+  if (function == nullptr || options.timeout.count() <= 0) {
+    return Status(StatusCode::kInvalidArgument, "Transact needs a function and a positive timeout",
+                  reason::kInvalidRequest);
+  }
+  const TransactClock::time_point deadline =
+      TransactClock::now() + client::AtMostAYear(options.timeout);
+  uint32_t attempts = 0;
+  while (true) {
+    const TransactClock::time_point start = TransactClock::now();
+    internal::TxAttempt attempt(*this, options);
+    if (std::optional<Status> end = RunAttempt(attempt, function)) return *std::move(end);
+    const TransactClock::time_point now = TransactClock::now();
+    if (++attempts == options.max_attempts || now >= deadline) break;
+    std::random_device random;
+    std::uniform_int_distribution<TransactClock::rep> pause(
+        0, std::min(LongestPause(attempts, now - start), deadline - now).count());
+    std::this_thread::sleep_for(TransactClock::duration(pause(random)));
+  }
+  return Status(StatusCode::kAborted,
+                "other writers changed what the transaction read during each of " +
+                    std::to_string(attempts) + " attempts",
+                reason::kConflict);
+}
+
+}  // namespace client_v1
+}  // namespace flotilla
