@@ -38,6 +38,8 @@ flotilla_library(server_codec
     codec/operation_codec.cc
     codec/reply_codec.cc
     codec/request_codec.cc
+    codec/snapshot_codec.cc
+    codec/wide_txn.cc
   HEADERS
     codec/client_operation.h
     codec/error_codec.h
@@ -46,6 +48,8 @@ flotilla_library(server_codec
     codec/operation_codec.h
     codec/reply_codec.h
     codec/request_codec.h
+    codec/snapshot_codec.h
+    codec/wide_txn.h
   DEPS
     absl::statusor
     flotilla::base
@@ -110,6 +114,7 @@ flotilla_library(server_gateway
     gateway/shard_caller.cc
     gateway/shard_ranges.cc
     gateway/slow_requests.cc
+    gateway/snapshot_reads.cc
     gateway/storage_meter.cc
     gateway/unary_call.cc
   HEADERS
@@ -126,6 +131,7 @@ flotilla_library(server_gateway
     gateway/shard_caller.h
     gateway/shard_ranges.h
     gateway/slow_requests.h
+    gateway/snapshot_reads.h
     gateway/storage_meter.h
     gateway/unary_call.h
   DEPS
@@ -269,6 +275,7 @@ flotilla_library(server
     grpc/pipeline_stream.cc
     grpc/reflection_service.cc
     grpc/scan_stream.cc
+    grpc/snapshot_stream.cc
     grpc/upgrade_service.cc
     grpc/watch_many_stream.cc
     grpc/watch_service.cc
@@ -353,6 +360,7 @@ flotilla_library(server
     grpc/relay.h
     grpc/scan_stream.h
     grpc/services.h
+    grpc/snapshot_stream.h
     grpc/watch_many_stream.h
     http/browser_guard.h
     http/guarded_pages.h
@@ -440,6 +448,7 @@ flotilla_library(server
     flotilla::proto_google_rpc
     flotilla::proto_health
     flotilla::proto_peer
+    flotilla::proto_snapshot
     flotilla::proto_upgrade
     flotilla::proto_watch
     flotilla::proto_reflection

@@ -266,6 +266,7 @@ class Host : public NodeHost {
     codec_.emplace(RequestOptionsOf(options_));
     kv_service_ = NewKvService(*gateway_, *codec_);
     lease_service_ = NewLeaseService(*gateway_, *codec_);
+    snapshot_service_ = NewSnapshotService(*gateway_, *codec_);
     watch_hub_.emplace(*node_, *gateway_, metrics_, WatchOptionsOf(options_));
     watch_service_ = NewWatchService(*gateway_, *watch_hub_);
     relay_ = NewPeerRelay(*node_, guard_, transport_->environment());
@@ -276,10 +277,11 @@ class Host : public NodeHost {
     upgrade_service_ = NewUpgradeService(*node_, guard_);
     backup_service_ = NewBackupService(*node_, guard_, *relay_, *policy_editor_, *last_backup_);
     debug_service_ = NewDebugService(guard_, *relay_, [this] { return Diagnose(); });
-    std::vector<RpcService*> services = {
-        kv_service_.get(),     cluster_service_.get(), auth_service_.get(),
-        backup_service_.get(), debug_service_.get(),   upgrade_service_.get(),
-        lease_service_.get(),  watch_service_.get(),   health_.get()};
+    std::vector<RpcService*> services = {kv_service_.get(),       cluster_service_.get(),
+                                         auth_service_.get(),     backup_service_.get(),
+                                         debug_service_.get(),    upgrade_service_.get(),
+                                         lease_service_.get(),    watch_service_.get(),
+                                         snapshot_service_.get(), health_.get()};
     if (options_.reflection) {
       reflection_service_ = NewReflectionService(services);
       services.push_back(reflection_service_.get());
@@ -387,6 +389,7 @@ class Host : public NodeHost {
   std::optional<RequestCodec> codec_;
   std::unique_ptr<RpcService> kv_service_;
   std::unique_ptr<RpcService> lease_service_;
+  std::unique_ptr<RpcService> snapshot_service_;
   std::optional<WatchHub> watch_hub_;
   std::unique_ptr<RpcService> watch_service_;
   std::unique_ptr<Relay> relay_;
@@ -398,7 +401,7 @@ class Host : public NodeHost {
   std::unique_ptr<RpcService> reflection_service_;
   const std::unique_ptr<HealthService> health_ = HealthService::Create(
       {"", "flotilla.v1.KvService", "flotilla.v1.ClusterService", "flotilla.v1.AuthService",
-       "flotilla.v1.LeaseService", "flotilla.v1.WatchService"});
+       "flotilla.v1.LeaseService", "flotilla.v1.WatchService", "flotilla.v1.SnapshotService"});
   std::unique_ptr<Reporter> reporter_;
   std::unique_ptr<Survey> survey_;
   std::optional<WatchStreams> http_watches_;

@@ -52,6 +52,8 @@ class Modules:
         "debug_service": "flotilla.v1.debug_pb2_grpc",
         "error": "flotilla.v1.error_pb2",
         "lease_service": "flotilla.v1.lease_service_pb2_grpc",
+        "snapshot": "flotilla.v1.snapshot_pb2",
+        "snapshot_service": "flotilla.v1.snapshot_pb2_grpc",
         "watch": "flotilla.v1.watch_pb2",
         "watch_service": "flotilla.v1.watch_pb2_grpc",
         "upgrade": "flotilla.v1.upgrade_pb2",

@@ -14,15 +14,14 @@ struct KindFacts {
 template <typename... Reads, typename... Writes>
 constexpr std::array<KindFacts, kOperationKinds> ListKinds(
     std::type_identity<std::variant<Reads...>>, std::type_identity<std::variant<Writes...>>) {
-  return {
-      KindFacts{.name = "unknown"},
-      KindFacts{
-          .name = Reads::kName, .is_read = true, .is_for_clients = !kv::InternalRead<Reads>}...,
-      KindFacts{.name = Writes::kName, .is_for_clients = Writes::kRole != kv::Role::kInternal}...};
+  return {KindFacts{.name = "unknown"},
+          KindFacts{
+              .name = Reads::kName, .is_read = true, .is_for_clients = !kv::InternalRead<Reads>}...,
+          KindFacts{.name = Writes::kName, .is_for_clients = ClientWrite<Writes>}...};
 }
 
 constexpr std::array<KindFacts, kOperationKinds> kKindFacts =
-    ListKinds(std::type_identity<kv::ReadOperation>(), std::type_identity<kv::Operation>());
+    ListKinds(std::type_identity<ReadKinds>(), std::type_identity<kv::Operation>());
 
 }  // namespace
 

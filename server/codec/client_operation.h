@@ -11,7 +11,9 @@
 #include <string_view>
 #include <type_traits>
 #include <variant>
+#include <vector>
 
+#include "base/bytes.h"
 #include "base/clock.h"
 #include "kv/commands/operations.h"
 #include "kv/commands/reads.h"
@@ -21,13 +23,32 @@ namespace flotilla::server {
 
 class AuthContext;
 
+// The reads that the gateway composes from several requests (server/gateway/snapshot_reads.h).
+struct SnapshotScan {
+  static constexpr std::string_view kName = "snapshot_scan";
+};
+struct SnapshotGet {
+  static constexpr std::string_view kName = "snapshot_get";
+};
+struct CloseSnapshot {
+  static constexpr std::string_view kName = "close_snapshot";
+};
+template <typename... Reads>
+std::variant<Reads..., SnapshotScan, SnapshotGet, CloseSnapshot> WithSnapshotReads(
+    std::variant<Reads...>);
+using ReadKinds = decltype(WithSnapshotReads(kv::ReadOperation()));
+
+// Clients send a Batch or a Txn in place of a BeginTxn (server/codec/wide_txn.h).
+template <typename T>
+concept ClientWrite = T::kRole != kv::Role::kInternal && !std::is_same_v<T, kv::BeginTxn>;
+
 // Numbers the kinds of reads and then the operations of kv/commands/, from 1. The numbers stay
 // within the process. Name one as kKindOf<kv::Put>.
 enum class OperationKind : uint8_t {
   kNone = 0,  // an operation that this server does not know
 };
 inline constexpr int kOperationKinds =
-    1 + std::variant_size_v<kv::ReadOperation> + std::variant_size_v<kv::Operation>;
+    1 + std::variant_size_v<ReadKinds> + std::variant_size_v<kv::Operation>;
 
 template <typename T, typename... Reads, typename... Writes>
 constexpr OperationKind FindKind(std::type_identity<std::variant<Reads...>>,
@@ -41,7 +62,7 @@ constexpr OperationKind FindKind(std::type_identity<std::variant<Reads...>>,
 }
 template <typename T>
 inline constexpr OperationKind kKindOf =
-    FindKind<T>(std::type_identity<kv::ReadOperation>(), std::type_identity<kv::Operation>());
+    FindKind<T>(std::type_identity<ReadKinds>(), std::type_identity<kv::Operation>());
 
 // "put": as metrics and logs name it.
 std::string_view ToString(OperationKind kind);
@@ -59,6 +80,22 @@ struct AnswerContext {
   // or may still be.
   bool maybe_tried = false;
   MonoTime received;
+  uint64_t view = 0;  // SnapshotScan: the gateway sets it for the page token
+};
+
+// The views that the shards have pinned for one snapshot read.
+struct Snapshot {
+  uint64_t view = 0;                  // 0: there are none
+  std::vector<sharding::Arc> arcs{};  // the shards at that moment, ascending
+};
+
+// The snapshot that a SnapshotScan or CloseSnapshot is about.
+struct SnapshotUse {
+  Snapshot snapshot{};
+  // A scan without a snapshot opens one of these ranges. None: of the range of its page.
+  std::vector<kv::KeySpan> ranges{};
+  // The snapshot outlasts the last page of this range.
+  bool has_more_ranges = false;
 };
 
 // An Error stands for a request that was refused before it reached the node.
@@ -82,6 +119,8 @@ struct ClientOperation {
   AuthContext* auth = nullptr;
   // The cluster that granted the request's lease; none if the request names no lease.
   ClusterId lease_cluster{};
+  std::shared_ptr<SnapshotUse> snapshot{};  // null for other kinds, and if the request is invalid
+  SharedBytes why_wide{};                   // see server/codec/wide_txn.h
 };
 
 struct ClientAnswer {

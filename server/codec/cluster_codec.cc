@@ -119,6 +119,11 @@ void EncodeReplica(const node::ReplicaStatus& replica, v1::ReplicaStatus* out) {
   }
   if (replica.failed) out->set_failure(replica.failure);
   out->set_divergent(replica.divergent);
+  out->set_txn_locks(replica.txn_locks);
+  out->set_txn_records(replica.txn_records);
+  out->set_oldest_txn_ms(static_cast<uint64_t>(replica.oldest_txn / std::chrono::milliseconds(1)));
+  out->set_lock_waiters(replica.lock_waiters);
+  out->set_snapshot_views(replica.pinned_views);
   out->set_restoring(replica.restoring);
   if (replica.shard_version != 0) {
     out->set_first_slot(replica.arc.first.value);

@@ -71,9 +71,11 @@ Failure FailureOf(kv::ResultCode code) {
       return {Code::kOutOfRange, v1::REASON_NUMBER_OVERFLOW, v1::OUTCOME_NOT_APPLIED,
               "the result does not fit a signed 64-bit integer"};
     case kv::ResultCode::kTooLarge:
+      static_assert(kv::kMaxRowsCounted == 10'000);
       return {Code::kFailedPrecondition, v1::REASON_VALUE_TOO_LARGE, v1::OUTCOME_NOT_APPLIED,
               "the value would exceed max-value-size, or the transaction reads or rewrites too "
-              "many bytes; docs/limitations.md lists the limits"};
+              "many bytes, or counts more than 10,000 rows in one shard; docs/limitations.md "
+              "lists the limits"};
     case kv::ResultCode::kWrongType:
       return {Code::kInvalidArgument, v1::REASON_INVALID_REQUEST, v1::OUTCOME_NOT_APPLIED,
               "the key holds a Redis hash"};
@@ -152,6 +154,14 @@ void EncodeFailure(const kv::CommandResult& result, v1::Error* out) {
 void CoverEarlierTries(OperationKind kind, v1::Error* error) {
   if (error->outcome() == v1::OUTCOME_NOT_APPLIED && !HoldsForEveryTry(kind, error->reason())) {
     error->set_outcome(v1::OUTCOME_UNKNOWN);
+  }
+  // A caller may run its transaction anew after a conflict, so that reason promises NOT_APPLIED.
+  if (error->reason() == v1::REASON_TXN_CONFLICT) {
+    error->set_code(static_cast<int>(absl::StatusCode::kResourceExhausted));
+    error->set_reason(v1::REASON_OVERLOADED);
+    error->set_message(
+        "this try has met the locks of other transactions, and an earlier try may still be "
+        "applied; send the request again with the same sequence number");
   }
 }
 

@@ -62,12 +62,23 @@ absl::StatusOr<kv::Condition> DecodeCondition(v1::Condition& condition) {
       decoded.kind = kv::Condition::Kind::kCreatedVersion;
       decoded.version = condition.created_version();
       return decoded;
+    case v1::Condition::kRangeCount:
+      return absl::InvalidArgumentError("only a Txn takes a range_count as a condition");
     case v1::Condition::EXPECTED_NOT_SET:
       break;
   }
   return absl::InvalidArgumentError(
       "the condition expects nothing: set absent, exists, version, value, compare or "
       "created_version");
+}
+
+absl::StatusOr<kv::RangeCount> DecodeRangeCount(v1::Condition& condition) {
+  if (!condition.key().empty()) {
+    return absl::InvalidArgumentError("a condition with a range_count takes no `key`");
+  }
+  v1::Condition::RangeCount& range = *condition.mutable_range_count();
+  return kv::RangeCount{std::move(*range.mutable_start_key()), std::move(*range.mutable_end_key()),
+                        range.count()};
 }
 
 void EncodeRow(kv::Row row, v1::KeyValue* out) {
@@ -78,6 +89,13 @@ void EncodeRow(kv::Row row, v1::KeyValue* out) {
   out->set_expire_time_ms(row.expire_unix_ms);
   out->set_is_hash(row.is_hash);
   out->set_is_leased(row.is_leased);
+}
+
+void EncodeItems(std::vector<std::optional<kv::Row>>& rows, v1::BatchGetResponse* out) {
+  for (std::optional<kv::Row>& row : rows) {
+    v1::BatchGetResponse::Item* item = out->add_items();
+    if (row.has_value()) EncodeRow(*std::move(row), item->mutable_row());
+  }
 }
 
 }  // namespace flotilla::server

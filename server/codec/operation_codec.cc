@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -18,6 +19,7 @@
 #include "kv/commands/validator.h"
 #include "server/codec/lease_codec.h"
 #include "server/codec/message_parts.h"
+#include "server/codec/snapshot_codec.h"
 #include "sharding/page_token.h"
 
 namespace flotilla::server {
@@ -154,10 +156,7 @@ absl::StatusOr<kv::BatchGet> FromProto(v1::BatchGetRequest& request, Decoding&) 
 }
 void ToProto(Served<kv::BatchGet> get, v1::PipelineResult* out) {
   v1::BatchGetResponse* const response = out->mutable_batch_get();
-  for (std::optional<kv::Row>& row : get.reply.result.rows) {
-    v1::BatchGetResponse::Item* item = response->add_items();
-    if (row.has_value()) EncodeRow(*std::move(row), item->mutable_row());
-  }
+  EncodeItems(get.reply.result.rows, response);
   EncodeState(get.reply, response->mutable_state());
 }
 
@@ -296,10 +295,14 @@ void ToProto(Applied<kv::Batch> batch, v1::PipelineResult* out) {
   EncodeNested(batch.result, out->mutable_batch());
 }
 
-absl::StatusOr<kv::Txn> FromProto(v1::TxnRequest& request, Decoding&) {
+absl::StatusOr<kv::Txn> FromProto(v1::TxnRequest& request, Decoding& decoding) {
   kv::Txn txn;
   txn.conditions.reserve(request.conditions_size());
   for (v1::Condition& condition : *request.mutable_conditions()) {
+    if (condition.has_range_count()) {
+      FLOTILLA_ASSIGN_OR_RETURN(decoding.ranges.emplace_back(), DecodeRangeCount(condition));
+      continue;
+    }
     FLOTILLA_ASSIGN_OR_RETURN(kv::Condition one, DecodeCondition(condition));
     txn.conditions.push_back(std::move(one));
   }
@@ -406,11 +409,12 @@ DecodedOperation DecodeRequest(Request* request, Decoding decoding) {
   DecodedOperation decoded{.kind = kKindOf<T>,
                            .header = &request->header(),
                            .range_fingerprint = decoding.range_fingerprint,
-                           .lease_cluster = decoding.lease_cluster};
+                           .lease_cluster = decoding.lease_cluster,
+                           .ranges = std::move(decoding.ranges)};
   if (!operation.ok()) {
     decoded.body = operation.status();
   } else if constexpr (kv::OperationDefinition<T>) {
-    static_assert(T::kRole != kv::Role::kInternal, "clients must not send internal operations");
+    static_assert(ClientWrite<T>, "clients must not send internal operations");
     decoded.body.emplace<kv::Command>().operation = *std::move(operation);
   } else if (const auto level = DecodeConsistency(request->consistency()); level.ok()) {
     DecodedRead& read = decoded.body.emplace<DecodedRead>();
@@ -422,10 +426,20 @@ DecodedOperation DecodeRequest(Request* request, Decoding decoding) {
   return decoded;
 }
 
+template <typename Kind, typename Request>
+DecodedOperation DecodeSnapshotRequest(Request* request, const Decoding& decoding) {
+  absl::StatusOr<std::shared_ptr<SnapshotUse>> use = TakeSnapshotUse(kKindOf<Kind>, *request);
+  if (!use.ok()) return {.kind = kKindOf<Kind>, .header = &request->header(), .body = use.status()};
+  DecodedOperation decoded = DecodeRequest(request, decoding);
+  decoded.kind = kKindOf<Kind>;
+  decoded.snapshot = *std::move(use);
+  return decoded;
+}
+
 template <typename T>
 void EncodeIfOfKind(const AnswerContext& answer, kv::CommandResult& result,
                     v1::PipelineResult* out) {
-  if constexpr (T::kRole != kv::Role::kInternal) {
+  if constexpr (ClientWrite<T>) {
     if (answer.kind != kKindOf<T>) return;
     const bool is_failure = result.code != kv::ResultCode::kOk && result.code != kAlsoSucceeds<T>;
     if (!is_failure) ToProto(Applied<T>{result, answer.range_fingerprint}, out);
@@ -504,6 +518,12 @@ DecodedOperation DecodeOperation(v1::PipelineOperation& operation, const kv::Lim
       return DecodeRequest(operation.mutable_get_lease(), decoding);
     case Case::kLock:
       return DecodeRequest(operation.mutable_lock(), decoding);
+    case Case::kSnapshotScan:
+      return DecodeSnapshotRequest<SnapshotScan>(operation.mutable_snapshot_scan(), decoding);
+    case Case::kSnapshotGet:
+      return DecodeSnapshotRequest<SnapshotGet>(operation.mutable_snapshot_get(), decoding);
+    case Case::kCloseSnapshot:
+      return DecodeSnapshotRequest<CloseSnapshot>(operation.mutable_close_snapshot(), decoding);
     case Case::OPERATION_NOT_SET:
       break;
   }
@@ -520,7 +540,8 @@ bool EncodeResponse(const AnswerContext& answer, kv::CommandResult& result,
 }
 
 bool EncodeResponse(const AnswerContext& answer, node::ReadReply& reply, v1::PipelineResult* out) {
-  return EncodeAsOneOf(std::type_identity<kv::ReadOperation>(), answer, reply, out);
+  return EncodeAsOneOf(std::type_identity<kv::ReadOperation>(), answer, reply, out) ||
+         EncodeSnapshotResponse(answer, reply.result, out);
 }
 
 void EncodeArc(const sharding::Arc& arc, v1::SlotRange* out) {

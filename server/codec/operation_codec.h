@@ -4,7 +4,9 @@
 #define FLOTILLA_SERVER_CODEC_OPERATION_CODEC_H_
 
 #include <cstdint>
+#include <memory>
 #include <variant>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "kv/command.h"
@@ -37,8 +39,10 @@ struct DecodedOperation {
   // consistency, a page token of another range), kNotFound for the lease of another user, and
   // kUnimplemented for an unknown operation.
   std::variant<absl::Status, kv::Command, DecodedRead> body;
-  uint32_t range_fingerprint = 0;  // Scan, DeleteRange
-  ClusterId lease_cluster{};       // as in ClientOperation
+  uint32_t range_fingerprint = 0;           // Scan, DeleteRange
+  ClusterId lease_cluster{};                // as in ClientOperation
+  std::shared_ptr<SnapshotUse> snapshot{};  // likewise
+  std::vector<kv::RangeCount> ranges{};     // the conditions of a Txn that count keys
 };
 
 // The session and the shard come from the header later, and kv::Validate checks the sizes.

@@ -11,6 +11,7 @@
 #include "kv/command.h"
 #include "kv/read.h"
 #include "server/codec/operation_codec.h"
+#include "server/codec/wide_txn.h"
 
 namespace flotilla::server {
 namespace {
@@ -148,9 +149,10 @@ node::Error Refusal(const absl::Status& status) {
   return error;
 }
 
-absl::StatusOr<NodeRequest> ToWrite(kv::Command command, const EffectiveHeader& header,
+absl::StatusOr<NodeRequest> ToWrite(DecodedOperation& decoded, const EffectiveHeader& header,
                                     uint64_t sequence, node::RequestContext context,
-                                    const RequestOptions& options) {
+                                    const RequestOptions& options, SharedBytes& why_wide) {
+  kv::Command& command = std::get<kv::Command>(decoded.body);
   const kv::Role role = kv::RoleOf(command.operation);
   if (!kv::IsOutsideSessions(command.operation)) {
     FLOTILLA_ASSIGN_OR_RETURN(
@@ -160,7 +162,8 @@ absl::StatusOr<NodeRequest> ToWrite(kv::Command command, const EffectiveHeader& 
   if (auto* range = std::get_if<kv::DeleteRange>(&command.operation)) {
     range->shard_version = header.shard_version();
   }
-  FLOTILLA_RETURN_IF_ERROR(kv::Validate(command, options.limits));
+  FLOTILLA_RETURN_IF_ERROR(
+      ValidateOrWiden(command, std::move(decoded.ranges), options.limits, why_wide));
   node::WriteRequest request;
   request.context = std::move(context);
   request.target = TargetOf(header);
@@ -184,15 +187,15 @@ absl::StatusOr<NodeRequest> ToRead(DecodedRead decoded, const EffectiveHeader& h
 
 absl::StatusOr<NodeRequest> ToNode(DecodedOperation decoded, const EffectiveHeader& header,
                                    uint64_t sequence, node::RequestContext context,
-                                   const RequestOptions& options) {
+                                   const RequestOptions& options, SharedBytes& why_wide) {
   if (!header.keyspace().empty() && header.keyspace() != "default") {
     constexpr size_t kShown = 64;
     return absl::InvalidArgumentError(absl::StrCat("there is no keyspace \"",
                                                    header.keyspace().substr(0, kShown),
                                                    "\", only the default (empty)"));
   }
-  if (auto* command = std::get_if<kv::Command>(&decoded.body)) {
-    return ToWrite(std::move(*command), header, sequence, std::move(context), options);
+  if (std::holds_alternative<kv::Command>(decoded.body)) {
+    return ToWrite(decoded, header, sequence, std::move(context), options, why_wide);
   }
   return ToRead(std::get<DecodedRead>(std::move(decoded.body)), header, std::move(context),
                 options);
@@ -217,6 +220,7 @@ absl::StatusOr<NodeRequest> RequestCodec::ToRequest(v1::PipelineOperation& opera
                                                     ClientOperation& out) const {
   DecodedOperation decoded = DecodeOperation(operation, options_.limits, shared.call.seal);
   out.lease_cluster = decoded.lease_cluster;
+  out.snapshot = std::move(decoded.snapshot);
   AnswerContext* const answer = &out.answer;
   answer->kind = decoded.kind;
   answer->range_fingerprint = decoded.range_fingerprint;
@@ -231,7 +235,8 @@ absl::StatusOr<NodeRequest> RequestCodec::ToRequest(v1::PipelineOperation& opera
                             TraceOf(own.request_id(), own.traceparent(), shared.trace));
   node::RequestContext context =
       ContextOf(header, std::move(trace), shared.call, options_, LockWaitOf(decoded));
-  return ToNode(std::move(decoded), header, operation.sequence(), std::move(context), options_);
+  return ToNode(std::move(decoded), header, operation.sequence(), std::move(context), options_,
+                out.why_wide);
 }
 
 ClientOperation RequestCodec::Decode(v1::PipelineOperation& operation, const Shared& shared) const {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "kv/command.h"
@@ -11,7 +12,9 @@
 #include "node/api/errors.h"
 #include "server/codec/lease_codec.h"
 #include "server/codec/reply_codec.h"
+#include "server/codec/wide_txn.h"
 #include "server/gateway/range_deletion.h"
+#include "server/gateway/snapshot_reads.h"
 
 namespace flotilla::server {
 namespace {
@@ -140,15 +143,61 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
     if (auto over = Charge(*request.quota, operation))
       return RefuseAfterDelay(context, of_request.deadline, *std::move(over), sink);
   }
+  if (operation.snapshot != nullptr) {
+    return RunOnSnapshot(std::move(operation), std::move(request), sink);
+  }
   auto done = [this, context, request = std::move(request), sink](auto reply) {
     Finish({context, std::move(reply)}, request, *sink);
   };
+  if (operation.why_wide != nullptr) {
+    return node_.Write(std::move(*write), [why = std::move(operation.why_wide), context,
+                                           done = std::move(done)](node::WriteReply reply) {
+      RefuseAsBeforeUpgrade(View(why), context.maybe_tried, reply.error);
+      done(std::move(reply));
+    });
+  }
+  if (context.kind == kKindOf<SnapshotGet>) {
+    return GetAtOneMoment(node_, executor_, clock_, std::move(*read), std::move(done));
+  }
   if (context.kind == kKindOf<kv::DeleteRange> && write != nullptr) {
     return DeleteRangePage(node_, std::move(*write), std::move(done));
   }
   if (write != nullptr) return node_.Write(std::move(*write), std::move(done));
   node_.Read(std::move(*read), std::move(done));
 }
+
+void Gateway::RunOnSnapshot(ClientOperation operation, InFlight request,
+                            const std::shared_ptr<AnswerSink>& sink) {
+  auto& read = std::get<node::ReadRequest>(operation.request);
+  SnapshotUse& use = *operation.snapshot;
+  auto done = [this, context = operation.answer, request = std::move(request), sink](
+                  node::ReadReply reply, uint64_t view) mutable {
+    context.view = view;
+    ClientAnswer answer{context, std::move(reply)};
+    EnforceSizeLimits(answer, *sink);
+    const bool has_page = ErrorOf(answer).ok();
+    Deliver(std::move(answer), request, *sink);
+    return has_page;
+  };
+  const bool closes = operation.answer.kind == kKindOf<CloseSnapshot>;
+  node::Error refusal = CheckShardCount(node_, use.snapshot);
+  // The views are dropped in the node's name, so the node would not ask the guard.
+  if (refusal.ok() && closes && guard() != nullptr) {
+    const auto& page = std::get<kv::ScanPage>(read.read.operation);
+    const absl::Status allowed =
+        guard()->Authorize(read.context.principal, node::Action::kRead, {page.from, page.to});
+    if (!allowed.ok()) refusal = node::NotAuthorized(allowed);
+  }
+  if (!refusal.ok()) {
+    done({.error = std::move(refusal)}, 0);
+  } else if (closes) {
+    DropSnapshot(node_, clock_, use.snapshot, [done = std::move(done)]() mutable { done({}, 0); });
+  } else {
+    ReadSnapshotPage(node_, clock_, std::move(read), std::move(use), std::move(done));
+  }
+}
+
+void Gateway::Drop(const Snapshot& snapshot) { DropSnapshot(node_, clock_, snapshot); }
 
 std::optional<node::Error> Gateway::Charge(UserQuota& quota, const ClientOperation& operation) {
   size_t bytes = 0;
@@ -238,8 +287,14 @@ void Gateway::Finish(ClientAnswer answer, const InFlight& request, AnswerSink& s
   const bool has_token = kind == kKindOf<kv::OpenSession> || kind == kKindOf<kv::GrantLease>;
   if (has_token && ErrorOf(answer).ok()) SealToken(answer, sink);
   EnforceSizeLimits(answer, sink);
-  if (request.quota != nullptr && !RenewsOrRevokes(kind))
+  Deliver(std::move(answer), request, sink);
+}
+
+void Gateway::Deliver(ClientAnswer&& answer, const InFlight& request, AnswerSink& sink) {
+  const OperationKind kind = answer.context.kind;
+  if (request.quota != nullptr && !RenewsOrRevokes(kind)) {
     request.quota->Add(0, answer.bytes, clock_.Now());
+  }
   sink.account().Take(answer.bytes);
   const Duration duration = clock_.Now() - answer.context.received;
   metrics_.CountAnswer(kind, duration, ErrorOf(answer));

@@ -79,6 +79,9 @@ class Gateway {
   // Hands all operations to the node in one task. No answer arrives before this returns.
   void Submit(std::vector<ClientOperation> operations, std::shared_ptr<AnswerSink> sink);
 
+  // Ends a snapshot whose reader has gone.
+  void Drop(const Snapshot& snapshot);
+
   Executor& executor() { return executor_; }
   // None until the node has joined a cluster.
   ClusterId cluster();
@@ -99,11 +102,15 @@ class Gateway {
   };
 
   void Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& sink);
+  void RunOnSnapshot(ClientOperation operation, InFlight request,
+                     const std::shared_ptr<AnswerSink>& sink);
   // Charges the operation to the user's quota, or returns the refusal.
   std::optional<node::Error> Charge(UserQuota& quota, const ClientOperation& operation);
   void RefuseAfterDelay(const AnswerContext& context, MonoTime deadline, node::Error why,
                         const std::shared_ptr<AnswerSink>& sink);
   void Finish(ClientAnswer answer, const InFlight& request, AnswerSink& sink);
+  // The end of Finish: charges and counts an answer that is within the size limits.
+  void Deliver(ClientAnswer&& answer, const InFlight& request, AnswerSink& sink);
   // Turns a new session or lease into a token that only its user can present.
   void SealToken(ClientAnswer& answer, const AnswerSink& sink);
   void LogSlow(const ClientAnswer& answer, Duration duration, const InFlight& request);

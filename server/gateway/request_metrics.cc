@@ -38,6 +38,7 @@ RequestMetrics::Totals RequestMetrics::Sum() const {
     for (int i = 0; i <= Histogram::kBounds; ++i) sum[i] += seconds_[kind]->bucket_count(i);
   }
   for (const Counter* const failures : failures_) totals.failures += failures->value();
+  totals.conflicts = failures_[static_cast<size_t>(node::Reason::kTxnConflict)]->value();
   return totals;
 }
 

@@ -19,6 +19,7 @@ class RequestMetrics {
     Buckets reads{};
     Buckets writes{};
     uint64_t failures = 0;
+    uint64_t conflicts = 0;  // among the failures
   };
 
   // `registry` outlives this.

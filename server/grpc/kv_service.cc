@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "flotilla/v1/kv_service.grpc.pb.h"
 #include "flotilla/v1/lease_service.grpc.pb.h"
+#include "flotilla/v1/snapshot.grpc.pb.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/message.h"
 #include "server/codec/grpc_status.h"
@@ -13,6 +14,7 @@
 #include "server/grpc/pipeline_stream.h"
 #include "server/grpc/scan_stream.h"
 #include "server/grpc/services.h"
+#include "server/grpc/snapshot_stream.h"
 #include "server/rpc/call_acceptor.h"
 
 namespace flotilla::server {
@@ -50,21 +52,19 @@ class OperationService : public RpcService {
   void Serve(CallAcceptor& calls) override {
     for (int i = 0; i < calls.service().method_count(); ++i) {
       const google::protobuf::MethodDescriptor& method = *calls.service().method(i);
-      if (!method.client_streaming() && !method.server_streaming()) ServeUnary(calls, method);
+      if (!method.client_streaming() && !method.server_streaming()) {
+        ServeUnary(calls, method,
+                   FieldOfType(v1::PipelineOperation::descriptor(), method.input_type()));
+      }
     }
   }
 
  protected:
-  Gateway& gateway_;
-  const RequestCodec& codec_;
-
- private:
   // Every unary method is an operation of a Pipeline, so a new one needs no code here.
-  void ServeUnary(CallAcceptor& calls, const google::protobuf::MethodDescriptor& method) {
-    const auto* const request =
-        FieldOfType(v1::PipelineOperation::descriptor(), method.input_type());
-    const auto* const response =
-        FieldOfType(v1::PipelineResult::descriptor(), method.output_type());
+  void ServeUnary(CallAcceptor& calls, const google::protobuf::MethodDescriptor& method,
+                  const google::protobuf::FieldDescriptor* request) {
+    const auto* const response = v1::PipelineResult::descriptor()->FindFieldByName(request->name());
+    FLOTILLA_CHECK(response != nullptr && response->message_type() == method.output_type());
     calls.ServeAs<OperationRpc>(method, [this, request,
                                          response](const std::shared_ptr<OperationRpc>& call) {
       const auto auth = AuthContextOf(call->context, gateway_.guard(), CallLength::kSingle);
@@ -82,6 +82,10 @@ class OperationService : public RpcService {
     });
   }
 
+  Gateway& gateway_;
+  const RequestCodec& codec_;
+
+ private:
   const char* const name_;
 };
 
@@ -100,7 +104,26 @@ class KvService final : public OperationService {
   }
 };
 
+class SnapshotService final : public OperationService {
+ public:
+  SnapshotService(Gateway& gateway, const RequestCodec& codec)
+      : OperationService(v1::SnapshotService::service_full_name(), gateway, codec) {}
+
+  void Serve(CallAcceptor& calls) override {
+    // The type of its request would stand for a plain batch_get.
+    ServeUnary(calls, *calls.service().FindMethodByName("BatchGet"),
+               v1::PipelineOperation::descriptor()->FindFieldByNumber(
+                   v1::PipelineOperation::kSnapshotGetFieldNumber));
+    calls.Serve(&v1::SnapshotService::AsyncService::RequestScan,
+                [this](const auto& call) { StartSnapshotStream(gateway_, codec_, call); });
+  }
+};
+
 }  // namespace
+
+std::unique_ptr<RpcService> NewSnapshotService(Gateway& gateway, const RequestCodec& codec) {
+  return std::make_unique<SnapshotService>(gateway, codec);
+}
 
 std::unique_ptr<RpcService> NewLeaseService(Gateway& gateway, const RequestCodec& codec) {
   return std::make_unique<OperationService>(v1::LeaseService::service_full_name(), gateway, codec);

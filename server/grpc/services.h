@@ -28,6 +28,9 @@ std::unique_ptr<RpcService> NewKvService(Gateway& gateway, const RequestCodec& c
 // flotilla.v1.LeaseService.
 std::unique_ptr<RpcService> NewLeaseService(Gateway& gateway, const RequestCodec& codec);
 
+// flotilla.v1.SnapshotService.
+std::unique_ptr<RpcService> NewSnapshotService(Gateway& gateway, const RequestCodec& codec);
+
 // flotilla.v1.WatchService.
 std::unique_ptr<RpcService> NewWatchService(Gateway& gateway, WatchHub& hub);
 

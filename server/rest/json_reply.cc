@@ -24,6 +24,7 @@ int HttpStatusOf(v1::Reason reason) {
     case v1::REASON_PERMISSION_DENIED:
       return 403;
     case v1::REASON_COMPACTED:
+    case v1::REASON_SNAPSHOT_LOST:
       return 410;
     case v1::REASON_VALUE_TOO_LARGE:
       return 413;

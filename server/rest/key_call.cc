@@ -31,9 +31,25 @@ void EncodeCondition(const KeyRequest& asked, v1::Condition& condition) {
   condition.set_version(*asked.if_match->version);
 }
 
+v1::ScanRequest ScanOf(const KeyRequest& asked) {
+  v1::ScanRequest scan;
+  scan.mutable_header()->set_timeout_ms(asked.timeout_ms);
+  scan.set_start_key(asked.key);
+  scan.set_end_key(EndOfPrefix(asked.key));
+  scan.set_consistency(ConsistencyOf(asked));
+  scan.set_keys_only(asked.keys_only);
+  scan.set_page_size(asked.limit);
+  scan.set_page_token(asked.page_token);
+  return scan;
+}
+
 // Moves the value out. Returns the header of the operation.
 v1::RequestHeader& EncodeOperation(KeyRequest& asked, v1::PipelineOperation& operation) {
   const bool is_conditional = asked.if_match.has_value() || asked.if_none_match.has_value();
+  if (asked.kind == Kind::kList) {
+    *operation.mutable_snapshot_scan() = ScanOf(asked);
+    return *operation.mutable_snapshot_scan()->mutable_header();
+  }
   if (asked.kind == Kind::kGet) {
     v1::GetRequest& get = *operation.mutable_get();
     get.set_key(asked.key);
@@ -62,18 +78,6 @@ v1::RequestHeader& EncodeOperation(KeyRequest& asked, v1::PipelineOperation& ope
   }
   operation.mutable_delete_()->set_key(asked.key);
   return *operation.mutable_delete_()->mutable_header();
-}
-
-v1::ScanRequest ScanOf(const KeyRequest& asked) {
-  v1::ScanRequest scan;
-  scan.mutable_header()->set_timeout_ms(asked.timeout_ms);
-  scan.set_start_key(asked.key);
-  scan.set_end_key(EndOfPrefix(asked.key));
-  scan.set_consistency(ConsistencyOf(asked));
-  scan.set_keys_only(asked.keys_only);
-  scan.set_page_size(asked.limit);
-  scan.set_page_token(asked.page_token);
-  return scan;
 }
 
 void RespondWithError(bool is_write, const node::Error& why, const HttpResponder& respond) {
@@ -140,7 +144,7 @@ GuardedHandler KeysHandler(Gateway& gateway, const RequestCodec& codec) {
     }
     // The gateway answers and counts the refusal of a caller with bad credentials.
     CallInfo call = CallInfoOf(request, *asked, gateway.clock().Now());
-    if (asked->kind == Kind::kList) {
+    if (asked->kind == Kind::kList && !asked->snapshot) {
       const v1::ScanRequest scan = ScanOf(*asked);
       return std::make_shared<KeyListing>(gateway, codec, auth, *std::move(asked),
                                           std::move(respond))

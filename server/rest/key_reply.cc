@@ -107,6 +107,8 @@ HttpReply KeyReply(const KeyRequest& asked, const v1::PipelineResult& result) {
     }
     case Result::kScan:
       return WithLag(Listing(asked, result.scan()), asked, result.scan().state());
+    case Result::kSnapshotScan:
+      return Listing(asked, result.snapshot_scan());
     case Result::kPut:
       return Tagged(Written(result.put().version()), result.put().version());
     case Result::kCompareAndSwap: {

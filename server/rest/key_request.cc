@@ -24,12 +24,13 @@ std::vector<std::string> ParametersOf(Kind kind) {
   if (kind == Kind::kGet) return {"key", "raw", "consistency", "timeout"};
   if (kind == Kind::kPut) return {"key", "ttl", "timeout"};
   if (kind == Kind::kDelete) return {"key", "timeout"};
-  return {"prefix", "limit", "page_token", "keys_only", "consistency", "timeout"};
+  return {"prefix", "limit", "page_token", "keys_only", "snapshot", "consistency", "timeout"};
 }
 
 absl::Status TakeParameter(const std::string& name, const std::string& text, KeyRequest& asked) {
   if (name == "raw") return ParseSwitch(text, asked.raw);
   if (name == "keys_only") return ParseSwitch(text, asked.keys_only);
+  if (name == "snapshot") return ParseSwitch(text, asked.snapshot);
   if (name == "key" || name == "prefix") {
     asked.key = text;
   } else if (name == "ttl") {

@@ -40,6 +40,7 @@ struct KeyRequest {
   bool stale = false;
   bool raw = false;
   bool keys_only = false;
+  bool snapshot = false;
   uint32_t limit = 100;
   std::string page_token;  // decoded
 };

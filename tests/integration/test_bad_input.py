@@ -73,16 +73,16 @@ def test_an_answer_too_large_for_a_message_is_refused(node):
 
 def test_too_many_operations_and_keys_are_refused(node):
     write = api.kv.WriteOperation
-    operations = [write(put=write.Put(key=b"{t}%d" % i, value=b"v")) for i in range(257)]
-    assert "257" in refusal_of(node.kv.Batch, api.kv.BatchRequest(operations=operations)).details()
+    operations = [write(put=write.Put(key=b"{t}%d" % i, value=b"v")) for i in range(4097)]
+    assert "4097" in refusal_of(node.kv.Batch, api.kv.BatchRequest(operations=operations)).details()
     keys = [b"%d" % i for i in range(1001)]
     assert "1001" in refusal_of(node.kv.BatchGet, api.kv.BatchGetRequest(keys=keys)).details()
 
 
-def test_atomic_commands_across_slots_are_refused(node):
+def test_a_transaction_with_otherwise_is_refused_across_slots(node):
     write = api.kv.WriteOperation
-    error = refusal_of(node.kv.Batch, api.kv.BatchRequest(operations=[
-        write(put=write.Put(key=b"a", value=b"1")), write(put=write.Put(key=b"b", value=b"2"))]))
+    error = refusal_of(node.kv.Txn, api.kv.TxnRequest(
+        then=[write(put=write.Put(key=b"a"))], otherwise=[write(put=write.Put(key=b"b"))]))
     assert error.code() == INVALID
     assert "slot" in error.details()
 

@@ -49,7 +49,8 @@ def reflected(node, **request):
 def test_reflection_describes_all_services(shared_node):
     listed = reflected(shared_node, list_services="").list_services_response.service
     names = {service.name for service in listed}
-    assert {"flotilla.v1.KvService", "flotilla.v1.ClusterService", "grpc.health.v1.Health"} <= names
+    assert {"flotilla.v1.KvService", "flotilla.v1.ClusterService", "grpc.health.v1.Health",
+            "flotilla.v1.SnapshotService"} <= names
     for name in names:
         reply = reflected(shared_node, file_containing_symbol=name)
         assert reply.file_descriptor_response.file_descriptor_proto, name

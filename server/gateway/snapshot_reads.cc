@@ -1,0 +1,244 @@
+#include "server/gateway/snapshot_reads.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.h"
+#include "kv/command.h"
+#include "kv/read.h"
+#include "node/api/authorizer.h"
+#include "node/api/errors.h"
+#include "node/api/retry_policy.h"
+#include "server/gateway/arc_fan_out.h"
+#include "sharding/scan_merge.h"
+
+namespace flotilla::server {
+namespace {
+
+// Lives in a shared_ptr, which its request or its timer holds.
+class ReadOnlyTxn final : public std::enable_shared_from_this<ReadOnlyTxn> {
+ public:
+  ReadOnlyTxn(node::Node& node, Executor& executor, const Clock& clock, node::WriteRequest request,
+              node::ReadDone done)
+      : node_(node),
+        executor_(executor),
+        clock_(clock),
+        request_(std::move(request)),
+        done_(std::move(done)) {}
+
+  void Try() {
+    node_.Write(request_, [self = shared_from_this()](node::WriteReply reply) {
+      reply.error.ok() ? self->Answer(reply) : self->RetryOrFail(reply);
+    });
+  }
+
+ private:
+  void RetryOrFail(node::WriteReply& reply) {
+    const Duration backoff = std::chrono::milliseconds(2 << std::min(failures_++, 6));
+    const MonoTime next = clock_.Now() + std::max(backoff, reply.error.retry_after);
+    if (next >= request_.context.deadline ||
+        !node::MayRetry(reply.error,
+                        {.is_idempotent = true, .reroutes = true, .backs_off = true})) {
+      return done_({.error = std::move(reply.error), .milestones = reply.milestones});
+    }
+    executor_.PostAt(next, [self = shared_from_this()] { self->Try(); });
+  }
+
+  void Answer(node::WriteReply& reply) {
+    node::ReadReply read{.milestones = reply.milestones};
+    if (reply.result.code != kv::ResultCode::kOk) {
+      read.error = node::InvalidRequest(absl::InvalidArgumentError(
+          "the keys or their values exceed max-command-size; ask for fewer keys at once"));
+      return done_(std::move(read));
+    }
+    for (kv::CommandResult& one : reply.result.nested) {
+      std::optional<kv::Row>& row = read.result.rows.emplace_back();
+      if (!one.rows.empty()) row = std::move(one.rows.front());
+    }
+    done_(std::move(read));
+  }
+
+  node::Node& node_;
+  Executor& executor_;
+  const Clock& clock_;
+  const node::WriteRequest request_;
+  node::ReadDone done_;
+  int failures_ = 0;
+};
+
+template <typename To, typename From>
+To ConvertRow(From& row, uint64_t expire_time_ms) {
+  return {std::move(row.key), std::move(row.value), row.version,  row.created_version,
+          expire_time_ms,     row.is_hash,          row.is_leased};
+}
+
+// Merges one page from the views. Its shards are those of the snapshot, whatever has split since.
+// Lives in a shared_ptr, which the requests under way share.
+class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, private ArcFanOut {
+ public:
+  SnapshotPage(node::Node& node, const Clock& clock, node::ReadRequest request, SnapshotUse use,
+               SnapshotPageDone done)
+      : node_(node),
+        clock_(clock),
+        context_(std::move(request.context)),
+        page_(std::get<kv::ScanPage>(std::move(request.read.operation))),
+        use_(std::move(use)),
+        done_(std::move(done)),
+        merge_({page_.from, page_.to, page_.reverse}, page_.count_only, limits()) {}
+
+  void Start() {
+    if (!opens_) return ReadViews();
+    kv::OpenSnapshot open{std::move(use_.ranges)};
+    if (open.ranges.empty()) open.ranges = {{page_.from, page_.to}};
+    node_.Read({.context = context_, .read = {.operation = std::move(open)}},
+               [self = shared_from_this()](node::ReadReply reply) {
+                 if (!reply.error.ok()) return self->OnDone(reply.error);
+                 self->use_.snapshot = {reply.result.count, std::move(reply.result.view_arcs)};
+                 self->ReadViews();
+               });
+  }
+
+ private:
+  sharding::PageLimits limits() const { return {page_.max_rows, page_.max_bytes}; }
+
+  void ReadViews() {
+    for (const sharding::Arc& arc : use_.snapshot.arcs) LearnShard(arc);
+    Run();
+  }
+
+  // A range with a hash tag needs one shard, but the others would drop a view that is not in use.
+  std::vector<sharding::Arc> MissingSlots() override {
+    if (std::exchange(is_first_round_, false) && use_.has_more_ranges) return {sharding::Arc()};
+    return merge_.Missing();
+  }
+
+  void Send(std::vector<sharding::Arc> arcs) override {
+    const std::vector<sharding::Arc>& shards = use_.snapshot.arcs;
+    const sharding::PageLimits share = sharding::ShareOf(limits(), arcs.size());
+    const auto range = std::make_shared<const sharding::ScanBounds>(merge_.range());
+    for (const sharding::Arc& slots : arcs) {
+      kv::ScanPage page{
+          .from = range->from,
+          .to = range->to,
+          .max_rows = static_cast<uint32_t>(share.rows),
+          .max_bytes = share.bytes,
+          .reverse = page_.reverse,
+          .keys_only = page_.keys_only,
+          .count_only = page_.count_only,
+          .slots = *std::ranges::lower_bound(shards, slots.first, {}, &sharding::Arc::last)};
+      const sharding::Arc shard = *page.slots;
+      node_.Read({.context = context_,
+                  .level = node::ReadLevel::kStale,
+                  .read = {.operation = kv::ScanView{use_.snapshot.view, std::move(page)}}},
+                 [self = shared_from_this(), shard, slots, range](node::ReadReply reply) {
+                   if (reply.error.ok() && reply.result.arc != shard) {
+                     reply.error = node::InvalidRequest(
+                         absl::InvalidArgumentError("the page token is malformed"));
+                   }
+                   if (reply.error.ok() && self->is_running()) self->Take(slots, *range, reply);
+                   self->OnAnswered(reply.error);
+                 });
+    }
+  }
+
+  void Take(const sharding::Arc& slots, const sharding::ScanBounds& range, node::ReadReply& reply) {
+    kv::ReadResult& result = reply.result;
+    sharding::ScanMerge::ShardPage page{
+        .arc = *result.arc, .count = result.count, .resume_key = std::move(result.resume_key)};
+    page.rows.reserve(result.rows.size());
+    for (std::optional<kv::Row>& row : result.rows) {
+      page.rows.push_back(ConvertRow<sharding::ScanRow>(*row, row->expire_unix_ms));
+    }
+    merge_.Take(slots, range, std::move(page));
+    milestones_ = reply.milestones;
+  }
+
+  void OnDone(const node::Error& error) override {
+    node::ReadReply reply{.error = error, .milestones = milestones_};
+    if (error.ok()) {
+      sharding::ScanMerge::Page merged = merge_.Merge();
+      reply.result.rows.reserve(merged.rows.size());
+      for (sharding::ScanRow& row : merged.rows) {
+        reply.result.rows.emplace_back(ConvertRow<kv::Row>(row, row.expire_time_ms));
+      }
+      reply.result.count = merged.count;
+      reply.result.resume_key = std::move(merged.resume_key);
+      reply.result.view_arcs = use_.snapshot.arcs;
+    }
+    const bool is_last = !reply.result.resume_key.has_value() && !use_.has_more_ranges;
+    const bool is_sent = done_(std::move(reply), use_.snapshot.view);
+    // After a failure, a caller with a token may try again.
+    if (is_sent ? is_last : opens_) DropSnapshot(node_, clock_, use_.snapshot);
+  }
+
+  node::Node& node_;
+  const Clock& clock_;
+  const node::RequestContext context_;
+  const kv::ScanPage page_;
+  SnapshotUse use_;
+  const bool opens_ = use_.snapshot.view == 0;
+  SnapshotPageDone done_;
+  sharding::ScanMerge merge_;
+  bool is_first_round_ = true;
+  node::Milestones milestones_;  // of the last answer
+};
+
+}  // namespace
+
+void GetAtOneMoment(node::Node& node, Executor& executor, const Clock& clock,
+                    node::ReadRequest request, node::ReadDone done) {
+  request.target = {};
+  std::vector<std::string>& keys = std::get<kv::BatchGet>(request.read.operation).keys;
+  // The keys of one slot come from one view anyway. Only a deliberate fault makes the read stale.
+  if (keys.empty() || kv::SlotOf(request.read).has_value() ||
+      request.level == node::ReadLevel::kStale) {
+    return node.Read(std::move(request), std::move(done));
+  }
+  kv::BeginTxn begin;
+  for (std::string& key : keys) begin.body.operations.emplace_back(kv::ReadKey{std::move(key)});
+  node::WriteRequest write{
+      .context = std::move(request.context),
+      .command = MakeBytes(kv::EncodeCommand({.operation = std::move(begin)}))};
+  std::make_shared<ReadOnlyTxn>(node, executor, clock, std::move(write), std::move(done))->Try();
+}
+
+void ReadSnapshotPage(node::Node& node, const Clock& clock, node::ReadRequest request,
+                      SnapshotUse use, SnapshotPageDone done) {
+  std::make_shared<SnapshotPage>(node, clock, std::move(request), std::move(use), std::move(done))
+      ->Start();
+}
+
+void DropSnapshot(node::Node& node, const Clock& clock, const Snapshot& snapshot, Task done) {
+  constexpr Duration kDropLimit = std::chrono::seconds(2);
+  struct Drops {
+    size_t unanswered;
+    Task done;
+  };
+  const auto drops = std::make_shared<Drops>(Drops{snapshot.arcs.size(), std::move(done)});
+  for (const sharding::Arc& arc : snapshot.arcs) {
+    const kv::Command drop{.operation = kv::DropView{arc.first, snapshot.view}};
+    node.Write({.context = {.principal = std::string(node::kNodePrincipal),
+                            .deadline = clock.Now() + kDropLimit},
+                .command = MakeBytes(kv::EncodeCommand(drop))},
+               [drops](const node::WriteReply&) {
+                 if (--drops->unanswered == 0 && drops->done != nullptr) drops->done();
+               });
+  }
+}
+
+// Shards never merge, but this node may not have heard of the latest splits.
+node::Error CheckShardCount(const node::Node& node, const Snapshot& snapshot) {
+  constexpr size_t kFewShards = 64;
+  const size_t shards = snapshot.arcs.size();
+  if (shards <= kFewShards || shards <= 2 * node.ShardMap().size()) return {};
+  return node::NotReady("it knows fewer shards than the page token names");
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,133 @@
+#include "server/grpc/snapshot_stream.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "flotilla/v1/kv.pb.h"
+#include "flotilla/v1/snapshot.pb.h"
+#include "kv/read.h"
+#include "node/api/errors.h"
+#include "server/codec/error_codec.h"
+#include "server/codec/grpc_status.h"
+#include "server/codec/message_parts.h"
+#include "server/grpc/admission.h"
+#include "server/grpc/call_info.h"
+
+namespace flotilla::server {
+
+namespace {
+
+// Lives while a page is read or written.
+class SnapshotStream final : public AnswerSink,
+                             public std::enable_shared_from_this<SnapshotStream> {
+ public:
+  SnapshotStream(Gateway& gateway, const RequestCodec& codec, std::shared_ptr<StreamRpc> rpc)
+      : AnswerSink(gateway.budget(),
+                   AuthContextOf(rpc->context, gateway.guard(), CallLength::kStream)),
+        gateway_(gateway),
+        codec_(codec),
+        info_(InfoOf(rpc->context, gateway.clock())),
+        rpc_(std::move(rpc)) {}
+
+  void Start() {
+    ReadKeysRequest(rpc_, &request_, auth()->shared_from_this(),
+                    [self = shared_from_this()] { self->OnRequest(); });
+  }
+
+ private:
+  void OnRequest() {
+    for (v1::SnapshotScanRequest::Range& range : *request_.mutable_ranges()) {
+      ranges_.push_back(
+          {std::move(*range.mutable_start_key()), std::move(*range.mutable_end_key())});
+    }
+    if (ranges_.empty()) ranges_.emplace_back();
+    from_ = ranges_.front().from;
+    ReadNextPage();
+  }
+
+  void ReadNextPage() {
+    auth()->Identify([self = shared_from_this()] {
+      std::vector<ClientOperation> operations;
+      operations.push_back(self->NextOperation());
+      self->gateway_.Submit(std::move(operations), self);
+    });
+  }
+
+  ClientOperation NextOperation() {
+    v1::PipelineOperation message;
+    v1::ScanRequest& scan = *message.mutable_snapshot_scan();
+    *scan.mutable_header() = request_.header();
+    scan.set_start_key(from_);
+    scan.set_end_key(ranges_[range_].to);
+    scan.set_keys_only(request_.keys_only());
+    scan.set_page_size(request_.page_size());
+    info_.now = gateway_.clock().Now();
+    info_.principal = auth()->user();
+    ClientOperation operation = codec_.Decode(message, info_);
+    if (operation.snapshot == nullptr) return operation;
+    *operation.snapshot = {.snapshot = snapshot_, .has_more_ranges = range_ + 1 < ranges_.size()};
+    if (snapshot_.view == 0) {
+      const absl::Status valid =
+          kv::Validate(kv::ReadRequest{.operation = kv::OpenSnapshot{ranges_}}, codec_.limits());
+      if (!valid.ok()) operation.request = node::InvalidRequest(valid);
+      operation.snapshot->ranges = ranges_;
+    }
+    return operation;
+  }
+
+  void OnAnswer(ClientAnswer answer) override {
+    if (!ErrorOf(answer).ok()) {
+      v1::Error error;
+      EncodeError(ErrorOf(answer), Effect::kRead, &error);
+      return EndCall(ToGrpcStatus(error));
+    }
+    kv::ReadResult& result = std::get<node::ReadReply>(answer.reply).result;
+    snapshot_ = {answer.context.view, std::move(result.view_arcs)};
+    v1::SnapshotScanResponse page;
+    page.set_range(static_cast<uint32_t>(range_));
+    for (std::optional<kv::Row>& row : result.rows) EncodeRow(*std::move(row), page.add_rows());
+    if (result.resume_key.has_value()) {
+      from_ = *std::move(result.resume_key);
+    } else if (++range_ < ranges_.size()) {
+      from_ = ranges_[range_].from;
+    }
+    rpc_->Write(page, [self = shared_from_this()](bool ok) { self->OnWritten(ok); });
+  }
+
+  void OnWritten(bool ok) {
+    account().Release(account().held());
+    if (ok && range_ < ranges_.size()) return ReadNextPage();
+    EndCall(ok ? grpc::Status::OK : grpc::Status::CANCELLED);
+  }
+
+  void EndCall(const grpc::Status& status) {
+    // The last page has ended the snapshot.
+    if (range_ < ranges_.size()) gateway_.Drop(snapshot_);
+    std::exchange(rpc_, nullptr)->End(status);
+  }
+
+  Gateway& gateway_;
+  const RequestCodec& codec_;
+  CallInfo info_;
+  std::shared_ptr<StreamRpc> rpc_;  // null once finished
+  v1::SnapshotScanRequest request_;
+  std::vector<kv::KeySpan> ranges_;
+  Snapshot snapshot_;
+  // The next page begins in this range, at this key.
+  size_t range_ = 0;
+  std::string from_;
+};
+
+}  // namespace
+
+void StartSnapshotStream(Gateway& gateway, const RequestCodec& codec,
+                         std::shared_ptr<StreamRpc> rpc) {
+  std::make_shared<SnapshotStream>(gateway, codec, std::move(rpc))->Start();
+}
+
+}  // namespace flotilla::server
