@@ -20,6 +20,9 @@ constexpr uint32_t kDirectoryReplicas = 3;
 // A disk is nearly full with less than this share left above --min-free-space. The alert
 // FlotillaDiskNearlyFull uses the same figure.
 constexpr uint64_t kNearlyFullPercent = 10;
+// A transaction takes milliseconds, and a few seconds if its coordinator dies. The alert
+// FlotillaTransactionStuck uses the same figure.
+constexpr uint64_t kLongTxnSeconds = 10;
 
 std::string NameOf(uint64_t node) { return "node " + std::to_string(node); }
 
@@ -78,6 +81,7 @@ class HealthCheck {
     for (const ShardStatus& shard : shards) ExamineShard(shard);
     for (const auto& [node_id, node] : nodes_) ExamineNode(node);
     ExamineRefusals(shards);
+    ExamineTransactions();
     ExamineReplicaCount();
     return Finish();
   }
@@ -269,6 +273,28 @@ class HealthCheck {
           ListInWords("node", ids) + (ids.size() == 1 ? " refuses" : " refuse") +
               " all keys: " + health::WhyKeysAreRefused(state));
     }
+  }
+
+  // Only leaders count, because a follower that is cut off keeps the locks that it last saw.
+  void ExamineTransactions() {
+    std::set<uint64_t> stuck;
+    double oldest = 0;
+    for (const auto& [node_id, status] : answers_) {
+      for (const ReplicaStatus& replica : status->replicas) {
+        if (replica.role != "leader" || replica.oldest_txn_seconds < kLongTxnSeconds) continue;
+        stuck.insert(replica.shard_id);
+        oldest = std::max(oldest, replica.oldest_txn_seconds);
+      }
+    }
+    if (stuck.empty()) return;
+    const std::vector<uint64_t> shards(stuck.begin(), stuck.end());
+    health_.warnings.push_back(
+        {"transaction_stuck",
+         ShardsInWords(shards) + ": a transaction has been open for " +
+             std::to_string(static_cast<uint64_t>(oldest)) +
+             " s, and requests for its keys may wait; it ends by itself once all its shards have a "
+             "leader, so bring back the nodes that are down or cut off",
+         shards, 0});
   }
 
   void ExamineNode(const ClusterNode& node) {

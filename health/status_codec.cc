@@ -65,6 +65,11 @@ ReplicaStatus Decode(const v1::ReplicaStatus& message) {
   replica.failure = message.failure();
   replica.divergent = message.divergent();
   replica.restoring = message.restoring();
+  replica.txn_locks = message.txn_locks();
+  replica.txn_records = message.txn_records();
+  replica.oldest_txn_seconds = static_cast<double>(message.oldest_txn_ms()) / 1000;
+  replica.lock_waiters = message.lock_waiters();
+  replica.snapshot_views = message.snapshot_views();
   return replica;
 }
 

@@ -101,7 +101,7 @@ groups:
       - alert: FlotillaSlowRequests
         expr: |
           histogram_quantile(0.99, sum by (job, instance, le) (
-            rate(flotilla_request_seconds_bucket{op!~"scan|delete_range"}[5m]))) > 1
+            rate(flotilla_request_seconds_bucket{op!~"scan|snapshot_scan|delete_range"}[5m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -118,6 +118,14 @@ groups:
         annotations:
           summary: More than 5% of the requests to {{ $labels.job }} fail
           runbook_url: file:///usr/share/doc/flotilla/docs/alerts/requests-failing.md
+
+      - alert: FlotillaTransactionStuck
+        expr: flotilla_txn_oldest_seconds > 10 and flotilla_raft_is_leader == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A transaction in shard {{ $labels.shard }} cannot finish
+          runbook_url: file:///usr/share/doc/flotilla/docs/alerts/transaction-stuck.md
 
       - alert: FlotillaConnectionsRefused
         expr: sum by (job, instance) (rate(flotilla_connections_refused_total[2m])) > 0

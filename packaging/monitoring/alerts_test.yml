@@ -366,6 +366,33 @@ tests:
         eval_time: 30m
         exp_alerts: []
 
+  - name: FlotillaTransactionStuck fires
+    interval: 1m
+    input_series:
+      - series: flotilla_txn_oldest_seconds{job="flotilla",instance="a",shard="2"}
+        values: '0+60x5'
+      - series: flotilla_raft_is_leader{job="flotilla",instance="a",shard="2"}
+        values: '1x5'
+    alert_rule_test:
+      - alertname: FlotillaTransactionStuck
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: flotilla, instance: a, shard: "2"}
+            exp_annotations:
+              summary: A transaction in shard 2 cannot finish
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/transaction-stuck.md
+  - name: FlotillaTransactionStuck is quiet for a follower that is cut off
+    interval: 1m
+    input_series:
+      - series: flotilla_txn_oldest_seconds{job="flotilla",instance="a",shard="2"}
+        values: '0+60x5'
+      - series: flotilla_raft_is_leader{job="flotilla",instance="a",shard="2"}
+        values: '0x5'
+    alert_rule_test:
+      - alertname: FlotillaTransactionStuck
+        eval_time: 5m
+        exp_alerts: []
+
   - name: FlotillaConnectionsRefused fires
     interval: 1m
     input_series:

@@ -100,6 +100,7 @@ class ReportService final : public Reporter {
     traffic.mutable_reads()->Add(totals.reads.begin(), totals.reads.end());
     traffic.mutable_writes()->Add(totals.writes.begin(), totals.writes.end());
     traffic.set_failures(totals.failures);
+    traffic.set_conflicts(totals.conflicts);
   }
 
   node::Node& node_;

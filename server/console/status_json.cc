@@ -68,7 +68,8 @@ Json TrafficJson(const report_wire::Traffic& traffic) {
   return {{"uptime_ms", traffic.uptime_ms()},
           {"reads", ListOf(traffic.reads(), count)},
           {"writes", ListOf(traffic.writes(), count)},
-          {"failures", traffic.failures()}};
+          {"failures", traffic.failures()},
+          {"conflicts", traffic.conflicts()}};
 }
 
 Json ResourcesJson(const v1::NodeResources& resources) {
@@ -125,6 +126,28 @@ Json ShardJson(const ShardStatus& shard) {
           {"bytes", shard.bytes},
           {"requests_per_second", shard.requests_per_second},
           {"replicas", ListOf(shard.replicas, ReplicaJson)}};
+}
+
+// Requests wait on any replica. The other figures are the leaders', because followers repeat them.
+Json TransactionsJson(const ClusterStatus& cluster) {
+  uint64_t open = 0;
+  uint64_t waiting = 0;
+  uint64_t snapshots = 0;
+  ReplicaStatus oldest;
+  for (const NodeStatus& node : cluster.nodes) {
+    for (const ReplicaStatus& replica : node.replicas) {
+      waiting += replica.lock_waiters;
+      if (replica.role != "leader") continue;
+      open += replica.txn_records;
+      snapshots = std::max(snapshots, replica.snapshot_views);
+      if (replica.oldest_txn_seconds > oldest.oldest_txn_seconds) oldest = replica;
+    }
+  }
+  return {{"open", open},
+          {"oldest_seconds", oldest.oldest_txn_seconds},
+          {"oldest_shard_id", oldest.shard_id},
+          {"waiting_requests", waiting},
+          {"snapshot_reads", snapshots}};
 }
 
 Json OperationJson(const ClusterOperation& operation) {
@@ -200,6 +223,7 @@ std::string ClusterJson(const std::vector<NodeAnswer>& answers, const Viewer& vi
                  {"shards", ListOf(cluster.shards(), ShardJson)},
                  {"directory", directory.has_value() ? ShardJson(*directory) : Json()},
                  {"operations", OperationsJson(answers, cluster.directory().leader_node_id)},
+                 {"transactions", TransactionsJson(cluster)},
                  {"slow_requests", AllSlowRequests(answers)},
                  {"bucket_bounds_ms", BucketBounds()}});
 }

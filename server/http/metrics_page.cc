@@ -1,6 +1,7 @@
 #include "server/http/metrics_page.h"
 
 #include <algorithm>
+#include <chrono>
 #include <functional>
 #include <string_view>
 
@@ -49,6 +50,19 @@ constexpr ReplicaFamily kReplicaFamilies[] = {
      [](const Replica& r) { return Count(r.watched_ranges); }},
     {"flotilla_watch_history_bytes", "The size of the changes that the replica keeps for watches.",
      [](const Replica& r) { return Count(r.history_bytes); }},
+    {"flotilla_txn_locks", "Transactions across shards that have locks in the replica.",
+     [](const Replica& r) { return Count(r.txn_locks); }},
+    {"flotilla_txn_records", "Unfinished transactions whose home is this shard.",
+     [](const Replica& r) { return Count(r.txn_records); }},
+    {"flotilla_txn_oldest_seconds",
+     "The age of the oldest transaction that is open in the replica.",
+     [](const Replica& r) { return std::chrono::duration<double>(r.oldest_txn).count(); }},
+    {"flotilla_txn_lock_waiters", "Requests that wait for a transaction or a snapshot read.",
+     [](const Replica& r) { return Count(r.lock_waiters); }},
+    {"flotilla_snapshot_read_held", "Whether a snapshot read is pausing the replica's writers.",
+     [](const Replica& r) { return r.is_held ? 1.0 : 0.0; }},
+    {"flotilla_snapshot_read_views", "Views that the replica keeps for snapshot reads.",
+     [](const Replica& r) { return Count(r.pinned_views); }},
     {"flotilla_replica_failed", "Whether the replica has failed.",
      [](const Replica& r) { return r.failed ? 1.0 : 0.0; }},
 };

@@ -382,6 +382,17 @@ TEST_F(ClusterHealthTest, ADiskIsNearlyFullWithLessThanATenthLeftForWrites) {
   EXPECT_THAT(cluster_.health().warnings, IsEmpty()) << "the file system could not be asked";
 }
 
+TEST_F(ClusterHealthTest, ALeaderWithAnOldTransactionIsAWarning) {
+  cluster_.nodes[0].replicas[0].oldest_txn_seconds = 9.9;
+  cluster_.nodes[1].replicas[1].oldest_txn_seconds = 60;
+  EXPECT_THAT(cluster_.health().warnings, IsEmpty()) << "a follower may be cut off";
+  cluster_.nodes[0].replicas[1].oldest_txn_seconds = 12.5;
+  const ClusterHealth health = cluster_.health();
+  EXPECT_EQ(health.state, "healthy");
+  ASSERT_THAT(health.warnings, ElementsAre(HealthProblem{"transaction_stuck", "", {2}, 0}));
+  EXPECT_THAT(health.warnings[0].text, HasSubstr("shard 2: a transaction has been open for 12 s"));
+}
+
 // An older node is also not ready while it opens a replica.
 TEST(StatusCodec, ANodeRefusesKeysOnlyIfItSaysSo) {
   v1::GetClusterStatusResponse response;

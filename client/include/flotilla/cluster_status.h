@@ -45,6 +45,11 @@ struct ReplicaStatus {
   std::string failure;                  // why the replica stopped; empty while it is healthy
   bool divergent = false;               // it leads, and the shard's replicas are known to differ
   bool restoring = false;               // an unfinished restore makes the shard refuse requests
+  uint64_t txn_locks = 0;               // transactions across shards that have locks here
+  uint64_t txn_records = 0;             // those that this shard coordinates
+  double oldest_txn_seconds = 0;        // how long the replica has known the oldest of both
+  uint64_t lock_waiters = 0;            // requests that wait for a transaction or a snapshot read
+  uint64_t snapshot_views = 0;          // views that it keeps for snapshot reads
 };
 
 // A node as the directory lists it.

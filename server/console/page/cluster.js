@@ -70,10 +70,23 @@ function firstExpiryOf({nodes, health}) {
     `In ${duration(left * 1000)}, on node ${id}`);
 }
 
+const row = (name, value) => html("li", html("span.grow", name), html("span", value));
+
 export function showMaintenance(cluster) {
-  const row = (name, value) => html("li", html("span.grow", name), html("span", value));
   show(byId("maintenance"), row("Last backup", lastBackupOf(cluster)),
     row("Next certificate expiry", firstExpiryOf(cluster)));
+}
+
+// `sample` has the latest rates, if there are any yet.
+export function showTransactions({transactions, health}, sample) {
+  const {oldest_seconds: age, oldest_shard_id: shard} = transactions;
+  const oldest = html(hasFinding(health, "transaction_stuck", 0) ? "span.chip.warn" : "span",
+    `${duration(age * 1000)}, in shard ${shard}`);
+  show(byId("transactions"), row("Open", count(transactions.open)),
+    age > 0 && row("Oldest", oldest),
+    row("Requests that wait for locks", count(transactions.waiting_requests)),
+    row("Calls that fail with a conflict", `${count(sample?.conflicts ?? 0)}/s`),
+    row("Open snapshot reads", count(transactions.snapshot_reads)));
 }
 
 const OPERATION_TONES = {running: "hue-0", cancelling: "warn", succeeded: "good", failed: "bad"};

@@ -2,7 +2,8 @@
 
 import {call, hasCredentials, signIn, usesTicket} from "./api.js";
 import {showCharts} from "./charts.js";
-import {showMaintenance, showNodes, showOperations, showShards} from "./cluster.js";
+import {showMaintenance, showNodes, showOperations, showShards, showTransactions}
+  from "./cluster.js";
 import {byId} from "./dom.js";
 import {capital, clock} from "./format.js";
 import {showHealth, showSilence} from "./health.js";
@@ -28,6 +29,7 @@ const VIEWS = {
     showNodes(cluster, traffic.rates);
     showMaintenance(cluster);
     showOperations(cluster);
+    showTransactions(cluster, traffic.samples.at(-1));
     showRing(cluster);
   },
   shards: showShards,

@@ -40,13 +40,15 @@ export class Traffic {
     const at = (buckets, share) => percentile(buckets, cluster.bucket_bounds_ms, share);
     this.samples.push({
       time, reads: sum(total.reads), writes: sum(total.writes), failures: total.failures,
+      conflicts: total.conflicts,
       read50: at(total.reads, 0.5), read99: at(total.reads, 0.99),
       write50: at(total.writes, 0.5), write99: at(total.writes, 0.99),
     });
   }
 
   #ratesSince(now, buckets) {
-    const total = {reads: Array(buckets).fill(0), writes: Array(buckets).fill(0), failures: 0};
+    const total = {reads: Array(buckets).fill(0), writes: Array(buckets).fill(0), failures: 0,
+      conflicts: 0};
     this.rates = new Map();
     for (const [id, after] of now) {
       const before = this.#before.get(id);
@@ -58,7 +60,9 @@ export class Traffic {
       if (seconds <= 0 || [...reads, ...writes].some((rate) => rate < 0)) continue;
       reads.forEach((rate, i) => (total.reads[i] += rate));
       writes.forEach((rate, i) => (total.writes[i] += rate));
-      total.failures += Math.max(0, after.failures - before.failures) / seconds;
+      for (const kind of ["failures", "conflicts"]) {
+        total[kind] += Math.max(0, after[kind] - before[kind]) / seconds;
+      }
       this.rates.set(id, sum(reads) + sum(writes));
     }
     return total;
