@@ -7,9 +7,11 @@ flotilla_test(kv
     directory_test.cc
     entry_budget_test.cc
     expiry_test.cc
+    golden_codecs.h
     history_test.cc
     leases_test.cc
     leftovers_test.cc
+    locks_test.cc
     model.cc
     model.h
     operations_test.cc
@@ -23,6 +25,9 @@ flotilla_test(kv
     shard_fixture.h
     split_test.cc
     state_machine_test.cc
+    two_shards.h
+    txn_codecs_test.cc
+    txn_test.cc
     validation_test.cc
     ../sharding/shard_history.cc
     ../sharding/shard_history.h

@@ -14,6 +14,7 @@
 #include "kv/result.h"
 #include "kv/rows/history_rows.h"
 #include "kv/rows/rows.h"
+#include "tests/kv/golden_codecs.h"
 #include "tests/kv/random_commands.h"
 #include "tests/support/golden_file.h"
 
@@ -121,28 +122,6 @@ std::string GoldenAnswers() {
 
 // --- A format, as bytes in and bytes out. --------------------------------------------------------
 
-struct Codec {
-  std::string name;  // of its golden file: kv_<name>.hex
-  std::string golden;
-  // Decodes and encodes again.
-  std::function<absl::StatusOr<std::string>(std::string_view)> recode;
-  // A client's own bytes are its own fault.
-  absl::StatusCode damaged = absl::StatusCode::kDataLoss;
-  absl::StatusCode newer = absl::StatusCode::kUnimplemented;
-  uint8_t newest_version = 1;
-  // Formats whose last field is whatever is left cannot tell when that is cut.
-  bool open_ended = false;
-  std::string folder;  // within tests/golden
-
-  std::string ReadGolden() const { return tests::ReadGoldenFile(folder + "kv_" + name + ".hex"); }
-};
-
-template <auto kDecode, auto kEncode>
-absl::StatusOr<std::string> Recode(std::string_view bytes) {
-  FLOTILLA_ASSIGN_OR_RETURN(const auto value, kDecode(bytes));
-  return kEncode(value);
-}
-
 absl::StatusOr<std::string> RecodeEntryPayload(std::string_view bytes) {
   FLOTILLA_ASSIGN_OR_RETURN(const EntryPayload payload, DecodeEntryPayload(bytes));
   return EncodeEntryPayload(payload.log_time, payload.commands, payload.elapsed);
@@ -185,11 +164,11 @@ std::vector<Codec> PlainCodecs() {
           {.name = "applied_row",
            .golden = EncodeAppliedRow(GoldenState()),
            .recode = RecodeAppliedRow,
-           .newest_version = 6},
+           .newest_version = 7},
           {.name = "applied_row_after_splits",
            .golden = EncodeAppliedRow(GoldenStateAfterSplits()),
            .recode = RecodeAppliedRow,
-           .newest_version = 6},
+           .newest_version = 7},
           {.name = "shard_row",
            .golden = EncodeShardRow(GoldenState()),
            .recode = RecodeShardRow,
@@ -241,7 +220,7 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
           {.name = "applied_row_with_upkeep",
            .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5}, .owned_bytes_max = 6}),
            .recode = RecodeAppliedRow,
-           .newest_version = 6},
+           .newest_version = 7},
           {.name = "entry_payload_with_majority",
            .golden = EncodeEntryPayload(WallTime(), {"c"}, {5, 60, MajorityTime{7, 9}}),
            .recode = RecodeEntryPayload,
@@ -250,12 +229,12 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
           {.name = "applied_row_with_last_tick",
            .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5, {Term(6), 7, 8}}}),
            .recode = RecodeAppliedRow,
-           .newest_version = 6,
+           .newest_version = 7,
            .folder = "clock/"},
           {.name = "applied_row_with_leftovers",
            .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5, {Term(6), 7, 8}, true, 2}}),
            .recode = RecodeAppliedRow,
-           .newest_version = 6,
+           .newest_version = 7,
            .folder = "leftovers/"},
           {.name = "reap_with_checks",
            .golden = EncodeCommand({.operation = Reap{64, 128}}),
@@ -351,7 +330,7 @@ std::vector<Codec> CoordinationCodecs() {
       {.name = "applied_row_with_history",
        .golden = EncodeAppliedRow({.expiry = {.leases = 1}, .history = {2, 3, 4, 5}}),
        .recode = RecodeAppliedRow,
-       .newest_version = 6}};
+       .newest_version = 7}};
   for (Codec& codec : codecs) codec.folder = "coordination/";
   return codecs;
 }
@@ -362,6 +341,7 @@ std::vector<Codec> AllCodecs() {
   for (Codec& codec : RestoreCodecs()) all.push_back(std::move(codec));
   for (Codec& codec : Version3Codecs()) all.push_back(std::move(codec));
   for (Codec& codec : CoordinationCodecs()) all.push_back(std::move(codec));
+  for (Codec& codec : TxnCodecs()) all.push_back(std::move(codec));
   return all;
 }
 

@@ -67,6 +67,7 @@ flotilla_test(node
     state/reap_pace_test.cc
     state/space_reclaimer_test.cc
     state/space_watch_test.cc
+    txn/transactions_test.cc
   DEPS
     flotilla::map_engine
     flotilla::node

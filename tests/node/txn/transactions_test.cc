@@ -1,0 +1,220 @@
+// Waiting, fairness and clean-up of transactions and snapshot reads, on three nodes with four
+// shards. The simulator's transactions world checks their answers under faults.
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "node/state/pinned_views.h"
+#include "tests/node/node_rig.h"
+
+namespace flotilla::node {
+namespace {
+
+class NodeTransactions : public testing::Test {
+ protected:
+  static constexpr int kShards = 4;
+
+  NodeTransactions() {
+    rig_.StartAll();
+    for (int shard = 0; shard < kShards; ++shard) {
+      EXPECT_TRUE(rig_.AwaitLeader(ShardId(shard + 1)));
+      EXPECT_TRUE(rig_.Put(1, KeyIn(shard), "0").error.ok());
+    }
+  }
+
+  static std::string KeyIn(int shard, int n = 0) {
+    for (int i = 0;; ++i) {
+      std::string key = "k" + std::to_string(i);
+      if (sharding::SlotOf(key).value / 4096 == shard && n-- == 0) return key;
+    }
+  }
+  static kv::Operation IncrementAll(const std::vector<std::string>& keys) {
+    kv::BeginTxn begin;
+    for (const std::string& key : keys) begin.body.operations.emplace_back(kv::Increment{key});
+    return begin;
+  }
+
+  MonoTime Now() { return rig_.machine(1).clock().Now(); }
+  void Send(kv::Operation operation, WriteDone done) {
+    rig_.node(1)->Write(
+        {.context = {.deadline = Now() + std::chrono::seconds(5)},
+         .command = MakeBytes(kv::EncodeCommand({.operation = std::move(operation)}))},
+        std::move(done));
+  }
+  // A caller that repeats its operation until Stop, and counts the outcomes.
+  struct Caller {
+    kv::Operation operation;
+    int commits = 0;
+    std::vector<std::string> failures{};
+  };
+  Caller& StartCaller(kv::Operation operation) {
+    Caller& caller = *callers_.emplace_back(new Caller{std::move(operation)});
+    ++running_;
+    Repeat(caller);
+    return caller;
+  }
+  void Repeat(Caller& caller) {
+    Send(caller.operation, [this, &caller](const WriteReply& reply) {
+      if (reply.error.ok()) {
+        ++caller.commits;
+      } else if (!reply.error.message.ends_with("is behind with its compactions")) {
+        // The simulated engines stall at random, which has nothing to do with locks.
+        caller.failures.push_back(reply.error.message);
+      }
+      if (is_stopping_) {
+        --running_;
+      } else {
+        Repeat(caller);
+      }
+    });
+  }
+  void Pass(Duration duration) {
+    rig_.RunUntil([] { return false; }, duration);
+  }
+  void Stop() {
+    is_stopping_ = true;
+    ASSERT_TRUE(rig_.RunUntil([this] { return running_ == 0 && IsClean(); }));
+  }
+  bool IsClean() {
+    return std::ranges::all_of(rig_.node(1)->Status().replicas, [](const ReplicaStatus& replica) {
+      return replica.txn_locks + replica.txn_records + replica.lock_waiters == 0;
+    });
+  }
+  // Locks a key for a transaction that its home does not know.
+  void PrepareOrphan(const std::string& key) {
+    const kv::PrepareTxn prepare{.id = {.number = 1},
+                                 .slots = {sharding::SlotOf(key), sharding::SlotOf(key)},
+                                 .body = {.operations = {kv::Put{key, "never"}}}};
+    ASSERT_EQ(rig_.Write(1, {.operation = prepare}).result.code, kv::ResultCode::kPrepared);
+  }
+
+  ReadReply OpenSnapshot() { return rig_.Read(1, {.operation = kv::OpenSnapshot{{{"", ""}}}}); }
+  ReadReply ReadView(uint64_t node, const kv::ReadResult& opened, size_t shard) {
+    const kv::ScanView scan{opened.count, {.slots = opened.view_arcs.at(shard)}};
+    return rig_.Read(node, {.operation = scan}, ReadLevel::kStale);
+  }
+
+  std::vector<std::unique_ptr<Caller>> callers_;
+  int running_ = 0;
+  bool is_stopping_ = false;
+  NodeRig rig_{1, 3, 3, [](NodeOptions& options) { options.initial_shards = kShards; }};
+};
+
+TEST_F(NodeTransactions, TransactionsOverTwoHotKeysWaitInsteadOfFailing) {
+  for (int first = 0; first < kShards; ++first) {
+    for (int second = first + 1; second < kShards; ++second) {
+      for (int i = 0; i < 3; ++i) StartCaller(IncrementAll({KeyIn(first), KeyIn(second)}));
+    }
+  }
+  Pass(std::chrono::seconds(3));
+  Stop();
+  int increments = 0;
+  for (const auto& caller : callers_) {
+    EXPECT_GE(caller->commits, 3);
+    EXPECT_THAT(caller->failures, testing::IsEmpty());
+    increments += 2 * caller->commits;
+  }
+  for (int shard = 0; shard < kShards; ++shard) increments -= std::stoi(*rig_.Get(1, KeyIn(shard)));
+  EXPECT_EQ(increments, 0);
+}
+
+TEST_F(NodeTransactions, BusyKeysStarveNeitherWideTransactionsNorPlainCalls) {
+  for (int i = 0; i < 8; ++i) StartCaller(IncrementAll({KeyIn(1 + i % 2), KeyIn(3)}));
+  const Caller& wide = StartCaller(IncrementAll({KeyIn(0), KeyIn(1), KeyIn(2), KeyIn(3)}));
+  const Caller& plain = StartCaller(kv::Increment{KeyIn(3)});
+  // Two of these nodes are followers, which pass the read on.
+  for (int i = 0; i < 30; ++i) EXPECT_TRUE(rig_.Get(1 + i % 3, KeyIn(3)).has_value());
+  Pass(std::chrono::seconds(2));
+  Stop();
+  EXPECT_GE(wide.commits, 3);
+  EXPECT_GE(plain.commits, 3);
+  EXPECT_THAT(wide.failures, testing::IsEmpty());
+  EXPECT_THAT(plain.failures, testing::IsEmpty());
+}
+
+TEST_F(NodeTransactions, AShardUnlocksATransactionThatItsHomeDoesNotKnow) {
+  PrepareOrphan(KeyIn(2));
+  const WriteReply early = rig_.Write(1, PutCommand(KeyIn(2), "early"), std::chrono::seconds(1));
+  EXPECT_EQ(early.error.reason, Reason::kDeadlineExceeded);
+  EXPECT_EQ(early.error.outcome, Outcome::kNotApplied);
+  EXPECT_EQ(rig_.Read(1, {.operation = kv::Get{KeyIn(2)}}, ReadLevel::kStale).result.rows.size(),
+            1U);
+  EXPECT_EQ(rig_.Get(1, KeyIn(2)), "0");
+  EXPECT_TRUE(rig_.RunUntil([this] { return IsClean(); }));
+}
+
+TEST_F(NodeTransactions, AStuckTransactionDoesNotSpreadToTheOtherKeysOfItsWaiters) {
+  PrepareOrphan(KeyIn(0));
+  const Caller& blocked = StartCaller(IncrementAll({KeyIn(0), KeyIn(0, 1), KeyIn(1)}));
+  const Caller& behind = StartCaller(IncrementAll({KeyIn(0, 1), KeyIn(2)}));
+  ASSERT_TRUE(rig_.RunUntil([&] { return behind.commits > 0; }));
+  EXPECT_EQ(blocked.commits, 0);
+  Stop();
+}
+
+TEST_F(NodeTransactions, SnapshotsAreWholeAndLeaveWritersMostOfTheTime) {
+  const Caller& writer = StartCaller(IncrementAll({KeyIn(0), KeyIn(3)}));
+  Pass(std::chrono::seconds(1));
+  const int undisturbed = writer.commits;
+  const MonoTime end = Now() + std::chrono::seconds(1);
+  while (Now() < end) {
+    const ReadReply opened = OpenSnapshot();
+    ASSERT_TRUE(opened.error.ok()) << opened.error.message;
+    EXPECT_EQ(ReadView(2, opened.result, 0).result.rows.at(0)->value,
+              ReadView(3, opened.result, 3).result.rows.at(0)->value);
+  }
+  EXPECT_GT(writer.commits - undisturbed, undisturbed / 2);
+  Stop();
+}
+
+TEST_F(NodeTransactions, AViewSurvivesANodeAndLastsWhileItIsRead) {
+  const kv::ReadResult opened = OpenSnapshot().result;
+  rig_.Put(1, KeyIn(1), "later");
+  rig_.Kill(2);
+  rig_.Start(2);
+  for (int i = 0; i < 3; ++i) {
+    Pass(PinnedViews::kLongestUnused * 2 / 3);
+    EXPECT_EQ(ReadView(1, opened, 1).result.rows.at(0)->value, "0");
+  }
+  // Only node 1 still has this view, and no node the others.
+  EXPECT_EQ(ReadView(3, opened, 1).result.rows.size(), 1U);
+  EXPECT_EQ(ReadView(3, opened, 2).error.reason, Reason::kSnapshotLost);
+  rig_.Write(1, {.operation = kv::DropView{opened.view_arcs[1].first, opened.count}});
+  ASSERT_TRUE(rig_.RunUntil([this] { return rig_.Converged(); }));
+  Pass(std::chrono::seconds(1));
+  EXPECT_EQ(ReadView(1, opened, 1).error.reason, Reason::kSnapshotLost);
+}
+
+TEST_F(NodeTransactions, AHoldThatNobodyReleasesEnds) {
+  ASSERT_TRUE(rig_.Write(1, {.operation = kv::HoldRanges{{}, {{"", ""}}}}).error.ok());
+  const MonoTime held = Now();
+  EXPECT_TRUE(rig_.Put(1, KeyIn(0), "after").error.ok());
+  EXPECT_GT(Now() - held, std::chrono::milliseconds(200));
+  EXPECT_LT(Now() - held, std::chrono::milliseconds(400));
+}
+
+TEST(PinnedViewsTest, AViewThatIsBeingReadOutlastsManyThatAreNot) {
+  PinnedViews views;
+  const auto pin = [&views](uint64_t number) {
+    const auto pinned_as = std::make_shared<kv::ViewToPin>(kv::ViewToPin{{number}});
+    views.Pin(std::make_shared<PinnedView>(PinnedView{pinned_as}), MonoTime(Duration(number)));
+  };
+  pin(1);
+  EXPECT_TRUE(views.Touch(1, MonoTime(Duration(1))));
+  for (uint64_t number = 2; number < 200; ++number) pin(number);
+  EXPECT_EQ(views.size(), PinnedViews::kMaxViews);
+  EXPECT_NE(views.Find(1), nullptr);
+  EXPECT_NE(views.Find(199), nullptr);
+}
+
+}  // namespace
+}  // namespace flotilla::node
