@@ -73,7 +73,9 @@ class NodeTransactions : public testing::Test {
       if (is_stopping_) {
         --running_;
       } else {
-        Repeat(caller);
+        // A refusal comes before Send returns.
+        rig_.world().After(std::chrono::microseconds(100), simulation::EventKind::kWorld,
+                           simulation::kWorldNode, [this, &caller] { Repeat(caller); });
       }
     });
   }
