@@ -1,4 +1,5 @@
 // What follows from the definitions of operations and reads: role, keys, slot and size.
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <string>
@@ -51,6 +52,13 @@ bool NeedsSpace(const T& operation) {
   } else {
     return T::kRole == Role::kInternal;
   }
+}
+
+bool StoresRowsInSession(const Command& command) {
+  const auto* const begin = std::get_if<BeginTxn>(&command.operation);
+  const auto reads = [](const auto& one) { return std::holds_alternative<ReadKey>(one); };
+  return begin != nullptr && command.identity.session.has_value() &&
+         std::ranges::any_of(begin->body.operations, reads);
 }
 
 }  // namespace
@@ -132,10 +140,9 @@ CommandSummary Summarize(std::string_view command) {
   const absl::StatusOr<Command> decoded = DecodeCommand(command);
   if (!decoded.ok()) return {};
   const auto needs_space = [](const auto& operation) { return NeedsSpace(operation); };
+  const bool grows = std::visit(needs_space, decoded->operation) || StoresRowsInSession(*decoded);
   // The system rows are few and bounded, and a full disk must not keep a user's rights in force.
-  return {.slot = SlotOf(*decoded),
-          .needs_space =
-              decoded->keyspace != kSystemKeyspace && std::visit(needs_space, decoded->operation)};
+  return {.slot = SlotOf(*decoded), .needs_space = decoded->keyspace != kSystemKeyspace && grows};
 }
 
 }  // namespace flotilla::kv

@@ -56,7 +56,8 @@ bool Matches(const Condition& condition, const std::optional<DataRow>& row) {
 // Runs one command. It has a Run for every data operation, or this file does not compile.
 class DataOperations {
  public:
-  explicit DataOperations(const CommandScope& scope) : scope_(scope), keys_(scope) {}
+  explicit DataOperations(const CommandScope& scope, uint64_t spent_max = UINT64_MAX)
+      : scope_(scope), spent_max_(spent_max), keys_(scope) {}
 
   // It takes nothing from the old row, because a read would cost more than all the rest of a put.
   absl::StatusOr<CommandResult> Run(const Put& put) {
@@ -235,7 +236,7 @@ class DataOperations {
   absl::StatusOr<bool> HoldAll(const std::vector<Condition>& conditions) {
     for (const Condition& condition : conditions) {
       FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> row, FindAndPay(condition.key));
-      if (!Matches(condition, row)) return false;
+      if (!Matches(condition, row) || scope_.budget.spent() > spent_max_) return false;
     }
     return true;
   }
@@ -250,6 +251,7 @@ class DataOperations {
     for (const SimpleOperation& operation : operations) {
       FLOTILLA_ASSIGN_OR_RETURN(CommandResult one, std::visit(run, operation));
       scope_.budget.Spend(std::exchange(inner.deleted_bytes_, 0));
+      if (scope_.budget.spent() > spent_max_) one = Failure(ResultCode::kTooLarge);
       // A get, delete or renewal of an absent key reports kNotFound, and the batch goes on.
       if (one.code != ResultCode::kOk && one.code != ResultCode::kNotFound) {
         CommandResult failure = Failure(one.code);
@@ -322,6 +324,7 @@ class DataOperations {
   }
 
   const CommandScope& scope_;
+  const uint64_t spent_max_;
   KeyRows keys_;
   // Of the values that this command has deleted, written again, or returned.
   uint64_t deleted_bytes_ = 0;
@@ -354,13 +357,13 @@ absl::StatusOr<CommandResult> ApplyDataOperation(const Operation& operation,
 }
 
 absl::StatusOr<bool> ConditionsHold(const std::vector<Condition>& conditions,
-                                    const CommandScope& scope) {
-  return DataOperations(scope).HoldAll(conditions);
+                                    const CommandScope& scope, uint64_t spent_max) {
+  return DataOperations(scope, spent_max).HoldAll(conditions);
 }
 
 absl::StatusOr<CommandResult> ApplyAllOrNone(const std::vector<SimpleOperation>& operations,
-                                             const CommandScope& scope) {
-  return DataOperations(scope).RunAll(operations);
+                                             const CommandScope& scope, uint64_t spent_max) {
+  return DataOperations(scope, spent_max).RunAll(operations);
 }
 
 }  // namespace flotilla::kv

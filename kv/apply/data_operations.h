@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_KV_APPLY_DATA_OPERATIONS_H_
 #define FLOTILLA_KV_APPLY_DATA_OPERATIONS_H_
 
+#include <cstdint>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -17,11 +18,12 @@ namespace flotilla::kv {
 absl::StatusOr<CommandResult> ApplyDataOperation(const Operation& operation,
                                                  const CommandScope& scope);
 
-// The two halves of a Txn. They do not look at locks.
+// The two halves of a Txn. They do not look at locks, and stop once the entry's budget has spent
+// more than `spent_max`: the conditions then fail, and the operations give kTooLarge.
 absl::StatusOr<bool> ConditionsHold(const std::vector<Condition>& conditions,
-                                    const CommandScope& scope);
+                                    const CommandScope& scope, uint64_t spent_max);
 absl::StatusOr<CommandResult> ApplyAllOrNone(const std::vector<SimpleOperation>& operations,
-                                             const CommandScope& scope);
+                                             const CommandScope& scope, uint64_t spent_max);
 
 }  // namespace flotilla::kv
 

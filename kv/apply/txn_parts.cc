@@ -9,6 +9,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/container/flat_hash_set.h"
 #include "base/status_macros.h"
 #include "kv/apply/data_operations.h"
 #include "kv/rows/key_rows.h"
@@ -20,153 +21,188 @@ namespace flotilla::kv {
 
 namespace {
 
-// What the conditions and ranges of a transaction come to in one shard.
-struct CheckedReads {
-  std::optional<CommandResult> refusal{};  // it cannot go on
-  std::vector<uint64_t> counts{};
-  std::vector<RangeLock> ranges{};
+// A transaction may read this much in one shard. The number is part of the log's meaning.
+constexpr uint64_t kMaxBytesPerPart = 64 << 20;
+
+// Runs the stages of one transaction in one shard. A stage that sets `refusal` ends it.
+class PartRunner {
+ public:
+  PartRunner(const TxnBody& body, const sharding::Arc& slots, const CommandScope& scope)
+      : body_(body), slots_(slots), scope_(scope) {}
+
+  absl::StatusOr<CommandResult> CommitAtOnce() {
+    FLOTILLA_RETURN_IF_ERROR(CheckReads());
+    if (refusal_.has_value()) return *std::move(refusal_);
+    if (!std::ranges::equal(counts_, body_.ranges, {}, {}, &RangeCount::count)) {
+      return CommandResult();
+    }
+    NestedScope nested(scope_);
+    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, RunOperations(nested.scope()));
+    if (refusal_.has_value()) return *std::move(refusal_);
+    nested.Commit();
+    return result;
+  }
+
+  absl::StatusOr<PreparedPart> Prepare() {
+    FLOTILLA_RETURN_IF_ERROR(CheckReads());
+    if (!refusal_.has_value()) FLOTILLA_RETURN_IF_ERROR(LockKeys());
+    if (!refusal_.has_value()) FLOTILLA_RETURN_IF_ERROR(CheckLeases());
+    if (refusal_.has_value()) return PreparedPart{*std::move(refusal_)};
+    // Nothing of this run is kept but its rows and versions. Watches hear of them at the commit.
+    CommandScope unrecorded = scope_;
+    unrecorded.recording = {};
+    const NestedScope trial(unrecorded);
+    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, RunOperations(trial.scope()));
+    if (refusal_.has_value()) return PreparedPart{*std::move(refusal_)};
+    scope_.revision = trial.scope().revision;
+    // A failed operation keeps shared locks, because it counts only if all conditions hold
+    // meanwhile.
+    result.votes = {{.code = std::exchange(result.code, ResultCode::kPrepared),
+                     .counts = std::move(counts_),
+                     .intent_bytes = intent_bytes_}};
+    result.arc = slots_;
+    for (const Intent& intent : intents_) {
+      std::ranges::lower_bound(part_.keys, intent.key, {}, &KeyLock::key)->has_intent = true;
+    }
+    constexpr uint64_t kBytesPerLock = 64;  // in memory, without its key
+    part_.bytes = intent_bytes_;
+    for (const KeyLock& lock : part_.keys) part_.bytes += kBytesPerLock + lock.key.size();
+    for (const RangeCount& range : body_.ranges) part_.bytes += range.from.size() + range.to.size();
+    return PreparedPart{std::move(result), std::move(part_), std::move(intents_)};
+  }
+
+ private:
+  // Returns false, and refuses the transaction, once it has read too much.
+  bool IsWithinLimits() {
+    if (scope_.budget.spent() <= spent_max_ && rows_counted_ <= kMaxRowsCounted) return true;
+    refusal_ = {.code = ResultCode::kTooLarge};
+    return false;
+  }
+
+  absl::Status CheckReads() {
+    if (const LockHolder holder = FindLockOnKeysOf(body_, scope_); holder != kNoLockHolder) {
+      refusal_ = LockedBy(holder);
+      return absl::OkStatus();
+    }
+    FLOTILLA_ASSIGN_OR_RETURN(const bool hold,
+                              ConditionsHold(body_.conditions, scope_, spent_max_));
+    if (IsWithinLimits() && !hold) refusal_ = CommandResult();
+    for (const RangeCount& range : body_.ranges) {
+      if (!refusal_.has_value()) FLOTILLA_RETURN_IF_ERROR(CountRange(range));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CountRange(const RangeCount& range) {
+    uint64_t& count = counts_.emplace_back();
+    RangeLock& lock = part_.ranges.emplace_back(RangeLock{.range = {range.from, range.to}});
+    absl::Status damage;
+    const auto visit = [&](std::string_view row_key, std::string_view value) {
+      ++rows_counted_;
+      scope_.budget.Spend(row_key.size() + value.size());
+      if (!IsWithinLimits()) return false;
+      const sharding::Slot slot = sharding::SlotOf(UserKey(row_key));
+      if (!slots_.Contains(slot)) return true;
+      const auto row = DecodeLiveRow(value, scope_.expiry.clock_ms);
+      damage = row.status();
+      if (!row.ok() || !row->has_value()) return row.ok();
+      ++count;
+      NoteLifetime(**row, slot, lock.deadline_ms);
+      return true;
+    };
+    scope_.budget.SpendOnWalk();
+    const std::string end = range.to.empty() ? DataRowsEnd(0) : DataRowKey(0, range.to);
+    FLOTILLA_RETURN_IF_ERROR(
+        scope_.rows.Walk(scope_.engine, DataRowKey(0, range.from), end, visit));
+    return damage;
+  }
+
+  // Takes a shared lock on each key.
+  absl::Status LockKeys() {
+    std::vector<KeyLock>& locks = part_.keys;
+    body_.ListKeys([&locks](const KeyUse& use) {
+      if (use.range_end == nullptr) locks.push_back({use.key, sharding::SlotOf(use.key)});
+    });
+    std::ranges::sort(locks, {}, &KeyLock::key);
+    locks.erase(std::ranges::unique(locks).begin(), locks.end());
+    // Leases keep the clock running, so without a deadline the rows have nothing to tell.
+    if (!scope_.expiry.HasDeadlines()) return absl::OkStatus();
+    KeyRows keys(scope_);
+    for (KeyLock& lock : locks) {
+      FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> row, keys.Find(lock.key));
+      scope_.budget.Spend(keys.bytes_found());
+      if (!IsWithinLimits()) break;
+      if (row.has_value()) NoteLifetime(*row, lock.slot, lock.deadline_ms);
+    }
+    return absl::OkStatus();
+  }
+
+  // Lowers the deadline of a lock to that of a row under it, and remembers the row's lease.
+  void NoteLifetime(const DataRow& row, sharding::Slot slot, uint64_t& deadline_ms) {
+    if (row.expiry.is_set() && (deadline_ms == 0 || row.expiry.deadline_ms < deadline_ms)) {
+      deadline_ms = row.expiry.deadline_ms;
+    }
+    if (row.lease != 0) leases_.push_back({slot, row.lease});
+  }
+
+  // Overlapping transactions must not keep an overdue lease from ending.
+  absl::Status CheckLeases() {
+    for (const LeaseId& id : leases_) {
+      FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(scope_.rows, id));
+      if (lease.has_value() && lease->expiry.HasPassed(scope_.expiry.clock_ms)) {
+        refusal_ = LockedBy(kLeaseIsEnding);
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // Also collects the rows that they leave, in the order of each key's last write.
+  absl::StatusOr<CommandResult> RunOperations(const CommandScope& scope) {
+    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result,
+                              ApplyAllOrNone(body_.operations, scope, spent_max_));
+    result.conditions_held = true;
+    absl::flat_hash_set<std::string_view> written;
+    for (size_t i = result.nested.size(); i-- > 0;) {
+      const SimpleOperation& operation = body_.operations[i];
+      const std::string& key = KeyOf(operation);
+      const bool has_written =
+          !std::holds_alternative<ReadKey>(operation) && result.nested[i].code == ResultCode::kOk;
+      if (!has_written || !written.insert(key).second) continue;
+      FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::string> row, scope.rows.Get(DataRowKey(0, key)));
+      intent_bytes_ += key.size();
+      if (row.has_value()) {
+        FLOTILLA_ASSIGN_OR_RETURN(const DataRow decoded, DecodeDataRow(*row));
+        intent_bytes_ += decoded.value.size();
+      }
+      intents_.push_back({key, std::move(row)});
+    }
+    std::ranges::reverse(intents_);
+    if (intent_bytes_ > scope.limits.max_command_bytes) refusal_ = {.code = ResultCode::kTooLarge};
+    return result;
+  }
+
+  const TxnBody& body_;
+  const sharding::Arc slots_;
+  const CommandScope& scope_;
+  const uint64_t spent_max_ = scope_.budget.spent() + kMaxBytesPerPart;
+  size_t rows_counted_ = 0;
+  std::optional<CommandResult> refusal_;
+  std::vector<uint64_t> counts_;
+  std::vector<LeaseId> leases_;
+  TxnPart part_;
+  std::vector<Intent> intents_;
+  uint64_t intent_bytes_ = 0;
 };
-
-absl::Status CountRange(const RangeCount& range, const sharding::Arc& slots,
-                        const CommandScope& scope, size_t& rows_left, CheckedReads& reads) {
-  uint64_t& count = reads.counts.emplace_back();
-  RangeLock& lock = reads.ranges.emplace_back(RangeLock{.range = {range.from, range.to}});
-  absl::Status damage;
-  const auto visit = [&](std::string_view row_key, std::string_view value) {
-    if (rows_left == 0) {
-      reads.refusal = {.code = ResultCode::kTooLarge};
-      return false;
-    }
-    --rows_left;
-    scope.budget.Spend(row_key.size() + value.size());
-    if (!slots.Contains(sharding::SlotOf(UserKey(row_key)))) return true;
-    const absl::StatusOr<std::optional<DataRow>> row = DecodeLiveRow(value, scope.expiry.clock_ms);
-    damage = row.status();
-    if (!row.ok() || !row->has_value()) return row.ok();
-    ++count;
-    const uint64_t deadline_ms = (*row)->expiry.deadline_ms;
-    if (deadline_ms != 0 && (lock.deadline_ms == 0 || deadline_ms < lock.deadline_ms)) {
-      lock.deadline_ms = deadline_ms;
-    }
-    return true;
-  };
-  scope.budget.SpendOnWalk();
-  const std::string end = range.to.empty() ? DataRowsEnd(0) : DataRowKey(0, range.to);
-  FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(scope.engine, DataRowKey(0, range.from), end, visit));
-  return damage;
-}
-
-absl::StatusOr<CheckedReads> CheckReads(const TxnBody& body, const sharding::Arc& slots,
-                                        const CommandScope& scope) {
-  if (const LockHolder holder = FindLockOnKeysOf(body, scope); holder != kNoLockHolder) {
-    return CheckedReads{.refusal = LockedBy(holder)};
-  }
-  FLOTILLA_ASSIGN_OR_RETURN(const bool conditions_hold, ConditionsHold(body.conditions, scope));
-  if (!conditions_hold) return CheckedReads{.refusal = CommandResult()};
-  CheckedReads reads;
-  size_t rows_left = kMaxRowsCounted;
-  for (const RangeCount& range : body.ranges) {
-    FLOTILLA_RETURN_IF_ERROR(CountRange(range, slots, scope, rows_left, reads));
-  }
-  return reads;
-}
-
-// Returns a shared lock for each key, or nullopt if one of them belongs to an overdue lease.
-absl::StatusOr<std::optional<std::vector<KeyLock>>> LockKeys(const TxnBody& body,
-                                                             const CommandScope& scope) {
-  std::vector<KeyLock> locks;
-  body.ListKeys([&locks](const KeyUse& use) {
-    if (use.range_end == nullptr) locks.push_back({use.key, sharding::SlotOf(use.key)});
-  });
-  std::ranges::sort(locks, {}, &KeyLock::key);
-  locks.erase(std::ranges::unique(locks).begin(), locks.end());
-  // Leases keep the clock running, so without a deadline the rows have nothing to tell.
-  if (!scope.expiry.HasDeadlines()) return locks;
-  KeyRows keys(scope);
-  for (KeyLock& lock : locks) {
-    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> row, keys.Find(lock.key));
-    scope.budget.Spend(keys.bytes_found());
-    if (!row.has_value()) continue;
-    lock.deadline_ms = row->expiry.deadline_ms;
-    if (row->lease == 0) continue;
-    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease,
-                              FindLease(scope.rows, {lock.slot, row->lease}));
-    if (lease.has_value() && lease->expiry.HasPassed(scope.expiry.clock_ms)) return std::nullopt;
-  }
-  return locks;
-}
-
-// Takes the rows that the operations have left in `rows`, in the order of each key's last write.
-absl::Status CollectIntents(const TxnBody& body, const RowSource& rows, PreparedPart& prepared) {
-  for (size_t i = body.operations.size(); i-- > 0;) {
-    const SimpleOperation& operation = body.operations[i];
-    const bool has_written = !std::holds_alternative<ReadKey>(operation) &&
-                             prepared.result.nested[i].code == ResultCode::kOk;
-    const std::string& key = KeyOf(operation);
-    KeyLock& lock = *std::ranges::lower_bound(prepared.part.keys, key, {}, &KeyLock::key);
-    if (!has_written || std::exchange(lock.has_intent, true)) continue;
-    FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::string> row, rows.Get(DataRowKey(0, key)));
-    uint64_t& bytes = prepared.result.votes.front().intent_bytes;
-    bytes += key.size();
-    if (row.has_value()) {
-      FLOTILLA_ASSIGN_OR_RETURN(const DataRow decoded, DecodeDataRow(*row));
-      bytes += decoded.value.size();
-    }
-    prepared.intents.push_back({key, std::move(row)});
-  }
-  std::ranges::reverse(prepared.intents);
-  return absl::OkStatus();
-}
 
 }  // namespace
 
 absl::StatusOr<CommandResult> CommitAtOnce(const TxnBody& body, const CommandScope& scope) {
-  FLOTILLA_ASSIGN_OR_RETURN(CheckedReads reads, CheckReads(body, scope.arc, scope));
-  if (reads.refusal.has_value()) return *std::move(reads.refusal);
-  if (!std::ranges::equal(reads.counts, body.ranges, {}, {}, &RangeCount::count)) {
-    return CommandResult();
-  }
-  FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, ApplyAllOrNone(body.operations, scope));
-  result.conditions_held = true;
-  return result;
+  return PartRunner(body, scope.arc, scope).CommitAtOnce();
 }
 
 absl::StatusOr<PreparedPart> PreparePart(const TxnBody& body, const sharding::Arc& slots,
                                          const CommandScope& scope) {
-  FLOTILLA_ASSIGN_OR_RETURN(CheckedReads reads, CheckReads(body, slots, scope));
-  if (reads.refusal.has_value()) return PreparedPart{*std::move(reads.refusal)};
-  FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::vector<KeyLock>> locks, LockKeys(body, scope));
-  if (!locks.has_value()) return PreparedPart{LockedBy(kLeaseIsEnding)};
-
-  // Nothing of this run is kept but its rows and versions. Watches hear of them at the commit.
-  CommandScope unrecorded = scope;
-  unrecorded.recording = {};
-  const NestedScope trial(unrecorded);
-  PreparedPart prepared;
-  CommandResult& result = prepared.result;
-  FLOTILLA_ASSIGN_OR_RETURN(result, ApplyAllOrNone(body.operations, trial.scope()));
-  result.votes = {{.code = std::exchange(result.code, ResultCode::kPrepared),
-                   .counts = std::move(reads.counts)}};
-  result.conditions_held = true;
-  result.arc = slots;
-  prepared.part.keys = *std::move(locks);
-  prepared.part.ranges = std::move(reads.ranges);
-  // A failed operation keeps shared locks, because it counts only if all conditions hold meanwhile.
-  if (result.votes.front().code == ResultCode::kOk) {
-    FLOTILLA_RETURN_IF_ERROR(CollectIntents(body, trial.scope().rows, prepared));
-  }
-  prepared.part.bytes = result.votes.front().intent_bytes;
-  if (prepared.part.bytes > scope.limits.max_command_bytes) {
-    return PreparedPart{{.code = ResultCode::kTooLarge}};
-  }
-  for (const KeyLock& lock : prepared.part.keys) {
-    prepared.part.bytes += lock.key.size() + /*its other fields=*/64;
-  }
-  for (const RangeCount& range : body.ranges) {
-    prepared.part.bytes += range.from.size() + range.to.size();
-  }
-  scope.revision = trial.scope().revision;
-  return prepared;
+  return PartRunner(body, slots, scope).Prepare();
 }
 
 absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope) {

@@ -102,6 +102,8 @@ TEST_F(TxnLocks, ALeaseEndsOnlyOnceItsKeysAreFreeAndTakesNoNewLocksMeanwhile) {
   other_.Do(Reap{.rows = 10});
   EXPECT_EQ(other_.Value(b_), "held");
   EXPECT_EQ(other_.Do(PrepareTxn{{.number = 99}, kUpperHalf, fenced}).version, kLeaseIsEnding);
+  const PrepareTxn count{{.number = 99}, kUpperHalf, {.ranges = {{"", "", 1}}}};
+  EXPECT_EQ(other_.Do(count).version, kLeaseIsEnding);
   Complete(txn);
   other_.Do(Reap{.rows = 10});
   EXPECT_EQ(other_.Value(b_), std::nullopt);

@@ -180,6 +180,24 @@ TEST_F(CrossShardTxn, ComputedRowsCountTowardsItsSize) {
   EXPECT_EQ(home_.Value(a_), std::nullopt);
 }
 
+TEST_F(CrossShardTxn, ItsLimitsAlsoHoldWhenOneShardHasAllItsKeys) {
+  TxnBody appends;
+  TxnBody checks;
+  TxnBody deletes;
+  for (int i = 0; i < 70; ++i) {
+    const std::string key = tests::Lower(i);
+    home_.Do(Put{key, std::string(1'000'000, 'v')});
+    if (i < 5) appends.operations.emplace_back(Append{key, "!"});
+    checks.conditions.push_back({.kind = Condition::Kind::kExists, .key = key});
+    deletes.operations.emplace_back(Delete{key});
+  }
+  const uint64_t revision = home_.applied().revision;
+  for (const TxnBody& body : {appends, checks, deletes, TxnBody{.ranges = {{"", "", 70}}}}) {
+    EXPECT_EQ(home_.Do(BeginTxn{body}).code, ResultCode::kTooLarge);
+  }
+  EXPECT_EQ(home_.applied().revision, revision);
+}
+
 TEST_F(CrossShardTxn, AShardBoundsItsOpenTransactions) {
   const auto prepare = [this](uint64_t number) {
     const TxnBody body{.operations = {ReadKey{b_}}};
