@@ -1,4 +1,4 @@
-// The way of a read through ReplicaRequests: its read index, its execution, and its answer.
+// How ReplicaRequests serves a read: it gets a read index, executes the read, and answers it.
 #include <chrono>
 #include <optional>
 #include <utility>

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace flotilla::node {
 
@@ -9,10 +10,11 @@ void PinnedViews::Pin(const std::shared_ptr<const PinnedView>& view, MonoTime no
   const auto worth = [](const auto& entry) {
     return std::pair(entry.second.was_read, entry.second.used_at);
   };
-  for (const uint64_t number : view->pinned_as->views) {
-    if (views_.size() >= kMaxViews) views_.erase(std::ranges::min_element(views_, {}, worth));
-    views_[number] = {.view = view, .used_at = now};
+  const std::vector<uint64_t>& numbers = view->pinned_as->views;
+  while (!views_.empty() && views_.size() + numbers.size() > kMaxViews) {
+    views_.erase(std::ranges::min_element(views_, {}, worth));
   }
+  for (const uint64_t number : numbers) views_[number] = {.view = view, .used_at = now};
 }
 
 void PinnedViews::DropUnused(MonoTime now) {

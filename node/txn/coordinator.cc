@@ -12,8 +12,8 @@ namespace {
 
 // A transaction is aborted unless all shards have voted this long after it began.
 constexpr Duration kVotingLimit = std::chrono::seconds(1);
-// The part of that time that is left for a vote to arrive after its wait.
-constexpr Duration kWayOfVote = std::chrono::milliseconds(200);
+// A prepare stops waiting for locks this long before that, so that its vote arrives in time.
+constexpr Duration kTimeToVote = std::chrono::milliseconds(200);
 // A prepare that may be part of a deadlock waits this long for its locks.
 constexpr Duration kShortLockWait = std::chrono::milliseconds(20);
 
@@ -79,7 +79,7 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
   Duration wait = kShortLockWait;
   if (attempt.is_in_order) {
     shards.resize(1);
-    wait = std::max(wait, attempt.give_up_at - kWayOfVote - context_.Now());
+    wait = std::max(wait, attempt.give_up_at - kTimeToVote - context_.Now());
   }
   attempt.awaited = shards.size();
   for (const sharding::Arc& shard : shards) {

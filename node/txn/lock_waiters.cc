@@ -14,14 +14,22 @@ namespace flotilla::node {
 
 namespace {
 
-// A plain write needs all keys once it has met locks this often.
-constexpr uint8_t kRefusalsBeforeAllKeys = 3;
-// So many transactions are proposed although one before them wants their keys. It may fail its
-// conditions, and a queue of those would otherwise shrink by one a round.
+constexpr uint8_t kRefusalsToBlockShard = 3;
+// A transaction takes no locks if its conditions fail. So up to this many are proposed together
+// with the first one for their keys, or a queue of failing transactions would shrink by one each
+// round.
 constexpr size_t kMaxProposedInLine = 8;
 // No transaction begins in a shard with so many parts, which leaves room for the prepares of
 // others.
 constexpr size_t kMaxPartsToBegin = 256;
+
+// Bounds the work of one pass over the queue. The transactions beyond it wait for those before.
+constexpr size_t kMaxKeysPerPass = 16'384;
+
+// A range is compared with every key.
+size_t WorkFor(const std::vector<UsedKeys>& keys) {
+  return keys.size() + (keys.empty() || !keys.back().range_end.has_value() ? 0 : 256);
+}
 
 auto AppendingTo(std::vector<UsedKeys>& keys) {
   return [&keys](const kv::KeyUse& use) { keys.emplace_back(use); };
@@ -34,8 +42,8 @@ void LockWaiters::Park(PendingWrite write, kv::LockHolder holder) {
   Waiter waiter{.until = write.request.context.deadline,
                 .holder = holder,
                 .met_at = context_.applied.index,
-                .needs_all_keys = write.locks_met + 1 >= kRefusalsBeforeAllKeys};
-  if (!waiter.needs_all_keys && holder != kv::kHeldForSnapshot) ++write.locks_met;
+                .blocks_shard = write.locks_met + 1 >= kRefusalsToBlockShard};
+  if (!waiter.blocks_shard && holder != kv::kHeldForSnapshot) ++write.locks_met;
   // The state machine has decoded it.
   kv::ListKeys(kv::DecodeCommand(bytes).value(), AppendingTo(waiter.keys));
   waiter.request = std::move(write);
@@ -78,6 +86,7 @@ void LockWaiters::Insert(Waiter waiter, size_t bytes) {
     return Refuse(waiter, Overloaded("too many requests wait for the locks of transactions"));
   }
   waiter.permit = *std::move(permit);
+  waiter.shard_version = context_.applied.descriptor.version;
   earliest_ = std::min(earliest_.value_or(waiter.until), waiter.until);
   if (waiter.kind == Kind::kPlain) NoteWaiting(waiter);
   const auto place = waiter.kind == Kind::kPrepare ? PlaceForPrepare(waiter) : waiters_.end();
@@ -91,8 +100,10 @@ LockWaiters::Place LockWaiters::PlaceForPrepare(const Waiter& prepare) {
   own.Add(prepare.keys);
   auto place = waiters_.begin();
   Waiter* first_passed = nullptr;
-  for (auto other = waiters_.begin(); other != waiters_.end(); ++other) {
-    if (!other->needs_all_keys && !own.Conflicts(other->keys)) continue;
+  size_t work = 0;
+  for (auto other = waiters_.begin(); other != waiters_.end() && work < kMaxKeysPerPass; ++other) {
+    work += WorkFor(other->keys);
+    if (!other->blocks_shard && !own.Conflicts(other->keys)) continue;
     if (other->kind == Kind::kPrepare || other->was_passed || other->is_proposed) {
       place = std::next(other);
       first_passed = nullptr;
@@ -120,7 +131,9 @@ kv::LockHolder LockWaiters::FindHolder(Waiter& waiter) const {
   // Any later entry may have ended the lease.
   const bool still_holds = waiter.holder == kv::kLeaseIsEnding ? applied.index == waiter.met_at
                                                                : applied.txns.Has(waiter.holder);
-  if (still_holds) return waiter.holder;
+  // A split may have taken away the locked key.
+  const uint64_t version = applied.descriptor.version;
+  if (std::exchange(waiter.shard_version, version) == version && still_holds) return waiter.holder;
   if (!applied.txns.HasLocks()) return waiter.holder = kv::kNoLockHolder;
   const kv::LockTable locks(applied);
   for (const UsedKeys& keys : waiter.keys) {
@@ -128,7 +141,7 @@ kv::LockHolder LockWaiters::FindHolder(Waiter& waiter) const {
     if (waiter.holder != kv::kNoLockHolder) return waiter.holder;
   }
   for (const auto& part : applied.txns.parts) {
-    if (!waiter.needs_all_keys) break;
+    if (!waiter.blocks_shard) break;
     if (!ages_.IsStuck(part->number)) return part->number;
   }
   return waiter.holder = kv::kNoLockHolder;
@@ -137,7 +150,11 @@ kv::LockHolder LockWaiters::FindHolder(Waiter& waiter) const {
 void LockWaiters::Continue() {
   if (!std::exchange(is_due_, false)) return;
   ContinuePlain();
-  for (Waiter& prepare : ContinueTransactions()) Refuse(prepare, TxnConflict());
+  for (Waiter& prepare : ContinueTransactions()) {
+    Refuse(prepare, ages_.IsStuck(prepare.holder)
+                        ? Overloaded("a key is locked by a transaction that cannot be decided now")
+                        : TxnConflict());
+  }
 }
 
 // They go first, so that they precede the next lock in the log.
@@ -161,27 +178,31 @@ std::list<LockWaiters::Waiter> LockWaiters::ContinueTransactions() {
   // What the requests before the present one use.
   Footprint waiting;
   Footprint proposed;
-  bool all_keys_are_wanted = false;
+  bool is_shard_blocked = false;
   size_t in_line = 0;
   size_t parts = context_.applied.txns.parts.size();
-  for (auto next = waiters_.begin(); left > 0;) {
+  size_t work = 0;
+  for (auto next = waiters_.begin(); left > 0 && work < kMaxKeysPerPass;) {
     const auto waiter = next++;
     if (waiter->kind != Kind::kPlain && !waiter->is_proposed) {
       --left;
       const bool is_free = FindHolder(*waiter) == kv::kNoLockHolder;
       // The hold waits for this transaction in other shards, so it must not wait here.
       const bool must_vote = waiter->kind == Kind::kPrepare && context_.applied.txns.hold;
-      if (must_vote && !is_free) {
+      // While it waited for a stuck transaction, its keys in healthy shards would stay locked too.
+      if ((must_vote && !is_free) ||
+          (waiter->kind == Kind::kPrepare && ages_.IsStuck(waiter->holder))) {
         refused.splice(refused.end(), waiters_, waiter);
         continue;
       }
-      const bool is_next = is_free && !all_keys_are_wanted && !waiting.Conflicts(waiter->keys) &&
+      const bool is_next = is_free && !is_shard_blocked && !waiting.Conflicts(waiter->keys) &&
                            (in_line < kMaxProposedInLine || !proposed.Conflicts(waiter->keys)) &&
                            (waiter->kind == Kind::kPrepare || parts < kMaxPartsToBegin);
       if (is_next || must_vote) Propose(waiter);
     }
     if (waiter->is_proposed) {
       ++parts;
+      work += WorkFor(waiter->keys);
       if (proposed.Conflicts(waiter->keys)) ++in_line;
       proposed.Add(waiter->keys);
       continue;
@@ -189,8 +210,9 @@ std::list<LockWaiters::Waiter> LockWaiters::ContinueTransactions() {
     NoteWaiting(*waiter);
     // A stuck transaction must not spread to the other keys of those that wait for it.
     if (ages_.IsStuck(waiter->holder)) continue;
+    work += WorkFor(waiter->keys);
     waiting.Add(waiter->keys);
-    all_keys_are_wanted |= waiter->needs_all_keys;
+    is_shard_blocked |= waiter->blocks_shard;
   }
   return refused;
 }

@@ -5,7 +5,8 @@
 // PrepareTxn always passes through, and waits behind every earlier request for its keys. Otherwise
 // a busy key would starve those.
 //
-// A PrepareTxn holds locks in other shards meanwhile, so it takes every second place for its keys.
+// A PrepareTxn holds locks in other shards meanwhile, so it overtakes the other requests for its
+// keys. Each PrepareTxn lets one more of them go first, so they still make progress.
 #ifndef FLOTILLA_NODE_TXN_LOCK_WAITERS_H_
 #define FLOTILLA_NODE_TXN_LOCK_WAITERS_H_
 
@@ -59,10 +60,12 @@ class LockWaiters {
     std::vector<UsedKeys> keys{};
     MonoTime until{};
     kv::LockHolder holder = kv::kNoLockHolder;  // that it has met last
+    // The state in which it did.
     LogIndex met_at{};
-    // Its keys do not tell what it waits for, and it was refused several times. It now waits until
-    // the shard has no locks, and all new ones wait behind it.
-    bool needs_all_keys = false;
+    uint64_t shard_version = 0;
+    // A write can also wait for keys that it does not name, such as those of a lease. After several
+    // refusals it waits until the shard has no locks, and all new ones wait behind it.
+    bool blocks_shard = false;
     bool is_proposed = false;  // it keeps its place in case it meets a lock
     bool was_passed = false;   // by a PrepareTxn
     std::optional<MonoTime> waits_since{};
@@ -76,7 +79,7 @@ class LockWaiters {
   void NoteEndOfWait(Waiter& waiter);
   kv::LockHolder FindHolder(Waiter& waiter) const;
   void ContinuePlain();
-  // Returns the PrepareTxns that must vote no.
+  // Returns the PrepareTxns that must not wait.
   std::list<Waiter> ContinueTransactions();
   void Propose(Place waiter);
   void OnAnswer(Place waiter, WriteReply reply);

@@ -15,42 +15,42 @@ constexpr Duration kSnapshotStepLimit = std::chrono::seconds(1);
 constexpr int kRestPerHold = 9;
 constexpr Duration kRestAfterFailure = std::chrono::milliseconds(50);
 // Writers look at each range of a hold, and each reader takes one of a replica's views.
-constexpr size_t kMaxReadersPerTurn = 16;
+constexpr size_t kMaxReadersPerAttempt = 16;
 
 }  // namespace
 
 void SnapshotOpener::Add(PendingRead read) {
   readers_.push_back({std::move(read)});
-  BeginTurnIfDue();
+  BeginAttemptIfDue();
 }
 
-void SnapshotOpener::BeginTurnIfDue() {
-  if (turn_.has_value() || is_resting_ || readers_.empty()) return;
-  turn_.emplace();
+void SnapshotOpener::BeginAttemptIfDue() {
+  if (attempt_.has_value() || is_resting_ || readers_.empty()) return;
+  attempt_.emplace();
   Probe();
 }
 
-bool SnapshotOpener::CountReply(const Error& error, bool is_as_planned) {
-  if (!error.ok() || !is_as_planned) {
-    turn_->has_failed = true;
+bool SnapshotOpener::CountReply(const Error& error, bool has_succeeded) {
+  if (!error.ok() || !has_succeeded) {
+    attempt_->has_failed = true;
     last_failure_ =
         error.ok() ? "a shard has split, changed its leader or been slow" : error.message;
   }
-  return --turn_->awaited == 0;
+  return --attempt_->awaited == 0;
 }
 
 // One shard without a leader must not make the writers of all others pause.
 void SnapshotOpener::Probe() {
-  const std::vector<sharding::Arc> shards = context_.DivideByShard(turn_->unprobed);
-  turn_->awaited = shards.size();
+  const std::vector<sharding::Arc> shards = context_.DivideByShard(attempt_->unprobed);
+  attempt_->awaited = shards.size();
   const auto on_reply = [this](const ReadReply& reply) {
     if (const std::optional<sharding::Arc>& arc = reply.result.arc; arc.has_value()) {
-      RemoveSlots(turn_->unprobed, *arc);
-      turn_->shards.push_back({*arc});
+      RemoveSlots(attempt_->unprobed, *arc);
+      attempt_->shards.push_back({*arc});
     }
     if (!CountReply(reply.error, reply.result.arc.has_value())) return;
-    if (turn_->has_failed || readers_.empty()) return EndTurn();
-    turn_->unprobed.empty() ? Hold() : Probe();
+    if (attempt_->has_failed || readers_.empty()) return EndAttempt();
+    attempt_->unprobed.empty() ? Hold() : Probe();
   };
   for (const sharding::Arc& shard : shards) {
     context_.SendRead(kv::GetTxn{{.home = shard.first}}, context_.Now() + kSnapshotStepLimit,
@@ -61,8 +61,8 @@ void SnapshotOpener::Probe() {
 std::vector<kv::KeySpan> SnapshotOpener::AdmitReaders() {
   std::vector<kv::KeySpan> ranges;
   for (Reader& reader : readers_) {
-    if (turn_->views.size() == kMaxReadersPerTurn) break;
-    reader.view = turn_->views.emplace_back(random_.Next() | 1);
+    if (attempt_->views.size() == kMaxReadersPerAttempt) break;
+    reader.view = attempt_->views.emplace_back(random_.Next() | 1);
     for (const kv::KeySpan& range :
          std::get<kv::OpenSnapshot>(reader.read.request.read.operation).ranges) {
       if (std::ranges::find(ranges, range) == ranges.end()) ranges.push_back(range);
@@ -73,32 +73,32 @@ std::vector<kv::KeySpan> SnapshotOpener::AdmitReaders() {
 
 void SnapshotOpener::Hold() {
   const std::vector<kv::KeySpan> ranges = AdmitReaders();
-  std::ranges::sort(turn_->shards, {}, [](const HeldShard& shard) { return shard.arc.first; });
-  turn_->held_since = context_.Now();
-  const size_t count = turn_->awaited = turn_->shards.size();
+  std::ranges::sort(attempt_->shards, {}, [](const HeldShard& shard) { return shard.arc.first; });
+  attempt_->held_since = context_.Now();
+  const size_t count = attempt_->awaited = attempt_->shards.size();
   for (size_t i = 0; i < count; ++i) {
     const auto on_reply = [this, i](const WriteReply& reply) {
-      HeldShard& shard = turn_->shards[i];
+      HeldShard& shard = attempt_->shards[i];
       shard.hold_index = reply.result.version;
       // After a split since the probe, some slots would have no hold.
       if (CountReply(reply.error, reply.result.arc == shard.arc)) Release();
     };
-    context_.SendStep(kv::HoldRanges{turn_->shards[i].arc.first, ranges},
+    context_.SendStep(kv::HoldRanges{attempt_->shards[i].arc.first, ranges},
                       context_.Now() + kSnapshotStepLimit, lifetime_.Guard(on_reply));
   }
 }
 
 // All holds are in force at this moment, if each shard later confirms that its own has lasted.
 void SnapshotOpener::Release() {
-  if (turn_->has_failed) turn_->views.clear();
+  if (attempt_->has_failed) attempt_->views.clear();
   std::vector<kv::ReleaseHold> releases;
-  for (const auto& [arc, hold_index] : turn_->shards) {
-    if (hold_index != 0) releases.push_back({arc.first, hold_index, turn_->views});
+  for (const auto& [arc, hold_index] : attempt_->shards) {
+    if (hold_index != 0) releases.push_back({arc.first, hold_index, attempt_->views});
   }
-  turn_->awaited = releases.size();
-  if (releases.empty()) return EndTurn();
+  attempt_->awaited = releases.size();
+  if (releases.empty()) return EndAttempt();
   const auto on_reply = [this](const WriteReply& reply) {
-    if (CountReply(reply.error, reply.result.conditions_held || turn_->has_failed)) EndTurn();
+    if (CountReply(reply.error, reply.result.conditions_held || attempt_->has_failed)) EndAttempt();
   };
   for (kv::ReleaseHold& release : releases) {
     context_.SendStep(std::move(release), context_.Now() + kSnapshotStepLimit,
@@ -106,42 +106,42 @@ void SnapshotOpener::Release() {
   }
 }
 
-void SnapshotOpener::EndTurn() {
-  Turn turn = *std::exchange(turn_, std::nullopt);
+void SnapshotOpener::EndAttempt() {
+  Attempt attempt = *std::exchange(attempt_, std::nullopt);
   const MonoTime now = context_.Now();
-  const Duration held = now - turn.held_since.value_or(now);
-  if (turn.held_since.has_value()) context_.metrics.snapshot_read_hold.Observe(held);
-  if (turn.has_failed) context_.metrics.snapshot_read_retries.Add();
+  const Duration held = now - attempt.held_since.value_or(now);
+  if (attempt.held_since.has_value()) context_.metrics.snapshot_read_hold.Observe(held);
+  if (attempt.has_failed) context_.metrics.snapshot_read_retries.Add();
   // A hold that gets no answer has ended by itself long before the step does.
   Duration rest = kRestPerHold * std::min<Duration>(held, std::chrono::milliseconds(300));
-  if (turn.has_failed) rest = std::max(rest, kRestAfterFailure);
+  if (attempt.has_failed) rest = std::max(rest, kRestAfterFailure);
   is_resting_ = true;
   context_.env.executor.PostAt(now + rest, lifetime_.Guard([this] {
     is_resting_ = false;
-    BeginTurnIfDue();
+    BeginAttemptIfDue();
   }));
 
   kv::ReadResult result;
-  for (const HeldShard& shard : turn.shards) result.view_arcs.push_back(shard.arc);
+  for (const HeldShard& shard : attempt.shards) result.view_arcs.push_back(shard.arc);
   for (Reader& reader : readers_) {
-    if (turn.has_failed) reader.view = 0;
+    if (attempt.has_failed) reader.view = 0;
   }
   while (!readers_.empty() && readers_.front().view != 0) {
     Reader reader = std::move(readers_.front());
     readers_.pop_front();
-    std::erase(turn.views, reader.view);
+    std::erase(attempt.views, reader.view);
     result.count = reader.view;
     context_.metrics.snapshot_reads.Add();
     reader.read.Answer({.error = {}, .result = result});
   }
   // Nobody will read the remaining views.
-  for (const uint64_t view : turn.views) {
-    for (const HeldShard& shard : turn.shards) {
+  for (const uint64_t view : attempt.views) {
+    for (const HeldShard& shard : attempt.shards) {
       context_.SendStep(kv::DropView{shard.arc.first, view}, now + kSnapshotStepLimit,
                         [](const WriteReply&) {});
     }
   }
-  if (!turn.has_failed) last_failure_.clear();
+  if (!attempt.has_failed) last_failure_.clear();
 }
 
 void SnapshotOpener::Tick() {
@@ -153,7 +153,7 @@ void SnapshotOpener::Tick() {
       expired.splice(expired.end(), readers_, reader);
   }
   for (Reader& reader : expired) {
-    const std::string why = last_failure_.empty() ? "other snapshot reads had their turn first"
+    const std::string why = last_failure_.empty() ? "other snapshot reads came first"
                                                   : "no snapshot could be taken: " + last_failure_;
     reader.read.Answer({.error = DeadlineExceeded(Outcome::kNotApplied, why)});
   }

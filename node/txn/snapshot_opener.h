@@ -2,8 +2,8 @@
 //
 //   probe every shard --> hold every shard --> release them, which pins the views --> rest
 //
-// A reader needs all shards at once, so they share one opener, and those that wait share a turn.
-// The rest after a turn is nine times as long as its holds, so readers cannot starve writers.
+// A reader needs all shards at once, so they share one opener, and those that wait share its holds.
+// The rest after an attempt is nine times as long as its holds, so readers cannot starve writers.
 #ifndef FLOTILLA_NODE_TXN_SNAPSHOT_OPENER_H_
 #define FLOTILLA_NODE_TXN_SNAPSHOT_OPENER_H_
 
@@ -31,19 +31,19 @@ class SnapshotOpener {
   void Add(PendingRead read);
   // Fails the requests that are past their deadline.
   void Tick();
-  // A turn that is under way still releases its holds.
+  // An attempt that is under way still releases its holds.
   void Fail(const Error& error);
 
  private:
   struct Reader {
     PendingRead read;
-    uint64_t view = 0;  // 0: it is not in the present turn
+    uint64_t view = 0;  // 0: it is not in the present attempt
   };
   struct HeldShard {
     sharding::Arc arc;
     uint64_t hold_index = 0;  // 0: no hold is known
   };
-  struct Turn {
+  struct Attempt {
     std::vector<sharding::Arc> unprobed{sharding::Arc()};
     std::vector<HeldShard> shards{};
     std::vector<uint64_t> views{};
@@ -52,20 +52,20 @@ class SnapshotOpener {
     bool has_failed = false;
   };
 
-  void BeginTurnIfDue();
+  void BeginAttemptIfDue();
   void Probe();
   void Hold();
-  // Gives views to as many readers as one turn takes, and returns their ranges.
+  // Gives views to as many readers as one attempt takes, and returns their ranges.
   std::vector<kv::KeySpan> AdmitReaders();
   void Release();
-  void EndTurn();
+  void EndAttempt();
   // Counts one reply, and returns whether it is the last one of its step.
-  bool CountReply(const Error& error, bool is_as_planned);
+  bool CountReply(const Error& error, bool has_succeeded);
 
   const TxnContext& context_;
   Random random_;
   std::list<Reader> readers_;
-  std::optional<Turn> turn_;
+  std::optional<Attempt> attempt_;
   bool is_resting_ = false;
   std::string last_failure_;
   Lifetime lifetime_;

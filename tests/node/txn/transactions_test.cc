@@ -163,6 +163,17 @@ TEST_F(NodeTransactions, AStuckTransactionDoesNotSpreadToTheOtherKeysOfItsWaiter
   Stop();
 }
 
+TEST_F(NodeTransactions, ATransactionDoesNotKeepItsLocksWhileItWaitsForAStuckOne) {
+  PrepareOrphan(KeyIn(2));
+  Pass(std::chrono::milliseconds(1400));
+  const MonoTime sent = Now();
+  const WriteReply reply = rig_.Write(1, {.operation = IncrementAll({KeyIn(0), KeyIn(2)})});
+  EXPECT_EQ(reply.error.reason, Reason::kOverloaded);
+  EXPECT_EQ(reply.error.outcome, Outcome::kNotApplied);
+  EXPECT_EQ(rig_.Get(1, KeyIn(0)), "0");
+  EXPECT_LT(Now() - sent, std::chrono::milliseconds(300));
+}
+
 TEST_F(NodeTransactions, SnapshotsAreWholeAndLeaveWritersMostOfTheTime) {
   const Caller& writer = StartCaller(IncrementAll({KeyIn(0), KeyIn(3)}));
   Pass(std::chrono::seconds(1));
@@ -216,6 +227,11 @@ TEST(PinnedViewsTest, AViewThatIsBeingReadOutlastsManyThatAreNot) {
   EXPECT_EQ(views.size(), PinnedViews::kMaxViews);
   EXPECT_NE(views.Find(1), nullptr);
   EXPECT_NE(views.Find(199), nullptr);
+
+  for (uint64_t number = 2; number < 200; ++number) views.Touch(number, MonoTime(Duration(200)));
+  const auto shared = std::make_shared<kv::ViewToPin>(kv::ViewToPin{{201, 202}});
+  views.Pin(std::make_shared<PinnedView>(PinnedView{shared}), MonoTime(Duration(201)));
+  EXPECT_TRUE(views.Find(201) != nullptr && views.Find(202) != nullptr);
 }
 
 }  // namespace
