@@ -169,7 +169,8 @@ void RangeWatch::Cut(size_t part, sharding::Slot last) {
              .stage = lower.stage,
              .is_idle = lower.is_idle,
              .fresh_as_of = lower.fresh_as_of,
-             .renew_at = lower.renew_at};
+             .renew_at = lower.renew_at,
+             .listed_through = lower.listed_through};
   if (lower.stage == Stage::kListing) upper.EnsureBacklog().next_key = lower.next_key();
   upper.position.slots.first.value = last.value + 1;
   lower.position.slots.last = last;
@@ -193,6 +194,10 @@ void RangeWatch::ReadFeeds() {
 }
 
 void RangeWatch::Accept(Part& part, Page page) {
+  // The listing has waited for the transactions that were open at its start, and has their rows.
+  std::erase_if(page.events.changes, [&part](const kv::Change& change) {
+    return change.later_revision != 0 && change.row.version <= part.listed_through;
+  });
   if (page.events.changes.empty()) return Advance(part, page);
   // Refusing a page this small would save nothing.
   constexpr size_t kSmallPage = 256;

@@ -74,6 +74,7 @@ class RangeWatch final : public Watch, private FeedReader {
     bool is_renewing = false;
     MonoTime fresh_as_of = MonoTime::min();
     MonoTime renew_at{};
+    uint64_t listed_through = 0;  // the initial state has the rows up to this version
     std::unique_ptr<Backlog> backlog{};
 
     Backlog& EnsureBacklog();

@@ -87,6 +87,7 @@ void RangeWatch::OnRenewed(size_t index, node::WriteReply reply, MonoTime sent) 
   Part& part = parts_[index];
   part.renew_at = sent + context_.options.renew_interval;
   if (part.stage != Stage::kRegistering) return;
+  if (is_listing_) part.listed_through = reply.result.version;
   Page start{.events = {.through = reply.result.version},
              .next_stage = is_listing_ ? Stage::kListing : Stage::kFollowing,
              .next_key = is_listing_ ? range_.from() : "",
