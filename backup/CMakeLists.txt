@@ -2,6 +2,7 @@ flotilla_library(backup
   SOURCES
     archiver.cc
     catalog.cc
+    dependencies.cc
     files.cc
     key_writer.cc
     live_restore.cc
@@ -18,6 +19,7 @@ flotilla_library(backup
     archiver.h
     catalog.h
     cluster.h
+    dependencies.h
     files.h
     hint.h
     key_writer.h

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "backup/dependencies.h"
 #include "backup/log_cut.h"
 #include "base/check.h"
 #include "base/crc32c.h"
@@ -45,6 +46,7 @@ Archiver::Archiver(Cluster& cluster, Store& store, Catalog& catalog, Options opt
   next_.number = NextNumber(catalog_);
   if (catalog_.points().empty()) return;
   next_.cluster = catalog_.points().back().cluster;
+  next_.has_transactions = catalog_.points().back().has_transactions;
   for (const Mark& mark : catalog_.points().back().marks) {
     positions_[mark.shard] = catalog_.Position(mark.shard);
     behind_.insert(mark.shard);
@@ -113,15 +115,10 @@ absl::StatusOr<bool> Archiver::TryPoint() {
   }
   FLOTILLA_RETURN_IF_ERROR(CheckFiles(shards));
 
-  FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::vector<Mark>> marks, TakeMarks(layout));
-  if (!marks.has_value()) return false;
-  for (const Mark& mark : *marks) {
-    FLOTILLA_RETURN_IF_ERROR(CopyLog(mark.shard, mark.end));
-    if (catalog_.Reaches(mark.shard, mark.floor, mark.end)) continue;
-    missed_[mark.shard] = mark.end;
-    return false;
-  }
-  FLOTILLA_RETURN_IF_ERROR(Conclude(next_.time, *std::move(marks)));
+  FLOTILLA_ASSIGN_OR_RETURN(std::vector<Mark> marks, TakeMarks(layout));
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_logs, CopyLogsPast(marks));
+  if (!has_logs) return false;
+  FLOTILLA_RETURN_IF_ERROR(Conclude(next_.time, std::move(marks)));
   return true;
 }
 
@@ -185,10 +182,8 @@ absl::Status Archiver::FollowFromParent(ShardId shard) {
   return absl::OkStatus();
 }
 
-// Asks all shards three times: for their floors, for the time, and for their ends. Returns nullopt
-// if one of them has been split.
-absl::StatusOr<std::optional<std::vector<Mark>>> Archiver::TakeMarks(
-    const Cluster::Layout& layout) {
+// Asks all shards three times: for their floors, for the time, and for their ends.
+absl::StatusOr<std::vector<Mark>> Archiver::TakeMarks(const Cluster::Layout& layout) {
   std::vector<Mark> marks;
   for (const sharding::ShardDescriptor& shard : layout.shards) {
     FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(shard.shard));
@@ -204,10 +199,27 @@ absl::StatusOr<std::optional<std::vector<Mark>>> Archiver::TakeMarks(
   next_.time = clocks[clocks.size() / 2];
   for (Mark& mark : marks) {
     FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(mark.shard));
-    if (probe.arc != mark.arc) return std::nullopt;
     mark.end = std::max(probe.index, mark.floor);
   }
   return marks;
+}
+
+// The entries up to the ends may depend on entries behind the ends of other shards. Those came
+// earlier, so a fourth probe finds them all. Returns false if a log has a gap or a shard has split.
+absl::StatusOr<bool> Archiver::CopyLogsPast(const std::vector<Mark>& marks) {
+  Cuts needed;
+  for (const Mark& mark : marks) {
+    FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(mark.shard));
+    if (probe.arc != mark.arc) return false;
+    needed[mark.shard] = std::max(probe.index, mark.end);
+  }
+  for (const Mark& mark : marks) {
+    FLOTILLA_RETURN_IF_ERROR(CopyLog(mark.shard, needed[mark.shard]));
+    if (catalog_.Reaches(mark.shard, mark.floor, needed[mark.shard])) continue;
+    missed_[mark.shard] = needed[mark.shard];
+    return false;
+  }
+  return true;
 }
 
 // A new point is worth no more than the earlier files from which it would be restored.
@@ -247,7 +259,7 @@ absl::Status Archiver::Conclude(WallTime time, std::vector<Mark> marks) {
     // The idle point stays as a numbered one. It bounds the harm that a wrong stamp can do.
     const std::optional<Point> idle = catalog_.idle_point();
     if (idle.has_value() && idle->time < time) {
-      FLOTILLA_RETURN_IF_ERROR(Commit(idle->time, idle->marks));
+      FLOTILLA_RETURN_IF_ERROR(Commit(idle->time, idle->marks, /*was_idle=*/true));
     }
     return Commit(time, std::move(marks));
   }
@@ -271,7 +283,7 @@ bool Archiver::IsIdle(const std::vector<Mark>& marks) const {
   });
 }
 
-absl::Status Archiver::Commit(WallTime time, std::vector<Mark> marks) {
+absl::Status Archiver::Commit(WallTime time, std::vector<Mark> marks, bool was_idle) {
   FLOTILLA_RETURN_IF_ERROR(WriteLogFile());
   // A point is written after all files that it names, and under the next number.
   FLOTILLA_CHECK(log_file_.empty());
@@ -279,11 +291,18 @@ absl::Status Archiver::Commit(WallTime time, std::vector<Mark> marks) {
   FLOTILLA_DCHECK(std::ranges::all_of(marks, [](const Mark& one) { return one.floor <= one.end; }));
   next_.time = time;
   next_.marks = std::move(marks);
+  if (next_.has_transactions) {
+    for (Base& base : next_.bases) {
+      if (base.parent.is_none()) base.first_point = next_.number + (was_idle ? 1 : 0);
+    }
+  }
   const bool goes_back = !catalog_.points().empty() && time <= catalog_.points().back().time;
   FLOTILLA_RETURN_IF_ERROR(
       store_.Put(NameOfPoint(next_.number),
                  EncodePoint(next_, goes_back ? PointVersion::k2 : PointVersion::k1)));
-  catalog_.Close(std::exchange(next_, {.cluster = next_.cluster, .number = next_.number + 1}));
+  catalog_.Close(std::exchange(next_, {.cluster = next_.cluster,
+                                       .number = next_.number + 1,
+                                       .has_transactions = next_.has_transactions}));
   log_file_number_ = 1;
   missed_.clear();
   is_first_point_ = false;
@@ -389,6 +408,7 @@ absl::Status Archiver::AddPiece(ShardId shard, const std::vector<raft::Entry>& e
   last_entries_[shard] = ChecksumOf(entries.back());
   const auto change = std::find_if(entries.rbegin(), entries.rend(), ChangesData);
   if (change != entries.rend()) last_changes_[shard] = change->index;
+  next_.has_transactions = next_.has_transactions || std::ranges::any_of(entries, HasTxnSteps);
   log_file_ += bytes;
   Count(bytes.size());
   return log_file_.size() >= kLogFileBytes ? WriteLogFile() : absl::OkStatus();

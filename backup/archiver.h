@@ -50,12 +50,14 @@ class Archiver {
   absl::Status CheckHistory(ShardId shard);
   absl::Status Follow(ShardId shard);
   absl::Status FollowFromParent(ShardId shard);
-  absl::StatusOr<std::optional<std::vector<Mark>>> TakeMarks(const Cluster::Layout& layout);
+  absl::StatusOr<std::vector<Mark>> TakeMarks(const Cluster::Layout& layout);
+  absl::StatusOr<bool> CopyLogsPast(const std::vector<Mark>& marks);
   absl::Status CheckFiles(const std::set<ShardId>& shards);
   void QueueNeededFiles(const std::set<ShardId>& shards);
   absl::Status Conclude(WallTime time, std::vector<Mark> marks);
   bool IsIdle(const std::vector<Mark>& marks) const;
-  absl::Status Commit(WallTime time, std::vector<Mark> marks);
+  // `was_idle`: the marks are older than the new checkpoints.
+  absl::Status Commit(WallTime time, std::vector<Mark> marks, bool was_idle = false);
 
   absl::Status CopyState(ShardId shard);
   absl::StatusOr<Base> CopyCheckpoint(ShardId shard);

@@ -19,21 +19,21 @@ absl::StatusOr<std::optional<std::string>> GetIfPresent(Store& store, const char
   return std::optional(*std::move(bytes));
 }
 
-std::map<ShardId, LogIndex> FloorsOf(const Point* point) {
-  std::map<ShardId, LogIndex> floors;
-  if (point == nullptr) return floors;
-  for (const Mark& mark : point->marks) floors[mark.shard] = mark.floor;
-  return floors;
-}
-
-bool IsBelowFloor(const Base& base, const std::map<ShardId, LogIndex>& floors) {
-  const auto floor = floors.find(base.shard);
-  return floor != floors.end() && base.index <= floor->second;
-}
-
 absl::Status LacksTime() { return absl::OutOfRangeError("the backup does not reach this time"); }
 
 }  // namespace
+
+Catalog::Floors Catalog::Floors::Of(const Point* point) {
+  if (point == nullptr) return {};
+  Floors floors{.point = point->number};
+  for (const Mark& mark : point->marks) floors.of_shards[mark.shard] = mark.floor;
+  return floors;
+}
+
+bool Catalog::Floors::Cover(const Base& base) const {
+  const auto floor = of_shards.find(base.shard);
+  return floor != of_shards.end() && base.index <= floor->second;
+}
 
 absl::StatusOr<Catalog> Catalog::Load(Store& store) {
   while (true) {
@@ -106,6 +106,7 @@ void Catalog::Add(Point point) {
 void Catalog::SetIdleUntil(WallTime time) {
   const Point& last = points_.back();
   idle_point_ = Point{last.cluster, last.number + 1, time, last.marks};
+  idle_point_->has_transactions = last.has_transactions;
   for (Mark& mark : idle_point_->marks) mark.floor = mark.end;
 }
 
@@ -116,7 +117,7 @@ void Catalog::Add(const LogPiece& piece) {
   history.pieces.push_back(piece);
 }
 
-std::vector<const Base*> Catalog::BasesFor(ShardId shard, LogIndex end) const {
+std::vector<const Base*> Catalog::BasesFor(ShardId shard, LogIndex end, uint64_t point) const {
   const auto found = shards_.find(shard);
   if (found == shards_.end()) return {};
   const History& history = found->second;
@@ -125,24 +126,38 @@ std::vector<const Base*> Catalog::BasesFor(ShardId shard, LogIndex end) const {
   const LogIndex oldest = has_log ? std::prev(behind)->first : end;
   std::vector<const Base*> bases;
   for (auto base = history.bases.rbegin(); base != history.bases.rend(); ++base) {
+    if (base->first_point > point) continue;
     if (oldest <= base->index && base->index <= end) bases.push_back(&*base);
   }
   return bases;
 }
 
+Recipe::Leg Catalog::LegOf(ShardId shard, LogIndex start, LogIndex end) const {
+  Recipe::Leg leg{shard, start, end};
+  std::ranges::copy_if(
+      shards_.at(shard).pieces, std::back_inserter(leg.pieces),
+      [&](const LogPiece& piece) { return piece.last > start && piece.first <= end; });
+  return leg;
+}
+
+bool Catalog::Extend(Recipe::Leg& leg, LogIndex end) const {
+  if (end <= leg.end) return true;
+  const auto is_whole = [&](const auto& one) { return one.first <= leg.end && end <= one.second; };
+  if (std::ranges::none_of(shards_.at(leg.shard).stretches, is_whole)) return false;
+  leg = LegOf(leg.shard, leg.start, end);
+  return true;
+}
+
 bool Catalog::Complete(Recipe& recipe, ShardId shard, LogIndex end, WallTime time,
                        const Floors& floors) const {
-  for (const Base* base : BasesFor(shard, end)) {
+  for (const Base* base : BasesFor(shard, end, floors.point)) {
     if (base->parent.is_none()) {
-      if (!IsBelowFloor(*base, floors) && base->log_time > time) continue;
+      if (!floors.Cover(*base) && base->log_time > time) continue;
       recipe.checkpoint = *base;
     } else if (!Complete(recipe, base->parent, base->index, time, floors)) {
       continue;
     }
-    Recipe::Leg& leg = recipe.legs.emplace_back(Recipe::Leg{shard, base->index, end});
-    std::ranges::copy_if(
-        shards_.at(shard).pieces, std::back_inserter(leg.pieces),
-        [&](const LogPiece& piece) { return piece.last > base->index && piece.first <= end; });
+    recipe.legs.push_back(LegOf(shard, base->index, end));
     return true;
   }
   return false;
@@ -170,7 +185,7 @@ absl::StatusOr<Interval> Catalog::IntervalOf(WallTime time) const {
 
 absl::StatusOr<std::vector<Recipe>> Catalog::RecipesFor(WallTime time) const {
   FLOTILLA_ASSIGN_OR_RETURN(const Interval interval, IntervalOf(time));
-  const Floors floors = FloorsOf(interval.before);
+  const Floors floors = Floors::Of(interval.before);
   std::vector<Recipe> recipes;
   for (const Mark& mark : interval.after->marks) {
     Recipe& recipe = recipes.emplace_back(Recipe{mark});
@@ -182,16 +197,16 @@ absl::StatusOr<std::vector<Recipe>> Catalog::RecipesFor(WallTime time) const {
   return recipes;
 }
 
-std::optional<Recipe> Catalog::RecipeUpTo(ShardId shard, LogIndex end) const {
+std::optional<Recipe> Catalog::RecipeUpTo(ShardId shard, LogIndex end, uint64_t point) const {
   Recipe recipe{.mark = {.shard = shard, .floor = end, .end = end}};
-  if (!Complete(recipe, shard, end, WallTime::max(), {})) return std::nullopt;
+  if (!Complete(recipe, shard, end, WallTime::max(), {.point = point})) return std::nullopt;
   return recipe;
 }
 
 WallTime Catalog::Earliest(ShardId shard, LogIndex end, const Floors& floors) const {
   WallTime earliest = WallTime::max();
-  for (const Base* base : BasesFor(shard, end)) {
-    if (base->parent.is_none() && IsBelowFloor(*base, floors)) return WallTime();
+  for (const Base* base : BasesFor(shard, end, floors.point)) {
+    if (base->parent.is_none() && floors.Cover(*base)) return WallTime();
     earliest =
         std::min(earliest, base->parent.is_none() ? base->log_time
                                                   : Earliest(base->parent, base->index, floors));
@@ -202,7 +217,7 @@ WallTime Catalog::Earliest(ShardId shard, LogIndex end, const Floors& floors) co
 std::vector<TimeSpan> Catalog::Spans() const {
   std::vector<TimeSpan> spans;
   for (const auto& [point, previous, is_start] : Timeline()) {
-    const Floors floors = FloorsOf(previous);
+    const Floors floors = Floors::Of(previous);
     WallTime from = previous == nullptr ? WallTime() : previous->time;
     for (const Mark& mark : point->marks) {
       from = std::max(from, Earliest(mark.shard, mark.end, floors));
@@ -217,7 +232,7 @@ std::vector<TimeSpan> Catalog::Spans() const {
 }
 
 bool Catalog::Reaches(ShardId shard, LogIndex floor, LogIndex end) const {
-  return std::ranges::any_of(BasesFor(shard, end),
+  return std::ranges::any_of(BasesFor(shard, end, kAnyPoint),
                              [floor](const Base* base) { return base->index <= floor; });
 }
 

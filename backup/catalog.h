@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_BACKUP_CATALOG_H_
 #define FLOTILLA_BACKUP_CATALOG_H_
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -45,6 +46,8 @@ struct TimeSpan {
 
 class Catalog {
  public:
+  static constexpr uint64_t kAnyPoint = UINT64_MAX;
+
   // Reads the points up to the first damaged one. A store without any gives an empty catalog.
   static absl::StatusOr<Catalog> Load(Store& store);
   // Reads the points that have been added since.
@@ -74,8 +77,10 @@ class Catalog {
   absl::StatusOr<Interval> IntervalOf(WallTime time) const;
   // One recipe for each shard. They reach to the end of the interval, and CutLogs shortens them.
   absl::StatusOr<std::vector<Recipe>> RecipesFor(WallTime time) const;
-  // Rebuilds one shard as of an entry, if the backup can.
-  std::optional<Recipe> RecipeUpTo(ShardId shard, LogIndex end) const;
+  // Rebuilds one shard as of an entry, if the backup can, from a base that serves at that point.
+  std::optional<Recipe> RecipeUpTo(ShardId shard, LogIndex end, uint64_t point = kAnyPoint) const;
+  // Makes the leg reach `end` at least. Returns false if the log does not.
+  bool Extend(Recipe::Leg& leg, LogIndex end) const;
   std::vector<TimeSpan> Spans() const;
 
   // Whether the shard can be rebuilt up to `end`, from a base at or before `floor`.
@@ -96,12 +101,20 @@ class Catalog {
   };
 
   // The entries up to a shard's floor count, whatever their stamps say.
-  using Floors = std::map<ShardId, LogIndex>;
+  struct Floors {
+    uint64_t point = 0;  // that has them
+    std::map<ShardId, LogIndex> of_shards{};
+
+    static Floors Of(const Point* point);
+    bool Cover(const Base& base) const;
+  };
 
   absl::Status LoadOnce(Store& store);
   std::vector<TimelineEntry> Timeline() const;
-  // Lists the bases from which the log is whole up to `end`, the newest first.
-  std::vector<const Base*> BasesFor(ShardId shard, LogIndex end) const;
+  // Lists the bases that serve at `point`, and from which the log is whole up to `end`, the newest
+  // first.
+  std::vector<const Base*> BasesFor(ShardId shard, LogIndex end, uint64_t point) const;
+  Recipe::Leg LegOf(ShardId shard, LogIndex start, LogIndex end) const;
   // Adds the checkpoint and the legs, if there are any for that time.
   bool Complete(Recipe& recipe, ShardId shard, LogIndex end, WallTime time,
                 const Floors& floors) const;

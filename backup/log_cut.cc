@@ -1,11 +1,11 @@
 #include "backup/log_cut.h"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <string_view>
 #include <variant>
 
+#include "backup/dependencies.h"
 #include "backup/files.h"
 #include "base/status_macros.h"
 #include "kv/command.h"
@@ -22,6 +22,7 @@ bool IsUpkeep(std::string_view bytes) {
     return std::holds_alternative<kv::KeepAlive>(operation);
   }
   return !std::holds_alternative<kv::SplitShard>(operation) &&
+         !std::holds_alternative<kv::DecideTxn>(operation) &&
          !std::holds_alternative<kv::RestorePage>(operation);
 }
 
@@ -94,7 +95,14 @@ absl::StatusOr<LogIndex> FindCut(Store& store, const Interval& interval, WallTim
     if (piece.last < first) continue;
     FLOTILLA_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries, log.Read(piece));
     for (const raft::Entry& entry : entries) {
-      if (first <= entry.index && entry.index <= recipe.mark.end) finder.Take(entry);
+      if (entry.index < first || entry.index > recipe.mark.end) continue;
+      // That release has not noted from which point on each checkpoint serves.
+      if (interval.before != interval.after && !interval.after->has_transactions &&
+          HasTxnSteps(entry)) {
+        return absl::OutOfRangeError(
+            "an older release of the CLI has archived the transactions around this time");
+      }
+      finder.Take(entry);
     }
   }
   if (finder.is_certain()) return finder.cut();
@@ -110,13 +118,15 @@ bool ChangesData(const raft::Entry& entry) {
   return !payload.ok() || !std::ranges::all_of(payload->commands, IsUpkeep);
 }
 
-absl::Status CutLogs(Store& store, const Interval& interval, WallTime time,
-                     std::vector<Recipe>& recipes) {
+absl::StatusOr<std::vector<Recipe>> CutLogs(const Catalog& catalog, Store& store, WallTime time) {
+  FLOTILLA_ASSIGN_OR_RETURN(const Interval interval, catalog.IntervalOf(time));
+  FLOTILLA_ASSIGN_OR_RETURN(std::vector<Recipe> recipes, catalog.RecipesFor(time));
   // Each shard has one cut, so that a parent and its child agree on whether the split is in.
-  std::map<ShardId, LogIndex> cuts;
+  Cuts cuts;
   for (const Recipe& recipe : recipes) {
     FLOTILLA_ASSIGN_OR_RETURN(cuts[recipe.mark.shard], FindCut(store, interval, time, recipe));
   }
+  FLOTILLA_RETURN_IF_ERROR(IncludeDependencies(catalog, store, recipes, cuts));
   for (Recipe& recipe : recipes) {
     const auto last = std::ranges::find_if(
         recipe.legs, [&cuts](const Recipe::Leg& leg) { return cuts[leg.shard] < leg.end; });
@@ -126,7 +136,7 @@ absl::Status CutLogs(Store& store, const Interval& interval, WallTime time,
     std::erase_if(last->pieces, [end](const LogPiece& piece) { return piece.first > end; });
     recipe.legs.erase(last + 1, recipe.legs.end());
   }
-  return absl::OkStatus();
+  return recipes;
 }
 
 }  // namespace flotilla::backup

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "backup/catalog.h"
 #include "backup/store.h"
 #include "raft/types.h"
@@ -12,13 +12,14 @@
 namespace flotilla::backup {
 
 // False for what an idle cluster logs, such as the ticks of expiry. A restore gives the same
-// result without those entries, because keys end by the wall clock there.
+// result without those entries, because keys end by the wall clock there. Nor does it need
+// the steps of a transaction that follow its decision.
 bool ChangesData(const raft::Entry& entry);
 
-// Ends the recipes at `time`, by the stamps of the entries in the interval. kOutOfRange: a clock
-// was wrong, and a write could lie on either side. A point's own time never has that problem.
-absl::Status CutLogs(Store& store, const Interval& interval, WallTime time,
-                     std::vector<Recipe>& recipes);
+// Returns recipes that end at `time`, by the stamps of the entries, or as much later as keeps every
+// transaction whole. kOutOfRange: the backup lacks that time, or a clock was wrong and a write
+// could lie on either side. A point's own time never has that problem.
+absl::StatusOr<std::vector<Recipe>> CutLogs(const Catalog& catalog, Store& store, WallTime time);
 
 }  // namespace flotilla::backup
 

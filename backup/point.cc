@@ -21,7 +21,7 @@ void PutTime(std::string& out, WallTime time) {
   PutSignedVarint(out, time.time_since_epoch().count());
 }
 
-void PutBase(std::string& out, const Base& base) {
+void PutBase(std::string& out, const Base& base, PointVersion version) {
   PutVarint(out, base.shard.value());
   PutVarint(out, base.index.value());
   PutVarint(out, base.parent.value());
@@ -29,9 +29,10 @@ void PutBase(std::string& out, const Base& base) {
   PutTime(out, base.log_time);
   PutVarint(out, base.node.value());
   PutString(out, storage::EncodeSnapshotManifest(base.manifest));
+  if (version >= PointVersion::k3) PutVarint(out, base.first_point);
 }
 
-absl::StatusOr<Base> TakeBase(Decoder& in) {
+absl::StatusOr<Base> TakeBase(Decoder& in, PointVersion version) {
   Base base{ShardId(in.Varint()), LogIndex(in.Varint()), ShardId(in.Varint())};
   if (!base.parent.is_none()) {
     // A parent is older than its child, so the way to a checkpoint has an end.
@@ -41,6 +42,7 @@ absl::StatusOr<Base> TakeBase(Decoder& in) {
   base.log_time = WallTime(Duration(in.SignedVarint()));
   base.node = NodeId(in.Varint());
   FLOTILLA_ASSIGN_OR_RETURN(base.manifest, storage::DecodeSnapshotManifest(in.String()));
+  if (version >= PointVersion::k3) base.first_point = in.Varint();
   return base;
 }
 
@@ -53,6 +55,7 @@ std::string Padded(uint64_t number) {
 }  // namespace
 
 std::string EncodePoint(const Point& point, PointVersion version) {
+  if (point.has_transactions) version = PointVersion::k3;
   std::string out;
   PutFormatHeader(out, kPointKind, static_cast<uint8_t>(version));
   PutFixed64(out, point.cluster.value());
@@ -66,7 +69,7 @@ std::string EncodePoint(const Point& point, PointVersion version) {
     PutVarint(out, mark.end.value());
   }
   PutVarint(out, point.bases.size());
-  for (const Base& base : point.bases) PutBase(out, base);
+  for (const Base& base : point.bases) PutBase(out, base, version);
   PutVarint(out, point.pieces.size());
   for (const LogPiece& piece : point.pieces) {
     for (const uint64_t number : {piece.shard.value(), piece.first.value(), piece.last.value(),
@@ -74,7 +77,7 @@ std::string EncodePoint(const Point& point, PointVersion version) {
       PutVarint(out, number);
     }
     PutFixed32(out, piece.crc32c);
-    if (version == PointVersion::k2) PutVarint(out, piece.point);
+    if (version >= PointVersion::k2) PutVarint(out, piece.point);
   }
   PutFixed32(out, Crc32c(out));
   return out;
@@ -86,22 +89,24 @@ absl::StatusOr<Point> DecodePoint(std::string_view bytes) {
     return absl::DataLossError("its checksum is wrong");
   }
   Decoder in(body);
-  constexpr auto kNewest = static_cast<uint8_t>(PointVersion::k2);
+  constexpr auto kNewest = static_cast<uint8_t>(PointVersion::k3);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kPointKind, kNewest, "backup point", &header));
   Point point{ClusterId(in.Fixed64()), in.Varint(), WallTime(Duration(in.SignedVarint()))};
+  const auto version = static_cast<PointVersion>(header.version);
+  point.has_transactions = version >= PointVersion::k3;
   for (uint64_t left = in.Varint(); in.ok() && left > 0; --left) {
     point.marks.push_back(
         {ShardId(in.Varint()), kv::TakeArc(in), LogIndex(in.Varint()), LogIndex(in.Varint())});
   }
   for (uint64_t left = in.Varint(); in.ok() && left > 0; --left) {
-    FLOTILLA_ASSIGN_OR_RETURN(Base base, TakeBase(in));
+    FLOTILLA_ASSIGN_OR_RETURN(Base base, TakeBase(in, version));
     point.bases.push_back(std::move(base));
   }
   for (uint64_t left = in.Varint(); in.ok() && left > 0; --left) {
     point.pieces.push_back({ShardId(in.Varint()), LogIndex(in.Varint()), LogIndex(in.Varint()),
                             point.number, in.Varint(), in.Varint(), in.Varint(), in.Fixed32()});
-    if (header.version == kNewest) point.pieces.back().point = in.Varint();
+    if (version >= PointVersion::k2) point.pieces.back().point = in.Varint();
   }
   FLOTILLA_RETURN_IF_ERROR(in.Finish("backup point"));
   return point;

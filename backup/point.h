@@ -28,6 +28,9 @@ struct Base {
   WallTime log_time;
   NodeId node;
   storage::SnapshotManifest manifest;
+  // A checkpoint does not tell which entries of other shards its transactions depend on. So it
+  // serves only from this point on, whose floors were taken after it. 0: it serves at any time.
+  uint64_t first_point = 0;
 };
 
 // Consecutive entries of one shard, inside a file that all shards share.
@@ -58,6 +61,8 @@ struct Point {
   std::vector<Mark> marks;  // their arcs cover the ring
   std::vector<Base> bases;
   std::vector<LogPiece> pieces;
+  // The log up to this point has steps of transactions across shards.
+  bool has_transactions = false;
 };
 
 // Wall clocks that differ by more than this are taken to be wrong.
@@ -69,9 +74,11 @@ inline constexpr const char* kFirstPointName = "points/first";
 inline constexpr const char* kIdlePointName = "points/idle";
 
 // Release 0.2.0 reads only version 1, and relies on its times to rise. Version 2 may go back in
-// time, and list the pieces of other points.
-enum class PointVersion : uint8_t { k1 = 1, k2 = 2 };
+// time, and list the pieces of other points. Version 3 has transactions, which the releases that
+// cannot read it would tear.
+enum class PointVersion : uint8_t { k1 = 1, k2 = 2, k3 = 3 };
 
+// A point that has transactions gets version 3 in any case.
 std::string EncodePoint(const Point& point, PointVersion version = PointVersion::k1);
 // kDataLoss when damaged, kUnimplemented when of a newer format.
 absl::StatusOr<Point> DecodePoint(std::string_view bytes);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "backup/catalog.h"
+#include "backup/dependencies.h"
 #include "backup/files.h"
 #include "backup/hint.h"
 #include "base/crc32c.h"
@@ -38,6 +39,7 @@ size_t FirstToKeep(const Catalog& catalog, const PruneOptions& options) {
 Point Merged(std::span<const Point> points) {
   const Point& last = points.back();
   Point merged{last.cluster, last.number, last.time, last.marks};
+  merged.has_transactions = last.has_transactions;
   for (const Point& point : points) {
     merged.bases.insert(merged.bases.end(), point.bases.begin(), point.bases.end());
     merged.pieces.insert(merged.pieces.end(), point.pieces.begin(), point.pieces.end());
@@ -51,7 +53,7 @@ absl::StatusOr<std::vector<Recipe>> RecipesUpToFloors(const Point& point) {
   catalog.Add(point);
   std::vector<Recipe> recipes;
   for (const Mark& mark : point.marks) {
-    std::optional<Recipe> recipe = catalog.RecipeUpTo(mark.shard, mark.floor);
+    std::optional<Recipe> recipe = catalog.RecipeUpTo(mark.shard, mark.floor, point.number);
     if (!recipe.has_value()) {
       return absl::DataLossError("the backup lacks shard " + ToString(mark.shard));
     }
@@ -136,12 +138,19 @@ class Pruner {
     return kept;
   }
 
-  // The first point gets checkpoints of its own, so that it needs no log from before its time.
+  // The first point gets checkpoints of its own, so that it needs no log from before its time. Each
+  // lies at the shard's floor, or before an entry that depends on one behind another shard's floor:
+  // a restore must still find that entry in the log.
   absl::Status ReplaceOldLog() {
     const std::string before = EncodePoint(first_, PointVersion::k2);
-    FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes, RecipesUpToFloors(first_));
-    for (const Recipe& recipe : recipes) {
-      if (recipe.legs.size() == 1 && recipe.checkpoint.index == recipe.mark.floor) continue;
+    FLOTILLA_ASSIGN_OR_RETURN(std::vector<Recipe> recipes, RecipesUpToFloors(first_));
+    Cuts floors;
+    for (const Mark& mark : first_.marks) floors[mark.shard] = mark.floor;
+    Cuts checkpoints;
+    for (Recipe& recipe : recipes) {
+      FLOTILLA_ASSIGN_OR_RETURN(const LogIndex end, LastEntryCoveredBy(floors, store_, recipe));
+      checkpoints[recipe.mark.shard] = recipe.legs.back().end = end;
+      if (recipe.legs.size() == 1 && recipe.checkpoint.index == end) continue;
       FLOTILLA_ASSIGN_OR_RETURN(const Base base, WriteCheckpoint(recipe));
       std::erase_if(first_.bases, [&base](const Base& one) {
         return one.shard == base.shard && one.index <= base.index;
@@ -149,7 +158,7 @@ class Pruner {
       first_.bases.insert(first_.bases.begin(), base);
     }
     FLOTILLA_RETURN_IF_ERROR(DropUnneeded(first_));
-    FLOTILLA_RETURN_IF_ERROR(MovePiecesAtFloors());
+    FLOTILLA_RETURN_IF_ERROR(MovePiecesAt(checkpoints));
     if (EncodePoint(first_, PointVersion::k2) == before) return absl::OkStatus();
     FLOTILLA_RETURN_IF_ERROR(WriteFirstPoint());
     return RemoveUnusedFiles();
@@ -178,9 +187,7 @@ class Pruner {
   }
 
   // The last entry of an idle shard would keep an old log file, with the entries of all others.
-  absl::Status MovePiecesAtFloors() {
-    std::map<ShardId, LogIndex> floors;
-    for (const Mark& mark : first_.marks) floors[mark.shard] = mark.floor;
+  absl::Status MovePiecesAt(Cuts& checkpoints) {
     LogPiece moved{.point = first_.number, .file = 1};
     // A name never gets other contents, since a mirror may have the file.
     for (const LogPiece& piece : catalog_.points()[result_.removed_points].pieces) {
@@ -189,12 +196,12 @@ class Pruner {
     LogReader log(store_);
     std::string file;
     for (LogPiece& piece : first_.pieces) {
-      const LogIndex floor = floors[piece.shard];
-      if (piece.first > floor || (piece.first == floor && piece.point == moved.point)) continue;
+      const LogIndex first = checkpoints[piece.shard];
+      if (piece.first > first || (piece.first == first && piece.point == moved.point)) continue;
       FLOTILLA_ASSIGN_OR_RETURN(std::vector<raft::Entry> entries, log.Read(piece));
-      std::erase_if(entries, [floor](const raft::Entry& entry) { return entry.index < floor; });
+      std::erase_if(entries, [first](const raft::Entry& entry) { return entry.index < first; });
       const std::string bytes = EncodeEntries(entries);
-      piece = {piece.shard, floor,       piece.last,   moved.point,
+      piece = {piece.shard, first,       piece.last,   moved.point,
                moved.file,  file.size(), bytes.size(), Crc32c(bytes)};
       file += bytes;
     }

@@ -5,8 +5,10 @@
 
 #include "backup/files.h"
 #include "backup/hint.h"
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "kv/command.h"
 
 namespace flotilla::backup {
 
@@ -75,6 +77,30 @@ absl::Status RebuiltShard::Apply(std::span<const raft::Entry> entries) {
     FLOTILLA_CHECK(!results.empty());
     FLOTILLA_CHECK_LE(results.size(), entries.size());
     entries = entries.subspan(results.size());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RebuiltShard::FinishTransactions(Commits& commits) {
+  const kv::TxnState txns = applied().txns;
+  for (const auto& record : txns.records) {
+    if (record->is_committed()) commits.emplace(record->id, record);
+  }
+  for (const auto& part : txns.parts) {
+    const auto commit = commits.find(part->id);
+    if (commit == commits.end()) continue;
+    const kv::TxnRecord& record = *commit->second;
+    const std::string finish = kv::EncodeCommand(
+        {.operation = kv::FinishTxn{.id = part->id,
+                                    .slot = applied().descriptor.arc.first,
+                                    .prepare = record.PrepareOf(part->prepared.slots.first),
+                                    .decision = record.decision}});
+    // No time passes in this entry, and having a majority's time makes it one of cluster version 3.
+    const raft::Entry entry{applied().index.next(), applied().term, raft::EntryKind::kCommand,
+                            MakeBytes(kv::EncodeEntryPayload(applied().log_time, {finish},
+                                                             {.majority = kv::MajorityTime()}))};
+    FLOTILLA_RETURN_IF_ERROR(Apply({&entry, 1}));
+    FLOTILLA_CHECK(applied().txns.FindPart(part->id) == nullptr);
   }
   return absl::OkStatus();
 }

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_BACKUP_REBUILT_SHARD_H_
 #define FLOTILLA_BACKUP_REBUILT_SHARD_H_
 
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -23,6 +24,9 @@ struct Workshop {
   std::string folder;
 };
 
+// The records of transactions that are committed, but perhaps not finished in all shards.
+using Commits = std::map<kv::TxnId, std::shared_ptr<const kv::TxnRecord>>;
+
 class RebuiltShard {
  public:
   static absl::StatusOr<std::unique_ptr<RebuiltShard>> Make(const Workshop& workshop,
@@ -35,6 +39,10 @@ class RebuiltShard {
   bool is_born() const { return applied().descriptor.shard == shard_; }
   const kv::AppliedState& applied() const { return machine_->applied(); }
   const storage::StateReader& rows() const { return *engine_; }
+
+  // Adds the shard's own to `commits`, which must have those of all lower slots, and applies the
+  // intents that they list. All other intents stay invisible.
+  absl::Status FinishTransactions(Commits& commits);
 
   using RowVisitor = absl::FunctionRef<absl::Status(std::string_view key, std::string_view value)>;
   // Visits the engine's rows whose keys begin with `prefix`, until the first error.

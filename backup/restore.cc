@@ -10,7 +10,6 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
-#include "sharding/arc_cover.h"
 
 namespace flotilla::backup {
 
@@ -55,14 +54,6 @@ void CountKey(std::string_view key, const kv::DataRow& row, const RestoreOptions
   options.on_progress(progress);
 }
 
-absl::StatusOr<std::vector<Recipe>> RecipesUpTo(const Catalog& catalog, Store& store,
-                                                WallTime time) {
-  FLOTILLA_ASSIGN_OR_RETURN(const Interval interval, catalog.IntervalOf(time));
-  FLOTILLA_ASSIGN_OR_RETURN(std::vector<Recipe> recipes, catalog.RecipesFor(time));
-  FLOTILLA_RETURN_IF_ERROR(CutLogs(store, interval, time, recipes));
-  return recipes;
-}
-
 absl::Status CheckFilesOf(const std::vector<Recipe>& recipes, Store& store) {
   FileCheck check(store);
   for (const Recipe& recipe : recipes) check.Add(recipe);
@@ -72,21 +63,25 @@ absl::Status CheckFilesOf(const std::vector<Recipe>& recipes, Store& store) {
 using ShardVisitor = absl::FunctionRef<absl::Status(const RebuiltShard&)>;
 
 // Rebuilds the shards that existed at the recipes' time, and checks that they had every slot once.
+// They come in the order of their slots. A transaction's home is its lowest slot, so its outcome is
+// known by the time that its intents are met.
 absl::Status ForEachShard(const std::vector<Recipe>& recipes, const Workshop& workshop,
                           RestoreProgress& progress, ShardVisitor visit) {
   absl::Status torn = absl::DataLossError("the shards of that time do not fit together");
-  sharding::ArcCover cover;
+  size_t next_slot = 0;
+  Commits commits;
   progress.shards = recipes.size();
   for (const Recipe& recipe : recipes) {
     FLOTILLA_ASSIGN_OR_RETURN(const auto shard, RebuiltShard::Make(workshop, recipe));
     if (shard->is_born()) {
       const sharding::Arc& arc = shard->applied().descriptor.arc;
-      if (cover.Add(arc) != std::vector{arc}) return torn;
+      if (std::exchange(next_slot, arc.last.value + 1) != arc.first.value) return torn;
+      FLOTILLA_RETURN_IF_ERROR(shard->FinishTransactions(commits));
       FLOTILLA_RETURN_IF_ERROR(visit(*shard));
     }
     ++progress.shards_done;
   }
-  return cover.Missing().empty() ? absl::OkStatus() : torn;
+  return next_slot == sharding::kSlotCount ? absl::OkStatus() : torn;
 }
 
 // The same restore has the same id, and sends the same rows. So it can simply be run again.
@@ -187,7 +182,7 @@ class Restorer {
 absl::StatusOr<RestoreProgress> Restore(const Catalog& catalog, const Workshop& workshop,
                                         Cluster& cluster, const RestoreOptions& options) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes,
-                            RecipesUpTo(catalog, workshop.store, options.time));
+                            CutLogs(catalog, workshop.store, options.time));
   FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Layout layout, cluster.GetLayout());
   const ClusterId source = catalog.points().front().cluster;
   PageSender sender(cluster, layout, IdOf(source, options));
@@ -207,7 +202,7 @@ absl::StatusOr<RestoreProgress> Verify(const Catalog& catalog, const Workshop& w
   for (const Point& point : catalog.points()) check.Add(point);
   FLOTILLA_RETURN_IF_ERROR(check.CheckAll());
   FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes,
-                            RecipesUpTo(catalog, workshop.store, options.time));
+                            CutLogs(catalog, workshop.store, options.time));
   RestoreProgress progress;
   const auto count = [&](std::string_view key, const kv::DataRow& row) {
     CountKey(key, row, options, progress);
@@ -222,7 +217,7 @@ absl::StatusOr<RestoreProgress> Verify(const Catalog& catalog, const Workshop& w
 absl::Status VisitKeys(const Catalog& catalog, const Workshop& workshop,
                        const RestoreOptions& options, BackupKeyVisitor visit) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes,
-                            RecipesUpTo(catalog, workshop.store, options.time));
+                            CutLogs(catalog, workshop.store, options.time));
   FLOTILLA_RETURN_IF_ERROR(CheckFilesOf(recipes, workshop.store));
   RestoreProgress progress;
   return ForEachShard(recipes, workshop, progress, [&](const RebuiltShard& shard) {

@@ -64,23 +64,27 @@ absl::Status PutRows(const RestorePage& page, uint32_t position, const CommandSc
 }
 
 absl::StatusOr<CommandResult> Begin(const RestorePage& page, const CommandScope& scope,
-                                    RestoreState& state, const Sessions& sessions) {
+                                    AppliedState& applied, const Sessions& sessions) {
+  RestoreState& state = applied.restore;
   if (state.running) return Unfit("a restore of another --at or --prefix is unfinished there");
   FLOTILLA_ASSIGN_OR_RETURN(const bool has_keys, HasKeys(scope));
   if (has_keys) return Unfit("it has keys");
   // A token of this cluster could equal a restored one, and get that session's answers.
   if (!sessions.empty()) return Unfit("a client has opened a session with it");
+  // Its intents would later be applied over restored keys.
+  if (!applied.txns.empty()) return Unfit("a transaction or a snapshot read is open there");
   if (page.step == Step::kBegin) state = {page.id, page.source, page.epoch, /*running=*/true};
   return CommandResult{};
 }
 
 absl::StatusOr<CommandResult> ApplyRestoreStep(const RestorePage& page, uint32_t position,
-                                               const CommandScope& scope, RestoreState& state,
+                                               const CommandScope& scope, AppliedState& applied,
                                                Sessions& sessions) {
+  RestoreState& state = applied.restore;
   if (state.id != page.id) {
     if (page.step == Step::kCancel) return CommandResult{};
     if (page.step > Step::kBegin) return Unfit("this restore has not begun there");
-    return Begin(page, scope, state, sessions);
+    return Begin(page, scope, applied, sessions);
   }
   if (!state.running) return CommandResult{.replayed = true};
   if (page.step == Step::kRows) {
@@ -141,8 +145,7 @@ absl::StatusOr<CommandResult> ApplyRestorePage(const RestorePage& page, uint32_t
                                                Sessions& sessions) {
   if (page.arc != applied.descriptor.arc) return CommandResult{.code = ResultCode::kWrongShard};
   const RestoreState before = applied.restore;
-  absl::StatusOr<CommandResult> result =
-      ApplyRestoreStep(page, position, scope, applied.restore, sessions);
+  absl::StatusOr<CommandResult> result = ApplyRestoreStep(page, position, scope, applied, sessions);
   if (applied.restore != before) scope.rows.Put(ShardRowKey(), EncodeShardRow(applied));
   return result;
 }

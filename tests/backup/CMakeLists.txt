@@ -9,7 +9,10 @@ flotilla_test(backup
     point_test.cc
     prune_test.cc
     restore_test.cc
+    scripted_commit.cc
+    scripted_commit.h
     session_merge_test.cc
+    transactions_test.cc
   DEPS
     flotilla::backup
     flotilla::simulation

@@ -28,12 +28,14 @@ FakeCluster::FakeCluster(ClusterId id) : id_(id) {
   Tick();
 }
 
-kv::CommandResult FakeCluster::Do(ShardId shard, kv::Operation operation) {
+kv::CommandResult FakeCluster::Do(ShardId shard, kv::Operation operation,
+                                  kv::WriteIdentity identity) {
   Shard& one = shards_.at(shard);
-  const std::string command = kv::EncodeCommand({.operation = std::move(operation)});
+  const std::string command =
+      kv::EncodeCommand({.identity = identity, .operation = std::move(operation)});
   const raft::Entry& entry = one.log.emplace_back(
       raft::Entry{one.machine->applied().index.next(), Term(1), raft::EntryKind::kCommand,
-                  MakeBytes(kv::EncodeEntryPayload(WallNow(), {command}))});
+                  MakeBytes(kv::EncodeEntryPayload(WallNow() + skews[shard], {command}, elapsed))});
   storage::WriteBatch batch;
   std::vector<kv::EntryResult> results;
   FLOTILLA_CHECK(one.machine->Apply(*one.engine, {&entry, 1}, &batch, &results).ok());
@@ -41,11 +43,15 @@ kv::CommandResult FakeCluster::Do(ShardId shard, kv::Operation operation) {
   return results.front().results.front();
 }
 
+ShardId FakeCluster::OwnerOf(sharding::Slot slot) const {
+  const auto owns = [slot](const auto& one) {
+    return one.second.machine->applied().descriptor.arc.Contains(slot);
+  };
+  return std::ranges::find_if(shards_, owns)->first;
+}
+
 uint64_t FakeCluster::Put(const std::string& key, const std::string& value, uint64_t ttl_ms) {
-  const auto owner = std::ranges::find_if(shards_, [&key](const auto& one) {
-    return one.second.machine->applied().descriptor.arc.Contains(sharding::SlotOf(key));
-  });
-  const kv::CommandResult result = Do(owner->first, kv::Put{key, value, ttl_ms});
+  const kv::CommandResult result = Do(OwnerOf(sharding::SlotOf(key)), kv::Put{key, value, ttl_ms});
   FLOTILLA_CHECK(result.code == kv::ResultCode::kOk);
   return result.version;
 }
@@ -68,7 +74,11 @@ void FakeCluster::Split(ShardId parent) {
 }
 
 void FakeCluster::DropLogs() {
-  for (auto& [id, shard] : shards_) shard.dropped_upto = shard.machine->applied().index;
+  for (const auto& [id, shard] : shards_) DropLog(id);
+}
+
+void FakeCluster::DropLog(ShardId shard) {
+  shards_.at(shard).dropped_upto = shards_.at(shard).machine->applied().index;
 }
 
 std::map<std::string, std::string> FakeCluster::Keys() const {

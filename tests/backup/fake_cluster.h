@@ -37,7 +37,8 @@ class FakeCluster final : public Cluster {
   explicit FakeCluster(ClusterId id = ClusterId(11));
 
   // Each entry and each look at the clock take a millisecond.
-  kv::CommandResult Do(ShardId shard, kv::Operation operation);
+  kv::CommandResult Do(ShardId shard, kv::Operation operation, kv::WriteIdentity identity = {});
+  ShardId OwnerOf(sharding::Slot slot) const;
   // Returns the version.
   uint64_t Put(const std::string& key, const std::string& value, uint64_t ttl_ms = 0);
   // Every shard logs what it does while keys have deadlines.
@@ -45,10 +46,14 @@ class FakeCluster final : public Cluster {
   void Split(ShardId parent);
   // No replica has the entries so far any more.
   void DropLogs();
+  void DropLog(ShardId shard);
   std::map<std::string, std::string> Keys() const;
 
   WallTime WallNow();
   void JumpClock(Duration by) { wall_ += by; }
+  // The stamps of a shard's entries are this far ahead of that clock.
+  std::map<ShardId, Duration> skews;
+  kv::Elapsed elapsed;  // of each entry
   // Runs at each ProbeShard, and may fail it.
   std::function<absl::Status()> on_probe = [] { return absl::OkStatus(); };
 

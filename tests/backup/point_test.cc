@@ -49,6 +49,15 @@ TEST(Point, Version2NamesThePointOfEachPiece) {
   EXPECT_EQ(NameOf(DecodePoint(golden).value().pieces[0]), "log/0000000001-0000000001");
 }
 
+TEST(Point, Version3NamesThePointFromWhichEachCheckpointServes) {
+  Point point = GoldenPoint();
+  point.has_transactions = true;
+  point.bases[0].first_point = 2;
+  const std::string golden = tests::ReadGoldenFile("backup/point_v3.hex");
+  EXPECT_EQ(tests::ToHex(EncodePoint(point)), tests::ToHex(golden));
+  EXPECT_EQ(EncodePoint(DecodePoint(golden).value()), golden);
+}
+
 TEST(Point, EveryTruncationAndFlippedBitIsDamage) {
   const std::string whole = EncodePoint(GoldenPoint());
   for (size_t at = 0; at < whole.size(); ++at) {

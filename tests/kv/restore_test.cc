@@ -57,6 +57,16 @@ TEST_F(Restore, ClientsWaitUntilTheEndAlsoAfterARestart) {
   EXPECT_EQ(shard_.Do(Put{"k", "v"}).code, ResultCode::kOk);
 }
 
+TEST_F(Restore, AShardWithAnOpenTransactionIsRefused) {
+  const TxnId id{.number = 7};
+  ASSERT_EQ(shard_.Do(PrepareTxn{.id = id, .body = {.operations = {Put{"k", "v"}}}}).code,
+            ResultCode::kPrepared);
+  EXPECT_EQ(Take({.step = Step::kCheck}).code, ResultCode::kCompareFailed);
+  EXPECT_EQ(Take({.step = Step::kBegin}).code, ResultCode::kCompareFailed);
+  shard_.Do(FinishTxn{.id = id});
+  EXPECT_EQ(Take({.step = Step::kBegin}).code, ResultCode::kOk);
+}
+
 TEST_F(Restore, ASessionThatHasReadARowNeedsVersion3) {
   const SessionToken token{ShardId(1), LogIndex(5), 0};
   RestorePage::Session session{EncodeSessionToken(token), 3};

@@ -98,7 +98,7 @@ MUTANTS = [
            "node/recovery/offline_recovery.cc", "is_planned || replica.damage.empty()",
            "is_planned || !replica.damage.empty()", ("outlast the recovery",)),
     mutant("point_ignores_split_while_marking", "A point ignores a split while it is being taken.",
-           "backup/archiver.cc", "    if (probe.arc != mark.arc) return std::nullopt;\n", "",
+           "backup/archiver.cc", "    if (probe.arc != mark.arc) return false;\n", "",
            BROKEN),
     mutant("follow_forgets_pending_pieces_after_prune", "A prune leaves a gap in a followed log.",
            "backup/archiver.cc",

@@ -1,0 +1,79 @@
+#include "tests/backup/scripted_commit.h"
+
+#include <utility>
+
+#include "base/check.h"
+
+namespace flotilla::backup {
+
+ScriptedCommit::ScriptedCommit(FakeCluster& cluster, kv::TxnBody body, kv::WriteIdentity identity)
+    : cluster_(cluster), body_(std::move(body)), identity_(identity) {}
+
+void ScriptedCommit::Step() {
+  if (phase_ == Phase::kBegin) return Begin();
+  if (phase_ == Phase::kPrepare) return awaited_.empty() ? Decide() : Prepare();
+  if (!awaited_.empty()) return Finish();
+  if (!is_done()) cluster_.Do(cluster_.OwnerOf(body_.Home()), forget_);
+  phase_ = Phase::kDone;
+}
+
+void ScriptedCommit::StepUntilDecided() {
+  while (!is_decided()) Step();
+}
+
+void ScriptedCommit::StepUntilDone() {
+  while (!is_done()) Step();
+}
+
+void ScriptedCommit::Begin() {
+  kv::CommandResult result =
+      cluster_.Do(cluster_.OwnerOf(body_.Home()), kv::BeginTxn{body_}, identity_);
+  FLOTILLA_CHECK(result.code == kv::ResultCode::kPrepared);
+  record_.id = result.votes.front().id;
+  forget_.ids = {record_.id};
+  AwaitAllBut(*result.arc);
+  tally_.Add(std::move(result));
+  phase_ = Phase::kPrepare;
+}
+
+void ScriptedCommit::Prepare() {
+  const sharding::Arc rest{.first = *awaited_.begin()};
+  kv::CommandResult result =
+      cluster_.Do(cluster_.OwnerOf(rest.first), kv::PrepareTxn{record_.id, rest, body_});
+  FLOTILLA_CHECK(result.code == kv::ResultCode::kPrepared);
+  Cover(*result.arc);
+  tally_.Add(std::move(result));
+}
+
+void ScriptedCommit::Decide() {
+  const auto [answer, prepares] = std::move(tally_).Decide();
+  const kv::CommandResult result =
+      cluster_.Do(cluster_.OwnerOf(body_.Home()),
+                  kv::DecideTxn{record_.id, kv::EncodeResult(answer), prepares});
+  FLOTILLA_CHECK_EQ(result.votes.size(), 1U);
+  record_.decision = result.votes.front().position;
+  record_.prepares = prepares;
+  AwaitAllBut(*result.arc);
+  phase_ = Phase::kFinish;
+}
+
+void ScriptedCommit::Finish() {
+  const sharding::Slot slot = *awaited_.begin();
+  const kv::CommandResult result =
+      cluster_.Do(cluster_.OwnerOf(slot),
+                  kv::FinishTxn{record_.id, slot, record_.PrepareOf(slot), record_.decision});
+  FLOTILLA_CHECK_EQ(result.votes.size(), 1U);
+  forget_.finishes.push_back(result.votes.front().position);
+  Cover(*result.arc);
+}
+
+void ScriptedCommit::AwaitAllBut(const sharding::Arc& arc) {
+  body_.ListKeys([this](const kv::KeyUse& use) { awaited_.insert(sharding::SlotOf(use.key)); });
+  Cover(arc);
+}
+
+void ScriptedCommit::Cover(const sharding::Arc& arc) {
+  std::erase_if(awaited_, [&arc](sharding::Slot slot) { return arc.Contains(slot); });
+}
+
+}  // namespace flotilla::backup
