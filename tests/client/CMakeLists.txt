@@ -15,6 +15,7 @@ flotilla_test(client
     core_search_test.cc
     core_session_test.cc
     core_test.cc
+    core_txn_test.cc
     endpoints_test.cc
     fake_cluster.cc
     fake_cluster.h
@@ -24,9 +25,11 @@ flotilla_test(client
     kv_client_contract.cc
     kv_client_contract.h
     kv_client_contract_conditions.cc
+    kv_client_contract_transactions.cc
     lease_keeper_test.cc
     resuming_watch_test.cc
     status_test.cc
+    transact_test.cc
     virtual_time.cc
     virtual_time.h
     wire_codec_test.cc
@@ -47,6 +50,7 @@ flotilla_test(client_grpc
     kv_client_contract.cc
     kv_client_contract.h
     kv_client_contract_conditions.cc
+    kv_client_contract_transactions.cc
     kv_client_contract_test.cc
     watch_channel_test.cc
   DEPS

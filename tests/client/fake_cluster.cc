@@ -87,6 +87,8 @@ class FakeConnection final : public KvConnection {
   }
   const std::string& endpoint() const { return endpoint_; }
 
+  bool has_lost_a_message = false;
+
  private:
   // How long until the line has brought over these bytes, behind those before them.
   Duration Occupy(MonoTime& free_at, size_t bytes) {
@@ -159,11 +161,19 @@ ShardMap FakeCluster::MapOf(const std::string& asked) const {
 
 void FakeCluster::Arrive(FakeConnection& connection, const Received& received, uint64_t id) {
   if (!nodes_[received.endpoint].alive) return;
+  // The client tests a quiet node with a read of an empty range. A node that has lost a message
+  // stands for one that hangs, so it leaves that read unanswered too.
+  const auto* scan = std::get_if<Scan>(&received.operation);
+  if (scan != nullptr && !scan->range.to.empty() && scan->range.from == scan->range.to) {
+    if (!connection.has_lost_a_message) connection.Answer(id, Handle(received));
+    return;
+  }
   received_.push_back(received);
   received_.back().at = time_.Now();
   const bool plain = !std::holds_alternative<OpenSession>(received.operation);
   if (plain && lose_requests_ > 0) {
     --lose_requests_;
+    connection.has_lost_a_message = true;
     return;
   }
   auto& refusals = plain ? refusals_ : open_refusals_;
@@ -175,6 +185,7 @@ void FakeCluster::Arrive(FakeConnection& connection, const Received& received, u
   auto outcome = Handle(received);
   if (plain && lose_replies_ > 0) {
     --lose_replies_;
+    connection.has_lost_a_message = true;
     return;
   }
   if (plain && break_after_apply_ > 0) {
@@ -184,6 +195,10 @@ void FakeCluster::Arrive(FakeConnection& connection, const Received& received, u
   }
   if (received.wait > Duration(0) && outcome.index() == 0 && parks_locks && !lock_is_free) {
     connection.After(received.wait, [&connection, id, outcome] { connection.Answer(id, outcome); });
+    return;
+  }
+  if (lock_wait > Duration(0) && RoutingKey(received.operation) != nullptr) {
+    connection.After(lock_wait, [&connection, id, outcome] { connection.Answer(id, outcome); });
     return;
   }
   connection.Answer(id, Told(received, std::move(outcome)));
@@ -292,6 +307,7 @@ Result FakeCluster::Execute(const Received& received) {
   if (std::holds_alternative<AcquireLock>(operation)) return LockResult{.acquired = lock_is_free};
   if (const auto* get = std::get_if<BatchGet>(&operation)) return ExecuteBatchGet(*get);
   if (const auto* scan = std::get_if<Scan>(&operation)) {
+    if (scan->snapshot) return ScanPage();
     return ExecuteScan(*scan, ArcOf(received.shard));
   }
   if (const auto* get = std::get_if<Get>(&operation)) {
@@ -311,6 +327,8 @@ Result FakeCluster::Execute(const Received& received) {
     rows_[increment->key] = std::to_string(value);
     return IncrementResult{value, revision_};
   }
+  if (std::holds_alternative<Batch>(operation)) return BatchResult();
+  if (std::holds_alternative<Txn>(operation)) return TxnResult();
   const auto& put = std::get<Put>(operation);
   rows_[put.key] = put.value;
   return PutResult{revision_};

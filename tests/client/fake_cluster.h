@@ -64,6 +64,8 @@ class FakeCluster final : public KvChannel {
   // A request for a lock that is not free is answered at the end of its wait, or else at once.
   bool lock_is_free = false;
   bool parks_locks = true;
+  // How long an operation on a key waits for the locks of transactions.
+  Duration lock_wait{0};
 
   // The process died: connections break, new ones are refused.
   void Kill(const std::string& endpoint);

@@ -68,6 +68,10 @@ Condition ConditionOf(const v1::Condition& message) {
       if (compare.has_value()) return Condition::Value(message.key(), relation, compare.value());
       return Condition::Number(message.key(), relation, compare.number());
     }
+    case v1::Condition::kRangeCount: {
+      const v1::Condition::RangeCount& range = message.range_count();
+      return Condition::RangeCount({range.start_key(), range.end_key()}, range.count());
+    }
     default:
       return Condition::Exists(message.key());
   }
@@ -98,9 +102,18 @@ class Executor {
       case Case::kGet:
         return Get();
       case Case::kBatchGet:
-        return BatchGet();
+        return BatchGet(operation_.batch_get(), *result_.mutable_batch_get());
+      case Case::kSnapshotGet:
+        return BatchGet(operation_.snapshot_get(), *result_.mutable_snapshot_get());
       case Case::kScan:
-        return Scan();
+        return Scan(operation_.scan(), *result_.mutable_scan());
+      case Case::kSnapshotScan:
+        return Scan(operation_.snapshot_scan(), *result_.mutable_snapshot_scan());
+      case Case::kCloseSnapshot:
+        (void)store_.CloseSnapshotAsync({},
+                                        {.page_token = operation_.close_snapshot().page_token()});
+        result_.mutable_close_snapshot();
+        return;
       case Case::kPut:
         return With(store_.Put(operation_.put().key(), operation_.put().value(),
                                {.ttl = TtlOf(operation_.put())}),
@@ -153,20 +166,17 @@ class Executor {
     auto& response = *result_.mutable_get();
     if (found.ok()) Fill(*found, *response.mutable_row());
   }
-  void BatchGet() {
-    std::vector<std::string> keys(operation_.batch_get().keys().begin(),
-                                  operation_.batch_get().keys().end());
-    With(store_.BatchGet(std::move(keys)), [&](auto& r) {
+  void BatchGet(const v1::BatchGetRequest& get, v1::BatchGetResponse& response) {
+    With(store_.BatchGet({get.keys().begin(), get.keys().end()}), [&](auto& r) {
       for (const auto& entry : r.entries) {
-        auto& item = *result_.mutable_batch_get()->add_items();
+        auto& item = *response.add_items();
         if (entry.has_value()) Fill(*entry, *item.mutable_row());
       }
-      (void)result_.mutable_batch_get();
     });
   }
-  void Scan() {
-    const v1::ScanRequest& scan = operation_.scan();
+  void Scan(const v1::ScanRequest& scan, v1::ScanResponse& response) {
     ScanOptions options;
+    options.snapshot = operation_.has_snapshot_scan();
     options.reverse = scan.reverse();
     options.keys_only = scan.keys_only();
     options.limit = scan.limit();
@@ -174,7 +184,6 @@ class Executor {
     options.page_token = scan.page_token();
     const KeyRange range{scan.start_key(), scan.end_key()};
     With(store_.ScanPageAsync(range, options).get(), [&](auto& page) {
-      auto& response = *result_.mutable_scan();
       response.set_next_page_token(page.next_page_token);
       // The store's token is the key that the next page begins with; a bound on top is behind it.
       std::string resume = page.next_page_token;

@@ -280,12 +280,6 @@ TEST_P(KvClientContract, ABatchIsAllOrNothing) {
   EXPECT_EQ(kv().Get("{t}word")->value, "words");
 }
 
-TEST_P(KvClientContract, KeysOfDifferentSlotsCannotBeWrittenAtomically) {
-  ASSERT_NE(HashSlot("a"), HashSlot("b"));
-  auto batch = kv().Batch({Mutation::Put("a", "1"), Mutation::Put("b", "1")});
-  EXPECT_EQ(batch.status().code(), StatusCode::kInvalidArgument);
-}
-
 TEST_P(KvClientContract, ATransactionTakesOneSide) {
   auto txn = [&] {
     return kv().Txn(Transaction()

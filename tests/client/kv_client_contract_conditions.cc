@@ -27,6 +27,8 @@ using std::chrono::hours;
   (void)ScanOptions{.limit = 1};
   (void)DeleteRangeOptions{.page_size = 1};
   (void)UpdateOptions{.ttl = hours(1)};
+  (void)TransactOptions{.max_attempts = 1};
+  (void)TxScanOptions{.limit = 1};
   (void)KeyRange{.to = "z"};
   (void)Transaction{.then = {}};
 }

@@ -56,6 +56,22 @@ TEST(WireCodec, WhatOperationsShareIsSaidOnce) {
   EXPECT_FALSE(message.operations(2).put().has_header());
 }
 
+TEST(WireCodec, SnapshotReadsAreCallsOfTheirOwnAndNameNoShard) {
+  const Operation put = Put{"k", "v"};
+  const Operation get = BatchGet{{"a", "b"}, /*snapshot=*/true};
+  const Operation scan = Scan{.page_token = "t", .snapshot = true};
+  const Operation close = Scan{.page_token = "t", .snapshot = true, .closes_snapshot = true};
+  std::vector<OutgoingOperation> batch = {OutgoingWrite(1, put, 7)};
+  for (const Operation* read : {&get, &scan, &close}) batch.push_back({.operation = read});
+  v1::PipelineRequest message;
+  EncodeBatch(batch, message);
+  EXPECT_EQ(message.header().shard_id(), 0);
+  EXPECT_EQ(message.operations(0).put().header().shard_id(), 4);
+  EXPECT_EQ(message.operations(1).snapshot_get().keys_size(), 2);
+  EXPECT_EQ(message.operations(2).snapshot_scan().page_token(), "t");
+  EXPECT_EQ(message.operations(3).close_snapshot().page_token(), "t");
+}
+
 TEST(WireCodec, WhatDiffersIsSaidByTheOperation) {
   const Operation put = Put{"k", "v"};
   OutgoingOperation other_session = OutgoingWrite(2, put, 8);
