@@ -35,6 +35,7 @@ void AddReads(CommandTree& tree) {
   command = tree.AddWithJson(tree.app(), "mget", "Print the values of several keys", kReads);
   AddKeys(*command, mget->keys);
   AddStale(*command, mget->stale);
+  AddSnapshot(*command, mget->snapshot);
   tree.OnRun(command, RunMultiGet, mget);
 }
 
@@ -67,6 +68,7 @@ void AddScan(CommandTree& tree) {
       ->type_name("TOKEN");
   command->add_flag_callback(
       "--stale", [&options] { options.level = ReadLevel::kStale; }, kStaleDescription);
+  AddSnapshot(*command, options.snapshot);
   tree.OnRun(command, RunScan, scan);
 }
 
@@ -220,9 +222,11 @@ void AddTxn(CommandTree& tree) {
       R"(If all conditions in "if" hold, the operations in "then" run, and otherwise those in )"
       R"("else". A condition has a "key" and one of "absent", "exists", "created_version", )"
       R"("version", "value" and "number"; the last three take an "op" such as ">=", and )"
-      R"("created_version" tests a lock's fencing token. An operation is a "get", "put", )"
-      R"("append", "increment", "expire" or "delete". All keys must have the same {hash tag}. The )"
-      R"(exit code is 3 if a condition does not hold.)");
+      R"("created_version" tests a lock's fencing token. A "range_count" condition tests the )"
+      R"(number of keys with a "prefix", or between "from" and "to". An operation is a "get", )"
+      R"("put", "append", "increment", "expire" or "delete". The keys may be in any shards, but )"
+      R"("else" and --current need keys with the same {hash tag}. The exit code is 3 if a )"
+      R"(condition does not hold.)");
   tree.OnRun(command, RunTxn, txn);
 }
 

@@ -150,6 +150,12 @@ inline void AddStale(CLI::App& command, bool& stale) {
   command.add_flag("--stale", stale, kStaleDescription);
 }
 
+// Add it after --stale.
+inline void AddSnapshot(CLI::App& command, bool& snapshot) {
+  command.add_flag("--snapshot", snapshot, "Read all keys as they were at one moment")
+      ->excludes("--stale");
+}
+
 }  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_OPTION_KINDS_H_

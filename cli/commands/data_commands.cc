@@ -13,9 +13,9 @@ namespace flotilla::cli {
 
 namespace {
 
-ReadOptions ReadOptionsOf(bool stale) {
-  ReadOptions options;
-  if (stale) options.level = ReadLevel::kStale;
+ReadOptions ReadOptionsOf(const GetArguments& arguments) {
+  ReadOptions options{.snapshot = arguments.snapshot};
+  if (arguments.stale) options.level = ReadLevel::kStale;
   return options;
 }
 
@@ -114,7 +114,7 @@ ExitCode RunGet(Context& context, const GetArguments& arguments) {
   KvClient* client = context.Connect();
   if (client == nullptr) return kExitUsage;
   const std::string& key = arguments.keys.front();
-  auto get = client->Get(key, ReadOptionsOf(arguments.stale));
+  auto get = client->Get(key, ReadOptionsOf(arguments));
   if (!get.ok()) return context.Report("get " + Quoted(key), get.status());
   if (get->is_hash && !arguments.expiry) {
     return ReportError(
@@ -139,7 +139,7 @@ ExitCode RunGet(Context& context, const GetArguments& arguments) {
 ExitCode RunMultiGet(Context& context, const GetArguments& arguments) {
   KvClient* client = context.Connect();
   if (client == nullptr) return kExitUsage;
-  auto got = client->BatchGet(arguments.keys, ReadOptionsOf(arguments.stale));
+  auto got = client->BatchGet(arguments.keys, ReadOptionsOf(arguments));
   if (!got.ok()) {
     return context.Report("mget of " + std::to_string(arguments.keys.size()) + " keys",
                           got.status());

@@ -16,7 +16,8 @@ namespace flotilla::cli {
 struct GetArguments {
   std::vector<std::string> keys;
   bool stale = false;
-  bool expiry = false;  // get only
+  bool expiry = false;    // get only
+  bool snapshot = false;  // mget only
 };
 // Exit code 2 for the value of a Redis hash.
 ExitCode RunGet(Context& context, const GetArguments& arguments);

@@ -64,6 +64,23 @@ std::vector<std::string> StringsIn(std::string_view reply) {
   return strings;
 }
 
+// A snapshot has the version of a hash, but not its fields. Fields that were read afterwards are
+// those of the snapshot if the hash still has that version.
+Future<StatusOr<RedisResult>> IfUnchanged(KvClient& client, const Entry& hash,
+                                          StatusOr<RedisResult> page) {
+  if (!page.ok()) return MakeReadyFuture(std::move(page));
+  return client.GetAsync(hash.key).then(
+      [hash,
+       page = std::move(page)](const StatusOr<GetResult>& now) mutable -> StatusOr<RedisResult> {
+        if (now.ok() && now->version == hash.version) return std::move(page);
+        if (!now.ok() && !IsNotFound(now.status())) return now.status();
+        return Status(StatusCode::kAborted,
+                      "the Redis hash " + Quoted(hash.key) +
+                          " has changed since the snapshot, which does not hold its fields",
+                      "HASH_CHANGED");
+      });
+}
+
 class Exporter {
  public:
   Exporter(Context& context, KvClient& client, const ExportArguments& arguments,
@@ -119,6 +136,7 @@ class Exporter {
   Status CopyAll() {
     ScanOptions options;
     options.level = level();
+    options.snapshot = arguments_.snapshot;
     for (auto& entry : client_.Scan(arguments_.range, options)) {
       if (!entry.ok()) return entry.status();
       if (entry->is_leased) {
@@ -131,7 +149,7 @@ class Exporter {
       }
       const bool is_large = entry->value.size() > kReadAheadValueBytes;
       Queued& queued = queue_.emplace_back(Queued{*std::move(entry), std::nullopt});
-      if (queued.entry.is_hash) queued.first_page = ReadPage(queued.entry.key, "0");
+      if (queued.entry.is_hash) queued.first_page = ReadPage(queued.entry, "0");
       if (Status failed = WriteQueue(is_large ? 0 : kReadAheadKeys); !failed.ok()) return failed;
     }
     return WriteQueue(0);
@@ -145,7 +163,7 @@ class Exporter {
       const Entry& entry = next.entry;
       if (entry.expire_time_ms != 0 && !is_json()) deadlines_.Add(entry.key);
       Status written = entry.is_hash
-                           ? WriteHash(entry.key, next.first_page->get())
+                           ? WriteHash(entry, next.first_page->get())
                            : Write(writer_.Add(entry.key, entry.value, entry.expire_time_ms));
       if (!written.ok()) return written;
     }
@@ -153,15 +171,21 @@ class Exporter {
   }
 
   // The key may have changed since the scan saw it, so this also reads its TTL and string value.
-  Future<StatusOr<RedisResult>> ReadPage(const std::string& key, const std::string& cursor) {
+  Future<StatusOr<RedisResult>> ReadPage(const Entry& hash, const std::string& cursor) {
+    const std::string& key = hash.key;
     RedisCall call{.read_only = true};
     call.commands.push_back({"hscan", key, cursor, "count", "5000"});
     call.commands.push_back({"pexpiretime", key});
     call.commands.push_back({"get", key});
-    return client_.RedisAsync(std::move(call), {.level = level()});
+    Future<StatusOr<RedisResult>> page = client_.RedisAsync(std::move(call), {.level = level()});
+    if (!arguments_.snapshot) return page;
+    return page.then([&client = client_, hash](StatusOr<RedisResult> read) {
+      return IfUnchanged(client, hash, std::move(read));
+    });
   }
 
-  Status WriteHash(const std::string& key, StatusOr<RedisResult> page) {
+  Status WriteHash(const Entry& hash, StatusOr<RedisResult> page) {
+    const std::string& key = hash.key;
     uint64_t expire_time_ms = 0;
     for (uint64_t number = 1;; ++number) {
       // Exports keep working during an upgrade, as they did before it.
@@ -195,7 +219,7 @@ class Exporter {
       if (number == 1 && part.fields.empty()) return Status();  // it has been deleted
       Status written = Write(writer_.Add(key, part, expire_time_ms));
       if (!written.ok() || !part.has_more) return written;
-      page = ReadPage(key, strings.front()).get();
+      page = ReadPage(hash, strings.front()).get();
     }
   }
 

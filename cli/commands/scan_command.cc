@@ -57,7 +57,12 @@ ExitCode RunScan(Context& context, const ScanArguments& arguments) {
   ScanOptions options = arguments.options;
   const Status status = PrintPages(context, *client, arguments.range, options);
   const ExitCode code = status.ok() ? kExitOk : context.Report("scan", status);
-  SayHowToGoOn(context, options.page_token);
+  // A cluster has room for few snapshots, so one stays open only for a scan that has failed.
+  if (options.snapshot && status.ok()) {
+    (void)client->CloseSnapshotAsync(arguments.range, options).get();
+  } else if (status.reason() != reason::kSnapshotLost) {
+    SayHowToGoOn(context, options.page_token);
+  }
   return code;
 }
 

@@ -31,6 +31,7 @@ struct ExportArguments {
   std::optional<bool> count;  // by default, JSON carries it
   KeyRange range;
   bool stale = false;
+  bool snapshot = false;
   bool without_hashes = false;
 };
 ExitCode RunExport(Context& context, const ExportArguments& arguments);

@@ -21,8 +21,8 @@ namespace {
 
 using nlohmann::json;
 
-// Several times what the largest valid transaction needs.
-constexpr JsonLimits kTransactionLimits{.depth = 16, .values = 10'000};
+// About twice what the largest valid transaction needs.
+constexpr JsonLimits kTransactionLimits{.depth = 16, .values = 100'000};
 
 Status Malformed(std::string why) {
   return Status(StatusCode::kInvalidArgument, std::move(why), reason::kInvalidRequest);
@@ -84,7 +84,28 @@ StatusOr<Condition> ParseOperand(const json& object, std::string key, Relation r
                      : Condition::Version(std::move(key), relation, version);
 }
 
+StatusOr<Condition> ParseRangeCount(const json& object) {
+  const Status fields = CheckFields(object, {"range_count", "prefix", "from", "to"});
+  if (!fields.ok()) return fields;
+  const bool has_prefix = object.contains("prefix");
+  if (!object["range_count"].is_number_unsigned() ||
+      has_prefix == (object.contains("from") || object.contains("to"))) {
+    return Malformed(
+        R"("range_count" must be a number from 0, with either a "prefix" or "from" and "to")");
+  }
+  const auto bound = [&object](const char* name) {
+    return object.contains(name) ? BytesField(object, name) : std::string();
+  };
+  const StatusOr<std::string> from = bound(has_prefix ? "prefix" : "from");
+  if (!from.ok()) return from.status();
+  const StatusOr<std::string> to = bound("to");
+  if (!to.ok()) return to.status();
+  return Condition::RangeCount(has_prefix ? KeyRange::Prefix(*from) : KeyRange{*from, *to},
+                               object["range_count"].get<uint64_t>());
+}
+
 StatusOr<Condition> ParseCondition(const json& object) {
+  if (object.contains("range_count")) return ParseRangeCount(object);
   const Status fields = CheckFields(
       object, {"key", "absent", "exists", "created_version", "version", "value", "number", "op"});
   if (!fields.ok()) return fields;

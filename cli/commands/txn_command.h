@@ -4,8 +4,9 @@
 //    "then": [{"put":"{a}lock","value":"me"},{"increment":"{a}n","by":2}],
 //    "else": [{"append":"{a}log","value":"busy"},{"delete":"{a}x"}]}
 //
-// Conditions: "absent":true, "exists":true, "version":N, "created_version":N, "value":"...". All
-// bytes are strings or {"base64":"..."}. A put may have a time to live, as "ttl":"30s".
+// Conditions: "absent":true, "exists":true, "version":N, "created_version":N, "value":"...", and
+// "range_count":N with "prefix", or "from" and "to". All bytes are strings or {"base64":"..."}. A
+// put may have a time to live, as "ttl":"30s".
 #ifndef FLOTILLA_CLI_COMMANDS_TXN_COMMAND_H_
 #define FLOTILLA_CLI_COMMANDS_TXN_COMMAND_H_
 

@@ -24,6 +24,10 @@ constexpr std::pair<std::string_view, std::string_view> kStepsByReason[] = {
     {reason::kLeaseLost, "check flotilla cluster health, or grant the lease a longer --ttl"},
     {reason::kLockHeld, "use a longer --wait; flotilla get shows the key that is in the way"},
     {reason::kCompacted, "add --initial to list the keys again, or start without the cursor file"},
+    {reason::kTxnConflict, "try again when fewer transactions use these keys, or raise --timeout"},
+    {reason::kSnapshotLost,
+     "run the command again, without --page-token, and keep reading its output"},
+    {"HASH_CHANGED", "run it again, add --no-hashes, or use flotilla backup create instead"},
     {"NUMBER_OVERFLOW", "flotilla get shows the value"},
     {"VALUE_TOO_LARGE", kSeeSizeLimits},
     {"UNSUPPORTED", "flotilla cluster upgrade --check shows the nodes' versions"},
@@ -33,6 +37,8 @@ constexpr std::pair<std::string_view, std::string_view> kStepsByReason[] = {
 
 // INVALID_REQUEST has many causes, and only the message tells them apart.
 constexpr std::pair<std::string_view, std::string_view> kStepsByInvalidPart[] = {
+    {"`otherwise`",
+     R"(leave out "else" and --current; flotilla locate KEY... shows each key's slot)"},
     {"must share a slot", "flotilla locate KEY... shows the slot of each key"},
     {"Redis hash", "use the hash commands on the Redis port, or delete the key first"},
     {"page token", "use the same range and order as the scan that printed the token"},

@@ -11,6 +11,7 @@ flotilla_test(cli
     cli_terminal_test.cc
     cli_test.cc
     cli_transfer_test.cc
+    cli_txn_test.cc
     json_limits_test.cc
     next_step_test.cc
     terminal_filter_test.cc

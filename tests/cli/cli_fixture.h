@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_TESTS_CLI_CLI_FIXTURE_H_
 #define FLOTILLA_TESTS_CLI_CLI_FIXTURE_H_
 
+#include <functional>
 #include <sstream>
 
 #include "cli/io/environment.h"
@@ -13,6 +14,8 @@ namespace flotilla::cli {
 // What a test wants of pages, and learns about them.
 struct Paging {
   int scans = 0;
+  std::function<void()> before_scan;
+  int closed_snapshots = 0;
   bool only_first_deletes = false;
 };
 
@@ -31,6 +34,7 @@ class Forwarder final : public KvClient {
   }
   Future<StatusOr<ScanPage>> DoScanPage(KeyRange range, ScanOptions o, bool count_only) override {
     ++paging_.scans;
+    if (paging_.before_scan != nullptr) paging_.before_scan();
     if (!count_only) return to_.ScanPageAsync(std::move(range), o);
     StatusOr<uint64_t> count = to_.Count(range, o);
     if (!count.ok()) return MakeReadyFuture(StatusOr<ScanPage>(count.status()));
@@ -69,6 +73,10 @@ class Forwarder final : public KvClient {
   }
   Future<StatusOr<TxnResult>> DoTxn(Transaction transaction, WriteOptions o) override {
     return to_.TxnAsync(std::move(transaction), o);
+  }
+  Future<Status> DoCloseSnapshot(KeyRange range, ScanOptions o) override {
+    if (!o.page_token.empty()) ++paging_.closed_snapshots;
+    return to_.CloseSnapshotAsync(std::move(range), o);
   }
 
   std::shared_ptr<internal::Coordinator> coordinator() override { return CoordinatorOf(to_); }

@@ -31,15 +31,18 @@ TEST(JsonLimits, IgnoreTheContentOfStrings) {
 // No text here has an end, so a parser that ran first would report that.
 TEST_F(CliTest, ATransactionBeyondALimitIsRefusedBeforeItIsParsed) {
   EXPECT_THAT(Run({"txn"}, std::string(17, '[')).err, ::testing::HasSubstr("16 levels"));
-  EXPECT_THAT(Run({"txn"}, "[" + ListOfCopies("{}", 10'000)).err,
-              ::testing::HasSubstr("too many elements and fields: the limit is 10000"));
+  EXPECT_THAT(Run({"txn"}, "[" + ListOfCopies("{}", 100'000)).err,
+              ::testing::HasSubstr("too many elements and fields: the limit is 100000"));
   EXPECT_THAT(Run({"txn"}, "[" + std::string(2 << 20, '\n')).err,
               ::testing::HasSubstr("between two strings"));
 }
 
 TEST_F(CliTest, TheLargestTransactionIsWithinTheLimits) {
   const std::string put = R"({"put":{"base64":"YQ=="},"value":{"base64":"YQ=="},"ttl":"1h"})";
-  const Ran ran = Run({"txn"}, R"({"then":)" + ListOfCopies(put, 256) + "}");
+  const std::string test = R"({"key":{"base64":"YQ=="},"op":">","value":{"base64":"YQ=="}})";
+  Run({"put", "a", "b"});
+  const Ran ran = Run({"txn"}, R"({"if":)" + ListOfCopies(test, 4096) + R"(,"then":)" +
+                                   ListOfCopies(put, 4096) + "}");
   EXPECT_EQ(ran.code, 0) << ran.err;
 }
 

@@ -77,13 +77,13 @@ def test_errors_say_what_why_and_what_to_do(flotilla):
     assert "NOT_A_NUMBER (not applied)" in done.stderr
     too_large = flotilla("put", "k" * 5000, "v")
     assert too_large.returncode == 2 and "INVALID_REQUEST" in too_large.stderr
-    slots = flotilla("txn", '{"then":[{"delete":"a"},{"delete":"b"}]}')
+    slots = flotilla("txn", '{"then":[{"delete":"a"}],"else":[{"delete":"b"}]}')
     assert slots.returncode == 2, slots.stderr
 
 
 def test_keys_in_different_slots_are_named(flotilla):
     def error_of(*keys):
-        done = flotilla("txn", json.dumps({"then": [{"delete": key} for key in keys]}))
+        done = flotilla("txn", json.dumps({"else": [{"delete": key} for key in keys]}))
         assert done.returncode == 2, done.stderr
         return done.stderr
 
@@ -175,7 +175,7 @@ def test_the_cluster_describes_itself(flotilla, shared_cluster):
 def test_each_error_gets_the_hint_for_its_cause(flotilla):
     for arguments, hint in (
             (["put", "k" * 5000, "v"], "docs/limitations.md"),
-            (["txn", '{"then":[{"delete":"a"},{"delete":"b"}]}'], "flotilla locate"),
+            (["txn", '{"then":[{"delete":"a"}],"else":[{"delete":"b"}]}'], "flotilla locate"),
             (["scan", "--from", "b", "--to", "a"], "flotilla scan --help"),
             (["scan", "--page-token", "AAAA"], "the scan that printed the token"),
             (["--user", "ada", "get", "k"], "--password-file"),
