@@ -18,7 +18,6 @@ namespace {
 
 using flotilla::Condition;
 using flotilla::KvClient;
-using flotilla::Mutation;
 using flotilla::Status;
 using flotilla::StatusCode;
 using flotilla::StatusOr;
@@ -28,28 +27,27 @@ constexpr int kAccounts = 10;
 constexpr int kTellers = 4;
 constexpr int64_t kOpeningBalance = 100;
 
-// The hash tag {bank} puts all accounts into one hash slot, which a transaction requires.
-std::string Account(int number) { return "{bank}/" + std::to_string(number); }
+// The accounts are spread over the shards.
+std::string Account(int number) { return "account/" + std::to_string(number); }
 
 int64_t Balance(const flotilla::Entry& account) { return std::atoll(account.value.c_str()); }
 
 // Returns false if `from` has too little money. `from` and `to` must differ.
 StatusOr<bool> Transfer(KvClient& client, const std::string& from, const std::string& to,
                         int64_t amount) {
-  while (true) {
-    auto source = client.Get(from);
+  bool is_covered = false;
+  const Status status = client.Transact([&](flotilla::Tx& tx) -> Status {
+    auto source = tx.Get(from);
     if (!source.ok()) return source.status();
-    if (Balance(*source) < amount) return false;
-    // The swap applies only if nobody has changed the balance that was just checked.
-    auto result =
-        client.Txn(flotilla::Transaction()
-                       .If(Condition::VersionIs(from, source->version))
-                       .Then(Mutation::Put(from, std::to_string(Balance(*source) - amount)))
-                       .Then(Mutation::Increment(to, amount)));
-    // The client has already retried. Starting over after an unknown outcome could pay twice.
-    if (!result.ok()) return result.status();
-    if (result->conditions_held) return true;
-  }
+    is_covered = Balance(*source) >= amount;
+    if (!is_covered) return {};
+    tx.Put(from, std::to_string(Balance(*source) - amount));
+    tx.Increment(to, amount);
+    return {};
+  });
+  // The client has already retried. Starting over after an unknown outcome could pay twice.
+  if (!status.ok()) return status;
+  return is_covered;
 }
 
 Status RunTeller(KvClient& client, Clock::time_point end, std::atomic<int>& transfers) {
@@ -65,11 +63,11 @@ Status RunTeller(KvClient& client, Clock::time_point end, std::atomic<int>& tran
   return {};
 }
 
-// One BatchGet reads the keys of a hash slot at one moment, so it never sees half a transfer.
+// A snapshot read sees all shards at one moment, so it never sees half a transfer.
 Status Audit(KvClient& client) {
   std::vector<std::string> keys;
   for (int number = 0; number < kAccounts; ++number) keys.push_back(Account(number));
-  auto accounts = client.BatchGet(keys);
+  auto accounts = client.BatchGet(keys, {.snapshot = true});
   if (!accounts.ok()) return accounts.status();
   int64_t total = 0;
   for (const auto& account : accounts->entries) {

@@ -65,9 +65,9 @@ def test_a_bulk_load_names_the_line_that_failed(cluster, bad_line):
 
 
 def test_the_bank_notices_money_from_nowhere(cluster):
-    cluster.client.run("put", "{bank}/0", "101")
+    cluster.client.run("put", "account/0", "101")
     done = run(cluster, "bank")
-    cluster.client.run("del", "--prefix", "{bank}/")
+    cluster.client.run("del", "--prefix", "account/")
     assert done.returncode == 1 and "the total is 1001" in done.stderr
 
 
@@ -124,11 +124,11 @@ def test_a_feed_keeps_a_file_that_is_not_its_own(cluster: LocalCluster,
 def test_two_banks_keep_the_total_while_a_node_is_killed(cluster):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         banks = [pool.submit(run, cluster, "bank", "2") for _ in range(2)]
-        processes.wait_until(lambda: set(cluster.client.rows("{bank}/").values()) - {"100"},
+        processes.wait_until(lambda: set(cluster.client.rows("account/").values()) - {"100"},
                              "money moves")
         cluster.kill(1)
     cluster.start(1)
     for bank in banks:
         done = bank.result()
         assert re.fullmatch(r"[1-9]\d* transfers; the total is still 1000\n", done.stdout), done
-    assert sum(map(int, cluster.client.rows("{bank}/").values())) == 1000
+    assert sum(map(int, cluster.client.rows("account/").values())) == 1000
