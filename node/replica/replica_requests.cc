@@ -28,6 +28,17 @@ Duration OutageMax(const ReplicaShared& shared, bool is_new_child) {
                 : shared.context.options.expiry_outage_max.value_or(kOutageMaxOfOneClock);
 }
 
+// A transaction that has waited for a leader must not reach the log without a coordinator.
+void TakeStepsAfterElection(PendingWrites& writes, Transactions& txns) {
+  for (PendingWrite& write : writes.TakeWaiting()) {
+    if (Transactions::Takes(kv::TagNumberOf(View(write.request.command))) && !write.handles_locks) {
+      txns.Take(std::move(write));
+    } else {
+      writes.Add(std::move(write));
+    }
+  }
+}
+
 }  // namespace
 
 ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed,
@@ -135,17 +146,19 @@ std::optional<Error> ReplicaRequests::TakeRoomToRewrite(std::optional<uint64_t> 
 }
 
 void ReplicaRequests::Queue(PendingWrite write) {
+  const uint8_t tag = kv::TagNumberOf(View(write.request.command));
   // A follower only forwards the write.
   if (shared_.IsLeader()) {
     CountServed([&write] { return kv::Summarize(View(write.request.command)).slot; });
     context_.pacing.write_rounds.OnRequest();
-    const uint8_t tag = kv::TagNumberOf(View(write.request.command));
     if (Transactions::Takes(tag)) return txns_.Take(std::move(write));
     if (tag == kv::Lock::kTags[0].number) {
       absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(write.request.command));
       if (!command.ok()) return write.Answer({.error = InvalidRequest(command.status())});
       return locks_.Add(std::move(write), std::get<kv::Lock>(std::move(command->operation)));
     }
+  } else if (Transactions::Takes(tag)) {
+    has_untaken_steps_ = true;
   }
   AddToNextEntry(std::move(write));
 }
@@ -247,6 +260,10 @@ std::optional<kv::Elapsed> ReplicaRequests::ElapsedToLog(MonoTime now, WallTime 
 }
 
 void ReplicaRequests::ProposeOrForwardWrites() {
+  if (has_untaken_steps_ && shared_.IsLeader()) {
+    has_untaken_steps_ = false;
+    TakeStepsAfterElection(writes_, txns_);
+  }
   txns_.Turn(writes_.has_waiting());
   if (!writes_.has_waiting()) return;
   if (shared_.IsLeader()) {

@@ -110,6 +110,8 @@ class ReplicaRequests {
   LockQueues locks_;
   uint64_t locks_shard_version_ = 0;  // as of the last batch that was applied
   Transactions txns_;
+  // As a follower, the replica has queued a write that a leader would pass to `txns_`.
+  bool has_untaken_steps_ = false;
 
   PendingReads reads_;
   ParkedReads parked_reads_;
