@@ -211,11 +211,14 @@ absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope) {
   KeyRows keys(scope);
   for (const Intent& intent : intents) {
     if (!scope.arc.Contains(sharding::SlotOf(intent.key))) continue;
+    // The lock has the deadline only of a key that was live at the prepare.
+    const bool was_live =
+        std::ranges::lower_bound(part.keys, intent.key, {}, &KeyLock::key)->deadline_ms != 0;
     if (intent.row.has_value()) {
       FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*intent.row));
-      FLOTILLA_RETURN_IF_ERROR(keys.WritePrepared(intent.key, row));
+      FLOTILLA_RETURN_IF_ERROR(keys.WritePrepared(intent.key, row, was_live));
     } else {
-      FLOTILLA_RETURN_IF_ERROR(keys.Delete(intent.key).status());
+      FLOTILLA_RETURN_IF_ERROR(keys.DeletePrepared(intent.key, was_live));
     }
   }
   return absl::OkStatus();

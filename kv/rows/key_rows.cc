@@ -61,13 +61,19 @@ absl::StatusOr<uint64_t> KeyRows::Write(std::string_view key, DataRow row) {
   return row.version;
 }
 
-absl::Status KeyRows::WritePrepared(std::string_view key, const DataRow& row) {
+absl::Status KeyRows::WritePrepared(std::string_view key, const DataRow& row, bool was_live) {
   FLOTILLA_CHECK_LE(row.version, scope_.revision);
   if (IsWatched(key)) {
-    FLOTILLA_RETURN_IF_ERROR(RecordExpiryBeforeWrite(key));
+    if (!was_live) FLOTILLA_RETURN_IF_ERROR(RecordExpiryBeforeWrite(key));
     RecordChange(scope_, Change::Type::kPut, ToRow(key, row), ++scope_.revision);
   }
   return Store(DataRowKey(scope_.keyspace, key), row);
+}
+
+absl::Status KeyRows::DeletePrepared(std::string_view key, bool was_live) {
+  if (!was_live || !IsWatched(key)) return Delete(key).status();
+  RecordRemoval(key, Change::Type::kDelete);
+  return Remove(DataRowKey(scope_.keyspace, key), 0);
 }
 
 absl::Status KeyRows::RecordExpiryBeforeWrite(std::string_view key) {

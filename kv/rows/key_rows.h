@@ -48,9 +48,11 @@ class KeyRows {
   // The fields of `kept_hash` stay, because another key takes them over.
   absl::StatusOr<uint64_t> Delete(std::string_view key, uint64_t kept_hash = 0,
                                   Change::Type how = Change::Type::kDelete);
-  // Writes a row that has had its version since a transaction prepared it. It takes a revision only
-  // to record the change.
-  absl::Status WritePrepared(std::string_view key, const DataRow& row);
+  // These apply the intent of a transaction. The row has had its version since the prepare, so the
+  // write takes a revision only to record the change. A key that `was_live` then has not expired,
+  // because nobody could see its deadline pass under the lock.
+  absl::Status WritePrepared(std::string_view key, const DataRow& row, bool was_live);
+  absl::Status DeletePrepared(std::string_view key, bool was_live);
   uint64_t NewHashId() { return ++scope_.revision; }
 
   // These take no revision. Restore writes a row of a backup with the versions that it has.
