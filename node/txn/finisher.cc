@@ -90,12 +90,15 @@ void Finisher::OnFinished(const kv::TxnId& id, uint64_t serial, const WriteReply
 void Finisher::Tick(absl::FunctionRef<bool(const kv::TxnId&)> has_coordinator) {
   for (const auto& record : context_.applied.txns.records) {
     const kv::TxnId& id = record->id;
+    // Otherwise the other half of a split has the same record, and ends the transaction.
+    const bool is_home = context_.applied.descriptor.arc.Contains(id.home);
     if (const auto job = jobs_.find(id); job != jobs_.end()) {
-      if (job->second.has_failed && job->second.awaited == 0) BeginRound(id, job->second);
+      if (!job->second.has_failed || job->second.awaited > 0) continue;
+      if (!is_home) job->second.unfinished.clear();
+      BeginRound(id, job->second);
     } else if (has_coordinator(id)) {
       continue;
-    } else if (!context_.applied.descriptor.arc.Contains(id.home)) {
-      // The other half of a split has the same record, and ends the transaction.
+    } else if (!is_home) {
       AddJob(id, {});
       finished_.push_back(id);
     } else if (record->is_committed()) {
