@@ -74,7 +74,7 @@ MUTANTS = [
     mutant("large_hash_is_reaped_in_part", "Only the first page of a dropped hash's fields goes.",
            REAPER, "      next = row_key;\n", "", LEFT),
     mutant("sweep_leaves_owned_rows", "After a split, the other half's deadlines and fields stay.",
-           "kv/apply/state_machine.cc",
+           "kv/apply/sweep.cc",
            "FLOTILLA_RETURN_IF_ERROR(keys.Discard(std::move(row_key)));",
            "scope.rows.Delete(std::move(row_key));", LEFT),
     mutant("shard_clock_is_not_loaded", "A restart or a snapshot sets the shard's clock back.",

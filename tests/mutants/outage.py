@@ -29,8 +29,8 @@ MUTANTS = [
            MACHINE, "passed = std::max(passed, MillisFrom(last.latest_ms, majority->earliest_ms));",
            "passed += MillisFrom(last.latest_ms, majority->earliest_ms);", EARLY),
     mutant("reads_overtake_the_outage", "A new leader serves reads before its first tick.",
-           REQUESTS, "  if (AwaitsFirstTick() && shared_.HasLeader() && "
-           "!WaitsForSpace(shared_)) return;\n"
+           "node/replica/replica_requests_reads.cc",
+           "  if (AwaitsFirstTick() && shared_.HasLeader() && !WaitsForSpace(shared_)) return;\n"
            "  while (reads_.executing() < kReadBatches) {\n"
            "    std::optional<ReadBatch> batch = reads_.TakeReady(ReadableIndex());",
            "  (void)WaitsForSpace(shared_);\n"

@@ -115,10 +115,10 @@ MUTANTS = [
         name="sweep_in_the_entry_of_the_split",
         wrong="A sweep behind a split in one entry deletes what the child is yet to be made of.",
         changes=(
-            Change("kv/apply/state_machine.cc",
-                   "  if (!applied_.sweep_from.has_value() || applied_.StandsAtSplit()) "
+            Change("kv/apply/sweep.cc",
+                   "  if (!applied.sweep_from.has_value() || applied.StandsAtSplit()) "
                    "return result;\n",
-                   "  if (!applied_.sweep_from.has_value()) return result;\n"),
+                   "  if (!applied.sweep_from.has_value()) return result;\n"),
         ),
         expected=("not linearizable", "versions")),
     Mutant(
@@ -143,11 +143,9 @@ MUTANTS = [
         name="sweep_deletes_owned_keys",
         wrong="The clean-up takes the first slot of the arc for a neighbour's.",
         changes=(
-            Change("kv/apply/state_machine.cc",
-                   "if (applied_.descriptor.arc.Contains(sharding::SlotOf(UserKey(row_key)))) {",
-                   "const sharding::Slot slot = sharding::SlotOf(UserKey(row_key));\n"
-                   "    if (applied_.descriptor.arc.Contains(slot) && "
-                   "slot != applied_.descriptor.arc.first) {"),
+            Change("kv/apply/sweep.cc",
+                   "if (applied.descriptor.arc.Contains(sharding::SlotOf(UserKey(row_key)))) {",
+                   "if (applied.descriptor.arc.IsCutBy(sharding::SlotOf(UserKey(row_key)))) {"),
         ),
         expected=("not linearizable", "versions")),
 ]
