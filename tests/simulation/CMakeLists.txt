@@ -483,6 +483,7 @@ flotilla_test(flotilla_simulation
     flotilla::simulation_expiry
     flotilla::simulation_operated
     flotilla::simulation_scrub
+    flotilla::simulation_transactions
     flotilla::simulation_worlds
   LABEL simulation
 )
@@ -532,6 +533,7 @@ flotilla_test(scenarios
     scenarios/storm.h
     scenarios/traffic.cc
     scenarios/traffic.h
+    scenarios/txn_crash_test.cc
   DEPS
     ${allocator}
     flotilla::simulation_worlds
@@ -549,6 +551,7 @@ flotilla_executable(simulate
     flotilla::simulation_expiry
     flotilla::simulation_operated
     flotilla::simulation_scrub
+    flotilla::simulation_transactions
     flotilla::simulation_worlds
 )
 
@@ -559,3 +562,5 @@ flotilla_executable(check_history
     CLI11::CLI11
     flotilla::history
 )
+
+add_subdirectory(transactions)

@@ -75,6 +75,10 @@ inline constexpr RegressionSeed kCoordinationRegressions[] = {
     {1798501900171, "the checker expected a watch to keep up while its node awaited a lost read"},
 };
 
+inline constexpr RegressionSeed kTransactionsRegressions[] = {
+    {4, "a transaction that had waited for an election was logged without a coordinator"},
+};
+
 inline constexpr RegressionSeed kScrubRegressions[] = {
     {556, "a shard that logged an entry each second never noticed that it had no deadline left"},
 };

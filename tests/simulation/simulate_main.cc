@@ -22,6 +22,7 @@
 #include "tests/simulation/scrub/scrub_world.h"
 #include "tests/simulation/shrink.h"
 #include "tests/simulation/sweep.h"
+#include "tests/simulation/transactions/transactions_world.h"
 #include "tests/simulation/upgrade/upgrade_world.h"
 #include "tests/simulation/users/users_world.h"
 
@@ -80,6 +81,7 @@ int Main(int argc, char** argv) {
       {"cluster", {RunClusterWorld, RequiredClusterMarks()}},
       {"coordination", {RunCoordinationWorld, RequiredCoordinationMarks()}},
       {"expiry", {RunExpiryWorld, RequiredExpiryMarks()}},
+      {"transactions", {RunTransactionsWorld, RequiredTransactionsMarks()}},
       {"upgrade", {RunUpgradeWorld, RequiredUpgradeMarks()}},
       {"users", {RunUsersWorld, RequiredUsersMarks()}},
       {"raft", {RunRaftWorld, RequiredRaftMarks()}},

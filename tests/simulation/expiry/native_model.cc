@@ -14,12 +14,13 @@ namespace {
 using kv::CommandResult;
 using kv::ResultCode;
 
-// redis_model.cc has the Redis commands, and the coordination world has the leases.
+// redis_model.cc has the Redis commands. Leases and transactions have worlds of their own.
 template <typename T>
 constexpr bool kHasAnotherModel =
     std::is_same_v<T, kv::redis::Call> || std::is_same_v<T, kv::GrantLease> ||
     std::is_same_v<T, kv::RenewLease> || std::is_same_v<T, kv::LeasePut> ||
-    std::is_same_v<T, kv::RevokeLease> || std::is_same_v<T, kv::Lock>;
+    std::is_same_v<T, kv::RevokeLease> || std::is_same_v<T, kv::Lock> ||
+    std::is_same_v<T, kv::BeginTxn>;
 
 template <typename T>
 bool IsInRelation(const T& left, kv::Relation relation, const T& right) {

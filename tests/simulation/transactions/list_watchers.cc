@@ -1,0 +1,90 @@
+#include "tests/simulation/transactions/list_watchers.h"
+
+#include <chrono>
+
+#include "flotilla/v1/watch.pb.h"
+#include "tests/simulation/transactions/list_workload.h"
+
+namespace flotilla::simulation {
+
+void ListWatchers::Start() {
+  for (int left = random_.Pick<int>({0, 0, 1, 2}); left > 0; --left) {
+    Watcher& watcher = watchers_.emplace_back(
+        Watcher{.lists = {.prefix = kListPrefix, .has_initial_state = random_.Chance(1, 2)},
+                .watches_mortal_keys = random_.Chance(2, 3)});
+    run_.After(random_.Exponential(std::chrono::milliseconds(500)),
+               [this, &watcher] { Open(watcher); });
+  }
+}
+
+void ListWatchers::Open(Watcher& watcher) {
+  v1::WatchRequest request;
+  request.set_start_key(kListPrefix);
+  request.set_end_key(SpanOfPrefix(watcher.watches_mortal_keys ? kMortalPrefix : kListPrefix).to);
+  request.set_cursor(watcher.cursor);
+  request.set_initial_state(watcher.lists.has_initial_state);
+  watcher.watch = ports_.Open(request);
+  Read(watcher);
+}
+
+void ListWatchers::Read(Watcher& watcher) {
+  ports_.Next(watcher.watch, [this, &watcher](const node::Error& error, const auto& response) {
+    if (error.ok()) OnResponse(watcher, response);
+    if (error.ok() && !(run_.safety_phase && random_.Chance(1, 50))) {
+      return run_.After({}, [this, &watcher] { Read(watcher); });
+    }
+    if (error.reason == node::Reason::kCompacted) {
+      // Only a shard that lacks space trims its history within the time of a run.
+      if (!run_.options.HasDiskFaults()) run_.record.Fail("compacted: " + error.message);
+      watcher.cursor.clear();
+      watcher.lists.events.clear();
+    }
+    ports_.Close(watcher.watch);
+    run_.After(random_.Exponential(std::chrono::milliseconds(50)),
+               [this, &watcher] { Open(watcher); });
+  });
+}
+
+void ListWatchers::OnResponse(Watcher& watcher, const v1::WatchResponse& response) {
+  WatchedLists& lists = watcher.lists;
+  const bool is_listing = watcher.cursor.empty() && lists.has_initial_state;
+  if (watcher.cursor.empty()) lists.synced_at = run_.world.now();
+  if (response.reset()) {
+    lists.listed.clear();
+    watcher.gone.clear();
+  }
+  for (const v1::WatchEvent& event : response.events()) {
+    const std::string& key = event.row().key();
+    if (run_.record.tracing()) {
+      run_.record.Trace("a watch gets " + v1::WatchEvent::Type_Name(event.type()) + " " + key +
+                        " " + event.row().value());
+    }
+    if (key.starts_with(kMortalPrefix)) {
+      if (watcher.gone.contains(key)) run_.record.Fail("invented event: " + key + " was gone");
+      if (event.type() != v1::WatchEvent::TYPE_PUT) watcher.gone.insert(key);
+    } else if (is_listing) {
+      lists.listed[key] = ParseList(event.row().value());
+    } else {
+      lists.events.push_back({key, ParseList(event.row().value())});
+      run_.record.Mark("txn.event_checked");
+    }
+  }
+  watcher.cursor = response.cursor();
+}
+
+std::string ListWatchers::WhatIsOwed(const ListHistory& history) const {
+  for (const Watcher& watcher : watchers_) {
+    if (watcher.cursor.empty()) return "liveness: a watcher lacks its first cursor";
+    if (std::string owed = EventsOwed(watcher.lists, history); !owed.empty()) return owed;
+  }
+  return "";
+}
+
+std::string ListWatchers::Judge(const ListHistory& history) const {
+  for (const Watcher& watcher : watchers_) {
+    if (std::string wrong = JudgeEvents(watcher.lists, history); !wrong.empty()) return wrong;
+  }
+  return "";
+}
+
+}  // namespace flotilla::simulation
