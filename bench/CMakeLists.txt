@@ -31,6 +31,7 @@ flotilla_library(bench_load
     load/load.cc
     load/store.cc
     load/stream_calls.cc
+    load/txn_loads.cc
     load/unary_calls.cc
     load/unary_stores.cc
     load/value_pool.cc
@@ -43,6 +44,7 @@ flotilla_library(bench_load
     load/load.h
     load/store.h
     load/stream_calls.h
+    load/txn_loads.h
     load/unary_calls.h
     load/unary_stores.h
     load/value_pool.h

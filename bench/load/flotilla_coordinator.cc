@@ -3,6 +3,7 @@
 
 #include "base/mutex.h"
 #include "bench/load/coordinator.h"
+#include "bench/load/flotilla_store.h"
 #include "bench/load/stream_calls.h"
 #include "bench/load/unary_calls.h"
 #include "bench/load/unary_requests.pb.h"
@@ -10,11 +11,6 @@
 namespace flotilla::bench {
 
 namespace {
-
-absl::Status AbslStatusOf(const Status& status) {
-  if (status.ok()) return absl::OkStatus();
-  return absl::Status(static_cast<absl::StatusCode>(status.code()), status.ToString());
-}
 
 class FlotillaCoordinator final : public Coordinator {
  public:

@@ -9,11 +9,15 @@ namespace {
 template <typename T>
 absl::Status ToAbslStatus(const StatusOr<T>& result) {
   if (result.ok() || IsNotFound(result.status())) return absl::OkStatus();
-  return absl::Status(static_cast<absl::StatusCode>(result.status().code()),
-                      result.status().ToString());
+  return AbslStatusOf(result.status());
 }
 
 }  // namespace
+
+absl::Status AbslStatusOf(const Status& status) {
+  if (status.ok()) return absl::OkStatus();
+  return absl::Status(static_cast<absl::StatusCode>(status.code()), status.ToString());
+}
 
 absl::Status FlotillaStore::Execute(Operation operation) {
   if (operation.kind == Operation::Kind::kPut) {

@@ -9,6 +9,8 @@
 
 namespace flotilla::bench {
 
+absl::Status AbslStatusOf(const Status& status);
+
 class FlotillaStore final : public Store {
  public:
   explicit FlotillaStore(std::unique_ptr<Client> client) : client_(std::move(client)) {}

@@ -38,7 +38,7 @@ class Run {
   }
 
   void Begin() {
-    begin_ = Now();
+    begin_ = result_.begin = Now();
     gaps_.emplace(begin_);
     measuring_ = true;
   }

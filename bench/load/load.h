@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -41,16 +43,18 @@ struct LoadOptions {
 
 // Of the measured span alone.
 struct LoadResult {
+  MonoTime begin;
   Duration span{0};
   uint64_t failures = 0;
-  uint64_t unmeasured_failures = 0;      // before and after the span
-  absl::Status first_failure;            // of either kind
-  LatencyHistogram latencies;            // of the operations that succeeded
-  std::deque<LatencyHistogram> seconds;  // the same for each whole second
-  Duration longest_gap{0};               // between two successes
-  uint64_t started = 0;                  // operations, with those of the warm-up
-  Duration server_cpu{0};                // all servers together
-  Duration generator_cpu{0};             // this process
+  uint64_t unmeasured_failures = 0;       // before and after the span
+  absl::Status first_failure;             // of either kind
+  LatencyHistogram latencies;             // of the operations that succeeded
+  std::deque<LatencyHistogram> seconds;   // the same for each whole second
+  Duration longest_gap{0};                // between two successes
+  uint64_t started = 0;                   // operations, with those of the warm-up
+  Duration server_cpu{0};                 // all servers together
+  Duration generator_cpu{0};              // this process
+  std::map<std::string, double> figures;  // what a special load adds to the report
 };
 
 // Returns when every caller has had its last answer. kNotFound when a server is gone.

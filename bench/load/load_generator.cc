@@ -16,6 +16,7 @@
 #include "bench/load/coordination_loads.h"
 #include "bench/load/flotilla_store.h"
 #include "bench/load/load.h"
+#include "bench/load/txn_loads.h"
 #include "bench/load/unary_stores.h"
 #include "bench/load/workload.h"
 #include <CLI/CLI.hpp>
@@ -26,6 +27,8 @@ namespace flotilla::bench {
 namespace {
 
 constexpr double kTtlSecondsMax = 1e9;
+// Fewer keys might all be in one shard.
+constexpr uint64_t kPairedKeysMin = 100;
 
 struct Arguments {
   std::string store = "flotilla";
@@ -65,9 +68,10 @@ void Describe(CLI::App& app, Arguments& arguments) {
       ->check(CLI::IsMember(Mixes()));
   app.add_option("--coordination", arguments.coordination,
                  "watch: the puts are watched; watch-each: one caller, who waits for the events; "
-                 "renew: --keys leases; lock: one lock; idle-keys, idle-prefixes: only watches")
-      ->check(CLI::IsMember(
-          {"none", "watch", "watch-each", "renew", "lock", "idle-keys", "idle-prefixes"}));
+                 "renew: --keys leases; lock: one lock; idle-keys, idle-prefixes: only watches; "
+                 "transfers: Transact on --keys accounts; snapshots: the pause of writers")
+      ->check(CLI::IsMember({"none", "watch", "watch-each", "renew", "lock", "idle-keys",
+                             "idle-prefixes", "transfers", "snapshots"}));
   app.add_option("--watchers", arguments.watchers)->check(CLI::PositiveNumber);
   app.add_option("--share-streams", arguments.share_streams,
                  "true puts all watches of a connection on one stream");
@@ -128,12 +132,21 @@ absl::Status RunCoordination(const Arguments& arguments, Store& store, const Wor
                              LoadResult* result) {
   const std::string& kind = arguments.coordination;
   const bool is_idle = kind.starts_with("idle-");
-  if (arguments.store == "unary" || (is_idle && arguments.store == "etcd"))
+  const bool is_of_txn = kind == "transfers" || kind == "snapshots";
+  if (arguments.store == "unary" || ((is_idle || is_of_txn) && arguments.store == "etcd"))
     return absl::InvalidArgumentError("--store " + arguments.store + " lacks " + kind);
   if (arguments.mix != "put" || arguments.load.per_second > 0)
     return absl::InvalidArgumentError("--coordination takes no --workload or --rate");
   if (kind == "watch-each" && arguments.load.callers != 1)
     return absl::InvalidArgumentError("--coordination watch-each needs --callers 1");
+  if (kind == "transfers" && arguments.workload.keys < 2)
+    return absl::InvalidArgumentError("--coordination transfers needs at least 2 --keys");
+  if (is_of_txn) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<Client> client, ConnectClient(arguments));
+    return kind == "snapshots"
+               ? RunSnapshotLoad(*client, arguments.load, result)
+               : RunTransferLoad(*client, arguments.workload.keys, arguments.load, result);
+  }
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Coordinator> coordinator,
                             ConnectCoordinator(arguments));
   if (is_idle) {
@@ -171,7 +184,7 @@ nlohmann::ordered_json Report(const Arguments& arguments, const LoadResult& resu
     seconds.push_back(
         {{"per_s", second.count()}, {"p99_ms", Milliseconds(second.Percentile(0.99))}});
   }
-  return {
+  nlohmann::ordered_json report = {
       {"store", arguments.store},
       {"callers", arguments.load.callers},
       {"operations", result.latencies.count()},
@@ -189,6 +202,8 @@ nlohmann::ordered_json Report(const Arguments& arguments, const LoadResult& resu
       {"started", result.started},
       {"seconds", seconds},
   };
+  for (const auto& [name, figure] : result.figures) report[name] = figure;
+  return report;
 }
 
 int Main(int argc, char** argv) {
@@ -209,6 +224,8 @@ int Main(int argc, char** argv) {
   LoadResult result;
   if (store.ok() && !(*store)->Takes(mix.usual)) {
     status = absl::InvalidArgumentError("--store " + arguments.store + " lacks " + arguments.mix);
+  } else if (mix.pairs != Pairs::kNone && arguments.workload.keys < kPairedKeysMin) {
+    status = absl::InvalidArgumentError("--workload txn2 needs at least 100 --keys");
   } else if (store.ok() && arguments.coordination != "none") {
     status = RunCoordination(arguments, **store, workload, &result);
   } else if (store.ok()) {

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cmath>
 #include <numbers>
+#include <utility>
 
 #include "absl/numeric/int128.h"
+#include "flotilla/kv_client.h"
 
 namespace flotilla::bench {
 
@@ -46,11 +48,17 @@ std::string BatchKey(uint64_t batch, uint64_t place, size_t width) {
 
 }  // namespace
 
+size_t DefaultShardOf(std::string_view key) {
+  constexpr size_t kSlots = 16384;
+  return HashSlot(key) * kDefaultShards / kSlots;
+}
+
 const std::map<std::string, Mix>& Mixes() {
   static const std::map<std::string, Mix> kMixes = {
       {"put", {.usual = kPut}},
       {"get", {.usual = kGet}},
       {"batch", {.usual = kBatch}},
+      {"txn2", {.usual = kBatch, .pairs = Pairs::kOfTwoShards}},
       {"scan", {.usual = kScan}},
       {"fill", {.usual = kPut, .keys = kInOrder}},
       {"insert", {.usual = kPut, .keys = kNew}},
@@ -82,7 +90,11 @@ Operation Workload::Draw(Random& random) const {
   const bool inserts = operation.kind == kPut && mix.puts_insert;
   const uint64_t key = inserts ? options_.keys + counter_++ : DrawKey(random);
   operation.key = KeyOf(key);
-  if (operation.kind == kBatch) {
+  if (mix.pairs != Pairs::kNone) {
+    operation.batch.emplace_back(operation.key, values_.Draw(random));
+    std::string partner = DrawPartner(operation.key, random);
+    operation.batch.emplace_back(std::move(partner), values_.Draw(random));
+  } else if (operation.kind == kBatch) {
     const uint64_t batch = (options_.first_key + key) / kBatchKeys;
     for (uint64_t place = 0; place < kBatchKeys; ++place) {
       operation.batch.emplace_back(BatchKey(batch, place, options_.key_bytes),
@@ -121,6 +133,14 @@ uint64_t Workload::DrawRank(Random& random) const {
   const uint64_t point = random.Below(rank_weights_.back());
   return std::upper_bound(rank_weights_.begin(), rank_weights_.end(), point) -
          rank_weights_.begin();
+}
+
+std::string Workload::DrawPartner(const std::string& key, Random& random) const {
+  const bool of_any_shard = options_.mix.pairs == Pairs::kOfAnyShards;
+  while (true) {
+    std::string other = KeyOf(DrawKey(random));
+    if (of_any_shard ? other != key : DefaultShardOf(other) != DefaultShardOf(key)) return other;
+  }
 }
 
 Operation Workload::DrawFillBatch(Random& random) const {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/random.h"
@@ -24,6 +25,14 @@ enum class KeyChoice : uint8_t {
   kNew,      // each key once, in an order that is scattered over all keys of that size
 };
 
+// A new cluster divides the slots evenly among so many shards.
+inline constexpr size_t kDefaultShards = 16;
+// From 0.
+size_t DefaultShardOf(std::string_view key);
+
+// Whether a batch is of two different keys without a hash tag. The load must have such keys.
+enum class Pairs : uint8_t { kNone, kOfAnyShards, kOfTwoShards };
+
 // The kinds of operations in a load.
 struct Mix {
   Operation::Kind usual = Operation::Kind::kPut;
@@ -31,9 +40,11 @@ struct Mix {
   uint64_t other_percent = 0;
   KeyChoice keys = KeyChoice::kUniform;
   bool puts_insert = false;  // each put makes a new key
+  Pairs pairs = Pairs::kNone;
 };
 
-// By name: put, get, batch, scan, fill, insert, and ycsb-a to ycsb-f (Cooper et al., SoCC 2010).
+// By name: put, get, batch, txn2, scan, fill, insert, and ycsb-a to ycsb-f (Cooper et al., SoCC
+// 2010).
 const std::map<std::string, Mix>& Mixes();
 
 struct WorkloadOptions {
@@ -65,6 +76,7 @@ class Workload {
   uint64_t DrawKey(Random& random) const;
   // Rank 0 is the most popular.
   uint64_t DrawRank(Random& random) const;
+  std::string DrawPartner(const std::string& key, Random& random) const;
   Operation DrawFillBatch(Random& random) const;
   std::string KeyOf(uint64_t number) const;
 

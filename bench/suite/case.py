@@ -31,7 +31,7 @@ class Case:
     # Each is "kill", "split" or "move". They are spread evenly over the measured time.
     events: tuple[str, ...] = ()
     may_fail: bool = False
-    coordination: str = "none"  # or a load on watches, leases or locks, as load_generator names it
+    coordination: str = "none"  # or a special load, as load_generator names it
     watchers: int = 1
     share_streams: bool = False  # all watches of a connection on one stream, as in the C++ client
     connections: int = 16  # of etcd and of unary calls

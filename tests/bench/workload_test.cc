@@ -28,6 +28,17 @@ TEST(Workload, DrawsFromAsManyKeysAsAsked) {
   EXPECT_EQ(keys.size(), 10);
 }
 
+TEST(Workload, ATransactionWritesTwoKeysOfDifferentShards) {
+  const Workload workload({.mix = Mixes().at("txn2")});
+  Random random(1);
+  for (int i = 0; i < 1000; ++i) {
+    const auto batch = workload.Draw(random).batch;
+    ASSERT_EQ(batch.size(), 2);
+    EXPECT_NE(HashSlot(batch[0].first) / 1024, HashSlot(batch[1].first) / 1024);
+    EXPECT_EQ(batch[1].second.size(), 256);
+  }
+}
+
 TEST(Workload, GetsHaveNoValue) {
   const Workload workload({.mix = Mixes().at("get")});
   Random random(1);

@@ -1,0 +1,23 @@
+"""The arithmetic of the benchmark of transactions."""
+
+import json
+
+from bench.suite import txn
+
+
+def rates(ours: float, *theirs: float) -> txn.Round:
+    return {name: {"per_s": per_s}
+            for name, per_s in zip(["txn2", *txn.ETCD_RATES], [ours, *theirs], strict=True)}
+
+
+def test_the_ratio_is_to_the_best_connection_count_of_each_round() -> None:
+    rounds = [rates(100, 50, 20, 10), rates(100, 10, 400, 20), rates(900, 10, 20, 300)]
+    assert json.loads(txn.last_line(rounds)) == {"txn2_ratio": 2}
+
+
+def test_a_whole_run_ends_with_the_four_figures() -> None:
+    report = {"per_s": 500, "p50_ms": 3, "max_ms": 9, "slowest_share": 0.5, "attempts": 4,
+              "baseline_p50_ms": 1}
+    reports = {name: report for cases in txn.PARTS.values() for name in cases}
+    assert txn.last_line([reports]) == (
+        '{"txn2_ratio":1.0,"txn2_p50_ms":3.0,"hot_per_s":500,"snapshot_pause_ms":3.0}')
