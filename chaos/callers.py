@@ -14,9 +14,11 @@ from chaos.history import Recorder
 from chaos.workloads.workload import Script, Workload
 
 _TRIES_MAX = 60
+# Callers that are in step start within the time of a few commits, to meet at each of their stages.
+_STEP_SECONDS = 0.015
 
 
-@dataclasses.dataclass(frozen=True)
+@dataclasses.dataclass(frozen=True, eq=False)
 class Caller:
     """One at a time: who asks what."""
 
@@ -101,11 +103,16 @@ class Callers:
                     process = self._recorder.new_process()
                 time.sleep(0.1)
 
+    def _draw_pause(self, workload: Workload, chance: random.Random) -> float:
+        if not workload.in_step:
+            return chance.uniform(0, 2 * self._pause)
+        return self._pause - time.monotonic() % self._pause + chance.uniform(0, _STEP_SECONDS)
+
     def _work(self, caller: Caller) -> None:
         process = self._recorder.new_process()
         chance = random.Random(process)
         script = self._scripts[caller]
-        while not self._over.wait(chance.uniform(0, 2 * self._pause)):
+        while not self._over.wait(self._draw_pause(caller.workload, chance)):
             with caller.workload.lock:
                 call = script.next()
             reply = ask(self._recorder, caller.client, call, process)

@@ -7,7 +7,7 @@ import dataclasses
 from typing import Any, Literal
 
 Type = Literal["ok", "fail", "info"]
-_SLOTS = 16384
+SLOTS = 16384
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,4 +51,4 @@ def tag_of(key: str) -> str:
 
 def slot_of(key: str) -> int:
     """CRC16-XMODEM of the hash tag."""
-    return binascii.crc_hqx(tag_of(key).encode(), 0) % _SLOTS
+    return binascii.crc_hqx(tag_of(key).encode(), 0) % SLOTS

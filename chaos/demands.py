@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from chaos.checkers.finding import Finding, Verdict
@@ -41,6 +41,13 @@ def findings(episodes: Iterable[Episode], steady: dict[str, Any], end: int, unan
     for wrong in ("lost", "repeated"):
         if steady[wrong]:
             yield _found("writes", "invalid", f"{steady[wrong]} steady writes were {wrong}", 0, end)
+
+
+def leftovers(left: Mapping[str, int], end: int) -> Iterator[Finding]:
+    """`left` has the locks and records that remained after the faults (chaos/leftovers.py)."""
+    for name, number in left.items():
+        yield _found("leftovers", "invalid", f"after the last transaction, {name}: {number}", end,
+                     end)
 
 
 def _found(checker: str, verdict: Verdict, reason: str, begin: int, end: int) -> Finding:

@@ -8,25 +8,27 @@ import json
 import pathlib
 import subprocess
 import tempfile
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from chaos import checkers, demands, history, told_by_nodes
-from chaos.checkers import traffic
+from chaos.checkers import commits, traffic
 from chaos.clusters.node import PROGRAMS
 from chaos.options import Options
 from chaos.schedule import Schedule
 from chaos.service import Service
 from chaos.workloads.lock import Lock
 from chaos.workloads.redis_port import Expiry
+from chaos.workloads.transactions import OF_TRANSACTIONS
 from chaos.workloads.watch import Watch
 
 # The worst counts. Nothing but "valid" is a pass.
 VERDICTS = ("valid", "void", "unknown", "invalid")
 # Exit codes of check_history that come with a verdict.
 CHECKED = (0, 1, 3)
+MUST_COMMIT = tuple(workload.name for workload in OF_TRANSACTIONS)
 # check_history has no rules for these workloads.
-NOT_SEARCHED = (Expiry.name, Watch.name, Lock.name)
+NOT_SEARCHED = (Expiry.name, Watch.name, Lock.name, *MUST_COMMIT)
 # Of each workload, in each period of a run.
 SUCCESSES_MIN = 10
 # Not told on the last line.
@@ -51,6 +53,8 @@ def judge_file(path: pathlib.Path, periods: Sequence[traffic.Period] = ()) -> di
         found = checkers.check(workload, mine)
         if periods:
             found += traffic.check(workload, mine, periods, SUCCESSES_MIN)
+        if workload in MUST_COMMIT:
+            found += commits.check(workload, mine, periods)
         findings += map(dataclasses.asdict, found)
     verdicts = {workload: worst(["valid", searched["workloads"].get(workload, {}).get(
         "verdict", "valid"), *(finding["verdict"] for finding in findings
@@ -86,11 +90,13 @@ def search_the_rest(path: pathlib.Path) -> dict[str, Any]:
 
 
 def run_summary(folder: pathlib.Path, options: Options, schedule: Schedule, service: Service,
-                steady: dict[str, Any], end: int, unanswered: int) -> dict[str, Any]:
+                steady: dict[str, Any], end: int, unanswered: int, left: Mapping[str, int]
+                ) -> dict[str, Any]:
     """What run.json says. The run took from 0 to `end`."""
     path = folder / "history.jsonl"
     judged = judge_file(path, demands.periods(schedule.episodes, end))
     found = list(demands.findings(schedule.episodes, steady, end, unanswered))
+    found += demands.leftovers(left, end)
     judged["findings"] += map(dataclasses.asdict, found)
     judged["workloads"][demands.STEADY] = worst(["valid", *(each.verdict for each in found)])
     gaps = service.recoveries(schedule.episodes)

@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from chaos import judge, report
+from chaos import judge, leftovers, report
 from chaos.callers import Caller, Callers
 from chaos.clients.client import Client
 from chaos.clients.leases import LeaseClient
@@ -26,6 +26,7 @@ from chaos.clients.library import Library
 from chaos.clients.plain import PlainClient
 from chaos.clients.redis_port import BothPorts, RedisClient
 from chaos.clients.sessions import SessionClient
+from chaos.clients.transactions import TxnClient
 from chaos.clients.watches import WatchClient
 from chaos.clusters import network_cluster, processes, python_api
 from chaos.clusters.cluster import Cluster
@@ -40,6 +41,7 @@ from chaos.service import Service
 from chaos.workloads.collections import ExactlyOnce
 from chaos.workloads.lock import Lock
 from chaos.workloads.redis_port import OF_REDIS_PORT
+from chaos.workloads.transactions import OF_TRANSACTIONS
 from chaos.workloads.watch import Watch
 from chaos.workloads.workload import Workload
 
@@ -51,7 +53,8 @@ STEADY_SHARE = 0.5
 NO_TARGET = 3
 # The workloads that need more than a PlainClient.
 _GRPC_CLIENTS: dict[type[Workload], type[PlainClient]] = {
-    ExactlyOnce: SessionClient, Watch: WatchClient, Lock: LeaseClient}
+    ExactlyOnce: SessionClient, Watch: WatchClient, Lock: LeaseClient,
+    **dict.fromkeys(OF_TRANSACTIONS, TxnClient)}
 
 
 def say(text: str) -> None:
@@ -89,6 +92,10 @@ class Run:
             unanswered = callers.left_unanswered(RECONNECT_SECONDS_MAX)
             callers.end()
             end = recorder.now()
+            # Before the last reads, which must not be what clears a lock.
+            left = leftovers.wait_for_none(lambda: {
+                machine.name: cluster.metrics(number)
+                for number, machine in cluster.machines.items()})
             say("all is mended; everything is read once more")
             callers.ask_last()
             steady = service.finish()
@@ -96,7 +103,8 @@ class Run:
         logs = self.folder / "logs"
         logs.mkdir()
         cluster.collect_logs(logs)
-        return judge.run_summary(self.folder, options, schedule, service, steady, end, unanswered)
+        return judge.run_summary(self.folder, options, schedule, service, steady, end, unanswered,
+                                 left)
 
     def _callers(self, cluster: Cluster, library: Library) -> list[Caller]:
         """For each workload one that stays with a node, one that roams, and one of our library."""

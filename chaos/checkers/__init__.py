@@ -11,7 +11,7 @@ import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from chaos.checkers import (append, bank, counter, exactly_once, expiry, lock, members, monotonic,
-                            scan, values, versions, watch)
+                            phantom, scan, txn_append, txn_bank, values, versions, watch)
 from chaos.checkers.finding import Finding
 from chaos.history import Operation
 
@@ -36,6 +36,9 @@ CHECKERS: Mapping[str, tuple[Checker, ...]] = {
     "redis-counter": (counter.check, exactly_once.check),
     "watch": (watch.check,),
     "lock": (lock.check, lock.check_coverage),
+    "txn-append": (txn_append.check,),
+    "txn-bank": (txn_bank.check,),
+    "phantom": (phantom.check,),
 }
 
 

@@ -22,6 +22,10 @@ class Client(Protocol):
         """Nothing is under way then."""
 
 
+def elements_of(text: str | None) -> list[str]:
+    return (text or "").split(LIST_END)[:-1]
+
+
 def account_key(tag: str, account: str) -> str:
     return f"{{{tag}}}/{account}"
 

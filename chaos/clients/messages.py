@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from chaos.calls import Call, Reply
-from chaos.clients.client import LIST_END
+from chaos.clients.client import LIST_END, elements_of
 from chaos.clusters.python_api import api
 
 WRITES = frozenset({"write", "write-expiring", "delete", "cas", "increment", "add", "append",
@@ -107,7 +107,7 @@ def _was_read(call: Call, answer: Any, more: dict[str, Any]) -> Reply:
     there = answer.HasField("row")
     value: Any = row_text(answer.row) if there else None
     if call.f == "read-list":
-        value = (value or "").split(LIST_END)[:-1]
+        value = elements_of(value)
     return Reply("ok", value=value, version=answer.row.version if there else None, **more,
                  **_staleness(call, answer))
 

@@ -36,6 +36,7 @@ class Line:
         self.kv = api.kv_service.KvServiceStub(self._channel)
         self.leases = api.lease_service.LeaseServiceStub(self._channel)
         self.watches = api.watch_service.WatchServiceStub(self._channel)
+        self.snapshots = api.snapshot_service.SnapshotServiceStub(self._channel)
         self.cluster = api.cluster_service.ClusterServiceStub(self._channel)
 
     def is_up(self) -> bool:

@@ -102,6 +102,10 @@ class Cluster(abc.ABC):
         """Whether the node says that it serves."""
 
     @abc.abstractmethod
+    def metrics(self, number: int) -> str:
+        """The node's page of metrics; empty if it does not answer."""
+
+    @abc.abstractmethod
     def beside(self, program: str) -> list[str]:
         """How to run one of our programs where it reaches the nodes by the names they use."""
 

@@ -130,6 +130,9 @@ class DockerCluster(Cluster):
     def is_ready(self, number: int) -> bool:
         return bool(addresses.http_get(self._published(number, "HTTP"), "/readyz"))
 
+    def metrics(self, number: int) -> str:
+        return str(addresses.http_get(self._published(number, "HTTP"), "/metrics"))
+
     def beside(self, program: str) -> list[str]:
         return ["docker", "exec", "--interactive", self._bystander, program]
 

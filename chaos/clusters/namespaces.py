@@ -108,6 +108,9 @@ class NamespaceCluster(Cluster):
     def is_ready(self, number: int) -> bool:
         return bool(addresses.http_get(self._nodes.nodes[number].http, "/readyz"))
 
+    def metrics(self, number: int) -> str:
+        return str(addresses.http_get(self._nodes.nodes[number].http, "/metrics"))
+
     def beside(self, program: str) -> list[str]:
         return [str(PROGRAMS / program)]
 

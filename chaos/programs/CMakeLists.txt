@@ -29,6 +29,7 @@ flotilla_library(chaos_calls
     answers.cc
     chaos_calls.cc
     lock_calls.cc
+    txn_calls.cc
     watch_calls.cc
   HEADERS
     answer_writer.h
@@ -36,6 +37,7 @@ flotilla_library(chaos_calls
     chaos_calls.h
     lock_calls.h
     question.h
+    txn_calls.h
     watch_calls.h
   DEPS
     absl::strings

@@ -4,6 +4,17 @@
 
 namespace flotilla::chaos {
 
+Json ElementsOf(const std::string& list) {
+  Json elements = Json::array();
+  for (size_t begin = 0; begin < list.size();) {
+    const size_t end = list.find(kListEnd, begin);
+    if (end == std::string::npos) break;
+    elements.push_back(list.substr(begin, end - begin));
+    begin = end + 1;
+  }
+  return elements;
+}
+
 Json Ok(Json value, uint64_t version) {
   Json answer = {{"type", "ok"}, {"value", std::move(value)}};
   if (version != 0) answer["version"] = version;

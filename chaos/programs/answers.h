@@ -15,6 +15,10 @@ namespace flotilla::chaos {
 
 using Json = nlohmann::ordered_json;
 
+// As in chaos/clients/client.py: what ends an element of a list.
+inline constexpr char kListEnd = ',';
+Json ElementsOf(const std::string& list);
+
 Json Ok(Json value, uint64_t version = 0);
 // Of what was written together.
 Json Ok(Json value, const std::vector<MutationResult>& results);

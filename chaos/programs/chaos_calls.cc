@@ -20,20 +20,6 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// As in chaos/clients/client.py: what ends an element of a list.
-constexpr char kListEnd = ',';
-
-Json ElementsOf(const std::string& list) {
-  Json elements = Json::array();
-  for (size_t begin = 0; begin < list.size();) {
-    const size_t end = list.find(kListEnd, begin);
-    if (end == std::string::npos) break;
-    elements.push_back(list.substr(begin, end - begin));
-    begin = end + 1;
-  }
-  return elements;
-}
-
 // A call on its way: reads what it needs of the question, asks the client, and leaves the rest to
 // what it hangs on the answer, which must not come back here.
 class Performer {
@@ -330,6 +316,7 @@ Future<Json> Performer::Scan() {
 Future<Json> ChaosCalls::Perform(const Json& question) {
   if (std::optional<Future<Json>> answer = watches_.Perform(question)) return *std::move(answer);
   if (std::optional<Future<Json>> answer = locks_.Perform(question)) return *std::move(answer);
+  if (std::optional<Future<Json>> answer = txns_.Perform(question)) return *std::move(answer);
   return Performer(client_, timeout_, question).Run();
 }
 

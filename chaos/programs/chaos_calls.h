@@ -7,6 +7,7 @@
 
 #include "chaos/programs/answers.h"
 #include "chaos/programs/lock_calls.h"
+#include "chaos/programs/txn_calls.h"
 #include "chaos/programs/watch_calls.h"
 #include "flotilla/future.h"
 #include "flotilla/kv_client.h"
@@ -18,7 +19,11 @@ class ChaosCalls {
  public:
   // The client outlives this, and this outlives all answers. `timeout` is that of its calls.
   ChaosCalls(KvClient& client, std::chrono::milliseconds timeout)
-      : client_(client), timeout_(timeout), watches_(client, timeout), locks_(client, timeout) {}
+      : client_(client),
+        timeout_(timeout),
+        watches_(client, timeout),
+        locks_(client, timeout),
+        txns_(client, timeout) {}
 
   // `question` has the fields of Call in chaos/calls.py, the answer those of Reply. What is no
   // question is a failure, and nothing happens.
@@ -29,6 +34,7 @@ class ChaosCalls {
   const std::chrono::milliseconds timeout_;
   WatchCalls watches_;
   LockCalls locks_;
+  TxnCalls txns_;
 };
 
 }  // namespace flotilla::chaos

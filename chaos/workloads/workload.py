@@ -33,6 +33,8 @@ class Workload(Script):
     name: ClassVar[str]
     # The cluster is whole and left alone for so long before the calls of `last`.
     rest_seconds: ClassVar[int] = 0
+    # Its callers start their calls at the same moments. At random moments, they would rarely meet.
+    in_step: ClassVar[bool] = False
 
     def __init__(self, seed: int) -> None:
         self.random = random.Random(f"{self.name} {seed}")

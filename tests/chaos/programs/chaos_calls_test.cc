@@ -44,6 +44,34 @@ TEST_F(ChaosCallsTest, AWriteEchoesItsValueAndTellsTheVersion) {
   EXPECT_EQ(Value(R"({"f":"read","key":"k"})"), CallJson());
 }
 
+TEST_F(ChaosCallsTest, ListTransactionsReadTheirOwnAppends) {
+  EXPECT_EQ(Value(R"({"f":"batch-lists","value":[["append","x","1"],["read","y",null]]})"),
+            CallJson::parse(R"([["append","x","1"],["read","y",[]]])"));
+  EXPECT_EQ(Value(R"({"f":"transact-lists","value":[["append","x","2"],["read","x",null]]})"),
+            CallJson::parse(R"([["append","x","2"],["read","x",["1","2"]]])"));
+  EXPECT_EQ(Value(R"({"f":"snapshot-get","value":["x","y"]})"),
+            CallJson::parse(R"({"x":"1,2,","y":null})"));
+}
+
+TEST_F(ChaosCallsTest, TransfersAcrossSlotsLeaveReceiptsAndNeverOverdraw) {
+  Value(R"({"f":"open-accounts","value":{"a":10,"b":10}})");
+  Value(R"({"f":"txn-transfer","value":["a","b",3,"r1"]})");
+  Value(R"({"f":"open-accounts","value":{"a":10,"b":10}})");
+  Value(R"({"f":"transact-transfer","value":["a","b",4,"r2"]})");
+  EXPECT_EQ(Ask(R"({"f":"transact-transfer","value":["a","b",4,"r3"]})").at("error"),
+            "INSUFFICIENT");
+  EXPECT_EQ(Value(R"({"f":"snapshot-scan","value":{"from":"a","to":"z"}})"),
+            CallJson::parse(R"({"a":"3","b":"17","r1":"1","r2":"1"})"));
+}
+
+TEST_F(ChaosCallsTest, AnInsertStopsAtTheLimit) {
+  Value(R"({"f":"transact-insert","key":"b","value":{"from":"a","to":"z","limit":1}})");
+  const CallJson rows = CallJson::parse(R"({"b":"0"})");
+  EXPECT_EQ(Value(R"({"f":"transact-insert","key":"c","value":{"from":"a","to":"z","limit":1}})"),
+            rows);
+  EXPECT_EQ(Value(R"({"f":"snapshot-scan","value":{"from":"a","to":"z"}})"), rows);
+}
+
 TEST_F(ChaosCallsTest, AWatcherResumesFromItsCursor) {
   CallJson poll = CallJson::parse(R"({"f":"watch","value":{"watcher":"w","wait_ms":60000,
       "open":{"from":"a","to":"b","initial_state":true,"progress_ms":60000,"cursor":null}}})");
