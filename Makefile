@@ -5,13 +5,15 @@ targets := setup build demo reshard-demo test test-all test-asan test-tsan lint 
            up down compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
            image docs-test console-pictures sim-coverage \
            bench bench-real bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
-           bench-coordination backup-test security-test upgrade-test coordination-demo clean
+           bench-coordination bench-txn backup-test security-test upgrade-test coordination-demo \
+           bank-demo clean
 .PHONY: help $(targets)
 
 help:
 	@echo 'make demo          three nodes, a real data set, a killed leader: see it work'
 	@echo 'make reshard-demo  nodes come, go and die, shards split and move, all under load'
 	@echo 'make coordination-demo  a lock and a watch survive a pause, a killed leader and a split'
+	@echo 'make bank-demo     transfers across shards keep their total through kills, splits and a restore'
 	@echo 'make test          unit, simulator and integration tests, and a short chaos run'
 	@echo 'make up, make down start a local cluster of three nodes in the background; stop it'
 	@echo
@@ -47,6 +49,7 @@ help:
 	@echo 'make bench-full    every dimension, with pictures; it resumes (ONLY=shards,ycsb)'
 	@echo 'make bench-redis   redis-benchmark against three nodes, beside one Redis (ROUNDS=3)'
 	@echo 'make bench-coordination  watches, leases and locks, beside etcd (ROUNDS=3)'
+	@echo 'make bench-txn     transactions across shards beside etcd, and snapshot reads (ONLY=hot)'
 	@echo 'make bench-shards  a split, a move and idle shards: pause, time, memory (SIZE_MB=1000)'
 	@echo 'make clean         remove what the build made'
 
