@@ -1,5 +1,7 @@
 #include "server/grpc/snapshot_stream.h"
 
+#include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -12,6 +14,7 @@
 #include "flotilla/v1/snapshot.pb.h"
 #include "kv/read.h"
 #include "node/api/errors.h"
+#include "node/api/retry_policy.h"
 #include "server/codec/error_codec.h"
 #include "server/codec/grpc_status.h"
 #include "server/codec/message_parts.h"
@@ -69,7 +72,9 @@ class SnapshotStream final : public AnswerSink,
     info_.now = gateway_.clock().Now();
     info_.principal = auth()->user();
     ClientOperation operation = codec_.Decode(message, info_);
-    if (operation.snapshot == nullptr) return operation;
+    const auto* const read = std::get_if<node::ReadRequest>(&operation.request);
+    if (read == nullptr) return operation;
+    if (!page_deadline_.has_value()) page_deadline_ = read->context.deadline;
     *operation.snapshot = {.snapshot = snapshot_, .has_more_ranges = range_ + 1 < ranges_.size()};
     if (snapshot_.view == 0) {
       const absl::Status valid =
@@ -81,11 +86,8 @@ class SnapshotStream final : public AnswerSink,
   }
 
   void OnAnswer(ClientAnswer answer) override {
-    if (!ErrorOf(answer).ok()) {
-      v1::Error error;
-      EncodeError(ErrorOf(answer), Effect::kRead, &error);
-      return EndCall(ToGrpcStatus(error));
-    }
+    if (!ErrorOf(answer).ok()) return RetryOrFail(ErrorOf(answer));
+    page_deadline_.reset();
     kv::ReadResult& result = std::get<node::ReadReply>(answer.reply).result;
     snapshot_ = {answer.context.view, std::move(result.view_arcs)};
     v1::SnapshotScanResponse page;
@@ -97,6 +99,25 @@ class SnapshotStream final : public AnswerSink,
       from_ = ranges_[range_].from;
     }
     rpc_->Write(page, [self = shared_from_this()](bool ok) { self->OnWritten(ok); });
+  }
+
+  // The caller cannot resume a snapshot, so a rate limit or an overload only slows it down.
+  void RetryOrFail(const node::Error& why) {
+    using std::chrono::milliseconds;
+    const MonoTime next =
+        gateway_.clock().Now() +
+        std::clamp<Duration>(why.retry_after, milliseconds(20), milliseconds(500));
+    const bool may_retry =
+        snapshot_.view != 0 && !rpc_->has_ended && next < page_deadline_ &&
+        node::MayRetry(why, {.is_idempotent = true, .backs_off = true, .awaits_rate_limit = true});
+    if (may_retry) {
+      account().Release(account().held());
+      gateway_.executor().PostAt(next, [self = shared_from_this()] { self->ReadNextPage(); });
+      return;
+    }
+    v1::Error error;
+    EncodeError(why, Effect::kRead, &error);
+    EndCall(ToGrpcStatus(error));
   }
 
   void OnWritten(bool ok) {
@@ -121,6 +142,7 @@ class SnapshotStream final : public AnswerSink,
   // The next page begins in this range, at this key.
   size_t range_ = 0;
   std::string from_;
+  std::optional<MonoTime> page_deadline_;  // for all attempts at that page
 };
 
 }  // namespace
