@@ -267,6 +267,20 @@ def test_the_certificate_that_expires_first_is_shown(browser: Browser, node: Nod
     assert shown == ["In 3 days, on node 3", "Expired on node 3"]
 
 
+def test_transactions_and_the_oldest_one_are_shown(browser: Browser, node: Node) -> None:
+    browser.open(f"http://{node.http}/")
+    browser.wait_for("#transactions", "Open snapshot reads")
+    shown = browser.run("""return import("./console/cluster.js").then(({showTransactions}) => {
+        showTransactions({
+          health: {problems: [], warnings: [{kind: "transaction_stuck", node_id: 0}]},
+          transactions: {open: 2, oldest_seconds: 14, oldest_shard_id: 3, waiting_requests: 40,
+            snapshot_reads: 1}}, {conflicts: 2.5});
+        return ["li > :last-child", ".warn"].map((selector) =>
+          [...document.querySelectorAll(`#transactions ${selector}`)].map((e) => e.textContent));
+        })""")
+    assert shown == [["2", "14 s, in shard 3", "40", "2.5/s", "1"], ["14 s, in shard 3"]]
+
+
 def test_rates_add_up_over_nodes_and_survive_a_restart(browser: Browser, node: Node) -> None:
     browser.open(f"http://{node.http}/")
     samples = browser.run("""return import("./console/traffic.js").then(({Traffic}) => {

@@ -24,6 +24,7 @@ flotilla_test(server
     retry_policy_test.cc
     stage_log_test.cc
     step_queue_test.cc
+    transactions_test.cc
     value_text_test.cc
     watched_range_test.cc
   DEPS

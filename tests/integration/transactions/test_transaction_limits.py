@@ -1,0 +1,156 @@
+"""Transactions and snapshot reads under users' rights and limits, a full disk and old versions."""
+
+import pathlib
+from collections.abc import Callable, Iterator
+
+import pytest
+
+import web
+from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
+from chaos.clusters.node import Node, events_in
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
+from test_disks import is_refused, take_all_space
+from test_released_data import FLAGS, LOGIN, RECORDINGS, Store, unpack
+from test_start import as_root, small_disk
+from txn_calls import (Caller, add, counted, prefix, put, reason_of, refusal, rows_of,
+                       wait_until_nothing_is_left)
+
+MakeCluster = Callable[..., GrpcCluster]
+# With two shards, each has one of these tags.
+LOW, HIGH = b"shop/{b}", b"shop/{a}"
+
+
+@pytest.fixture(scope="module")
+def guarded(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
+    """One node with the users of web.add_users."""
+    cluster = GrpcCluster(program, tmp_path_factory.mktemp("users"), 1, ["--shards=2"])
+    try:
+        web.add_users(cluster.start().nodes[0])
+        yield cluster.nodes[0]
+    finally:
+        cluster.stop()
+
+
+def user(node: Node, name: str, role: str = "shop") -> Caller:
+    web.as_root(node, "user", "add", name, "--role", role, stdin=web.ADA_PASSWORD)
+    return Caller(node, [("authorization", web.basic(name, web.ADA_PASSWORD)["Authorization"])])
+
+
+def test_every_key_and_range_needs_its_right(guarded: Node) -> None:
+    bob = user(guarded, "bob")
+    for number, call in enumerate((
+            lambda: bob.batch(put(LOW), put(b"prices/{a}")),
+            lambda: bob.batch(put(LOW), {"get": {"key": b"other{a}"}}),
+            lambda: bob.txn([{"key": b"other{a}", "absent": True}], put(LOW)),
+            lambda: bob.txn([counted(b"s", 0)], put(LOW)),
+            lambda: bob.snapshot_get(LOW, b"other{a}"),
+            lambda: next(bob.snapshot()),
+            lambda: next(bob.snapshot(prefix(b"shop/"), prefix(b"other"))))):
+        assert reason_of(refusal(call)) == "PERMISSION_DENIED", number
+    assert bob.held("txn_locks", "txn_records", "snapshot_views") == 0
+    assert bob.values(LOW) == [None]
+    wait_until(lambda: any(event["event"] == "permission_denied" and event["key"] == "prices/{a}"
+                           for event in events_in(guarded.data / "audit.jsonl")), "it is audited")
+    for call in (lambda: Caller(guarded).batch(put(LOW), put(HIGH)),
+                 lambda: Caller(guarded).snapshot_get(LOW, HIGH),
+                 lambda: next(Caller(guarded).snapshot(prefix(b"shop/")))):
+        assert reason_of(refusal(call)) == "UNAUTHENTICATED"
+
+    assert bob.txn([counted(b"prices/", 0)], put(LOW), put(HIGH)).succeeded
+    assert bob.snapshot_get(b"prices/{b}", b"prices/{a}") == [None, None]
+    assert len(rows_of(bob.snapshot(prefix(b"prices/"), prefix(b"shop/{")))) == 2
+    wait_until_nothing_is_left([bob])
+
+
+def test_each_page_and_the_close_need_the_right_to_read(guarded: Node) -> None:
+    eve, root = user(guarded, "eve"), user(guarded, "operator", "admin")
+    eve.batch(put(b"shop/paged{a}"), put(b"shop/paged{b}"))
+    request = {**prefix(b"shop/paged"), "page_size": 1}
+    request["page_token"] = eve.page(**request).next_page_token
+    web.as_root(guarded, "user", "revoke", "eve", "shop")
+    for result in (eve.ask(snapshot_scan=request), eve.ask(close_snapshot=request)):
+        assert reason_of(result.error) == "PERMISSION_DENIED"
+    assert rows_of(root.pages(**request)) == [(b"shop/paged{b}", b"v")]
+    wait_until_nothing_is_left([root])
+
+
+@pytest.mark.parametrize("kind", ["batch", "get", "scan"])
+def test_each_call_counts_once_against_a_rate_limit(guarded: Node, kind: str) -> None:
+    caller = user(guarded, f"eager-{kind}")
+    web.as_root(guarded, "user", "limit", f"eager-{kind}", "--requests", "1", "--burst", "3s")
+    calls: dict[str, Callable[[], object]] = {
+        "batch": lambda: caller.batch(*[add(LOW + b"n"), add(HIGH + b"n")] * 200),
+        "get": lambda: caller.snapshot_get(LOW, HIGH),
+        "scan": lambda: list(caller.snapshot(prefix(b"shop/")))}
+    served = []
+    assert reason_of(refusal(lambda: [served.append(calls[kind]()) for _ in range(50)])) == (
+        "RATE_LIMITED")
+    assert len(served) >= 3
+
+
+def test_a_rate_limit_slows_a_stream_down_but_does_not_end_it(guarded: Node) -> None:
+    caller = user(guarded, "patient")
+    rows = [(b"shop/slow/%02d" % number, b"v") for number in range(30)]
+    caller.batch(*(put(*row) for row in rows))
+    web.as_root(guarded, "user", "limit", "patient", "--requests", "20", "--burst", "100ms")
+    assert rows_of(caller.snapshot(prefix(b"shop/slow/"), page_size=1)) == rows
+    assert reason_of(refusal(lambda: [caller.values(LOW) for _ in range(100)])) == "RATE_LIMITED"
+
+
+def test_a_storage_quota_refuses_growth_but_not_deletes_or_reads(guarded: Node) -> None:
+    web.as_root(guarded, "role", "add", "attic", "--read", "attic/", "--write", "attic/")
+    hoarder, keys = user(guarded, "hoarder", "attic"), (b"attic/{b}", b"attic/{a}")
+    batch = {"operations": [put(key, b"v" * 1000) for key in keys]}
+    hoarder.batch(*batch["operations"])
+    web.as_root(guarded, "user", "limit", "hoarder", "--stored", "1KiB")
+    wait_until(lambda: reason_of(hoarder.ask(batch=batch).error) == "QUOTA_EXCEEDED",
+               "the storage is measured")
+    assert all(hoarder.snapshot_get(*keys)) and len(rows_of(hoarder.snapshot(prefix(b"attic/"))))
+    hoarder.batch(*({"delete": {"key": key}} for key in keys))
+    assert hoarder.values(*keys) == [None, None]
+
+
+@as_root
+def test_a_full_disk_refuses_growth_but_not_deletes_or_reads(
+        make_cluster: MakeCluster, tmp_path: pathlib.Path) -> None:
+    with small_disk(tmp_path / "disk", 100) as disk:
+        flags = ["--shards=2", *NO_BALANCER, "--min-free-space=32MiB"]
+        node = make_cluster(1, flags, disk).nodes[0]
+        node.log = tmp_path / "node.log"
+        wait_until(node.start().is_ready, "it is ready")
+        caller = Caller(node)
+        caller.batch(put(LOW), put(HIGH))
+        wait_until(lambda: (node.data / "RESERVE").stat().st_size == 16 << 20, "it has a reserve")
+        take_all_space(disk / "ballast")
+        wait_until(lambda: node.has_logged("disk_low") and is_refused(node), "it is full")
+        error = refusal(lambda: caller.batch({"delete": {"key": LOW}}, put(HIGH, b"new")))
+        assert (reason_of(error), error.outcome) == ("DISK_FULL", api.error.OUTCOME_NOT_APPLIED)
+        assert caller.snapshot_get(LOW, HIGH) == [b"v", b"v"]
+        assert rows_of(caller.snapshot(prefix(b"shop/"))) == [(HIGH, b"v"), (LOW, b"v")]
+        caller.batch({"delete": {"key": LOW}}, {"delete": {"key": HIGH}})
+        assert caller.values(LOW, HIGH) == [None, None]
+        wait_until_nothing_is_left([caller])
+        node.kill()
+
+
+def test_cluster_version_2_refuses_as_it_always_has_until_it_is_raised(
+        make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    recording, = (each for each in RECORDINGS if each.name == "6887283")  # release 0.2.0
+    unpack(recording / "data.tar.xz.base64", tmp_path / "node1/data")
+    store = Store(program, make_cluster(1, FLAGS))
+    store.wait_until_listed()
+    caller = Caller(store.node, LOGIN)
+    wide = {"must share a slot": lambda: caller.batch(put(LOW), put(HIGH)),
+            "{hash tag}": lambda: caller.txn([{"key": LOW, "exists": True}], put(HIGH)),
+            "257, the limit is 256": lambda: caller.batch(*[put(LOW)] * 257)}
+    new = (lambda: caller.txn([counted(b"none/", 0)]), lambda: caller.snapshot_get(LOW, HIGH),
+           lambda: list(caller.snapshot()))
+    for words, call in wide.items():
+        error = refusal(call)
+        assert (error.code, reason_of(error)) == (3, "INVALID_REQUEST")
+        assert error.outcome == api.error.OUTCOME_NOT_APPLIED
+        assert words in error.message and "flotilla cluster upgrade" in error.message
+    assert [reason_of(refusal(call)) for call in new] == ["UNSUPPORTED"] * 3
+    store.administer("cluster upgrade")
+    assert all(call() for call in (*wide.values(), *new))
