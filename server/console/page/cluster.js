@@ -83,7 +83,7 @@ export function showTransactions({transactions, health}, sample) {
   const oldest = html(hasFinding(health, "transaction_stuck", 0) ? "span.chip.warn" : "span",
     `${duration(age * 1000)}, in shard ${shard}`);
   show(byId("transactions"), row("Open", count(transactions.open)),
-    age > 0 && row("Oldest", oldest),
+    row("Oldest", age > 0 ? oldest : "–"),
     row("Requests that wait for locks", count(transactions.waiting_requests)),
     row("Calls that fail with a conflict", `${count(sample?.conflicts ?? 0)}/s`),
     row("Open snapshot reads", count(transactions.snapshot_reads)));
