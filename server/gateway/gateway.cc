@@ -193,7 +193,7 @@ void Gateway::RunOnSnapshot(ClientOperation operation, InFlight request,
   } else if (closes) {
     DropSnapshot(node_, clock_, use.snapshot, [done = std::move(done)]() mutable { done({}, 0); });
   } else {
-    ReadSnapshotPage(node_, clock_, std::move(read), std::move(use), std::move(done));
+    ReadSnapshotPage(node_, clock_, budget_, std::move(read), std::move(use), std::move(done));
   }
 }
 

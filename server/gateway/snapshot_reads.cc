@@ -43,9 +43,10 @@ class ReadOnlyTxn final : public std::enable_shared_from_this<ReadOnlyTxn> {
   void RetryOrFail(node::WriteReply& reply) {
     const Duration backoff = std::chrono::milliseconds(2 << std::min(failures_++, 6));
     const MonoTime next = clock_.Now() + std::max(backoff, reply.error.retry_after);
-    if (next >= request_.context.deadline ||
-        !node::MayRetry(reply.error,
-                        {.is_idempotent = true, .reroutes = true, .backs_off = true})) {
+    // An overload goes to the caller, because no budget counts a request that waits here.
+    const bool may_retry = reply.error.reason == node::Reason::kTxnConflict ||
+                           node::MayRetry(reply.error, {.is_idempotent = true, .reroutes = true});
+    if (!may_retry || next >= request_.context.deadline) {
       return done_({.error = std::move(reply.error), .milestones = reply.milestones});
     }
     executor_.PostAt(next, [self = shared_from_this()] { self->Try(); });
@@ -83,10 +84,11 @@ To ConvertRow(From& row, uint64_t expire_time_ms) {
 // Lives in a shared_ptr, which the requests under way share.
 class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, private ArcFanOut {
  public:
-  SnapshotPage(node::Node& node, const Clock& clock, node::ReadRequest request, SnapshotUse use,
-               SnapshotPageDone done)
+  SnapshotPage(node::Node& node, const Clock& clock, AnswerBudget& budget,
+               node::ReadRequest request, SnapshotUse use, SnapshotPageDone done)
       : node_(node),
         clock_(clock),
+        account_(budget),
         context_(std::move(request.context)),
         page_(std::get<kv::ScanPage>(std::move(request.read.operation))),
         use_(std::move(use)),
@@ -138,14 +140,29 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
                   .level = node::ReadLevel::kStale,
                   .read = {.operation = kv::ScanView{use_.snapshot.view, std::move(page)}}},
                  [self = shared_from_this(), shard, slots, range](node::ReadReply reply) {
-                   if (reply.error.ok() && reply.result.arc != shard) {
-                     reply.error = node::InvalidRequest(
-                         absl::InvalidArgumentError("the page token is malformed"));
+                   if (reply.error.ok() && self->is_running()) {
+                     reply.error = self->Admit(shard, reply.result);
+                     if (reply.error.ok()) self->Take(slots, *range, reply);
                    }
-                   if (reply.error.ok() && self->is_running()) self->Take(slots, *range, reply);
                    self->OnAnswered(reply.error);
                  });
     }
+  }
+
+  node::Error Admit(const sharding::Arc& shard, const kv::ReadResult& page) {
+    if (page.arc != shard) {
+      return node::InvalidRequest(absl::InvalidArgumentError("the page token is malformed"));
+    }
+    // Refusing a page this small would save nothing.
+    constexpr size_t kSmallPage = 256;
+    size_t bytes = 0;
+    for (const std::optional<kv::Row>& row : page.rows)
+      bytes += row->key.size() + row->value.size();
+    if (bytes > std::max(kSmallPage, account_.room())) {
+      return node::Overloaded("too many bytes of answers wait to be read");
+    }
+    account_.Take(bytes);
+    return {};
   }
 
   void Take(const sharding::Arc& slots, const sharding::ScanBounds& range, node::ReadReply& reply) {
@@ -172,6 +189,7 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
       reply.result.resume_key = std::move(merged.resume_key);
       reply.result.view_arcs = use_.snapshot.arcs;
     }
+    account_.Release(account_.held());
     const bool is_last = !reply.result.resume_key.has_value() && !use_.has_more_ranges;
     const bool is_sent = done_(std::move(reply), use_.snapshot.view);
     // After a failure, a caller with a token may try again.
@@ -180,6 +198,7 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
 
   node::Node& node_;
   const Clock& clock_;
+  AnswerAccount account_;  // for the pages of the shards, until they are merged
   const node::RequestContext context_;
   const kv::ScanPage page_;
   SnapshotUse use_;
@@ -209,9 +228,10 @@ void GetAtOneMoment(node::Node& node, Executor& executor, const Clock& clock,
   std::make_shared<ReadOnlyTxn>(node, executor, clock, std::move(write), std::move(done))->Try();
 }
 
-void ReadSnapshotPage(node::Node& node, const Clock& clock, node::ReadRequest request,
-                      SnapshotUse use, SnapshotPageDone done) {
-  std::make_shared<SnapshotPage>(node, clock, std::move(request), std::move(use), std::move(done))
+void ReadSnapshotPage(node::Node& node, const Clock& clock, AnswerBudget& budget,
+                      node::ReadRequest request, SnapshotUse use, SnapshotPageDone done) {
+  std::make_shared<SnapshotPage>(node, clock, budget, std::move(request), std::move(use),
+                                 std::move(done))
       ->Start();
 }
 

@@ -11,11 +11,12 @@
 #include "node/api/request.h"
 #include "node/node.h"
 #include "server/codec/client_operation.h"
+#include "server/gateway/answer_budget.h"
 
 namespace flotilla::server {
 
 // Takes the place of Node::Read for a kv::BatchGet. Keys of several slots are read by a
-// transaction, which is retried until the request's deadline.
+// transaction, whose conflicts are retried until the request's deadline.
 void GetAtOneMoment(node::Node& node, Executor& executor, const Clock& clock,
                     node::ReadRequest request, node::ReadDone done);
 
@@ -25,8 +26,8 @@ using SnapshotPageDone = absl::AnyInvocable<bool(node::ReadReply reply, uint64_t
 
 // Takes the place of Node::Read for a kv::ScanPage, and opens the snapshot first if `use` has none.
 // The snapshot ends with its last page, and if its first page fails.
-void ReadSnapshotPage(node::Node& node, const Clock& clock, node::ReadRequest request,
-                      SnapshotUse use, SnapshotPageDone done);
+void ReadSnapshotPage(node::Node& node, const Clock& clock, AnswerBudget& budget,
+                      node::ReadRequest request, SnapshotUse use, SnapshotPageDone done);
 
 // Has every shard give up its view. `done` may be null. It gets no error, because a shard that
 // misses the request drops the view after a minute.

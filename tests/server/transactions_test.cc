@@ -47,7 +47,8 @@ class AcrossShardsTest : public testing::Test {
       EXPECT_EQ(scan->view, 77U);
       node::ReadReply reply{.error = page_error_, .result = {.arc = scan->page.slots}};
       const std::string key = scan->page.slots->first.value == 0 ? "a" : "b";
-      if (key >= scan->page.from) reply.result.rows = {kv::Row{key, std::string(1000, 'v')}};
+      if (key >= scan->page.from)
+        reply.result.rows = {kv::Row{key, std::string(value_bytes_, 'v')}};
       done(std::move(reply));
     };
   }
@@ -90,6 +91,7 @@ class AcrossShardsTest : public testing::Test {
   node::WriteReply write_reply_;
   node::Error page_error_;
   std::vector<kv::Operation> written_;
+  size_t value_bytes_ = 1;
   int reads_ = 0;
 };
 
@@ -140,6 +142,12 @@ TEST_F(AcrossShardsTest, ASnapshotGetRetriesConflictsUntilItsDeadline) {
   EXPECT_THAT(written_.size(), testing::AllOf(testing::Gt(5U), testing::Lt(20U)));
 }
 
+TEST_F(AcrossShardsTest, ASnapshotGetDoesNotWaitOutAnOverload) {
+  write_reply_.error = node::Overloaded("busy");
+  EXPECT_EQ(Ask("snapshot_get {keys: ['a', 'b']}").error().reason(), v1::REASON_OVERLOADED);
+  EXPECT_EQ(written_.size(), 1U);
+}
+
 TEST_F(AcrossShardsTest, ASnapshotGetOfOneSlotNeedsNoTransaction) {
   EXPECT_TRUE(Ask("snapshot_get {keys: ['{t}a', '{t}b']}").has_snapshot_get());
   EXPECT_EQ(reads_, 1);
@@ -152,7 +160,9 @@ TEST_F(AcrossShardsTest, ASnapshotEndsOnlyOnceItsLastPageIsSent) {
   page_error_ = node::NoLeader();
   EXPECT_EQ(Ask(scan, token).error().reason(), v1::REASON_NO_LEADER);
   page_error_ = {};
-  {
+  // There is no room for the merged page, and then none for the page of a shard either.
+  for (const size_t bytes : {250, 1000}) {
+    value_bytes_ = bytes;
     AnswerAccount slow_reader(gateway_.budget());
     slow_reader.Take(gateway_.budget().free());
     EXPECT_EQ(Ask(scan, token).error().reason(), v1::REASON_OVERLOADED);

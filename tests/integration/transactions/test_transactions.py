@@ -230,3 +230,15 @@ def test_every_snapshot_read_sees_the_total_during_transfers(caller: Caller,
                 for values in (scanned, reader.snapshot_get(*ACCOUNTS)):
                     assert sum(int(value or b"") for value in values) == BALANCE * len(ACCOUNTS)
                     seen.add(tuple(values))
+
+
+def test_plain_scans_miss_no_key_that_is_locked(caller: Caller, callers: list[Caller]) -> None:
+    caller.open_accounts()
+    span, wire = prefix(b"account/"), Wire(caller.node.redis_port)
+    with transfers(callers * 2) as amounts:
+        while len(amounts) < 300:
+            for reverse in (False, True):
+                rows = rows_of(caller.call("Scan", **span, reverse=reverse))
+                assert [key for key, _ in rows] == sorted(ACCOUNTS, reverse=reverse)
+            assert sum(page.count for page in caller.call("Scan", **span, count_only=True)) == 20
+            assert wire("KEYS", "account/*").startswith(b"*20\r\n")
