@@ -12,9 +12,9 @@
 namespace flotilla::bench {
 
 // Each caller is a thread that moves money between two of so many accounts with Transact. An
-// operation is a committed transfer. Fails unless every caller commits within the measured span and
-// each final balance matches the transfers. Adds the figures `slowest_share` (the slowest caller's
-// commits divided by the mean) and `attempts` (runs of the function for each commit).
+// operation is a committed transfer. Fails unless each final balance matches the transfers. Adds
+// the figures `starved_callers` (those without a commit in the measured span), `slowest_share` (the
+// slowest caller's commits divided by the mean) and `attempts` (runs of the function per commit).
 absl::Status RunTransferLoad(KvClient& client, size_t accounts, LoadOptions options,
                              LoadResult* result);
 

@@ -34,6 +34,7 @@ FIGURES = {
     "txn2_p50_ms": ("one caller", "p50_ms"),
     "txn2_p50_ms etcd": ("one caller etcd", "p50_ms"),
     "hot_per_s": ("hot", "per_s"),
+    "hot_starved_callers": ("hot", "starved_callers"),
     "hot_slowest_share": ("hot", "slowest_share"),
     "hot_attempts": ("hot", "attempts"),
     "snapshot_pause_ms": ("snapshot", "p50_ms"),
@@ -61,7 +62,12 @@ def last_line(rounds: Sequence[Round]) -> str:
                       separators=(",", ":"))
 
 
-def main() -> None:
+def most_starved(rounds: Sequence[Round]) -> int:
+    """The most callers of the hot accounts that committed nothing, in any round."""
+    return int(max(figures_of(reports).get("hot_starved_callers", 0) for reports in rounds))
+
+
+def main() -> int:
     count, seconds_min = setting("ROUNDS", 3), setting("LOAD_S", 1)
     cases = {name: dataclasses.replace(case, seconds=max(case.seconds, seconds_min))
              for part in chosen(PARTS) for name, case in PARTS[part].items()}
@@ -76,7 +82,10 @@ def main() -> None:
             print(f"{number}/{count}", progress_line(name, reports[name]), flush=True)
     print_spread([figures_of(reports) for reports in rounds],
                  [is_disturbed(report) for reports in rounds for report in reports.values()])
+    if starved := most_starved(rounds):
+        print(f"FAILED: {starved} callers of the hot accounts committed nothing in a round.")
     print(last_line(rounds))
+    return 1 if starved else 0
 
 
 if __name__ == "__main__":
