@@ -32,7 +32,7 @@ class AcrossShardsTest : public testing::Test {
     v1::PipelineResult result;
   };
 
-  // Each shard of a snapshot has one row, "a" or "b".
+  // Each shard of a snapshot has one row, "b" or "c".
   AcrossShardsTest() {
     node_.on_write = [this](const node::WriteRequest& request, node::WriteDone done) {
       written_.push_back(kv::DecodeCommand(View(request.command))->operation);
@@ -46,9 +46,10 @@ class AcrossShardsTest : public testing::Test {
       if (scan == nullptr) return done({.result = {.count = 77, .view_arcs = shards_}});
       EXPECT_EQ(scan->view, 77U);
       node::ReadReply reply{.error = page_error_, .result = {.arc = scan->page.slots}};
-      const std::string key = scan->page.slots->first.value == 0 ? "a" : "b";
-      if (key >= scan->page.from)
-        reply.result.rows = {kv::Row{key, std::string(value_bytes_, 'v')}};
+      for (const std::string key : {"b", "c"}) {
+        if (key < scan->page.from || !scan->page.slots->Contains(sharding::SlotOf(key))) continue;
+        reply.result.rows.emplace_back(kv::Row{key, std::string(value_bytes_, 'v')});
+      }
       done(std::move(reply));
     };
   }
@@ -87,7 +88,7 @@ class AcrossShardsTest : public testing::Test {
   FakeNode node_;
   Gateway gateway_{node_, executor_, clock_, logger_, metrics_, {}};
 
-  std::vector<sharding::Arc> shards_ = {{{0}, {99}}, {{100}, {sharding::kSlotCount - 1}}};
+  std::vector<sharding::Arc> shards_ = {{{0}, {4095}}, {{4096}, {sharding::kSlotCount - 1}}};
   node::WriteReply write_reply_;
   node::Error page_error_;
   std::vector<kv::Operation> written_;
@@ -170,7 +171,7 @@ TEST_F(AcrossShardsTest, ASnapshotEndsOnlyOnceItsLastPageIsSent) {
   EXPECT_TRUE(written_.empty());
   const v1::ScanResponse last = Ask(scan, token).snapshot_scan();
   ASSERT_EQ(last.rows_size(), 1);
-  EXPECT_EQ(last.rows(0).key(), "b");
+  EXPECT_EQ(last.rows(0).key(), "c");
   EXPECT_EQ(last.next_page_token(), "");
   ASSERT_EQ(written_.size(), 2U);
   EXPECT_THAT(std::get<kv::DropView>(written_[1]), testing::FieldsAre(shards_[1].first, 77));
