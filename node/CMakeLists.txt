@@ -214,6 +214,7 @@ flotilla_library(node_recovery
     recovery/folder_survey.cc
     recovery/offline_log.cc
     recovery/offline_recovery.cc
+    recovery/open_txns.cc
     recovery/recovery_plan.cc
     recovery/revived_state.cc
     recovery/stopped_folder.cc
@@ -224,6 +225,7 @@ flotilla_library(node_recovery
     recovery/log_time_bound.h
     recovery/offline_log.h
     recovery/offline_recovery.h
+    recovery/open_txns.h
     recovery/recovery_plan.h
     recovery/revived_state.h
     recovery/stopped_folder.h

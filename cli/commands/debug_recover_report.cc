@@ -6,6 +6,7 @@
 #include "absl/time/time.h"
 #include "cli/commands/admin_operation.h"
 #include "cli/io/json_values.h"
+#include "cli/io/text_encoding.h"
 #include "kv/directory/directory.h"
 #include <nlohmann/json.hpp>
 
@@ -87,6 +88,27 @@ void PrintShard(std::ostream& out, const ShardPlan& shard, const RecoveryPlan& p
   if (HoldsSystemRows(shard) && !shard.lacks_nothing) out << "  it holds the users and roles\n";
 }
 
+std::string NameOfTxn(const kv::TxnId& id) {
+  return std::to_string(id.home.value) + "/" + std::to_string(id.number);
+}
+
+void PrintTxns(std::ostream& out, const node::OfflineRecovery& recovery, bool applied) {
+  constexpr const char* kOutcomes[] = {"is committed", "will be aborted",
+                                       "will be decided by its home shard"};
+  const bool may_tear = recovery.plan().MayTearTxns();
+  if (may_tear) {
+    out << "A transaction across shards that is among the missing writes MAY BE TORN: its writes\n"
+           "to one shard may be present, and those to another missing.\n";
+    if (!applied) out << "--apply lists the transactions that are still open.\n";
+  }
+  for (const node::OpenTxn& txn : recovery.open_txns()) {
+    out << "open in " << ShardName(txn.shard) << ": transaction " << NameOfTxn(txn.id) << ", which "
+        << kOutcomes[static_cast<size_t>(txn.outcome)] << "\n";
+    for (const std::string& key : txn.keys) out << "  writes " << Quoted(key) << "\n";
+  }
+  if (may_tear || !recovery.open_txns().empty()) out << "\n";
+}
+
 void PrintNextStep(std::ostream& out, const node::OfflineRecovery& recovery, bool applied) {
   const RecoveryPlan& plan = recovery.plan();
   if (!plan.ChangesAnything()) {
@@ -124,6 +146,7 @@ void PrintText(std::ostream& out, const node::OfflineRecovery& recovery, bool ap
   out << "\n";
   for (const ShardPlan& shard : plan.shards) PrintShard(out, shard, plan);
   out << "\n";
+  PrintTxns(out, recovery, applied);
   PrintNextStep(out, recovery, applied);
 }
 
@@ -159,6 +182,16 @@ ordered_json RecoveryJson(const ShardPlan& shard, const RecoveryPlan& plan) {
   return object;
 }
 
+ordered_json RecoveryJson(const node::OpenTxn& txn) {
+  constexpr const char* kOutcomes[] = {"commit", "abort", "unknown"};
+  ordered_json keys = ordered_json::array();
+  for (const std::string& key : txn.keys) keys.push_back(ordered_json::parse(ToJson(key)));
+  return {{"shard_id", txn.shard.value()},
+          {"id", NameOfTxn(txn.id)},
+          {"outcome", kOutcomes[static_cast<size_t>(txn.outcome)]},
+          {"keys", std::move(keys)}};
+}
+
 ordered_json RecoveryJson(const node::OfflineRecovery& recovery, bool applied) {
   const RecoveryPlan& plan = recovery.plan();
   ordered_json object = {
@@ -173,6 +206,10 @@ ordered_json RecoveryJson(const node::OfflineRecovery& recovery, bool applied) {
     }
   }
   for (const ShardPlan& shard : plan.shards) object["shards"].push_back(RecoveryJson(shard, plan));
+  object["may_tear_transactions"] = plan.MayTearTxns();
+  for (const node::OpenTxn& txn : recovery.open_txns()) {
+    object["open_transactions"].push_back(RecoveryJson(txn));
+  }
   return object;
 }
 

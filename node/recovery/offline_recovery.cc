@@ -161,7 +161,7 @@ absl::Status OfflineRecovery::Apply() {
   return absl::OkStatus();
 }
 
-absl::Status OfflineRecovery::Rewrite(StoppedFolder& folder) const {
+absl::Status OfflineRecovery::Rewrite(StoppedFolder& folder) {
   const FolderPlace& place = folder.place();
   Identity identity = folder.data().identity();
   Generation generation;
@@ -175,7 +175,10 @@ absl::Status OfflineRecovery::Rewrite(StoppedFolder& folder) const {
     const bool is_done = group != nullptr && group->replica == plan_.replica;
     if (shard.node != identity.node || is_done) continue;
     on_progress_("rewriting " + NameOf(id) + " in " + place.path);
-    FLOTILLA_ASSIGN_OR_RETURN(records[id], WriteRevivedState(folder, plan_, shard, ++generation));
+    FLOTILLA_ASSIGN_OR_RETURN(RevivedState state,
+                              WriteRevivedState(folder, plan_, shard, ++generation));
+    records[id] = std::move(state.record);
+    open_txns_.insert(open_txns_.end(), state.open_txns.begin(), state.open_txns.end());
   }
   // One batch commits them all, because one shard may be made of another's former state.
   if (!records.empty()) {

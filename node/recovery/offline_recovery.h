@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "node/recovery/open_txns.h"
 #include "node/recovery/recovery_plan.h"
 #include "node/recovery/stopped_folder.h"
 #include "node/recovery/survey.h"
@@ -38,6 +39,8 @@ class OfflineRecovery {
   // Carries out the folders' part of the plan, once. After a crash or an error, a folder is
   // unchanged, finished, or refuses to start until Prepare and Apply have run again.
   absl::Status Apply();
+  // Of the shards that Apply has revived. A survey cannot tell, because it applies no writes.
+  const std::vector<OpenTxn>& open_txns() const { return open_txns_; }
 
  private:
   OfflineRecovery() = default;
@@ -46,13 +49,14 @@ class OfflineRecovery {
   absl::Status Survey();
   absl::Status CheckMatchesSurvey(StoppedFolder& folder) const;
   absl::StatusOr<NodeSurvey> SurveyOf(StoppedFolder& folder) const;
-  absl::Status Rewrite(StoppedFolder& folder) const;
+  absl::Status Rewrite(StoppedFolder& folder);
 
   OnProgress on_progress_;
   std::vector<std::unique_ptr<StoppedFolder>> folders_;
   std::set<NodeId> pending_;  // whose recovery was interrupted
   std::vector<NodeSurvey> surveys_;
   RecoveryPlan plan_;
+  std::vector<OpenTxn> open_txns_;
 };
 
 }  // namespace flotilla::node

@@ -255,6 +255,15 @@ size_t RecoveryPlan::Count(Fate fate) const {
   return static_cast<size_t>(std::ranges::count(shards, fate, &ShardPlan::fate));
 }
 
+bool RecoveryPlan::MayTearTxns() const {
+  const auto may_lack_writes = [](const ShardPlan& shard) {
+    return shard.descriptor.shard != kv::kDirectoryShard && shard.fate != Fate::kKept &&
+           !shard.lacks_nothing;
+  };
+  // One of them is the directory.
+  return shards.size() > 2 && std::ranges::any_of(shards, may_lack_writes);
+}
+
 absl::StatusOr<RecoveryPlan> PlanRecovery(std::span<const NodeSurvey> surveys) {
   if (surveys.empty()) return absl::InvalidArgumentError("no surviving node is given");
   std::vector<NodeSurvey> sorted(surveys.begin(), surveys.end());

@@ -49,6 +49,8 @@ struct RecoveryPlan {
 
   size_t Count(ShardPlan::Fate fate) const;
   bool ChangesAnything() const { return Count(ShardPlan::Fate::kKept) < shards.size(); }
+  // Whether a shard may have lost its part of a transaction that another shard still has.
+  bool MayTearTxns() const;
 };
 
 // kInvalidArgument: there is no survey, two are of one node, or they are of different clusters.

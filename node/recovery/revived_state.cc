@@ -109,10 +109,8 @@ absl::StatusOr<std::string> AwaitDurable(storage::Engine& engine, LogIndex index
 
 }  // namespace
 
-absl::StatusOr<storage::SnapshotRecord> WriteRevivedState(StoppedFolder& folder,
-                                                          const RecoveryPlan& plan,
-                                                          const ShardPlan& shard,
-                                                          Generation generation) {
+absl::StatusOr<RevivedState> WriteRevivedState(StoppedFolder& folder, const RecoveryPlan& plan,
+                                               const ShardPlan& shard, Generation generation) {
   Disk& disk = folder.place().disk;
   const std::string path = folder.data().GenerationPath(shard.descriptor.shard, generation);
   // An interrupted run may have left a part of it.
@@ -128,12 +126,13 @@ absl::StatusOr<storage::SnapshotRecord> WriteRevivedState(StoppedFolder& folder,
                             AwaitDurable(*draft.engine, plan.index, folder.place().pool));
   draft.engine.reset();
   FLOTILLA_RETURN_IF_ERROR(storage::SyncFolderAndParents(disk, path));
-  return storage::SnapshotRecord{
+  storage::SnapshotRecord record{
       .replica = plan.replica,
       .meta = draft.state.Meta(),
       .generation = generation,
       .hard_state = {.term = plan.term, .vote = {}, .commit = plan.index},
       .engine_note = std::move(note)};
+  return RevivedState{std::move(record), OpenTxnsIn(draft.state)};
 }
 
 }  // namespace flotilla::node

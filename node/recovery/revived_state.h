@@ -2,19 +2,25 @@
 #ifndef FLOTILLA_NODE_RECOVERY_REVIVED_STATE_H_
 #define FLOTILLA_NODE_RECOVERY_REVIVED_STATE_H_
 
+#include <vector>
+
 #include "absl/status/statusor.h"
+#include "node/recovery/open_txns.h"
 #include "node/recovery/recovery_plan.h"
 #include "node/recovery/stopped_folder.h"
 #include "storage/log.h"
 
 namespace flotilla::node {
 
-// Writes the state durably as `generation`, which is unused, and returns the record that would make
-// it live. The node's own replicas keep their contents. Blocking.
-absl::StatusOr<storage::SnapshotRecord> WriteRevivedState(StoppedFolder& folder,
-                                                          const RecoveryPlan& plan,
-                                                          const ShardPlan& shard,
-                                                          Generation generation);
+struct RevivedState {
+  storage::SnapshotRecord record;  // that would make it live
+  std::vector<OpenTxn> open_txns;
+};
+
+// Writes the state durably as `generation`, which is unused. The node's own replicas keep their
+// contents. Blocking.
+absl::StatusOr<RevivedState> WriteRevivedState(StoppedFolder& folder, const RecoveryPlan& plan,
+                                               const ShardPlan& shard, Generation generation);
 
 }  // namespace flotilla::node
 

@@ -134,7 +134,8 @@ def test_one_of_three_nodes_brings_back_all_that_the_report_promises(
     before = contents(survivor.data)
     report = tool.recover(survivor.data)
     text = tool.run("debug", "recover", survivor.data).stdout
-    for words in ("node 1 becomes its only voter", "later entries kept: ", "--apply --lost 2,3"):
+    for words in ("node 1 becomes its only voter", "later entries kept: ", "MAY BE TORN",
+                  "--apply --lost 2,3"):
         assert words in text
     for wrong in ([], ["--lost", "2"], ["--lost", "1,2,3"], ["--lost", "two,3"]):
         assert "--lost 2,3" in tool.refusal(survivor.data, "--apply", *wrong, code=2)

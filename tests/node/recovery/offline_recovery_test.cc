@@ -134,6 +134,50 @@ TEST(OfflineRecovery, WhatTheLostNodesHandedOutIsNeverHandedOutAgain) {
   EXPECT_EQ(rig.Get(1, "count"), "1");
 }
 
+// Leaves a home leader whose log ends with the begin of this transaction. Returns its machine.
+uint64_t LoseMajorityAtABegin(NodeRig& rig, const kv::Command& begin) {
+  StartAndAwait(rig, {1, 2, 3});
+  const uint64_t leader = rig.LeaderOf();
+  rig.node(leader)->SplitShard(kLostShard,
+                               {.child = ShardId(100), .at = tests::kMiddle, .shard_version = 1},
+                               [](const absl::Status&) {});
+  Wait(rig, seconds(3));
+  const LogIndex before = RaftOf(rig, leader).last_index;
+  for (const uint64_t id : {1, 2, 3}) {
+    if (id != leader) rig.PowerOff(id);
+  }
+  EXPECT_FALSE(rig.Write(leader, begin, std::chrono::milliseconds(100)).error.ok());
+  EXPECT_GT(RaftOf(rig, leader).durable, before);
+  rig.PowerOff(leader);
+  return leader;
+}
+
+TEST(OfflineRecovery, AnOpenTransactionIsListedAndThenEnded) {
+  NodeRig rig(1);
+  const kv::Command begin{.operation = kv::BeginTxn{{.operations = {kv::Append{Lower(), "a"},
+                                                                    kv::Append{Upper(), "a"}}}}};
+  const uint64_t survivor = LoseMajorityAtABegin(rig, begin);
+  OpenTxn open;
+  {
+    Tool tool(rig, {survivor});
+    EXPECT_TRUE(tool->plan().MayTearTxns());
+    ASSERT_TRUE(tool.Apply().ok());
+    ASSERT_EQ(tool->open_txns().size(), 1);
+    open = tool->open_txns().front();
+  }
+  EXPECT_EQ(open.shard, kLostShard);
+  EXPECT_EQ(open.outcome, OpenTxn::Outcome::kAbort);
+  EXPECT_EQ(open.keys, std::vector{Lower()});
+
+  StartAndAwait(rig, {survivor});
+  const WriteReply again = rig.Write(survivor, begin);
+  ASSERT_TRUE(again.error.ok()) << again.error.message;
+  // A transaction's id is a revision, as this version is.
+  EXPECT_GE(again.result.nested.at(0).version, open.id.number + kRecoveryLeap);
+  EXPECT_EQ(rig.Get(survivor, Lower()), "a");
+  EXPECT_EQ(rig.Get(survivor, Upper()), "a");
+}
+
 TEST(OfflineRecovery, AWrongClockDoesNotMakeTheReportPromiseLostWrites) {
   using std::chrono::hours;
   for (const Duration jump : {Duration(hours(1)), Duration(-hours(1))}) {
