@@ -9,6 +9,7 @@ BROKEN = ("cannot be restored", "backup create fails", "backup prune fails")
 WRONG = ("lost write", "write from the future", "wrong contents")
 VERSION = ("version given out twice",)
 LIVE = ("live restore",)
+TORN = ("half a transaction",)
 
 ARCHIVER = "backup/archiver.cc"
 CUT = "backup/log_cut.cc"
@@ -30,6 +31,11 @@ MUTANTS = [
     mutant("restore_runs_to_the_next_point", "A restore has writes from after its time.",
            CUT, "(is_wrong ? entry.index <= before_.end : stamp <= time_)",
            "(is_wrong ? entry.index <= before_.end : stamp <= until_)", WRONG),
+    mutant("restore_keeps_first_cuts", "The stamps alone cut the logs, also inside a transaction.",
+           CUT, "FLOTILLA_RETURN_IF_ERROR(IncludeDependencies(catalog, store, recipes, cuts));",
+           "", TORN),
+    mutant("restore_drops_committed_intents", "A transaction that was not finished stays so.",
+           RESTORE, "FLOTILLA_RETURN_IF_ERROR(shard->FinishTransactions(commits));", "", TORN),
     mutant("prune_removes_later_logs", "Only the log of the first kept point counts as used.",
            PRUNE, "point->pieces", "first_.pieces", BROKEN),
     mutant("prune_keeps_one_point_less", "The oldest of the points to keep is removed.",

@@ -249,6 +249,7 @@ flotilla_library(simulation_backup
     backup/served_check.cc
     backup/sim_backup_cluster.cc
     backup/tool_faults.cc
+    backup/transfers.cc
     backup/write_ledger.cc
   HEADERS
     backup/backup_tool.h
@@ -261,6 +262,7 @@ flotilla_library(simulation_backup
     backup/served_check.h
     backup/sim_backup_cluster.h
     backup/tool_faults.h
+    backup/transfers.h
     backup/write_ledger.h
   DEPS
     flotilla::backup

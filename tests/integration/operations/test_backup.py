@@ -171,6 +171,47 @@ def test_every_chosen_time_is_one_moment_of_all_shards(
         assert least <= len(numbers) <= most
 
 
+def test_a_backup_under_transfers_has_each_of_them_whole(site: MakeSite) -> None:
+    old = site("--shards=4", size=1)
+    old.cluster.wait_until_operable()
+    acknowledged = [0] * 4
+    stop = threading.Event()
+
+    def transfer(teller: int) -> None:
+        amounts = {b"from/%d" % teller: -2, b"to/%d" % teller: 1, b"fee/%d" % teller: 1}
+        request = api.kv.BatchRequest(operations=[
+            {"increment": {"key": key, "delta": delta}} for key, delta in amounts.items()])
+        while not stop.is_set():
+            retry(lambda: old.kv.Batch(request, timeout=5))
+            acknowledged[teller] += 1
+
+    tellers = [threading.Thread(target=transfer, args=(teller,)) for teller in range(4)]
+    for thread in tellers:
+        thread.start()
+    try:
+        wait_until(lambda: min(acknowledged) > 0, "transfers are acknowledged")
+        old.backup("create b")
+        old.run("flotilla shard split 1")
+        moments = [(list(acknowledged), f"--at {now()}")]
+        for _ in range(2):
+            newest = list(acknowledged)
+            old.backup("create b")
+    finally:
+        stop.set()
+        for thread in tellers:
+            thread.join()
+    for least, time in (*moments, (newest, "")):
+        if not time:
+            old.backup("prune b --keep-last 1")
+        new = site("--shards=2", size=1)
+        new.backup(f"restore b {time}")
+        balances = {key: int(value) for key, value in new.records().items()}
+        for teller, count in enumerate(least):
+            paid = balances[f"to/{teller}"]
+            assert paid >= count
+            assert (balances[f"from/{teller}"], balances[f"fee/{teller}"]) == (-2 * paid, paid)
+
+
 def test_a_second_backup_copies_only_what_is_new(site: MakeSite) -> None:
     old = site()
     old.run(BALLAST)

@@ -31,13 +31,13 @@ bool HasLogBeyondBudget(FaultyCluster& cluster) {
 
 }  // namespace
 
-BackupTool::BackupTool(FaultyCluster& source, const WriteLedger& ledger)
+BackupTool::BackupTool(FaultyCluster& source, const WriteLedger& ledger, const Transfers& transfers)
     : source_(source),
       random_(source.run().world.Stream("backup tool")),
       overlaps_(source.run().world.Stream("overlapping commands")),
       disk_(random_.Next()),
       engines_(ToolEngines(disk_)),
-      judge_(source, ledger, disk_),
+      judge_(source, ledger, transfers, disk_),
       interval_mean_(std::chrono::milliseconds(random_.Between(50, 800))) {}
 
 void BackupTool::EndProcess(RunRecord& record) {

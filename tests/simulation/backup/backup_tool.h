@@ -20,7 +20,7 @@ namespace flotilla::simulation {
 class BackupTool {
  public:
   // The references outlive this object.
-  BackupTool(FaultyCluster& source, const WriteLedger& ledger);
+  BackupTool(FaultyCluster& source, const WriteLedger& ledger, const Transfers& transfers);
 
   // Takes backups and prunes them for as long as the source has faults.
   void WorkUnderFaults();

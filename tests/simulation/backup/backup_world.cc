@@ -11,6 +11,7 @@
 #include "tests/simulation/backup/live_restore_drill.h"
 #include "tests/simulation/backup/recovery_drill.h"
 #include "tests/simulation/backup/served_check.h"
+#include "tests/simulation/backup/transfers.h"
 
 namespace flotilla::simulation {
 
@@ -32,6 +33,7 @@ constexpr std::string_view kBackupMarks[] = {
     "backup.time_beside_wrong_clock",
     "backup.tool_died",
     "backup.tool_disk_full",
+    "backup.transfer_acknowledged",
     "backup.write_retried",
     "recovery.by_surveys",
     "recovery.interrupted",
@@ -55,22 +57,28 @@ class BackupWorld {
         request_.seed, DrawCluster(nodes, fault_time), request_.trace,
         [this](ShardId, const auto& batch, const auto&) { ledger_.Witness(batch); });
     LedgerWriters writers(source, ledger_);
-    BackupTool tool(source, ledger_);
+    BackupTool tool(source, ledger_, transfers_);
     // A damaged replica can cost a shard its majority although most nodes survive.
     Random damage = SimWorld(request_.seed).Stream("damage");
     const bool has_damage = damage.Chance(1, 3);
     const uint32_t most = has_damage && damage.Chance(1, 2) ? nodes / 2 + 1 : nodes / 2;
     source.Start(loses_majority ? std::optional(DrawSurvivors(nodes, most)) : std::nullopt);
     writers.Start();
+    transfers_.Start(source);
+    const auto stop_load = [&] {
+      writers.Stop();
+      transfers_.Stop();
+    };
     tool.WorkUnderFaults();
     if (!loses_majority) {
-      tool.TakeLastBackup([&writers] { writers.Stop(); });
+      tool.TakeLastBackup(stop_load);
       tool.TakeBackupOnDamage();
     }
-    writers.Stop();
+    stop_load();
     if (!loses_majority) tool.FollowIdleCluster();
     const std::vector<FolderJudge::Choice> choices = tool.CheckFolder();
-    if (loses_majority && !source.failed() && RecoverAndCheck(source, ledger_, has_damage)) {
+    if (loses_majority && !source.failed() &&
+        RecoverAndCheck(source, ledger_, transfers_, has_damage)) {
       tool.ExpectOtherCluster();
     }
     AddToResult(source);
@@ -119,6 +127,8 @@ class BackupWorld {
     tool.Restore(target, choice.time);
     while (target.has_faults()) target.RunFor(std::chrono::milliseconds(100));
     CheckServedKeys(target, ledger_, [&choice](const std::string&) { return choice.bounds; });
+    const std::string wrong = transfers_.Judge(transfers_.Read(target), choice.bounds);
+    if (!wrong.empty() && !target.failed()) target.record().Fail(wrong);
     if (nodes == 3 && !target.failed() && target.run().random.Chance(1, 4)) {
       CheckVersionsAfterRecovery(target, ledger_.keys().front());
     }
@@ -133,7 +143,7 @@ class BackupWorld {
                          [](ShardId, const auto&, const auto&) {});
     target.record().Trace("a cluster for the live restore starts");
     target.Start();
-    RestoreLiveAndCheck(target, tool, ledger_, choice);
+    RestoreLiveAndCheck(target, tool, ledger_, transfers_, choice);
     AddToResult(target);
   }
 
@@ -150,6 +160,7 @@ class BackupWorld {
   const RunRequest& request_;
   Random random_;
   WriteLedger ledger_;
+  Transfers transfers_;
   RunResult result_;
 };
 

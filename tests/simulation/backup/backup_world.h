@@ -1,6 +1,7 @@
 // The backup world runs backup/ and node/recovery/ on whole nodes.
 //
-//   1. Writers, `backup create` and `backup prune` work under faults of the cluster and the tool.
+//   1. Writers, transfers across shards, `backup create` and `backup prune` work under faults of
+//      the cluster and the tool.
 //   2. The cluster heals and is backed up once more, or loses its majority and is recovered.
 //   3. Every point of the backup is restored and judged, and so are some times between them.
 //   4. One of them is restored into a new cluster of another shape, under faults again.

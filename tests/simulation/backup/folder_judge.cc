@@ -76,9 +76,11 @@ bool BeginsWithin(const backup::Point& before, const backup::Recipe& recipe) {
 
 }  // namespace
 
-FolderJudge::FolderJudge(FaultyCluster& source, const WriteLedger& ledger, SimDisk& disk)
+FolderJudge::FolderJudge(FaultyCluster& source, const WriteLedger& ledger,
+                         const Transfers& transfers, SimDisk& disk)
     : source_(source),
       ledger_(ledger),
+      transfers_(transfers),
       store_(disk, kBackupFolder),
       random_(source.run().world.Stream("folder judge")),
       engines_(ToolEngines(scratch_)) {}
@@ -186,6 +188,13 @@ bool FolderJudge::CheckRestore(const backup::Catalog& catalog, const Choice& cho
         key, rows.Find(key), key.starts_with(options.prefix) ? choice.bounds : nothing);
     if (!wrong.empty()) source_.record().Fail(wrong + where);
   }
+  if (!options.prefix.empty()) return true;
+  Transfers::Values values;
+  for (const std::string& key : Transfers::Keys()) {
+    if (const auto value = rows.Find(key).contents.value) values[key] = *value;
+  }
+  const std::string wrong = transfers_.Judge(values, choice.bounds);
+  if (!wrong.empty()) source_.record().Fail(wrong + where);
   return true;
 }
 

@@ -11,6 +11,7 @@
 #include "backup/catalog.h"
 #include "backup/prune.h"
 #include "tests/simulation/backup/faulty_cluster.h"
+#include "tests/simulation/backup/transfers.h"
 #include "tests/simulation/backup/write_ledger.h"
 
 namespace flotilla::simulation {
@@ -26,7 +27,8 @@ class FolderJudge {
   };
 
   // The references outlive this object. The folder lies on `disk`.
-  FolderJudge(FaultyCluster& source, const WriteLedger& ledger, SimDisk& disk);
+  FolderJudge(FaultyCluster& source, const WriteLedger& ledger, const Transfers& transfers,
+              SimDisk& disk);
 
   // The tool reports each attempt to add a point, with the wall times that it has seen.
   void OnAttemptBegun();
@@ -58,6 +60,7 @@ class FolderJudge {
 
   FaultyCluster& source_;
   const WriteLedger& ledger_;
+  const Transfers& transfers_;
   backup::FolderStore store_;
   Random random_;
   SimDisk scratch_{0};

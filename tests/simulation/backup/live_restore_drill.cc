@@ -25,10 +25,11 @@ constexpr const char* kRivalValue = "live";
 class LiveRestoreDrill final : private backup::KeyPort {
  public:
   LiveRestoreDrill(FaultyCluster& target, BackupTool& tool, const WriteLedger& ledger,
-                   const FolderJudge::Choice& choice)
+                   const Transfers& transfers, const FolderJudge::Choice& choice)
       : target_(target),
         tool_(tool),
         ledger_(ledger),
+        transfers_(transfers),
         bounds_(choice.bounds),
         random_(target.run().world.Stream("live restore")),
         options_{.time = choice.time, .now = [&target] { return target.true_clock().WallNow(); }} {
@@ -45,6 +46,8 @@ class LiveRestoreDrill final : private backup::KeyPort {
       if (!key.starts_with(options_.prefix)) continue;
       sources_[options_.new_prefix + key.substr(options_.prefix.size())] = key;
     }
+    if (!options_.prefix.empty()) return;
+    for (const std::string& key : Transfers::Keys()) accounts_.insert(options_.new_prefix + key);
   }
 
   void Run() {
@@ -106,7 +109,7 @@ class LiveRestoreDrill final : private backup::KeyPort {
     call.ListKeys([this](const kv::KeyUse& use) { written_.emplace(use.key); });
     if (sources_.contains(key)) {
       if (random_.Chance(1, 4)) WriteAsRival(key);
-    } else if (target_.has_faults() && random_.Chance(1, 15)) {
+    } else if (!accounts_.contains(key) && target_.has_faults() && random_.Chance(1, 15)) {
       // An operator deletes the prefix once more, and with it the temporary key.
       (void)RunInSession({.commands = {{"del", key}}}, FaultyCluster::kLivenessLimit);
     }
@@ -202,6 +205,12 @@ class LiveRestoreDrill final : private backup::KeyPort {
       if (rivals_.contains(key)) ++found.overwritten;
       CheckRestoredKey(source, *read);
     }
+    if (!accounts_.empty()) {
+      const Transfers::Values values = transfers_.Read(target_, options_.new_prefix);
+      const std::string wrong = transfers_.Judge(values, bounds_);
+      if (!wrong.empty()) return Fail(wrong);
+      found.restored += values.size();
+    }
     if (counted.expired > 0) target_.record().Mark("backup.live_key_expired");
     if (found.skipped > 0) target_.record().Mark("backup.live_key_skipped");
     if (attempts_ > 1) return target_.record().Mark("backup.live_restore_resumed");
@@ -227,7 +236,7 @@ class LiveRestoreDrill final : private backup::KeyPort {
 
   void CheckTemporaryKeys() {
     for (const std::string& key : written_) {
-      if (sources_.contains(key)) continue;
+      if (sources_.contains(key) || accounts_.contains(key)) continue;
       node::ReadReply got;
       const auto is_read = [&] {
         got = target_.Read(target_.AnyNode(), {.operation = kv::Get{key}});
@@ -244,11 +253,13 @@ class LiveRestoreDrill final : private backup::KeyPort {
   FaultyCluster& target_;
   BackupTool& tool_;
   const WriteLedger& ledger_;
+  const Transfers& transfers_;
   CopyBounds bounds_;
   Random random_;
   backup::LiveRestoreOptions options_;
   backup::KeyWriterOptions writing_;
   std::map<std::string, std::string> sources_;  // the ledger's key for each key to restore
+  std::set<std::string> accounts_;              // the keys of transfers to restore
   std::set<std::string> written_;               // all keys in the restore's writes
   std::set<std::string> rivals_;                // the keys that the other client has created
   uint64_t attempts_ = 0;
@@ -258,8 +269,8 @@ class LiveRestoreDrill final : private backup::KeyPort {
 }  // namespace
 
 void RestoreLiveAndCheck(FaultyCluster& target, BackupTool& tool, const WriteLedger& ledger,
-                         const FolderJudge::Choice& choice) {
-  LiveRestoreDrill(target, tool, ledger, choice).Run();
+                         const Transfers& transfers, const FolderJudge::Choice& choice) {
+  LiveRestoreDrill(target, tool, ledger, transfers, choice).Run();
 }
 
 }  // namespace flotilla::simulation

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "kv/applied_state.h"
 #include "node/recovery/offline_recovery.h"
 #include "node/state/recovery_marks.h"
 #include "tests/simulation/backup/served_check.h"
@@ -27,7 +28,7 @@ class RecoveryDrill {
   explicit RecoveryDrill(FaultyCluster& cluster)
       : cluster_(cluster), random_(cluster.run().world.Stream("recovery")) {}
 
-  bool Run(WriteLedger& ledger, bool with_damage) {
+  bool Run(WriteLedger& ledger, const Transfers& transfers, bool with_damage) {
     if (with_damage) DamageOneReplica();
     if (cluster_.nodes().size() > 1 && random_.Chance(1, 2)) {
       RecoverEachMachine();
@@ -38,6 +39,7 @@ class RecoveryDrill {
     cluster_.StartSurvivors();
     CheckServedKeys(cluster_, ledger, [this](const std::string& key) { return BoundsOf(key); });
     AwaitCleanUp();
+    CheckTransfers(transfers);
     if (!plan_->ChangesAnything()) return false;
     if (!plan_->lost.empty() && !cluster_.failed()) {
       cluster_.ExpectRefusal(MachineOf(*plan_->lost.begin()), "a lost node comes back and stays");
@@ -111,6 +113,24 @@ class RecoveryDrill {
       }
       return true;
     });
+  }
+
+  void CheckTransfers(const Transfers& transfers) {
+    const auto has_none_open = [this](NodeIndex node) {
+      return std::ranges::all_of(cluster_.run().host->engines(node).open(), [](const auto& state) {
+        const auto applied = kv::LoadApplied(*state.second, ShardOfState(state.first));
+        return !applied.ok() || applied->txns.empty();
+      });
+    };
+    cluster_.Repeat("a transaction outlasts the recovery",
+                    [&] { return std::ranges::all_of(cluster_.nodes(), has_none_open); });
+    const Transfers::Values values = transfers.Read(cluster_);
+    if (plan_->MayTearTxns() || cluster_.failed()) return;
+    // A cluster of one shard may have lost whole transfers.
+    const bool has_one_shard = plan_->shards.size() == 2;
+    const std::string wrong = transfers.Judge(
+        values, {has_one_shard ? Duration::min() : Duration::max(), Duration::max()});
+    if (!wrong.empty()) cluster_.record().Fail(wrong);
   }
 
   // The result is valid until the next call.
@@ -220,8 +240,9 @@ class RecoveryDrill {
 
 }  // namespace
 
-bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger, bool with_damage) {
-  return RecoveryDrill(cluster).Run(ledger, with_damage);
+bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger, const Transfers& transfers,
+                     bool with_damage) {
+  return RecoveryDrill(cluster).Run(ledger, transfers, with_damage);
 }
 
 void CheckVersionsAfterRecovery(FaultyCluster& cluster, const std::string& key) {

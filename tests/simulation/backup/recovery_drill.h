@@ -5,6 +5,7 @@
 #include <string>
 
 #include "tests/simulation/backup/faulty_cluster.h"
+#include "tests/simulation/backup/transfers.h"
 #include "tests/simulation/backup/write_ledger.h"
 
 namespace flotilla::simulation {
@@ -12,7 +13,8 @@ namespace flotilla::simulation {
 // The cluster is down. The tool is interrupted and run again until it succeeds, and the started
 // survivors must then hold what its report has promised. Returns whether the cluster has a new id.
 // `with_damage`: the state of one surviving replica is made unreadable first.
-bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger, bool with_damage);
+bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger, const Transfers& transfers,
+                     bool with_damage);
 
 // Makes a running cluster of three nodes lose two, and with them a write of `key`. The recovered
 // cluster must not give out that write's version again, however high a restore has set it.
