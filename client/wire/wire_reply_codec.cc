@@ -114,6 +114,9 @@ const char* FeatureThatNodeLacks(const std::string& message) {
   if (message == "the condition expects nothing: set absent, exists, version or value") {
     return "ordered comparisons and fences";
   }
+  if (message.ends_with("set absent, exists, version, value, compare or created_version")) {
+    return "range counts";
+  }
   if (message == "an operation that this server does not know") return "this operation";
   return nullptr;
 }
