@@ -61,6 +61,7 @@ flotilla_library(client_core
     shell/handles/watch_state.cc
     shell/handles/future.cc
     shell/scan.cc
+    shell/transact/retry_queue.cc
     shell/transact/transact.cc
     shell/transact/tx_attempt.cc
     shell/transact/tx_reads.cc
@@ -107,6 +108,7 @@ flotilla_library(client_core
     shell/handles/waiting.h
     shell/handles/watch_state.h
     shell/request_rules.h
+    shell/transact/retry_queue.h
     shell/transact/tx_attempt.h
     shell/transact/tx_reads.h
     shell/ttl_checks.h

@@ -2,6 +2,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <map>
 #include <stdexcept>
 #include <string>
@@ -203,6 +204,42 @@ TEST_F(TransactTest, EndlessConflictsEndAtEitherLimit) {
   EXPECT_EQ(runs, 3);
   EXPECT_EQ(kv_.Transact(loser, {.timeout = std::chrono::milliseconds(5)}).reason(),
             reason::kConflict);
+}
+
+TEST_F(TransactTest, ANewCallWaitsForOneThatHasLostBefore) {
+  std::promise<void> has_read;
+  std::future<Status> newcomer;
+  int newcomer_runs = 0;
+  const auto quick = [&](Tx& tx) {
+    tx.Put("b", tx.Get("b")->value + " new");
+    if (++newcomer_runs == 1) has_read.set_value();
+    return Status();
+  };
+  int runs = 0;
+  const auto slow = [&](Tx& tx) {
+    tx.Put("b", tx.Get("b")->value + " old");
+    if (++runs != 2) return;
+    newcomer = std::async(std::launch::async, [&] { return kv_.Transact(quick); });
+    has_read.get_future().wait();
+    EXPECT_EQ(newcomer.wait_for(std::chrono::milliseconds(20)), std::future_status::timeout);
+  };
+  EXPECT_EQ(RunsWith(slow, Mutation::Put("b", "2")), 2);
+  EXPECT_TRUE(newcomer.get().ok());
+  EXPECT_EQ(kv_.Get("b")->value, "2 old new");
+}
+
+TEST_F(TransactTest, ACallDoesNotWaitForEverForTheOneThatMadeIt) {
+  int runs = 0;
+  const auto append = [](Tx& tx) {
+    tx.Put("b", tx.Get("b")->value + "+");
+    return Status();
+  };
+  const Status outer = kv_.Transact([&](Tx& tx) {
+    (void)append(tx);
+    return ++runs <= 2 ? kv_.Transact(append) : Status();
+  });
+  EXPECT_TRUE(outer.ok()) << outer;
+  EXPECT_EQ(kv_.Get("b")->value, "1+++");
 }
 
 TEST_F(TransactTest, AFenceEndsTheTransactionsOfAFormerHolder) {

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -36,7 +37,7 @@ FLOTILLA_EXPORT uint16_t HashSlot(std::string_view key);
 // a failed write was applied. The calls for watches, leases and locks are in coordination.h.
 class FLOTILLA_EXPORT KvClient : public CoordinationClient {
  public:
-  KvClient() = default;
+  KvClient();
   KvClient(const KvClient&) = delete;
   KvClient& operator=(const KvClient&) = delete;
   ~KvClient() override;
@@ -216,6 +217,8 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   virtual Future<StatusOr<TxnResult>> DoTxn(Transaction transaction, WriteOptions options) = 0;
   virtual Future<StatusOr<RedisResult>> DoRedis(RedisCall call, RedisOptions options);
   virtual Future<Status> DoCloseSnapshot(KeyRange range, ScanOptions options);
+
+  std::shared_ptr<internal::RetryQueue> retry_queue_;  // of Transact
 };
 
 }  // namespace client_v1

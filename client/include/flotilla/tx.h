@@ -38,6 +38,7 @@ struct TxScanOptions {
 };
 
 namespace internal {
+class RetryQueue;
 class TxAttempt;
 }  // namespace internal
 

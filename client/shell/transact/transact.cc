@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <exception>
+#include <memory>
 #include <optional>
 #include <random>
 #include <string>
@@ -11,6 +12,7 @@
 #include <utility>
 
 #include "client/calls/timeouts.h"
+#include "client/shell/transact/retry_queue.h"
 #include "client/shell/transact/tx_attempt.h"
 #include "flotilla/kv_client.h"
 
@@ -19,22 +21,23 @@ inline namespace client_v1 {
 
 namespace {
 
-using TransactClock = std::chrono::steady_clock;
+using TransactClock = internal::RetryQueue::Clock;
 
-// The pause after a conflict is random, up to a multiple of the time that the attempt took. That
-// time grows with the queues at the locks, so the pauses follow the load. The multiple rises to
-// thin out the crowd, and then falls: with exponential backoff, the callers that have just won
-// would keep winning, while those that have lost most often would try least often.
+// Pauses separate the callers of different clients, which share no queue. A pause is random, up to
+// a multiple of the time that the attempt took. That time grows with the queues at the locks, so
+// the pauses follow the load. The multiple rises to thin out the crowd, and then falls: with
+// exponential backoff, the callers that have lost most often would try least often.
 TransactClock::duration LongestPause(uint32_t conflicts, TransactClock::duration attempt) {
-  constexpr std::array kMultiples = {1, 4, 16, 16, 8, 8, 4, 4, 2, 2, 1};
+  constexpr std::array kMultiples = {0, 4, 16, 32, 32, 16, 16, 8, 8, 4};
   const int multiple = kMultiples[std::min<size_t>(conflicts, kMultiples.size()) - 1];
   return multiple * std::clamp<TransactClock::duration>(attempt, std::chrono::microseconds(100),
                                                         std::chrono::milliseconds(100));
 }
 
-// Returns nullopt after a conflict.
-std::optional<Status> RunAttempt(internal::TxAttempt& attempt,
-                                 const KvClient::TxFunction& function) {
+// Returns nullopt after a conflict. The attempt gives way to the calls in `queue`, unless it is
+// null.
+std::optional<Status> RunAttempt(internal::TxAttempt& attempt, const KvClient::TxFunction& function,
+                                 internal::RetryQueue* queue) {
   Status result;
   try {
     result = function(attempt.tx());
@@ -44,10 +47,16 @@ std::optional<Status> RunAttempt(internal::TxAttempt& attempt,
     // The exception is the caller's own.
     std::rethrow_exception(std::current_exception());
   }
-  return result.ok() ? attempt.Commit() : attempt.Abandon(std::move(result));
+  if (!result.ok()) return attempt.Abandon(std::move(result));
+  if (queue != nullptr && attempt.ReadsAndWrites() && queue->HasRivalOf(attempt.Keys())) {
+    return std::nullopt;
+  }
+  return attempt.Commit();
 }
 
 }  // namespace
+
+KvClient::KvClient() : retry_queue_(std::make_shared<internal::RetryQueue>()) {}
 
 Status KvClient::Transact(const TxFunction& function, const TransactOptions& options) {
   if (function == nullptr || options.timeout.count() <= 0) {
@@ -57,17 +66,22 @@ Status KvClient::Transact(const TxFunction& function, const TransactOptions& opt
   const TransactClock::time_point deadline =
       TransactClock::now() + client::AtMostAYear(options.timeout);
   uint32_t attempts = 0;
-  while (true) {
+  std::optional<internal::RetryQueue::Place> place;
+  do {
     const TransactClock::time_point start = TransactClock::now();
     internal::TxAttempt attempt(*this, options);
-    if (std::optional<Status> end = RunAttempt(attempt, function)) return *std::move(end);
+    const bool gives_way = attempts == 0 && options.max_attempts != 1;
+    std::optional<Status> end =
+        RunAttempt(attempt, function, gives_way ? retry_queue_.get() : nullptr);
+    if (end.has_value()) return *std::move(end);
     const TransactClock::time_point now = TransactClock::now();
     if (++attempts == options.max_attempts || now >= deadline) break;
+    if (!place.has_value()) place.emplace(*retry_queue_, attempt.Keys());
     std::random_device random;
     std::uniform_int_distribution<TransactClock::rep> pause(
         0, std::min(LongestPause(attempts, now - start), deadline - now).count());
     std::this_thread::sleep_for(TransactClock::duration(pause(random)));
-  }
+  } while (place->AwaitTurn(deadline));
   return Status(StatusCode::kAborted,
                 "other writers changed what the transaction read during each of " +
                     std::to_string(attempts) + " attempts",

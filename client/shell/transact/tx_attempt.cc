@@ -47,7 +47,7 @@ bool TxAttempt::HasRoom(size_t conditions) {
     (void)Fail(PastTxLimit("reads at most " + most + " keys, counting those in its ranges"));
   } else if (write_count_ > client::kMaxTxnOperations) {
     (void)Fail(PastTxLimit("has at most " + most + " writes"));
-  } else if (reads_.range_count() + required_ranges_ > client::kMaxTxnRanges) {
+  } else if (reads_.ranges().size() + required_ranges_ > client::kMaxTxnRanges) {
     (void)Fail(PastTxLimit("reads at most " + std::to_string(client::kMaxTxnRanges) + " ranges"));
   } else if (bytes_ > client::kMaxCommandBytes) {
     (void)Fail(PastTxLimit("has at most " + std::to_string(client::kMaxCommandBytes) +
@@ -222,6 +222,17 @@ void TxAttempt::Require(Condition condition) {
   (void)HasRoom(0);
 }
 
+bool TxAttempt::ReadsAndWrites() const {
+  return failure_.ok() && !writes_.empty() && (!reads_.rows().empty() || !reads_.ranges().empty());
+}
+
+TxKeys TxAttempt::Keys() const {
+  TxKeys keys{.ranges = reads_.ranges()};
+  for (const auto& [key, row] : reads_.rows()) keys.read.push_back(key);
+  for (const auto& [key, writes] : writes_) keys.written.push_back(key);
+  return keys;
+}
+
 StatusOr<bool> TxAttempt::Holds(std::vector<Condition> conditions) {
   const StatusOr<TxnResult> checked = client_.Txn({std::move(conditions)}, CommitOptions());
   if (!checked.ok()) return checked.status();
@@ -231,7 +242,7 @@ StatusOr<bool> TxAttempt::Holds(std::vector<Condition> conditions) {
 std::optional<Status> TxAttempt::Abandon(Status result) {
   if (!failure_.ok()) result = failure_;
   // A single linearizable read is of one moment by itself.
-  if (reads_.rows().size() <= 1 && reads_.range_count() == 0) return result;
+  if (reads_.rows().size() <= 1 && reads_.ranges().empty()) return result;
   const StatusCode code = failure_.code();
   const bool may_follow_from_reads =
       code == StatusCode::kOk || code == StatusCode::kInvalidArgument ||

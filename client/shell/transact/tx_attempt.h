@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "client/shell/transact/retry_queue.h"
 #include "client/shell/transact/tx_reads.h"
 #include "flotilla/kv_client.h"
 #include "flotilla/tx.h"
@@ -28,6 +29,10 @@ class TxAttempt {
   StatusOr<std::vector<Entry>> Scan(const KeyRange& range, const TxScanOptions& options);
   void Write(Mutation mutation);
   void Require(Condition condition);
+
+  // Whether the commit would write, and could conflict.
+  bool ReadsAndWrites() const;
+  TxKeys Keys() const;
 
   // These two end the attempt. They return the result of Transact, or nullopt after a conflict.
   std::optional<Status> Commit();

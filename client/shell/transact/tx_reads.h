@@ -35,7 +35,7 @@ class TxReads {
   // Requires Has(key). Returns nullopt for an absent key.
   std::optional<Entry> Find(const std::string& key) const;
   const Rows& rows() const { return rows_; }
-  size_t range_count() const { return ranges_.size(); }
+  const std::vector<KeyRange>& ranges() const { return ranges_; }
 
   // Requires !Has(key).
   void Add(std::string key, std::optional<Entry> entry);
