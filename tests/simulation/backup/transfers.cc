@@ -21,14 +21,14 @@ std::string CounterKey(size_t account) { return absl::StrCat("{t", account, "}n"
 }  // namespace
 
 const std::vector<std::string>& Transfers::Keys() {
-  static const std::vector<std::string> keys = [] {
+  static const std::vector<std::string> kKeys = [] {
     std::vector<std::string> all;
     for (size_t account = 0; account < kTransferAccounts; ++account) {
       all.insert(all.end(), {AccountKey(account), CounterKey(account)});
     }
     return all;
   }();
-  return keys;
+  return kKeys;
 }
 
 void Transfers::Start(FaultyCluster& cluster) {
