@@ -49,7 +49,9 @@ std::vector<sharding::Arc> TxnContext::DivideByShard(
         first.value = shards.back().last.value + 1;
       }
       const sharding::Arc* const known = router.ArcWith(first);
-      shards.push_back({first, (known == nullptr ? sharding::Arc() : *known).last});
+      // The map gives a parent's new arc for the slots of a child that has yet to report.
+      const bool has_slot = known != nullptr && known->Contains(first);
+      shards.push_back({first, (has_slot ? *known : sharding::Arc()).last});
     }
   }
   return shards;

@@ -77,6 +77,7 @@ inline constexpr RegressionSeed kCoordinationRegressions[] = {
 
 inline constexpr RegressionSeed kTransactionsRegressions[] = {
     {4, "a transaction that had waited for an election was logged without a coordinator"},
+    {1798516212194, "a node looped for ever over the slots of a child that its map lacked"},
 };
 
 inline constexpr RegressionSeed kScrubRegressions[] = {
