@@ -303,10 +303,12 @@ Question OperationSource::Bad() {
     }
     case 3:
       operation = client::Batch{
-          {Mutation::Put(key, NewValue()), Mutation::Put(group.Key("a"), NewValue())}};
+          {Mutation::Put(key, NewValue()),
+           Mutation::Put(group.Key(std::string(options_.key_bytes_max, 'a')), NewValue())}};
       break;
     case 4:
-      operation = client::Batch{std::vector<Mutation>(options_.operations_max + 1,
+      // A batch of up to 16 times the limit runs as a transaction (kv::MaxTxnOperations).
+      operation = client::Batch{std::vector<Mutation>(16 * options_.operations_max + 1,
                                                       Mutation::Append(group.List(), NewValue()))};
       break;
     case 5:
