@@ -236,6 +236,16 @@ flotilla_library(simulation_worlds
     flotilla::proto_kv
 )
 
+# Counts and loses single messages between nodes.
+flotilla_library(simulation_traffic
+  SOURCES
+    scenarios/traffic.cc
+  HEADERS
+    scenarios/traffic.h
+  DEPS
+    flotilla::simulation_transport
+)
+
 # Backups, restores and recoveries, on the parts of the cluster world.
 flotilla_library(simulation_backup
   SOURCES
@@ -533,11 +543,10 @@ flotilla_test(scenarios
     scenarios/sharded_scenario_operator.cc
     scenarios/storm.cc
     scenarios/storm.h
-    scenarios/traffic.cc
-    scenarios/traffic.h
     scenarios/txn_crash_test.cc
   DEPS
     ${allocator}
+    flotilla::simulation_traffic
     flotilla::simulation_worlds
   LABEL simulation
 )

@@ -10,6 +10,7 @@ flotilla_library(simulation_transactions
     list_workload.cc
     node_port.cc
     outcome_judge.cc
+    step_faults.cc
     transactions_world.cc
     txn_caller.cc
     txn_oracle.cc
@@ -24,11 +25,13 @@ flotilla_library(simulation_transactions
     list_workload.h
     node_port.h
     outcome_judge.h
+    step_faults.h
     transactions_world.h
     txn_caller.h
     txn_oracle.h
   DEPS
     flotilla::simulation_coordination
+    flotilla::simulation_traffic
   PRIVATE_DEPS
     absl::flat_hash_set
     absl::strings

@@ -27,17 +27,24 @@ void ListWatchers::Open(Watcher& watcher) {
   Read(watcher);
 }
 
+void ListWatchers::Abandon(Watcher& watcher) {
+  abandoned_.push_back(watcher.lists);
+  watcher.lists.events.clear();
+  watcher.cursor.clear();
+}
+
 void ListWatchers::Read(Watcher& watcher) {
   ports_.Next(watcher.watch, [this, &watcher](const node::Error& error, const auto& response) {
     if (error.ok()) OnResponse(watcher, response);
-    if (error.ok() && !(run_.safety_phase && random_.Chance(1, 50))) {
+    if (error.ok() && !(run_.safety_phase && random_.Chance(1, 8))) {
       return run_.After({}, [this, &watcher] { Read(watcher); });
     }
     if (error.reason == node::Reason::kCompacted) {
       // Only a shard that lacks space trims its history within the time of a run.
       if (!run_.options.HasDiskFaults()) run_.record.Fail("compacted: " + error.message);
-      watcher.cursor.clear();
-      watcher.lists.events.clear();
+      Abandon(watcher);
+    } else if (error.ok() && random_.Chance(1, 2)) {
+      Abandon(watcher);
     }
     ports_.Close(watcher.watch);
     run_.After(random_.Exponential(std::chrono::milliseconds(50)),
@@ -81,6 +88,9 @@ std::string ListWatchers::WhatIsOwed(const ListHistory& history) const {
 }
 
 std::string ListWatchers::Judge(const ListHistory& history) const {
+  for (const WatchedLists& lists : abandoned_) {
+    if (std::string wrong = JudgeEvents(lists, history); !wrong.empty()) return wrong;
+  }
   for (const Watcher& watcher : watchers_) {
     if (std::string wrong = JudgeEvents(watcher.lists, history); !wrong.empty()) return wrong;
   }

@@ -1,11 +1,13 @@
 // ListWatchers follow the keys of the list workload through the nodes' watch hubs. They begin at
-// any time, with or without an initial state, and resume from their cursors on any node.
+// any time, with or without an initial state, and resume from their cursors on any node or begin
+// anew.
 #ifndef FLOTILLA_TESTS_SIMULATION_TRANSACTIONS_LIST_WATCHERS_H_
 #define FLOTILLA_TESTS_SIMULATION_TRANSACTIONS_LIST_WATCHERS_H_
 
 #include <deque>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/random.h"
 #include "tests/simulation/coordination/coordination_ports.h"
@@ -36,6 +38,7 @@ class ListWatchers {
   };
 
   void Open(Watcher& watcher);
+  void Abandon(Watcher& watcher);
   void Read(Watcher& watcher);
   void OnResponse(Watcher& watcher, const v1::WatchResponse& response);
 
@@ -43,6 +46,7 @@ class ListWatchers {
   CoordinationPorts& ports_;
   Random random_;
   std::deque<Watcher> watchers_;
+  std::vector<WatchedLists> abandoned_;
 };
 
 }  // namespace flotilla::simulation

@@ -1,5 +1,6 @@
 #include "tests/simulation/transactions/list_workload.h"
 
+#include <chrono>
 #include <limits>
 #include <utility>
 #include <variant>
@@ -175,9 +176,21 @@ void ListWorkload::WriteAfterScan(TxnCaller& caller, const Done& done) {
 void ListWorkload::WriteIfEmpty(TxnCaller& caller, const Done& done) {
   const std::string list = DrawList();
   const kv::RangeCount range{list + "p", list.substr(0, list.size() - 1) + "~", 0};
-  Plan plan{.body = {.ranges = {range}}, .if_held = {ReadOf(list + "p", nullptr)}};
-  AddOperations(plan, random_.Between(1, 2));
-  Transact(caller, std::move(plan), done);
+  const std::string other = DrawList();
+  Transact(caller,
+           {.body = {.ranges = {range}, .operations = {kv::Append{other, NewElement()}}},
+            .if_held = {ReadOf(range.from, nullptr)}},
+           done);
+  if (!put_keys_.insert(range.from).second) return;
+  // If the put follows the count, a get after it must see the append.
+  const auto race = [this, &caller, other, put = kv::Put{range.from, NewElement()}] {
+    caller.WriteOnce(put, [=, this, &caller, invoked = run_.world.now()](WriteEnd end) {
+      if (end.answer.has_value()) end.answer->conditions_held = true;
+      RecordWrite(invoked, {.body = {.operations = {put}}}, end);
+      Get(caller, other, [](const auto&) {});
+    });
+  };
+  run_.After(random_.Exponential(std::chrono::milliseconds(10)), race);
 }
 
 void ListWorkload::Transact(TxnCaller& caller, Plan plan, const Done& done) {
@@ -195,17 +208,20 @@ void ListWorkload::Transact(TxnCaller& caller, Plan plan, const Done& done) {
 
 void ListWorkload::UseMortalKeys(TxnCaller& caller, const Done& done) {
   const uint64_t choice = random_.Below(20);
-  if (newest_.empty() || (newest_.size() < 2 && choice > 14)) return CreateMortalKey(caller, done);
+  if (newest_.empty() || (newest_.size() < 3 && choice > 13)) return CreateMortalKey(caller, done);
   const MortalKey mortal = newest_[random_.Below(newest_.size())];
   if (choice < 1) return Remove(caller, mortal, done);
-  if (choice < 11) return DependOn(caller, mortal, done);
-  Get(caller, mortal.key, [this, &caller, done, key = mortal.key](const auto& rows) {
-    if (!rows.has_value() || !rows->empty()) return done();
-    if (random_.Chance(1, 2)) {
-      std::erase_if(newest_, [&key](const MortalKey& other) { return other.key == key; });
-    }
-    // This must see the writes of every transaction that has found the key.
-    Get(caller, DrawList(), [done](const auto&) { done(); });
+  if (choice < 11) {
+    // It aims at the moment at which the key expires, if that is near.
+    const Duration left = mortal.expires_at - run_.world.now() -
+                          random_.Exponential(std::chrono::milliseconds(random_.Between(1, 20)));
+    const bool is_near = left > Duration::zero() && left < std::chrono::milliseconds(150);
+    return run_.After(is_near ? left : Duration::zero(),
+                      [this, &caller, mortal, done] { DependOn(caller, mortal, done); });
+  }
+  Get(caller, mortal.key, [this, done, key = mortal.key](const auto& rows) {
+    if (rows.has_value() && rows->empty()) Retire(key);
+    done();
   });
 }
 
@@ -225,8 +241,11 @@ void ListWorkload::CreateMortalKey(TxnCaller& caller, const Done& done) {
       done();
     });
   };
-  if (random_.Chance(1, 2)) return create(kv::Put{mortal.key, "", DrawTtl()}, mortal);
-  const kv::GrantLease grant{mortal.key, kv::kMinLeaseTtlMs};
+  const bool is_leased = random_.Chance(1, 3);
+  const uint64_t ttl_ms = is_leased ? kv::kMinLeaseTtlMs : DrawTtl();
+  mortal.expires_at = run_.world.now() + std::chrono::milliseconds(ttl_ms);
+  if (!is_leased) return create(kv::Put{mortal.key, "", ttl_ms}, mortal);
+  const kv::GrantLease grant{mortal.key, ttl_ms};
   caller.WriteOnce(grant, [create, mortal, done](const WriteEnd& end) mutable {
     if (!end.answer.has_value()) return done();
     mortal.lease = {sharding::SlotOf(mortal.key), end.answer->version};
@@ -250,8 +269,28 @@ void ListWorkload::DependOn(TxnCaller& caller, const MortalKey& mortal, const Do
   } else {
     plan.body.operations = {kv::Expire{mortal.key, DrawTtl()}};
   }
-  AddOperations(plan, random_.Between(1, 3));
+  AddOperations(plan, random_.Between(0, 2));
+  const std::string list = DrawList();
+  plan.body.operations.emplace_back(kv::Append{list, NewElement()});
   Transact(caller, std::move(plan), done);
+  if (mortal.expires_at < run_.world.now() + std::chrono::milliseconds(100)) {
+    ReadAfterEnd(caller, mortal.key, list, /*tries=*/6);
+  }
+}
+
+// Whoever sees that the key is gone must then see the writes of every transaction that found it.
+void ListWorkload::ReadAfterEnd(TxnCaller& caller, const std::string& mortal,
+                                const std::string& list, int tries) {
+  Get(caller, mortal, [=, this, &caller](const std::optional<RowsByKey>& rows) {
+    if (!rows.has_value()) return;
+    if (rows->empty()) {
+      Retire(mortal);
+      return Get(caller, list, [](const auto&) {});
+    }
+    if (tries == 1) return;
+    run_.After(random_.Exponential(std::chrono::milliseconds(60) / (tries * tries)),
+               [=, this, &caller] { ReadAfterEnd(caller, mortal, list, tries - 1); });
+  });
 }
 
 void ListWorkload::Remove(TxnCaller& caller, const MortalKey& mortal, const Done& done) {
@@ -268,6 +307,10 @@ void ListWorkload::Remove(TxnCaller& caller, const MortalKey& mortal, const Done
     if (end.answer.has_value() && end.answer->next_key.empty()) RecordReads(invoked, {key}, {});
     done();
   });
+}
+
+void ListWorkload::Retire(const std::string& key) {
+  std::erase_if(newest_, [&key](const MortalKey& mortal) { return mortal.key == key; });
 }
 
 ListStep ListWorkload::ReadOf(const std::string& key, const kv::Row* row) const {

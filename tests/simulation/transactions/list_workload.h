@@ -54,6 +54,7 @@ class ListWorkload {
     std::string key;
     std::optional<kv::LeaseId> lease{};
     uint64_t created_version = 0;
+    Duration expires_at{};  // roughly, unless it is renewed
   };
   // A call that is being drawn.
   struct Plan {
@@ -81,7 +82,11 @@ class ListWorkload {
 
   void CreateMortalKey(TxnCaller& caller, const Done& done);
   void DependOn(TxnCaller& caller, const MortalKey& mortal, const Done& done);
+  void ReadAfterEnd(TxnCaller& caller, const std::string& mortal, const std::string& list,
+                    int tries);
   void Remove(TxnCaller& caller, const MortalKey& mortal, const Done& done);
+  // Callers stop using a key that is gone.
+  void Retire(const std::string& key);
   uint64_t DrawTtl() { return random_.Between(1, random_.Chance(1, 2) ? 60 : 600); }
 
   ListStep ReadOf(const std::string& key, const kv::Row* row) const;

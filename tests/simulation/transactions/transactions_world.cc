@@ -4,6 +4,7 @@
 #include <chrono>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "tests/simulation/transactions/list_judge.h"
 #include "tests/simulation/transactions/list_watchers.h"
 #include "tests/simulation/transactions/list_workload.h"
+#include "tests/simulation/transactions/step_faults.h"
 
 namespace flotilla::simulation {
 
@@ -51,10 +53,13 @@ constexpr std::string_view kTransactionsMarks[] = {
     "txn.expired_under_intent",
     "txn.expired_under_shared_lock",
     "txn.finished_in_child",
+    "txn.finishes_lost",
+    "txn.lease_was_ending",
     "txn.page_ended_at_lock",
     "txn.prepared_in_part",
     "txn.range_delete_waited",
     "txn.revocation_waited",
+    "txn.step_delayed",
     "txn.write_waited",
 };
 
@@ -137,6 +142,7 @@ class TransactionsWorld {
   ListWorkload lists_{run_};
   BankWorkload bank_{run_};
   ListWatchers watchers_{run_, watch_ports_};
+  std::optional<StepFaults> step_faults_;
   std::deque<Caller> callers_;
   std::vector<Workload> mix_;
   Duration think_mean_{};
@@ -164,6 +170,7 @@ RunResult TransactionsWorld::Run() {
   });
   StartCallers();
   watchers_.Start();
+  if (random_.Chance(1, 2)) step_faults_.emplace(run_);
   cluster_.InjectFaults();
   cluster_.Heal();
   for (Caller& caller : callers_) {

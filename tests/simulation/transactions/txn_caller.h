@@ -1,4 +1,4 @@
-// A TxnCaller is a program that makes one call at a time. It keeps sessions and repeats its writes
+// A TxnCaller is a program that makes one write at a time. It keeps sessions and repeats its writes
 // in them, at times before the first attempt has been answered, or after it has succeeded. It reads
 // ranges page by page, as a gateway does.
 #ifndef FLOTILLA_TESTS_SIMULATION_TRANSACTIONS_TXN_CALLER_H_
