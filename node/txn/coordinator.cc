@@ -69,13 +69,13 @@ void Coordinator::OnBegun(std::unique_ptr<Call> call, WriteReply reply) {
   RemoveSlots(attempt.unvoted, *reply.result.arc);
   attempt.tally.Add(std::move(reply.result));
   attempt.is_in_order =
-      attempt.call->is_retry || context_.DivideByShard(attempt.unvoted).size() == 1;
+      attempt.call->is_retry || context_.router.DivideByShard(attempt.unvoted).size() == 1;
   Prepare(id, preparing_.emplace(id, std::move(attempt)).first->second);
 }
 
 // A shard that has split votes for its first slots only, and the next round asks for the rest.
 void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
-  std::vector<sharding::Arc> shards = context_.DivideByShard(attempt.unvoted);
+  std::vector<sharding::Arc> shards = context_.router.DivideByShard(attempt.unvoted);
   Duration wait = kShortLockWait;
   if (attempt.is_in_order) {
     shards.resize(1);

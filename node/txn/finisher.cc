@@ -55,7 +55,7 @@ void Finisher::BeginRound(const kv::TxnId& id, Job& job) {
     jobs_.erase(id);
     return;
   }
-  const std::vector<sharding::Arc> shards = context_.DivideByShard(job.unfinished);
+  const std::vector<sharding::Arc> shards = context_.router.DivideByShard(job.unfinished);
   job.awaited = shards.size();
   // The last reply may end the job before its call returns.
   const Job round{.serial = job.serial, .committed = job.committed};

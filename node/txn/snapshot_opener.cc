@@ -41,7 +41,7 @@ bool SnapshotOpener::CountReply(const Error& error, bool has_succeeded) {
 
 // One shard without a leader must not make the writers of all others pause.
 void SnapshotOpener::Probe() {
-  const std::vector<sharding::Arc> shards = context_.DivideByShard(attempt_->unprobed);
+  const std::vector<sharding::Arc> shards = context_.router.DivideByShard(attempt_->unprobed);
   attempt_->awaited = shards.size();
   const auto on_reply = [this](const ReadReply& reply) {
     if (const std::optional<sharding::Arc>& arc = reply.result.arc; arc.has_value()) {

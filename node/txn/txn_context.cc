@@ -39,7 +39,7 @@ void TxnContext::SendRead(kv::ReadOperation read, MonoTime deadline, ReadDone do
               std::move(done));
 }
 
-std::vector<sharding::Arc> TxnContext::DivideByShard(
+std::vector<sharding::Arc> ShardRouter::DivideByShard(
     const std::vector<sharding::Arc>& slots) const {
   std::vector<sharding::Arc> shards;
   for (const sharding::Arc& arc : slots) {
@@ -48,7 +48,7 @@ std::vector<sharding::Arc> TxnContext::DivideByShard(
       if (!shards.empty() && first <= shards.back().last) {
         first.value = shards.back().last.value + 1;
       }
-      const sharding::Arc* const known = router.ArcWith(first);
+      const sharding::Arc* const known = ArcWith(first);
       // The map gives a parent's new arc for the slots of a child that has yet to report.
       const bool has_slot = known != nullptr && known->Contains(first);
       shards.push_back({first, (has_slot ? *known : sharding::Arc()).last});

@@ -26,8 +26,13 @@ class ShardRouter {
   virtual ~ShardRouter() = default;
   virtual void Write(WriteRequest request, WriteDone done) = 0;
   virtual void Read(ReadRequest request, ReadDone done) = 0;
-  // Returns the slots of the slot's owner, or null. The shard may have split since.
+  // Returns the slots of the shard that this node takes for the slot's owner, or null. During a
+  // split they may lack the slot.
   virtual const sharding::Arc* ArcWith(sharding::Slot slot) const = 0;
+
+  // Returns one arc for each shard that has any of the ascending `slots`, as far as this node knows
+  // the shards. Each begins at one of those slots.
+  std::vector<sharding::Arc> DivideByShard(const std::vector<sharding::Arc>& slots) const;
 };
 
 struct TxnContext {
@@ -52,10 +57,6 @@ struct TxnContext {
   // These go to the owner of the slot that they address.
   void SendStep(kv::Operation step, MonoTime deadline, WriteDone done) const;
   void SendRead(kv::ReadOperation read, MonoTime deadline, ReadDone done) const;
-
-  // Returns one arc for each shard that has any of the ascending `slots`, as far as this node knows
-  // the shards. Each begins at one of those slots.
-  std::vector<sharding::Arc> DivideByShard(const std::vector<sharding::Arc>& slots) const;
 };
 
 // Returns a copy of a waiting request that goes to this replica's log or nowhere.

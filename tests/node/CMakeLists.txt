@@ -68,6 +68,7 @@ flotilla_test(node
     state/space_reclaimer_test.cc
     state/space_watch_test.cc
     txn/transactions_test.cc
+    txn/txn_context_test.cc
   DEPS
     flotilla::map_engine
     flotilla::node
