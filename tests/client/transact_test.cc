@@ -267,15 +267,18 @@ TEST_F(TransactTest, TheLimitsAreExact) {
     EXPECT_EQ(run(most).ToString(), "OK");
     return refused.message();
   };
-  EXPECT_THAT(limit_is(4096, [](Tx& tx, auto key) { (void)tx.Get(key); }), HasSubstr("4096 keys"));
+  EXPECT_THAT(limit_is(4096, [](Tx& tx, const auto& key) { (void)tx.Get(key); }),
+              HasSubstr("4096 keys"));
   EXPECT_THAT(limit_is(16,
-                       [](Tx& tx, auto key) {
+                       [](Tx& tx, const auto& key) {
                          (void)tx.Scan({key, key + " "});
                        }),
               HasSubstr("16 ranges"));
-  EXPECT_THAT(limit_is(4, [](Tx& tx, auto key) { tx.Put(key, std::string((1 << 20) - 1, 'v')); }),
-              HasSubstr("4194304 bytes"));
-  EXPECT_THAT(limit_is(4096, [](Tx& tx, auto key) { tx.Put(key, "v"); }), HasSubstr("4096 writes"));
+  EXPECT_THAT(
+      limit_is(4, [](Tx& tx, const auto& key) { tx.Put(key, std::string((1 << 20) - 1, 'v')); }),
+      HasSubstr("4194304 bytes"));
+  EXPECT_THAT(limit_is(4096, [](Tx& tx, const auto& key) { tx.Put(key, "v"); }),
+              HasSubstr("4096 writes"));
   EXPECT_THAT(kv_.Transact([](Tx& tx) { return tx.Scan({}).status(); }).message(),
               HasSubstr("4096 keys"));
 }

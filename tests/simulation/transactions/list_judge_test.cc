@@ -16,8 +16,12 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-constexpr auto Add = ListStep::Append;
-constexpr auto See = ListStep::Read;
+ListStep Add(std::string key, uint64_t element) {
+  return ListStep::Append(std::move(key), element);
+}
+ListStep See(std::string key, Elements list) {
+  return ListStep::Read(std::move(key), std::move(list));
+}
 
 // All calls of this kind overlap.
 ListCall Concurrent(std::vector<ListStep> steps, CallFate fate = CallFate::kCommitted) {

@@ -12,7 +12,7 @@
 namespace flotilla::simulation {
 
 void NodePort::Write(const kv::Command& command,
-                     std::function<void(const node::WriteReply&)> done) {
+                     const std::function<void(const node::WriteReply&)>& done) {
   node::WriteRequest request{.command = MakeBytes(kv::EncodeCommand(command))};
   if (kv::RoleOf(command.operation) == kv::Role::kInternal) {
     request.context.principal = node::kNodePrincipal;
@@ -20,11 +20,11 @@ void NodePort::Write(const kv::Command& command,
   // Some deadlines pass in the middle of a commit.
   const bool is_short = run_.safety_phase && random_.Chance(1, 10);
   const uint64_t timeout_ms = is_short ? random_.Between(1, 100) : random_.Between(500, 3'000);
-  Send(std::move(request), std::chrono::milliseconds(timeout_ms), std::move(done));
+  Send(std::move(request), std::chrono::milliseconds(timeout_ms), done);
 }
 
 void NodePort::Read(const kv::ReadOperation& read,
-                    std::function<void(const node::ReadReply&)> done) {
+                    const std::function<void(const node::ReadReply&)>& done) {
   node::ReadRequest request{.read = {.operation = read}};
   Duration timeout = std::chrono::milliseconds(random_.Between(200, 2'000));
   if (std::holds_alternative<kv::OpenSnapshot>(read)) {
@@ -34,11 +34,12 @@ void NodePort::Read(const kv::ReadOperation& read,
     request.context.principal = node::kNodePrincipal;
     request.level = node::ReadLevel::kStale;
   }
-  Send(std::move(request), timeout, std::move(done));
+  Send(std::move(request), timeout, done);
 }
 
 template <typename Request, typename Reply>
-void NodePort::Send(Request request, Duration timeout, std::function<void(const Reply&)> done) {
+void NodePort::Send(Request request, Duration timeout,
+                    const std::function<void(const Reply&)>& done) {
   const uint64_t number = calls_++;
   const auto node = static_cast<NodeIndex>(random_.Below(run_.host->size()));
   unanswered_[number] = {.node = node,

@@ -24,8 +24,8 @@ class NodePort {
   void OnEnding(NodeIndex node);
 
   // Internal commands and reads go in the name of the node, as a gateway's do.
-  void Write(const kv::Command& command, std::function<void(const node::WriteReply&)> done);
-  void Read(const kv::ReadOperation& read, std::function<void(const node::ReadReply&)> done);
+  void Write(const kv::Command& command, const std::function<void(const node::WriteReply&)>& done);
+  void Read(const kv::ReadOperation& read, const std::function<void(const node::ReadReply&)>& done);
 
   bool is_idle() const { return unanswered_.empty(); }
   uint64_t calls() const { return calls_; }
@@ -39,7 +39,7 @@ class NodePort {
   };
 
   template <typename Request, typename Reply>
-  void Send(Request request, Duration timeout, std::function<void(const Reply&)> done);
+  void Send(Request request, Duration timeout, const std::function<void(const Reply&)>& done);
   void Break(uint64_t number, node::Outcome outcome);
 
   ClusterRun& run_;

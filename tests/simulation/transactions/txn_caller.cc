@@ -171,7 +171,7 @@ void TxnCaller::Scan(const kv::KeySpan& range, OnPage on_page, OnRows done) {
       .left = {DrawPage(range, {})}, .on_page = std::move(on_page), .done = std::move(done)}));
 }
 
-void TxnCaller::SnapshotOfRanges(const std::vector<kv::KeySpan>& ranges, OnRows done) {
+void TxnCaller::SnapshotOfRanges(const std::vector<kv::KeySpan>& ranges, const OnRows& done) {
   port_.Read(kv::OpenSnapshot{ranges}, [this, ranges, done](const node::ReadReply& reply) {
     if (!reply.error.ok()) {
       CheckError(reply.error);

@@ -62,7 +62,7 @@ class TxnCaller {
   void Scan(const kv::KeySpan& range, OnPage on_page, OnRows done);
   // These two read one moment: by a transaction that only reads, and by views.
   void SnapshotOfKeys(const std::vector<std::string>& keys, OnRows done);
-  void SnapshotOfRanges(const std::vector<kv::KeySpan>& ranges, OnRows done);
+  void SnapshotOfRanges(const std::vector<kv::KeySpan>& ranges, const OnRows& done);
 
   // Of the calls that have succeeded.
   uint64_t transactions() const { return transactions_; }
