@@ -13,6 +13,7 @@
 #include "kv/apply/data_operations.h"
 #include "kv/apply/sweep.h"
 #include "kv/apply/txn_steps.h"
+#include "kv/cluster_version.h"
 #include "kv/command.h"
 #include "kv/lock_table.h"
 #include "kv/restore/restoring.h"
