@@ -26,7 +26,7 @@ void SnapshotOpener::Add(PendingRead read) {
 
 void SnapshotOpener::BeginAttemptIfDue() {
   if (attempt_.has_value() || is_resting_ || readers_.empty()) return;
-  attempt_.emplace();
+  attempt_ = Attempt{};
   Probe();
 }
 
