@@ -19,9 +19,6 @@ from __future__ import annotations
 import contextlib
 import json
 import pathlib
-import shutil
-import sys
-import tempfile
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -31,8 +28,9 @@ from chaos.calls import Call, Reply
 from chaos.checkers import txn_bank
 from chaos.clients.library import Library
 from chaos.clusters import addresses, placement, processes
-from chaos.clusters.local_cluster import LocalCluster, temporary_parent
+from chaos.clusters.local_cluster import LocalCluster
 from chaos.clusters.node import PROGRAMS, plan
+from chaos.demos import scratch
 from chaos.demos.demo import say
 from chaos.workloads.transactions import TxnBank
 
@@ -203,19 +201,7 @@ def show(folder: pathlib.Path) -> tuple[dict[str, Any], list[str]]:
 
 
 def main() -> int:
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="flotilla-demo.", dir=temporary_parent()))
-    kept = True
-    try:
-        line, problems = show(folder)
-        kept = bool(problems)
-    except SystemExit:
-        kept = False
-        raise
-    finally:
-        if kept:
-            print(f"bank-demo: what happened is in {folder}", file=sys.stderr)
-        else:
-            shutil.rmtree(folder)
+    line, problems = scratch.run("bank-demo", show)
     for problem in problems:
         say(problem)
     print(json.dumps(line, separators=(",", ":")))

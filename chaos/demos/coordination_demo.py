@@ -18,10 +18,7 @@ import collections
 import contextlib
 import json
 import pathlib
-import shutil
 import signal
-import sys
-import tempfile
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -31,8 +28,9 @@ from chaos.checkers import feeds, lock, watch
 from chaos.checkers.finding import Finding
 from chaos.clients.library import Library
 from chaos.clusters import placement, processes
-from chaos.clusters.local_cluster import LocalCluster, temporary_parent
+from chaos.clusters.local_cluster import LocalCluster
 from chaos.clusters.node import PROGRAMS, plan
+from chaos.demos import scratch
 from chaos.demos.demo import say
 from chaos.demos.workers import LOCK_KEY, TTL_MS, Follower, Job, Worker
 from chaos.workloads.lock import Lock
@@ -157,19 +155,7 @@ def show(folder: pathlib.Path) -> tuple[dict[str, int], list[Finding]]:
 
 
 def main() -> int:
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="flotilla-demo.", dir=temporary_parent()))
-    kept = True
-    try:
-        line, findings = show(folder)
-        kept = bool(findings)
-    except SystemExit:
-        kept = False
-        raise
-    finally:
-        if kept:
-            print(f"coordination-demo: what happened is in {folder}", file=sys.stderr)
-        else:
-            shutil.rmtree(folder)
+    line, findings = scratch.run("coordination-demo", show)
     for finding in findings:
         say(f"{finding.verdict}: {finding.reason}")
     print(json.dumps(line, separators=(",", ":")))
