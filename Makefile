@@ -47,7 +47,7 @@ help:
 	@echo 'make bench         the headline figures beside etcd (ROUNDS=3)'
 	@echo 'make bench-real    large data, TTLs, light loads and a long run, beside etcd (ONLY=ttl, SCALE=0.05)'
 	@echo 'make bench-full    every dimension, with pictures; it resumes (ONLY=shards,ycsb)'
-	@echo 'make bench-redis   redis-benchmark against three nodes, beside one Redis (ROUNDS=3)'
+	@echo 'make bench-redis   commands and scripts on three nodes, beside one Redis (ROUNDS=3, ONLY=lock)'
 	@echo 'make bench-coordination  watches, leases and locks, beside etcd (ROUNDS=3)'
 	@echo 'make bench-txn     transactions across shards beside etcd, and snapshot reads (ONLY=hot)'
 	@echo 'make bench-shards  a split, a move and idle shards: pause, time, memory (SIZE_MB=1000)'

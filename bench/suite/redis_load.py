@@ -22,12 +22,18 @@ RUN_SECONDS_MAX = 300
 @dataclasses.dataclass(frozen=True)
 class Server:
     host: str
-    port: int
+    ports: list[int]  # the tools connect to the first
     pids: list[int]
     options: tuple[str, ...] = ()  # of redis-benchmark
 
     def command(self, tool: str) -> list[str]:
-        return [_program(tool), "-h", self.host, "-p", str(self.port)]
+        return [_program(tool), "-h", self.host, "-p", str(self.ports[0])]
+
+    def each_port(self) -> list["Server"]:
+        return [dataclasses.replace(self, ports=[port]) for port in self.ports]
+
+    def ask(self, *words: str) -> str:
+        return _run([*self.command("redis-cli"), *words]).stdout.strip()
 
     def cpu_seconds(self) -> float:
         return float(sum(map(processes.cpu_seconds, self.pids)))
@@ -35,10 +41,11 @@ class Server:
 
 @contextlib.contextmanager
 def flotilla(folder: pathlib.Path) -> Iterator[Server]:
-    """Three nodes with default settings, behind the port of the first."""
+    """Three nodes with default settings."""
     nodes = with_redis_ports(plan(folder))
     with LocalCluster(nodes) as cluster:
-        yield Server(nodes[0].host, nodes[0].redis_port, targets.Flotilla(cluster, folder).pids)
+        yield Server(nodes[0].host, [node.redis_port for node in nodes],
+                     targets.Flotilla(cluster, folder).pids)
 
 
 @contextlib.contextmanager
@@ -52,12 +59,12 @@ def redis(folder: pathlib.Path) -> Iterator[Server]:
     log = folder / "redis.log"
     process = processes.start([link, "--bind", host, "--port", port, "--dir", folder, "--save", "",
                                "--appendonly", "yes", "--appendfsync", "always"], log)
-    server = Server(host, port, [process.pid])
+    server = Server(host, [port], [process.pid])
 
     def answers() -> bool:
         if process.poll() is not None:
             raise RuntimeError(f"Redis ended with {process.returncode}:\n{processes.tail(log)}")
-        return _run([*server.command("redis-cli"), "ping"]).stdout.strip() == "PONG"
+        return server.ask("ping") == "PONG"
 
     try:
         processes.wait_until(answers, "Redis answers", READY_SECONDS_MAX)

@@ -6,19 +6,36 @@ import subprocess
 
 import pytest
 
-from bench.suite import beside_redis, redis_load
+from bench.suite import beside_redis, redis_load, redis_scripts
 
 
 def round_with(ours: float, theirs: float) -> beside_redis.Round:
     return {name + way: {"per_s": per_s, "server_cpu_us": 1200 / per_s}
-            for name in beside_redis.CASES
+            for name in (*beside_redis.CASES, *beside_redis.SCRIPTS)
             for way, per_s in (("", ours), (" redis", theirs), (" --cluster", 1))}
 
 
 def test_the_last_line_has_the_medians_of_one_port_and_of_each_rounds_own_ratio() -> None:
     line = beside_redis.last_line([round_with(100, 50), round_with(200, 400), round_with(900, 300)])
     assert json.loads(line) == {"set_per_s": 200, "set_ratio": 2, "get_per_s": 200, "get_ratio": 2,
-                                "set_p16_ratio": 2, "get_p16_ratio": 2, "cpu_us_per_set": 6}
+                                "set_p16_ratio": 2, "get_p16_ratio": 2, "cpu_us_per_set": 6,
+                                "lock_ratio": 2, "limiter_ratio": 2}
+
+
+@pytest.mark.parametrize("case, script, wrong, complaint", [
+    ("lock", "ACQUIRE", "return 1", "could not acquire and release"),
+    ("lock", "RELEASE", "return 1", "still exist"),
+    ("limiter", "HIT", "redis.call('incr', KEYS[1]) return 1", "1 different counts"),
+    ("limiter", "HIT", "return redis.call('incr', 'other')", "ended at $"),
+    ("limiter", "HIT", "return {err = 'TRYAGAIN later'}", "TRYAGAIN")])
+def test_a_script_that_skips_its_work_fails_the_run(
+        tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, case: str, script: str, wrong: str,
+        complaint: str) -> None:
+    with redis_load.redis(tmp_path) as server:
+        assert beside_redis.SCRIPTS[case](server, 0)["per_s"] > 0
+        monkeypatch.setattr(redis_scripts, script, wrong)
+        with pytest.raises(RuntimeError, match=complaint):
+            beside_redis.SCRIPTS[case](server, 0)
 
 
 def test_an_error_reply_fails_the_run(tmp_path: pathlib.Path) -> None:
