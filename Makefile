@@ -6,7 +6,7 @@ targets := setup build demo reshard-demo test test-all test-asan test-tsan lint 
            image docs-test console-pictures sim-coverage \
            bench bench-real bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
            bench-coordination bench-txn backup-test security-test upgrade-test coordination-demo \
-           bank-demo clean
+           bank-demo redis-apps-test clean
 .PHONY: help $(targets)
 
 help:
@@ -41,6 +41,7 @@ help:
 	@echo 'make compose-test  the docker-compose cluster: from the host as the manual shows, and under faults'
 	@echo 'make security-test TLS, users and limits: check every port, and measure what they cost'
 	@echo 'make backup-test   back up under load, destroy the cluster, restore it into five nodes'
+	@echo 'make redis-apps-test  locks, caches and rate limiters of Redis libraries, through a split and a kill'
 	@echo 'make upgrade-test  from each release to this build and back, under load'
 	@echo 'make recovery      leaders killed, cut off and connected again: how long clients wait'
 	@echo 'make bench-smoke   a short benchmark beside etcd'

@@ -134,6 +134,7 @@ class Catalogue:
         return [
             self.programs, self.everything, releases,
             drill("security-test"), drill("backup-test"), drill("upgrade-test", releases),
+            drill("redis-apps-test"),
             Job("outside", "the installed package", ["scripts/consumer-test", RELEASE],
                 Result.ONE_TEST, needs=[self.everything]),
             *self.asan(),
