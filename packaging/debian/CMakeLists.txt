@@ -27,6 +27,9 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/flotilla ${to
 install(FILES ../leveldb.copyright DESTINATION share/doc/flotilla-server RENAME copyright.leveldb
   ${server})
 install(FILES ../leveldb.copyright DESTINATION share/doc/flotilla RENAME copyright.leveldb ${tool})
+# The server also contains lua-cjson.
+install(FILES ../cjson.copyright DESTINATION share/doc/flotilla-server RENAME copyright.cjson
+  ${server})
 
 flotilla_install_client(library headers EXCLUDE_FROM_ALL)
 
