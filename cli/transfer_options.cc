@@ -109,9 +109,7 @@ void AddExportOptions(CLI::App& command, ExportArguments& arguments) {
   AddPrefix(command, "--prefix", arguments.range);
   AddStale(command, arguments.stale);
   AddSnapshot(command, arguments.snapshot);
-  command.footer(
-      "With --snapshot the export fails if a Redis hash changes before it is written, or if the "
-      "output takes nothing for a minute.");
+  command.footer("With --snapshot the export fails if the output takes nothing for a minute.");
 }
 
 }  // namespace flotilla::cli

@@ -29,6 +29,7 @@ KvClient::~KvClient() = default;
 StatusOr<uint64_t> KvClient::Count(const KeyRange& range, ScanOptions options) {
   uint64_t count = 0;
   const uint64_t limit = options.limit;
+  options.keep_snapshot = false;  // the caller gets no token to close it with
   while (true) {
     if (limit != 0) options.limit = limit - count;
     StatusOr<ScanPage> page = DoScanPage(range, options, /*count_only=*/true).get();

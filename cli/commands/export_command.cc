@@ -64,23 +64,6 @@ std::vector<std::string> StringsIn(std::string_view reply) {
   return strings;
 }
 
-// A snapshot has the version of a hash, but not its fields. Fields that were read afterwards are
-// those of the snapshot if the hash still has that version.
-Future<StatusOr<RedisResult>> IfUnchanged(KvClient& client, const Entry& hash,
-                                          StatusOr<RedisResult> page) {
-  if (!page.ok()) return MakeReadyFuture(std::move(page));
-  return client.GetAsync(hash.key).then(
-      [hash,
-       page = std::move(page)](const StatusOr<GetResult>& now) mutable -> StatusOr<RedisResult> {
-        if (now.ok() && now->version == hash.version) return std::move(page);
-        if (!now.ok() && !IsNotFound(now.status())) return now.status();
-        return Status(StatusCode::kAborted,
-                      "the Redis hash " + Quoted(hash.key) +
-                          " has changed since the snapshot, which does not hold its fields",
-                      "HASH_CHANGED");
-      });
-}
-
 class Exporter {
  public:
   Exporter(Context& context, KvClient& client, const ExportArguments& arguments,
@@ -89,6 +72,10 @@ class Exporter {
         client_(client),
         arguments_(arguments),
         output_(output),
+        // The hashes of the last page are read after it.
+        scan_(client.Scan(arguments.range, {.level = level(),
+                                            .snapshot = arguments.snapshot,
+                                            .keep_snapshot = arguments.snapshot})),
         progress_(context.environment(), "export", std::nullopt),
         writer_(arguments.format, arguments.count.value_or(is_json())) {}
 
@@ -116,6 +103,7 @@ class Exporter {
   // The first pages of hashes are read ahead, or each hash would cost a round trip.
   static constexpr size_t kReadAheadKeys = 64;
   static constexpr size_t kReadAheadValueBytes = 64 << 10;
+  static constexpr size_t kWriteBytes = 32 << 10;
 
   struct Queued {
     Entry entry;
@@ -134,10 +122,7 @@ class Exporter {
   }
 
   Status CopyAll() {
-    ScanOptions options;
-    options.level = level();
-    options.snapshot = arguments_.snapshot;
-    for (auto& entry : client_.Scan(arguments_.range, options)) {
+    for (auto& entry : scan_) {
       if (!entry.ok()) return entry.status();
       if (entry->is_leased) {
         leased_.Add(entry->key);
@@ -170,18 +155,16 @@ class Exporter {
     return Status();
   }
 
-  // The key may have changed since the scan saw it, so this also reads its TTL and string value.
+  // Without a snapshot the key may have changed since the scan saw it, so this also reads its TTL
+  // and string value.
   Future<StatusOr<RedisResult>> ReadPage(const Entry& hash, const std::string& cursor) {
     const std::string& key = hash.key;
     RedisCall call{.read_only = true};
     call.commands.push_back({"hscan", key, cursor, "count", "5000"});
     call.commands.push_back({"pexpiretime", key});
     call.commands.push_back({"get", key});
-    Future<StatusOr<RedisResult>> page = client_.RedisAsync(std::move(call), {.level = level()});
-    if (!arguments_.snapshot) return page;
-    return page.then([&client = client_, hash](StatusOr<RedisResult> read) {
-      return IfUnchanged(client, hash, std::move(read));
-    });
+    return client_.RedisAsync(std::move(call),
+                              {.level = level(), .snapshot_token = scan_.snapshot_token()});
   }
 
   Status WriteHash(const Entry& hash, StatusOr<RedisResult> page) {
@@ -223,9 +206,17 @@ class Exporter {
     }
   }
 
-  Status Write(const std::string& text) {
-    is_unwritable_ = !output_.write(text);
-    if (is_unwritable_) return Unwritable();
+  // The scan stands still during a large hash, and a slow output may take minutes for one record.
+  Status Write(std::string_view text) {
+    for (std::string_view rest = text; !rest.empty();) {
+      // A terminal would show the halves of a UTF-8 character as escapes.
+      size_t size = std::min(rest.size(), kWriteBytes);
+      while (size < rest.size() && (static_cast<uint8_t>(rest[size]) & 0xc0) == 0x80) ++size;
+      is_unwritable_ = !output_.write(rest.substr(0, size));
+      rest.remove_prefix(size);
+      if (is_unwritable_) return Unwritable();
+      scan_.KeepSnapshotAlive();
+    }
     progress_.Add(text.size());
     return Status();
   }
@@ -234,6 +225,7 @@ class Exporter {
   KvClient& client_;
   const ExportArguments& arguments_;
   const Output& output_;
+  ScanRange scan_;
   Progress progress_;
   RecordWriter writer_;
   std::deque<Queued> queue_;

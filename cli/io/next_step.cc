@@ -27,7 +27,6 @@ constexpr std::pair<std::string_view, std::string_view> kStepsByReason[] = {
     {reason::kTxnConflict, "try again when fewer transactions use these keys, or raise --timeout"},
     {reason::kSnapshotLost,
      "run the command again, without --page-token, and keep reading its output"},
-    {"HASH_CHANGED", "run it again, add --no-hashes, or use flotilla backup create instead"},
     {"NUMBER_OVERFLOW", "flotilla get shows the value"},
     {"VALUE_TOO_LARGE", kSeeSizeLimits},
     {"UNSUPPORTED", "flotilla cluster upgrade --check shows the nodes' versions"},

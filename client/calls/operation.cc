@@ -121,6 +121,7 @@ bool NeedsSession(const Operation& operation) {
 
 bool IsSnapshotRead(const Operation& operation) {
   if (const auto* get = std::get_if<BatchGet>(&operation)) return get->snapshot;
+  if (const auto* redis = std::get_if<Redis>(&operation)) return !redis->snapshot_token.empty();
   const auto* scan = std::get_if<Scan>(&operation);
   return scan != nullptr && scan->snapshot;
 }
@@ -145,6 +146,9 @@ const std::string* RoutingKey(const Operation& operation) {
 }
 
 std::optional<sharding::Slot> RoutingSlot(const Operation& operation) {
+  // It follows the pages of its scan, which keep the views alive on the replicas that serve them.
+  if (std::holds_alternative<Redis>(operation) && IsSnapshotRead(operation))
+    return sharding::Slot();
   if (const std::string* key = RoutingKey(operation)) return sharding::SlotOf(*key);
   using Found = std::optional<sharding::Slot>;
   return std::visit(
@@ -171,7 +175,7 @@ size_t PayloadBytes(const Operation& operation) {
           [](const Batch& batch) { return BytesOf(batch.mutations); },
           [](const Txn& txn) { return BytesOf(txn.transaction); },
           [](const OpenSession&) { return size_t{0}; },
-          [](const Redis& redis) { return BytesOf(redis.call); },
+          [](const Redis& redis) { return BytesOf(redis.call) + redis.snapshot_token.size(); },
           [](const GrantLease& grant) { return grant.key.size(); },
           [](const RenewLease& renew) { return renew.lease_id.size() + BytesOf(renew.condition); },
           [](const LeasePut& put) {

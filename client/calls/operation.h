@@ -43,6 +43,7 @@ struct Scan {
   uint64_t page_bytes = 0;
   // A node merges the pages of a snapshot, so such a scan has no parts.
   bool snapshot = false;
+  bool keeps_snapshot = false;
   bool closes_snapshot = false;  // ends the snapshot of the token, and gives an empty page
 };
 struct Put {
@@ -79,6 +80,7 @@ struct Txn {
 };
 struct Redis {
   RedisCall call;
+  std::string snapshot_token{};
 };
 struct GrantLease {
   std::string key;

@@ -119,6 +119,20 @@ class Client::Impl {
     return future;
   }
 
+  Future<Status> CloseSnapshot(KeyRange range, ScanOptions options) {
+    client::Scan scan;
+    scan.snapshot = scan.closes_snapshot = true;
+    scan.range = std::move(range);
+    scan.reverse = options.reverse;
+    scan.page_token = std::move(options.page_token);
+    coordinator_->CountPending(1);
+    return Execute<ScanPage>(std::move(scan), options.timeout, std::move(options.traceparent))
+        .then([coordinator = coordinator_](const StatusOr<ScanPage>& page) {
+          coordinator->CountPending(-1);
+          return page.status();
+        });
+  }
+
   const std::vector<std::string>& endpoints() const { return endpoints_; }
   const client::Login& login() const { return login_; }
   const std::shared_ptr<internal::Coordinator>& coordinator() const { return coordinator_; }
@@ -246,30 +260,30 @@ Future<StatusOr<ScanPage>> Client::DoScanPage(KeyRange range, ScanOptions option
   if (Status bad = client::CheckSnapshotLevel(options); !bad.ok()) return Refused<ScanPage>(bad);
   client::Scan scan;
   scan.snapshot = options.snapshot;
-  scan.range = std::move(range);
+  // If the node ended the snapshot with a last page that is then lost, the retry would fail. The
+  // retry of a first page opens another snapshot.
+  const bool closes = options.snapshot && !options.keep_snapshot && !options.page_token.empty();
+  scan.keeps_snapshot = options.keep_snapshot || closes;
+  scan.range = range;
   scan.reverse = options.reverse;
   scan.keys_only = options.keys_only;
   scan.count_only = count_only;
   scan.limit = options.limit;
   scan.page_size = options.page_size;
-  scan.page_token = std::move(options.page_token);
-  return impl_->Execute<ScanPage>(std::move(scan), options.timeout, std::move(options.traceparent),
-                                  options.level);
+  scan.page_token = options.page_token;
+  Future<StatusOr<ScanPage>> fetched = impl_->Execute<ScanPage>(std::move(scan), options.timeout,
+                                                                options.traceparent, options.level);
+  if (!closes) return fetched;
+  return fetched.then([impl = impl_.get(), range = std::move(range),
+                       options = std::move(options)](StatusOr<ScanPage> page) {
+    if (page.ok() && page->next_page_token.empty()) (void)impl->CloseSnapshot(range, options);
+    return page;
+  });
 }
 
 Future<Status> Client::DoCloseSnapshot(KeyRange range, ScanOptions options) {
   if (options.page_token.empty()) return MakeReadyFuture(Status());
-  client::Scan scan;
-  scan.snapshot = scan.closes_snapshot = true;
-  scan.range = std::move(range);
-  scan.reverse = options.reverse;
-  scan.page_token = std::move(options.page_token);
-  impl_->coordinator()->CountPending(1);
-  return impl_->Execute<ScanPage>(std::move(scan), options.timeout, std::move(options.traceparent))
-      .then([coordinator = impl_->coordinator()](const StatusOr<ScanPage>& page) {
-        coordinator->CountPending(-1);
-        return page.status();
-      });
+  return impl_->CloseSnapshot(std::move(range), std::move(options));
 }
 
 Future<StatusOr<PutResult>> Client::DoPut(std::string key, std::string value,
@@ -335,8 +349,14 @@ Future<StatusOr<RedisResult>> Client::DoRedis(RedisCall call, RedisOptions optio
                                        "a read-only call cannot watch keys",
                                        reason::kInvalidRequest));
   }
-  return impl_->Execute<RedisResult>(client::Redis{std::move(call)}, options.timeout,
-                                     std::move(options.traceparent), options.level);
+  if (!call.read_only && !options.snapshot_token.empty()) {
+    return Refused<RedisResult>(Status(StatusCode::kInvalidArgument,
+                                       "only a read-only call can use a snapshot",
+                                       reason::kInvalidRequest));
+  }
+  return impl_->Execute<RedisResult>(
+      client::Redis{std::move(call), std::move(options.snapshot_token)}, options.timeout,
+      std::move(options.traceparent), options.level);
 }
 
 }  // namespace client_v1

@@ -11,7 +11,7 @@
 namespace flotilla {
 inline namespace client_v1 {
 
-// Closes the snapshot, unless its token is empty.
+// Closes the snapshot that the page token in its options names, unless that token is empty.
 class ScanRange::Snapshot {
  public:
   Snapshot(KvClient& client, KeyRange range, ScanOptions options)
@@ -23,20 +23,25 @@ class ScanRange::Snapshot {
     (void)client_.CloseSnapshotAsync(std::move(range_), std::move(options_));
   }
 
-  void NoteUse(std::string token) {
-    options_.page_token = std::move(token);
-    used_at_ = std::chrono::steady_clock::now();
-  }
-  // The cluster drops a snapshot that is unused for a minute.
-  bool IsIdle() const {
-    return std::chrono::steady_clock::now() - used_at_ > std::chrono::seconds(10);
+  void Release() { options_.page_token.clear(); }
+
+  // A shard drops a view that is unused for a minute. The first page uses all shards of the range.
+  void KeepAlive() {
+    const auto now = std::chrono::steady_clock::now();
+    if (options_.page_token.empty() || now - used_at_ < std::chrono::seconds(10)) return;
+    used_at_ = now;
+    ScanOptions one_key = options_;
+    one_key.page_size = 1;
+    one_key.keys_only = one_key.keep_snapshot = true;
+    // If a failure lasts, the next read reports it.
+    (void)client_.ScanPageAsync(range_, std::move(one_key)).get();
   }
 
  private:
   KvClient& client_;
   KeyRange range_;
   ScanOptions options_;
-  std::chrono::steady_clock::time_point used_at_;
+  std::chrono::steady_clock::time_point used_at_ = std::chrono::steady_clock::now();
 };
 
 ScanRange::ScanRange(KvClient& client, KeyRange range, ScanOptions options)
@@ -51,7 +56,7 @@ bool ScanRange::Advance() {
     if (done_) return false;
     if (!FetchPage()) return true;
   }
-  if (snapshot_ != nullptr && snapshot_->IsIdle()) ExtendPage();
+  KeepSnapshotAlive();
   current_.emplace(std::move(page_.entries[position_++]));
   return true;
 }
@@ -64,7 +69,7 @@ bool ScanRange::FetchPage() {
   StatusOr<ScanPage> page = client_->ScanPageAsync(range_, options_).get();
   position_ = 0;
   if (!page.ok()) {
-    if (snapshot_ != nullptr) snapshot_->NoteUse("");
+    if (snapshot_ != nullptr) snapshot_->Release();
     failed_ = true;
     page_ = {};
     current_.emplace(page.status());
@@ -75,16 +80,8 @@ bool ScanRange::FetchPage() {
   return true;
 }
 
-void ScanRange::ExtendPage() {
-  ScanOptions one = options_;
-  one.page_size = 1;
-  one.page_token = page_.next_page_token;
-  StatusOr<ScanPage> more = client_->ScanPageAsync(range_, std::move(one)).get();
-  // If the failure lasts, the next page reports it.
-  if (!more.ok()) return snapshot_->NoteUse(page_.next_page_token);
-  for (Entry& entry : more->entries) page_.entries.push_back(std::move(entry));
-  page_.next_page_token = std::move(more->next_page_token);
-  NoteFetched(more->entries.size());
+void ScanRange::KeepSnapshotAlive() {
+  if (snapshot_ != nullptr) snapshot_->KeepAlive();
 }
 
 void ScanRange::NoteFetched(size_t entries) {
@@ -92,9 +89,15 @@ void ScanRange::NoteFetched(size_t entries) {
   if (limited) left_ -= std::min<uint64_t>(left_, entries);
   done_ = page_.next_page_token.empty() || (limited && left_ == 0);
   if (!options_.snapshot) return;
-  if (snapshot_ == nullptr) snapshot_ = std::make_shared<Snapshot>(*client_, range_, options_);
-  snapshot_->NoteUse(page_.next_page_token);
-  if (done_) snapshot_.reset();
+  if (snapshot_ == nullptr) {
+    ScanOptions first_page = options_;
+    first_page.page_token = page_.snapshot_token;
+    snapshot_ = std::make_shared<Snapshot>(*client_, range_, std::move(first_page));
+  }
+  if (!done_ || options_.keep_snapshot) return;
+  // ScanPageAsync has closed the snapshot if that was its last page.
+  if (page_.next_page_token.empty()) snapshot_->Release();
+  snapshot_.reset();
 }
 
 }  // namespace client_v1

@@ -142,6 +142,7 @@ class OperationWriter {
     request.set_page_size(scan.page_size);
     request.set_page_token(scan.page_token);
     request.set_page_bytes(scan.page_bytes);
+    request.set_keep_snapshot(scan.keeps_snapshot);
     if (scan.slots.has_value()) {
       request.mutable_slots()->set_first_slot(scan.slots->first.value);
       request.mutable_slots()->set_last_slot(scan.slots->last.value);
@@ -216,6 +217,7 @@ class OperationWriter {
     };
     if (redis.call.read_only) {
       message_.mutable_redis_read()->set_consistency(ConsistencyOf(level_));
+      message_.mutable_redis_read()->set_snapshot_token(redis.snapshot_token);
       return with_commands(*message_.mutable_redis_read());
     }
     for (const WatchedKey& key : redis.call.watched) {

@@ -57,7 +57,10 @@ ShardPage DecodeInto(v1::ScanResponse& response) {
 
 ScanPage DecodeSnapshotPage(v1::ScanResponse& response) {
   ShardPage page = DecodeInto(response);
-  return {std::move(page.entries), page.count, std::move(*response.mutable_next_page_token())};
+  return {.entries = std::move(page.entries),
+          .count = page.count,
+          .next_page_token = std::move(*response.mutable_next_page_token()),
+          .snapshot_token = std::move(*response.mutable_snapshot_token())};
 }
 
 CasResult DecodeInto(v1::CompareAndSwapResponse& response) {

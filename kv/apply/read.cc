@@ -106,7 +106,15 @@ class Reader {
   }
 
   // The replica passes the pinned view as the state.
-  absl::Status operator()(const ScanView& scan) { return Scan(scan.page); }
+  absl::Status operator()(const ScanView& scan) {
+    if (!scan.call.has_value()) return Scan(scan.page);
+    if (!as_of_.descriptor.arc.Contains(scan.AddressedSlot())) return WrongShard();
+    // A retry would reach the same view.
+    if (!Owns(*scan.call->FirstKey())) {
+      return absl::InvalidArgumentError("the snapshot token is malformed");
+    }
+    return (*this)(*scan.call);
+  }
 
   // Looks for a lock on the keys that the read names. Those of a lease are known only afterwards.
   void CheckLocks(const ReadRequest& read) {

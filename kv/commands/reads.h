@@ -100,6 +100,8 @@ struct ScanPage {
 struct ScanView {
   uint64_t view = 0;
   ScanPage page;
+  // Runs on the view in place of the page, of which only `slots` is then used.
+  std::optional<redis::ReadCall> call{};
 
   static constexpr std::string_view kName = "scan_view";
   static constexpr bool kIsInternal = true;
@@ -107,11 +109,13 @@ struct ScanView {
   static void Fields(auto& self, auto& codec) {
     codec.Fixed64(self.view);
     codec(self.page);
+    codec.Flags(self.call);
+    if (self.call.has_value()) codec(*self.call);
   }
   sharding::Slot AddressedSlot() const { return page.slots.value_or(sharding::Arc()).first; }
-  void ListKeys(KeyVisitor use) const { page.ListKeys(use); }
-  size_t ByteSize() const { return page.ByteSize(); }
-  void Validate(Validator& check) const { page.Validate(check); }
+  void ListKeys(KeyVisitor use) const { call ? call->ListKeys(use) : page.ListKeys(use); }
+  size_t ByteSize() const { return page.ByteSize() + (call ? call->ByteSize() : 0); }
+  void Validate(Validator& check) const { call ? call->Validate(check) : page.Validate(check); }
 };
 
 using ReadOperation = ReadVariant<Get, BatchGet, ScanPage, redis::ReadCall, GetLease, ReadChanges,

@@ -89,13 +89,14 @@ struct Snapshot {
   std::vector<sharding::Arc> arcs{};  // the shards at that moment, ascending
 };
 
-// The snapshot that a SnapshotScan or CloseSnapshot is about.
+// The snapshot that a SnapshotScan, a CloseSnapshot or a kv::redis::ReadCall is about.
 struct SnapshotUse {
   Snapshot snapshot{};
   // A scan without a snapshot opens one of these ranges. None: of the range of its page.
   std::vector<kv::KeySpan> ranges{};
   // The snapshot outlasts the last page of this range.
   bool has_more_ranges = false;
+  bool caller_closes = false;  // it outlasts the last page of all
 };
 
 // An Error stands for a request that was refused before it reached the node.

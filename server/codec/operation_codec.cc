@@ -503,7 +503,7 @@ DecodedOperation DecodeOperation(v1::PipelineOperation& operation, const kv::Lim
     case Case::kKeepSessionAlive:
       return DecodeRequest(operation.mutable_keep_session_alive(), decoding);
     case Case::kRedisRead:
-      return DecodeRequest(operation.mutable_redis_read(), decoding);
+      return DecodeSnapshotRequest<kv::redis::ReadCall>(operation.mutable_redis_read(), decoding);
     case Case::kRedisWrite:
       return DecodeRequest(operation.mutable_redis_write(), decoding);
     case Case::kGrantLease:

@@ -48,6 +48,11 @@ absl::StatusOr<std::string> DecodeSnapshotToken(std::string_view token, Snapshot
   return std::string(page_token);
 }
 
+// It has no key, but ties the snapshot to the range whose writers were paused.
+std::string FirstPageToken(uint32_t range_fingerprint) {
+  return sharding::EncodePageToken(range_fingerprint, "");
+}
+
 absl::Status RefuseStaleSnapshot(int consistency) {
   if (consistency != v1::READ_CONSISTENCY_STALE) return absl::OkStatus();
   return absl::InvalidArgumentError("a snapshot read cannot be stale; leave `consistency` unset");
@@ -57,10 +62,11 @@ void EncodeSnapshotPage(const AnswerContext& answer, kv::ReadResult& result,
                         v1::ScanResponse* page) {
   for (std::optional<kv::Row>& row : result.rows) EncodeRow(*std::move(row), page->add_rows());
   page->set_count(result.count);
+  const Snapshot snapshot{answer.view, std::move(result.view_arcs)};
+  page->set_snapshot_token(EncodeSnapshotToken(snapshot, FirstPageToken(answer.range_fingerprint)));
   if (!result.resume_key.has_value()) return;
-  page->set_next_page_token(
-      EncodeSnapshotToken({answer.view, std::move(result.view_arcs)},
-                          sharding::EncodePageToken(answer.range_fingerprint, *result.resume_key)));
+  page->set_next_page_token(EncodeSnapshotToken(
+      snapshot, sharding::EncodePageToken(answer.range_fingerprint, *result.resume_key)));
   page->set_resume_key(*std::move(result.resume_key));
 }
 
@@ -73,9 +79,13 @@ absl::StatusOr<std::shared_ptr<SnapshotUse>> TakeSnapshotUse(OperationKind kind,
     return absl::InvalidArgumentError("a snapshot read covers all slots; leave `slots` unset");
   }
   auto use = std::make_shared<SnapshotUse>();
+  use->caller_closes = request.keep_snapshot();
   if (!request.page_token().empty()) {
     FLOTILLA_ASSIGN_OR_RETURN(*request.mutable_page_token(),
                               DecodeSnapshotToken(request.page_token(), use->snapshot));
+    const uint32_t range =
+        sharding::RangeFingerprint(request.start_key(), request.end_key(), request.reverse());
+    if (request.page_token() == FirstPageToken(range)) request.clear_page_token();
   } else if (kind == kKindOf<CloseSnapshot>) {
     return absl::InvalidArgumentError("close_snapshot needs a page token of the snapshot");
   }
@@ -86,6 +96,15 @@ absl::StatusOr<std::shared_ptr<SnapshotUse>> TakeSnapshotUse(OperationKind /*kin
                                                              const v1::BatchGetRequest& request) {
   FLOTILLA_RETURN_IF_ERROR(RefuseStaleSnapshot(request.consistency()));
   return std::shared_ptr<SnapshotUse>();
+}
+
+absl::StatusOr<std::shared_ptr<SnapshotUse>> TakeSnapshotUse(OperationKind /*kind*/,
+                                                             const v1::RedisReadRequest& request) {
+  if (request.snapshot_token().empty()) return std::shared_ptr<SnapshotUse>();
+  FLOTILLA_RETURN_IF_ERROR(RefuseStaleSnapshot(request.consistency()));
+  auto use = std::make_shared<SnapshotUse>();
+  FLOTILLA_RETURN_IF_ERROR(DecodeSnapshotToken(request.snapshot_token(), use->snapshot).status());
+  return use;
 }
 
 bool EncodeSnapshotResponse(const AnswerContext& answer, kv::ReadResult& result,

@@ -12,6 +12,7 @@
 namespace flotilla::v1 {
 class BatchGetRequest;
 class PipelineResult;
+class RedisReadRequest;
 class ScanRequest;
 }  // namespace flotilla::v1
 
@@ -23,6 +24,9 @@ absl::StatusOr<std::shared_ptr<SnapshotUse>> TakeSnapshotUse(OperationKind kind,
                                                              v1::ScanRequest& request);
 absl::StatusOr<std::shared_ptr<SnapshotUse>> TakeSnapshotUse(OperationKind kind,
                                                              const v1::BatchGetRequest& request);
+// Returns null if the request names no snapshot.
+absl::StatusOr<std::shared_ptr<SnapshotUse>> TakeSnapshotUse(OperationKind kind,
+                                                             const v1::RedisReadRequest& request);
 
 // Returns false, and sets nothing, for the answer to any other operation.
 bool EncodeSnapshotResponse(const AnswerContext& answer, kv::ReadResult& result,

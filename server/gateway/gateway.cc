@@ -143,7 +143,9 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
     if (auto over = Charge(*request.quota, operation))
       return RefuseAfterDelay(context, of_request.deadline, *std::move(over), sink);
   }
-  if (operation.snapshot != nullptr) {
+  if (operation.snapshot != nullptr && context.kind == kKindOf<kv::redis::ReadCall>) {
+    RedirectToView(operation.snapshot->snapshot, std::get<node::ReadRequest>(operation.request));
+  } else if (operation.snapshot != nullptr) {
     return RunOnSnapshot(std::move(operation), std::move(request), sink);
   }
   auto done = [this, context, request = std::move(request), sink](auto reply) {

@@ -80,6 +80,10 @@ To ConvertRow(From& row, uint64_t expire_time_ms) {
           expire_time_ms,     row.is_hash,          row.is_leased};
 }
 
+sharding::Arc ArcInSnapshot(const Snapshot& snapshot, sharding::Slot slot) {
+  return *std::ranges::lower_bound(snapshot.arcs, slot, {}, &sharding::Arc::last);
+}
+
 // Merges one page from the views. Its shards are those of the snapshot, whatever has split since.
 // Lives in a shared_ptr, which the requests under way share.
 class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, private ArcFanOut {
@@ -122,19 +126,17 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
   }
 
   void Send(std::vector<sharding::Arc> arcs) override {
-    const std::vector<sharding::Arc>& shards = use_.snapshot.arcs;
     const sharding::PageLimits share = sharding::ShareOf(limits(), arcs.size());
     const auto range = std::make_shared<const sharding::ScanBounds>(merge_.range());
     for (const sharding::Arc& slots : arcs) {
-      kv::ScanPage page{
-          .from = range->from,
-          .to = range->to,
-          .max_rows = static_cast<uint32_t>(share.rows),
-          .max_bytes = share.bytes,
-          .reverse = page_.reverse,
-          .keys_only = page_.keys_only,
-          .count_only = page_.count_only,
-          .slots = *std::ranges::lower_bound(shards, slots.first, {}, &sharding::Arc::last)};
+      kv::ScanPage page{.from = range->from,
+                        .to = range->to,
+                        .max_rows = static_cast<uint32_t>(share.rows),
+                        .max_bytes = share.bytes,
+                        .reverse = page_.reverse,
+                        .keys_only = page_.keys_only,
+                        .count_only = page_.count_only,
+                        .slots = ArcInSnapshot(use_.snapshot, slots.first)};
       const sharding::Arc shard = *page.slots;
       node_.Read({.context = context_,
                   .level = node::ReadLevel::kStale,
@@ -190,7 +192,8 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
       reply.result.view_arcs = use_.snapshot.arcs;
     }
     account_.Release(account_.held());
-    const bool is_last = !reply.result.resume_key.has_value() && !use_.has_more_ranges;
+    const bool is_last =
+        !reply.result.resume_key.has_value() && !use_.has_more_ranges && !use_.caller_closes;
     const bool is_sent = done_(std::move(reply), use_.snapshot.view);
     // After a failure, a caller with a token may try again.
     if (is_sent ? is_last : opens_) DropSnapshot(node_, clock_, use_.snapshot);
@@ -233,6 +236,16 @@ void ReadSnapshotPage(node::Node& node, const Clock& clock, AnswerBudget& budget
   std::make_shared<SnapshotPage>(node, clock, budget, std::move(request), std::move(use),
                                  std::move(done))
       ->Start();
+}
+
+void RedirectToView(const Snapshot& snapshot, node::ReadRequest& request) {
+  const sharding::Slot slot = sharding::SlotOf(kv::RoutingKeyOf(request.read));
+  request.target = {};
+  request.level = node::ReadLevel::kStale;
+  request.read.operation =
+      kv::ScanView{.view = snapshot.view,
+                   .page = {.slots = ArcInSnapshot(snapshot, slot)},
+                   .call = std::get<kv::redis::ReadCall>(std::move(request.read.operation))};
 }
 
 void DropSnapshot(node::Node& node, const Clock& clock, const Snapshot& snapshot, Task done) {

@@ -25,9 +25,12 @@ void GetAtOneMoment(node::Node& node, Executor& executor, const Clock& clock,
 using SnapshotPageDone = absl::AnyInvocable<bool(node::ReadReply reply, uint64_t view)>;
 
 // Takes the place of Node::Read for a kv::ScanPage, and opens the snapshot first if `use` has none.
-// The snapshot ends with its last page, and if its first page fails.
+// The snapshot ends with its last page unless `use` keeps it, and if its first page fails.
 void ReadSnapshotPage(node::Node& node, const Clock& clock, AnswerBudget& budget,
                       node::ReadRequest request, SnapshotUse use, SnapshotPageDone done);
+
+// Turns a request with a kv::redis::ReadCall into one that runs the call on the snapshot.
+void RedirectToView(const Snapshot& snapshot, node::ReadRequest& request);
 
 // Has every shard give up its view. `done` may be null. It gets no error, because a shard that
 // misses the request drops the view after a minute.

@@ -41,6 +41,28 @@ TEST(Client, AWatchSaysThatTheNodeIsOfAnOlderRelease) {
   EXPECT_THAT(refusal.message(), ::testing::HasSubstr("runs a release without watches"));
 }
 
+TEST(Client, ClosesASnapshotOnlyOnceItsLastPageHasArrived) {
+  FakeServer server;
+  auto client = *Client::Connect(server.endpoint());
+  ASSERT_TRUE(client->Put("a", "v").ok() && client->Put("b", "v").ok());
+  ScanOptions options{.page_size = 1, .snapshot = true};
+  options.page_token = client->ScanPageAsync({}, options).get()->next_page_token;
+  server.LoseNextAnswer();
+  const StatusOr<ScanPage> last = client->ScanPageAsync({}, options).get();
+  ASSERT_TRUE(last.ok()) << last.status();
+  EXPECT_EQ(last->entries.at(0).key, "b");
+  EXPECT_EQ(client->ScanPageAsync({}, options).get().status().reason(), reason::kSnapshotLost);
+}
+
+TEST(Client, RefusesARedisWriteToASnapshot) {
+  const FakeServer server;
+  auto client = *Client::Connect(server.endpoint());
+  const auto refused =
+      client->RedisAsync({.commands = {{"del", "k"}}}, {.snapshot_token = "t"}).get();
+  EXPECT_EQ(refused.status().code(), StatusCode::kInvalidArgument);
+  EXPECT_EQ(server.operations(), 0U);
+}
+
 TEST(Client, TheCallbackOfOneClientMayDestroyAnother) {
   const FakeServer server;
   auto first = *Client::Connect(server.endpoint());

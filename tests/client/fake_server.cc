@@ -177,6 +177,7 @@ class Executor {
   void Scan(const v1::ScanRequest& scan, v1::ScanResponse& response) {
     ScanOptions options;
     options.snapshot = operation_.has_snapshot_scan();
+    options.keep_snapshot = scan.keep_snapshot();
     options.reverse = scan.reverse();
     options.keys_only = scan.keys_only();
     options.limit = scan.limit();
@@ -185,6 +186,7 @@ class Executor {
     const KeyRange range{scan.start_key(), scan.end_key()};
     With(store_.ScanPageAsync(range, options).get(), [&](auto& page) {
       response.set_next_page_token(page.next_page_token);
+      response.set_snapshot_token(page.snapshot_token);
       // The store's token is the key that the next page begins with; a bound on top is behind it.
       std::string resume = page.next_page_token;
       if (scan.reverse() && !resume.empty()) resume.push_back('\0');
@@ -271,6 +273,7 @@ class FakeServer::Service final : public v1::KvService::Service,
       for (const auto& operation : request.operations()) {
         Executor(store_, operation, *response.add_results()).Run();
       }
+      if (loses_next.exchange(false)) return {grpc::StatusCode::UNAVAILABLE, "lost"};
       stream->Write(response);
     }
     return grpc::Status::OK;
@@ -310,6 +313,7 @@ class FakeServer::Service final : public v1::KvService::Service,
   }
 
   std::atomic<bool> hold{false};
+  std::atomic<bool> loses_next{false};
   std::atomic<size_t> messages{0};
   std::atomic<size_t> operations{0};
 
@@ -328,6 +332,7 @@ class FakeServer::Service final : public v1::KvService::Service,
 FakeServer::FakeServer() : service_(std::make_unique<Service>()), endpoint_(service_->endpoint()) {}
 FakeServer::~FakeServer() = default;
 void FakeServer::HoldAnswers() { service_->hold = true; }
+void FakeServer::LoseNextAnswer() { service_->loses_next = true; }
 void FakeServer::Stop() { service_->Stop(); }
 size_t FakeServer::messages() const { return service_->messages; }
 size_t FakeServer::operations() const { return service_->operations; }

@@ -17,6 +17,8 @@ class FakeServer {
 
   // Takes messages in and answers nothing.
   void HoldAnswers();
+  // Runs the next message, and breaks the stream instead of answering.
+  void LoseNextAnswer();
   void Stop();
 
   size_t messages() const;

@@ -74,6 +74,15 @@ TEST_P(KvClientContract, ASnapshotScanMissesLaterWrites) {
   EXPECT_THAT(keys, ElementsAre("d", "c", "b", "a"));
 }
 
+TEST_P(KvClientContract, AKeptSnapshotOutlastsItsLastPage) {
+  PutAll({"a", "b"});
+  ScanRange scan = kv().Scan({}, {.page_size = 1, .snapshot = true, .keep_snapshot = true});
+  for (const auto& entry : scan) ASSERT_TRUE(entry.ok() && kv().Delete(entry->key).ok());
+  const auto count = kv().Count({}, {.page_token = scan.snapshot_token(), .snapshot = true});
+  ASSERT_TRUE(count.ok()) << count.status();
+  EXPECT_EQ(*count, 2U);
+}
+
 TEST_P(KvClientContract, AClosedSnapshotIsLost) {
   PutAll({"a", "b", "c"});
   ScanOptions options{.page_size = 1, .snapshot = true};

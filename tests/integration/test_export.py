@@ -158,24 +158,3 @@ def test_no_hash_is_imported_in_part(shell: Shell, records: list[object], why: s
     refused = shell.run("flotilla import in", code=2).stderr
     assert why in refused and "--skip 1 continues" in refused
     assert shell.records() == {"a": "1"}
-
-
-@pytest.mark.parametrize("change, fails", [(("SET", "z", "new"), False),
-                                           (("HSET", "y", "field", "new"), True)])
-def test_a_snapshot_export_shows_one_moment_or_fails(
-        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path,
-        change: tuple[str, ...], fails: bool) -> None:
-    cluster = make_cluster(1)
-    ports = add_redis_ports(cluster)
-    shell, redis = Shell(program, cluster.start().nodes[0], tmp_path), Wire(ports[0])
-    redis.pipeline([["SET", f"k{n}", "v" * 300] for n in range(1500)])
-    redis.pipeline([["HSET", "y", "field", "old"], ["SET", "z", "old"]])
-    with subprocess.Popen(["flotilla", "export", "--snapshot"], env=shell.environment, bufsize=0,
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as export:
-        # The first page exceeds the pipe's buffer, so the export waits before it reads the second.
-        assert export.stdout is not None and export.stdout.read(1)
-        redis(*change)
-        rest, said = export.communicate(timeout=60)
-    assert b"new" not in rest
-    assert (export.returncode != 0, b"HASH_CHANGED" in said) == (fails, fails), said
-    assert rest.count(b'"old"') == (0 if fails else 2)

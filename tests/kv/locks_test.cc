@@ -152,6 +152,24 @@ TEST_F(TxnLocks, AHoldThatWasReplacedEndedSplitOrNotDrainedPinsNothing) {
   EXPECT_FALSE(pins(split));
 }
 
+TEST_F(TxnLocks, AViewRunsRedisReadsOfItsOwnKeysByTheClockOfItsHold) {
+  const std::string hash = Tagged("h");
+  other_.Do(redis::Call{.commands = {{"hset", hash, "f", "v"}, {"pexpire", hash, "100"}}});
+  const uint64_t hold = HoldAll();
+  Pass(other_, 101);
+  other_.Do(Reap{.rows = 10});
+  const std::shared_ptr<const ViewToPin> view = Release(hold).view_to_pin;
+  ASSERT_NE(view, nullptr);
+  const auto run = [&](const redis::Words& words, sharding::Arc slots = kUpperHalf) {
+    const ScanView scan{7, {.slots = slots}, redis::ReadCall{{.commands = {words}}}};
+    return ExecuteRead(other_.state(), view->as_of, {.operation = scan, .ignores_locks = true});
+  };
+  EXPECT_EQ(run({"hvals", hash})->rows.at(0)->value, "*1\r\n$1\r\nv\r\n");
+  EXPECT_TRUE(run({"hvals", a_}, sharding::Arc())->wrong_shard);
+  EXPECT_TRUE(absl::IsInvalidArgument(run({"hvals", a_}).status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(run({"hdel", hash, "f"}).status()));
+}
+
 TEST_F(TxnLocks, AViewShowsAKeyThatHasExpiredUnderItsHoldAndNobodyHasSeenItGo) {
   other_.Do(Put{b_, "v", 100});
   const uint64_t hold = HoldAll();

@@ -36,6 +36,8 @@ std::vector<Codec> TxnCodecs() {
       read("get_txn", GetTxn{id}),
       read("open_snapshot", OpenSnapshot{{{"a", "b"}}}),
       read("scan_view", ScanView{8, {.from = "a", .slots = slots}}),
+      read("scan_view_with_call",
+           ScanView{8, {.slots = slots}, redis::ReadCall{{.commands = {{"hlen", "h"}}}}}),
       {"result_with_vote",
        EncodeResult({.code = ResultCode::kPrepared,
                      .votes = {{id, position, ResultCode::kOverflow, {4}, 6}}}),

@@ -36,6 +36,9 @@ struct RedisOptions {
   ReadLevel level = ReadLevel::kLinearizable;  // of a read-only call
   std::chrono::milliseconds timeout{0};        // includes retries; 0: the client's default
   std::string traceparent{};
+  // A read-only call reads from this open snapshot (ScanRange::snapshot_token). Only the keys in
+  // the range of its scan are sure to be as they were at its moment.
+  std::string snapshot_token{};
 };
 
 struct RedisResult {

@@ -27,8 +27,8 @@ class KvClient;
 // atomically. The scan as a whole is a snapshot only with ScanOptions::snapshot.
 //
 // The range keeps that snapshot alive for as long as it advances at least every 45 seconds. It
-// closes the snapshot when it reaches its limit or is destroyed, except after an error: the scan
-// can then be resumed.
+// closes the snapshot after its last page (but see ScanOptions::keep_snapshot) or when it is
+// destroyed, except after an error: the scan can then be resumed.
 //
 // Iterate once, from one thread. The client must outlive the range.
 class FLOTILLA_EXPORT ScanRange {
@@ -67,6 +67,12 @@ class FLOTILLA_EXPORT ScanRange {
   // the resumed scan may repeat some entries but misses none.
   const std::string& page_token() const { return options_.page_token; }
 
+  // Names the scan's snapshot, for RedisOptions. Empty before the first page and after an error.
+  const std::string& snapshot_token() const { return page_.snapshot_token; }
+  // Keeps the snapshot alive in all its shards while the range does not advance. Call it as often
+  // as you like: it waits for one small read every ten seconds.
+  void KeepSnapshotAlive();
+
  private:
   class Snapshot;
 
@@ -74,8 +80,6 @@ class FLOTILLA_EXPORT ScanRange {
   bool Advance();
   // Returns false on failure, with the error in current_.
   bool FetchPage();
-  // Appends one more entry to a page that is being consumed slowly, to keep the snapshot in use.
-  void ExtendPage();
   void NoteFetched(size_t entries);
 
   KvClient* client_;

@@ -81,6 +81,9 @@ struct ScanOptions {
   // All pages show one moment, at the price of a short pause for the range's writers. The snapshot
   // lasts until it is unused for a minute (reason::kSnapshotLost). Such a scan cannot be stale.
   bool snapshot = false;
+  // The snapshot outlasts its last page, until the ScanRange is destroyed or, with ScanPageAsync,
+  // until you close it.
+  bool keep_snapshot = false;
 };
 
 struct DeleteRangeOptions {
@@ -248,6 +251,8 @@ struct ScanPage {
   uint64_t count = 0;           // set by a counting scan, which returns no entries
   std::string next_page_token;  // empty: the scan is done
   std::chrono::milliseconds lag{0};
+  // Names the scan's snapshot, if it has one. As a page token, it stands for the first page.
+  std::string snapshot_token{};
 };
 
 struct PutResult {

@@ -82,11 +82,11 @@ StatusOr<ScanPage> FakeScans::ReadPage(const KeyRange& range, ScanOptions option
   }
   found->second.used_at_ms = store_.now_ms();
   ScanPage page = PageOf(found->second.rows, range, options, count_only);
-  if (page.next_page_token.empty()) {
+  page.snapshot_token = std::string(kSnapshotTokenPrefix) + std::to_string(*number) + ' ';
+  if (!page.next_page_token.empty()) {
+    page.next_page_token.insert(0, page.snapshot_token);
+  } else if (!options.keep_snapshot) {
     snapshots_.erase(found);
-  } else {
-    page.next_page_token.insert(0,
-                                std::string(kSnapshotTokenPrefix) + std::to_string(*number) + ' ');
   }
   return page;
 }

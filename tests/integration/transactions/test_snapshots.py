@@ -9,7 +9,7 @@ import web
 from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
-from txn_calls import (Caller, Rows, prefix, put, reason_of, refusal, rows_of,
+from txn_calls import (Caller, Rows, prefix, put, reason_of, redis, refusal, rows_of,
                        wait_until_nothing_is_left)
 
 
@@ -94,6 +94,24 @@ def test_a_closed_snapshot_is_lost(callers: list[Caller]) -> None:
         assert callers[1].ask(close_snapshot=request).HasField("close_snapshot")
     wait_until_nothing_is_left(callers)
     assert reason_of(callers[2].ask(snapshot_scan=request).error) == "SNAPSHOT_LOST"
+
+
+def test_a_kept_snapshot_serves_redis_reads_until_it_is_closed(callers: list[Caller]) -> None:
+    caller, span = callers[0], prefix(b"kept/")
+    caller.ask(redis_write=redis("hset kept/h f old"))
+    token = caller.page(**span, keep_snapshot=True).snapshot_token
+    caller.call("Delete", key=b"kept/h")
+    read = redis("hget kept/h f", snapshot_token=token)
+    for each in callers:
+        assert each.ask(redis_read=read).redis_read.replies == [b"$3\r\nold\r\n"]
+        assert each.page(**span, page_token=token, keep_snapshot=True).rows[0].is_hash
+    for bad in (redis(), redis(""), redis("hget"), redis("del kept/h"), redis("get a", "get b"),
+                {"snapshot_token": token[:-1]}, {"consistency": api.kv.READ_CONSISTENCY_STALE}):
+        assert reason_of(caller.ask(redis_read={**read, **bad}).error) == "INVALID_REQUEST", bad
+    assert reason_of(caller.ask(snapshot_scan={"page_token": token}).error) == "INVALID_REQUEST"
+    caller.ask(close_snapshot={**span, "page_token": token})
+    wait_until_nothing_is_left(callers)
+    assert reason_of(caller.ask(redis_read=read).error) == "SNAPSHOT_LOST"
 
 
 def test_named_keys_come_in_the_order_of_the_request(callers: list[Caller]) -> None:

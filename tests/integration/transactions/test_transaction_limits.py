@@ -13,7 +13,7 @@ from chaos.clusters.python_api import api
 from test_disks import is_refused, take_all_space
 from test_released_data import FLAGS, LOGIN, RECORDINGS, Store, unpack
 from test_start import as_root, small_disk
-from txn_calls import (Caller, add, counted, prefix, put, reason_of, refusal, rows_of,
+from txn_calls import (Caller, add, counted, prefix, put, reason_of, redis, refusal, rows_of,
                        wait_until_nothing_is_left)
 
 MakeCluster = Callable[..., GrpcCluster]
@@ -73,6 +73,19 @@ def test_each_page_and_the_close_need_the_right_to_read(guarded: Node) -> None:
         assert reason_of(result.error) == "PERMISSION_DENIED"
     assert rows_of(root.pages(**request)) == [(b"shop/paged{b}", b"v")]
     wait_until_nothing_is_left([root])
+
+
+def test_a_snapshot_token_gives_no_right_to_a_hash(guarded: Node) -> None:
+    kim, span = user(guarded, "kim"), prefix(b"shop/none")
+    token = kim.page(**span, keep_snapshot=True).snapshot_token
+    own, other = (redis(f"hlen {key}", snapshot_token=token) for key in ("shop/none", "other"))
+    assert kim.ask(redis_read=own).redis_read.replies == [b":0\r\n"]
+    assert reason_of(kim.ask(redis_read=other).error) == "PERMISSION_DENIED"
+    web.as_root(guarded, "user", "revoke", "kim", "shop")
+    assert reason_of(kim.ask(redis_read=own).error) == "PERMISSION_DENIED"
+    web.as_root(guarded, "user", "grant", "kim", "shop")
+    kim.ask(close_snapshot={**span, "page_token": token})
+    wait_until_nothing_is_left([kim])
 
 
 @pytest.mark.parametrize("kind", ["batch", "get", "scan"])

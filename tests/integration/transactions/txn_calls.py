@@ -37,6 +37,10 @@ def counted(text: bytes, count: int) -> Fields:
     return {"range_count": {**prefix(text), "count": count}}
 
 
+def redis(*commands: str, **fields: Any) -> Fields:
+    return {"commands": [{"words": command.encode().split()} for command in commands], **fields}
+
+
 def rows_of(pages: Iterable[Any]) -> Rows:
     return [(row.key, row.value) for page in pages for row in page.rows]
 
