@@ -19,6 +19,7 @@ x-node: &node
     FLOTILLA_LISTEN_PEER: 0.0.0.0:6171
     FLOTILLA_LISTEN_HTTP: 0.0.0.0:6172
     FLOTILLA_LISTEN_REDIS: 0.0.0.0:6173
+    FLOTILLA_LISTEN_REDIS_CLUSTER: 0.0.0.0:6174
     # The HTTP port is published and guarded exactly as the client port is.
     FLOTILLA_HTTP_KEYS: "true"
     FLOTILLA_TLS_DIR: /etc/flotilla/certs

@@ -70,6 +70,9 @@ DirectoryReport ClusterDirectory::MakeReport() const {
   if (context_.node.cluster_version >= kv::kVersionWithRedisAddress) {
     report.self.redis_address = context_.options.advertise_redis;
   }
+  if (context_.node.cluster_version >= kv::kVersionWithRedisClusterAddress) {
+    report.self.redis_cluster_address = context_.options.advertise_redis_cluster;
+  }
   report.disk_low = context_.LacksSpace();
   for (const auto& [shard, replica] : replicas_.running()) {
     if (shard == kv::kDirectoryShard) continue;

@@ -122,7 +122,8 @@ Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
   logger.Info("started", {{"client", FormatValue(host->options().listen_client)},
                           {"peer", FormatValue(host->options().listen_peer)},
                           {"http", FormatValue(host->options().listen_http)},
-                          {"redis", FormatValue(host->options().listen_redis)}});
+                          {"redis", FormatValue(host->options().listen_redis)},
+                          {"redis_cluster", FormatValue(host->options().listen_redis_cluster)}});
   signals.Wait();
   logger.Info("stopping");
   host->Stop(options.stop_timeout);

@@ -45,6 +45,7 @@
 #include "server/ports.h"
 #include "server/process/descriptor_budget.h"
 #include "server/process/memory_trimmer.h"
+#include "server/process/process_stats.h"
 #include "server/process/resource_monitor.h"
 #include "server/process/version.h"
 #include "server/redis_endpoint.h"
@@ -150,7 +151,7 @@ class Host : public NodeHost {
         {&transport_->service(), reporter_.get(), relay_.get()},
         {.audience = Audience::kPeers, .max_message_bytes = PeerOptions().max_message_bytes});
     ServeHttp(std::move(ports.http));
-    if (ports.redis != nullptr) RunOnExecutor([&] { ServeRedis(std::move(ports.redis)); });
+    if (ports.redis != nullptr) RunOnExecutor([&] { ServeRedis(ports); });
     RunOnExecutor([this] { board_->Start(); });
     return std::nullopt;
   }
@@ -292,19 +293,23 @@ class Host : public NodeHost {
                                     .budget = &input_budget_});
   }
 
-  void ServeRedis(std::unique_ptr<Listener> listener) {
-    redis_service_.emplace(*node_, shard_caller_,
-                           redis::ServiceOptions{.address = FormatValue(options_.advertise_redis),
-                                                 .version = std::string(Version()),
-                                                 .limits = codec_->limits(),
-                                                 .timeout = options_.default_timeout,
-                                                 .redirect = options_.redis_redirect,
-                                                 .seed = DrawSeed(),
-                                                 .broken = {options_.breakage.stale_reads,
-                                                            options_.breakage.no_sessions},
-                                                 .input = &input_budget_});
-    redis_.emplace(std::move(listener), descriptors_.redis_served, credentials_, *redis_service_,
-                   logger_);
+  void ServeRedis(Ports& ports) {
+    redis_service_.emplace(
+        *node_, shard_caller_,
+        redis::ServiceOptions{
+            .address = FormatValue(options_.advertise_redis),
+            .cluster_address = FormatValue(options_.advertise_redis_cluster),
+            .host = {ReadResidentBytes, ports.redis_refusals, descriptors_.connections},
+            .version = std::string(Version()),
+            .limits = codec_->limits(),
+            .timeout = options_.default_timeout,
+            .redirect = options_.redis_redirect,
+            .seed = DrawSeed(),
+            .broken = {options_.breakage.stale_reads, options_.breakage.no_sessions},
+            .input = &input_budget_,
+            .sequences = &sequences_});
+    redis_.emplace(std::move(ports.redis), std::move(ports.redis_cluster),
+                   descriptors_.redis_served, credentials_, *redis_service_, logger_);
   }
 
   void AddHostStatus(v1::GetClusterStatusResponse& status) const {

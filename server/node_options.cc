@@ -34,6 +34,7 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.advertise_peer = FormatValue(options.advertise_peer);
   node.advertise_client = FormatValue(options.advertise_client);
   node.advertise_redis = FormatValue(options.advertise_redis);
+  node.advertise_redis_cluster = FormatValue(options.advertise_redis_cluster);
   node.expiry_outage_max = options.expiry_outage_max;
   node.raft.election_timeout_ticks = static_cast<int>(options.election_timeout_ticks);
   node.raft.heartbeat_ticks = static_cast<int>(options.heartbeat_ticks);

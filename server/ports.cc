@@ -30,6 +30,31 @@ Listener::Options ListenerOptions(const char* port, int descriptor_limit,
                                   "Connections closed at once: there are too many.", labels)};
 }
 
+// Clients remember the port, so it must be the same after a restart. The range lies above Linux's
+// ephemeral ports, and far from the neighbours of `redis_port`, which other nodes may need.
+uint16_t ClusterPortFor(uint16_t redis_port) { return 61000 + redis_port % 4500; }
+
+// Unless it is asked for, this port opens only where no firewall or port mapping can be in the way.
+std::optional<Failure> BindRedisCluster(const Listener::Options& listener_options,
+                                        ServerOptions* options, Logger& logger, Ports* ports) {
+  const Address& first = options->listen_redis;
+  Address& second = options->listen_redis_cluster;
+  const bool is_asked = !second.empty();
+  const bool is_local = IsLoopback(first) && options->advertise_redis.empty();
+  if (!is_asked && (!is_local || options->redis_redirect)) return std::nullopt;
+  auto listener = Listener::Listen(
+      is_asked ? second : Address{first.host, ClusterPortFor(first.port)}, listener_options);
+  if (!listener.ok() && is_asked) return CannotListen("redis-cluster", listener.status());
+  if (!listener.ok()) listener = Listener::Listen({first.host, 0}, listener_options);
+  if (listener.ok()) {
+    ports->redis_cluster = *std::move(listener);
+    second = ports->redis_cluster->address();
+  } else {
+    logger.Warning("redis_not_served", {{"why", StdView(listener.status().message())}});
+  }
+  return std::nullopt;
+}
+
 // A port that nobody has asked for stays on loopback, and never keeps the node from starting.
 std::optional<Failure> BindRedis(const Listener::Options& listener_options, ServerOptions* options,
                                  Logger& logger, Ports* ports) {
@@ -42,12 +67,13 @@ std::optional<Failure> BindRedis(const Listener::Options& listener_options, Serv
     if (redis.ok()) {
       ports->redis = *std::move(redis);
       options->listen_redis = ports->redis->address();
-      return std::nullopt;
+      return BindRedisCluster(listener_options, options, logger, ports);
     }
     if (is_asked) return CannotListen("redis", redis.status());
     logger.Warning("redis_not_served", {{"why", StdView(redis.status().message())}});
   }
   options->listen_redis = options->advertise_redis = {};
+  options->listen_redis_cluster = options->advertise_redis_cluster = {};
   return std::nullopt;
 }
 
@@ -77,6 +103,7 @@ std::optional<Failure> BindPorts(const DescriptorBudget& budget, ServerOptions* 
   *ports = {*std::move(clients), *std::move(peers), *std::move(http)};
   Listener::Options of_redis = ListenerOptions("redis", budget.redis, metrics);
   of_redis.refusal = RedisEndpoint::kTooManyClients;
+  ports->redis_refusals = of_redis.turned_away;
   return BindRedis(of_redis, options, logger, ports);
 }
 

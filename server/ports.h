@@ -19,7 +19,9 @@ struct Ports {
   std::unique_ptr<Listener> clients;
   std::unique_ptr<Listener> peers;
   std::unique_ptr<Listener> http;
-  std::unique_ptr<Listener> redis;  // may be null
+  std::unique_ptr<Listener> redis;          // may be null
+  std::unique_ptr<Listener> redis_cluster;  // may be null, and is if `redis` is
+  const Counter* redis_refusals = nullptr;  // on both
 };
 
 // Binds, and writes the bound addresses into `options`.

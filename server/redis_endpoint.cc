@@ -24,10 +24,11 @@ bool Control(const Descriptor& epoll, int operation, const Descriptor& file, uin
 }
 
 // The commands of a client that has gone still run, and their replies are dropped.
-void Write(ClientSocket& socket, redis::RedisConnection& protocol) {
+void Write(ClientSocket& socket, redis::RedisConnection& protocol, redis::Traffic& traffic) {
   while (!protocol.output().empty()) {
     const std::string_view output = protocol.output();
     const ClientSocket::Transfer sent = socket.Write(output);
+    traffic.bytes_sent += sent.bytes;
     if (sent.bytes == 0 && !sent.has_ended) return;
     if (sent.has_ended) ::shutdown(socket.fd(), SHUT_WR);
     protocol.OnSent(sent.has_ended ? output.size() : sent.bytes);
@@ -44,10 +45,12 @@ enum Wake : uint64_t { kSockets, kStop };
 
 }  // namespace
 
-RedisEndpoint::RedisEndpoint(std::unique_ptr<Listener> listener, int descriptor_limit,
+RedisEndpoint::RedisEndpoint(std::unique_ptr<Listener> listener,
+                             std::unique_ptr<Listener> cluster_listener, int descriptor_limit,
                              const CredentialsFactory& credentials, redis::Service& service,
                              Logger& logger)
     : listener_(std::move(listener)),
+      cluster_listener_(std::move(cluster_listener)),
       descriptor_limit_(descriptor_limit),
       credentials_(credentials),
       service_(service),
@@ -59,13 +62,21 @@ RedisEndpoint::RedisEndpoint(std::unique_ptr<Listener> listener, int descriptor_
   FLOTILLA_CHECK(Control(watched_, EPOLL_CTL_ADD, stop_, EPOLLIN, kStop));
   Arm(EPOLL_CTL_ADD);
   watcher_ = std::thread([this] { Watch(); });
-  listener_->Open([this](int fd) {
-    executor_.Post([this, socket = Descriptor(fd)]() mutable { Welcome(std::move(socket)); });
+  Open(*listener_, /*is_cluster_port=*/false);
+  if (cluster_listener_ != nullptr) Open(*cluster_listener_, /*is_cluster_port=*/true);
+}
+
+void RedisEndpoint::Open(Listener& listener, bool is_cluster_port) {
+  listener.Open([this, is_cluster_port](int fd) {
+    executor_.Post([this, is_cluster_port, socket = Descriptor(fd)]() mutable {
+      Welcome(std::move(socket), is_cluster_port);
+    });
   });
 }
 
 RedisEndpoint::~RedisEndpoint() {
   listener_->Close();
+  if (cluster_listener_ != nullptr) cluster_listener_->Close();
   ::eventfd_write(stop_.get(), 1);
   watcher_.join();
 }
@@ -91,7 +102,7 @@ size_t RedisEndpoint::Connection::BytesWanted() const {
   return protocol == nullptr ? redis::RedisConnection::kReceiveBytesMax : protocol->BytesWanted();
 }
 
-void RedisEndpoint::Welcome(Descriptor socket) {
+void RedisEndpoint::Welcome(Descriptor socket, bool on_cluster_port) {
   const bool has_room = MakeRoomFor(socket);
   const uint64_t id = ++last_id_;
   if (!Control(epoll_, EPOLL_CTL_ADD, socket, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, id))
@@ -101,7 +112,7 @@ void RedisEndpoint::Welcome(Descriptor socket) {
                         .since_tick = ticks_};
   if (has_room) {
     connection.protocol = std::make_shared<redis::RedisConnection>(
-        service_, connection.socket.address(), [this, id] { ServeSoon(id); });
+        service_, connection.socket.address(), [this, id] { ServeSoon(id); }, on_cluster_port);
   } else {
     listener_->CountRefusal();
     Drop(connection, kTooManyClients);
@@ -165,7 +176,7 @@ void RedisEndpoint::Serve(uint64_t id) {
   Connection& connection = found->second;
   if (connection.may_read) Read(connection);
   if (redis::RedisConnection* const protocol = connection.protocol.get()) {
-    Write(connection.socket, *protocol);
+    Write(connection.socket, *protocol, service_.traffic);
     if (protocol->IsIdle() && (connection.has_read_all || protocol->quits()))
       BeginToClose(connection, "");
   }
@@ -180,6 +191,7 @@ void RedisEndpoint::Read(Connection& connection) {
   const size_t wanted = connection.BytesWanted();
   if (wanted == 0) return;
   const auto [size, has_ended] = connection.socket.Read(std::span(buffer_).first(wanted));
+  service_.traffic.bytes_received += size;
   connection.has_read_all = has_ended;
   connection.may_read = !has_ended && (size == wanted || (size > 0 && connection.peer_has_closed));
   if (connection.protocol == nullptr) return;
@@ -247,6 +259,10 @@ void RedisEndpoint::Tick() {
     ServeSoon(id);
   }
   std::ranges::sort(anonymous_);
+  redis::Traffic& traffic = service_.traffic;
+  const uint64_t before = std::exchange(traffic.commands_at_tick, service_.commands);
+  // Without connections the ticks stop, and the last rate would stay.
+  traffic.commands_per_second = connections_.empty() ? 0 : service_.commands - before;
   TickLater();
 }
 

@@ -1,4 +1,4 @@
-// The sockets of the Redis port. The node's thread reads and writes them itself. It sleeps inside
+// The sockets of the Redis ports. The node's thread reads and writes them itself. It sleeps inside
 // gRPC, so a second thread waits for the sockets and wakes it, once for all that are ready.
 #ifndef FLOTILLA_SERVER_REDIS_ENDPOINT_H_
 #define FLOTILLA_SERVER_REDIS_ENDPOINT_H_
@@ -25,9 +25,10 @@ class RedisEndpoint {
 
   // Serves at once. A connection whose descriptor is not below `descriptor_limit` takes the place
   // of one without a login, or gets kTooManyClients. The service's executor stops before the
-  // endpoint is destroyed.
-  RedisEndpoint(std::unique_ptr<Listener> listener, int descriptor_limit,
-                const CredentialsFactory& credentials, redis::Service& service, Logger& logger);
+  // endpoint is destroyed. `cluster_listener` may be null.
+  RedisEndpoint(std::unique_ptr<Listener> listener, std::unique_ptr<Listener> cluster_listener,
+                int descriptor_limit, const CredentialsFactory& credentials,
+                redis::Service& service, Logger& logger);
   ~RedisEndpoint();
 
  private:
@@ -48,11 +49,12 @@ class RedisEndpoint {
     bool has_shut_down = false;
   };
 
+  void Open(Listener& listener, bool is_cluster_port);
   void Watch();
   void Arm(int operation);
 
   // These run on the executor.
-  void Welcome(Descriptor socket);
+  void Welcome(Descriptor socket, bool on_cluster_port);
   // Gives the socket a descriptor below the limit, if one is free or can be freed.
   bool MakeRoomFor(Descriptor& socket);
   bool EvictAnonymous();
@@ -68,6 +70,7 @@ class RedisEndpoint {
   void Tick();
 
   const std::unique_ptr<Listener> listener_;
+  const std::unique_ptr<Listener> cluster_listener_;
   const int descriptor_limit_;
   const CredentialsFactory& credentials_;
   redis::Service& service_;

@@ -63,7 +63,9 @@ std::vector<Failure> UncertifiedHosts(const ServerOptions& options,
       {has_client ? "advertise-client" : "listen-client",
        (has_client ? options.advertise_client : options.listen_client).host},
       {"advertise-http", options.advertise_http.host},
-      {"advertise-redis", options.redis_enabled ? options.advertise_redis.host : ""}};
+      {"advertise-redis", options.redis_enabled ? options.advertise_redis.host : ""},
+      {"advertise-redis-cluster",
+       options.redis_enabled ? options.advertise_redis_cluster.host : ""}};
   X509& own = *SSL_CTX_get0_certificate(certificate.context.get());
   std::set<std::string> seen;
   std::vector<Failure> warnings;

@@ -11,12 +11,15 @@ namespace {
 
 constexpr uint8_t kKind = 'N';
 constexpr uint8_t kWithRedisAddress = 2;
+constexpr uint8_t kWithRedisClusterAddress = 3;
 
 }  // namespace
 
 std::string EncodeNodeRecord(const NodeRecord& record) {
   std::string out;
-  PutFormatHeader(out, kKind, record.redis_address.empty() ? 1 : kWithRedisAddress);
+  uint8_t version = record.redis_address.empty() ? 1 : kWithRedisAddress;
+  if (!record.redis_cluster_address.empty()) version = kWithRedisClusterAddress;
+  PutFormatHeader(out, kKind, version);
   PutVarint(out, record.node.value());
   PutFixed64(out, record.incarnation.value());
   PutString(out, record.peer_address);
@@ -24,14 +27,16 @@ std::string EncodeNodeRecord(const NodeRecord& record) {
   PutString(out, record.zone);
   PutVarint(out, record.weight);
   PutFixed8(out, static_cast<uint8_t>(record.duty));
-  if (!record.redis_address.empty()) PutString(out, record.redis_address);
+  if (version >= kWithRedisAddress) PutString(out, record.redis_address);
+  if (version >= kWithRedisClusterAddress) PutString(out, record.redis_cluster_address);
   return out;
 }
 
 absl::StatusOr<NodeRecord> DecodeNodeRecord(std::string_view bytes) {
   Decoder in(bytes);
   FormatHeader header;
-  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kKind, kWithRedisAddress, "node record", &header));
+  FLOTILLA_RETURN_IF_ERROR(
+      ReadFormatHeader(in, kKind, kWithRedisClusterAddress, "node record", &header));
   NodeRecord record;
   record.node = NodeId(in.Varint());
   record.incarnation = Incarnation(in.Fixed64());
@@ -44,7 +49,8 @@ absl::StatusOr<NodeRecord> DecodeNodeRecord(std::string_view bytes) {
   const uint8_t duty = in.Fixed8();
   if (duty < 1 || duty > 3 || record.node.is_none()) in.Fail();
   record.duty = static_cast<NodeDuty>(duty);
-  if (header.version == kWithRedisAddress) record.redis_address = in.String();
+  if (header.version >= kWithRedisAddress) record.redis_address = in.String();
+  if (header.version >= kWithRedisClusterAddress) record.redis_cluster_address = in.String();
   FLOTILLA_RETURN_IF_ERROR(in.Finish("node record"));
   return record;
 }

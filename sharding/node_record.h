@@ -31,6 +31,8 @@ struct NodeRecord {
   uint32_t weight = 1;
   NodeDuty duty = NodeDuty::kServe;
   std::string redis_address;  // empty: it has no such port
+  // A Redis port that redirects, or empty. It equals `redis_address` if that one does.
+  std::string redis_cluster_address;
 
   friend bool operator==(const NodeRecord&, const NodeRecord&) = default;
 };

@@ -24,7 +24,8 @@ struct NodeOptions {
   uint32_t initial_nodes = 1;
   std::string advertise_peer;
   std::string advertise_client;
-  std::string advertise_redis;  // empty: the node has no such port
+  std::string advertise_redis;          // empty: the node has no such port
+  std::string advertise_redis_cluster;  // likewise
   // Nodes of one zone fail together. Empty: a zone of its own.
   std::string zone;
   // The node's capacity relative to others. With 0 it gets no replicas.

@@ -16,4 +16,5 @@ data-dir: /var/lib/flotilla
 # advertise-peer: node1:6171
 # listen-redis: 0.0.0.0:6173
 # advertise-redis: node1:6173
+# listen-redis-cluster: 0.0.0.0:6174
 # insecure: true

@@ -40,6 +40,11 @@ std::vector<Port> PortsOf(const ServerOptions& options) {
                              Port{"http", options.listen_http, options.advertise_http}};
   if (options.redis_enabled && !options.listen_redis.empty())
     ports.push_back({"redis", options.listen_redis, options.advertise_redis});
+  if (options.redis_enabled && !options.listen_redis_cluster.empty()) {
+    const Address& own = options.advertise_redis_cluster;
+    ports.push_back({"redis-cluster", options.listen_redis_cluster,
+                     own.empty() ? options.advertise_redis : own});
+  }
   return ports;
 }
 
@@ -74,6 +79,12 @@ absl::Status ValidateSecurity(const ServerOptions& options) {
 }
 
 absl::Status ValidatePorts(const ServerOptions& options) {
+  if (!options.listen_redis_cluster.empty() && options.listen_redis.empty()) {
+    return absl::InvalidArgumentError("listen-redis-cluster needs listen-redis");
+  }
+  if (!options.advertise_redis_cluster.empty() && options.listen_redis_cluster.empty()) {
+    return absl::InvalidArgumentError("advertise-redis-cluster needs listen-redis-cluster");
+  }
   for (const Port& port : PortsOf(options)) {
     if (IsExposed(port, options) && !options.insecure) {
       return absl::InvalidArgumentError(absl::StrCat(
@@ -223,15 +234,20 @@ absl::Status Validate(const ServerOptions& options) {
 }
 
 void Complete(ServerOptions* options) {
+  Address& redis_cluster = options->advertise_redis_cluster;
+  if (redis_cluster.empty() && !options->listen_redis_cluster.empty())
+    redis_cluster.host = options->advertise_redis.host;
   const std::pair<const Address&, Address&> ports[] = {
       {options->listen_client, options->advertise_client},
       {options->listen_peer, options->advertise_peer},
       {options->listen_http, options->advertise_http},
-      {options->listen_redis, options->advertise_redis}};
+      {options->listen_redis, options->advertise_redis},
+      {options->listen_redis_cluster, redis_cluster}};
   for (const auto& [listen, advertise] : ports) {
     if (advertise.empty()) advertise = listen;
     if (advertise.port == 0) advertise.port = listen.port;
   }
+  if (redis_cluster.empty() && options->redis_redirect) redis_cluster = options->advertise_redis;
   if (options->join.empty()) options->join = {options->advertise_peer};
   if (options->initial_nodes == 0) options->initial_nodes = options->join.size();
 }

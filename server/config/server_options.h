@@ -35,11 +35,13 @@ struct ServerOptions {
   Address listen_client{"127.0.0.1", 6170};
   Address listen_peer{"127.0.0.1", 6171};
   Address listen_http{"127.0.0.1", 6172};
-  Address listen_redis;  // empty: as BindPorts decides
+  Address listen_redis;          // empty: as BindPorts decides
+  Address listen_redis_cluster;  // likewise
   Address advertise_client;
   Address advertise_peer;
   Address advertise_http;
   Address advertise_redis;
+  Address advertise_redis_cluster;
   bool redis_enabled = true;
   bool redis_redirect = false;
   bool http_console = true;

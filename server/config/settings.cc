@@ -73,6 +73,7 @@ constexpr uint16_t kUsualClientPort = 6170;
 constexpr uint16_t kUsualPeerPort = 6171;
 constexpr uint16_t kUsualHttpPort = 6172;
 constexpr uint16_t kUsualRedisPort = 6173;
+constexpr uint16_t kUsualRedisClusterPort = 6174;
 
 using O = ServerOptions;
 
@@ -122,6 +123,10 @@ constexpr Setting kSettings[] = {
         "listen-redis",
         "The address on which to serve Redis clients. If unset, the node uses port 6173 when "
         "--listen-client is port 6170 on loopback, and otherwise has no Redis port."),
+    AddressOf<&O::listen_redis_cluster, kUsualRedisClusterPort>(
+        "listen-redis-cluster",
+        "The address of a second Redis port, to which the node sends cluster clients. If unset, "
+        "the node picks one when its Redis port is on loopback and --advertise-redis is unset."),
     AddressOf<&O::advertise_client, kUsualClientPort>(
         "advertise-client",
         "The address at which clients reach this node. Defaults to --listen-client."),
@@ -134,6 +139,10 @@ constexpr Setting kSettings[] = {
     AddressOf<&O::advertise_redis, kUsualRedisPort>(
         "advertise-redis",
         "The address at which Redis clients reach this node. Defaults to --listen-redis."),
+    AddressOf<&O::advertise_redis_cluster, kUsualRedisClusterPort>(
+        "advertise-redis-cluster",
+        "The address at which cluster clients reach the second Redis port. Defaults to "
+        "--listen-redis-cluster, with the host of --advertise-redis if that is set."),
     Of<&O::redis_enabled>("redis.enabled",
                           "Allow a Redis port. With false, the node never opens one."),
     Of<&O::redis_redirect>(

@@ -1,5 +1,8 @@
-// How cluster clients find the leaders.
+// How cluster clients find the leaders. They send SCAN and DBSIZE to every master, so the masters
+// that they are shown must divide the keys among them (decision 41).
+#include <map>
 #include <set>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "server/redis/node_commands.h"
@@ -8,7 +11,23 @@ namespace flotilla::server::redis {
 
 namespace {
 
-Reply PortOf(const Master& master) { return absl::StrCat(":", master.port, "\r\n"); }
+// To Redis, a shard is all that one master serves.
+struct RedisShard {
+  std::vector<sharding::Arc> arcs;
+  std::vector<const Master*> nodes;  // the master, and then its replicas
+};
+
+Reply PortOf(const HostPort& address) { return absl::StrCat(":", address.port, "\r\n"); }
+
+bool RedirectsOnFirstPort(const Client& client) {
+  return client.redirect && !client.on_cluster_port;
+}
+
+bool IsShownClusterPorts(const Client& client) {
+  const Topology& topology = client.service.topology;
+  return topology.has_cluster_ports() && !RedirectsOnFirstPort(client) &&
+         (client.on_cluster_port || topology.masters().size() > 1);
+}
 
 std::vector<sharding::Arc> ArcsOf(const Topology& topology, NodeId node) {
   std::vector<sharding::Arc> arcs;
@@ -18,45 +37,87 @@ std::vector<sharding::Arc> ArcsOf(const Topology& topology, NodeId node) {
   return arcs;
 }
 
-Reply Slots(Client& client, const Words& /*words*/) {
-  const Topology& topology = client.service.topology;
-  Reply reply = ArrayHead(topology.ranges().size());
-  for (const ShardRange& range : topology.ranges()) {
-    const Master& master = topology.MasterOf(range);
-    absl::StrAppend(&reply, ArrayHead(3), Count(range.arc.first.value), Count(range.arc.last.value),
-                    ArrayHead(4), Bulk(master.host), PortOf(master), Bulk(master.Name()),
-                    MapHead(0, client.resp3));
+// A port that forwards has all keys, so there can be only one such master. The other nodes appear
+// as replicas, which a client asks when the master fails. The client's host picks the master, so
+// that clients spread out and each gets the same answer from all nodes.
+RedisShard OneShardFor(const Client& client) {
+  RedisShard shard{.arcs = {sharding::Arc()}};
+  for (const auto& [node, master] : client.service.topology.masters()) {
+    if (master.Forwards()) shard.nodes.push_back(&master);
   }
+  if (shard.nodes.empty()) shard.nodes.push_back(&client.service.topology.self());
+  const std::string_view address = client.auth->credentials().address;
+  const size_t hash = sharding::SlotOf(address.substr(0, address.rfind(':'))).value;
+  std::swap(shard.nodes.front(), shard.nodes[hash % shard.nodes.size()]);
+  return shard;
+}
+
+std::vector<RedisShard> ShardsFor(const Client& client) {
+  if (!RedirectsOnFirstPort(client) && !IsShownClusterPorts(client)) return {OneShardFor(client)};
+  std::vector<RedisShard> shards;
+  for (const auto& [node, master] : client.service.topology.masters())
+    shards.push_back({ArcsOf(client.service.topology, node), {&master}});
+  return shards;
+}
+
+Reply Slots(Client& client, const Words& /*words*/) {
+  std::map<sharding::Slot, Reply> entries;
+  for (const RedisShard& shard : ShardsFor(client)) {
+    Reply nodes;
+    for (const Master* node : shard.nodes) {
+      const HostPort& address = node->At(IsShownClusterPorts(client));
+      absl::StrAppend(&nodes, ArrayHead(4), Bulk(address.host), PortOf(address), Bulk(node->Name()),
+                      MapHead(0, client.resp3));
+    }
+    for (const sharding::Arc& arc : shard.arcs) {
+      entries[arc.first] = absl::StrCat(ArrayHead(2 + shard.nodes.size()), Count(arc.first.value),
+                                        Count(arc.last.value), nodes);
+    }
+  }
+  Reply reply = ArrayHead(entries.size());
+  for (const auto& [slot, entry] : entries) reply += entry;
   return reply;
 }
 
-// To Redis, a shard is all that one master serves.
 Reply Shards(Client& client, const Words& /*words*/) {
-  const Topology& topology = client.service.topology;
-  Reply reply = ArrayHead(topology.masters().size());
-  for (const auto& [node, master] : topology.masters()) {
-    const std::vector<sharding::Arc> arcs = ArcsOf(topology, node);
+  const std::vector<RedisShard> shards = ShardsFor(client);
+  Reply reply = ArrayHead(shards.size());
+  for (const auto& [arcs, nodes] : shards) {
     absl::StrAppend(&reply, MapHead(2, client.resp3), Bulk("slots"), ArrayHead(2 * arcs.size()));
     for (const sharding::Arc& arc : arcs) reply += Count(arc.first.value) + Count(arc.last.value);
-    absl::StrAppend(&reply, Bulk("nodes"), ArrayHead(1), MapHead(7, client.resp3), Bulk("id"),
-                    Bulk(master.Name()), Bulk("port"), PortOf(master), Bulk("ip"),
-                    Bulk(master.host), Bulk("endpoint"), Bulk(master.host), Bulk("role"),
-                    Bulk("master"), Bulk("replication-offset"), Count(0), Bulk("health"),
-                    Bulk("online"));
+    absl::StrAppend(&reply, Bulk("nodes"), ArrayHead(nodes.size()));
+    for (const Master* node : nodes) {
+      const HostPort& address = node->At(IsShownClusterPorts(client));
+      absl::StrAppend(&reply, MapHead(7, client.resp3), Bulk("id"), Bulk(node->Name()),
+                      Bulk("port"), PortOf(address), Bulk("ip"), Bulk(address.host),
+                      Bulk("endpoint"), Bulk(address.host), Bulk("role"),
+                      Bulk(node == nodes.front() ? "master" : "replica"),
+                      Bulk("replication-offset"), Count(0), Bulk("health"), Bulk("online"));
+    }
   }
   return reply;
 }
 
+// This always shows the leaders, because redis-benchmark refuses a cluster with one master.
 Reply Nodes(Client& client, const Words& /*words*/) {
   const Topology& topology = client.service.topology;
+  const Master& self = topology.self();
+  const bool cluster_ports = IsShownClusterPorts(client);
+  // redis-cli keeps using this connection for "myself", and would count all keys on it as those of
+  // one master. So the port that forwards appears as a replica.
+  const bool is_master = !cluster_ports || client.on_cluster_port || !self.Forwards();
   std::string text;
   for (const auto& [node, master] : topology.masters()) {
-    absl::StrAppend(&text, master.Name(), " ", master.host, ":", master.port, "@0 ",
-                    node == topology.self().node ? "myself," : "", "master - 0 0 ", node.value(),
+    absl::StrAppend(&text, master.Name(), " ", master.At(cluster_ports).Text(), "@0 ",
+                    is_master && node == self.node ? "myself," : "", "master - 0 0 ", node.value(),
                     " connected");
     for (const sharding::Arc& arc : ArcsOf(topology, node))
       absl::StrAppend(&text, " ", arc.first.value, "-", arc.last.value);
     text += '\n';
+  }
+  if (!is_master) {
+    absl::StrAppend(&text, "f", self.Name().substr(1), " ", self.address.Text(), "@0 myself,slave ",
+                    self.Name(), " 0 0 ", self.node.value(), " connected\n");
   }
   return Verbatim(client, text);
 }

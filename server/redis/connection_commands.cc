@@ -60,6 +60,8 @@ void Hello(Client& client, const Words& words, ReplyTo done) {
   size_t at = 2;
   while (at < words.size() && Is(words[at], "setname")) at += 2;
   if (at + 2 >= words.size() || !Is(words[at], "auth")) return done(Greet(client, words));
+  // A refused version must not change the user.
+  if (words[1] != "2" && words[1] != "3") return done(Greet(client, words));
   LogIn(client, words[at + 1], words[at + 2],
         [&client, words, done = std::move(done)](const Reply& reply) mutable {
           done(IsError(reply) ? reply : Greet(client, words));
@@ -95,7 +97,7 @@ Reply Reset(Client& client, const Words& /*words*/) {
   LogOut(client);
   client.name.clear();
   client.resp3 = client.watch_failed = false;
-  client.redirect = client.service.options.redirect;
+  client.redirect = client.RedirectsByDefault();
   client.read_level = node::ReadLevel::kLinearizable;
   client.transaction.reset();
   client.watched.clear();
@@ -123,12 +125,40 @@ Reply ClientInfo(Client& client, const Words& /*words*/) {
   return Verbatim(client, Describe(client));
 }
 
-Reply ClientList(Client& client, const Words& /*words*/) {
+Reply ClientList(Client& client, const Words& words) {
   std::string text;
-  for (const auto& [id, each] : client.service.clients) {
+  const auto& clients = client.service.clients;
+  if (words.size() > 3 && Is(words[2], "id")) {
+    for (const std::string& word : std::span(words).subspan(3)) {
+      const std::optional<int64_t> id = ParseDecimal(word);
+      if (!id.has_value()) return Error("ERR Invalid client ID");
+      const auto found = clients.find(static_cast<uint64_t>(*id));
+      if (found != clients.end() && MaySee(client, *found->second))
+        text += Describe(*found->second);
+      if (text.size() > kv::redis::kReplyBytesMax) return kv::redis::kReplyTooLarge;
+    }
+    return Verbatim(client, text);
+  }
+  if (words.size() > 2) {
+    if (words.size() != 4 || !Is(words[2], "type")) return kSyntaxError;
+    for (const char* absent : {"master", "replica", "slave", "pubsub"}) {
+      if (Is(words[3], absent)) return Verbatim(client, "");
+    }
+    if (!Is(words[3], "normal")) return Error("ERR Unknown client type '" + words[3] + "'");
+  }
+  for (const auto& [id, each] : clients) {
     if (MaySee(client, *each)) text += Describe(*each);
   }
   return Verbatim(client, text);
+}
+
+Reply SetInfo(Client& /*client*/, const Words& words) {
+  if (Is(words[2], "lib-name") || Is(words[2], "lib-ver")) return kOk;
+  return Error("ERR Unrecognized option '" + words[2] + "'");
+}
+
+Reply NoEvict(Client& /*client*/, const Words& words) {
+  return Is(words[2], "on") || Is(words[2], "off") ? kOk : kSyntaxError;
 }
 
 Reply Redirect(Client& client, const Words& words) {
@@ -153,10 +183,10 @@ constexpr NodeCommand kConnectionCommands[] = {
     {"client|id", 2, Id},
     {"client|setname", 3, SetName},
     {"client|getname", 2, GetName},
-    {"client|setinfo", 4, Ok},
-    {"client|no-evict", 3, Ok},
+    {"client|setinfo", 4, SetInfo},
+    {"client|no-evict", 3, NoEvict},
     {"client|info", 2, ClientInfo},
-    {"client|list", 2, ClientList},
+    {"client|list", -2, ClientList},
     {"client|redirect", 3, Redirect},
 };
 

@@ -19,11 +19,9 @@ using kv::redis::ScanOptions;
 // All keys, or for a client that follows MOVED, those of this node's slots.
 WalkPosition AllKeysOf(const Client& client) {
   if (!client.redirect) return WalkPosition(1);
-  const Topology& topology = client.service.topology;
   WalkPosition position;
-  for (const ShardRange& range : topology.ranges()) {
-    if (topology.MasterOf(range).node == topology.self().node)
-      position.push_back({.slots = range.arc});
+  for (const ShardRange& range : client.service.topology.ranges()) {
+    if (client.Covers(range)) position.push_back({.slots = range.arc});
   }
   return position;
 }

@@ -10,37 +10,65 @@
 #include <utility>
 #include <vector>
 
+#include "base/metrics.h"
 #include "base/random.h"
 #include "server/access/input_budget.h"
 #include "server/gateway/shard_caller.h"
+#include "server/redis/key_counter.h"
 #include "server/redis/scan_cursors.h"
 #include "server/redis/topology.h"
 #include "server/redis/vocabulary.h"
+#include "server/scripts/job_runner.h"
+#include "server/scripts/script_cache.h"
 
 namespace flotilla::server::redis {
 
 // About what a call to a shard takes while it is under way, besides its keys and values.
 inline constexpr size_t kCallBytes = 1 << 10;
 
+// What INFO reports about the process. It leaves out what is null or 0.
+struct HostFigures {
+  uint64_t (*resident_bytes)() = nullptr;
+  const Counter* refused_connections = nullptr;
+  uint64_t max_connections = 0;
+};
+
+// Since the start, or the last CONFIG RESETSTAT.
+struct Traffic {
+  uint64_t earlier_connections = 0;
+  uint64_t earlier_refusals = 0;
+  uint64_t bytes_received = 0;
+  uint64_t bytes_sent = 0;
+  uint64_t commands_at_tick = 0;
+  uint64_t commands_per_second = 0;
+};
+
 struct ServiceOptions {
-  std::string address;  // as advertised
+  std::string address;          // as advertised
+  std::string cluster_address;  // of a port that redirects, or empty
+  HostFigures host;
   std::string version;
   kv::Limits limits;
   Duration timeout = std::chrono::seconds(10);
   bool redirect = false;
   uint64_t seed = 0;
   BrokenPromises broken;
-  InputBudget* input = nullptr;  // outlives the service; null: the service has its own
+  InputBudget* input = nullptr;         // outlives the service; null: the service has its own
+  SequenceSource* sequences = nullptr;  // as in scripts::JobRunner::Options
 };
 
 struct Client;
 
+// The scripts::KeylessCommands of this port (script_commands.cc).
+Reply AnswerInScript(Words& words, WallTime now);
+
 struct Service {
-  Service(const node::Node& node, std::shared_ptr<ShardCaller> shard_caller, ServiceOptions given)
+  Service(node::Node& node, std::shared_ptr<ShardCaller> shard_caller, ServiceOptions given)
       : options(std::move(given)),
         gateway(shard_caller->gateway()),
         shards(std::move(shard_caller)),
-        topology(node, shards->ranges(), gateway.clock(), options.address) {}
+        topology(node, shards->ranges(), gateway.clock(), options.address, options.cluster_address),
+        key_counter(node, gateway.executor(), gateway.clock()) {}
 
   const ServiceOptions options;
   const CallPolicy policy{.read_kind = kKindOf<kv::redis::ReadCall>,
@@ -53,11 +81,17 @@ struct Service {
   std::map<uint64_t, const Client*> clients;  // by id; outlives the calls of `shards`
   const std::shared_ptr<ShardCaller> shards;
   Topology topology;
+  KeyCounter key_counter;
   const MonoTime started = gateway.clock().Now();
   Random random{options.seed};
   ScanCursors cursors{random.Below(UINT64_MAX)};
   uint64_t connections = 0;  // ever
   uint64_t commands = 0;
+  Traffic traffic;
+  scripts::ScriptCache script_cache;
+  // Its jobs keep their connections alive, which use the members above.
+  scripts::JobRunner jobs{
+      *shards, policy, {options.limits, AnswerInScript, options.sequences, ~options.seed}};
 };
 
 // What lies between MULTI and EXEC.
@@ -74,14 +108,20 @@ struct Client {
   Caller AsCaller(std::shared_ptr<JointAdmission> joint = nullptr) const {
     return {service.policy, *auth, std::move(joint)};
   }
+  bool RedirectsByDefault() const { return on_cluster_port || service.options.redirect; }
+  // Whether commands on all keys include the range. A client that follows MOVED asks every master.
+  bool Covers(const ShardRange& range) const {
+    return !redirect || service.topology.MasterOf(range).node == service.topology.self().node;
+  }
 
   Service& service;
+  const bool on_cluster_port = false;
   const uint64_t id = ++service.connections;
   const MonoTime connected = service.gateway.clock().Now();
   std::shared_ptr<AuthContext> auth;
   std::string name;
   bool resp3 = false;
-  bool redirect = service.options.redirect;
+  bool redirect = RedirectsByDefault();
   node::ReadLevel read_level = node::ReadLevel::kLinearizable;
   bool quits = false;
   std::optional<Transaction> transaction;

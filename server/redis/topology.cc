@@ -8,11 +8,11 @@ namespace flotilla::server::redis {
 
 namespace {
 
-Master MasterAt(NodeId node, const std::string& address) {
+HostPort SplitHostPort(const std::string& address) {
   const size_t colon = address.rfind(':');
-  Master master{node, address.substr(0, colon), address.substr(colon + 1)};
-  std::erase_if(master.host, [](char c) { return c == '[' || c == ']'; });
-  return master;
+  HostPort parts{address.substr(0, colon), address.substr(colon + 1)};
+  std::erase_if(parts.host, [](char c) { return c == '[' || c == ']'; });
+  return parts;
 }
 
 }  // namespace
@@ -22,11 +22,12 @@ std::string Master::Name() const {
 }
 
 Topology::Topology(const node::Node& node, ShardRanges& ranges, const Clock& clock,
-                   const std::string& own_address)
+                   const std::string& own_address, const std::string& own_cluster_address)
     : node_(node),
       ranges_(ranges),
       clock_(clock),
-      self_(MasterAt(node.Status().self.node, own_address)) {}
+      self_{node.Status().self.node, SplitHostPort(own_address),
+            SplitHostPort(own_cluster_address)} {}
 
 void Topology::Refresh() {
   const MonoTime now = clock_.Now();
@@ -38,10 +39,13 @@ void Topology::Refresh() {
   replicas_ = std::max<uint32_t>(
       1, std::min<size_t>(status.directory.replicas_wanted, status.directory.nodes.size()));
   masters_ = {{self_.node, self_}};
+  has_cluster_ports_ = !self_.cluster_address.port.empty();
   for (const sharding::NodeRecord& record : status.directory.nodes) {
-    if (record.redis_address.empty() || std::ranges::count(status.connected, record.node) == 0)
-      continue;
-    masters_.emplace(record.node, MasterAt(record.node, record.redis_address));
+    if (std::ranges::count(status.connected, record.node) == 0) continue;
+    has_cluster_ports_ &= !record.redis_cluster_address.empty();
+    if (record.redis_address.empty()) continue;
+    masters_.emplace(record.node, Master{record.node, SplitHostPort(record.redis_address),
+                                         SplitHostPort(record.redis_cluster_address)});
   }
 }
 

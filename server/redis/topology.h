@@ -13,11 +13,23 @@
 
 namespace flotilla::server::redis {
 
+struct HostPort {
+  std::string host;
+  std::string port;  // empty: there is no such address
+
+  std::string Text() const { return host + ':' + port; }
+  friend bool operator==(const HostPort&, const HostPort&) = default;
+};
+
 struct Master {
   NodeId node;
-  std::string host;
-  std::string port;
+  HostPort address;
+  HostPort cluster_address;  // of a port that redirects
 
+  const HostPort& At(bool cluster_port) const {
+    return cluster_port && !cluster_address.port.empty() ? cluster_address : address;
+  }
+  bool Forwards() const { return address != cluster_address; }
   // 40 hexadecimal digits.
   std::string Name() const;
 };
@@ -25,7 +37,7 @@ struct Master {
 class Topology {
  public:
   Topology(const node::Node& node, ShardRanges& ranges, const Clock& clock,
-           const std::string& own_address);
+           const std::string& own_address, const std::string& own_cluster_address);
 
   // Call this before a series of lookups. It invalidates all references.
   void Refresh();
@@ -37,6 +49,8 @@ class Topology {
   const Master& MasterOf(const ShardRange& range) const;
   const std::map<NodeId, Master>& masters() const { return masters_; }
   const Master& self() const { return self_; }
+  // Whether every reachable node has a port that redirects.
+  bool has_cluster_ports() const { return has_cluster_ports_; }
   uint64_t epoch() const { return epoch_; }
   uint32_t replicas() const { return replicas_; }
 
@@ -47,6 +61,7 @@ class Topology {
   const Master self_;
   MonoTime fresh_until_ = MonoTime::min();
   std::map<NodeId, Master> masters_;
+  bool has_cluster_ports_ = false;
   uint64_t epoch_ = 0;
   uint32_t replicas_ = 1;
 };

@@ -338,6 +338,10 @@ TEST(NodeRecordCodec, ReadsAndWritesTheGoldenFile) {
   EXPECT_EQ(sharding::EncodeNodeRecord(record), newer + "\x03n:1");
   EXPECT_EQ(*sharding::DecodeNodeRecord(newer + "\x03n:1"), record);
   newer[1] = 3;
+  record.redis_cluster_address = "n:2";
+  EXPECT_EQ(sharding::EncodeNodeRecord(record), newer + "\x03n:1\x03n:2");
+  EXPECT_EQ(*sharding::DecodeNodeRecord(newer + "\x03n:1\x03n:2"), record);
+  newer[1] = 4;
   EXPECT_TRUE(absl::IsUnimplemented(sharding::DecodeNodeRecord(newer).status()));
 }
 

@@ -48,6 +48,7 @@ UpgradeOptions DrawUpgradeOptions(const RunRequest& request) {
   options.version = random.Between(1, kv::kNewestClusterVersion - 1);
   options.members = random.Between(cluster.nodes, cluster.machines());
   cluster.node.advertise_redis = "node:6173";
+  cluster.node.advertise_redis_cluster = "node:6174";
   if (random.Chance(1, 2)) cluster.DrawScrubbing(random);
   if (random.Chance(1, 2)) {
     cluster.clients = 0;
