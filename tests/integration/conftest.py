@@ -11,6 +11,7 @@ import pytest
 from chaos.clusters import python_api
 from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.node import Node
+from resp import Wire, add_redis_ports
 from shell import Shell
 
 
@@ -75,6 +76,23 @@ def shared_cluster(program, tmp_path_factory):
 def shared_node(shared_cluster):
     """The first node of the shared cluster."""
     return shared_cluster.nodes[0]
+
+
+@pytest.fixture(scope="module")
+def redis_cluster(program, tmp_path_factory):
+    """Like the shared cluster, with Redis ports."""
+    nodes = GrpcCluster(program, tmp_path_factory.mktemp("redis"))
+    add_redis_ports(nodes)
+    yield nodes.start()
+    nodes.stop()
+
+
+@pytest.fixture
+def wires(redis_cluster: GrpcCluster) -> list[Wire]:
+    """A Redis connection to each node, with an empty store."""
+    made = [Wire(node.redis_port) for node in redis_cluster.nodes]
+    assert made[0]("flushall") == b"+OK\r\n"
+    return made
 
 
 @pytest.fixture

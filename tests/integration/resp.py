@@ -11,6 +11,10 @@ def encode(*words: object) -> bytes:
     return b"*%d\r\n" % len(raw) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in raw)
 
 
+def integers(*numbers: int) -> bytes:
+    return b"*%d\r\n" % len(numbers) + b"".join(b":%d\r\n" % number for number in numbers)
+
+
 def add_redis_ports(cluster: GrpcCluster) -> list[int]:
     """Call this before the cluster starts."""
     ports = free_ports(len(cluster.nodes))
@@ -26,7 +30,7 @@ class Wire:
 
     def read(self) -> bytes:
         line = self.input.readline()
-        if not line or line[0] not in b"$=*%" or int(line[1:]) < 0:
+        if not line or line[0] not in b"$=*%~" or int(line[1:]) < 0:
             return line
         if line[0] in b"$=":
             return line + self.input.read(int(line[1:]) + 2)
@@ -39,3 +43,7 @@ class Wire:
     def pipeline(self, commands: list[list[object]]) -> list[bytes]:
         self.socket.sendall(b"".join(encode(*words) for words in commands))
         return [self.read() for _ in commands]
+
+    def transaction(self, *commands: list[object]) -> bytes:
+        """Returns the reply to EXEC."""
+        return self.pipeline([["multi"], *commands, ["exec"]])[-1]

@@ -87,7 +87,7 @@ def test_a_disk_that_is_full_at_a_restart_is_left_by_deletes(
 @pytest.fixture(name="full_cluster")
 def _full_cluster(make_cluster: Callable[..., GrpcCluster],
                   tmp_path: pathlib.Path) -> Iterator[tuple[Node, Wire]]:
-    """Three nodes with users, ten keys and a hash, on a disk without a free byte."""
+    """Three nodes with users, some keys and a hash, on a disk without a free byte."""
     with small_disk(tmp_path / "disk", 200) as disk:
         cluster = make_cluster(3, ["--min-free-space=64MiB", "--http.keys"], disk)
         port = add_redis_ports(cluster)[0]
@@ -96,6 +96,7 @@ def _full_cluster(make_cluster: Callable[..., GrpcCluster],
         cluster.start()
         assert Wire(port)("mset", *(f"{{t}}{i // 2}" for i in range(20))) == b"+OK\r\n"
         assert Wire(port)("hset", "{t}hash", "f", "v") == b":1\r\n"
+        assert Wire(port)("mset", "a", 1, "b", 1, "c", 1) == b"+OK\r\n"
         web.add_users(cluster.nodes[0])
         wait_until(lambda: all((node.data / "RESERVE").stat().st_size == 32 << 20
                                for node in cluster.nodes), "they have their reserves")
@@ -119,6 +120,11 @@ def test_what_needs_no_room_works_on_full_disks(full_cluster: tuple[Node, Wire])
         b"-OOM", b":1\r\n"]
     transaction: list[list[object]] = [["multi"], ["del", "{t}4"], ["expire", "{t}3", 99], ["exec"]]
     assert wire.pipeline(transaction)[-1] == b"*2\r\n:1\r\n:1\r\n"
+    script: list[object] = ["eval", "return redis.call(unpack(ARGV))", 2, "a", "b"]
+    assert wire(*script, "mset", "a", 22, "b", 22).startswith(b"-OOM")
+    assert wire.transaction(["del", "a"], ["set", "b", 22]).startswith(b"-OOM")
+    assert wire.pipeline([[*script, "strlen", "b"], [*script, "del", "a"]]) == [b":1\r\n"] * 2
+    assert wire.transaction(["del", "b"], ["del", "c"]) == b"*2\r\n:1\r\n:1\r\n"
     root = web.basic("root", web.ROOT_PASSWORD)
     assert web.call(node, "DELETE", web.path_of(b"{t}5"), None, root).status == 200
     web.as_root(node, "txn", '{"then":[{"delete":"{t}6"},{"delete":"{t}7"}]}')

@@ -75,13 +75,6 @@ def test_a_watch_sees_the_write_of_another_node(wire: Wire, served: Served) -> N
     assert wire.pipeline(transaction)[-1] == b"*-1\r\n"
 
 
-def test_what_must_be_atomic_stays_in_one_slot(wire: Wire) -> None:
-    for commands in ([["multi"], ["incr", "a"], ["incr", "b"], ["exec"]], [["rename", "a", "b"]],
-                     [["watch", "b"], ["multi"], ["incr", "a"], ["exec"]]):
-        assert wire.pipeline(commands)[-1].startswith(b"-CROSSSLOT")
-    assert wire("dbsize") == b":0\r\n"
-
-
 def test_a_scan_returns_each_key_once_while_shards_split(
         client: redis.Redis, served: Served) -> None:
     keys = sorted(f"k{i}" for i in range(3000))

@@ -46,6 +46,17 @@ echo VALUE; GET; hset KEY FIELD VALUE FIELD; nothing KEY; unwatch""".split(";")
 OUTSIDE_OF_TRANSACTIONS = """mget ANYKEY ANYKEY ANYKEY; mset ANYKEY VALUE ANYKEY VALUE;
 del ANYKEY ANYKEY; exists ANYKEY ANYKEY ANYKEY; mset KEY VALUE KEY; exec; discard; client nothing;
 client; client setname FIELD; client getname; auth VALUE; hello 4; scan x""".split(";")
+ON_KEYS = [form for form in FORMS if "unwatch" not in form]
+# Two share a slot, two more a shard, and the last is in another shard.
+SPREAD_KEYS: list[object] = ["{t}a", "{t}b", "b", "f", "c"]
+# ARGV has `call` or `pcall`, the protocol, and then each command after the number of its words.
+RUN_ALL = """redis.setresp(tonumber(ARGV[2]))
+local replies, at = {}, 3
+while ARGV[at] do
+  replies[#replies + 1] = {redis[ARGV[1]](unpack(ARGV, at + 1, at + ARGV[at]))}
+  at = at + ARGV[at] + 1
+end
+return replies"""
 
 
 def commands(draw: random.Random) -> Iterator[list[object]]:
@@ -58,6 +69,40 @@ def commands(draw: random.Random) -> Iterator[list[object]]:
     for _ in range(draw.randrange(8)):
         yield one(FORMS + ["multi", "watch KEY"])
     yield one(["exec"] * 9 + ["discard"])
+
+
+def atomic_commands(draw: random.Random, forms: list[str]) -> list[list[object]]:
+    """Returns a script, a transaction with or without scripts, or a command of several keys."""
+    keys = draw.sample(SPREAD_KEYS, draw.randint(1, 4))
+    choices = CHOICES | {"KEY": keys}
+
+    def some(forms: list[str]) -> list[list[object]]:
+        return [[draw.choice(choices.get(word, [word])) for word in form.split()]
+                for form in draw.choices(forms, k=draw.randint(1, 6))]
+
+    def script() -> list[object]:
+        return [draw.choice(["eval"] * 9 + ["eval_ro"]), RUN_ALL, len(keys), *keys,
+                draw.choice(["call", "pcall", "pcall"]), draw.choice([2, 3]),
+                *(word for words in some(forms) for word in (len(words), *words))]
+
+    return draw.choice([
+        [script()], [script(), *some(forms), script(), script()],
+        [["multi"], *some(forms + ["mset KEY VALUE KEY", "ping", "unwatch"]), ["exec"]],
+        [["watch", *keys], ["multi"], *some(forms), ["exec"]],
+        [["multi"], script(), *some(forms), script(), ["exec"]],
+        some(["rename KEY KEY", "renamenx KEY KEY", "msetnx KEY VALUE KEY VALUE"])])
+
+
+def emptied(ports: list[int], protocol: int = 2) -> list[Wire]:
+    wires = list(map(Wire, ports))
+    for wire in wires:
+        wire.pipeline([["hello", protocol], ["flushall"]])
+    return wires
+
+
+def compare(wires: list[Wire], batch: list[list[object]]) -> None:
+    for words, got, wanted in zip(batch, *(wire.pipeline(batch) for wire in wires)):
+        assert got == wanted, (words, batch)
 
 
 def accepts(port: int) -> bool:
@@ -85,14 +130,61 @@ def _ports(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> I
 
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_replies_equal_those_of_redis(ports: list[int], protocol: int) -> None:
-    ours, theirs = map(Wire, ports)
-    for wire in ours, theirs:
-        wire.pipeline([["hello", protocol], ["flushall"]])
-    draw = random.Random(protocol)
+    wires, draw = emptied(ports, protocol), random.Random(protocol)
     for _ in range(500):
-        batch = list(commands(draw))
-        for words, got, wanted in zip(batch, ours.pipeline(batch), theirs.pipeline(batch)):
-            assert got == wanted, (words, batch)
+        compare(wires, list(commands(draw)))
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_scripts_and_transactions_across_slots_equal_those_of_redis(
+        ports: list[int], protocol: int) -> None:
+    wires, draw = emptied(ports, protocol), random.Random(protocol)
+    state = [[read, key] for key in SPREAD_KEYS for read in ("get", "hgetall", "pexpiretime")]
+    for _ in range(250):
+        compare(wires, atomic_commands(draw, ON_KEYS) + state)
+
+
+def test_large_hashes_in_scripts_and_transactions_equal_those_of_redis(ports: list[int]) -> None:
+    wires, draw = emptied(ports), random.Random(1)
+    # The fields of a large hash have no defined order.
+    forms = [form for form in ON_KEYS
+             if form.split()[0] not in ("hgetall", "hkeys", "hvals", "hscan")]
+    fields = [word for number in range(1200) for word in (f"f{number}", number)]
+    state = [words for key in SPREAD_KEYS for words in (
+        ["hlen", key], ["hmget", key, "f0", "f1199", *CHOICES["FIELD"]], ["pexpiretime", key])]
+    for _ in range(60):
+        key = draw.choice(SPREAD_KEYS)
+        for wire in wires:
+            wire.pipeline([["del", key], ["hset", key, *fields]])
+        compare(wires, atomic_commands(draw, forms) + state)
+
+
+def test_arguments_of_server_commands_are_checked_as_in_redis(ports: list[int]) -> None:
+    ours, theirs = map(Wire, ports)
+    for line in """client no-evict x; client no-evict ON; client no-evict; client list x;
+            client list type x; client list type pubsub; client list id x; client list id 999999;
+            client list id; function flush x; function flush ASYNC; function flush sync x;
+            config set a b c; config resetstat x; config get; info nothing; flushall x; dbsize x;
+            select x; wait x 0; wait 0 x; wait 0 -1; hello x; hello 2 x; hello 2 setname;
+            hello 2 auth a; hello 4 auth a b; auth a b c; ping a b; time x; reset x""".split(";"):
+        assert ours(*line.split()) == theirs(*line.split()), line
+
+
+@pytest.mark.parametrize("sent", [
+    "multi; set a 1; exec x; exec; get a", "exec x", "multi; set a 1; discard x; exec; get a",
+    "watch a; set a 1; multi; exec x; multi; incr a; exec",
+    "multi; set a 1; mset b 1 c; msetnx b 1 c; incr a; exec; mget a b c",
+    "client no-evict x; client no-evict ON; client no-evict",
+    "eval return; eval return x; eval return -1; eval return 2 a; eval ( 0; evalsha abc 0",
+    "script; script nothing; script load; script load (; script flush x; script kill",
+    "script flush; script load return; script exists 63143b6f8007b98c53ca2149822777b3566f9241 x;"
+    "evalsha_ro 63143B6F8007B98C53CA2149822777B3566F9241 0; script flush async;"
+    "evalsha 63143b6f8007b98c53ca2149822777b3566f9241 0",
+    "script flush; multi; script load return; evalsha 63143b6f8007b98c53ca2149822777b3566f9241 0;"
+    "exec",
+    "multi; incr a; evalsha abc 0; eval ( 0; eval return 2 a; eval error('x') 0; incr b; exec"])
+def test_odd_commands_get_the_replies_of_redis(ports: list[int], sent: str) -> None:
+    compare(emptied(ports), [list(command.split()) for command in sent.split(";")])
 
 
 @pytest.mark.parametrize("sent", [
