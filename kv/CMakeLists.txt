@@ -12,6 +12,7 @@ flotilla_library(kv
     txn_tally.cc
     validation.cc
     apply/data_operations.cc
+    apply/intents.cc
     apply/read.cc
     apply/redis_calls.cc
     apply/state_machine.cc
@@ -31,6 +32,7 @@ flotilla_library(kv
     redis/commands.cc
     redis/hash_commands.cc
     redis/key_commands.cc
+    redis/key_copies.cc
     redis/reply.cc
     redis/shortening.cc
     redis/string_commands.cc
@@ -65,6 +67,7 @@ flotilla_library(kv
     txn_state.h
     txn_tally.h
     apply/data_operations.h
+    apply/intents.h
     apply/redis_calls.h
     apply/sweep.h
     apply/txn_parts.h
@@ -88,6 +91,7 @@ flotilla_library(kv
     directory/operation_record.h
     redis/arguments.h
     redis/commands.h
+    redis/key_copies.h
     redis/lifetimes.h
     redis/reply.h
     redis/shortening.h

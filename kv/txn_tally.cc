@@ -11,12 +11,13 @@ namespace flotilla::kv {
 TxnTally::TxnTally(const TxnBody& body, const Limits& limits)
     : body_(body),
       max_bytes_(limits.max_command_bytes),
-      results_(body.operations.size()),
+      results_(body.operations.size() + body.call.commands.size()),
       counts_(body.ranges.size()) {
-  slots_.reserve(body.operations.size());
+  slots_.reserve(results_.size());
   for (const SimpleOperation& operation : body.operations) {
     slots_.push_back(sharding::SlotOf(KeyOf(operation)));
   }
+  for (const redis::Words& words : body.call.commands) slots_.push_back(sharding::SlotOf(words[1]));
 }
 
 void TxnTally::Add(CommandResult result) {
@@ -49,6 +50,7 @@ void TxnTally::Add(CommandResult result) {
   for (size_t i = 0; i < positions.size(); ++i) {
     for (const Row& row : result.nested[i].rows)
       returned_bytes_ += row.key.size() + row.value.size();
+    if (!body_.call.commands.empty()) returned_bytes_ += result.nested[i].value.value().size();
     // Rows beyond the limit would only cost memory.
     if (returned_bytes_ <= max_bytes_) results_[positions[i]] = std::move(result.nested[i]);
   }

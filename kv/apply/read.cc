@@ -73,6 +73,14 @@ class Reader {
     return absl::OkStatus();
   }
 
+  absl::Status operator()(const redis::CopyKeys& read) {
+    if (!Owns(read.keys.front().key)) return WrongShard();
+    FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> copies,
+                              ReadCopies(read, keyspace_, state_, as_of_));
+    for (std::string& copy : copies) result_.rows.emplace_back(Row{.value = std::move(copy)});
+    return absl::OkStatus();
+  }
+
   absl::Status operator()(const GetLease& get) {
     if (!as_of_.descriptor.arc.Contains(get.lease.slot)) return WrongShard();
     const EngineRows rows(state_);

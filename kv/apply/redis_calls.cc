@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/status_macros.h"
 #include "kv/redis/commands.h"
+#include "kv/redis/key_copies.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/rows.h"
 
@@ -146,7 +147,9 @@ class ShardStore final : public redis::Store {
     const uint64_t left_ms =
         expiry.MillisLeft(scope_.expiry.clock_ms, scope_.unix_ms, stood_ms_max_);
     return {.left_ms = static_cast<int64_t>(left_ms),
-            .end_unix_ms = static_cast<int64_t>(expiry.unix_ms)};
+            .end_unix_ms = static_cast<int64_t>(expiry.unix_ms),
+            .assumed_passed_ms =
+                static_cast<int64_t>(expiry.deadline_ms - scope_.expiry.clock_ms - left_ms)};
   }
 
   const CommandScope& scope_;
@@ -156,9 +159,29 @@ class ShardStore final : public redis::Store {
   absl::Status status_;
 };
 
-}  // namespace
+absl::StatusOr<std::vector<std::string>> ReadStore(uint32_t keyspace,
+                                                   const storage::StateReader& state,
+                                                   const AppliedState& as_of, uint64_t unix_ms,
+                                                   const auto& read) {
+  const EngineRows engine_rows(state);
+  storage::WriteBatch stays_empty;
+  PendingRows rows(engine_rows, stays_empty);
+  uint64_t revision = as_of.revision;
+  ExpiryState expiry = as_of.expiry;
+  EntryBudget budget;
+  const CommandScope scope{
+      keyspace, as_of.limits, as_of.descriptor.arc, state, rows, revision, expiry, budget, unix_ms};
+  ShardStore store(scope, kLongestTick.count());
+  absl::StatusOr<std::vector<std::string>> results = read(store);
+  FLOTILLA_RETURN_IF_ERROR(store.status());
+  // Validation admits only read-only commands.
+  FLOTILLA_CHECK(stays_empty.empty() && revision == as_of.revision);
+  if (store.IsExhausted()) return absl::InvalidArgumentError("the command reads more than 256 MiB");
+  return results;
+}
 
-absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const CommandScope& scope) {
+absl::StatusOr<CommandResult> RunCall(const redis::Call& call, const CommandScope& scope,
+                                      bool are_effects) {
   // A call that handles too much is undone.
   NestedScope nested(scope);
   ShardStore store(nested.scope(), /*stood_ms_max=*/0);
@@ -169,6 +192,11 @@ absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const Comm
   if (!replies.has_value()) return result;
   if (call.is_transaction && replies->size() < call.commands.size())
     return CommandResult{.code = ResultCode::kTooLarge};
+  if (are_effects) {
+    if (std::ranges::any_of(*replies, redis::IsError))
+      return CommandResult{.code = ResultCode::kTooLarge};
+    replies->assign(replies->size(), {});
+  }
   nested.Commit();
   scope.budget.SpendOnResults(replies->size());
   result.nested.reserve(replies->size());
@@ -176,24 +204,30 @@ absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const Comm
   return result;
 }
 
+}  // namespace
+
+absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const CommandScope& scope) {
+  return RunCall(call, scope, /*are_effects=*/false);
+}
+
+absl::StatusOr<CommandResult> ApplyRedisEffects(const redis::Call& call,
+                                                const CommandScope& scope) {
+  return RunCall(call, scope, /*are_effects=*/true);
+}
+
 absl::StatusOr<std::vector<std::string>> ReadRedisCall(const redis::Call& call, uint32_t keyspace,
                                                        const storage::StateReader& state,
                                                        const AppliedState& as_of) {
-  const EngineRows engine_rows(state);
-  storage::WriteBatch stays_empty;
-  PendingRows rows(engine_rows, stays_empty);
-  uint64_t revision = as_of.revision;
-  ExpiryState expiry = as_of.expiry;
-  EntryBudget budget;
-  const CommandScope scope{keyspace, as_of.limits, as_of.descriptor.arc, state, rows, revision,
-                           expiry,   budget,       call.unix_ms};
-  ShardStore store(scope, kLongestTick.count());
-  std::vector<redis::Reply> replies = redis::Run(call, store).value_or(std::vector<redis::Reply>());
-  FLOTILLA_RETURN_IF_ERROR(store.status());
-  // Validation admits only read-only commands.
-  FLOTILLA_CHECK(stays_empty.empty() && revision == as_of.revision);
-  if (store.IsExhausted()) return absl::InvalidArgumentError("the command reads more than 256 MiB");
-  return replies;
+  return ReadStore(keyspace, state, as_of, call.unix_ms, [&call](redis::Store& store) {
+    return redis::Run(call, store).value_or(std::vector<redis::Reply>());
+  });
+}
+
+absl::StatusOr<std::vector<std::string>> ReadCopies(const redis::CopyKeys& read, uint32_t keyspace,
+                                                    const storage::StateReader& state,
+                                                    const AppliedState& as_of) {
+  return ReadStore(keyspace, state, as_of, read.unix_ms,
+                   [&read](redis::Store& store) { return redis::EncodeCopies(read, store); });
 }
 
 }  // namespace flotilla::kv

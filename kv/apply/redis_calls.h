@@ -13,11 +13,17 @@
 
 namespace flotilla::kv {
 
-// Both take a valid call. An error is the engine's.
+// All take a valid call. An error is the engine's.
 absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const CommandScope& scope);
+// For commands that a script has seen succeed. If one fails here, because the node's size limits
+// are wider than the shard's, all are undone. Their replies are left empty.
+absl::StatusOr<CommandResult> ApplyRedisEffects(const redis::Call& call, const CommandScope& scope);
 absl::StatusOr<std::vector<std::string>> ReadRedisCall(const redis::Call& call, uint32_t keyspace,
                                                        const storage::StateReader& state,
                                                        const AppliedState& as_of);
+absl::StatusOr<std::vector<std::string>> ReadCopies(const redis::CopyKeys& read, uint32_t keyspace,
+                                                    const storage::StateReader& state,
+                                                    const AppliedState& as_of);
 
 }  // namespace flotilla::kv
 

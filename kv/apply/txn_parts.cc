@@ -9,9 +9,10 @@
 #include <utility>
 #include <variant>
 
-#include "absl/container/flat_hash_set.h"
 #include "base/status_macros.h"
 #include "kv/apply/data_operations.h"
+#include "kv/apply/intents.h"
+#include "kv/apply/redis_calls.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/lock_checks.h"
@@ -36,8 +37,9 @@ class PartRunner {
     if (!std::ranges::equal(counts_, body_.ranges, {}, {}, &RangeCount::count)) {
       return CommandResult();
     }
+    if (!body_.call.commands.empty()) return RunCommands(scope_);
     NestedScope nested(scope_);
-    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, RunOperations(nested.scope()));
+    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, RunOperations(nested));
     if (refusal_.has_value()) return *std::move(refusal_);
     nested.Commit();
     return result;
@@ -52,7 +54,7 @@ class PartRunner {
     CommandScope unrecorded = scope_;
     unrecorded.recording = {};
     const NestedScope trial(unrecorded);
-    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, RunOperations(trial.scope()));
+    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, RunOperations(trial));
     if (refusal_.has_value()) return PreparedPart{*std::move(refusal_)};
     scope_.revision = trial.scope().revision;
     // A failed operation keeps shared locks, because it counts only if all conditions hold
@@ -133,6 +135,8 @@ class PartRunner {
       scope_.budget.Spend(keys.bytes_found());
       if (!IsWithinLimits()) break;
       if (row.has_value()) NoteLifetime(*row, lock.slot, lock.deadline_ms);
+      // Nothing relies on a reserved key staying alive, and its script must be able to read it.
+      if (!body_.reserved_keys.empty()) lock.deadline_ms = 0;
     }
     return absl::OkStatus();
   }
@@ -156,29 +160,41 @@ class PartRunner {
     return absl::OkStatus();
   }
 
-  // Also collects the rows that they leave, in the order of each key's last write.
-  absl::StatusOr<CommandResult> RunOperations(const CommandScope& scope) {
+  absl::StatusOr<CommandResult> RunCommands(CommandScope scope) const {
+    if (body_.call.unix_ms == 0) return ApplyRedisCall(body_.call, scope);
+    scope.unix_ms = body_.call.unix_ms;
+    return ApplyRedisEffects(body_.call, scope);
+  }
+
+  // Also collects the rows that they leave.
+  absl::StatusOr<CommandResult> RunOperations(const NestedScope& nested) {
+    const bool is_redis = !body_.call.commands.empty();
     FLOTILLA_ASSIGN_OR_RETURN(CommandResult result,
-                              ApplyAllOrNone(body_.operations, scope, spent_max_));
+                              is_redis
+                                  ? RunCommands(nested.scope())
+                                  : ApplyAllOrNone(body_.operations, nested.scope(), spent_max_));
+    if (is_redis && result.code != ResultCode::kOk) refusal_ = result;
     result.conditions_held = true;
-    absl::flat_hash_set<std::string_view> written;
-    for (size_t i = result.nested.size(); i-- > 0;) {
-      const SimpleOperation& operation = body_.operations[i];
-      const std::string& key = KeyOf(operation);
-      const bool has_written =
-          !std::holds_alternative<ReadKey>(operation) && result.nested[i].code == ResultCode::kOk;
-      if (!has_written || !written.insert(key).second) continue;
-      FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::string> row, scope.rows.Get(DataRowKey(0, key)));
-      intent_bytes_ += key.size();
-      if (row.has_value()) {
-        FLOTILLA_ASSIGN_OR_RETURN(const DataRow decoded, DecodeDataRow(*row));
-        intent_bytes_ += decoded.value.size();
-      }
-      intents_.push_back({key, std::move(row)});
-    }
-    std::ranges::reverse(intents_);
-    if (intent_bytes_ > scope.limits.max_command_bytes) refusal_ = {.code = ResultCode::kTooLarge};
+    FLOTILLA_ASSIGN_OR_RETURN(CollectedIntents collected,
+                              CollectIntents(KeysWritten(result), nested.changes(), scope_.rows));
+    intents_ = std::move(collected.intents);
+    intent_bytes_ = collected.bytes;
+    if (intent_bytes_ > scope_.limits.max_command_bytes) refusal_ = {.code = ResultCode::kTooLarge};
     return result;
+  }
+
+  std::vector<std::string_view> KeysWritten(const CommandResult& result) const {
+    std::vector<std::string_view> keys;
+    body_.call.ListKeys([&keys](const KeyUse& use) {
+      if (use.access != Access::kRead) keys.emplace_back(use.key);
+    });
+    for (size_t i = 0; i < std::min(result.nested.size(), body_.operations.size()); ++i) {
+      const SimpleOperation& operation = body_.operations[i];
+      if (!std::holds_alternative<ReadKey>(operation) && result.nested[i].code == ResultCode::kOk) {
+        keys.emplace_back(KeyOf(operation));
+      }
+    }
+    return keys;
   }
 
   const TxnBody& body_;
@@ -203,25 +219,6 @@ absl::StatusOr<CommandResult> CommitAtOnce(const TxnBody& body, const CommandSco
 absl::StatusOr<PreparedPart> PreparePart(const TxnBody& body, const sharding::Arc& slots,
                                          const CommandScope& scope) {
   return PartRunner(body, slots, scope).Prepare();
-}
-
-absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope) {
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Intent> intents, LoadIntents(scope.rows, part));
-  scope.budget.Spend(part.bytes);
-  KeyRows keys(scope);
-  for (const Intent& intent : intents) {
-    if (!scope.arc.Contains(sharding::SlotOf(intent.key))) continue;
-    // The lock has the deadline only of a key that was live at the prepare.
-    const bool was_live =
-        std::ranges::lower_bound(part.keys, intent.key, {}, &KeyLock::key)->deadline_ms != 0;
-    if (intent.row.has_value()) {
-      FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*intent.row));
-      FLOTILLA_RETURN_IF_ERROR(keys.WritePrepared(intent.key, row, was_live));
-    } else {
-      FLOTILLA_RETURN_IF_ERROR(keys.DeletePrepared(intent.key, was_live));
-    }
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace flotilla::kv

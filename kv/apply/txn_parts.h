@@ -28,9 +28,6 @@ struct PreparedPart {
 absl::StatusOr<PreparedPart> PreparePart(const TxnBody& body, const sharding::Arc& slots,
                                          const CommandScope& scope);
 
-// Applies those of the part's intents whose keys the shard still owns.
-absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope);
-
 }  // namespace flotilla::kv
 
 #endif  // FLOTILLA_KV_APPLY_TXN_PARTS_H_

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "kv/apply/intents.h"
 #include "kv/apply/txn_parts.h"
 #include "kv/lock_table.h"
 
@@ -13,6 +14,10 @@ namespace flotilla::kv {
 
 absl::StatusOr<CommandResult> TxnSteps::Begin(const BeginTxn& begin, const WriteIdentity& identity,
                                               const CommandScope& scope) {
+  if (begin.body.reservation.has_value() && applied_.StandsAtSplit()) {
+    return Refusal(ResultCode::kShardChanging);
+  }
+  EndReservation(begin.body, scope.rows);
   std::vector<sharding::Arc> slots = begin.body.Slots();
   const sharding::Slot home = slots.front().first;
   if (scope.arc.Contains(slots.back().last)) return CommitAtOnce(begin.body, scope);
@@ -36,8 +41,14 @@ absl::StatusOr<CommandResult> TxnSteps::Run(const PrepareTxn& prepare, const Com
   if (applied_.restore.running || applied_.txns.FindPart(prepare.id) != nullptr) {
     return Refusal(ResultCode::kShardChanging);
   }
+  EndReservation(prepare.body, scope.rows);
   const sharding::Arc own{prepare.slots.first, std::min(prepare.slots.last, scope.arc.last)};
   return Prepare(prepare.id, prepare.body, own, scope);
+}
+
+void TxnSteps::EndReservation(const TxnBody& body, PendingRows& rows) {
+  if (!body.reservation.has_value()) return;
+  if (const auto part = applied_.txns.FindPart(*body.reservation)) rows_.RemovePart(*part, rows);
 }
 
 absl::StatusOr<CommandResult> TxnSteps::Prepare(TxnId id, const TxnBody& body,

@@ -67,6 +67,9 @@ class TxnSteps {
   CommandResult Run(const HoldRanges& hold, const CommandScope& scope);
   CommandResult Run(const ReleaseHold& release, const CommandScope& scope);
 
+  // The reservation ends even if the command is then refused, so that it never waits while it keeps
+  // others waiting.
+  void EndReservation(const TxnBody& body, PendingRows& rows);
   // Prepares the body's keys in `slots`. An id without a number gets that of the new part.
   absl::StatusOr<CommandResult> Prepare(TxnId id, const TxnBody& body, const sharding::Arc& slots,
                                         const CommandScope& scope);

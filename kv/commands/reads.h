@@ -119,7 +119,7 @@ struct ScanView {
 };
 
 using ReadOperation = ReadVariant<Get, BatchGet, ScanPage, redis::ReadCall, GetLease, ReadChanges,
-                                  GetTxn, OpenSnapshot, ScanView>;
+                                  GetTxn, OpenSnapshot, ScanView, redis::CopyKeys>;
 
 }  // namespace flotilla::kv
 

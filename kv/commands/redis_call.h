@@ -32,7 +32,8 @@ struct Call {
   // its replies are large.
   bool is_transaction = false;
   bool resp3 = false;
-  // For a read, the wall clock of the node that took it. It refines what TTL shows.
+  // For a read, the wall clock of the node that took it. It refines what TTL shows. In a TxnBody,
+  // the time at which a script has made the commands; 0: they go by the leader's wall clock.
   uint64_t unix_ms = 0;
 
   static constexpr std::string_view kName = "redis_write";
@@ -44,6 +45,10 @@ struct Call {
   void ListKeys(KeyVisitor use) const;
   bool Grows() const;
   void Validate(Validator& check) const;
+
+  // These apply in a TxnBody, where each command may have another slot.
+  bool GrowsInTxn() const;
+  void ValidateInTxn(Validator& check) const;
 
   // Finds the first key without looking up any command. Returns null for a malformed call.
   const std::string* FirstKey() const;
@@ -61,6 +66,35 @@ struct ReadCall {
   void Validate(Validator& check) const;
 
   const std::string* FirstKey() const { return call.FirstKey(); }
+};
+
+// A key to copy. A small hash comes with all its fields, and a large one with those asked for here.
+struct KeyToCopy {
+  std::string key;
+  std::vector<std::string> fields{};
+  // Also `walk_fields` fields in the order of their cursors, from this one on.
+  uint64_t walk_from = 0;
+  uint64_t walk_fields = 0;
+
+  static void Fields(auto& self, auto& codec) {
+    codec(self.key, self.fields, self.walk_from, self.walk_fields);
+  }
+};
+
+// Reads keys of one slot for the scripts that a node runs (kv/redis/key_copies.h).
+struct CopyKeys {
+  std::vector<KeyToCopy> keys;
+  uint64_t unix_ms = 0;  // as in Call
+
+  static constexpr std::string_view kName = "copy_keys";
+  static constexpr bool kIsInternal = true;
+  static constexpr Tag kTags[] = {{.number = 10, .since = 3}};
+  static void Fields(auto& self, auto& codec) { codec(self.keys, self.unix_ms); }
+  void ListKeys(KeyVisitor use) const {
+    for (const KeyToCopy& one : keys) use({Access::kRead, one.key});
+  }
+  size_t ByteSize() const;
+  void Validate(Validator& check) const;
 };
 
 }  // namespace flotilla::kv::redis

@@ -15,6 +15,10 @@ struct TxnId {
   // The revision that BeginTxn took. It never repeats within the slot, even after a recovery.
   uint64_t number = 0;
 
+  // A reservation (TxnBody::reserved_keys) has a random number from here on, above all revisions.
+  static constexpr uint64_t kFirstReservation = uint64_t{1} << 63;
+  bool is_reservation() const { return number >= kFirstReservation; }
+
   static void Fields(auto& self, auto& codec) { codec(self.home, self.number); }
   friend auto operator<=>(const TxnId&, const TxnId&) = default;
 };

@@ -22,11 +22,14 @@ void TxnBody::ListKeys(KeyVisitor use) const {
   for (const SimpleOperation& operation : operations) {
     std::visit([&](const auto& one) { one.ListKeys(use); }, operation);
   }
+  call.ListKeys(use);
+  for (const std::string& key : reserved_keys) use({Access::kReadWrite, key});
   for (const RangeCount& range : ranges) use({Access::kRead, range.from, &range.to});
 }
 
 // A transaction that only reads must work on a nearly full disk, like any other read.
 bool TxnBody::Grows() const {
+  if (call.GrowsInTxn()) return true;
   return std::ranges::any_of(operations, [](const SimpleOperation& operation) {
     return !std::holds_alternative<ReadKey>(operation) &&
            std::visit([](const auto& one) { return one.Grows(); }, operation);
@@ -36,11 +39,18 @@ bool TxnBody::Grows() const {
 void TxnBody::Validate(Validator& check) const {
   const size_t most = MaxTxnOperations(check.limits());
   check.AllowAnySlots();
-  check.Require(!conditions.empty() || !ranges.empty() || !operations.empty(),
+  check.Require(!conditions.empty() || !ranges.empty() || !operations.empty() ||
+                    !call.commands.empty() || !reserved_keys.empty(),
                 "a transaction without conditions and operations");
   check.Limit("a transaction, in operations,", operations.size(), most);
   check.Limit("a transaction, in conditions,", conditions.size(), most);
   check.Limit("a transaction, in ranges,", ranges.size(), kMaxTxnRanges);
+  check.Limit("a transaction, in commands,", call.commands.size(), MaxTxnCommands(check.limits()));
+  check.Limit("a reservation, in keys,", reserved_keys.size(), most);
+  check.Require(operations.empty() || call.commands.empty(), "both operations and Redis commands");
+  check.Require(!reservation.has_value() || reservation->is_reservation(),
+                "a malformed reservation");
+  call.ValidateInTxn(check);
   for (const Condition& condition : conditions) check.Value(condition.value);
   for (const SimpleOperation& operation : operations) {
     std::visit([&](const auto& one) { one.Validate(check); }, operation);
@@ -72,12 +82,19 @@ void TxnBody::ListKeysIn(const sharding::Arc& slots, KeyVisitor use) const {
 }
 
 TxnBody TxnBody::PartIn(const sharding::Arc& slots) const {
-  TxnBody part{.ranges = ranges};
+  TxnBody part{.ranges = ranges, .reservation = reservation};
   for (const Condition& condition : conditions) {
     if (slots.Contains(sharding::SlotOf(condition.key))) part.conditions.push_back(condition);
   }
   for (const SimpleOperation& operation : operations) {
     if (slots.Contains(sharding::SlotOf(KeyOf(operation)))) part.operations.push_back(operation);
+  }
+  part.call = {.is_transaction = call.is_transaction, .resp3 = call.resp3, .unix_ms = call.unix_ms};
+  for (const redis::Words& words : call.commands) {
+    if (slots.Contains(sharding::SlotOf(words[1]))) part.call.commands.push_back(words);
+  }
+  for (const std::string& key : reserved_keys) {
+    if (slots.Contains(sharding::SlotOf(key))) part.reserved_keys.push_back(key);
   }
   return part;
 }

@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "kv/commands/definition.h"
 #include "kv/commands/key_operations.h"
 #include "kv/commands/limits.h"
+#include "kv/commands/redis_call.h"
 #include "kv/commands/txn_ids.h"
 #include "kv/commands/validator.h"
 #include "sharding/slot.h"
@@ -31,6 +33,8 @@ inline constexpr size_t kMaxRowsCounted = 10'000;
 
 // A transaction may have this many operations, and as many conditions: 4,096 by default.
 inline size_t MaxTxnOperations(const Limits& limits) { return 16 * limits.max_operations; }
+// It may have this many Redis commands instead of operations: 16,384 by default.
+inline size_t MaxTxnCommands(const Limits& limits) { return 4 * MaxTxnOperations(limits); }
 
 // The condition that [from, to) has exactly `count` keys, in all shards together.
 struct RangeCount {
@@ -46,9 +50,18 @@ struct TxnBody {
   std::vector<Condition> conditions{};
   std::vector<RangeCount> ranges{};
   std::vector<SimpleOperation> operations{};
+  // Redis commands in place of operations, each within one slot. An error reply undoes nothing.
+  redis::Call call{};
+  // A PrepareTxn with only these keys is a reservation (decision 40). It keeps writers and other
+  // reservations out while a script runs. It has no record, so it ends like an aborted transaction.
+  std::vector<std::string> reserved_keys{};
+  // Each shard ends this reservation before it looks at the rest of the body.
+  std::optional<TxnId> reservation{};
 
   static void Fields(auto& self, auto& codec) {
-    codec(self.conditions, self.ranges, self.operations);
+    codec(self.conditions, self.ranges, self.operations, self.call, self.reserved_keys);
+    codec.Flags(self.reservation);
+    if (self.reservation.has_value()) codec(*self.reservation);
   }
   void ListKeys(KeyVisitor use) const;
   bool Grows() const;

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "kv/redis/arguments.h"
+#include "sharding/slot.h"
 
 namespace flotilla::kv::redis {
 
@@ -32,6 +33,15 @@ void Command::ListKeys(const Words& words, KeyVisitor use) const {
   for (size_t i = 1; i < words.size(); ++i) {
     if (IsKey(i)) use({access, words[i]});
   }
+}
+
+bool Command::SpansSlots(const Words& words) const {
+  if (keys == Keys::kFirst || words.size() == 2) return false;
+  const sharding::Slot first = sharding::SlotOf(words[1]);
+  for (size_t i = 2; i < words.size(); ++i) {
+    if (IsKey(i) && sharding::SlotOf(words[i]) != first) return true;
+  }
+  return false;
 }
 
 const std::string* Call::FirstKey() const {
@@ -66,6 +76,38 @@ void Call::Validate(Validator& check) const {
   check.Limit("a call, in watched keys,", watched.size(), check.limits().max_batch_get);
 }
 
+// A full disk takes a shorter TTL only after a look at the key, which a transaction does not get.
+bool Call::GrowsInTxn() const { return Grows() || AnyHas(*this, kSetsExpiry); }
+
+void Call::ValidateInTxn(Validator& check) const {
+  check.Require(watched.empty(), "watched keys that are not conditions");
+  if (commands.empty()) return;
+  check.Require(is_transaction, "Redis commands that may stop halfway");
+  check.TimeToLive(unix_ms);
+  Validate(check);
+  for (const Words& words : commands) {
+    if (!check.ok()) return;
+    check.Require(!FindCommand(words[0])->SpansSlots(words), "a Redis command across slots");
+  }
+}
+
+size_t CopyKeys::ByteSize() const {
+  size_t bytes = 0;
+  for (const KeyToCopy& one : keys) {
+    bytes += sizeof(one) + one.key.size();
+    for (const std::string& field : one.fields) bytes += sizeof(std::string) + field.size();
+  }
+  return bytes;
+}
+
+void CopyKeys::Validate(Validator& check) const {
+  check.RequireAtomic();
+  check.Require(!keys.empty(), "a copy of no keys");
+  for (const KeyToCopy& one : keys) {
+    for (const std::string& field : one.fields) check.Value(field);
+  }
+}
+
 size_t ReadCall::ByteSize() const {
   // An empty word takes memory too, which matters only if there are very many.
   constexpr size_t kFreeWords = 1000;
@@ -89,7 +131,7 @@ const Command* FindCommand(std::string_view name) {
     const auto found = std::ranges::find(table, name, &Command::name);
     if (found != table.end()) return &*found;
   }
-  return nullptr;
+  return name == LifetimeCommand().name ? &LifetimeCommand() : nullptr;
 }
 
 bool AnyHas(const Call& call, Trait trait) {

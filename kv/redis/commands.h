@@ -36,7 +36,7 @@ enum Trait : uint8_t {
   kWrites = 1 << 0,
   kGrows = 1 << 1 | kWrites,       // a full disk refuses it
   kWalks = 1 << 2,                 // over the fields of a hash
-  kDivides = 1 << 3,               // its keys may lie in several slots
+  kDivides = 1 << 3,               // it can run in each of its slots separately
   kBlind = 1 << 4,                 // it needs no right to read its keys
   kSetsExpiry = 1 << 5 | kWrites,  // a full disk refuses it if the key would live longer
 };
@@ -58,13 +58,21 @@ struct Command {
   bool IsKey(size_t word) const {
     return word == 1 || keys == Keys::kAll || (keys == Keys::kPairs && word % 2 == 1);
   }
-  // Precondition: Takes(words.size()).
+  // Whether the last key of an MSET lacks its value. Redis notices that only when the command runs.
+  bool LacksValue(const Words& words) const {
+    return keys == Keys::kPairs && words.size() % 2 == 0;
+  }
+  // Precondition for both: Takes(words.size()).
+  bool SpansSlots(const Words& words) const;
   void ListKeys(const Words& words, KeyVisitor use) const;
 };
 
 std::span<const Command> StringCommands();
 std::span<const Command> KeyCommands();
 std::span<const Command> HashCommands();
+// `LIFETIME key left-ms end-unix-ms` carries a TTL to another slot. No client can send it, because
+// the names of their commands are put into lower case.
+const Command& LifetimeCommand();
 // Returns null for an unknown name.
 const Command* FindCommand(std::string_view name);
 bool AnyHas(const Call& call, Trait trait);

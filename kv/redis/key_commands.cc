@@ -96,6 +96,15 @@ Reply Persist(const Request& request) {
   return Count(1);
 }
 
+Reply SetLifetime(const Request& request) {
+  std::optional<Item> item = request.store.Find(request.key());
+  const Lifetime lifetime{ParseDecimal(request.words[2]).value_or(0),
+                          ParseDecimal(request.words[3]).value_or(0)};
+  if (!item.has_value() || lifetime.left_ms <= 0 || lifetime.end_unix_ms <= 0) return kSyntaxError;
+  WriteWithLifetime(request, *item, lifetime);
+  return kOk;
+}
+
 Reply ShowLifetime(const Request& request) {
   const std::optional<Item> item = request.store.Find(request.key());
   if (!item.has_value()) return Integer(-2);
@@ -123,9 +132,11 @@ constexpr Command kKeyCommands[] = {
     {"expiretime", 2, ShowLifetime},
     {"pexpiretime", 2, ShowLifetime},
 };
+constexpr Command kLifetimeCommand = {"LIFETIME", 4, SetLifetime, kGrows};
 
 }  // namespace
 
 std::span<const Command> KeyCommands() { return kKeyCommands; }
+const Command& LifetimeCommand() { return kLifetimeCommand; }
 
 }  // namespace flotilla::kv::redis

@@ -22,6 +22,8 @@ struct HashHead {
 struct Lifetime {
   int64_t left_ms = 0;
   int64_t end_unix_ms = 0;
+  // What a read has taken off `left_ms` by its wall clock, while the shard's clock stood still.
+  int64_t assumed_passed_ms = 0;
 };
 
 struct Item {

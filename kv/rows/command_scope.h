@@ -76,6 +76,8 @@ class NestedScope {
   }
 
   const CommandScope& scope() const { return scope_; }
+  // Of several changes to one row, the last one counts.
+  const storage::WriteBatch& changes() const { return batch_; }
   // Call it at most once, as the last use.
   void Commit() {
     FLOTILLA_CHECK_EQ(outer_.revision, outer_revision_);

@@ -76,6 +76,16 @@ absl::Status KeyRows::DeletePrepared(std::string_view key, bool was_live) {
   return Remove(DataRowKey(scope_.keyspace, key), 0);
 }
 
+absl::Status KeyRows::DetachHash(std::string_view key) {
+  std::string row_key = DataRowKey(scope_.keyspace, key);
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, rows_.Get(row_key));
+  if (!bytes.has_value()) return absl::DataLossError("the row of a locked hash is missing");
+  FLOTILLA_ASSIGN_OR_RETURN(DataRow row, DecodeDataRow(*bytes));
+  row.is_hash = false;
+  rows_.Put(std::move(row_key), EncodeDataRow(row));
+  return absl::OkStatus();
+}
+
 absl::Status KeyRows::RecordExpiryBeforeWrite(std::string_view key) {
   if (!expiry_.HasExpiredRows()) return absl::OkStatus();
   FLOTILLA_ASSIGN_OR_RETURN(const Presence before, PresenceOf(key));

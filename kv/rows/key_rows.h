@@ -53,6 +53,8 @@ class KeyRows {
   // because nobody could see its deadline pass under the lock.
   absl::Status WritePrepared(std::string_view key, const DataRow& row, bool was_live);
   absl::Status DeletePrepared(std::string_view key, bool was_live);
+  // Keeps the fields of the key's hash from being dropped by the intent that must follow.
+  absl::Status DetachHash(std::string_view key);
   uint64_t NewHashId() { return ++scope_.revision; }
 
   // These take no revision. Restore writes a row of a backup with the versions that it has.

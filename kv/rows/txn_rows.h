@@ -22,15 +22,32 @@
 
 namespace flotilla::kv {
 
+// What a commit does to the row of one field.
+struct FieldIntent {
+  std::string row_key;
+  std::optional<std::string> row{};  // nullopt: the field is deleted
+
+  static void Fields(auto& self, auto& codec) {
+    codec(self.row_key);
+    codec.Flags(self.row);
+    if (self.row.has_value()) codec(*self.row);
+  }
+};
+
 // What a commit does to one key.
 struct Intent {
   std::string key;
   std::optional<std::string> row{};  // an encoded DataRow; nullopt: the key is deleted
+  // Set if that row is a hash.
+  std::optional<std::vector<FieldIntent>> fields{};
+  // The key has a hash now, which a rename gives to another key of its slot.
+  bool hands_over_hash = false;
 
   static void Fields(auto& self, auto& codec) {
     codec(self.key);
-    codec.Flags(self.row);
+    codec.Flags(self.row, self.fields, self.hands_over_hash);
     if (self.row.has_value()) codec(*self.row);
+    if (self.fields.has_value()) codec(*self.fields);
   }
 };
 

@@ -18,6 +18,11 @@ absl::Status PermissionCheck::Of(const kv::redis::Command& command, const kv::re
   return verdict_;
 }
 
+absl::Status PermissionCheck::Of(std::span<const std::string> keys, kv::Access access) {
+  for (const std::string& key : keys) Need({access, key});
+  return verdict_;
+}
+
 void PermissionCheck::Need(const kv::KeyUse& use) {
   // The string's terminator makes the key's successor without a copy.
   const std::string_view successor(use.key.c_str(), use.key.size() + 1);

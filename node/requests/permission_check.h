@@ -2,6 +2,8 @@
 #ifndef FLOTILLA_NODE_REQUESTS_PERMISSION_CHECK_H_
 #define FLOTILLA_NODE_REQUESTS_PERMISSION_CHECK_H_
 
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -21,6 +23,7 @@ class PermissionCheck {
   absl::Status Of(const kv::Command& command);
   absl::Status Of(const kv::ReadRequest& read);
   absl::Status Of(const kv::redis::Command& command, const kv::redis::Words& words);
+  absl::Status Of(std::span<const std::string> keys, kv::Access access);
 
  private:
   void Need(const kv::KeyUse& use);

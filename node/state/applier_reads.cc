@@ -23,6 +23,9 @@ size_t BytesOf(const kv::ReadResult& result) {
 
 bool IsSmallLookUp(const kv::ReadRequest& read) {
   constexpr size_t kFewWords = 64;
+  if (const auto* copy = std::get_if<kv::redis::CopyKeys>(&read.operation)) {
+    return copy->ByteSize() <= kFewWords * sizeof(std::string);
+  }
   const auto* redis = std::get_if<kv::redis::ReadCall>(&read.operation);
   if (redis == nullptr) {
     return std::holds_alternative<kv::Get>(read.operation) ||
@@ -33,7 +36,19 @@ bool IsSmallLookUp(const kv::ReadRequest& read) {
   return words <= kFewWords && !kv::redis::AnyHas(redis->call, kv::redis::kWalks);
 }
 
-// Serves gets only.
+class FailedIterator final : public storage::RowIterator {
+ public:
+  void Seek(std::string_view) override {}
+  void SeekForPrev(std::string_view) override {}
+  void Next() override {}
+  void Prev() override {}
+  bool Valid() const override { return false; }
+  std::string_view key() const override { return {}; }
+  std::string_view value() const override { return {}; }
+  absl::Status status() const override { return absl::UnavailableError("the rows may be on disk"); }
+};
+
+// Serves gets only. A copy of keys fails here if it finds a hash.
 class RowsInMemory final : public storage::StateReader {
  public:
   explicit RowsInMemory(storage::Engine& engine) : engine_(engine) {}
@@ -41,7 +56,9 @@ class RowsInMemory final : public storage::StateReader {
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override {
     return engine_.GetFromMemory(key);
   }
-  std::unique_ptr<storage::RowIterator> NewIterator() const override { return nullptr; }
+  std::unique_ptr<storage::RowIterator> NewIterator() const override {
+    return std::make_unique<FailedIterator>();
+  }
 
  private:
   storage::Engine& engine_;

@@ -66,6 +66,7 @@ void LockWaiters::Park(PendingRead read, const kv::ReadResult& refusal) {
 void LockWaiters::AddBegin(PendingWrite write, const kv::TxnBody& body) {
   const size_t bytes = View(write.request.command).size();
   Waiter waiter{.kind = Kind::kBegin, .until = write.request.context.deadline};
+  waiter.has_reservation = HasReservation(body);
   body.ListKeysIn(context_.applied.descriptor.arc, AppendingTo(waiter.keys));
   waiter.request = std::move(write);
   Insert(std::move(waiter), bytes);
@@ -75,9 +76,15 @@ void LockWaiters::AddPrepare(PendingWrite write, const kv::PrepareTxn& prepare) 
   const size_t bytes = View(write.request.command).size();
   const MonoTime until = context_.Now() + std::chrono::milliseconds(prepare.wait_ms);
   Waiter waiter{.kind = Kind::kPrepare, .until = std::min(until, write.request.context.deadline)};
+  waiter.has_reservation = HasReservation(prepare.body);
   prepare.body.ListKeysIn(context_.applied.descriptor.arc, AppendingTo(waiter.keys));
   waiter.request = std::move(write);
   Insert(std::move(waiter), bytes);
+}
+
+bool LockWaiters::HasReservation(const kv::TxnBody& body) const {
+  return body.reservation.has_value() &&
+         context_.applied.txns.FindPart(*body.reservation) != nullptr;
 }
 
 void LockWaiters::Insert(Waiter waiter, size_t bytes) {
@@ -88,6 +95,7 @@ void LockWaiters::Insert(Waiter waiter, size_t bytes) {
   waiter.permit = *std::move(permit);
   waiter.shard_version = context_.applied.descriptor.version;
   earliest_ = std::min(earliest_.value_or(waiter.until), waiter.until);
+  if (waiter.has_reservation) return Propose(waiters_.insert(waiters_.begin(), std::move(waiter)));
   if (waiter.kind == Kind::kPlain) NoteWaiting(waiter);
   const auto place = waiter.kind == Kind::kPrepare ? PlaceForPrepare(waiter) : waiters_.end();
   waiters_.insert(place, std::move(waiter));

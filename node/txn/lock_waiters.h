@@ -66,6 +66,8 @@ class LockWaiters {
     // A write can also wait for keys that it does not name, such as those of a lease. After several
     // refusals it waits until the shard has no locks, and all new ones wait behind it.
     bool blocks_shard = false;
+    // It takes over from its reservation, for which the others are waiting.
+    bool has_reservation = false;
     bool is_proposed = false;  // it keeps its place in case it meets a lock
     bool was_passed = false;   // by a PrepareTxn
     std::optional<MonoTime> waits_since{};
@@ -73,6 +75,7 @@ class LockWaiters {
   };
   using Place = std::list<Waiter>::iterator;
 
+  bool HasReservation(const kv::TxnBody& body) const;
   void Insert(Waiter waiter, size_t bytes);
   Place PlaceForPrepare(const Waiter& prepare);
   void NoteWaiting(Waiter& waiter);

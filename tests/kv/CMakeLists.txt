@@ -27,6 +27,7 @@ flotilla_test(kv
     state_machine_test.cc
     two_shards.h
     txn_codecs_test.cc
+    txn_commands_test.cc
     txn_test.cc
     validation_test.cc
     ../sharding/shard_history.cc

@@ -26,6 +26,11 @@ std::vector<Codec> TxnCodecs() {
   const TxnBody body{{{.key = "c"}}, {{"a", "b", 4}}, {Put{"k", "v"}}};
   std::vector<Codec> codecs = {
       command("begin_txn", BeginTxn{body}),
+      command("begin_txn_with_commands",
+              BeginTxn{{.call = {.commands = {{"del", "k"}}, .is_transaction = true, .unix_ms = 9},
+                        .reserved_keys = {"r"},
+                        .reservation = id}}),
+      read("copy_keys", redis::CopyKeys{{{"k", {"f"}, 3, 4}}, 9}),
       command("prepare_txn", PrepareTxn{id, slots, body, 20}),
       command("decide_txn", DecideTxn{id, "answer", {{slots, position}}}),
       command("finish_txn", FinishTxn{id, {5}, position, {ShardId(4), 9}}),

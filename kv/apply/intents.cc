@@ -1,0 +1,110 @@
+#include "kv/apply/intents.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/status_macros.h"
+#include "kv/rows/key_rows.h"
+#include "kv/rows/rows.h"
+#include "sharding/slot.h"
+
+namespace flotilla::kv {
+
+namespace {
+
+using ChangedRows = std::map<std::string_view, const std::optional<std::string>*>;
+
+std::vector<FieldIntent> ChangedFieldsOf(uint64_t hash, const ChangedRows& changed,
+                                         uint64_t& bytes) {
+  std::vector<FieldIntent> fields;
+  const std::string prefix = FieldRowsPrefix(hash);
+  for (auto row = changed.lower_bound(prefix);
+       row != changed.end() && row->first.starts_with(prefix); ++row) {
+    fields.push_back({std::string(row->first), *row->second});
+    bytes += row->first.size() + (row->second->has_value() ? (*row->second)->size() : 0);
+  }
+  return fields;
+}
+
+// `owners` has the key of each hash that the intents leave.
+absl::Status MarkHandovers(const std::map<uint64_t, std::string_view>& owners,
+                           const RowSource& before, std::vector<Intent>& intents) {
+  if (owners.empty()) return absl::OkStatus();
+  std::set<sharding::Slot> slots;
+  for (const auto& [hash, key] : owners) slots.insert(sharding::SlotOf(key));
+  for (Intent& intent : intents) {
+    if (!slots.contains(sharding::SlotOf(intent.key))) continue;
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                              before.Get(DataRowKey(0, intent.key)));
+    if (!bytes.has_value()) continue;
+    FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(row));
+    const auto owner = owners.find(hash);
+    intent.hands_over_hash = owner != owners.end() && owner->second != intent.key;
+  }
+  return absl::OkStatus();
+}
+
+void ApplyFields(std::vector<FieldIntent> fields, PendingRows& rows) {
+  for (FieldIntent& field : fields) {
+    if (field.row.has_value()) {
+      rows.Put(std::move(field.row_key), *std::move(field.row));
+    } else {
+      rows.Delete(std::move(field.row_key));
+    }
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<CollectedIntents> CollectIntents(std::span<const std::string_view> writes,
+                                                const storage::WriteBatch& changes,
+                                                const RowSource& before) {
+  ChangedRows changed;
+  for (const auto& [row_key, row] : changes.operations()) changed[row_key] = &row;
+  CollectedIntents collected;
+  std::map<uint64_t, std::string_view> owners;
+  for (auto key = writes.rbegin(); key != writes.rend(); ++key) {
+    const auto change = changed.extract(DataRowKey(0, *key));
+    if (change.empty()) continue;
+    Intent& intent = collected.intents.emplace_back(Intent{std::string(*key), *change.mapped()});
+    collected.bytes += key->size();
+    if (!intent.row.has_value()) continue;
+    FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*intent.row));
+    collected.bytes += row.value.size();
+    if (!row.is_hash) continue;
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(row));
+    owners[hash] = *key;
+    intent.fields = ChangedFieldsOf(hash, changed, collected.bytes);
+  }
+  std::ranges::reverse(collected.intents);
+  FLOTILLA_RETURN_IF_ERROR(MarkHandovers(owners, before, collected.intents));
+  return collected;
+}
+
+absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope) {
+  FLOTILLA_ASSIGN_OR_RETURN(std::vector<Intent> intents, LoadIntents(scope.rows, part));
+  scope.budget.Spend(part.bytes);
+  KeyRows keys(scope);
+  for (Intent& intent : intents) {
+    if (!scope.arc.Contains(sharding::SlotOf(intent.key))) continue;
+    // The lock has the deadline only of a key that was live at the prepare.
+    const bool was_live =
+        std::ranges::lower_bound(part.keys, intent.key, {}, &KeyLock::key)->deadline_ms != 0;
+    if (intent.hands_over_hash) FLOTILLA_RETURN_IF_ERROR(keys.DetachHash(intent.key));
+    if (intent.fields.has_value()) ApplyFields(*std::move(intent.fields), scope.rows);
+    if (intent.row.has_value()) {
+      FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*intent.row));
+      FLOTILLA_RETURN_IF_ERROR(keys.WritePrepared(intent.key, row, was_live));
+    } else {
+      FLOTILLA_RETURN_IF_ERROR(keys.DeletePrepared(intent.key, was_live));
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace flotilla::kv
