@@ -51,7 +51,7 @@ class SequenceSource {
  public:
   virtual ~SequenceSource() = default;
   // The kind of work. The server runs each kind on separate threads.
-  enum class Use { kLog, kApply, kRead, kBulk };
+  enum class Use { kLog, kApply, kRead, kBulk, kScript };
   virtual std::unique_ptr<Sequence> NewSequence(Use use, Executor& home) = 0;
 };
 

@@ -169,18 +169,44 @@ flotilla_library(server_watch
     flotilla::proto_watch
 )
 
+# Runs scripts on copies of their keys, and commits their effects.
+flotilla_library(server_scripts
+  SOURCES
+    scripts/effects.cc
+    scripts/evaluation.cc
+    scripts/job_batch.cc
+    scripts/job_runner.cc
+    scripts/reservation.cc
+  HEADERS
+    scripts/effects.h
+    scripts/evaluation.h
+    scripts/job.h
+    scripts/job_batch.h
+    scripts/job_runner.h
+    scripts/reservation.h
+    scripts/script_cache.h
+  DEPS
+    flotilla::server_gateway
+    flotilla::server_lua
+  PRIVATE_DEPS
+    absl::strings
+)
+
 # The Redis protocol without its sockets, so that the simulator can link it too.
 flotilla_library(server_redis
   SOURCES
     redis/cluster_commands.cc
     redis/connection.cc
     redis/connection_commands.cc
+    redis/exec.cc
+    redis/key_counter.cc
     redis/keyspace_commands.cc
     redis/listing_commands.cc
     redis/login.cc
     redis/node_commands.cc
     redis/pipeline_batch.cc
     redis/request_parser.cc
+    redis/script_commands.cc
     redis/server_commands.cc
     redis/slot_routing.cc
     redis/topology.cc
@@ -188,20 +214,26 @@ flotilla_library(server_redis
   HEADERS
     redis/byte_queue.h
     redis/connection.h
+    redis/exec.h
+    redis/key_counter.h
     redis/login.h
     redis/node_commands.h
     redis/pipeline_batch.h
     redis/request_parser.h
     redis/scan_cursors.h
+    redis/script_commands.h
     redis/service.h
     redis/slot_routing.h
     redis/topology.h
     redis/vocabulary.h
   DEPS
     flotilla::server_gateway
+    flotilla::server_scripts
   PRIVATE_DEPS
     absl::strings
 )
+
+add_subdirectory(lua)
 
 # The files of the console, compiled in.
 set(page_files

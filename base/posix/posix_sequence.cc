@@ -163,6 +163,8 @@ std::unique_ptr<Sequence> PosixSequenceSource::NewSequence(Use use, Executor& ho
       return std::make_unique<PoolSequence>(read_, home);
     case Use::kBulk:
       return std::make_unique<PoolSequence>(bulk_, home);
+    case Use::kScript:
+      return std::make_unique<PoolSequence>(std::make_shared<Pool>("script", 1), home);
   }
   return nullptr;
 }

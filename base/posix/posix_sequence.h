@@ -1,6 +1,6 @@
-// SequenceSource on threads: every kLog sequence has a thread of its own, so that a sync waits for
-// no other work; apply, read and bulk work have a small pool each, where the jobs of one sequence
-// stay in order and those of different ones run in parallel.
+// SequenceSource on threads: every kLog and kScript sequence has a thread of its own, so that a
+// sync waits for no other work and a script delays none. Apply, read and bulk work have a small
+// pool each, where the jobs of one sequence stay in order and those of others run in parallel.
 //
 // A pool's thread takes all queued jobs of a sequence under one lock and posts each job's `done` to
 // the home executor as soon as its work is over.

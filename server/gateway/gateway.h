@@ -82,6 +82,8 @@ class Gateway {
   // Ends a snapshot whose reader has gone.
   void Drop(const Snapshot& snapshot);
 
+  // For requests in the node's own name, to which no user's limits apply.
+  node::Node& node() { return node_; }
   Executor& executor() { return executor_; }
   // None until the node has joined a cluster.
   ClusterId cluster();

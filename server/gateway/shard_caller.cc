@@ -19,6 +19,7 @@ constexpr std::array<Duration, 4> kAttemptLimits = {
 
 size_t CommandsIn(const kv::Operation& operation) {
   const auto* call = std::get_if<kv::redis::Call>(&operation);
+  if (const auto* begin = std::get_if<kv::BeginTxn>(&operation)) call = &begin->body.call;
   return call == nullptr ? 1 : std::max<size_t>(1, call->commands.size());
 }
 
@@ -47,9 +48,10 @@ void ShardCaller::Read(Caller caller, kv::ReadRequest read, node::ReadLevel leve
 
 ShardCaller::Attempts ShardCaller::BeginAttempts(Caller caller) const {
   return {.policy = &caller.policy,
-          .deadline = gateway_.clock().Now() + caller.policy.timeout,
+          .deadline = std::min(caller.deadline, gateway_.clock().Now() + caller.policy.timeout),
           .auth = caller.auth.shared_from_this(),
-          .joint = std::move(caller.joint)};
+          .joint = std::move(caller.joint),
+          .shared_by = caller.shared_by};
 }
 
 void ShardCaller::JoinSession(std::unique_ptr<WriteCall> write) {
@@ -107,7 +109,7 @@ void ShardCaller::Send(std::unique_ptr<ReadCall> read) {
   node::ReadRequest request{
       .context = {.deadline = attempts.deadline}, .level = read->level, .read = read->read};
   ClientOperation operation{.request = std::move(request),
-                            .weight = CommandsIn(read->read.operation),
+                            .weight = attempts.shared_by * CommandsIn(read->read.operation),
                             .joint = attempts.joint,
                             .auth = attempts.auth.get()};
   Submit(attempts.policy->read_kind, std::move(operation), std::move(read));

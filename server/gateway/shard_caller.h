@@ -47,6 +47,9 @@ struct Caller {
   const CallPolicy& policy;
   AuthContext& auth;
   std::shared_ptr<JointAdmission> joint;  // null unless the call is one of several parts
+  // A read that several commands share counts once for each, and ends at their deadline.
+  size_t shared_by = 1;
+  MonoTime deadline = MonoTime::max();
 };
 
 // A process has one, for all ports. It lives on the node's executor, in a shared_ptr.
@@ -69,6 +72,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
     MonoTime deadline;
     std::shared_ptr<AuthContext> auth;
     std::shared_ptr<JointAdmission> joint;
+    size_t shared_by = 1;
     int failed = 0;
     size_t timed_out = 0;  // of those that failed
   };

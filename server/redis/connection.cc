@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/redis/login.h"
+#include "server/redis/script_commands.h"
 
 namespace flotilla::server::redis {
 
@@ -28,8 +29,10 @@ bool NeedsNoLogin(const std::string& name) {
 
 }  // namespace
 
-RedisConnection::RedisConnection(Service& service, std::string address, Task on_progress)
+RedisConnection::RedisConnection(Service& service, std::string address, Task on_progress,
+                                 bool on_cluster_port)
     : client_{.service = service,
+              .on_cluster_port = on_cluster_port,
               .auth = std::make_shared<AuthContext>(
                   service.gateway.guard(), CallerCredentials{.address = std::move(address)})},
       on_progress_(std::move(on_progress)),
@@ -184,16 +187,25 @@ bool RedisConnection::Dispatch(Parsed& parsed) {
       found = {.error = kNoMemoryForInput};
     }
   }
+  if (found.on_keys != nullptr && !client_.transaction.has_value() &&
+      NeedsJob(*found.on_keys, words)) {
+    found = {.on_node = &CommandAsJob()};
+  }
   if (found.on_keys != nullptr && !client_.transaction.has_value()) {
     if (!batch_.HasRoomFor(words)) return false;
     batch_.Add(*found.on_keys, std::move(words));
+  } else if (const auto slot = found.on_node != nullptr && !client_.transaction.has_value()
+                                   ? SlotOfScript(words)
+                                   : std::nullopt) {
+    if (!batch_.HasRoomFor(words)) return false;
+    batch_.AddScript(*slot, words);
   } else if (!batch_.empty()) {
     return false;
   } else if (!found.error.empty()) {
     AppendReply(Refuse(parsed, found.error));
   } else if (client_.transaction.has_value() && !RunsAtOnceInMulti(words[0])) {
     AppendReply(Enqueue(client_, found, std::move(words)));
-  } else if (found.on_node->answer != nullptr) {
+  } else if (found.on_node->begin == nullptr) {
     AppendReply(WithinBudget(client_, found.on_node->answer(client_, words), /*writes=*/false));
   } else {
     Begin(*found.on_node, parsed);
@@ -218,21 +230,23 @@ Reply RedisConnection::Refuse(const Parsed& parsed, const Reply& error) {
   const auto is_named = [&](std::string_view name) {
     return !parsed.words.empty() && Is(parsed.words[0], name);
   };
-  if (client_.transaction.has_value()) {
-    client_.transaction->has_error = true;
-    // The client takes the transaction for ended, and would get QUEUED for its next commands.
-    if (is_named("exec") || (is_named("discard") && parsed.words.size() == 1)) {
-      client_.transaction.reset();
-      client_.watched.clear();
-      client_.watch_failed = false;
-    }
+  const bool is_malformed_exec = is_named("exec") && error == WrongArity("exec");
+  const bool is_end = is_named("exec") || (is_named("discard") && parsed.words.size() == 1);
+  // The client takes the transaction for ended, and would get QUEUED for its next commands.
+  if (is_malformed_exec || (is_end && client_.transaction.has_value())) {
+    client_.transaction.reset();
+    client_.watched.clear();
+    client_.watch_failed = false;
   }
+  if (client_.transaction.has_value()) client_.transaction->has_error = true;
   // The client may have sent its EXEC already, which must not run unguarded.
   const bool names_keys = !parsed.error.empty() || parsed.words.size() > 1;
   client_.watch_failed |= names_keys && is_named("watch");
   // A web page can make a browser send commands to loopback, in the body of a request.
   const bool is_http = is_named("post") || is_named("host:");
   client_.quits = parsed.is_fatal || is_http;
+  if (is_malformed_exec)
+    return "-EXECABORT Transaction discarded because of:" + error.substr(error.find(' '));
   return is_http ? "" : error;
 }
 
@@ -249,10 +263,11 @@ Task RedisConnection::Pause() {
 
 void RedisConnection::Begin(const NodeCommand& command, const Parsed& parsed) {
   const bool is_exec = command.name == "exec";
+  const bool writes = is_exec || (IsScriptStep(command) && !command.name.ends_with("_ro"));
   running_bytes_ = parsed.memory + (is_exec ? TransactionBytes() : 0);
-  command.begin(client_, parsed.words, [this, is_exec, resume = Pause()](Reply reply) mutable {
+  command.begin(client_, parsed.words, [this, writes, resume = Pause()](Reply reply) mutable {
     running_bytes_ = 0;
-    AppendReply(WithinBudget(client_, std::move(reply), /*writes=*/is_exec));
+    AppendReply(WithinBudget(client_, std::move(reply), writes));
     resume();
   });
 }

@@ -36,7 +36,8 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
 
   // `on_progress` runs when a batch or command has finished, so that the owner can send its reply.
   // It must not call the connection synchronously.
-  RedisConnection(Service& service, std::string address, Task on_progress);
+  RedisConnection(Service& service, std::string address, Task on_progress,
+                  bool on_cluster_port = false);
   ~RedisConnection();
 
   // Call it before the first bytes, if the connection has a client certificate.

@@ -4,6 +4,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "server/redis/node_commands.h"
+#include "server/redis/script_commands.h"
 
 namespace flotilla::server::redis {
 
@@ -29,6 +30,8 @@ Description DescribeCommand(const kv::redis::Command& command) {
 
 std::map<std::string_view, Description> Descriptions() {
   std::map<std::string_view, Description> all = {{"watch", {-2, "fast", 1, -1, 1}}};
+  for (const char* name : {"eval", "evalsha", "eval_ro", "evalsha_ro"})
+    all[name] = {-3, "movablekeys"};
   for (const auto table :
        {kv::redis::StringCommands(), kv::redis::KeyCommands(), kv::redis::HashCommands()}) {
     for (const kv::redis::Command& command : table) all[command.name] = DescribeCommand(command);
@@ -72,14 +75,23 @@ Reply CommandList(Client& /*client*/, const Words& /*words*/) {
   return reply;
 }
 
+Reply KeysOfScript(std::span<const std::string> words) {
+  const auto keys = DeclaredKeys(words).value_or(std::span<const std::string>());
+  Reply reply = ArrayHead(keys.size());
+  for (const std::string& key : keys) reply += Bulk(key);
+  return reply;
+}
+
 Reply GetKeys(Client& /*client*/, const Words& words) {
   const auto all = Descriptions();
   const auto found = all.find(absl::AsciiStrToLower(words[2]));
   if (found == all.end()) return Error("ERR Invalid command specified");
   const Description& is = found->second;
-  if (is.first_key == 0) return Error("ERR The command has no key arguments");
+  const bool is_script = found->first.starts_with("eval");
+  if (is.first_key == 0 && !is_script) return Error("ERR The command has no key arguments");
   if (!kv::redis::FitsArity(is.arity, words.size() - 2))
     return Error("ERR Invalid number of arguments specified for command");
+  if (is_script) return KeysOfScript(std::span(words).subspan(2));
   const size_t end = is.last_key < 0 ? words.size() : 3 + is.last_key;
   Reply keys;
   size_t count = 0;
@@ -109,6 +121,7 @@ constexpr NodeCommand kListingCommands[] = {
     {"command|getkeys", -3, GetKeys}, {"command|help", 2, Help},
     {"client|help", 2, Help},         {"cluster|help", 2, Help},
     {"config|help", 2, Help},         {"function|help", 2, Help},
+    {"script|help", 2, Help},
 };
 
 }  // namespace

@@ -45,8 +45,8 @@ Lookup LookUpOnNode(const std::string& name, const Words& words) {
 
 }  // namespace
 
-std::array<std::span<const NodeCommand>, 6> AllNodeCommands() {
-  return {ConnectionCommands(), TransactionCommands(), KeyspaceCommands(),
+std::array<std::span<const NodeCommand>, 7> AllNodeCommands() {
+  return {ConnectionCommands(), TransactionCommands(), ScriptCommands(), KeyspaceCommands(),
           ServerCommands(),     ClusterCommands(),     ListingCommands()};
 }
 
@@ -70,6 +70,12 @@ Reply WithinBudget(const Client& client, Reply reply, bool writes) {
 }
 
 Reply Ok(Client& /*client*/, const Words& /*words*/) { return kOk; }
+
+Reply TimeReply(WallTime now) {
+  const int64_t micros = now.time_since_epoch() / std::chrono::microseconds(1);
+  return ArrayHead(2) + Bulk(std::to_string(micros / 1'000'000)) +
+         Bulk(std::to_string(micros % 1'000'000));
+}
 
 Reply Verbatim(const Client& client, std::string_view text) {
   if (!client.resp3) return Bulk(text);

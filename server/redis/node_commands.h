@@ -16,7 +16,7 @@ inline constexpr const char* kRedisVersion = "7.0.15";
 // Replacing or dropping a reply of this size would save next to nothing.
 inline constexpr size_t kSmallReplyBytes = 1 << 10;
 
-// It has one of the two functions.
+// It has at least one of the two functions. With both, `answer` serves inside MULTI.
 struct NodeCommand {
   std::string_view name;  // "client|id" for a subcommand
   int arity;
@@ -26,11 +26,12 @@ struct NodeCommand {
 
 std::span<const NodeCommand> ConnectionCommands();
 std::span<const NodeCommand> TransactionCommands();
+std::span<const NodeCommand> ScriptCommands();
 std::span<const NodeCommand> KeyspaceCommands();
 std::span<const NodeCommand> ServerCommands();
 std::span<const NodeCommand> ClusterCommands();
 std::span<const NodeCommand> ListingCommands();
-std::array<std::span<const NodeCommand>, 6> AllNodeCommands();
+std::array<std::span<const NodeCommand>, 7> AllNodeCommands();
 
 // Exactly one of the three is set.
 struct Lookup {
@@ -51,6 +52,7 @@ Reply ToReply(const node::Error& error);
 Reply WithinBudget(const Client& client, Reply reply, bool writes);
 
 Reply Ok(Client& client, const Words& words);
+Reply TimeReply(WallTime now);
 // Text for people, which RESP3 marks as such.
 Reply Verbatim(const Client& client, std::string_view text);
 

@@ -4,6 +4,7 @@
 
 #include "node/api/errors.h"
 #include "server/redis/node_commands.h"
+#include "server/redis/script_commands.h"
 
 namespace flotilla::server::redis {
 
@@ -11,6 +12,8 @@ namespace {
 
 constexpr size_t kBytesMax = 1 << 20;
 constexpr size_t kCommandsMax = 128;
+// Has the traits by which a batch treats any script.
+constexpr kv::redis::Command kAnyScript = {"eval", -3, nullptr, kv::redis::kWrites};
 
 // A node's limits may be wider than those that the cluster was founded with.
 node::Error ErrorOf(const node::WriteReply& reply) {
@@ -43,6 +46,22 @@ void PipelineBatch::Add(const kv::redis::Command& command, Words words) {
   if (std::optional<Reply> refusal = Route(client_, command, std::move(words), pending.parts)) {
     return pending.replies.push_back(*std::move(refusal));
   }
+  JoinGroups();
+}
+
+void PipelineBatch::AddScript(sharding::Slot slot, const Words& words) {
+  bytes_ += BytesOf(words);
+  Pending& pending = commands_.emplace_back(
+      Pending{.command = &kAnyScript, .script = std::make_unique<scripts::Step>()});
+  std::optional<Reply> refusal = RefuseDeclaredKeys(client_, words);
+  if (!refusal.has_value()) refusal = MakeScriptStep(client_, words, *pending.script);
+  if (refusal.has_value()) return pending.replies.push_back(*std::move(refusal));
+  pending.parts.push_back({.slot = slot});
+  JoinGroups();
+}
+
+void PipelineBatch::JoinGroups() {
+  Pending& pending = commands_.back();
   pending.parts_left = pending.parts.size();
   pending.replies.resize(pending.parts.size());
   if (pending.parts.size() > 1 && admission_ == nullptr) {
@@ -54,7 +73,7 @@ void PipelineBatch::Add(const kv::redis::Command& command, Words words) {
     if (is_new) groups_.push_back({.slot = slot});
     Group& group = groups_[found->second];
     group.members.emplace_back(commands_.size() - 1, i);
-    group.writes |= command.Has(kv::redis::kWrites);
+    group.writes |= pending.command->Has(kv::redis::kWrites);
   }
 }
 
@@ -89,7 +108,7 @@ bool PipelineBatch::MayGoOn(const Group& group) const {
 
 // A plain put and a plain get have the node's fastest paths.
 bool PipelineBatch::SendNatively(Group& group) {
-  if (group.members.size() > 1) return false;
+  if (group.members.size() > 1 || &NextCommandOf(group) == &kAnyScript) return false;
   Words& words = WordsOf(group, 0);
   ShardCaller& shards = *client_.service.shards;
   if (words.size() == 3 && (words[0] == "set" || words[0] == "mset")) {
@@ -114,13 +133,47 @@ bool PipelineBatch::SendNatively(Group& group) {
   return true;
 }
 
+size_t PipelineBatch::CountAlike(const Group& group) const {
+  const auto is_script = [&](size_t member) {
+    return commands_[group.members[member].first].command == &kAnyScript;
+  };
+  size_t end = group.answered + 1;
+  while (end < group.members.size() && is_script(end) == is_script(group.answered)) ++end;
+  return end - group.answered;
+}
+
+// The scripts take effect in order, but one that is refused may be answered before the others.
+void PipelineBatch::RunScripts(Group& group) {
+  struct Replies {
+    std::vector<Reply> all;
+    size_t missing;
+  };
+  const size_t count = CountAlike(group);
+  const auto replies = std::make_shared<Replies>(Replies{std::vector<Reply>(count), count});
+  for (size_t i = 0; i < count; ++i) {
+    scripts::Step& script = *commands_[group.members[group.answered + i].first].script;
+    RunOneStep(client_, std::move(script), [this, &group, replies, i](Reply reply) {
+      account_.Take(reply.size());
+      replies->all[i] = std::move(reply);
+      if (--replies->missing > 0) return;
+      for (Reply& one : replies->all) {
+        account_.Release(one.size());
+        StoreReply(group, std::move(one));
+      }
+      Continue(group, {});
+    });
+  }
+}
+
 void PipelineBatch::Send(Group& group) {
+  if (&NextCommandOf(group) == &kAnyScript) return RunScripts(group);
   Call call{.resp3 = client_.resp3};
   const kv::redis::Command& first = NextCommandOf(group);
-  const size_t count = group.no_space.empty() ? group.members.size() - group.answered : 1;
+  const size_t count = group.no_space.empty() ? CountAlike(group) : 1;
   call.commands.reserve(count);
   // The shard answers at least the first, unless the others lack space. Those may have to go again.
-  const bool may_outlive_refusal = count > 1 && group.writes && !first.Has(kv::redis::kGrows);
+  const bool has_others = group.no_space.empty() && group.answered + 1 < group.members.size();
+  const bool may_outlive_refusal = has_others && group.writes && !first.Has(kv::redis::kGrows);
   if (!may_outlive_refusal && !MayReadAgain(group))
     call.commands.push_back(std::move(WordsOf(group, group.answered)));
   while (call.commands.size() < count)

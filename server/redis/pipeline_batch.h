@@ -1,5 +1,6 @@
 // Pipelined commands on keys that run together. Those of one slot travel as one call, and so keep
-// their order. Different slots proceed side by side.
+// their order. Different slots proceed side by side. Scripts on one slot take their place in that
+// order, and adjacent ones share commits.
 //
 // Nobody knows beforehand how large the replies are. If they outgrow their share of the budget for
 // answers, the batch hands over those that are next in order, and leaves the rest to another run.
@@ -30,6 +31,7 @@ class PipelineBatch {
   bool has_begun() const { return next_ > 0; }
   bool HasRoomFor(const Words& words) const;
   void Add(const kv::redis::Command& command, Words words);
+  void AddScript(sharding::Slot slot, const Words& words);
   // Appends the replies to one or more commands, in order, and then runs `done`.
   void Run(Task done);
 
@@ -45,6 +47,7 @@ class PipelineBatch {
     std::vector<Reply> replies;  // one for each part, or a refusal
     size_t parts_left = 0;
     size_t reply_bytes = 0;  // of the parts so far, also those that were dropped
+    std::unique_ptr<scripts::Step> script{};
   };
   // The parts of one slot. Each is named by its command's position and its own.
   struct Group {
@@ -65,6 +68,11 @@ class PipelineBatch {
   // Whether the group's next reply is one that the batch can do without, and read again later.
   bool MayReadAgain(const Group& group) const;
   bool MayGoOn(const Group& group) const;
+  // Puts the parts of the last command into the groups of their slots.
+  void JoinGroups();
+  // How many of the group's next members are all scripts, or all other commands.
+  size_t CountAlike(const Group& group) const;
+  void RunScripts(Group& group);
   void Send(Group& group);
   bool SendNatively(Group& group);
   // `is_last`: the shard has run nothing of the group behind this part.

@@ -55,6 +55,8 @@ std::string MemorySection(const Client& client) {
     lines = InfoLine("used_memory", bytes) + InfoLine("used_memory_human", human) +
             InfoLine("used_memory_rss", bytes) + InfoLine("used_memory_rss_human", human);
   }
+  lines += InfoLine("number_of_cached_scripts", client.service.script_cache.size()) +
+           InfoLine("used_memory_scripts", client.service.script_cache.bytes());
   return lines + "maxmemory:0\r\nmaxmemory_policy:noeviction\r\n";
 }
 

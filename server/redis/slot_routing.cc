@@ -18,23 +18,13 @@ namespace {
 using kv::redis::Command;
 using kv::redis::Keys;
 
-void Divide(Words words, size_t step, std::vector<Part>& parts) {
-  std::map<sharding::Slot, size_t> part_of;
-  for (size_t i = 1; i < words.size(); i += step) {
-    const auto [found, is_new] = part_of.emplace(sharding::SlotOf(words[i]), parts.size());
-    if (is_new) parts.push_back({.slot = found->first, .words = {words[0]}});
-    Part& part = parts[found->second];
-    part.places.push_back((i - 1) / step);
-    for (size_t k = i; k < i + step; ++k) part.words.push_back(std::move(words[k]));
+absl::Status CheckSizes(const Command& command, const Words& words, const kv::Limits& limits) {
+  kv::Validator check(limits);
+  check.RequireAtomic();
+  for (size_t i = 1; i < words.size(); ++i) {
+    command.IsKey(i) ? check.Key(words[i]) : check.Value(words[i]);
   }
-}
-
-absl::Status Validate(Words& words, const kv::Limits& limits) {
-  kv::Command command{.operation = Call()};
-  Words& lent = std::get<Call>(command.operation).commands.emplace_back(std::move(words));
-  absl::Status status = kv::Validate(command, limits);
-  words = std::move(lent);
-  return status;
+  return check.Finish();
 }
 
 // The node checks again, but would refuse the command's neighbours in the pipeline with it.
@@ -70,23 +60,35 @@ Reply MergeValues(const std::vector<Part>& parts, const std::vector<Reply>& repl
 
 }  // namespace
 
-std::optional<Reply> Route(const Client& client, const Command& command, Words words,
-                           std::vector<Part>& parts) {
-  if (command.keys == Keys::kPairs && words.size() % 2 == 0) return WrongArity(command.name);
-  if (std::optional<Reply> denied = RefuseForbidden(client, command, words)) return denied;
+std::vector<Part> Divide(const Command& command, Words words) {
+  std::vector<Part> parts;
   if (command.keys == Keys::kFirst) {
     const sharding::Slot slot = sharding::SlotOf(words[1]);
     parts.push_back({.slot = slot, .words = std::move(words)});
-  } else {
-    Divide(std::move(words), command.keys == Keys::kPairs ? 2 : 1, parts);
+    return parts;
   }
-  if (parts.size() > 1 && (!command.Has(kv::redis::kDivides) || client.transaction.has_value()))
-    return kCrossSlot;
+  const size_t step = command.keys == Keys::kPairs ? 2 : 1;
+  std::map<sharding::Slot, size_t> part_of;
+  for (size_t i = 1; i < words.size(); i += step) {
+    const auto [found, is_new] = part_of.emplace(sharding::SlotOf(words[i]), parts.size());
+    if (is_new) parts.push_back({.slot = found->first, .words = {words[0]}});
+    Part& part = parts[found->second];
+    part.places.push_back((i - 1) / step);
+    for (size_t k = i; k < i + step; ++k) part.words.push_back(std::move(words[k]));
+  }
+  return parts;
+}
+
+std::optional<Reply> Route(const Client& client, const Command& command, Words words,
+                           std::vector<Part>& parts) {
+  if (command.LacksValue(words)) return WrongArity(command.name);
+  if (std::optional<Reply> denied = RefuseForbidden(client, command, words)) return denied;
+  parts = Divide(command, std::move(words));
   if (parts.size() > 1 && command.Has(kv::redis::kWrites)) {
     if (std::optional<Reply> refusal = RefuseUnconfirmed(client)) return refusal;
   }
-  for (Part& part : parts) {
-    const absl::Status valid = Validate(part.words, client.service.options.limits);
+  for (const Part& part : parts) {
+    const absl::Status valid = CheckSizes(command, part.words, client.service.options.limits);
     if (!valid.ok()) return ToReply(node::InvalidRequest(valid));
   }
   return parts.size() > 1 ? std::nullopt
@@ -99,7 +101,7 @@ std::optional<Reply> Redirection(const Client& client, sharding::Slot slot, bool
   const Topology& topology = client.service.topology;
   const Master& master = topology.MasterOf(topology.RangeOf(slot));
   if (master.node == topology.self().node) return std::nullopt;
-  return Error(absl::StrCat("MOVED ", slot.value, " ", master.host, ":", master.port));
+  return Error(absl::StrCat("MOVED ", slot.value, " ", master.At(client.on_cluster_port).Text()));
 }
 
 Reply Merge(const Command& command, const std::vector<Part>& parts, std::vector<Reply> replies) {
@@ -118,6 +120,13 @@ Reply Merge(const Command& command, const std::vector<Part>& parts, std::vector<
   int64_t sum = 0;
   for (const Reply& reply : replies) sum += NumberOf(reply);
   return Integer(sum);
+}
+
+Reply ErrorAcrossSlots(const node::Error& error) {
+  const bool needs_upgrade =
+      error.code == absl::StatusCode::kUnimplemented && error.outcome == node::Outcome::kNotApplied;
+  return needs_upgrade ? Error("CROSSSLOT Keys in request don't hash to the same slot")
+                       : ToReply(error);
 }
 
 size_t BytesOf(const Words& words) {

@@ -9,9 +9,6 @@
 
 namespace flotilla::server::redis {
 
-inline constexpr const char* kCrossSlot =
-    "-CROSSSLOT Keys in request don't hash to the same slot\r\n";
-
 // A command, or what it asks of one slot.
 struct Part {
   sharding::Slot slot;
@@ -20,6 +17,8 @@ struct Part {
   std::vector<size_t> places;
 };
 
+// Precondition: the command lacks no value.
+std::vector<Part> Divide(const kv::redis::Command& command, Words words);
 // Fills `parts`, or returns the error or redirection that answers the command.
 std::optional<Reply> Route(const Client& client, const kv::redis::Command& command, Words words,
                            std::vector<Part>& parts);
@@ -28,6 +27,8 @@ std::optional<Reply> Redirection(const Client& client, sharding::Slot slot, bool
 // Makes one reply of those of the parts.
 Reply Merge(const kv::redis::Command& command, const std::vector<Part>& parts,
             std::vector<Reply> replies);
+// Like ToReply, but a cluster below version 3 answers CROSSSLOT, as its release does.
+Reply ErrorAcrossSlots(const node::Error& error);
 
 // Returns the memory that they take.
 size_t BytesOf(const Words& words);

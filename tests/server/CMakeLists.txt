@@ -10,11 +10,13 @@ flotilla_test(server
     gateway_test.cc
     http_api_test.cc
     http_endpoint_test.cc
+    key_counter_test.cc
     lasting_names_test.cc
     listener_test.cc
     log_limit_test.cc
     log_writer_test.cc
     login_tickets_test.cc
+    lua_interpreter_test.cc
     memory_budget_test.cc
     pages_test.cc
     recent_events_test.cc
@@ -34,6 +36,7 @@ flotilla_test(server
     flotilla::server
     flotilla::server_codec
     flotilla::server_config
+    flotilla::server_lua
     flotilla::simulation
     nlohmann_json::nlohmann_json
 )

@@ -45,6 +45,7 @@ ROOMS = {
         "rpc": "access",
         "net": "config rpc",
         "system": "",
+        "lua": "",
         "access": "codec system",
         "gateway": "access codec",
         "watch": "access codec gateway",
@@ -55,7 +56,8 @@ ROOMS = {
         "http": "access logging net process",
         "rest": "access codec config gateway http watch",
         "console": "codec gateway grpc http net peer rpc",
-        "redis": "access gateway",
+        "scripts": "access gateway lua",
+        "redis": "access gateway lua scripts",
         ".": "config codec rpc system access gateway grpc redis net logging process peer "
              "http rest console watch",
     },

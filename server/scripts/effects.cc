@@ -1,0 +1,63 @@
+#include "server/scripts/effects.h"
+
+#include <cstdint>
+#include <map>
+
+#include "base/check.h"
+
+namespace flotilla::server::scripts {
+
+using kv::redis::Words;
+
+kv::redis::Reply Effects::Run(const kv::redis::Command& command, Words words, bool resp3) {
+  const uint64_t changes = copies_.changes();
+  kv::redis::Reply reply = command.run({words, copies_, resp3});
+  if (copies_.changes() == changes) return reply;
+  if (!command.SpansSlots(words)) {
+    // GT and LT compare the time that is left, which is less by the commit.
+    if (command.name == "expire" || command.name == "pexpire") words.resize(3);
+    Record(std::move(words));
+  } else if (command.keys == kv::redis::Keys::kPairs) {
+    for (size_t i = 1; i < words.size(); i += 2) Record({"set", words[i], words[i + 1]});
+  } else if (command.Has(kv::redis::kDivides)) {
+    for (size_t i = 1; i < words.size(); ++i) Record({words[0], words[i]});
+  } else {
+    FLOTILLA_CHECK(command.name.starts_with("rename"));
+    RecordRename(words[1], words[2]);
+  }
+  return reply;
+}
+
+void Effects::Record(Words words) {
+  for (const std::string& word : words) bytes_ += sizeof(std::string) + word.size();
+  commands_.push_back(std::move(words));
+}
+
+// The rows cannot move to another slot, so they are written again.
+void Effects::RecordRename(const std::string& from, const std::string& to) {
+  const kv::redis::Item item = copies_.Find(to).value();
+  Record({"del", from});
+  if (item.hash.has_value()) {
+    std::multimap<uint64_t, kv::redis::Field> in_order;
+    copies_.WalkFields(*item.hash, 0, [&in_order](const kv::redis::Field& field) {
+      in_order.emplace(field.order, field);
+      return true;
+    });
+    Words hset = {"hset", to};
+    for (const auto& [order, field] : in_order) {
+      hset.emplace_back(field.name);
+      hset.emplace_back(field.value);
+    }
+    Record({"del", to});
+    Record(std::move(hset));
+  } else {
+    Record({"set", to, item.value});
+  }
+  if (!item.lifetime.has_value()) return;
+  // A fast wall clock must not make the key expire early.
+  const auto [left_ms, end_unix_ms, assumed_passed_ms] = *item.lifetime;
+  Record({std::string(kv::redis::LifetimeCommand().name), to,
+          std::to_string(left_ms + assumed_passed_ms), std::to_string(end_unix_ms)});
+}
+
+}  // namespace flotilla::server::scripts

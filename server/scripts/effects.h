@@ -1,0 +1,43 @@
+// Runs commands on copies of keys, and records the commands that have the same effect in the
+// shards. Each of those stays within one slot, and depends only on the keys' versions and the given
+// time.
+#ifndef FLOTILLA_SERVER_SCRIPTS_EFFECTS_H_
+#define FLOTILLA_SERVER_SCRIPTS_EFFECTS_H_
+
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kv/redis/commands.h"
+#include "kv/redis/key_copies.h"
+
+namespace flotilla::server::scripts {
+
+class Effects {
+ public:
+  explicit Effects(kv::redis::KeyCopies& copies) : copies_(copies) {}
+
+  // Precondition: command.Takes(words.size()), and all its keys were copied.
+  kv::redis::Reply Run(const kv::redis::Command& command, kv::redis::Words words, bool resp3);
+
+  size_t size() const { return commands_.size(); }
+  // The memory of the recorded commands.
+  size_t bytes() const { return bytes_; }
+  std::vector<kv::redis::Words> TakeFirst(size_t count) && {
+    commands_.resize(count);
+    return std::move(commands_);
+  }
+
+ private:
+  void Record(kv::redis::Words words);
+  void RecordRename(const std::string& from, const std::string& to);
+
+  kv::redis::KeyCopies& copies_;
+  std::vector<kv::redis::Words> commands_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace flotilla::server::scripts
+
+#endif  // FLOTILLA_SERVER_SCRIPTS_EFFECTS_H_

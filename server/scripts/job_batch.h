@@ -1,0 +1,85 @@
+// One attempt to run some jobs and commit their effects together.
+//
+//   (reserve) --> read --> evaluate --> commit, if the versions are unchanged
+//                  ^----------'  fields of a large hash were missing
+#ifndef FLOTILLA_SERVER_SCRIPTS_JOB_BATCH_H_
+#define FLOTILLA_SERVER_SCRIPTS_JOB_BATCH_H_
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "base/executor.h"
+#include "base/lifetime.h"
+#include "base/random.h"
+#include "server/gateway/shard_caller.h"
+#include "server/scripts/evaluation.h"
+#include "server/scripts/job.h"
+#include "server/scripts/reservation.h"
+
+namespace flotilla::server::scripts {
+
+// What the batches of a node share.
+struct BatchContext {
+  ShardCaller& shards;
+  const CallPolicy& policy;
+  Evaluator& evaluator;
+  Sequence& script_thread;
+  Random& random;
+};
+
+struct BatchResult {
+  node::Error error{};  // it applies to the first `failed_jobs`
+  size_t failed_jobs = 0;
+  // Without an error, those of the first jobs. The other jobs had no effect.
+  std::vector<JobResult> results{};
+  bool had_conflict = false;
+};
+
+// Lives on the node's executor. It may be destroyed in `done`, or after the script thread's end.
+class JobBatch {
+ public:
+  using Done = absl::AnyInvocable<void(BatchResult)>;
+
+  // The jobs belong to one user, and stay unchanged until `done`.
+  JobBatch(const BatchContext& context, const Jobs& jobs, Done done);
+
+  // `done` runs later.
+  void Start(bool reserves);
+
+ private:
+  void Read();
+  void OnCopies(size_t first, node::ReadReply reply);
+  void Evaluate();
+  void OnEvaluated();
+  void Commit();
+  void OnCommitted(const node::WriteReply& reply);
+  // Counts memory in the budget for answers. Returns the refusal if there is no room for it.
+  node::Error TakeMemory(size_t bytes);
+  void Fail(node::Error error) { Finish({std::move(error), jobs_.size()}); }
+  void Finish(BatchResult result);
+  Caller caller() const { return {context_.policy, *jobs_.front()->auth, admission_}; }
+
+  const BatchContext& context_;
+  Gateway& gateway_ = context_.shards.gateway();
+  const Jobs& jobs_;
+  Done done_;
+  // Otherwise the read could use up a rate limit each time, and leave nothing for the commit.
+  const std::shared_ptr<JointAdmission> admission_ = std::make_shared<JointAdmission>();
+  AnswerAccount account_{gateway_.budget()};
+  std::optional<Reservation> reservation_;
+  size_t reads_left_ = 0;
+  node::Error read_error_;
+  // The script thread uses these two during an evaluation.
+  BatchInput input_;
+  absl::StatusOr<Evaluation> evaluation_;
+  Lifetime lifetime_;
+};
+
+}  // namespace flotilla::server::scripts
+
+#endif  // FLOTILLA_SERVER_SCRIPTS_JOB_BATCH_H_
