@@ -26,7 +26,9 @@ using std::chrono::steady_clock;
 
 std::string Endpoints() {
   const char* endpoints = std::getenv("FLOTILLA_ENDPOINTS");
-  return endpoints == nullptr ? "localhost:6170" : endpoints;
+  if (endpoints != nullptr) return endpoints;
+  std::cerr << "These tests delete all keys. Name a disposable cluster in FLOTILLA_ENDPOINTS.\n";
+  std::abort();
 }
 
 class RealCluster final : public Way {
