@@ -36,6 +36,8 @@ CONTROLS = (
             ("register", "set", "counter")),
     Control("stale reads", ("--test.break=stale-reads",), ("partition: leader", "pause"),
             ("register", "monotonic")),
+    Control("stale reads by Redis clients", ("--test.break=stale-reads",),
+            ("partition: leader", "pause"), ("redis-append", "redis-hot-key")),
     Control("no sessions", ("--test.break=no-sessions",), ("kill: leader", "partition: leader"),
             ("exactly-once", "append")),
     Control("a quorum of one", ("--test.break=quorum-of-one",),

@@ -25,6 +25,7 @@ from chaos.clients.leases import LeaseClient
 from chaos.clients.library import Library
 from chaos.clients.plain import PlainClient
 from chaos.clients.redis_port import BothPorts, RedisClient
+from chaos.clients.redis_transactions import BesideLibrary, RedisTxnClient
 from chaos.clients.sessions import SessionClient
 from chaos.clients.transactions import TxnClient
 from chaos.clients.watches import WatchClient
@@ -41,6 +42,7 @@ from chaos.service import Service
 from chaos.workloads.collections import ExactlyOnce
 from chaos.workloads.lock import Lock
 from chaos.workloads.redis_port import OF_REDIS_PORT
+from chaos.workloads.redis_transactions import OF_REDIS_TRANSACTIONS, RedisHotKey
 from chaos.workloads.transactions import OF_TRANSACTIONS
 from chaos.workloads.watch import Watch
 from chaos.workloads.workload import Workload
@@ -118,6 +120,8 @@ class Run:
             seed = self._random.getrandbits(32)
             if kind in OF_REDIS_PORT:
                 return RedisClient(redis_ports, home, seed)
+            if kind in OF_REDIS_TRANSACTIONS:
+                return BesideLibrary(RedisTxnClient(redis_ports, home, seed), library)
             return _GRPC_CLIENTS.get(kind, PlainClient)(nodes, home, seed)
 
         names = cluster.names(cluster.machines)
@@ -128,6 +132,11 @@ class Run:
             clients: list[Client] = [client(kind, home), client(kind, None), library]
             if kind in OF_REDIS_PORT:
                 clients[-1] = BothPorts(writer=client(kind, None), reader=library)
+            if kind in OF_REDIS_TRANSACTIONS:
+                clients[-1] = client(kind, None)
+            if kind is RedisHotKey:
+                # Scripts share a commit only if several wait on one node.
+                clients += [client(kind, home) for _ in range(3)]
             callers += [Caller(workload, each, each is library) for each in clients]
         return callers
 

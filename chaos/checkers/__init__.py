@@ -39,6 +39,9 @@ CHECKERS: Mapping[str, tuple[Checker, ...]] = {
     "txn-append": (txn_append.check,),
     "txn-bank": (txn_bank.check,),
     "phantom": (phantom.check,),
+    "redis-append": (txn_append.check,),
+    "redis-bank": (txn_bank.check,),
+    "redis-hot-key": (counter.check, exactly_once.check),
 }
 
 

@@ -28,7 +28,7 @@ def check(workload: str, operations: Sequence[Operation], periods: Sequence[Peri
 
 def _is_commit(operation: Operation) -> bool:
     if operation.happened and operation.f.endswith("-lists"):
-        steps = operation.argument
+        steps = operation.argument  # `key#field` is a field of a hash
         return (any(f == "append" for f, _, _ in steps)
-                and len({slot_of(key) for _, key, _ in steps}) > 1)
+                and len({slot_of(key.partition("#")[0]) for _, key, _ in steps}) > 1)
     return has_inserted(operation) or operation.happened and is_transfer(operation)

@@ -6,6 +6,7 @@ import dataclasses
 import random
 import socket
 from collections.abc import Callable, Mapping
+from typing import Any
 
 from chaos.calls import Call, Reply
 from chaos.clients.client import PATIENCE_SECONDS, Client
@@ -13,14 +14,16 @@ from chaos.clients.client import PATIENCE_SECONDS, Client
 _CONNECT_SECONDS_MAX = 1.0
 # A node retries by itself before it gives up. The error that it then sends is to be judged too.
 _ANSWER_SECONDS_MAX = 3 * PATIENCE_SECONDS
-_READS = ("read", "read-settled")
+_READS = ("read", "read-settled", "read-list", "snapshot-get")
+
+Words = list[object]
 
 
-class _ErrorReply(Exception):
+class ErrorReply(Exception):
     """The node answered with this error; the connection stays usable."""
 
 
-class _Connection:
+class Connection:
     """Speaks RESP2. After an OSError it must be closed: a late reply could meet the next call."""
 
     def __init__(self, endpoint: str) -> None:
@@ -32,15 +35,22 @@ class _Connection:
         self._replies.close()
         self._socket.close()
 
-    def ask(self, words: list[object], seconds: float) -> str | int | None:
-        parts = [str(word).encode() for word in words]
+    def ask(self, *commands: Words, seconds: float = _ANSWER_SECONDS_MAX) -> Any:
+        """Returns the reply to the last command, or raises it if it is an error."""
         self._socket.settimeout(seconds)
-        self._socket.sendall(b"*%d\r\n" % len(parts)
-                             + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts))
+        self._socket.sendall(b"".join(map(_encode, commands)))
+        *_, last = (self._reply() for _ in commands)
+        if isinstance(last, ErrorReply):
+            raise last
+        return last
+
+    def _reply(self) -> Any:
         line = self._line()
         kind, text = line[:1], line[1:]
         if kind == "-":
-            raise _ErrorReply(text)
+            return ErrorReply(text)
+        if kind == "*":
+            return None if text == "-1" else [self._reply() for _ in range(int(text))]
         if kind == "$":
             # The workloads write values of one line.
             return None if text == "-1" else self._line()
@@ -60,7 +70,7 @@ class RedisClient:
                  ) -> None:
         self._random = random.Random(seed)
         self._nodes, self._home = nodes, home
-        self._connections: dict[str, _Connection] = {}
+        self._connections: dict[str, Connection] = {}
 
     def close(self) -> None:
         for name in list(self._connections):
@@ -74,9 +84,8 @@ class RedisClient:
         if not self._reaches(name, nodes[name]):
             return Reply("fail", error="NOT_CONNECTED", node=name)
         try:
-            answer = self._connections[name].ask(_command(call), _ANSWER_SECONDS_MAX)
-            return Reply("ok", value=_result(call, answer), node=name)
-        except _ErrorReply as error:
+            return Reply("ok", value=self.carry_out(self._connections[name], call), node=name)
+        except ErrorReply as error:
             reason, is_open = str(error), str(error).startswith("UNKNOWN")
         except OSError as error:
             self._hang_up(name)
@@ -84,13 +93,16 @@ class RedisClient:
         return Reply("info" if is_open and call.f not in _READS else "fail", error=reason,
                      node=name)
 
+    def carry_out(self, connection: Connection, call: Call) -> Any:
+        return _result(call, connection.ask(_command(call)))
+
     def _reaches(self, name: str, endpoint: str) -> bool:
         """Each unknown outcome could hide a repeated write, so a PING meets dead nodes first."""
         try:
             if name not in self._connections:
-                self._connections[name] = _Connection(endpoint)
-            self._connections[name].ask(["PING"], _CONNECT_SECONDS_MAX)
-        except (OSError, _ErrorReply):
+                self._connections[name] = Connection(endpoint)
+            self._connections[name].ask(["PING"], seconds=_CONNECT_SECONDS_MAX)
+        except (OSError, ErrorReply):
             self._hang_up(name)
         return name in self._connections
 
@@ -115,7 +127,12 @@ class BothPorts:
         return self._writer.perform(call)
 
 
-def _command(call: Call) -> list[object]:
+def _encode(words: Words) -> bytes:
+    parts = [str(word).encode() for word in words]
+    return b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(x), x) for x in parts)
+
+
+def _command(call: Call) -> Words:
     if call.f in _READS:
         return ["GET", call.key]
     if call.f == "write-expiring":

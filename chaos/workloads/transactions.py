@@ -56,6 +56,8 @@ class TxnAppend(_OfTransactions):
     name = "txn-append"
     # Two share a slot, so some batches take the path of a single slot beside the others.
     _LISTS = ("{}/a", "{}/b", "{}/c", "{}/d", "{0}/{{{0}}}e", "{0}/{{{0}}}f")
+    _WEIGHTS = {"batch-lists": 35, "txn-lists": 25, "append": 10, "read-list": 15,
+                "snapshot-get": 10, "snapshot-scan": 5}
 
     def __init__(self, seed: int) -> None:
         super().__init__(seed)
@@ -64,9 +66,7 @@ class TxnAppend(_OfTransactions):
     def next(self) -> Call:
         group = self._groups.pick(self.random)
         keys = [pattern.format(group) for pattern in self._LISTS]
-        f, = self.random.choices(
-            ("batch-lists", "txn-lists", "append", "read-list", "snapshot-get", "snapshot-scan"),
-            (35, 25, 10, 15, 10, 5))
+        f, = self.random.choices(list(self._WEIGHTS), list(self._WEIGHTS.values()))
         if f == "snapshot-scan":
             return self._scan(group)
         if f == "snapshot-get":

@@ -6,12 +6,16 @@ import threading
 
 import pytest
 
-from chaos import judge
+from bench.suite import redis_load
+from chaos import checkers, history, judge
+from chaos.callers import ask
 from chaos.calls import Call, Reply
-from chaos.clients.redis_port import RedisClient
+from chaos.clients.redis_port import Connection, RedisClient, Words
+from chaos.clients.redis_transactions import RedisTxnClient
 from chaos.history import Recorder
 from chaos.options import Options
 from chaos.workloads.redis_port import RedisCounter
+from chaos.workloads.redis_transactions import RedisAppend
 
 PONG = b"+PONG\r\n"
 INCREMENT = Call("redis-counter", "increment", "n", 1)
@@ -80,6 +84,31 @@ def test_a_counter_of_one_caller_is_left_after_an_unknown_outcome_and_read_in_th
     workload.learn(first, Reply("info"))
     assert next(alone) != first
     assert first.key in [call.key for call in workload.last()]
+
+
+@pytest.mark.parametrize("is_watch_ignored", [False, True])
+def test_redis_itself_passes_the_lists_unless_it_ignores_watch(
+        tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, is_watch_ignored: bool) -> None:
+    workload, recorder = RedisAppend(1), Recorder(tmp_path / "history.jsonl", {})
+    scripts = (call for call in iter(workload.next, None) if call.f == "script-lists")
+    send = Connection.ask
+
+    def interfere(connection: Connection, *commands: Words, seconds: float = 0) -> object:
+        if commands == (["MULTI"],):
+            ask(recorder, rival, next(scripts))
+            if is_watch_ignored:
+                send(connection, ["UNWATCH"])
+        return send(connection, *commands)
+
+    monkeypatch.setattr(Connection, "ask", interfere)
+    with redis_load.redis(tmp_path) as server:
+        nodes = {"redis": f"{server.host}:{server.ports[0]}"}
+        client, rival = (RedisTxnClient(lambda: nodes, None, seed) for seed in (1, 2))
+        errors = {ask(recorder, client, workload.next()).error for _ in range(100)}
+    recorder.close()
+    assert errors - {None} == (set() if is_watch_ignored else {"WATCHED_KEY_CHANGED"})
+    operations = history.pair(history.read_events(tmp_path / "history.jsonl"))
+    assert bool(checkers.check(workload.name, operations)) == is_watch_ignored
 
 
 def test_outages_count_against_times_to_live_only_while_wall_clocks_are_right() -> None:

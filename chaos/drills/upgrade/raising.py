@@ -22,8 +22,18 @@ def try_requests_of_version_2(fleet: Fleet, number: int) -> list[str]:
     return [done.stderr for done in tries if done.returncode] + [reply] * reply.startswith("-")
 
 
+def try_redis_of_version_3(fleet: Fleet, number: int) -> list[str]:
+    """Returns the replies to a script and to a transaction across slots, which both count."""
+    return [fleet.redis(number, command) for command in (
+        "EVAL \"return redis.call('incr', KEYS[1])\" 1 count/a",
+        "MULTI\r\nINCR count/a\r\nINCR count/b\r\nEXEC")]
+
+
 def require_version_kept(fleet: Fleet) -> None:
     require_gauges(fleet, fleet.released.version)
+    if fleet.released.version == 2:
+        script, transaction = try_redis_of_version_3(fleet, min(fleet.upgraded))
+        require(COMMAND in script and "-CROSSSLOT" in transaction, (script, transaction))
     if fleet.released.version == 1:
         require_version_2_refused(fleet)
 
@@ -72,6 +82,9 @@ def raise_version(fleet: Fleet) -> None:
     fleet.run("cluster", "upgrade")
     complaints = try_requests_of_version_2(fleet, 3)
     require(not complaints, complaints)
+    # The counts also show that the refused attempts had no effect.
+    script, transaction = try_redis_of_version_3(fleet, 3)
+    require(script == ":1\r\n" and transaction.endswith(":2\r\n:1\r\n"), (script, transaction))
     processes.wait_until(
         lambda: any("UpgradeCluster" in line.get("request", "") and line["result"] == "ok"
                     for number in fleet.nodes for line in fleet.events(number, "data/audit.jsonl")),
