@@ -100,10 +100,8 @@ Reply SetLifetime(const Request& request) {
   std::optional<Item> item = request.store.Find(request.key());
   const Lifetime lifetime{ParseDecimal(request.words[2]).value_or(0),
                           ParseDecimal(request.words[3]).value_or(0)};
-  if (!item.has_value() || lifetime.left_ms < 0 || lifetime.end_unix_ms <= 0) return kSyntaxError;
-  // A key in its last millisecond has none left, and still exists.
-  item->lifetime = lifetime;
-  request.store.Write(request.key(), *item);
+  if (!item.has_value() || lifetime.left_ms <= 0 || lifetime.end_unix_ms <= 0) return kSyntaxError;
+  WriteWithLifetime(request, *item, lifetime);
   return kOk;
 }
 

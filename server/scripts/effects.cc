@@ -1,5 +1,6 @@
 #include "server/scripts/effects.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 
@@ -54,10 +55,12 @@ void Effects::RecordRename(const std::string& from, const std::string& to) {
     Record({"set", to, item.value});
   }
   if (!item.lifetime.has_value()) return;
-  // A fast wall clock must not make the key expire early.
+  // A fast wall clock must not make the key expire early. A key in its last millisecond has none
+  // left, but still exists.
   const auto [left_ms, end_unix_ms, assumed_passed_ms] = *item.lifetime;
   Record({std::string(kv::redis::LifetimeCommand().name), to,
-          std::to_string(left_ms + assumed_passed_ms), std::to_string(end_unix_ms)});
+          std::to_string(std::max<int64_t>(left_ms + assumed_passed_ms, 1)),
+          std::to_string(end_unix_ms)});
 }
 
 }  // namespace flotilla::server::scripts
