@@ -67,6 +67,8 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
 inline constexpr RegressionSeed kExpiryRegressions[] = {
     {1798202494930, "the keys of a child did not age while it was being made"},
     {1798202764279, "a child that restarted before its first flush did not count the outage"},
+    {138, "a rename across slots failed in the key's last millisecond"},
+    {324, "the checker expected a script to see the TTL of its commit, and not of its read"},
 };
 
 inline constexpr RegressionSeed kCoordinationRegressions[] = {

@@ -191,7 +191,7 @@ bool FolderJudge::CheckRestore(const backup::Catalog& catalog, const Choice& cho
   if (!options.prefix.empty()) return true;
   Transfers::Values values;
   for (const std::string& key : Transfers::Keys()) {
-    if (const auto value = rows.Find(key).contents.value) values[key] = *value;
+    Transfers::Add(key, rows.Find(key).contents, values);
   }
   const std::string wrong = transfers_.Judge(values, choice.bounds);
   if (!wrong.empty()) source_.record().Fail(wrong + where);

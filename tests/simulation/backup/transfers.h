@@ -13,13 +13,17 @@
 namespace flotilla::simulation {
 
 // Each transfer moves a random amount, and increments a counter. It has no session, so one that is
-// not acknowledged takes effect once or never.
+// not acknowledged takes effect once or never. In some runs the accounts are hashes, and a transfer
+// takes the steps of a Redis script: a reservation, and a commit of Redis commands.
 class Transfers {
  public:
   using Values = std::map<std::string, std::string>;  // of the keys that exist
 
   // The accounts and the counters.
   static const std::vector<std::string>& Keys();
+
+  // Adds the key, if it exists. The value of a hash is the sum of its fields.
+  static void Add(const std::string& key, const KeyContents& contents, Values& values);
 
   // Does nothing in two runs of three, so that backups without transactions are tested too.
   void Start(FaultyCluster& cluster);
@@ -34,6 +38,8 @@ class Transfers {
  private:
   void SendAfterPause(FaultyCluster& cluster);
   void Send(FaultyCluster& cluster);
+  void SendAsScript(FaultyCluster& cluster, const kv::TxnBody& increments);
+  void Commit(FaultyCluster& cluster, const kv::BeginTxn& transfer);
 
   std::optional<Random> random_;
   Duration pause_mean_{};

@@ -12,6 +12,15 @@ namespace {
 
 using Form = KeyCall::Form;
 
+// Each command in the arguments follows the number of its words.
+constexpr char kRunCommands[] = R"(
+local replies, at = {}, 1
+while ARGV[at] do
+  replies[#replies + 1] = redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
+  at = at + 1 + ARGV[at]
+end
+return replies)";
+
 }  // namespace
 
 CallDraws::CallDraws(Random& random, CommandDraws::Mood mood, NodeIndex node)
@@ -29,7 +38,9 @@ KeyCall CallDraws::OnGroup(JudgedGroup& group, size_t member) {
   // A transaction of unknown outcome still needs the model's watched keys.
   if (mood_.may_write && member == 0 && group.IsAtRest() && random_.Chance(1, 6)) {
     AddWatch(group);
-  } else if (mood_.may_write && random_.Chance(1, is_watching ? 2 : 8)) {
+  } else if (mood_.uses_scripts && random_.Chance(1, 3)) {
+    AddScript(group, draws_.Commands(group));
+  } else if (group.spans_slots || (mood_.may_write && random_.Chance(1, is_watching ? 2 : 8))) {
     AddTransaction(group, member == 0);
   } else if (random_.Chance(1, mood_.hurries ? 2 : 3)) {
     call_.form = Form::kNative;
@@ -51,7 +62,7 @@ void CallDraws::AddWatch(JudgedGroup& group) {
     group.watching_at = call_.node;
     group.watch_failed = false;
   }
-  call_.Add(group, draws_.Expand(group, "watch A |A"));
+  call_.Add(group, draws_.Expand(group, group.spans_slots ? "watch A" : "watch A |A"));
 }
 
 void CallDraws::AddTransaction(JudgedGroup& group, bool is_watcher) {
@@ -72,17 +83,29 @@ void CallDraws::AddTransaction(JudgedGroup& group, bool is_watcher) {
     }
   }
   if (runs) {
-    call_.form = Form::kTransaction;
-    call_.commands.push_back({"exec"});
+    AddExec();
     call_.parts[0].step.is_guarded = is_guarded;
   } else if (ending == 0) {
     call_.AddFixed({"discard"}, kRespOk);
   } else if (ending == 1) {
-    call_.AddFixed(draws_.Expand(group, "get|mset,A,V,A|dbsize|rename,{1},{2}"), "-");
+    call_.AddFixed(draws_.Expand(group, "get|getset,A,V,A|dbsize|ttl,1,2"), "-");
     call_.AddFixed({"exec"}, "-EXECABORT");
   } else {
     call_.AddFixed({"exec"}, call_.resp3 ? "_\r\n" : "*-1\r\n");
   }
+}
+
+void CallDraws::AddScript(JudgedGroup& group, const std::vector<KeyWords>& commands) {
+  call_.form = Form::kTransaction;
+  KeyWords eval{"eval", kRunCommands, std::to_string(group.keys.size())};
+  eval.insert(eval.end(), group.keys.begin(), group.keys.end());
+  for (const KeyWords& words : commands) {
+    eval.push_back(std::to_string(words.size()));
+    eval.insert(eval.end(), words.begin(), words.end());
+    call_.AddToStep(group, words);
+  }
+  call_.commands = {eval};
+  call_.parts[0].step.is_script = call_.parts[0].step.runs_on_copies = true;
 }
 
 void CallDraws::Queue(JudgedGroup& group, const KeyWords& words) {
@@ -90,12 +113,21 @@ void CallDraws::Queue(JudgedGroup& group, const KeyWords& words) {
   call_.AddToStep(group, words);
 }
 
+void CallDraws::AddExec() {
+  call_.form = Form::kTransaction;
+  call_.commands.push_back({"exec"});
+}
+
 KeyCall CallDraws::Survey(JudgedGroup& group) {
   Connect(group, kMembers);
+  if (group.spans_slots) call_.AddFixed({"multi"}, kRespOk);
   for (const std::string& key : group.keys) {
-    for (const char* name : {"get", "hgetall", "pttl", "pexpiretime"})
-      call_.Add(group, {name, key});
+    for (const char* name : {"get", "hgetall", "pttl", "pexpiretime"}) {
+      if (group.spans_slots) Queue(group, {name, key});
+      if (!group.spans_slots) call_.Add(group, {name, key});
+    }
   }
+  if (group.spans_slots) AddExec();
   return std::move(call_);
 }
 
@@ -151,8 +183,10 @@ void CallDraws::AddOnKeys(const Groups& groups, const std::string& name) {
 KeyCall CallDraws::MassExpiry(const Groups& groups) {
   Connect(*groups[0], kMembers);
   const auto slot_of = [](const JudgedGroup* group) { return sharding::SlotOf(group->keys[0]); };
-  const bool is_atomic = std::ranges::all_of(
-      groups, [&](const JudgedGroup* group) { return slot_of(group) == slot_of(groups[0]); });
+  const bool is_atomic =
+      mood_.uses_scripts || std::ranges::all_of(groups, [&](const JudgedGroup* group) {
+        return slot_of(group) == slot_of(groups[0]);
+      });
   if (is_atomic) call_.AddFixed({"multi"}, kRespOk);
   const uint64_t ttl_ms = random_.Between(1, CommandDraws::kTtlMax.count() / 2);
   for (JudgedGroup* group : groups) {
@@ -161,10 +195,7 @@ KeyCall CallDraws::MassExpiry(const Groups& groups) {
     if (is_atomic) Queue(*group, words);
     if (!is_atomic) call_.Add(*group, words);
   }
-  if (is_atomic) {
-    call_.form = Form::kTransaction;
-    call_.commands.push_back({"exec"});
-  }
+  if (is_atomic) AddExec();
   return std::move(call_);
 }
 

@@ -1,5 +1,5 @@
-// Draws whole calls: pipelines, transactions and native requests on one group, and commands that
-// span many groups.
+// Draws whole calls: pipelines, transactions, scripts and native requests on one group, and
+// commands that span many groups.
 #ifndef FLOTILLA_TESTS_SIMULATION_EXPIRY_CALL_DRAWS_H_
 #define FLOTILLA_TESTS_SIMULATION_EXPIRY_CALL_DRAWS_H_
 
@@ -48,7 +48,9 @@ class CallDraws {
   void Connect(const JudgedGroup& group, size_t member);
   void AddWatch(JudgedGroup& group);
   void AddTransaction(JudgedGroup& group, bool is_watcher);
+  void AddScript(JudgedGroup& group, const std::vector<KeyWords>& commands);
   void Queue(JudgedGroup& group, const KeyWords& words);
+  void AddExec();
   void AddOnKeys(const Groups& groups, const std::string& name);
   void AskFor(JudgedGroup& group, const KeyWords& words);
 

@@ -23,6 +23,7 @@ class CommandDraws {
     bool may_write = true;
     // Keys live for a few milliseconds, so calls meet them expired and still stored.
     bool hurries = false;
+    bool uses_scripts = false;
     int64_t unix_ms = 0;  // as in KeyMoment
   };
 

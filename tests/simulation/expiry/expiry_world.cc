@@ -38,6 +38,8 @@ constexpr std::string_view kMarks[] = {
     "expiry.keys_paged",
     "expiry.led_after_snapshot",
     "expiry.mass_expiry",
+    "expiry.script",
+    "expiry.across_slots",
     "expiry.watch_broke",
     "expiry.watch_held",
     "expiry.long_outage",

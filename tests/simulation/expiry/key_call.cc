@@ -14,13 +14,6 @@ namespace {
 
 using Replies = std::span<const std::string>;
 
-KeyFate FateOf(const std::string& reply) {
-  if (reply.starts_with("-UNKNOWN")) return KeyFate::kUnknown;
-  const bool is_refused = reply.starts_with("-CLUSTERDOWN") || reply.starts_with("-TRYAGAIN") ||
-                          reply.starts_with("-OOM");
-  return is_refused ? KeyFate::kRefused : KeyFate::kDone;
-}
-
 bool IsNil(const KeyCall& call, const std::string& reply, char resp2_type) {
   return reply == (call.resp3 ? "_\r\n" : RespLine(resp2_type, -1));
 }
@@ -30,7 +23,7 @@ bool Place(KeyCall& call, Replies replies, const std::string& head = "") {
   for (size_t i = 0; i < replies.size(); ++i) {
     KeyStep& step = call.parts[call.places[i].first].step;
     step.replies[call.places[i].second] = head + replies[i];
-    if (step.fate != KeyFate::kUnknown) step.fate = std::max(step.fate, FateOf(replies[i]));
+    if (step.fate != KeyFate::kUnknown) step.fate = std::max(step.fate, FateOfReply(replies[i]));
   }
   return true;
 }
@@ -107,6 +100,13 @@ std::string DescribeNative(const KeyStep& step) {
 
 }  // namespace
 
+KeyFate FateOfReply(const std::string& reply) {
+  if (reply.starts_with("-UNKNOWN")) return KeyFate::kUnknown;
+  const bool is_refused = reply.starts_with("-CLUSTERDOWN") || reply.starts_with("-TRYAGAIN") ||
+                          reply.starts_with("-OOM");
+  return is_refused ? KeyFate::kRefused : KeyFate::kDone;
+}
+
 void KeyCall::AddToStep(JudgedGroup& group, KeyWords words) {
   const auto part =
       static_cast<size_t>(std::ranges::find(parts, &group, &Part::group) - parts.begin());
@@ -114,6 +114,8 @@ void KeyCall::AddToStep(JudgedGroup& group, KeyWords words) {
   KeyStep& step = parts[part].step;
   places.emplace_back(part, step.commands.size());
   step.writes = step.writes || ModelCommandWrites(words[0]);
+  step.runs_on_copies |=
+      group.spans_slots && (words[0].starts_with("rename") || words[0] == "msetnx");
   step.commands.push_back(std::move(words));
   step.replies.emplace_back();
 }
@@ -147,7 +149,7 @@ std::string KeyCall::DivideReplies() {
   return fits ? "" : "impossible answer";
 }
 
-KeyFate KeyCall::Fate() const { return is_lost ? KeyFate::kUnknown : FateOf(replies.back()); }
+KeyFate KeyCall::Fate() const { return is_lost ? KeyFate::kUnknown : FateOfReply(replies.back()); }
 
 bool KeyCall::AddsUp() const {
   const std::optional<int64_t> sum = is_lost ? std::nullopt : RespInteger(replies.back());
@@ -166,8 +168,11 @@ std::string KeyCall::Describe() const {
   if (form == Form::kNative) {
     text = absl::StrCat(parts[0].group->keys[0], " ", DescribeNative(parts[0].step));
   } else {
-    for (const KeyWords& words : commands)
-      absl::StrAppend(&text, absl::StrJoin(words, " ").substr(0, kLongest / 4), "; ");
+    for (KeyWords words : commands) {
+      const bool is_script = words[0].starts_with("eval");
+      if (is_script) words.erase(words.begin() + 1);
+      text += absl::StrJoin(words, " ").substr(0, is_script ? kLongest : kLongest / 4) + "; ";
+    }
     text = text.substr(0, kLongest) + "->";
     for (const std::string& reply : replies) text += " " + reply.substr(0, kLongest / 4);
     if (is_lost) text += " lost";

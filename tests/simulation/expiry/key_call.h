@@ -18,11 +18,16 @@
 
 namespace flotilla::simulation {
 
-// One key or three in one slot, with their judge and what their caller remembers.
+// What a Redis reply says about the effect of its command.
+KeyFate FateOfReply(const std::string& reply);
+
+// One key or three, with their judge and what their caller remembers.
 struct JudgedGroup {
   uint64_t id = 0;
   std::vector<std::string> keys;  // ascending; no other key lies between them
   KeyJudge judge;
+  // Its keys are in different slots, so only scripts and transactions use several of them.
+  bool spans_slots = false;
   // A flush may have deleted any of its keys, or still may. It is judged no more.
   bool is_given_up = false;
   // The connection of the group's first member to this node watches keys.
@@ -40,7 +45,7 @@ struct KeyCall {
   enum class Form {
     kNative,
     kPipeline,     // a reply for each place
-    kTransaction,  // an item of the last reply for each place
+    kTransaction,  // or a script: an item of the last reply for each place
     kValues,       // the same for MGET
     kSum,          // the steps' integers together
     kOk,

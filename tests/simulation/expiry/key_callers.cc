@@ -132,6 +132,13 @@ JudgedGroup& KeyCallers::AddGroup(Caller& caller, std::vector<std::string> keys)
 }
 
 JudgedGroup& KeyCallers::AddGroupOfThree(Caller& caller) {
+  if (uses_scripts_ && random_.Chance(1, 2)) {
+    const std::string stem = absl::StrCat(caller.prefix, "{", groups_.size());
+    const char* const last = random_.Chance(1, 2) ? "b}c" : "c}c";
+    JudgedGroup& group = AddGroup(caller, {stem + "a}a", stem + "b}b", stem + last});
+    group.spans_slots = true;
+    return group;
+  }
   const std::string stem = absl::StrCat(caller.prefix, "{", groups_.size(), "}");
   return AddGroup(caller, {stem + "a", stem + "b", stem + "c"});
 }
@@ -168,12 +175,12 @@ void KeyCallers::BeginRound(Caller& caller) {
   if (choice == 0) {
     Launch(caller, {}, false,
            [&caller](CallDraws&& draws) { return draws.Listing(caller.all, caller.prefix); });
-  } else if (choice <= 6) {
+  } else if (choice <= 6 && std::ranges::none_of(caller.in_use, &JudgedGroup::spans_slots)) {
     const auto has_room = [](const JudgedGroup* group) { return WritesLeft(*group) > 0; };
     Launch(caller, {}, std::ranges::all_of(caller.in_use, has_room),
            [&caller](CallDraws&& draws) { return draws.AcrossGroups(caller.in_use); });
   } else {
-    if (choice <= 8 && may_write_) caller.hurried_rounds = 12;
+    if (choice > 6 && choice <= 8 && may_write_) caller.hurried_rounds = 12;
     BeginRoundOnGroup(caller);
   }
 }
@@ -273,11 +280,13 @@ void KeyCallers::Send(Caller& caller, bool may_write, const Draw& draw) {
   const CommandDraws::Mood mood{
       .may_write = may_write && may_write_ && run_.world.now() >= quiet_until_,
       .hurries = caller.hurried_rounds > 0,
+      .uses_scripts = uses_scripts_,
       .unix_ms = now.unix_ms};
   KeyCall& call = caller.round.emplace_back(draw(CallDraws(random_, mood, node)));
   call.sent = now;
   ports_
-      .try_emplace(call.node, run_.host->machine(call.node), *run_.host->node(call.node), timeout_)
+      .try_emplace(call.node, run_.host->machine(call.node), *run_.host->node(call.node),
+                   run_.options.node.limits, timeout_)
       .first->second.Send(call, [this, &caller, &call] { OnAnswer(caller, call); });
 }
 
@@ -344,6 +353,8 @@ void KeyCallers::Remember(const KeyCall& call) {
   }
   const auto fills = [](const KeyWords& words) { return words.size() > 200; };
   if (std::ranges::any_of(step.commands, fills)) group->was_filled = true;
+  if (step.writes && step.is_script) run_.record.Mark("expiry.script");
+  if (step.writes && group->spans_slots) run_.record.Mark("expiry.across_slots");
   if (step.is_guarded)
     run_.record.Mark(step.is_aborted ? "expiry.watch_broke" : "expiry.watch_held");
   if (step.write_result.failed_operation > 0U) run_.record.Mark("expiry.batch_undone");

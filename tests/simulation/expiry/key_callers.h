@@ -93,6 +93,9 @@ class KeyCallers {
   const Duration think_mean_;
   const Duration timeout_;
   const bool leads_from_snapshots_;
+  // The other seeds have neither scripts nor transactions across slots, so the older ones in
+  // regression_seeds.h still meet their situations.
+  const bool uses_scripts_ = run_.world.seed() % 3 == 0;
   std::deque<JudgedGroup> groups_;
   std::vector<Caller> callers_;
   std::map<NodeIndex, KeyPort> ports_;

@@ -21,9 +21,21 @@ constexpr int64_t kReadErrorMs = 1000;
 std::optional<GroupState> StepRun::Finish() {
   if (!is_possible_) return std::nullopt;
   for (auto& [name, key] : state_.keys) {
-    if (key.deadline.has_value()) key.deadline->left_ms.reset();
+    if (!key.deadline.has_value()) continue;
+    if (std::exchange(key.deadline->has_moved, false)) Restart(*key.deadline);
+    key.deadline->left_ms.reset();
   }
   return std::move(state_);
+}
+
+// A rename across slots reads the TTL, and its commit sets that again. The key may thus live
+// longer, but never shorter.
+void StepRun::Restart(ModelDeadline& deadline) const {
+  deadline.left_ms_max = deadline.copied_ms_max;
+  const int64_t left_ms = std::min(deadline.left_ms->max + kReadErrorMs, deadline.left_ms_max);
+  // A far expiry time would overflow a Duration.
+  const bool is_bounded = is_seen() && left_ms < INT32_MAX;
+  deadline.must_go = is_bounded ? latest_.clocks.slow + milliseconds(left_ms) : Duration::max();
 }
 
 bool StepRun::Choose(bool may_be_true, bool may_be_false) {
@@ -58,8 +70,9 @@ bool StepRun::MayHaveExpired(const ModelKey& key) const {
 NumberRange StepRun::TtlOf(const ModelDeadline& deadline) const {
   NumberRange left{(deadline.may_go - latest_.clocks.fast) / milliseconds(1) - kRoundingMs,
                    (deadline.must_go - step_.sent.clocks.slow) / milliseconds(1) + kRoundingMs};
-  left.max = std::min(deadline.left_ms_max, left.max + (step_.writes ? 0 : kReadErrorMs));
-  if (!step_.writes) {
+  const int64_t most = step_.runs_on_copies ? deadline.copied_ms_max : deadline.left_ms_max;
+  left.max = std::min(most, left.max + (SeesExactTtl() ? 0 : kReadErrorMs));
+  if (!SeesExactTtl()) {
     const int64_t by_wall = HasTrueWalls() ? deadline.unix_ms.min - latest_.unix_ms : -kEndlessMs;
     left.min = std::clamp(by_wall, left.min - kReadErrorMs, left.min);
   }
@@ -120,6 +133,7 @@ void StepRun::SetDeadline(const std::string& name, int64_t ms, bool is_absolute)
       .may_go = sent.clocks.fast + ttl - milliseconds(is_absolute ? 1 : 0),
       .must_go = is_bounded && is_seen() ? latest_.clocks.slow + ttl : Duration::max(),
       .left_ms_max = left.max,
+      .copied_ms_max = left.max,
       .unix_ms = unix_ms,
       .left_ms = left};
 }
@@ -133,7 +147,7 @@ void StepRun::SeeWithin(NumberRange& range, NumberRange seen) {
 void StepRun::SeeTtl(ModelDeadline& deadline, NumberRange seen) {
   NumberRange& left = *deadline.left_ms;
   SeeWithin(left, seen);
-  if (!step_.writes || !is_possible_) return;
+  if (!SeesExactTtl() || !is_possible_) return;
   deadline.left_ms_max = left.max;
   deadline.may_go =
       std::max<Duration>(deadline.may_go, step_.sent.clocks.fast + milliseconds(left.min));

@@ -30,9 +30,13 @@ struct ModelDeadline {
   Duration may_go{};   // by the fast clock
   Duration must_go{};  // by the slow clock
   int64_t left_ms_max = 0;
+  // The same when the TTL was set. A script may show more than a write that precedes its commit has
+  // seen, because its copy is older.
+  int64_t copied_ms_max = 0;
   NumberRange unix_ms;
   // The TTL in the running step, once that has found the key alive.
   std::optional<NumberRange> left_ms;
+  bool has_moved = false;  // to another slot, in the running step
 
   friend bool operator==(const ModelDeadline&, const ModelDeadline&) = default;
 };
@@ -120,6 +124,8 @@ class StepRun {
 
  private:
   bool HasTrueWalls() const { return step_.sent.unix_ms != 0 && latest_.unix_ms != 0; }
+  bool SeesExactTtl() const { return step_.writes && !step_.runs_on_copies; }
+  void Restart(ModelDeadline& deadline) const;
   NumberRange TtlOf(const ModelDeadline& deadline) const;
   void NoteChange(const std::string& name);
 

@@ -8,11 +8,15 @@
 
 namespace flotilla::simulation {
 
-KeyPort::KeyPort(SimMachine& machine, node::Node& node, Duration timeout)
+KeyPort::KeyPort(SimMachine& machine, node::Node& node, const kv::Limits& limits, Duration timeout)
     : node_(node),
       gateway_(node, machine.executor(), machine.clock(), logger_, metrics_, {}),
       service_(node, std::make_shared<server::ShardCaller>(node, gateway_),
-               {.address = "node:6173", .timeout = timeout}) {}
+               {.address = "node:6173",
+                .limits = limits,
+                .timeout = timeout,
+                .seed = machine.ProcessRandom().Next(),
+                .sequences = &machine.sequences()}) {}
 
 void KeyPort::Send(KeyCall& call, Done done) {
   if (call.form != KeyCall::Form::kNative) return SendRedis(call, std::move(done));

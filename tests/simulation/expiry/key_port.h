@@ -22,7 +22,7 @@ class KeyPort {
  public:
   using Done = std::function<void()>;
 
-  KeyPort(SimMachine& machine, node::Node& node, Duration timeout);
+  KeyPort(SimMachine& machine, node::Node& node, const kv::Limits& limits, Duration timeout);
 
   // Fills in the call's replies, or the fate and result of its native step. The call stays where it
   // is until then. A connection has one call under way at most.

@@ -43,6 +43,9 @@ struct KeyStep {
   bool resp3 = false;
   bool is_guarded = false;  // by the group's watched keys
   bool is_aborted = false;
+  bool is_script = false;
+  // As in a script, the commands see the TTLs that a read has found.
+  bool runs_on_copies = false;
 
   std::optional<kv::Operation> write;
   kv::CommandResult write_result;

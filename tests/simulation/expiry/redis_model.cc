@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
 #include "base/check.h"
+#include "sharding/slot.h"
 #include "tests/simulation/expiry/key_model.h"
 #include "tests/simulation/expiry/resp_text.h"
 
@@ -264,6 +265,8 @@ std::string OnRename(const Asked& asked) {
   key.value = source.value;
   key.fields = source.fields;
   key.deadline = source.deadline;
+  if (key.deadline.has_value())
+    key.deadline->has_moved |= sharding::SlotOf(target) != sharding::SlotOf(asked.key());
   return replaces ? kRespOk : Int(1);
 }
 
@@ -415,7 +418,8 @@ std::string OnHashList(const Asked& asked) {
   }
   if (asked.name() == "hscan") return "*2\r\n" + RespBulk("0") + RespLine('*', 2 * count) + items;
   if (asked.name() != "hgetall") return RespLine('*', count) + items;
-  return (asked.run.step().resp3 ? RespLine('%', count) : RespLine('*', 2 * count)) + items;
+  const bool is_map = asked.run.step().resp3 && !asked.run.step().is_script;
+  return (is_map ? RespLine('%', count) : RespLine('*', 2 * count)) + items;
 }
 
 // Takes the items of all pages of an HSCAN as one array. The hash may expire between two pages.
@@ -487,6 +491,12 @@ const ModelCommand& ModelOf(const std::string& name) {
   return found->second;
 }
 
+bool IsRoundedByLua(const std::string& reply) {
+  constexpr int64_t kLargestExact = int64_t{1} << 53;
+  const int64_t number = RespInteger(reply).value_or(0);
+  return number > kLargestExact || number < -kLargestExact;
+}
+
 // A key that was absent and is absent again counts as unchanged (docs/redis.md).
 bool WatchedKeysAreUnchanged(StepRun& run) {
   using enum GroupState::Watched;
@@ -510,7 +520,7 @@ void RunRedisStep(StepRun& run) {
     const std::string_view seen = has_reply ? std::string_view(step.replies[i]) : "";
     const std::string reply = ModelOf(step.commands[i][0]).run({run, step.commands[i], seen});
     if (!seen.empty()) {
-      run.Expect(RespMatches(reply, seen));
+      run.Expect(RespMatches(reply, seen) || (step.is_script && IsRoundedByLua(reply)));
     } else if (run.is_seen()) {
       run.Count(RespInteger(reply).value_or(0));
     }

@@ -21,6 +21,8 @@ class RowAudit {
   // Takes the rows in their order. Each of these returns the misfit, or null.
   const char* Take(std::string_view key, std::string_view value) {
     if (key < data_end_) return TakeKey(key, value);
+    // These are the rows of leases and watches.
+    if (key < deadlines_begin_ || key >= owners_end_) return nullptr;
     if (key < deadlines_end_) return TakeDeadline(key, value);
     if (key < dropped_begin_) return TakeField(key, value);
     if (key >= owners_begin_) return TakeOwner(key, value);
@@ -85,6 +87,7 @@ class RowAudit {
     if (first == 0 || id.due_ms < first) return "a deadline before the first one";
     const absl::StatusOr<uint64_t> deadline = kv::DecodeDeadlineRow(id, value);
     if (!deadline.ok()) return "an index row that cannot be read";
+    if (id.data_row_key >= data_end_) return nullptr;  // of a lease
     const auto found = deadlines_.find(std::string(id.data_row_key));
     if (found != deadlines_.end() && found->second == *deadline) {
       unindexed_.erase(found->first);
@@ -123,9 +126,11 @@ class RowAudit {
 
   const kv::AppliedState& applied_;
   const std::string data_end_ = kv::AllDataRowsEnd();
+  const std::string deadlines_begin_ = kv::DeadlineRowKey({});
   const std::string deadlines_end_ = kv::DeadlineRowsEnd();
   const std::string dropped_begin_ = kv::DroppedRowKey(0);
   const std::string owners_begin_ = kv::OwnerRowKey(0);
+  const std::string owners_end_ = kv::OwnerRowsEnd();
   std::map<std::string, uint64_t> deadlines_;  // of the keys
   std::set<std::string> unindexed_;            // the keys whose index row is still to come
   std::set<uint64_t> dropped_hashes_;

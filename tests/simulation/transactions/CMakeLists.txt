@@ -10,6 +10,8 @@ flotilla_library(simulation_transactions
     list_workload.cc
     node_port.cc
     outcome_judge.cc
+    redis_port.cc
+    redis_workload.cc
     step_faults.cc
     transactions_world.cc
     txn_caller.cc
@@ -25,12 +27,15 @@ flotilla_library(simulation_transactions
     list_workload.h
     node_port.h
     outcome_judge.h
+    redis_port.h
+    redis_workload.h
     step_faults.h
     transactions_world.h
     txn_caller.h
     txn_oracle.h
   DEPS
     flotilla::simulation_coordination
+    flotilla::simulation_expiry
     flotilla::simulation_traffic
   PRIVATE_DEPS
     absl::flat_hash_set

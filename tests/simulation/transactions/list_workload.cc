@@ -233,9 +233,7 @@ void ListWorkload::CreateMortalKey(TxnCaller& caller, const Done& done) {
     caller.WriteOnce(std::move(operation), [this, done, created](const WriteEnd& end) mutable {
       if (!end.answer.has_value() || end.answer->code != kv::ResultCode::kOk) return done();
       created.created_version = end.answer->version;
-      ends_[created.key] = ++elements_;
-      calls_.push_back({.fate = CallFate::kUnknown,
-                        .steps = {ListStep::Append(created.key, ends_[created.key])}});
+      ExpectEndOf(created.key);
       newest_.push_back(created);
       if (newest_.size() > 3) newest_.pop_front();
       done();
@@ -251,6 +249,11 @@ void ListWorkload::CreateMortalKey(TxnCaller& caller, const Done& done) {
     mortal.lease = {sharding::SlotOf(mortal.key), end.answer->version};
     create(kv::Lock{.lease = *mortal.lease, .key = mortal.key, .value = ""}, mortal);
   });
+}
+
+void ListWorkload::ExpectEndOf(const std::string& key) {
+  ends_[key] = ++elements_;
+  calls_.push_back({.fate = CallFate::kUnknown, .steps = {ListStep::Append(key, ends_[key])}});
 }
 
 void ListWorkload::DependOn(TxnCaller& caller, const MortalKey& mortal, const Done& done) {

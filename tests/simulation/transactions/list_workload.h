@@ -19,6 +19,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -48,6 +49,17 @@ class ListWorkload {
   // `values` is the final state.
   ListHistory HistoryUpTo(const ValuesByKey& values) const;
 
+  // For another workload that shares the lists and their history.
+  std::string Prefix() const;
+  std::string DrawList();
+  std::string NewElement();
+  // Empty if there is none.
+  std::string NewestMortalKey() const { return newest_.empty() ? "" : newest_.back().key; }
+  // Takes a mortal key that has been created.
+  void ExpectEndOf(const std::string& key);
+  ListStep ReadOf(const std::string& key, const kv::Row* row) const;
+  void Record(ListCall call) { calls_.push_back(std::move(call)); }
+
  private:
   struct MortalKey {
     std::string prefix;  // that no other key has
@@ -65,10 +77,7 @@ class ListWorkload {
   };
 
   const std::string& DrawTag() { return random_.Pick(run_.options.client.workload.groups).tag; }
-  std::string Prefix() const;
-  std::string DrawList();
   std::vector<std::string> AllKeys() const;
-  std::string NewElement();
   void AddOperations(Plan& plan, uint64_t count);
 
   void Get(TxnCaller& caller, const std::string& key, const TxnCaller::OnRows& done);
@@ -89,7 +98,6 @@ class ListWorkload {
   void Retire(const std::string& key);
   uint64_t DrawTtl() { return random_.Between(1, random_.Chance(1, 2) ? 60 : 600); }
 
-  ListStep ReadOf(const std::string& key, const kv::Row* row) const;
   void RecordReads(Duration invoked, const std::vector<std::string>& keys, const RowsByKey& rows);
   void RecordWrite(Duration invoked, const Plan& plan, const WriteEnd& end);
 

@@ -14,6 +14,7 @@
 #include "tests/simulation/transactions/list_judge.h"
 #include "tests/simulation/transactions/list_watchers.h"
 #include "tests/simulation/transactions/list_workload.h"
+#include "tests/simulation/transactions/redis_workload.h"
 #include "tests/simulation/transactions/step_faults.h"
 
 namespace flotilla::simulation {
@@ -30,6 +31,17 @@ constexpr std::string_view kTransactionsMarks[] = {
     "cluster.transferred",
     "log.snapshot_installed",
     "nemesis.clock",
+    "redis.failing_script",
+    "redis.hot_key",
+    "redis.keys_reserved",
+    "redis.multi",
+    "redis.reading_script",
+    "redis.rename",
+    "redis.script",
+    "redis.split_with_reservation",
+    "redis.unknown",
+    "redis.watch_broke",
+    "redis.watch_held",
     "room.inserted",
     "snapshot.hold_lapsed",
     "snapshot.hold_met_locks",
@@ -112,7 +124,7 @@ class TransactionsWorld {
   RunResult Run();
 
  private:
-  enum class Workload { kLists, kMortalKeys, kBank, kRooms };
+  enum class Workload { kLists, kMortalKeys, kBank, kRooms, kRedis };
   struct Caller {
     TxnCaller calls;
     bool is_done = false;
@@ -141,6 +153,10 @@ class TransactionsWorld {
   CoordinationPorts watch_ports_{run_};
   ListWorkload lists_{run_};
   BankWorkload bank_{run_};
+  // The other seeds have none, so those in regression_seeds.h still meet their situations.
+  const bool has_redis_clients_ = run_.world.seed() % 2 == 1;
+  RedisPort redis_port_{run_};
+  RedisWorkload redis_{run_, redis_port_, lists_};
   ListWatchers watchers_{run_, watch_ports_};
   std::optional<StepFaults> step_faults_;
   std::deque<Caller> callers_;
@@ -158,6 +174,7 @@ ClusterHost::Events TransactionsWorld::Events() {
     watch_ports_.OnEnding(node);
     port_.OnEnding(node);
   };
+  events.died = [this](NodeIndex node) { redis_port_.OnDeath(node); };
   events.sent = [this](NodeIndex, std::string_view envelope) { oracle_.OnSent(envelope); };
   return events;
 }
@@ -178,6 +195,8 @@ RunResult TransactionsWorld::Run() {
     caller.snapshots = caller.calls.snapshots();
   }
   cluster_.Await([this] { return WhoIsBusy(); });
+  if (has_redis_clients_) redis_.StartContest();
+  cluster_.Await([this] { return WhoIsBusy(); });
   cluster_.Settle();
   cluster_.Await([this] { return Leftover(WhatReplicaKeeps); });
   if (!run_.record.failed()) Judge();
@@ -193,6 +212,7 @@ void TransactionsWorld::StartCallers() {
        {Workload::kLists, Workload::kMortalKeys, Workload::kMortalKeys},
        {Workload::kBank, Workload::kBank, Workload::kRooms},
        {Workload::kLists, Workload::kMortalKeys, Workload::kBank, Workload::kRooms}});
+  if (has_redis_clients_) mix_.insert(mix_.end(), random_.Between(1, 6), Workload::kRedis);
   think_mean_ = milliseconds(random_.Between(20, 150));
   for (uint64_t left = random_.Between(2, 8); left > 0; --left) {
     Act(callers_.emplace_back(Caller{TxnCaller(run_, cluster_.shards(), port_, random_.Split())}));
@@ -217,6 +237,8 @@ void TransactionsWorld::Act(Caller& caller) {
       return bank_.UseBank(caller.calls, done);
     case Workload::kRooms:
       return bank_.UseRooms(caller.calls, done);
+    case Workload::kRedis:
+      return redis_.UseLists(done);
   }
 }
 
@@ -237,7 +259,8 @@ std::string TransactionsWorld::WhoIsBusy() const {
                ? "liveness: a caller's transactions keep failing"
                : "liveness: a caller's snapshot reads keep failing";
   }
-  return port_.is_idle() ? "" : "liveness: a request stays unanswered";
+  if (redis_.has_contestants()) return "liveness: a script on a hot key keeps failing";
+  return port_.is_idle() && redis_port_.is_idle() ? "" : "liveness: a request stays unanswered";
 }
 
 std::string TransactionsWorld::Leftover(
@@ -256,9 +279,11 @@ std::string TransactionsWorld::Leftover(
 
 void TransactionsWorld::Judge() {
   const ValuesByKey values = oracle_.Values();
-  const ListHistory history = lists_.HistoryUpTo(values);
+  ListHistory history = lists_.HistoryUpTo(values);
+  RedisWorkload::AddListsOfFields(values, history.final_lists);
   Require(JudgeLists(history));
   Require(bank_.Judge(values));
+  oracle_.Audit();
   cluster_.Await([&] {
     const std::string wrong = watchers_.Judge(history);
     Require(wrong);

@@ -1,5 +1,5 @@
 // The transactions world runs whole nodes with transactions across shards and snapshot reads, mixed
-// with plain calls, expiring keys, leases and watches.
+// with plain calls, expiring keys, leases, watches, and Redis scripts and transactions.
 //
 //   1. Under random faults, splits and moves, all calls together must be strictly serializable.
 //   2. In the healed cluster, every caller's transactions and snapshot reads must succeed again.

@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/coding.h"
 #include "kv/directory/directory.h"
 #include "kv/rows/rows.h"
+#include "tests/simulation/expiry/row_audit.h"
 
 namespace flotilla::simulation {
 
@@ -22,6 +24,18 @@ OutcomeJudge::Keys OwnIntents(const kv::TxnPart& part, const kv::AppliedState& s
 
 bool IsUserRow(std::string_view row_key) {
   return row_key >= kv::AllDataRowsBegin() && row_key < kv::DataRowsEnd(0);
+}
+
+void AddFields(const ShardReplay& shard, const std::string& key, uint64_t hash,
+               ValuesByKey& values) {
+  const std::string prefix = kv::FieldRowsPrefix(hash);
+  const auto rows = shard.state().NewIterator();
+  for (rows->Seek(prefix); rows->Valid() && rows->key().starts_with(prefix); rows->Next()) {
+    Decoder row(rows->value());
+    row.Varint();  // the field's place in the hash
+    const std::string field(kv::DecodeFieldRowKey(rows->key()).field);
+    values.emplace(absl::StrCat(key, kBeforeField, field), row.rest());
+  }
 }
 
 std::string DescribeStep(const ReplayedStep& step) {
@@ -94,6 +108,10 @@ void TxnOracle::JudgeOutcome(const ReplayedStep& step) {
   }
   for (const auto& part : after.parts) {
     if (before.FindPart(part->id) != nullptr) continue;
+    if (part->id.is_reservation() && OwnIntents(*part, step.after).empty()) {
+      run_.record.Mark("redis.keys_reserved");
+      continue;
+    }
     Require(outcomes_.OnPrepared(part->id, part->prepared.position, OwnIntents(*part, step.after)));
   }
   for (const auto& record : before.records) {
@@ -112,6 +130,8 @@ void TxnOracle::JudgeOutcome(const ReplayedStep& step) {
   }
   for (const auto& part : before.parts) {
     if (after.FindPart(part->id) == nullptr) JudgeUnlocking(step, part->id);
+    MarkIf(part->id.is_reservation() && step.after.descriptor.arc != step.before.descriptor.arc,
+           "redis.split_with_reservation");
   }
 }
 
@@ -190,10 +210,19 @@ ValuesByKey TxnOracle::Values() const {
       if (!IsUserRow(row_key)) continue;
       const std::string_view key = kv::UserKey(row_key);
       if (!shard.applied().descriptor.arc.Contains(sharding::SlotOf(key))) continue;
-      values.emplace(key, kv::DecodeDataRow(row)->value);
+      const kv::DataRow data = kv::DecodeDataRow(row).value();
+      values.emplace(key, data.plain_value());
+      if (data.is_hash) AddFields(shard, std::string(key), kv::HashIdOf(data).value(), values);
     }
   }
   return values;
+}
+
+void TxnOracle::Audit() {
+  for (const auto& [id, shard] : shards_) {
+    const std::string misfit = AuditRows(shard.state(), id);
+    if (!misfit.empty()) run_.record.Fail("rows: shard " + ToString(id) + " has " + misfit);
+  }
 }
 
 void TxnOracle::Require(const std::string& broken) {

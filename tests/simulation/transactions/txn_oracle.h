@@ -19,6 +19,8 @@
 namespace flotilla::simulation {
 
 using ValuesByKey = std::map<std::string, std::string>;
+// A field of a hash is listed under its key, this separator and its name.
+inline constexpr char kBeforeField[] = "#";
 
 class TxnOracle {
  public:
@@ -33,6 +35,8 @@ class TxnOracle {
   std::string Unfinished() const { return outcomes_.Unfinished(); }
   // The keys that all shards have now, including those that have expired.
   ValuesByKey Values() const;
+  // Fails the run unless the rows of each shard fit each other (row_audit.h).
+  void Audit();
   // The first slot and the number of each view that a shard has pinned and not dropped.
   const std::set<std::pair<sharding::Slot, uint64_t>>& views() const { return views_; }
 
