@@ -39,8 +39,8 @@ MUTANTS = [
            "store.Find(watched.key).value_or(Item{.version = watched.version}).version"),
     mutant("second_watch_forgets_a_change", "Watching a key again takes its newer version.",
            TRANSACTIONS,
-           "if (std::ranges::count(client.watched, keys[i], &kv::redis::WatchedKey::key) > 0)\n"
-           "            continue;",
+           "if (std::ranges::count(client.watched, keys[i], &kv::redis::WatchedKey::key) > 0)"
+           " continue;",
            "std::erase_if(client.watched, [&](const auto& one) { return one.key == keys[i]; });"),
     mutant("values_come_in_the_order_of_slots", "MGET over several slots mixes up its values.",
            "server/redis/slot_routing.cc", "part.places.push_back((i - 1) / step);",
