@@ -176,6 +176,7 @@ flotilla_library(server_scripts
     scripts/evaluation.cc
     scripts/job_batch.cc
     scripts/job_runner.cc
+    scripts/key_guesser.cc
     scripts/reservation.cc
   HEADERS
     scripts/effects.h
@@ -183,6 +184,7 @@ flotilla_library(server_scripts
     scripts/job.h
     scripts/job_batch.h
     scripts/job_runner.h
+    scripts/key_guesser.h
     scripts/reservation.h
     scripts/script_cache.h
   DEPS

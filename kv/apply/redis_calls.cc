@@ -197,6 +197,7 @@ absl::StatusOr<CommandResult> RunCall(const redis::Call& call, const CommandScop
       return CommandResult{.code = ResultCode::kTooLarge};
     replies->assign(replies->size(), {});
   }
+  if (are_effects) result.version = nested.scope().revision;
   nested.Commit();
   scope.budget.SpendOnResults(replies->size());
   result.nested.reserve(replies->size());

@@ -95,6 +95,13 @@ absl::StatusOr<std::vector<std::string>> EncodeCopies(const CopyKeys& read, Stor
   return copies;
 }
 
+std::string EncodeCopy(const Item& item) {
+  FLOTILLA_CHECK(!item.hash.has_value());
+  std::string encoded;
+  FieldWriter{encoded}(CopiedKey{item});
+  return encoded;
+}
+
 absl::Status KeyCopies::Add(KeyToCopy& asked, std::string_view encoded) {
   Decoder in(encoded);
   CopiedKey copy;
@@ -144,7 +151,7 @@ std::optional<Item> KeyCopies::Find(std::string_view key) {
 
 void KeyCopies::Write(std::string_view key, const Item& item) {
   Erase(key, 0);
-  EntryOf(key).item = item;
+  EntryOf(key).item.emplace(item).version = 0;
   bytes_handled_ += item.value.size();
 }
 

@@ -24,6 +24,8 @@ namespace flotilla::kv::redis {
 // Returns one encoded copy for each key, or kInvalidArgument if they exceed kReplyBytesMax
 // together.
 absl::StatusOr<std::vector<std::string>> EncodeCopies(const CopyKeys& read, Store& store);
+// Encodes a string, or with version 0 an absent key.
+std::string EncodeCopy(const Item& item);
 
 // Commands may name only the keys that were added.
 class KeyCopies final : public Store {
@@ -37,6 +39,8 @@ class KeyCopies final : public Store {
 
   // The version that the key had when it was copied.
   uint64_t CopiedVersion(std::string_view key) { return EntryOf(key).version; }
+  // The key as the commands have left it. Its version is 0 if they have written it.
+  const std::optional<Item>& Peek(std::string_view key) { return EntryOf(key).item; }
   // Whether the key still has that version. This counts as a read.
   bool IsUnchanged(std::string_view key, uint64_t version);
   // Whether a command has looked at the copied key before any has replaced it.

@@ -96,10 +96,11 @@ void ShardCaller::Send(std::unique_ptr<WriteCall> write) {
                          kAttemptLimits[std::min(attempts.timed_out, kAttemptLimits.size() - 1)];
   node::WriteRequest request{.context = {.deadline = std::min(attempts.deadline, limit)},
                              .command = MakeBytes(kv::EncodeCommand(write->command))};
-  ClientOperation operation{.request = std::move(request),
-                            .weight = CommandsIn(write->command.operation),
-                            .joint = attempts.joint,
-                            .auth = attempts.auth.get()};
+  ClientOperation operation{
+      .request = std::move(request),
+      .weight = std::max(attempts.shared_by, CommandsIn(write->command.operation)),
+      .joint = attempts.joint,
+      .auth = attempts.auth.get()};
   Submit(attempts.policy->write_kind, std::move(operation), std::move(write));
 }
 
@@ -108,10 +109,11 @@ void ShardCaller::Send(std::unique_ptr<ReadCall> read) {
   if (attempts.policy->broken.stale_reads) read->level = node::ReadLevel::kStale;
   node::ReadRequest request{
       .context = {.deadline = attempts.deadline}, .level = read->level, .read = read->read};
-  ClientOperation operation{.request = std::move(request),
-                            .weight = attempts.shared_by * CommandsIn(read->read.operation),
-                            .joint = attempts.joint,
-                            .auth = attempts.auth.get()};
+  ClientOperation operation{
+      .request = std::move(request),
+      .weight = std::max(attempts.shared_by, CommandsIn(read->read.operation)),
+      .joint = attempts.joint,
+      .auth = attempts.auth.get()};
   Submit(attempts.policy->read_kind, std::move(operation), std::move(read));
 }
 

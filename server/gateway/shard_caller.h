@@ -47,7 +47,7 @@ struct Caller {
   const CallPolicy& policy;
   AuthContext& auth;
   std::shared_ptr<JointAdmission> joint;  // null unless the call is one of several parts
-  // A read that several commands share counts once for each, and ends at their deadline.
+  // A call that several commands share counts once for each, and ends at their deadline.
   size_t shared_by = 1;
   MonoTime deadline = MonoTime::max();
 };

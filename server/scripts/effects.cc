@@ -11,12 +11,15 @@ namespace flotilla::server::scripts {
 using kv::redis::Words;
 
 kv::redis::Reply Effects::Run(const kv::redis::Command& command, Words words, bool resp3) {
+  const bool may_compare_ttl =
+      (command.name == "expire" || command.name == "pexpire") && words.size() > 3;
+  has_read_ttl_ |= may_compare_ttl || command.name.ends_with("ttl");
   const uint64_t changes = copies_.changes();
   kv::redis::Reply reply = command.run({words, copies_, resp3});
   if (copies_.changes() == changes) return reply;
   if (!command.SpansSlots(words)) {
     // GT and LT compare the time that is left, which is less by the commit.
-    if (command.name == "expire" || command.name == "pexpire") words.resize(3);
+    if (may_compare_ttl) words.resize(3);
     Record(std::move(words));
   } else if (command.keys == kv::redis::Keys::kPairs) {
     for (size_t i = 1; i < words.size(); i += 2) Record({"set", words[i], words[i + 1]});

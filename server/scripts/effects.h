@@ -21,6 +21,8 @@ class Effects {
   // Precondition: command.Takes(words.size()), and all its keys were copied.
   kv::redis::Reply Run(const kv::redis::Command& command, kv::redis::Words words, bool resp3);
 
+  // Whether a reply or an effect may depend on the remaining TTL of a key.
+  bool has_read_ttl() const { return has_read_ttl_; }
   size_t size() const { return commands_.size(); }
   // The memory of the recorded commands.
   size_t bytes() const { return bytes_; }
@@ -36,6 +38,7 @@ class Effects {
   kv::redis::KeyCopies& copies_;
   std::vector<kv::redis::Words> commands_;
   size_t bytes_ = 0;
+  bool has_read_ttl_ = false;
 };
 
 }  // namespace flotilla::server::scripts

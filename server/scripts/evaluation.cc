@@ -15,6 +15,7 @@
 #include "kv/redis/key_copies.h"
 #include "node/api/errors.h"
 #include "server/scripts/effects.h"
+#include "server/scripts/key_guesser.h"
 
 namespace flotilla::server::scripts {
 
@@ -45,7 +46,7 @@ class Evaluator::BatchRun {
       : evaluator_(evaluator), copies_(copies), time_(time) {}
 
   // The copies cannot undo a job, so the batch ends with the first one that is discarded.
-  Evaluation Run(const Jobs& jobs) && {
+  Evaluation Run(const Jobs& jobs, const BatchInput& input) && {
     Evaluation evaluation;
     size_t kept_effects = 0;
     for (const auto& job : jobs) {
@@ -59,13 +60,33 @@ class Evaluator::BatchRun {
       evaluation.bytes = reply_bytes_ + effects_.bytes();
       if (instructions_ >= kBatchInstructions || evaluation.bytes >= kBatchBytes) break;
     }
+    evaluation.has_read_ttl = effects_.has_read_ttl();
+    const bool keeps_all = kept_effects == effects_.size();
     evaluation.commit.call = {.commands = std::move(effects_).TakeFirst(kept_effects),
                               .is_transaction = true,
                               .unix_ms = kv::UnixMillis(time_)};
+    if (keeps_all) NoteItems(input, evaluation);
     return evaluation;
   }
 
  private:
+  void NoteItems(const BatchInput& input, Evaluation& evaluation) {
+    const std::vector<Words>& commands = evaluation.commit.call.commands;
+    const bool ends_with_one_key =
+        !commands.empty() &&
+        kv::redis::FindCommand(commands.back()[0])->keys == kv::redis::Keys::kFirst;
+    for (const kv::redis::KeyToCopy& one : input.keys) {
+      const std::optional<kv::redis::Item>& item = copies_.Peek(one.key);
+      // Without a commit, the guesser learns only that a key exists.
+      const bool is_kept = !commands.empty() && item.has_value() && !item->hash.has_value() &&
+                           item->value.size() <= KeyGuesser::kRememberedBytes;
+      if (is_kept && ends_with_one_key && one.key == commands.back()[1]) {
+        evaluation.last_written = evaluation.items.size();
+      }
+      evaluation.items.push_back(is_kept || !item.has_value() ? item : kv::redis::Item());
+    }
+  }
+
   JobResult RunJob(const Job& job) {
     for (const auto& [key, version] : job.watched) {
       if (!copies_.IsUnchanged(key, version)) return {};
@@ -182,7 +203,7 @@ absl::StatusOr<Evaluation> Evaluator::Evaluate(const Jobs& jobs, BatchInput& inp
   input.versions = std::move(versions);
   copies.set_unix_ms(static_cast<int64_t>(kv::UnixMillis(input.time)));
 
-  Evaluation evaluation = BatchRun(*this, copies, input.time).Run(jobs);
+  Evaluation evaluation = BatchRun(*this, copies, input.time).Run(jobs, input);
   if (copies.is_incomplete()) {
     if (++input.incomplete_runs >= kRunsBeforeWholeHashes)
       copies.AskForWholeHashes(kWholeHashBytes);

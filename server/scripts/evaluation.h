@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "base/clock.h"
 #include "kv/commands/limits.h"
 #include "kv/commands/txn_operations.h"
+#include "kv/redis/store.h"
 #include "server/lua/interpreter.h"
 #include "server/scripts/job.h"
 
@@ -41,6 +43,11 @@ struct Evaluation {
   // The commands that had an effect, and the versions of the keys that were read.
   kv::TxnBody commit;
   size_t bytes = 0;  // of the replies and the commands
+  bool has_read_ttl = false;
+  // What the commit leaves in each key, for KeyGuesser::Remember. Empty if a job was discarded.
+  std::vector<std::optional<kv::redis::Item>> items;
+  // The one of those that the last command writes, whose version only the commit can tell.
+  std::optional<size_t> last_written;
 };
 
 class Evaluator {

@@ -27,6 +27,14 @@ node::Error TooMuchData() {
 
 }  // namespace
 
+bool DependsOnCommands(const node::Error& error) {
+  using enum node::Reason;
+  return error.outcome == node::Outcome::kNotApplied &&
+         (error.reason == kInvalidRequest || error.reason == kPermissionDenied ||
+          error.reason == kUnauthenticated || error.reason == kDiskFull ||
+          error.reason == kQuotaExceeded);
+}
+
 JobBatch::JobBatch(const BatchContext& context, const Jobs& jobs, Done done)
     : context_(context), jobs_(jobs), done_(std::move(done)) {
   std::vector<std::pair<sharding::Slot, std::string_view>> keys;
@@ -37,10 +45,11 @@ JobBatch::JobBatch(const BatchContext& context, const Jobs& jobs, Done done)
   keys.erase(std::ranges::unique(keys).begin(), keys.end());
   for (const auto& [slot, key] : keys) input_.keys.push_back({std::string(key)});
   input_.copies.resize(keys.size());
+  is_in_one_slot_ = !keys.empty() && keys.front().first == keys.back().first;
 }
 
 void JobBatch::Start(bool reserves) {
-  if (input_.keys.empty()) return Evaluate();
+  if (input_.keys.empty() || (!reserves && GuessKeys())) return Evaluate();
   if (!reserves || reservation_.has_value()) return Read();
   std::vector<std::string> keys;
   for (const kv::redis::KeyToCopy& one : input_.keys) keys.push_back(one.key);
@@ -48,10 +57,36 @@ void JobBatch::Start(bool reserves) {
   reservation_->Acquire([this] { Read(); });
 }
 
+bool JobBatch::GuessKeys() {
+  if (!is_in_one_slot_ || input_.incomplete_runs > 0 ||
+      !context_.guesser.ShouldGuess(gateway_.clock().Now()))
+    return false;
+  const auto now_ms = static_cast<int64_t>(kv::UnixMillis(gateway_.clock().WallNow()));
+  for (size_t i = 0; i < input_.keys.size(); ++i) {
+    std::optional<std::string> guess = context_.guesser.Guess(input_.keys[i].key, now_ms);
+    if (!guess.has_value()) return false;
+    input_.copies[i] = *std::move(guess);
+  }
+  is_guessing_ = true;
+  return true;
+}
+
+void JobBatch::AbandonGuess() {
+  is_guessing_ = false;
+  context_.guesser.OnBadGuess();
+  evaluation_ = Evaluation();
+  account_.Release(account_.held());
+  Read();
+}
+
+Caller JobBatch::NextCaller() {
+  return {context_.policy, *jobs_.front()->auth, admission_,
+          std::exchange(is_charged_, true) ? 1 : jobs_.size()};
+}
+
 void JobBatch::Read() {
   const Clock& clock = gateway_.clock();
-  Caller reader = caller();
-  reader.shared_by = jobs_.size();
+  Caller reader = NextCaller();
   // The oldest job's deadline must leave the others a chance.
   reader.deadline = std::max(jobs_.front()->deadline, clock.Now() + std::chrono::seconds(1));
   const std::vector<kv::redis::KeyToCopy>& keys = input_.keys;
@@ -106,12 +141,15 @@ void JobBatch::OnEvaluated() {
     if (gateway_.clock().Now() >= jobs_.front()->deadline) return Finish({});
     return Start(/*reserves=*/input_.incomplete_runs >= kIncompleteRunsBeforeReserving);
   }
+  const kv::TxnBody& commit = evaluation_->commit;
+  // A read checks a guess more cheaply than a commit without writes.
+  if (is_guessing_ && (commit.call.commands.empty() || evaluation_->has_read_ttl))
+    return AbandonGuess();
   if (node::Error full = TakeMemory(evaluation_->bytes); !full.ok()) return Fail(std::move(full));
   // The keys of one slot are from one moment after all jobs had arrived. Those of several slots are
   // known to fit together only once the commit has checked them, even if a script has failed.
-  const kv::TxnBody& commit = evaluation_->commit;
   if (!commit.call.commands.empty() || commit.Slots().size() > 1) return Commit();
-  Finish({.results = std::move(evaluation_->results)});
+  Succeed();
 }
 
 void JobBatch::Commit() {
@@ -122,16 +160,32 @@ void JobBatch::Commit() {
     if (!writes) reply.error.outcome = node::Outcome::kNotApplied;
     OnCommitted(reply);
   };
-  context_.shards.Write(caller(), home, kv::BeginTxn{std::move(commit)}, lifetime_.Guard(on_reply));
+  context_.shards.Write(NextCaller(), home, kv::BeginTxn{std::move(commit)},
+                        lifetime_.Guard(on_reply));
 }
 
 void JobBatch::OnCommitted(const node::WriteReply& reply) {
-  std::vector<JobResult>& results = evaluation_->results;
+  // With the true keys, the scripts might not have made the write that was refused.
+  const bool is_refused =
+      reply.error.ok() ? !reply.result.conditions_held : DependsOnCommands(reply.error);
+  if (is_guessing_ && is_refused) return AbandonGuess();
+  const std::vector<JobResult>& results = evaluation_->results;
   if (!reply.error.ok()) return Finish({reply.error, results.size()});
   if (reply.result.code != kv::ResultCode::kOk) return Finish({TooMuchData(), results.size()});
   if (!reply.result.conditions_held) return Finish({.had_conflict = true});
   reservation_.reset();
-  Finish({.results = std::move(results)});
+  if (is_guessing_) context_.guesser.OnGoodGuess();
+  if (is_in_one_slot_ && evaluation_->last_written.has_value()) {
+    evaluation_->items[*evaluation_->last_written]->version = reply.result.version;
+  }
+  Succeed();
+}
+
+void JobBatch::Succeed() {
+  for (size_t i = 0; i < evaluation_->items.size(); ++i) {
+    context_.guesser.Remember(input_.keys[i].key, evaluation_->items[i]);
+  }
+  Finish({.results = std::move(evaluation_->results)});
 }
 
 void JobBatch::Finish(BatchResult result) {

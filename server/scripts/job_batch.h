@@ -2,6 +2,8 @@
 //
 //   (reserve) --> read --> evaluate --> commit, if the versions are unchanged
 //                  ^----------'  fields of a large hash were missing
+//
+// A batch within one slot may guess its keys in place of the first read.
 #ifndef FLOTILLA_SERVER_SCRIPTS_JOB_BATCH_H_
 #define FLOTILLA_SERVER_SCRIPTS_JOB_BATCH_H_
 
@@ -19,6 +21,7 @@
 #include "server/gateway/shard_caller.h"
 #include "server/scripts/evaluation.h"
 #include "server/scripts/job.h"
+#include "server/scripts/key_guesser.h"
 #include "server/scripts/reservation.h"
 
 namespace flotilla::server::scripts {
@@ -30,6 +33,7 @@ struct BatchContext {
   Evaluator& evaluator;
   Sequence& script_thread;
   Random& random;
+  KeyGuesser& guesser;
 };
 
 struct BatchResult {
@@ -39,6 +43,9 @@ struct BatchResult {
   std::vector<JobResult> results{};
   bool had_conflict = false;
 };
+
+// Whether the request had no effect, and might have passed with other commands or another login.
+bool DependsOnCommands(const node::Error& error);
 
 // Lives on the node's executor. It may be destroyed in `done`, or after the script thread's end.
 class JobBatch {
@@ -52,6 +59,9 @@ class JobBatch {
   void Start(bool reserves);
 
  private:
+  // Returns false if the keys must be read.
+  bool GuessKeys();
+  void AbandonGuess();
   void Read();
   void OnCopies(size_t first, node::ReadReply reply);
   void Evaluate();
@@ -60,9 +70,10 @@ class JobBatch {
   void OnCommitted(const node::WriteReply& reply);
   // Counts memory in the budget for answers. Returns the refusal if there is no room for it.
   node::Error TakeMemory(size_t bytes);
+  void Succeed();
   void Fail(node::Error error) { Finish({std::move(error), jobs_.size()}); }
   void Finish(BatchResult result);
-  Caller caller() const { return {context_.policy, *jobs_.front()->auth, admission_}; }
+  Caller NextCaller();
 
   const BatchContext& context_;
   Gateway& gateway_ = context_.shards.gateway();
@@ -72,6 +83,9 @@ class JobBatch {
   const std::shared_ptr<JointAdmission> admission_ = std::make_shared<JointAdmission>();
   AnswerAccount account_{gateway_.budget()};
   std::optional<Reservation> reservation_;
+  bool is_in_one_slot_ = false;
+  bool is_guessing_ = false;
+  bool is_charged_ = false;  // each job has counted towards its user's rate limit
   size_t reads_left_ = 0;
   node::Error read_error_;
   // The script thread uses these two during an evaluation.

@@ -69,14 +69,6 @@ node::Error RefuseToStart(const Job& job, MonoTime now, const kv::Limits& limits
   return job.auth->Check() ? job.auth->refusal() : node::Unauthenticated("log in again");
 }
 
-bool MayConcernOneJob(const node::Error& error) {
-  using enum node::Reason;
-  return error.outcome == node::Outcome::kNotApplied &&
-         (error.reason == kInvalidRequest || error.reason == kPermissionDenied ||
-          error.reason == kUnauthenticated || error.reason == kDiskFull ||
-          error.reason == kQuotaExceeded);
-}
-
 }  // namespace
 
 JobRunner::JobRunner(ShardCaller& shards, const CallPolicy& policy, const Options& options)
@@ -84,7 +76,7 @@ JobRunner::JobRunner(ShardCaller& shards, const CallPolicy& policy, const Option
       random_(options.seed),
       evaluator_(options.limits, options.keyless),
       script_thread_(NewScriptThread(options.sequences, shards.gateway().executor())),
-      context_{shards, policy, evaluator_, *script_thread_, random_} {}
+      context_{shards, policy, evaluator_, *script_thread_, random_, guesser_} {}
 
 void JobRunner::Run(std::unique_ptr<Job> job) {
   job->keys = KeysOfJob(*job, limits_);
@@ -137,7 +129,7 @@ void JobRunner::OnBatchDone(Queues::iterator place, BatchResult batch) {
   queue.batch.reset();
   Jobs jobs = std::exchange(queue.running, {});
   if (batch.had_conflict) queue.batches_to_reserve = kBatchesToReserve;
-  if (jobs.size() > 1 && MayConcernOneJob(batch.error)) {
+  if (jobs.size() > 1 && DependsOnCommands(batch.error)) {
     for (const auto& job : jobs) job->runs_alone = true;
   } else if (!batch.error.ok()) {
     batch.results.assign(batch.failed_jobs, {batch.error});

@@ -56,6 +56,7 @@ class JobRunner {
 
   const kv::Limits limits_;
   Random random_;
+  KeyGuesser guesser_;
   Evaluator evaluator_;
   Queues queues_;  // each has a running batch, or is about to start one
   const std::unique_ptr<Sequence> script_thread_;  // it ends before the batches are destroyed
