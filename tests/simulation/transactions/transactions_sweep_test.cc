@@ -13,13 +13,14 @@ namespace {
 
 TEST(TransactionsSweep, EverySeedKeepsItsPromisesAndReplays) {
   SweepOptions options = SweepSettings();
-  options.seeds = (options.seeds + 9) / 10;
+  options.seeds = (options.seeds + 2) / 3;
   options.replay_command = "make sim WORLD=transactions";
   const SweepSummary summary = Sweep(RunTransactionsWorld, options, stdout);
   std::printf("%s\n", summary.ToJson(RequiredTransactionsMarks()).c_str());
   EXPECT_EQ(summary.seeds, options.seeds);
   EXPECT_TRUE(summary.failures.empty());
-  if (options.seeds < kSeedsForAllMarks / 2) {
+  // Redis clients make most of the calls in half of the seeds, so the rarest situations need more.
+  if (options.seeds < kSeedsForAllMarks * 3 / 2) {
     GTEST_SKIP() << "too few seeds to expect all situations";
   }
   EXPECT_THAT(summary.Missing(RequiredTransactionsMarks()), ::testing::IsEmpty());
