@@ -41,7 +41,7 @@ COPY --from=build --chown=flotilla:flotilla /image/data /var/lib/flotilla
 COPY --from=build --chown=flotilla:flotilla /image/data /etc/flotilla/certs
 
 USER flotilla
-EXPOSE 6170 6171 6172 6173
+EXPOSE 6170 6171 6172 6173 6174
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["flotillad"]
 CMD ["--help"]

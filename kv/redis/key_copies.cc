@@ -102,6 +102,8 @@ std::string EncodeCopy(const Item& item) {
   return encoded;
 }
 
+uint64_t VersionOfCopy(std::string_view encoded) { return Decoder(encoded).Varint(); }
+
 absl::Status KeyCopies::Add(KeyToCopy& asked, std::string_view encoded) {
   Decoder in(encoded);
   CopiedKey copy;

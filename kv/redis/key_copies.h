@@ -26,6 +26,7 @@ namespace flotilla::kv::redis {
 absl::StatusOr<std::vector<std::string>> EncodeCopies(const CopyKeys& read, Store& store);
 // Encodes a string, or with version 0 an absent key.
 std::string EncodeCopy(const Item& item);
+uint64_t VersionOfCopy(std::string_view encoded);
 
 // Commands may name only the keys that were added.
 class KeyCopies final : public Store {

@@ -148,7 +148,11 @@ void PipelineBatch::RunScripts(Group& group) {
     std::vector<Reply> all;
     size_t missing;
   };
-  const size_t count = CountAlike(group);
+  // The first few show how large the replies are.
+  constexpr size_t kFewScripts = 8;
+  const bool has_small_replies =
+      group.answered > 0 && !has_begun() && account_.held() < kBytesMax / kFewScripts;
+  const size_t count = std::min(CountAlike(group), has_small_replies ? kCommandsMax : kFewScripts);
   const auto replies = std::make_shared<Replies>(Replies{std::vector<Reply>(count), count});
   for (size_t i = 0; i < count; ++i) {
     scripts::Step& script = *commands_[group.members[group.answered + i].first].script;

@@ -179,6 +179,8 @@ void RunOneStep(Client& client, scripts::Step step, ReplyTo done) {
 }
 
 Reply AnswerInScript(Words& words, WallTime now) {
+  // Lock libraries announce a release. Nobody can subscribe, so nobody receives it.
+  if ((words[0] == "publish" || words[0] == "spublish") && words.size() == 3) return Count(0);
   const Lookup found = LookUp(words);
   if (found.error.starts_with("-ERR wrong number")) return scripts::kWrongArityInScript;
   if (found.error.starts_with("-ERR unknown command"))

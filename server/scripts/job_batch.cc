@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "kv/command.h"
 #include "kv/expiry.h"
+#include "kv/redis/key_copies.h"
 #include "node/api/errors.h"
 
 namespace flotilla::server::scripts {
@@ -40,6 +41,7 @@ JobBatch::JobBatch(const BatchContext& context, const Jobs& jobs, Done done)
   std::vector<std::pair<sharding::Slot, std::string_view>> keys;
   for (const auto& job : jobs) {
     for (const std::string& key : job->keys) keys.emplace_back(sharding::SlotOf(key), key);
+    for (const Step& step : job->steps) is_read_only_ &= step.kind == Step::Kind::kReadOnlyScript;
   }
   std::ranges::sort(keys);
   keys.erase(std::ranges::unique(keys).begin(), keys.end());
@@ -48,7 +50,21 @@ JobBatch::JobBatch(const BatchContext& context, const Jobs& jobs, Done done)
   is_in_one_slot_ = !keys.empty() && keys.front().first == keys.back().first;
 }
 
+// The gateway would refuse a batch only after it has used the script thread, if at all.
+bool JobBatch::Admit() {
+  Guard* const guard = gateway_.guard();
+  UserQuota* const quota =
+      guard == nullptr ? nullptr : guard->LimitedQuotaOf(jobs_.front()->auth->user());
+  if (quota == nullptr || std::exchange(admission_->is_decided, true)) return true;
+  // Jobs with keys are counted with their first call.
+  admission_->refusal =
+      quota->Take(input_.keys.empty() ? jobs_.size() : 0, 0, gateway_.clock().Now());
+  return !admission_->refusal.has_value();
+}
+
 void JobBatch::Start(bool reserves) {
+  if (!Admit())
+    return gateway_.executor().Post(lifetime_.Guard([this] { Fail(*admission_->refusal); }));
   if (input_.keys.empty() || (!reserves && GuessKeys())) return Evaluate();
   if (!reserves || reservation_.has_value()) return Read();
   std::vector<std::string> keys;
@@ -58,7 +74,7 @@ void JobBatch::Start(bool reserves) {
 }
 
 bool JobBatch::GuessKeys() {
-  if (!is_in_one_slot_ || input_.incomplete_runs > 0 ||
+  if (!is_in_one_slot_ || is_read_only_ || input_.incomplete_runs > 0 ||
       !context_.guesser.ShouldGuess(gateway_.clock().Now()))
     return false;
   const auto now_ms = static_cast<int64_t>(kv::UnixMillis(gateway_.clock().WallNow()));
@@ -110,7 +126,30 @@ void JobBatch::OnCopies(size_t first, node::ReadReply reply) {
     if (read_error_.ok()) input_.copies.at(first++) = std::move(row->value);
   }
   if (--reads_left_ > 0) return;
-  read_error_.ok() ? Evaluate() : Fail(read_error_);
+  if (!read_error_.ok()) return Fail(read_error_);
+  is_read_only_ ? CheckCopies() : Evaluate();
+}
+
+// Scripts that may not write need only copies of one moment. Their reservation ends before they
+// run, or a user who may only read could hold up the writers with a slow script.
+void JobBatch::CheckCopies() {
+  if (is_in_one_slot_) {
+    if (reservation_.has_value()) reservation_->Release();
+    reservation_.reset();
+    return Evaluate();
+  }
+  kv::TxnBody check;
+  for (size_t i = 0; i < input_.keys.size(); ++i) {
+    check.conditions.push_back({.kind = kv::Condition::Kind::kVersion,
+                                .key = input_.keys[i].key,
+                                .version = kv::redis::VersionOfCopy(input_.copies[i])});
+  }
+  Commit(std::move(check), [this](const node::WriteReply& checked) {
+    if (!checked.error.ok()) return Fail(checked.error);
+    if (!checked.result.conditions_held) return Finish({.had_conflict = true});
+    reservation_.reset();
+    Evaluate();
+  });
 }
 
 node::Error JobBatch::TakeMemory(size_t bytes) {
@@ -148,20 +187,22 @@ void JobBatch::OnEvaluated() {
   if (node::Error full = TakeMemory(evaluation_->bytes); !full.ok()) return Fail(std::move(full));
   // The keys of one slot are from one moment after all jobs had arrived. Those of several slots are
   // known to fit together only once the commit has checked them, even if a script has failed.
-  if (!commit.call.commands.empty() || commit.Slots().size() > 1) return Commit();
-  Succeed();
+  const bool needs_check = !is_read_only_ && commit.Slots().size() > 1;
+  if (commit.call.commands.empty() && !needs_check) return Succeed();
+  Commit(std::move(evaluation_->commit),
+         [this](const node::WriteReply& reply) { OnCommitted(reply); });
 }
 
-void JobBatch::Commit() {
-  kv::TxnBody& commit = evaluation_->commit;
+void JobBatch::Commit(kv::TxnBody commit, node::WriteDone done) {
   if (reservation_.has_value()) commit.reservation = reservation_->id();
   const sharding::Slot home = commit.Home();
-  auto on_reply = [this, writes = !commit.call.commands.empty()](node::WriteReply reply) {
+  auto on_reply = [writes = !commit.call.commands.empty(),
+                   done = std::move(done)](node::WriteReply reply) mutable {
     if (!writes) reply.error.outcome = node::Outcome::kNotApplied;
-    OnCommitted(reply);
+    done(std::move(reply));
   };
   context_.shards.Write(NextCaller(), home, kv::BeginTxn{std::move(commit)},
-                        lifetime_.Guard(on_reply));
+                        lifetime_.Guard(std::move(on_reply)));
 }
 
 void JobBatch::OnCommitted(const node::WriteReply& reply) {

@@ -59,14 +59,17 @@ class JobBatch {
   void Start(bool reserves);
 
  private:
+  // Returns false if the user is over a rate limit.
+  bool Admit();
   // Returns false if the keys must be read.
   bool GuessKeys();
   void AbandonGuess();
   void Read();
   void OnCopies(size_t first, node::ReadReply reply);
+  void CheckCopies();
   void Evaluate();
   void OnEvaluated();
-  void Commit();
+  void Commit(kv::TxnBody commit, node::WriteDone done);
   void OnCommitted(const node::WriteReply& reply);
   // Counts memory in the budget for answers. Returns the refusal if there is no room for it.
   node::Error TakeMemory(size_t bytes);
@@ -84,6 +87,7 @@ class JobBatch {
   AnswerAccount account_{gateway_.budget()};
   std::optional<Reservation> reservation_;
   bool is_in_one_slot_ = false;
+  bool is_read_only_ = true;  // all steps are scripts that may not write
   bool is_guessing_ = false;
   bool is_charged_ = false;  // each job has counted towards its user's rate limit
   size_t reads_left_ = 0;

@@ -13,7 +13,7 @@ MUTANTS: list[Mutant] = [
            "server/scripts/evaluation.cc", "!checks_all_keys && !copies.WasRead(key)",
            "!checks_all_keys && (!copies.WasRead(key) || input.versions[i] == 0)", STALE),
     mutant("reading_script_skips_its_check", "A script sees several slots at different moments.",
-           BATCH, " || commit.Slots().size() > 1", "", STALE),
+           BATCH, "commit.Slots().size() > 1", "false", STALE),
     mutant("script_reruns_after_unknown_commit", "A script that may have committed runs again.",
            BATCH, "  if (!reply.error.ok()) return Finish({reply.error, results.size()});\n",
            "  if (!reply.error.ok()) return Finish({});\n", ("repeated", "G1a")),

@@ -227,9 +227,9 @@ TEST(Lua, LibrariesKeepToTheMemoryLimit) {
                          copies + "table.concat(t)",
                          copies + "redis.call(unpack(t))",
                          "cjson.decode('[' .. ('[],'):rep(1e5))",
-                         "local t, f = {}, function() coroutine.yield() end for i = 1, 100 do "
-                         "t[i] = coroutine.create(f) end for i = 1, 100 do coroutine.resume(t[i], "
-                         "unpack({}, 1, 7000)) end",
+                         ("local t, f = {}, function() coroutine.yield() end for i = 1, 100 do "
+                          "t[i] = coroutine.create(f) end for i = 1, 100 do coroutine.resume(t[i], "
+                          "unpack({}, 1, 7000)) end"),
                      });
 }
 

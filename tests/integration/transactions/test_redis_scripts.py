@@ -63,6 +63,22 @@ def test_scripts_of_two_nodes_make_progress_under_constant_plain_writes(
     assert set(replies) == {b":%d\r\n" % (n + 1) for n in range(len(replies))}
 
 
+def test_slow_read_only_scripts_see_one_moment_of_busy_keys(wires: list[Wire]) -> None:
+    script = "for i = 1, 5e7 do end return redis.call('get', 'a') - redis.call('get', 'b')"
+    wires[0]("mset", "a", 0, "b", 0)
+    writes = 0
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        reader = pool.submit(wires[1].pipeline, [["eval_ro", script, 2, "a", "b"]] * 5)
+        while not reader.done():
+            writes += 1
+            assert wires[0].transaction(["incr", "a"], ["incr", "b"]) == integers(writes, writes)
+    assert reader.result() == [b":0\r\n"] * 5
+
+
+def test_a_script_may_announce_a_release_to_nobody(wires: list[Wire]) -> None:
+    assert wires[0]("eval", CALL, 0, "publish", "channel", "free") == b":0\r\n"
+
+
 def test_an_endless_script_delays_no_command_and_can_be_killed(
         wires: list[Wire], redis_cluster: GrpcCluster) -> None:
     wire, other = wires[0], Wire(redis_cluster.nodes[0].redis_port)
@@ -173,3 +189,7 @@ def test_scripts_and_transactions_have_the_rights_and_the_quota_of_their_user(
     assert ada.transaction(["set", "own/a", 9], ["set", "own/b", 9]).startswith(b"-")
     assert ada("eval", CALL, 2, "own/a", "own/b", "mget", "own/a", "own/b") == encode(2, 1)
     assert ada("eval", CALL, 1, "own/a", "del", "own/a") == b":1\r\n"
+
+    shell.run("flotilla user limit ada --requests=1")
+    wait_until(lambda: ada("eval", "return 1", 0).startswith(b"-RATELIMIT"),
+               "scripts without keys count too")
