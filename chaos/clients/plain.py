@@ -51,6 +51,7 @@ class Line:
             attempt.cancel()
 
     def close(self) -> None:
+        self._channel.unsubscribe(self._on_state)
         self._channel.close()
 
     def _on_state(self, state: Any) -> None:
@@ -85,6 +86,11 @@ class PlainClient:
         for line in self._lines.values():
             line.close()
 
+    def disconnect_from_removed_nodes(self) -> None:
+        """Each connection has a thread that polls, and a long run replaces dozens of nodes."""
+        for name in self._lines.keys() - self._nodes().keys():
+            self._lines.pop(name).close()
+
     def line(self) -> Line:
         """To whom the next request goes."""
         nodes = self._nodes()
@@ -96,6 +102,7 @@ class PlainClient:
         return self._lines[name]
 
     def perform(self, call: Call) -> Reply:
+        self.disconnect_from_removed_nodes()
         line = self.line()
         try:
             if not line.is_up():

@@ -38,6 +38,7 @@ class SessionClient(PlainClient):
     def perform(self, call: Call) -> Reply:
         if call.f not in messages.WRITES:
             return super().perform(call)
+        self.disconnect_from_removed_nodes()
         give_up_at = time.monotonic() + PATIENCE_SECONDS
         reply = Reply("fail", error="NOT_CONNECTED")
         while time.monotonic() < give_up_at:

@@ -85,9 +85,14 @@ class NameServer:
             question, client = self._socket.recvfrom(_PACKET_BYTES_MAX)
             if not question:
                 return
-            threading.Thread(target=self._answer, args=(question, client), daemon=True).start()
+            # In a busy process, starting a thread takes so long that the socket would overflow.
+            arguments = question, client, self.manner
+            if arguments[-1] is Manner.SLOW:
+                threading.Thread(target=self._answer, args=arguments, daemon=True).start()
+            else:
+                self._answer(*arguments)
 
-    def _answer(self, question: bytes, client: tuple[str, int]) -> None:
+    def _answer(self, question: bytes, client: tuple[str, int], manner: Manner) -> None:
         labels, at = [], struct.calcsize(_HEADER)
         while question[at]:
             labels.append(question[at + 1:at + 1 + question[at]].decode())
@@ -95,7 +100,6 @@ class NameServer:
         kind = struct.unpack(">H", question[at + 1:at + 3])[0]
         name = ".".join(labels)
         self.questions.append(name)
-        manner = self.manner
         if manner is Manner.SILENT or (manner is Manner.DEAF_TO_IPV6 and kind == AAAA):
             return
         if manner is Manner.SLOW:

@@ -80,7 +80,8 @@ class ReshardLoad:
         self._process.wait(VERIFY_SECONDS_MAX)
         self._reader.join()
         if self._process.returncode != 0 or self._verdict is None:
-            raise RuntimeError(f"the load failed:\n{processes.tail(self._log)}")
+            raise RuntimeError(f"the load failed with exit status {self._process.returncode}:\n"
+                               f"{processes.tail(self._log)}")
         return self._verdict
 
     @property
