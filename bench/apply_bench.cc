@@ -11,6 +11,7 @@
 #include "benchmark/benchmark.h"
 #include "kv/command.h"
 #include "kv/state_machine.h"
+#include "storage/empty_row_iterator.h"
 
 namespace flotilla::kv {
 namespace {
@@ -27,22 +28,10 @@ class FixedState final : public storage::StateReader {
     return row->second;
   }
   std::unique_ptr<storage::RowIterator> NewIterator() const override {
-    return std::make_unique<NoRows>();
+    return std::make_unique<storage::EmptyRowIterator>(absl::OkStatus());
   }
 
  private:
-  class NoRows final : public storage::RowIterator {
-   public:
-    void Seek(std::string_view) override {}
-    void SeekForPrev(std::string_view) override {}
-    void Next() override {}
-    void Prev() override {}
-    bool Valid() const override { return false; }
-    std::string_view key() const override { return {}; }
-    std::string_view value() const override { return {}; }
-    absl::Status status() const override { return absl::OkStatus(); }
-  };
-
   std::map<std::string, std::string, std::less<>> rows_;
 };
 

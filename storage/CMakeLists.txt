@@ -45,6 +45,7 @@ flotilla_library(storage
     wal/log_writer.cc
   HEADERS
     durable_folder.h
+    empty_row_iterator.h
     engine.h
     format_kinds.h
     log.h

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "kv/redis/commands.h"
 #include "node/state/applier.h"
+#include "storage/empty_row_iterator.h"
 
 namespace flotilla::node {
 
@@ -36,18 +37,6 @@ bool IsSmallLookUp(const kv::ReadRequest& read) {
   return words <= kFewWords && !kv::redis::AnyHas(redis->call, kv::redis::kWalks);
 }
 
-class FailedIterator final : public storage::RowIterator {
- public:
-  void Seek(std::string_view) override {}
-  void SeekForPrev(std::string_view) override {}
-  void Next() override {}
-  void Prev() override {}
-  bool Valid() const override { return false; }
-  std::string_view key() const override { return {}; }
-  std::string_view value() const override { return {}; }
-  absl::Status status() const override { return absl::UnavailableError("the rows may be on disk"); }
-};
-
 // Serves gets only. A copy of keys fails here if it finds a hash.
 class RowsInMemory final : public storage::StateReader {
  public:
@@ -57,7 +46,8 @@ class RowsInMemory final : public storage::StateReader {
     return engine_.GetFromMemory(key);
   }
   std::unique_ptr<storage::RowIterator> NewIterator() const override {
-    return std::make_unique<FailedIterator>();
+    return std::make_unique<storage::EmptyRowIterator>(
+        absl::UnavailableError("the rows may be on disk"));
   }
 
  private:

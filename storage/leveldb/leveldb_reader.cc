@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "storage/empty_row_iterator.h"
 #include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
 
@@ -58,27 +59,10 @@ class LevelDBRowIterator : public RowIterator {
   bool valid_ = false;
 };
 
-class FailedRowIterator : public RowIterator {
- public:
-  explicit FailedRowIterator(absl::Status status) : status_(std::move(status)) {}
-
-  void Seek(std::string_view) override {}
-  void SeekForPrev(std::string_view) override {}
-  void Next() override {}
-  void Prev() override {}
-  bool Valid() const override { return false; }
-  std::string_view key() const override { return {}; }
-  std::string_view value() const override { return {}; }
-  absl::Status status() const override { return status_; }
-
- private:
-  const absl::Status status_;
-};
-
 }  // namespace
 
 std::unique_ptr<RowIterator> NewFailedRowIterator(absl::Status status) {
-  return std::make_unique<FailedRowIterator>(std::move(status));
+  return std::make_unique<EmptyRowIterator>(std::move(status));
 }
 
 absl::StatusOr<std::optional<std::string>> GetRow(LevelDBDatabase& database,
