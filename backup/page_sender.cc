@@ -50,8 +50,9 @@ absl::Status PageSender::CheckLimits(const kv::Limits& needed) {
   if (!absl::IsFailedPrecondition(checked)) return checked;
   const std::string flags = "--max-key-size " + std::to_string(needed.max_key_bytes) +
                             " and --max-value-size " + std::to_string(needed.max_value_bytes);
-  return WithHint(Annotate(checked, "the backup needs a cluster with " + flags),
-                  "bootstrap a new cluster with these limits or higher ones");
+  return WithHint(
+      Annotate(checked, "the backup needs a cluster with " + flags),
+      "raise the limits with flotilla cluster settings, or bootstrap a new cluster with them");
 }
 
 absl::Status PageSender::Add(RestorePage::Key key) {

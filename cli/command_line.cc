@@ -118,9 +118,37 @@ void CommandLine::AddTransfers() {
   OnRun(command, RunExport, exported);
 }
 
+void AddSettings(CLI::App& command, ClusterSettings& changed) {
+  CLI::App& group = *command.add_option_group("Settings", "without any, they are only shown");
+  const auto number = [&group](const char* name, std::optional<uint64_t>& value, const char* text) {
+    AddNumber<uint64_t>(
+        group, name, [&value](uint64_t given) { value = given; }, text);
+  };
+  number("--replicas", changed.replicas, "The number of replicas of each shard, from 1 to 9");
+  group
+      .add_option_function<std::string>(
+          "--leader-zone", [&changed](const std::string& zone) { changed.leader_zone = zone; },
+          "Keep the leaders of all shards in this zone; '' means any zone")
+      ->type_name("ZONE");
+  AddSize(group, "--max-key-size", changed.max_key_bytes, "Raise the limit for a key, up to 4KiB");
+  AddSize(group, "--max-value-size", changed.max_value_bytes,
+          "Raise the limit for a value, up to 8MiB");
+  AddSize(group, "--max-command-size", changed.max_command_bytes,
+          "Raise the limit for a write with all its values, up to 8MiB");
+  AddSize(group, "--split-size", changed.split_bytes,
+          "Split shards that are larger than this; 0 disables it");
+  number("--split-load", changed.split_load,
+         "Split hot shards above this many requests per second; 0 disables it");
+  number("--min-shards-per-node", changed.min_shards_per_node,
+         "Split shards until there are this many for each node");
+  number("--max-shards-per-node", changed.max_shards_per_node,
+         "Stop splitting by load at this many shards for each node; 0 means no limit");
+}
+
 void CommandLine::AddCluster() {
   CLI::App* cluster =
-      Add(app_, "cluster", "Check the cluster's health, and finish an upgrade", kOperations);
+      Add(app_, "cluster", "Check the cluster's health, change its settings, and finish an upgrade",
+          kOperations);
   cluster->require_subcommand(1);
   // Status and health poll the nodes themselves, so the password prompt has to come first.
   const auto after_login = [this](auto run, const auto& arguments) {
@@ -147,6 +175,12 @@ void CommandLine::AddCluster() {
 
   OnRun(AddAdminCommand(*cluster, "plan", "Show the balancer's next steps and what blocks them"),
         RunClusterPlan, std::make_shared<ClusterPlanArguments>());
+
+  auto settings = std::make_shared<ClusterSettingsArguments>();
+  command = AddAdminCommand(*cluster, "settings",
+                            "Show or change the replicas, limits, splits and leader zone");
+  AddSettings(*command, settings->changed);
+  OnRun(command, RunClusterSettings, settings);
 
   auto upgrade = std::make_shared<ClusterUpgradeArguments>();
   command =

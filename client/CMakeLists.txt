@@ -6,6 +6,7 @@ set(public_headers
   include/flotilla/admin.h
   include/flotilla/client.h
   include/flotilla/cluster_plan.h
+  include/flotilla/cluster_settings.h
   include/flotilla/cluster_status.h
   include/flotilla/coordination.h
   include/flotilla/credentials.h
@@ -128,6 +129,7 @@ flotilla_library(client_codec
   SOURCES
     wire/wire_codec.cc
     wire/wire_plan_codec.cc
+    wire/wire_settings_codec.cc
     wire/wire_reply_codec.cc
   HEADERS
     wire/wire_codec.h

@@ -225,11 +225,17 @@ class HealthCheck {
     return "";
   }
 
-  uint32_t UsableNodes() const {
-    return static_cast<uint32_t>(std::count_if(nodes_.begin(), nodes_.end(), [](const auto& node) {
-      return node.second.duty == "serve" && node.second.weight > 0 && IsLive(node.second);
-    }));
+  // The nodes of one host count once, because they can hold only one replica of a shard.
+  uint32_t CountNodes(bool only_usable) const {
+    uint32_t count = 0;
+    std::set<std::string> hosts;
+    for (const auto& [node_id, node] : nodes_) {
+      if (only_usable && (node.duty != "serve" || node.weight == 0 || !IsLive(node))) continue;
+      if (node.host.empty() || hosts.insert(node.host).second) ++count;
+    }
+    return count;
   }
+  uint32_t UsableNodes() const { return CountNodes(/*only_usable=*/true); }
 
   // A cluster may be too small for --replicas on purpose, but not one that has lost its nodes.
   uint64_t WantedVoters(const ShardStatus& shard) const {
@@ -243,7 +249,9 @@ class HealthCheck {
   void ExamineReplicaCount() {
     const uint32_t wanted = directory_.replicas_wanted;
     const uint32_t missing = wanted - std::min(wanted, UsableNodes());
-    const std::string add_nodes = "add " + Counted(missing, "node");
+    const uint32_t hosts = CountNodes(/*only_usable=*/false);
+    const char* const unit = hosts < nodes_.size() ? "host" : "node";
+    const std::string add_nodes = "add " + Counted(missing, unit);
     if (!under_replicated_.empty()) {
       const std::string remedy =
           missing > 0 ? add_nodes : "flotilla cluster plan shows how the balancer will add them";
@@ -251,10 +259,10 @@ class HealthCheck {
           {"under_replicated",
            "replicas are missing from " + ShardsInWords(under_replicated_) + "; " + remedy,
            under_replicated_, 0});
-    } else if (directory_.from_leader && nodes_.size() < wanted) {
+    } else if (directory_.from_leader && hosts < wanted) {
       Warn("too_few_nodes", 0,
            "--replicas is " + std::to_string(wanted) + ", but the cluster has only " +
-               Counted(nodes_.size(), "node") + "; " + add_nodes + " to replicate the data fully");
+               Counted(hosts, unit) + "; " + add_nodes + " to replicate the data fully");
     }
   }
 

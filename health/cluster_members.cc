@@ -53,6 +53,7 @@ ClusterNode MakeNode(const ListedNode& listed, const Evidence& evidence) {
   node.client_address = listed.client_address;
   node.peer_address = listed.peer_address;
   node.zone = listed.zone;
+  node.host = listed.host;
   node.weight = listed.weight;
   node.duty = listed.duty;
   node.state = StateOf(listed, evidence);

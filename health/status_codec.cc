@@ -124,6 +124,7 @@ DirectoryStatus Decode(const v1::DirectoryStatus& message) {
     listed.client_address = node.client_address();
     listed.peer_address = node.peer_address();
     listed.zone = node.zone();
+    listed.host = node.host();
     listed.weight = node.weight();
     listed.duty = NameOf(node.duty());
     if (node.has_silent_ms()) listed.silent_seconds = static_cast<double>(node.silent_ms()) / 1000;

@@ -2,6 +2,7 @@ flotilla_library(node
   SOURCES
     cluster_directory.cc
     cluster_directory_operations.cc
+    cluster_directory_settings.cc
     cluster_join.cc
     cluster_upgrade.cc
     node_impl.cc
@@ -35,6 +36,7 @@ flotilla_library(node
     placement/plan_basis.cc
     placement/plan_progress.cc
     placement/requested_step.cc
+    placement/split_reason.cc
     placement/step_end.cc
     replica/backup_readers.cc
     replica/checkpoint_maker.cc
@@ -136,6 +138,7 @@ flotilla_library(node
     placement/plan_basis.h
     placement/plan_progress.h
     placement/requested_step.h
+    placement/split_reason.h
     placement/step_end.h
     replica/apply_queue.h
     replica/backup_readers.h
@@ -187,6 +190,7 @@ flotilla_library(node
     state/replica_state.h
     state/retired_states.h
     state/shard_clock.h
+    state/size_meter.h
     state/space_reclaimer.h
     state/space_watch.h
     transfer/byte_rate.h

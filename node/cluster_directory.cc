@@ -13,12 +13,16 @@ namespace {
 // Reading one page of the directory's rows may take this long.
 constexpr Duration kLoadLimit = std::chrono::seconds(10);
 
-BalancerOptions BalancerOptionsOf(const NodeOptions& node) {
+BalancerOptions BalancerOptionsOf(const NodeOptions& node,
+                                  const sharding::ClusterSettings& settings) {
   BalancerOptions options;
   options.planner.dead_after = node.dead_after;
   options.gone_after = node.gone_after;
-  options.planner.split_bytes = node.split_bytes;
-  options.planner.split_load = node.split_load;
+  options.planner.split_bytes = settings.split_bytes;
+  options.planner.split_load = settings.split_load;
+  options.planner.min_shards_per_node = settings.min_shards_per_node;
+  options.planner.max_shards_per_node = settings.max_shards_per_node;
+  options.splits_only_hot_shards = !node.split_load.has_value();
   options.planner.least_load = node.least_load;
   options.load_span = node.load_span;
   options.planner.max_shards = node.max_shards;
@@ -38,8 +42,9 @@ ClusterDirectory::ClusterDirectory(ReplicaContext& context, const ReplicaTable& 
       keeper_(context.options.node, context.env.clock, context.env.logger,
               {.read = std::bind_front(&ClusterDirectory::ReadDirectory, this),
                .write = std::bind_front(&ClusterDirectory::WriteDirectory, this),
-               .send = std::bind_front(&ClusterDirectory::Tell, this)}),
-      balancer_(BalancerOptionsOf(context.options), context.env.logger,
+               .send = std::bind_front(&ClusterDirectory::Tell, this),
+               .initial_settings = std::bind_front(&ClusterDirectory::InitialSettings, this)}),
+      balancer_(BalancerOptionsOf(context.options, {}), context.env.logger,
                 {.send = std::bind_front(&ClusterDirectory::SendOrder, this),
                  .record = std::bind_front(&ClusterDirectory::RecordOperations, this),
                  .forget = std::bind_front(&ClusterDirectory::ForgetNode, this)}),
@@ -72,6 +77,9 @@ DirectoryReport ClusterDirectory::MakeReport() const {
   }
   if (context_.node.cluster_version >= kv::kVersionWithRedisClusterAddress) {
     report.self.redis_cluster_address = context_.options.advertise_redis_cluster;
+  }
+  if (context_.node.cluster_version >= kv::kVersionWithHosts) {
+    report.self.host = context_.options.host;
   }
   report.disk_low = context_.LacksSpace();
   for (const auto& [shard, replica] : replicas_.running()) {
@@ -125,6 +133,7 @@ void ClusterDirectory::WriteDirectory(kv::Operation operation, WriteDone done) {
 void ClusterDirectory::TickBalancer() {
   if (keeper_.directory() == nullptr) return balancer_.Forget();
   if (DirectoryReplica() == nullptr) return;
+  balancer_.Configure(BalancerOptionsOf(context_.options, Settings()));
   balancer_.Tick(ReportsForBalancer(*keeper_.directory()), ReplicasWanted());
 }
 
@@ -221,12 +230,6 @@ DirectoryStatus ClusterDirectory::Status() const {
                                 .progress = {}});
   }
   return status;
-}
-
-uint32_t ClusterDirectory::ReplicasWanted() const {
-  const Identity& identity = context_.folder.identity();
-  return identity.plan.replicas > 0 ? identity.plan.replicas
-                                    : static_cast<uint32_t>(identity.founders.size());
 }
 
 // A replica that has stopped itself knows nothing of the directory any more.

@@ -4,6 +4,7 @@
 #define FLOTILLA_NODE_CLUSTER_DIRECTORY_H_
 
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "node/api/plan_preview.h"
@@ -32,6 +33,11 @@ class ClusterDirectory {
   // Whether this node has ever heard of a shard with this id.
   bool IsTaken(ShardId shard) const;
 
+  // The settings as they apply on this node: the stored ones as far as it knows them, completed by
+  // those of the bootstrap and overridden by its own options (cluster_directory_settings.cc).
+  sharding::ClusterSettings Settings() const;
+  void ChangeSettings(const sharding::SettingsChange& change, SettingsDone done);
+
   // Operators ask for these; node.h has the contracts (cluster_directory_operations.cc).
   void SetNodeDuty(NodeId node, sharding::NodeDuty duty,
                    absl::AnyInvocable<void(absl::Status)> done);
@@ -48,6 +54,10 @@ class ClusterDirectory {
   NodeId DirectoryLeader() const;
   absl::Status NotTheDirectorysLeader() const;
   uint32_t ReplicasWanted() const;
+  const sharding::ClusterSettings& StoredSettings() const;
+  std::optional<sharding::ClusterSettings> InitialSettings() const;
+  absl::Status CheckChange(const sharding::SettingsChange& change,
+                           const kv::Directory& directory) const;
   DirectoryReport MakeReport() const;
 
   void TickBalancer();

@@ -69,11 +69,11 @@ void WarnOfFixedSettings(const FoundingPlan& own, const FoundingPlan& fixed, Log
     compare(setting, own.limits.*limit, fixed.limits.*limit,
             own.limits.*limit < fixed.limits.*limit
                 ? "this node refuses requests that the cluster would accept"
-                : "to raise it, restore a backup into a new cluster");
+                : "flotilla cluster settings shows the current limit, and raises it");
   };
   compare("shards", own.shards, fixed.shards, "flotilla shard split adds shards");
   compare("replicas", own.replicas, fixed.replicas,
-          "to change it, restore a backup into a new cluster");
+          "flotilla cluster settings shows the current number, and changes it");
   compare_limit("max-key-size", &kv::Limits::max_key_bytes);
   compare_limit("max-value-size", &kv::Limits::max_value_bytes);
   compare_limit("max-command-size", &kv::Limits::max_command_bytes);

@@ -58,7 +58,7 @@ class Node : public PeerEvents {
   // Use the result at once, and do not keep it. kNotFound: this node has no replica of the shard.
   virtual absl::StatusOr<BackupSource*> BackupSourceOf(ShardId shard) = 0;
 
-  // Only the directory's leader accepts the next five calls. Another node answers
+  // Only the directory's leader accepts the next six calls. Another node answers
   // kFailedPrecondition and names the leader.
 
   // Sets whether a node serves, is drained, or is drained and then leaves. `done` runs once the
@@ -88,6 +88,12 @@ class Node : public PeerEvents {
   // kResourceExhausted: it is making another plan.
   virtual void PlanChanges(const std::vector<DutyChange>& changes,
                            absl::AnyInvocable<void(absl::StatusOr<PlanPreview>)> done) = 0;
+
+  // Changes the cluster's settings. `done` gets those in effect once the change is durable, so an
+  // empty change only reads them. kInvalidArgument: see SettingsChange::Check. kNotFound: no node
+  // is in the leader zone. kFailedPrecondition: this node's options override a changed setting.
+  // kUnimplemented: the cluster version is too low. kUnavailable: the outcome is unknown.
+  virtual void ChangeSettings(const sharding::SettingsChange& change, SettingsDone done) = 0;
 
   // Asks all members for their versions. With kRaise it then raises the cluster version to the
   // newest that this node supports, and reports the state afterwards. Any node accepts the call,

@@ -40,6 +40,21 @@ Hello HelloOf(const NodeOptions& options, const DataFolder& folder) {
   return hello;
 }
 
+kv::Limits LimitsIn(const sharding::ClusterSettings& settings) {
+  return {.max_key_bytes = settings.max_key_bytes,
+          .max_value_bytes = settings.max_value_bytes,
+          .max_command_bytes = settings.max_command_bytes};
+}
+
+kv::RaiseLimits RaisedAbove(const kv::Limits& founding, const kv::Limits& now) {
+  const auto raised = [&](size_t kv::Limits::*limit) {
+    return now.*limit > founding.*limit ? now.*limit : 0;
+  };
+  return {.max_key_bytes = raised(&kv::Limits::max_key_bytes),
+          .max_value_bytes = raised(&kv::Limits::max_value_bytes),
+          .max_command_bytes = raised(&kv::Limits::max_command_bytes)};
+}
+
 absl::Status NoReplicaOf(ShardId shard) {
   return absl::NotFoundError("this node has no replica of shard " + ToString(shard));
 }
@@ -200,6 +215,7 @@ void NodeImpl::Tick() {
   for (const auto& [peer, since] : peers_->connected()) AskForClock(peer);
   retired_->Tick();
   directory_->Tick();
+  AdoptSettings();
   replicas_->ReopenFailed();
   replicas_->KeepMemtableBudget();
   was_ready_ = was_ready_ || Ready();
@@ -217,6 +233,18 @@ void NodeImpl::Tick() {
   // start elections (compare etcd#9939).
   tick_timer_ =
       env_.executor.PostAt(env_.clock.Now() + options_.tick, lifetime_.Guard([this] { Tick(); }));
+}
+
+void NodeImpl::AdoptSettings() {
+  if (!join_->joined()) return;
+  const kv::Limits before = LimitsIn(state_.settings);
+  state_.settings = directory_->Settings();
+  const kv::Limits limits = LimitsIn(state_.settings);
+  if (limits == before) return;
+  const kv::RaiseLimits raised = RaisedAbove(folder_->identity().plan.limits, limits);
+  options_.limits = raised.AppliedTo(options_.limits);
+  for (const auto& [shard, replica] : replicas_->running()) replica->RaiseLimitsWhenDue();
+  if (env_.on_limits_raised != nullptr) env_.on_limits_raised(raised);
 }
 
 void NodeImpl::CheckDisk() {

@@ -62,6 +62,9 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
                    absl::AnyInvocable<void(absl::StatusOr<PlanPreview>)> done) override {
     directory_->PlanChanges(changes, std::move(done));
   }
+  void ChangeSettings(const sharding::SettingsChange& change, SettingsDone done) override {
+    directory_->ChangeSettings(change, std::move(done));
+  }
   void UpgradeCluster(UpgradeMode mode, UpgradeDone done) override {
     upgrade_->Run(mode, std::move(done));
   }
@@ -136,6 +139,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void ScheduleTurn();
   void Turn();
   void Tick();
+  // Puts the settings into effect that the node has last heard of.
+  void AdoptSettings();
   void CheckDisk();
   void OnDiskChecked(absl::StatusOr<uint64_t> free_bytes);
   void Fatal(absl::Status status);

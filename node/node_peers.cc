@@ -148,6 +148,7 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     directory_->OnReport(from, std::move(*report));
   } else if (auto* update = std::get_if<DirectoryUpdate>(&item)) {
     directory_->OnUpdate(from, *update);
+    AdoptSettings();
   } else if (auto* order = std::get_if<ShardOrder>(&item)) {
     directory_->Obey(*order);
   }

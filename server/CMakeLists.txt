@@ -38,6 +38,7 @@ flotilla_library(server_codec
     codec/operation_codec.cc
     codec/reply_codec.cc
     codec/request_codec.cc
+    codec/settings_codec.cc
     codec/snapshot_codec.cc
     codec/wide_txn.cc
   HEADERS
@@ -48,6 +49,8 @@ flotilla_library(server_codec
     codec/operation_codec.h
     codec/reply_codec.h
     codec/request_codec.h
+    codec/settings_codec.h
+    codec/shared_limits.h
     codec/snapshot_codec.h
     codec/wide_txn.h
   DEPS

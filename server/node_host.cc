@@ -213,6 +213,9 @@ class Host : public NodeHost {
                                         .metrics = &metrics_,
                                         .seed = DrawSeed(),
                                         .on_fatal = on_fatal_};
+      environment.on_limits_raised = [this](const kv::RaiseLimits& raised) {
+        limits_.Set(LimitsOf(options_, raised));
+      };
       auto node = node::Node::Start(NodeOptionsOf(options_), std::move(environment));
       started = node.status();
       if (!node.ok()) return;
@@ -264,11 +267,11 @@ class Host : public NodeHost {
     of_gateway.guard = &guard_;
     gateway_.emplace(*node_, executor_, clock_, logger_, request_metrics_, of_gateway);
     shard_caller_ = std::make_shared<ShardCaller>(*node_, *gateway_);
-    codec_.emplace(RequestOptionsOf(options_));
+    codec_.emplace(RequestOptionsOf(options_, limits_));
     kv_service_ = NewKvService(*gateway_, *codec_);
     lease_service_ = NewLeaseService(*gateway_, *codec_);
     snapshot_service_ = NewSnapshotService(*gateway_, *codec_);
-    watch_hub_.emplace(*node_, *gateway_, metrics_, WatchOptionsOf(options_));
+    watch_hub_.emplace(*node_, *gateway_, metrics_, WatchOptionsOf(options_, limits_));
     watch_service_ = NewWatchService(*gateway_, *watch_hub_);
     relay_ = NewPeerRelay(*node_, guard_, transport_->environment());
     cluster_service_ = NewClusterService(*node_, &guard_, relay_.get(), credentials_, SystemNames(),
@@ -301,7 +304,7 @@ class Host : public NodeHost {
             .cluster_address = FormatValue(options_.advertise_redis_cluster),
             .host = {ReadResidentBytes, ports.redis_refusals, descriptors_.connections},
             .version = std::string(Version()),
-            .limits = codec_->limits(),
+            .limits = limits_,
             .timeout = options_.default_timeout,
             .redirect = options_.redis_redirect,
             .seed = DrawSeed(),
@@ -354,6 +357,7 @@ class Host : public NodeHost {
   }
 
   ServerOptions options_;
+  SharedLimits limits_{LimitsOf(options_)};
   Clock& clock_;
   JsonLogger& logger_;
   const OnFatal on_fatal_;

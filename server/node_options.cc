@@ -5,17 +5,16 @@
 #include "storage/disks/reserved_disk.h"
 
 namespace flotilla::server {
-namespace {
 
-kv::Limits LimitsOf(const ServerOptions& options) {
+kv::Limits LimitsOf(const ServerOptions& options, const kv::RaiseLimits& raised) {
   kv::Limits limits;
   limits.max_key_bytes = options.max_key_bytes.bytes;
   limits.max_value_bytes = options.max_value_bytes.bytes;
   limits.max_command_bytes = options.max_command_bytes.bytes;
+  limits = raised.AppliedTo(limits);
+  limits.max_command_bytes = std::min(limits.max_command_bytes, LargestCommand(options));
   return limits;
 }
-
-}  // namespace
 
 node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node::NodeOptions node;
@@ -26,10 +25,12 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.initial_shards = static_cast<uint32_t>(options.shards);
   node.replicas = static_cast<uint32_t>(options.replicas);
   node.zone = options.zone;
+  node.host = options.host;
   node.weight = static_cast<uint32_t>(options.weight);
   node.balance = options.balance;
   node.dead_after = options.dead_after;
-  node.split_bytes = options.split_bytes.bytes;
+  node.initial_settings = sharding::SettingsOfNewCluster(options.shards, options.initial_nodes);
+  if (options.split_bytes.has_value()) node.split_bytes = options.split_bytes->bytes;
   node.split_load = options.split_load;
   node.advertise_peer = FormatValue(options.advertise_peer);
   node.advertise_client = FormatValue(options.advertise_client);
@@ -74,8 +75,8 @@ PeerOptions PeerOptionsOf(const ServerOptions& options) {
   return peers;
 }
 
-RequestOptions RequestOptionsOf(const ServerOptions& options) {
-  return {.limits = LimitsOf(options),
+RequestOptions RequestOptionsOf(const ServerOptions& options, const SharedLimits& limits) {
+  return {.limits = limits,
           .default_timeout = options.default_timeout,
           .max_timeout = options.max_timeout,
           .stale_reads = options.breakage.stale_reads,
@@ -91,11 +92,11 @@ Gateway::Options GatewayOptionsOf(const ServerOptions& options) {
           .slow_request = options.slow_request};
 }
 
-WatchHub::Options WatchOptionsOf(const ServerOptions& options) {
+WatchHub::Options WatchOptionsOf(const ServerOptions& options, const SharedLimits& limits) {
   // A range lapses after the retention, so several renewals in a row may fail.
   return {.max_watches = options.max_watches,
           .renew_interval = options.watch_retention / 6,
-          .limits = LimitsOf(options)};
+          .limits = limits};
 }
 
 uint64_t ReserveBytesOf(const ServerOptions& options) { return options.min_free_space.bytes / 2; }

@@ -14,11 +14,13 @@
 namespace flotilla::server {
 
 // `options` must have passed through Complete.
+// The limits of the node's ports: its own, or those to which an operator has raised the cluster's.
+kv::Limits LimitsOf(const ServerOptions& options, const kv::RaiseLimits& raised = {});
 node::NodeOptions NodeOptionsOf(const ServerOptions& options);
 PeerOptions PeerOptionsOf(const ServerOptions& options);
-RequestOptions RequestOptionsOf(const ServerOptions& options);
+RequestOptions RequestOptionsOf(const ServerOptions& options, const SharedLimits& limits);
 Gateway::Options GatewayOptionsOf(const ServerOptions& options);
-WatchHub::Options WatchOptionsOf(const ServerOptions& options);
+WatchHub::Options WatchOptionsOf(const ServerOptions& options, const SharedLimits& limits);
 // Returns how much of the minimum free space the node preallocates as a reserve.
 uint64_t ReserveBytesOf(const ServerOptions& options);
 storage::LevelDBOptions EngineOptionsOf(const ServerOptions& options,

@@ -7,6 +7,7 @@ flotilla_library(sharding
     slot.cc
     slot_ring.cc
   PROGRAM_SOURCES
+    cluster_settings.cc
     node_record.cc
     plan_step.cc
     shard_claim.cc
@@ -15,6 +16,7 @@ flotilla_library(sharding
     planner/byte_balance.cc
     planner/drain.cc
     planner/leader_balance.cc
+    planner/leader_zone.cc
     planner/level_balance.cc
     planner/load_balance.cc
     planner/movement.cc
@@ -29,6 +31,7 @@ flotilla_library(sharding
     planner/share_balance.cc
   HEADERS
     arc_cover.h
+    cluster_settings.h
     node_record.h
     page_token.h
     plan_step.h

@@ -33,6 +33,8 @@ struct NodeRecord {
   std::string redis_address;  // empty: it has no such port
   // A Redis port that redirects, or empty. It equals `redis_address` if that one does.
   std::string redis_cluster_address;
+  // Nodes of one host share a machine. Empty: a host of its own.
+  std::string host{};
 
   friend bool operator==(const NodeRecord&, const NodeRecord&) = default;
 };

@@ -39,12 +39,16 @@ std::string_view ToString(Cause cause) {
       return "repair";
     case Cause::kDrain:
       return "drain";
+    case Cause::kLeaderZone:
+      return "leader zone";
     case Cause::kRule:
       return "placement rule";
     case Cause::kSplit:
       return "size";
     case Cause::kLoadSplit:
       return "load";
+    case Cause::kNodeCountSplit:
+      return "number of nodes";
     case Cause::kReplicaBalance:
       return "balance of replicas";
     case Cause::kLeaderBalance:

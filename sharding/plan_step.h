@@ -50,9 +50,11 @@ using Step = std::variant<MoveReplica, AddReplica, RemoveReplica, TransferLeader
 enum class Cause : uint8_t {
   kRepair,
   kDrain,
+  kLeaderZone,
   kRule,
   kSplit,
   kLoadSplit,
+  kNodeCountSplit,
   kReplicaBalance,
   kLeaderBalance,
   kByteBalance,

@@ -1,4 +1,4 @@
-// The commands on a whole cluster: status, health, plan and upgrade.
+// The commands on a whole cluster: status, health, plan, settings and upgrade.
 #ifndef FLOTILLA_CLI_COMMANDS_CLUSTER_COMMANDS_H_
 #define FLOTILLA_CLI_COMMANDS_CLUSTER_COMMANDS_H_
 
@@ -8,6 +8,7 @@
 
 #include "cli/io/context.h"
 #include "flotilla/cluster_plan.h"
+#include "flotilla/cluster_settings.h"
 
 namespace flotilla::cli {
 
@@ -42,6 +43,12 @@ std::string WhatStaysUndone(Context& context, const NodeDutyChange& change);
 
 // `command` as in "node drain".
 ExitCode RunDryRun(Context& context, const std::string& command, const NodeDutyChange& change);
+
+// cluster settings: changes the settings that are given, and prints all of them.
+struct ClusterSettingsArguments {
+  ClusterSettings changed;
+};
+ExitCode RunClusterSettings(Context& context, const ClusterSettingsArguments& arguments);
 
 // cluster upgrade: raises the cluster version.
 struct ClusterUpgradeArguments {

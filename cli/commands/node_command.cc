@@ -39,6 +39,7 @@ ordered_json NodeJson(const ClusterNode& node) {
                          {"replicas", node.replicas},
                          {"leaders", node.leaders},
                          {"directory_role", node.directory_role}};
+  if (!node.host.empty()) object["host"] = node.host;
   if (!node.trouble.empty()) object["trouble"] = node.trouble;
   if (node.down_seconds.has_value()) object["down_seconds"] = *node.down_seconds;
   return object;
@@ -46,17 +47,22 @@ ordered_json NodeJson(const ClusterNode& node) {
 
 void PrintTable(Context& context, const ClusterStatus& cluster) {
   Printer printer = context.MakePrinter();
-  for (const ClusterNode& node : cluster.members()) {
-    printer.Print({{"node", node.node_id, Field::Use::kKey},
-                   {"client", node.client_address, Field::Use::kKey},
-                   {"peer", node.peer_address, Field::Use::kKey},
-                   {"zone", node.zone, Field::Use::kKey},
-                   {"weight", uint64_t{node.weight}, Field::Use::kKey},
-                   {"state", StateInWords(node), Field::Use::kKey},
-                   {"replicas", node.replicas, Field::Use::kKey},
-                   {"leaders", node.leaders, Field::Use::kKey},
-                   {context.WantsSentences() ? "metadata" : "directory", node.directory_role,
-                    Field::Use::kKey}});
+  const std::vector<ClusterNode> nodes = cluster.members();
+  const bool has_hosts =
+      std::ranges::any_of(nodes, [](const auto& node) { return !node.host.empty(); });
+  for (const ClusterNode& node : nodes) {
+    Row row{{"node", node.node_id, Field::Use::kKey},
+            {"client", node.client_address, Field::Use::kKey},
+            {"peer", node.peer_address, Field::Use::kKey},
+            {"zone", node.zone, Field::Use::kKey},
+            {"weight", uint64_t{node.weight}, Field::Use::kKey},
+            {"state", StateInWords(node), Field::Use::kKey},
+            {"replicas", node.replicas, Field::Use::kKey},
+            {"leaders", node.leaders, Field::Use::kKey},
+            {context.WantsSentences() ? "metadata" : "directory", node.directory_role,
+             Field::Use::kKey}};
+    if (has_hosts) row.push_back({"host", node.host, Field::Use::kKey});
+    printer.Print(row);
   }
 }
 

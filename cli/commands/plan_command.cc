@@ -17,6 +17,7 @@ using nlohmann::ordered_json;
 struct Question {
   std::string name;  // of the command
   std::vector<NodeDutyChange> changes;
+  std::vector<ClusterOperation> recent_splits{};  // shown after the plan
 };
 
 std::string ShardLabel(uint64_t shard) {
@@ -73,12 +74,29 @@ Status Obstacles(const ClusterPlan& plan, const std::vector<NodeDutyChange>& cha
   return Status(StatusCode::kUnavailable, why);
 }
 
+// Returns the latest splits that have happened, oldest first.
+std::vector<ClusterOperation> RecentSplits(Admin& admin) {
+  constexpr ptrdiff_t kShown = 10;
+  // The plan is worth showing even if this call fails.
+  StatusOr<std::vector<ClusterOperation>> operations = admin.ListOperations();
+  if (!operations.ok()) return {};
+  std::erase_if(*operations, [](const ClusterOperation& operation) {
+    return operation.state != "succeeded" || !operation.what.starts_with("split ");
+  });
+  return {operations->end() - std::min(kShown, std::ssize(*operations)), operations->end()};
+}
+
+std::string CauseWith(const std::string& cause, const std::string& reason) {
+  return reason.empty() ? cause : cause + " (" + reason + ")";
+}
+
 void PrintSteps(Context& context, const ClusterPlan& plan) {
   Printer printer = context.MakePrinter();
   for (const PlannedStep& step : plan.steps) {
     const Field::Value bytes = step.bytes == 0 ? Field::Value(nullptr) : Field::Value(step.bytes);
+    const std::string cause = CauseWith(step.cause, context.WantsSentences() ? step.reason : "");
     printer.Print({{"step", step.what, Field::Use::kKey},
-                   {"cause", step.cause, Field::Use::kKey},
+                   {"cause", cause, Field::Use::kKey},
                    {"bytes", bytes, Field::Use::kKey}});
   }
 }
@@ -129,6 +147,7 @@ ordered_json PlanJson(const ClusterPlan& plan, const Question& question, bool po
                                {"cause", step.cause},
                                {"shard_id", step.shard_id},
                                {"bytes", step.bytes}});
+    if (!step.reason.empty()) object["steps"].back()["reason"] = step.reason;
   }
   object["shortfalls"] = ordered_json::array();
   for (const PlanShortfall& shortfall : plan.shortfalls) {
@@ -144,6 +163,13 @@ ordered_json PlanJson(const ClusterPlan& plan, const Question& question, bool po
   object["unsettled_shard_ids"] = plan.unsettled_shards;
   object["steps_under_way"] = plan.steps_under_way;
   object["balancer_off"] = plan.balancer_off;
+  for (const ClusterOperation& split : question.recent_splits) {
+    object["recent_splits"].push_back({{"step", split.what},
+                                       {"cause", split.cause},
+                                       {"reason", split.reason},
+                                       {"shard_id", split.shard_id},
+                                       {"begin_unix_ms", split.begin_unix_ms}});
+  }
   object["nodes"] = ordered_json::array();
   for (const PlannedNode& node : plan.nodes) {
     object["nodes"].push_back({{"node_id", node.node_id},
@@ -160,15 +186,22 @@ void PrintPlan(Context& context, const ClusterPlan& plan, const Question& questi
   if (!plan.steps.empty()) out << "\n";
   PrintPlanSummary(context, plan, possible);
   PrintPlannedNodes(out, plan, question.changes);
+  if (context.WantsSentences() && !question.recent_splits.empty()) {
+    out << "\nrecent splits:\n";
+    for (const ClusterOperation& split : question.recent_splits) {
+      out << "  " << split.what << ": " << CauseWith(split.cause, split.reason) << "\n";
+    }
+  }
   out << std::flush;
 }
 
-ExitCode RunPlan(Context& context, const std::string& title, const Question& question) {
+ExitCode RunPlan(Context& context, const std::string& title, Question question) {
   AdminOperation operation(context, title, "flotilla node list shows the nodes");
   Admin* admin = operation.Connect();
   if (admin == nullptr) return kExitUsage;
   const StatusOr<ClusterPlan> plan = admin->PlanChanges(question.changes);
   if (!plan.ok()) return operation.Report(plan.status());
+  if (question.changes.empty()) question.recent_splits = RecentSplits(*admin);
   operation.Finish();
   const Status obstacles = Obstacles(*plan, question.changes);
   PrintPlan(context, *plan, question, obstacles.ok());

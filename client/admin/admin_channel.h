@@ -39,6 +39,7 @@ struct AdminReply {
   uint64_t operation_id = 0;  // set if the request began an operation
   std::vector<ClusterOperation> operations;
   ClusterPlan plan;
+  ClusterSettings settings;
 };
 
 class AdminChannel {
@@ -55,6 +56,8 @@ class AdminChannel {
   virtual AdminReply CancelOperation(const NodeAddress& to, uint64_t operation) = 0;
   virtual AdminReply PlanChanges(const NodeAddress& to,
                                  const std::vector<NodeDutyChange>& changes) = 0;
+  virtual AdminReply GetSettings(const NodeAddress& to) = 0;
+  virtual AdminReply UpdateSettings(const NodeAddress& to, const ClusterSettings& changed) = 0;
 
   virtual MonoTime Now() = 0;
   virtual void Pause(Duration time) = 0;

@@ -44,6 +44,8 @@ class ClusterAdmin final : public Admin {
   StatusOr<std::vector<ClusterOperation>> ListOperations() override;
   Status CancelOperation(uint64_t operation) override;
   StatusOr<ClusterPlan> PlanChanges(const std::vector<NodeDutyChange>& changes) override;
+  StatusOr<ClusterSettings> GetSettings() override;
+  StatusOr<ClusterSettings> UpdateSettings(const ClusterSettings& changed) override;
 
  private:
   using LeaderRpc = std::function<AdminReply(const NodeAddress& to)>;

@@ -1,5 +1,5 @@
-// ClusterAdmin's requests to the directory: drain nodes, list and cancel operations, show plans.
-// The balancer does the rest.
+// ClusterAdmin's requests to the directory: drain nodes, list and cancel operations, show plans,
+// change settings. The balancer does the rest.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -99,6 +99,19 @@ StatusOr<ClusterPlan> ClusterAdmin::PlanChanges(const std::vector<NodeDutyChange
       AskDirectory([&](const NodeAddress& to) { return channel_->PlanChanges(to, changes); });
   if (!reply.status.ok()) return reply.status;
   return std::move(reply.plan);
+}
+
+StatusOr<ClusterSettings> ClusterAdmin::GetSettings() {
+  AdminReply reply = AskDirectory([&](const NodeAddress& to) { return channel_->GetSettings(to); });
+  if (!reply.status.ok()) return reply.status;
+  return std::move(reply.settings);
+}
+
+StatusOr<ClusterSettings> ClusterAdmin::UpdateSettings(const ClusterSettings& changed) {
+  AdminReply reply =
+      AskDirectory([&](const NodeAddress& to) { return channel_->UpdateSettings(to, changed); });
+  if (!reply.status.ok()) return reply.status;
+  return std::move(reply.settings);
 }
 
 Status ClusterAdmin::AwaitEmptyNode(uint64_t node) {

@@ -136,6 +136,23 @@ class GrpcAdminChannel final : public AdminChannel {
     return reply;
   }
 
+  AdminReply GetSettings(const NodeAddress& to) override {
+    v1::GetClusterSettingsResponse response;
+    AdminReply reply =
+        Call(to, &Stub::GetClusterSettings, v1::GetClusterSettingsRequest(), response);
+    reply.settings = DecodeSettings(response.settings());
+    return reply;
+  }
+
+  AdminReply UpdateSettings(const NodeAddress& to, const ClusterSettings& changed) override {
+    v1::UpdateClusterSettingsRequest request;
+    EncodeSettings(changed, *request.mutable_settings());
+    v1::UpdateClusterSettingsResponse response;
+    AdminReply reply = Call(to, &Stub::UpdateClusterSettings, request, response);
+    reply.settings = DecodeSettings(response.settings());
+    return reply;
+  }
+
   MonoTime Now() override { return clock_.Now(); }
   void Pause(Duration time) override { std::this_thread::sleep_for(time); }
 

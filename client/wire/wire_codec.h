@@ -7,8 +7,10 @@
 
 #include "client/routing/kv_channel.h"
 #include "flotilla/cluster_plan.h"
+#include "flotilla/cluster_settings.h"
 
 namespace flotilla::v1 {
+class ClusterSettings;
 class GetShardMapResponse;
 class KeyValue;
 class PipelineRequest;
@@ -28,6 +30,8 @@ void DecodeRow(v1::KeyValue& row, Entry& entry);
 
 ShardMap DecodeShardMap(const v1::GetShardMapResponse& response);
 ClusterPlan DecodePlan(const v1::PlanChangesResponse& response);
+void EncodeSettings(const ClusterSettings& settings, v1::ClusterSettings& message);
+ClusterSettings DecodeSettings(const v1::ClusterSettings& message);
 
 }  // namespace flotilla::client
 

@@ -24,7 +24,7 @@ std::string ObstacleName(v1::PlanObstacle obstacle) {
 ClusterPlan DecodePlan(const v1::PlanChangesResponse& response) {
   ClusterPlan plan;
   for (const v1::PlannedStep& step : response.steps()) {
-    plan.steps.push_back({step.what(), step.cause(), step.shard_id(), step.bytes()});
+    plan.steps.push_back({step.what(), step.cause(), step.shard_id(), step.bytes(), step.reason()});
   }
   for (const v1::PlanShortfall& shortfall : response.shortfalls()) {
     plan.shortfalls.push_back({shortfall.shard_id(), ObstacleName(shortfall.obstacle())});

@@ -112,6 +112,7 @@ class KvStateMachine final : public StateMachine {
   CommandResult Run(const SplitShard& split, const Context& context);
   CommandResult Run(const CallOffSplit& call_off, const Context& context);
   CommandResult Run(const DigestPage& page, const Context&);
+  CommandResult Run(const RaiseLimits& raise, const Context& context);
   absl::StatusOr<CommandResult> Run(const SweepShard& sweep, const Context& context);
   absl::StatusOr<CommandResult> Run(const Reap& reap, const Context& context);
   absl::StatusOr<CommandResult> Run(const RestorePage& page, const Context& context);
@@ -400,6 +401,12 @@ CommandResult KvStateMachine::Run(const CloseSession&, const Context& context) {
 CommandResult KvStateMachine::Run(const DigestPage& page, const Context&) {
   page_to_digest_ = page;
   return {.version = applied_.index.value()};
+}
+
+CommandResult KvStateMachine::Run(const RaiseLimits& raise, const Context& context) {
+  applied_.limits = raise.AppliedTo(applied_.limits);
+  context.scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
+  return {};
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::Run(const Reap& reap, const Context& context) {

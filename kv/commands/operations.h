@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_KV_COMMANDS_OPERATIONS_H_
 #define FLOTILLA_KV_COMMANDS_OPERATIONS_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -143,13 +144,35 @@ struct DigestPage {
   }
 };
 
+// Raises those of the shard's limits that are lower than these.
+struct RaiseLimits {
+  uint64_t max_key_bytes = 0;
+  uint64_t max_value_bytes = 0;
+  uint64_t max_command_bytes = 0;
+
+  static constexpr std::string_view kName = "raise_limits";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 44, .since = 3}};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.max_key_bytes, self.max_value_bytes, self.max_command_bytes);
+  }
+  void Validate(Validator&) const {}
+
+  Limits AppliedTo(Limits limits) const {
+    limits.max_key_bytes = std::max(limits.max_key_bytes, max_key_bytes);
+    limits.max_value_bytes = std::max(limits.max_value_bytes, max_value_bytes);
+    limits.max_command_bytes = std::max(limits.max_command_bytes, max_command_bytes);
+    return limits;
+  }
+};
+
 using Operation =
     OperationVariant<Put, Delete, CompareAndSwap, Increment, Append, DeleteRange, Batch, Txn,
                      OpenSession, CloseSession, KeepAlive, SplitShard, CallOffSplit, SweepShard,
                      Reap, redis::Call, DigestPage, RestorePage, CompareAndDelete, Expire,
                      GrantLease, RenewLease, LeasePut, RevokeLease, Lock, KeepHistory, TrimHistory,
                      BeginTxn, PrepareTxn, DecideTxn, FinishTxn, ForgetTxns, HoldRanges,
-                     ReleaseHold, DropView>;
+                     ReleaseHold, DropView, RaiseLimits>;
 
 }  // namespace flotilla::kv
 

@@ -57,6 +57,10 @@ absl::Status Directory::TakeRow(const Row& row, sharding::ShardMapDelta& shards)
     last_named_ = ShardId(in.Varint());
     return in.Finish("version of the directory");
   }
+  if (row.key == RowKey('c')) {
+    FLOTILLA_ASSIGN_OR_RETURN(settings_, sharding::DecodeClusterSettings(row.value));
+    return absl::OkStatus();
+  }
   const std::string_view key = row.key;
   const size_t id_at = kDirectoryPrefix.size() + 1;
   if (!key.starts_with(kDirectoryPrefix) || key.size() != id_at + 8) return Foreign(key);
@@ -130,6 +134,9 @@ Command Directory::CommandFor(const DirectoryChange& change) const {
     txn.then.emplace_back(Put{RowKey('s', item.shard.claim.descriptor.shard.value()),
                               sharding::EncodeShardMapDelta(one)});
   }
+  if (change.settings.has_value()) {
+    txn.then.emplace_back(Put{RowKey('c'), sharding::EncodeClusterSettings(*change.settings)});
+  }
   const uint64_t map_version = std::max(shards_.version(), change.shards.version);
   const ShardId last_named = std::max(last_named_, change.named);
   txn.then.emplace_back(Put{RowKey('v'), EncodeVersionRow(revision_ + 1, map_version, last_named)});
@@ -142,6 +149,7 @@ absl::Status Directory::Apply(const DirectoryChange& change) {
   for (const NodeId node : change.forgotten) nodes_.erase(node);
   for (const OperationRecord& record : change.operations) operations_[record.id] = record;
   for (const OperationId operation : change.dropped) operations_.erase(operation);
+  if (change.settings.has_value()) settings_ = *change.settings;
   last_named_ = std::max(last_named_, change.named);
   ++revision_;
   return absl::OkStatus();

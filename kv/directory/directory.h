@@ -2,6 +2,7 @@
 // its own. So it needs no log, snapshot or state machine of another kind: what changes is one
 // transaction of that shard, and whoever leads it loads the rows and goes on.
 //
+//   {directory}c         sharding::ClusterSettings, if the cluster has any
 //   {directory}n NODE    sharding::NodeRecord
 //   {directory}o ID      kv::OperationRecord
 //   {directory}s SHARD   sharding::ShardMapDelta of this shard alone
@@ -16,6 +17,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,6 +29,7 @@
 #include "kv/command.h"
 #include "kv/directory/operation_record.h"
 #include "kv/read.h"
+#include "sharding/cluster_settings.h"
 #include "sharding/node_record.h"
 #include "sharding/shard_map.h"
 
@@ -54,10 +57,11 @@ struct DirectoryChange {
   ShardId named;                            // the last id that was given away; none: none was
   std::vector<OperationRecord> operations;  // new, or as they are now
   std::vector<OperationId> dropped;         // ended long ago
+  std::optional<sharding::ClusterSettings> settings{};
 
   bool empty() const {
     return nodes.empty() && forgotten.empty() && shards.items.empty() && named.is_none() &&
-           operations.empty() && dropped.empty();
+           operations.empty() && dropped.empty() && !settings.has_value();
   }
 };
 
@@ -88,6 +92,9 @@ class Directory {
   const sharding::ShardMap& shards() const { return shards_; }
   const std::map<NodeId, sharding::NodeRecord>& nodes() const { return nodes_; }
   const std::map<OperationId, OperationRecord>& operations() const { return operations_; }
+  const sharding::ClusterSettings& settings() const { return settings_; }
+  // Whether it has never been changed.
+  bool is_new() const { return revision_ == 0; }
   // The operation that changes the shard; null where none does.
   const OperationRecord* Running(ShardId shard) const;
 
@@ -124,6 +131,7 @@ class Directory {
   std::map<NodeId, sharding::NodeRecord> nodes_;
   std::map<OperationId, OperationRecord> operations_;
   sharding::ShardMap shards_;
+  sharding::ClusterSettings settings_;
   // Counts the changes: what a command expects to find.
   uint64_t revision_ = 0;
   // The greatest id that was given away.

@@ -37,7 +37,8 @@ DirectoryChange Directory::Record(const OperationNews& news) const {
     if (known == operations_.end() || known->second.has_ended()) continue;
     OperationRecord& record = change.operations.emplace_back(known->second);
     record.state = end.state;
-    record.reason = end.reason;
+    const bool keeps_reason = end.state == OperationState::kSucceeded && end.reason.empty();
+    if (!keeps_reason) record.reason = end.reason;
     record.ended = news.at;
     busy.erase(ShardOf(record.step));
   }

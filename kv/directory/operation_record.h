@@ -46,7 +46,7 @@ struct OperationRecord {
 
   WallTime begun;
   WallTime ended;  // and so is this: only once it has ended
-  // Why it failed, or what is to be said of how it ended.
+  // Why it failed, or what is to be said of how it ended; otherwise the figures behind `cause`.
   std::string reason;
 
   bool has_ended() const { return state >= OperationState::kSucceeded; }

@@ -11,6 +11,7 @@
 #include "base/executor.h"
 #include "base/logger.h"
 #include "base/metrics.h"
+#include "kv/commands/operations.h"
 #include "node/api/authorizer.h"
 #include "node/api/peer_transport.h"
 #include "node/api/stage_observer.h"
@@ -34,6 +35,9 @@ struct NodeEnvironment {
   // Runs at most once, when the node cannot go on safely, as after a failed sync. The server then
   // logs the error and aborts; the simulator kills the node.
   absl::AnyInvocable<void(absl::Status)> on_fatal;
+  // Runs whenever the node learns that the cluster's size limits have been raised. A limit that is
+  // still as at the bootstrap is 0. May be null.
+  absl::AnyInvocable<void(const kv::RaiseLimits&)> on_limits_raised{};
 };
 
 }  // namespace flotilla::node

@@ -13,6 +13,7 @@
 #include "kv/command.h"
 #include "kv/state_machine.h"
 #include "raft/raft_core.h"
+#include "sharding/cluster_settings.h"
 #include "storage/log.h"
 
 namespace flotilla::node {
@@ -28,6 +29,8 @@ struct NodeOptions {
   std::string advertise_redis_cluster;  // likewise
   // Nodes of one zone fail together. Empty: a zone of its own.
   std::string zone;
+  // Nodes of one host share a machine. Empty: a host of its own.
+  std::string host;
   // The node's capacity relative to others. With 0 it gets no replicas.
   uint32_t weight = 1;
 
@@ -52,9 +55,12 @@ struct NodeOptions {
   // A replica keeps this many bytes of applied entries while it drafts a split's child. Beyond
   // that, and always with 0, it makes the child at the split.
   uint64_t child_draft_bytes = 16 << 20;
-  // A shard above either limit is split, up to `max_shards` shards. 0 turns a limit off.
-  uint64_t split_bytes = 0;
-  uint64_t split_load = 0;
+  // A new cluster stores these, if its first metadata leader runs with them.
+  sharding::ClusterSettings initial_settings;
+  // These two override the cluster's settings.
+  std::optional<uint64_t> split_bytes;
+  std::optional<uint64_t> split_load;
+  // The balancer splits no shard once there are this many.
   uint32_t max_shards = 4096;
   // The balancer averages load over one span before it splits a shard, and over several before it
   // moves leaders. It ignores loads below `least_load` requests per second.

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "base/ids.h"
@@ -22,7 +23,8 @@ struct DutyChange {
 struct PlanPreview {
   struct Step {
     sharding::PlannedStep planned;
-    uint64_t bytes = 0;  // of the shard; 0 where no replica is copied
+    uint64_t bytes = 0;    // of the shard; 0 where no replica is copied
+    std::string reason{};  // for a split, the figures behind its cause
   };
   // Replicas on a node, the directory's among them.
   struct NodeTotal {

@@ -3,15 +3,18 @@
 #define FLOTILLA_NODE_API_STATUS_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "kv/directory/operation_record.h"
 #include "node/api/peer_transport.h"
 #include "node/api/transfer_meter.h"
 #include "raft/raft_core.h"
+#include "sharding/cluster_settings.h"
 #include "sharding/node_record.h"
 #include "storage/log.h"
 
@@ -84,6 +87,8 @@ struct OperationStatus {
   Duration since{0};  // how long it has run, or ran
   TransferMeter::Reading progress;
 };
+using SettingsDone = std::function<void(absl::StatusOr<sharding::ClusterSettings>)>;
+
 struct NodeStatus {
   NodeAddress self;
   ClusterId cluster;

@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "node/api/transfer_meter.h"
 #include "node/peer/load_sample.h"
+#include "sharding/cluster_settings.h"
 #include "sharding/node_record.h"
 #include "sharding/shard_map.h"
 
@@ -51,6 +52,7 @@ struct DirectoryUpdate {
   struct News {
     sharding::ShardMapDelta shards;
     std::vector<sharding::NodeRecord> nodes;
+    sharding::ClusterSettings settings{};
 
     friend bool operator==(const News&, const News&) = default;
   };
@@ -70,6 +72,7 @@ void TakeLoadSamples(Decoder& in, DirectoryReport& report);
 bool HasDivergentShard(const DirectoryReport& report);
 void PutAlarms(std::string& out, const DirectoryReport& report);
 void TakeAlarms(Decoder& in, DirectoryReport& report);
+// Omits the settings. They follow if the cluster has any.
 void PutDirectoryUpdate(std::string& out, const DirectoryUpdate& update);
 absl::StatusOr<DirectoryUpdate> TakeDirectoryUpdate(Decoder& in);
 

@@ -45,6 +45,7 @@ enum class ItemKind : uint8_t {
   kDigestReportWithAncestors = 31,
   kScrubVerdictOfPass = 32,
   kDirectoryReportWithAlarms = 33,  // with load
+  kDirectoryUpdateWithSettings = 34,
 };
 
 ItemKind KindOf(const DirectoryReport& report) {
@@ -217,8 +218,11 @@ class ItemEncoder {
     if (kind == ItemKind::kDirectoryReportWithAlarms) PutAlarms(out_, item);
   }
   void operator()(const DirectoryUpdate& item) {
-    PutKind(out_, ItemKind::kDirectoryUpdate);
+    const bool has_settings = item.news && item.news->settings != sharding::ClusterSettings();
+    PutKind(out_,
+            has_settings ? ItemKind::kDirectoryUpdateWithSettings : ItemKind::kDirectoryUpdate);
     PutDirectoryUpdate(out_, item);
+    if (has_settings) PutString(out_, sharding::EncodeClusterSettings(item.news->settings));
   }
   void operator()(const ShardOrder& item) {
     PutKind(out_, ItemKind::kShardOrder);
@@ -342,8 +346,12 @@ PeerItem TakeScrubItem(ItemKind kind, Decoder& in) {
 absl::Status TakeDirectoryItem(ItemKind kind, Decoder& in, const Visit& give) {
   if (kind == ItemKind::kShardOrder) {
     give(TakeShardOrder(in));
-  } else if (kind == ItemKind::kDirectoryUpdate) {
+  } else if (kind == ItemKind::kDirectoryUpdate || kind == ItemKind::kDirectoryUpdateWithSettings) {
     FLOTILLA_ASSIGN_OR_RETURN(DirectoryUpdate update, TakeDirectoryUpdate(in));
+    if (kind == ItemKind::kDirectoryUpdateWithSettings && update.news.has_value()) {
+      FLOTILLA_ASSIGN_OR_RETURN(update.news->settings,
+                                sharding::DecodeClusterSettings(in.String()));
+    }
     give(std::move(update));
   } else {
     FLOTILLA_ASSIGN_OR_RETURN(DirectoryReport report, TakeDirectoryReport(in));
@@ -425,6 +433,7 @@ absl::Status TakeItem(ItemKind kind, Decoder& in, MonoTime now, const Visit& vis
       return absl::OkStatus();
     case ItemKind::kDirectoryReport:
     case ItemKind::kDirectoryUpdate:
+    case ItemKind::kDirectoryUpdateWithSettings:
     case ItemKind::kShardOrder:
     case ItemKind::kDirectoryReportWithLoad:
     case ItemKind::kDirectoryReportOfLowDisk:

@@ -6,6 +6,7 @@
 
 #include "base/status_macros.h"
 #include "node/placement/requested_step.h"
+#include "node/placement/split_reason.h"
 
 namespace flotilla::node {
 
@@ -279,10 +280,22 @@ void Balancer::NoteUnmeasured(const ClusterReports& reports, const Shards& shard
   }
 }
 
+uint64_t Balancer::SplitLoad(const sharding::ClusterView& view) const {
+  const uint64_t limit = options_.planner.split_load;
+  if (limit == 0 || !options_.splits_only_hot_shards) return limit;
+  // Leaders can be balanced well enough once no shard has more than a third of a node's share.
+  uint64_t total = 0;
+  for (const sharding::ShardView& shard : view.shards) {
+    // Just after a split, the load of both halves is unknown.
+    total += loads_.Recent(shard.shard).value_or(shard.shard == kv::kDirectoryShard ? 0 : limit);
+  }
+  return std::max(limit, total / (3 * std::max<size_t>(view.nodes.size(), 1)));
+}
+
 void Balancer::Weigh(sharding::ClusterView& view) const {
+  const uint64_t limit = SplitLoad(view);
   for (sharding::ShardView& shard : view.shards) {
     if (shard.shard == kv::kDirectoryShard) continue;
-    const uint64_t limit = options_.planner.split_load;
     if (limit > 0 && loads_.Recent(shard.shard).value_or(0) > limit) {
       shard.divisible_load = loads_.Divisible(shard.shard);
       shard.samples = loads_.Samples(shard.shard);
@@ -348,7 +361,8 @@ void Balancer::BeginSteps(const Shards& shards, const sharding::ClusterView& vie
   const sharding::Plan plan = sharding::MakePlan(view, options_.planner);
   for (size_t i = 0; i < plan.at_once; ++i) {
     const auto& [step, cause] = plan.steps[i];
-    Begin(step, ToString(cause), shards.at(ShardOf(step)), now);
+    Begin(step, ToString(cause), shards.at(ShardOf(step)), now,
+          SplitReason(plan.steps[i], view, options_.planner));
     if (cause == sharding::Cause::kLoadBalance) {
       settled_[ShardOf(step)] = now + kSettledSpans * options_.load_span;
     }
@@ -356,10 +370,11 @@ void Balancer::BeginSteps(const Shards& shards, const sharding::ClusterView& vie
 }
 
 void Balancer::Begin(const sharding::Step& step, std::string_view cause, const ShardReport& shard,
-                     MonoTime now) {
+                     MonoTime now, std::string reason) {
   const bool hand_over = IsHandOver(step);
   if (!hand_over && news_.begun.size() == kMaxNews) return;
   kv::OperationRecord record = RecordOf(step, cause, shard.claim);
+  record.reason = std::move(reason);
   under_way_[ShardOf(step)] = UnderWay(record, now);
   if (hand_over) {
     logger_.Info("step_begun", {{"step", ToString(record.step)}, {"cause", record.cause}});

@@ -14,6 +14,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -44,6 +45,9 @@ struct BalancerOptions {
   Duration load_span = std::chrono::seconds(30);
   // Whether the balancer starts steps of its own. It continues running steps either way.
   bool plans = true;
+  // Whether a split by load also needs a shard that is hot compared to the others. An even load,
+  // such as an import, gains nothing from more shards on the same nodes.
+  bool splits_only_hot_shards = false;
 };
 
 class Balancer {
@@ -59,6 +63,8 @@ class Balancer {
   Balancer(const BalancerOptions& options, Logger& logger, Port port)
       : options_(options), logger_(logger), port_(std::move(port)), loads_(options.load_span) {}
 
+  // Replaces the options, except for `load_span`.
+  void Configure(const BalancerOptions& options) { options_ = options; }
   // Call on every tick while this node leads the directory and has loaded it. `replicas` is the
   // replication factor.
   void Tick(const ClusterReports& reports, uint32_t replicas);
@@ -98,20 +104,22 @@ class Balancer {
                              uint32_t replicas) const;
   void NoteUnmeasured(const ClusterReports& reports, const Shards& shards);
   void NoteDivergent(const Shards& shards, MonoTime now);
+  // A shard with more requests per second than this may be split.
+  uint64_t SplitLoad(const sharding::ClusterView& view) const;
   // Leaders are weighed when the load of every shard is known, and not before.
   void Weigh(sharding::ClusterView& view) const;
   void AdoptLearners(const ClusterReports& reports, const Shards& shards,
                      const sharding::ClusterView& view);
   void BeginSteps(const Shards& shards, const sharding::ClusterView& view, MonoTime now);
   void Begin(const sharding::Step& step, std::string_view cause, const ShardReport& shard,
-             MonoTime now);
+             MonoTime now, std::string reason = "");
   void Record(WallTime now);
   void OnRecorded(bool ok);
   void SendOrders(const ClusterReports& reports, const Shards& shards);
   bool IsUp(NodeId node, const ClusterReports& reports) const;
   void ForgetNodes(const ClusterReports& reports, const Shards& shards);
 
-  const BalancerOptions options_;
+  BalancerOptions options_;
   Logger& logger_;
   const Port port_;
   std::map<ShardId, StepUnderWay> under_way_;

@@ -22,6 +22,7 @@ std::vector<sharding::NodeView> NodesOf(const ClusterReports& reports, Duration 
   std::vector<sharding::NodeView> nodes;
   for (const auto& [node, record] : reports.directory.nodes()) {
     sharding::NodeView view{.node = node, .zone = record.zone, .weight = record.weight};
+    view.host = record.host;
     const Duration silence = SilenceOf(node, reports);
     if (silence > down_after) {
       // A leaving node that is silent counts as gone, so its replicas are replaced at once.
@@ -46,6 +47,8 @@ sharding::ShardView ShardOf(const ShardReport& shard) {
                            .bytes = claim.counters.bytes,
                            .leader = claim.leader.node,
                            .divergent = shard.divergent};
+  // A leader reports no size until its shard has deleted the other half of its last split.
+  view.sweeping = claim.counters.bytes == 0 && claim.descriptor.version > 1;
   bool learners = false;
   for (const sharding::ReplicaPlace& place : claim.configuration.replicas) {
     learners |= place.role == ReplicaRole::kLearner;
@@ -64,6 +67,7 @@ void CountAsDone(const sharding::Step& step, sharding::ShardView& view) {
   const NodeId to = TargetOf(step);
   const NodeId from = SourceOf(step);
   view.pending = sharding::PendingChange{.from = from, .to = to};
+  view.splitting = std::holds_alternative<sharding::SplitShard>(step);
   // Count a leader at its destination, like a replica. Otherwise the planner would send a second
   // leader there and then move it back. A leader whose replica moves hands over to the new one.
   if (const auto* transfer = std::get_if<sharding::TransferLeader>(&step)) {
@@ -116,7 +120,9 @@ sharding::ClusterView ViewOf(const ClusterReports& reports,
                              const std::map<ShardId, StepUnderWay>& under_way, uint32_t replicas,
                              Duration down_after) {
   sharding::ClusterView view{
-      .rules = {.replicas = replicas}, .nodes = NodesOf(reports, down_after), .shards = {}};
+      .rules = {.replicas = replicas, .leader_zone = reports.directory.settings().leader_zone},
+      .nodes = NodesOf(reports, down_after),
+      .shards = {}};
   for (const auto& [shard, report] : shards) {
     view.shards.push_back(ShardOf(report));
     if (shard == kv::kDirectoryShard) view.shards.back().wanted = kv::kDirectoryReplicas;

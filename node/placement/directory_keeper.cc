@@ -170,6 +170,7 @@ void DirectoryKeeper::Tell(NodeId node, Heard& heard) {
     DirectoryUpdate::News& news = update.news.emplace();
     news.shards = directory_->shards().Since(heard.told);
     for (const auto& [id, record] : directory_->nodes()) news.nodes.push_back(record);
+    news.settings = directory_->settings();
     heard.told = directory_->shards().version();
   }
   port_.send(node, update);
@@ -214,6 +215,7 @@ void DirectoryKeeper::BeginReports() {
 
 kv::DirectoryChange DirectoryKeeper::MergeReports() {
   kv::DirectoryChange change;
+  if (directory_->is_new() && port_.initial_settings) change.settings = port_.initial_settings();
   std::vector<sharding::ShardClaim> claims;
   while (!fresh_.empty() && change.nodes.size() + claims.size() < kMaxMerged) {
     const DirectoryReport& report = heard_.at(*fresh_.begin()).report;

@@ -34,6 +34,8 @@ class DirectoryKeeper {
     std::function<void(kv::ScanPage page, ReadDone done)> read;
     std::function<void(kv::Operation operation, WriteDone done)> write;
     std::function<void(NodeId to, const DirectoryUpdate& update)> send;
+    // What a new directory stores with its first nodes. May be null.
+    std::function<std::optional<sharding::ClusterSettings>()> initial_settings{};
   };
   // What a node said last, and when.
   struct Heard {

@@ -97,6 +97,7 @@ void DirectoryReporter::OnUpdate(const DirectoryUpdate& update) {
                   {{"leader", update.leader}, {"error", std::string(StdView(applied.message()))}});
     map_ = {};  // the whole map comes with the next update
   }
+  settings_ = update.news->settings;
   nodes_.clear();
   for (const sharding::NodeRecord& node : update.news->nodes) nodes_.emplace(node.node, node);
   std::erase_if(named_leaders_, [this](const auto& named) {

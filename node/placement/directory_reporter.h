@@ -5,8 +5,8 @@
 // The directory learns of a new leader later than the shard's members do, and may be leaderless
 // itself at that time. So a leader named by a member is used until the map has a later one.
 //
-// The copy may lag, so it has only two uses: routing requests, and refusing a machine that presents
-// a known node id with a different disk.
+// The copy may lag, so it has only three uses: routing requests, following the cluster's settings,
+// and refusing a machine that presents a known node id with a different disk.
 #ifndef FLOTILLA_NODE_PLACEMENT_DIRECTORY_REPORTER_H_
 #define FLOTILLA_NODE_PLACEMENT_DIRECTORY_REPORTER_H_
 
@@ -45,6 +45,7 @@ class DirectoryReporter {
   NodeId LeaderOf(const sharding::MappedShard& shard) const;
   const sharding::ShardMap& map() const { return map_; }
   const std::map<NodeId, sharding::NodeRecord>& nodes() const { return nodes_; }
+  const sharding::ClusterSettings& settings() const { return settings_; }
   // None when unknown.
   NodeId leader() const { return leader_; }
 
@@ -58,6 +59,7 @@ class DirectoryReporter {
 
   sharding::ShardMap map_;
   std::map<NodeId, sharding::NodeRecord> nodes_;
+  sharding::ClusterSettings settings_;
   NodeId leader_;
   size_t next_other_ = 0;
   // A leader that a member of the shard has named.

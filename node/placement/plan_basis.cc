@@ -3,6 +3,8 @@
 #include <set>
 #include <utility>
 
+#include "node/placement/split_reason.h"
+
 namespace flotilla::node {
 
 namespace {
@@ -13,14 +15,15 @@ bool HasOutcome(const StepUnderWay& under_way) {
          !std::holds_alternative<sharding::SplitShard>(under_way.step);
 }
 
-std::vector<PlanPreview::Step> WithBytes(const std::vector<sharding::PlannedStep>& steps,
-                                         const sharding::ClusterView& view) {
+std::vector<PlanPreview::Step> WithFigures(const std::vector<sharding::PlannedStep>& steps,
+                                           const PlanBasis& basis) {
   std::map<ShardId, uint64_t> bytes;
-  for (const sharding::ShardView& shard : view.shards) bytes[shard.shard] = shard.bytes;
+  for (const sharding::ShardView& shard : basis.view.shards) bytes[shard.shard] = shard.bytes;
   std::vector<PlanPreview::Step> shown;
   for (const sharding::PlannedStep& planned : steps) {
     const bool copies = !TargetOf(planned.step).is_none();
-    shown.push_back({planned, copies ? bytes[ShardOf(planned.step)] : 0});
+    shown.push_back({planned, copies ? bytes[ShardOf(planned.step)] : 0,
+                     SplitReason(planned, basis.view, basis.planner)});
   }
   return shown;
 }
@@ -88,7 +91,7 @@ PlanBasis BasisOf(sharding::ClusterView view, const std::map<ShardId, StepUnderW
 PlanPreview PreviewOf(const PlanBasis& basis) {
   const sharding::Plan plan = sharding::MakeWholePlan(basis.view, basis.planner);
   PlanPreview preview;
-  preview.steps = WithBytes(plan.steps, basis.view);
+  preview.steps = WithFigures(plan.steps, basis);
   preview.shortfalls = plan.shortfalls;
   preview.movement = sharding::MovementOf(basis.view, plan.steps, basis.planner.dead_after);
   preview.nodes = TotalsOf(basis.view, plan.steps);

@@ -19,8 +19,22 @@ bool IsLearner(NodeId node, const ShardClaim& shard) {
   return shard.configuration.On(node)->role == ReplicaRole::kLearner;
 }
 
-absl::Status CheckTarget(NodeId to, const ShardClaim& shard, const kv::Directory& directory,
-                         absl::FunctionRef<bool(NodeId)> is_up) {
+absl::Status CheckHost(const sharding::NodeRecord& to, NodeId from, const ShardClaim& shard,
+                       const kv::Directory& directory) {
+  if (to.host.empty()) return absl::OkStatus();
+  for (const sharding::ReplicaPlace& place : shard.configuration.replicas) {
+    const auto other = directory.nodes().find(place.node);
+    if (place.node == from || place.node == to.node || other == directory.nodes().end()) continue;
+    if (other->second.host != to.host) continue;
+    return absl::FailedPreconditionError(Name(to.node) + " shares its host with " +
+                                         Name(place.node) + ", which has a replica of the shard");
+  }
+  return absl::OkStatus();
+}
+
+// `from` is none unless the new replica replaces another.
+absl::Status CheckTarget(NodeId to, NodeId from, const ShardClaim& shard,
+                         const kv::Directory& directory, absl::FunctionRef<bool(NodeId)> is_up) {
   const auto known = directory.nodes().find(to);
   if (known == directory.nodes().end() || !is_up(to)) {
     return absl::NotFoundError(Name(to) + " does not answer, or is not of this cluster");
@@ -28,6 +42,7 @@ absl::Status CheckTarget(NodeId to, const ShardClaim& shard, const kv::Directory
   if (known->second.duty != sharding::NodeDuty::kServe) {
     return absl::FailedPreconditionError(Name(to) + " is to be emptied");
   }
+  FLOTILLA_RETURN_IF_ERROR(CheckHost(known->second, from, shard, directory));
   const sharding::ReplicaPlace* const there = shard.configuration.On(to);
   if (there == nullptr || there->role == ReplicaRole::kLearner) return absl::OkStatus();
   return absl::FailedPreconditionError(Name(to) + " has a replica of the shard already");
@@ -73,10 +88,10 @@ struct Check {
     if (IsLearner(move.from, shard)) {
       return absl::FailedPreconditionError(Name(move.from) + " has no vote in the shard yet");
     }
-    return CheckTarget(move.to, shard, directory, is_up);
+    return CheckTarget(move.to, move.from, shard, directory, is_up);
   }
   absl::Status operator()(const sharding::AddReplica& add) const {
-    return CheckTarget(add.to, shard, directory, is_up);
+    return CheckTarget(add.to, NodeId(), shard, directory, is_up);
   }
   absl::Status operator()(const sharding::RemoveReplica& remove) const {
     FLOTILLA_RETURN_IF_ERROR(CheckSource(remove.from, shard));

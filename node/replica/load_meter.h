@@ -39,6 +39,7 @@ class LoadMeter {
   LoadMeter(Random random, bool samples, MonoTime now)
       : random_(random), samples_(samples), rate_(now) {}
 
+  void set_samples(bool samples) { samples_ = samples; }
   // A request is served. `slot_of` is called for the few that are picked.
   void Count(SlotOf slot_of);
   // Call more often than once per window, and soon after the term has changed.
@@ -48,7 +49,7 @@ class LoadMeter {
 
  private:
   Random random_;
-  const bool samples_;
+  bool samples_;
   LeaderTerm leader_term_;
   RequestRate rate_;
   uint64_t counted_ = 0;

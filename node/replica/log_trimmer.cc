@@ -31,6 +31,7 @@ void LogTrimmer::Tick() {
   if (!shared_.phase.is_running() || !shared_.applier.has_state()) return;
   MaybeRest();
   ContinueReleasingLog();
+  MaybeConfirmSize();
   MaybeReclaimSpace();
 }
 
@@ -58,6 +59,7 @@ bool LogTrimmer::OnDurable(storage::DurablePoint point) {
 }
 
 void LogTrimmer::OnStateReplaced() {
+  size_.OnMeasured(std::nullopt, {});
   durable_ = shared_.applier.durable();
   space_.OnTablesChanged();
 }
@@ -220,14 +222,24 @@ void LogTrimmer::ContinueReleasingLog() {
   released_at_bytes_.reset();
 }
 
+void LogTrimmer::MaybeConfirmSize() {
+  if (!shared_.IsLeader() || !size_.AwaitsMeasurement(context_.node.settings.split_bytes)) return;
+  space_.RequirePass();
+  const bool flushed_lately =
+      shared_.Now() < flush_requested_time_ + context_.options.reclaim_interval;
+  if (shared_.applied.index > durable_.index && !IsFlushing() && !flushed_lately) RequestFlush();
+}
+
 void LogTrimmer::MaybeReclaimSpace() {
   const std::optional<GarbageLimit> limit =
       space_.BeginPass(shared_.Now(), shared_.engine_stats.bytes, context_.node.disk_low);
   if (!limit.has_value()) return;
   context_.reclaimer.Add(
-      shared_.applier.StateInUse(), *limit, shared_.Alive([this](ReclaimResult result) {
+      shared_.applier.StateInUse(), *limit,
+      shared_.Alive([this, version = size_.SweptVersion()](const ReclaimResult& result) {
         space_.EndPass(shared_.Now(), result);
         if (!shared_.phase.is_running()) return;
+        if (result.use.has_value()) size_.OnMeasured(version, *result.use);
         // The engine may have failed, which only a write or a flush reports.
         if (result.kind == ReclaimResult::Kind::kInVain) RequestFlush();
         // Operators and the balancer see the space come back without another write.

@@ -9,6 +9,7 @@
 #include "node/replica/memtable_budget.h"
 #include "node/replica/replica_shared.h"
 #include "node/replica/snapshot_sender.h"
+#include "node/state/size_meter.h"
 #include "node/state/space_watch.h"
 
 namespace flotilla::node {
@@ -21,6 +22,8 @@ class LogTrimmer {
   const storage::DurablePoint& durable() const { return durable_; }
   // Whether a compaction record is on its way to the disk.
   bool compacting() const { return compacting_; }
+  // The size that the shard's leader reports; 0 while it is unknown.
+  uint64_t ShardBytes() const { return size_.Bytes(context_.node.settings.split_bytes); }
 
   // Returns whether the engine has this entry durably, and asks for a flush otherwise.
   bool EnsureFlushed(LogIndex upto);
@@ -55,6 +58,7 @@ class LogTrimmer {
   void ContinueReleasingLog();
   uint64_t EntryBytes() const;
   bool HasFewEntries() const;
+  void MaybeConfirmSize();
   void MaybeReclaimSpace();
 
   ReplicaShared& shared_;
@@ -86,6 +90,7 @@ class LogTrimmer {
   std::optional<uint64_t> released_at_bytes_;
 
   SpaceWatch space_{context_.options, shared_.Now()};
+  SizeMeter size_{shared_.applied, shared_.engine_stats};
 };
 
 }  // namespace flotilla::node

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
+#include "kv/directory/directory.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -135,8 +136,24 @@ void Replica::Tick() {
   trimmer_.Tick();
   membership_.ContinueRepairs();
   splitter_.Tick();
+  RaiseLimitsWhenDue();
   if (!shared_.phase.has_failed()) scrubber_.Tick();
   shared_.RequestTurn();
+}
+
+void Replica::RaiseLimitsWhenDue() {
+  if (raising_limits_ || !shared_.IsLeader() || !shared_.phase.is_running()) return;
+  const sharding::ClusterSettings& settings = context_.node.settings;
+  const kv::RaiseLimits raise{settings.max_key_bytes, settings.max_value_bytes,
+                              settings.max_command_bytes};
+  // The limits of clients do not apply to the directory.
+  if (shared_.shard == kv::kDirectoryShard ||
+      raise.AppliedTo(shared_.applied.limits) == shared_.applied.limits) {
+    return;
+  }
+  raising_limits_ = true;
+  requests_.RunCommand(raise,
+                       shared_.Alive([this](const WriteReply&) { raising_limits_ = false; }));
 }
 
 void Replica::Obey(const ShardOrder& order) {

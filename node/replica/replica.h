@@ -55,6 +55,8 @@ class Replica {
   void OnPeerLost(NodeId node);
   void OnPeerConnected(NodeId node);
   void Tick();
+  // Raises the shard's size limits to the cluster's, if this replica leads and they are lower.
+  void RaiseLimitsWhenDue();
   // Carries out an order of the directory, if this replica leads and the shard has not changed.
   void Obey(const ShardOrder& order);
   // Campaigns at once, as the first leader of a new group does.
@@ -77,6 +79,7 @@ class Replica {
   bool HasLeader() const { return shared_.HasLeader(); }
   Route CurrentRoute() const { return shared_.CurrentRoute(); }
   const sharding::ShardDescriptor& descriptor() const { return shared_.applied.descriptor; }
+  const kv::Limits& limits() const { return shared_.applied.limits; }
   bool HasFailed() const { return shared_.phase.has_failed(); }
   // OK unless the replica has failed.
   const absl::Status& failure() const { return shared_.phase.failure(); }
@@ -111,6 +114,7 @@ class Replica {
 
   ApplyQueue apply_queue_;
   raft::Member last_leader_;
+  bool raising_limits_ = false;
   // The numbers of log writes and log reads that the core is waiting for.
   size_t outstanding_persists_ = 0;
   size_t outstanding_fetches_ = 0;

@@ -48,6 +48,8 @@ struct HostState {
   // checks.
   uint64_t rewrite_bytes_max = 0;
   PeerClocks peer_clocks{};
+  // The cluster's settings as they apply on this node (ClusterDirectory::Settings).
+  sharding::ClusterSettings settings{};
 };
 
 // Paces the work of all replicas together, so that none of them crowds out the others.

@@ -80,13 +80,7 @@ std::vector<ShardReport> Replica::Report() const {
   report.claim.configuration =
       ClaimOf(shared_.applied.configuration, shared_.applied.configuration_index);
   report.claim.leader = {.term = status.term, .node = shared_.self.node};
-  // The engine's size includes the rows that the shard gave away, until they are swept.
-  const bool owns_all = !shared_.applied.sweep_from.has_value() && !shared_.applied.IsNewborn();
-  // The history does not count, because a split would only copy it.
-  const uint64_t stored = shared_.engine_stats.bytes;
-  const uint64_t bytes = std::min(stored - std::min(stored, shared_.applied.history.bytes),
-                                  shared_.applied.owned_bytes_max.value_or(UINT64_MAX));
-  if (owns_all) report.claim.counters.bytes = bytes;
+  report.claim.counters.bytes = trimmer_.ShardBytes();
   LoadReading load = requests_.LoadAsLeader();
   report.claim.counters.load = load.per_second;
   report.claim.counters.report = load.window;

@@ -49,7 +49,7 @@ ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed,
       locks_(context_.env.clock, std::bind_front(&ReplicaRequests::AddToNextEntry, this)),
       txns_(MakeTxnContext(), Random(~seed)),
       load_(shared.Now()),
-      meter_(Random(seed).Split(), context_.options.split_load > 0, shared.Now()),
+      meter_(Random(seed).Split(), /*samples=*/false, shared.Now()),
       clock_(split_at.value_or(shared.Now()), OutageMax(shared, split_at.has_value())) {}
 
 ReplicaRequests::~ReplicaRequests() {
@@ -381,6 +381,7 @@ void ReplicaRequests::ForwardWaitingWrites() {
 void ReplicaRequests::Tick() {
   throttle_.Tick(shared_.engine_stats.level0_files);
   load_.Tick(shared_.Now());
+  meter_.set_samples(context_.node.settings.split_load > 0);
   meter_.Tick(shared_.Now(), CurrentLeaderTerm());
   reads_wait_for_tick_ = false;
   ReleaseParkedReads(shared_.Now());

@@ -54,6 +54,7 @@ absl::Status SpaceReclaimer::TakeStep(storage::Engine& engine, Pass& pass) {
     pass.from = std::move(part.next);
   } else {
     FLOTILLA_ASSIGN_OR_RETURN(const storage::SpaceUse after, engine.MeasureSpace());
+    pass.after = after;
     if (!ExceedsLimit(after, pass.limit)) {
       pass.end = pass.has_rewritten ? Kind::kReclaimed : Kind::kWithinLimit;
     } else {
@@ -84,8 +85,8 @@ void SpaceReclaimer::BeginStep() {
           const Duration took = clock_.Now() - began;
           if (is_first) pass->measuring = took;
           Pause(kPause * took);
-          if (pass->end.has_value()) return pass->done({*pass->end, pass->measuring});
-          queue_.push_back(pass);
+          if (!pass->end.has_value()) return queue_.push_back(pass);
+          pass->done({*pass->end, pass->measuring, pass->after ? pass->after : pass->before});
         });
   }
 }

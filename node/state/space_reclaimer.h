@@ -41,7 +41,8 @@ struct ReclaimResult {
     kPutOff,  // the engine lacks room, or has failed
   };
   Kind kind = Kind::kWithinLimit;
-  Duration measuring{0};  // what the first measurement took
+  Duration measuring{0};                   // what the first measurement took
+  std::optional<storage::SpaceUse> use{};  // the last measurement, unless all have failed
 };
 
 class SpaceReclaimer {
@@ -65,6 +66,7 @@ class SpaceReclaimer {
     Done done;
     // The rest belongs to the step that runs.
     std::optional<storage::SpaceUse> before{};
+    std::optional<storage::SpaceUse> after{};
     std::optional<std::string> from{};  // of the next part; nullopt after the last
     bool has_rewritten = false;
     std::optional<ReclaimResult::Kind> end{};

@@ -7,7 +7,6 @@ namespace flotilla::node {
 
 std::optional<GarbageLimit> SpaceWatch::BeginPass(MonoTime now, uint64_t state_bytes,
                                                   bool disk_low) {
-  constexpr int kMostSpared = 11;
   const Duration interval = options_.reclaim_interval;
   if (!next_pass_.has_value() || now < *next_pass_) return std::nullopt;
   const uint64_t written = std::exchange(written_bytes_, 0);

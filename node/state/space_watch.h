@@ -26,12 +26,19 @@ class SpaceWatch {
   void OnWritten(uint64_t bytes) { written_bytes_ += bytes; }
   // The tables have changed without a write: by a flush or a snapshot.
   void OnTablesChanged() { is_pass_owed_ = true; }
+  // The next pass takes place when it is due, however small or quiet the state is.
+  void RequirePass() {
+    is_pass_owed_ = true;
+    passes_spared_ = kMostSpared;
+  }
 
   // Returns the limit if a pass is due. EndPass must follow before the next is.
   std::optional<GarbageLimit> BeginPass(MonoTime now, uint64_t state_bytes, bool disk_low);
   void EndPass(MonoTime now, const ReclaimResult& result);
 
  private:
+  static constexpr int kMostSpared = 11;
+
   const NodeOptions& options_;
   uint64_t written_bytes_ = 0;  // since `counted_from_`
   MonoTime counted_from_;

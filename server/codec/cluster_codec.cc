@@ -187,6 +187,7 @@ void EncodeDirectory(const node::DirectoryStatus& directory, v1::DirectoryStatus
     node->set_client_address(record.client_address);
     node->set_peer_address(record.peer_address);
     node->set_zone(record.zone);
+    node->set_host(record.host);
     node->set_weight(record.weight);
     node->set_duty(DutyOf(record.duty));
     for (const auto& heard : directory.heard) {

@@ -95,7 +95,7 @@ Failure FailureOf(kv::ResultCode code) {
     case kv::ResultCode::kInvalid:
       return {Code::kInvalidArgument, v1::REASON_INVALID_REQUEST, v1::OUTCOME_NOT_APPLIED,
               "the shard refused the command as invalid; its limits are the max-key-size, "
-              "max-value-size and max-command-size that the cluster was bootstrapped with"};
+              "max-value-size and max-command-size of the cluster (flotilla cluster settings)"};
     case kv::ResultCode::kEntryFull:
       return {Code::kResourceExhausted, v1::REASON_OVERLOADED, v1::OUTCOME_NOT_APPLIED,
               "too many large values are read or written at once; try again"};

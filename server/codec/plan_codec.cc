@@ -32,13 +32,14 @@ absl::StatusOr<std::vector<node::DutyChange>> DecodeDutyChanges(
 }
 
 void EncodePlan(const node::PlanPreview& plan, v1::PlanChangesResponse* out) {
-  for (const auto& [planned, bytes] : plan.steps) {
+  for (const auto& [planned, bytes, reason] : plan.steps) {
     const ShardId shard = ShardOf(planned.step);
     v1::PlannedStep* step = out->add_steps();
     step->set_what(DescribeStep(ToString(planned.step), shard));
     step->set_cause(std::string(ToString(planned.cause)));
     step->set_shard_id(PublicIdOf(shard));
     step->set_bytes(bytes);
+    step->set_reason(reason);
   }
   for (const sharding::Shortfall& shortfall : plan.shortfalls) {
     v1::PlanShortfall* one = out->add_shortfalls();

@@ -163,7 +163,7 @@ absl::StatusOr<NodeRequest> ToWrite(DecodedOperation& decoded, const EffectiveHe
     range->shard_version = header.shard_version();
   }
   FLOTILLA_RETURN_IF_ERROR(
-      ValidateOrWiden(command, std::move(decoded.ranges), options.limits, why_wide));
+      ValidateOrWiden(command, std::move(decoded.ranges), *options.limits, why_wide));
   node::WriteRequest request;
   request.context = std::move(context);
   request.target = TargetOf(header);
@@ -176,7 +176,7 @@ absl::StatusOr<NodeRequest> ToRead(DecodedRead decoded, const EffectiveHeader& h
   if (auto* page = std::get_if<kv::ScanPage>(&decoded.read.operation)) {
     page->shard_version = header.shard_version();
   }
-  FLOTILLA_RETURN_IF_ERROR(kv::Validate(decoded.read, options.limits));
+  FLOTILLA_RETURN_IF_ERROR(kv::Validate(decoded.read, *options.limits));
   node::ReadRequest request;
   request.context = std::move(context);
   request.target = TargetOf(header);
@@ -218,7 +218,7 @@ struct RequestCodec::Shared {
 absl::StatusOr<NodeRequest> RequestCodec::ToRequest(v1::PipelineOperation& operation,
                                                     const Shared& shared,
                                                     ClientOperation& out) const {
-  DecodedOperation decoded = DecodeOperation(operation, options_.limits, shared.call.seal);
+  DecodedOperation decoded = DecodeOperation(operation, limits(), shared.call.seal);
   out.lease_cluster = decoded.lease_cluster;
   out.snapshot = std::move(decoded.snapshot);
   AnswerContext* const answer = &out.answer;

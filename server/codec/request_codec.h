@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "kv/commands/limits.h"
 #include "server/codec/client_operation.h"
+#include "server/codec/shared_limits.h"
 
 namespace flotilla::v1 {
 class PipelineOperation;
@@ -21,7 +22,7 @@ class RequestHeader;
 namespace flotilla::server {
 
 struct RequestOptions {
-  kv::Limits limits;
+  SharedLimits limits;
   // Applies to a request that names no timeout.
   Duration default_timeout = std::chrono::seconds(10);
   // Caps the timeout that a request names.
@@ -58,7 +59,7 @@ struct CallInfo {
   SessionSeal* seal = nullptr;  // null: tokens are taken as they are
 };
 
-// Immutable, thread-safe.
+// Thread-safe.
 class RequestCodec {
  public:
   // Limits a request id or traceparent, which the server keeps, and may log, for the request's
@@ -67,7 +68,7 @@ class RequestCodec {
 
   explicit RequestCodec(RequestOptions options) : options_(std::move(options)) {}
 
-  const kv::Limits& limits() const { return options_.limits; }
+  const kv::Limits& limits() const { return *options_.limits; }
 
   // One operation per operation of the message, in order. Empties the message.
   std::vector<ClientOperation> Decode(v1::PipelineRequest& request, const CallInfo& call) const;

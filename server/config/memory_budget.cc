@@ -1,6 +1,7 @@
 #include "server/config/memory_budget.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,7 +20,10 @@ uint64_t WholeMiB(uint64_t bytes) { return bytes / kMiB * kMiB; }
 
 // Three nodes often share a machine, and reads need the page cache. A small machine or container
 // is unlikely to be shared. A node always starts with the default.
-uint64_t DefaultBudget(uint64_t available) {
+uint64_t DefaultBudget(uint64_t available, std::optional<uint64_t> nodes_per_host) {
+  if (nodes_per_host.has_value()) {
+    return WholeMiB(std::max(available / 2 / *nodes_per_host, kLeastBudget));
+  }
   return WholeMiB(std::max({available / 4, std::min(available / 4 * 3, 512 * kMiB), kLeastBudget}));
 }
 
@@ -42,17 +46,23 @@ struct Share {
 
 absl::Status DivideMemory(uint64_t available_bytes, Configuration* configuration) {
   ServerOptions& options = configuration->options;
-  if (!configuration->origins.contains("memory")) options.memory = {DefaultBudget(available_bytes)};
+  if (options.nodes_per_host == 0) {
+    return absl::InvalidArgumentError("nodes-per-host is 0; it must be at least 1");
+  }
+  if (!configuration->origins.contains("memory")) {
+    options.memory = {DefaultBudget(available_bytes, options.nodes_per_host)};
+  }
   const uint64_t budget = options.memory.bytes;
   if (budget < kLeastBudget) {
     return absl::InvalidArgumentError(absl::StrCat("memory is ", FormatValue(options.memory),
                                                    "; a node needs at least ",
                                                    FormatValue(ByteSize{kLeastBudget})));
   }
-  if (budget > available_bytes) {
+  if (const uint64_t nodes = options.nodes_per_host.value_or(1); budget > available_bytes / nodes) {
     configuration->memory_warnings.push_back(absl::StrCat(
-        "memory is ", FormatValue(options.memory), ", but the machine or container has ",
-        FormatValue(ByteSize{WholeMiB(available_bytes)})));
+        "memory is ", FormatValue(options.memory),
+        nodes > 1 ? absl::StrCat(" for each of ", nodes, " nodes") : "",
+        ", but the machine or container has ", FormatValue(ByteSize{WholeMiB(available_bytes)})));
   }
 
   const uint64_t sixteenth = WholeMiB(budget / 16);

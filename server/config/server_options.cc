@@ -5,24 +5,22 @@
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
+#include "sharding/cluster_settings.h"
 #include "sharding/slot.h"
 #include "storage/wal/log_format.h"
 
 namespace flotilla::server {
 namespace {
 
-// The formats' hard caps, which no setting can raise.
-constexpr ByteSize kMaxKey{4 << 10};
-constexpr ByteSize kMaxValue{8 << 20};
-// A command, batched with other messages, must fit within the peers' message size limit.
-constexpr ByteSize kMaxCommand{8 << 20};
+using sharding::kMaxReplicas;
+constexpr ByteSize kMaxKey{sharding::kMaxKeyBytes};
+constexpr ByteSize kMaxValue{sharding::kMaxValueBytes};
+constexpr ByteSize kMaxCommand{sharding::kMaxCommandBytes};
 constexpr ByteSize kMaxMessage{16 << 20};
 // The smallest size at which the log can begin a new segment file.
 constexpr ByteSize kLeastLogSegment{3 * storage::kLogBlockBytes};
 // Room in a message for framing and whatever accompanies one large command or answer.
 constexpr ByteSize kMessageRest{2 << 20};
-// More would only make every write slower.
-constexpr uint64_t kMaxReplicas = 9;
 constexpr uint64_t kMaxWeight = 1'000'000;
 
 bool IsWildcard(const Address& address) {
@@ -134,6 +132,9 @@ absl::Status ValidateCluster(const ServerOptions& options) {
   if (!IsUtf8(options.zone)) {
     return absl::InvalidArgumentError("zone is not UTF-8; save the settings in that encoding");
   }
+  if (!IsUtf8(options.host)) {
+    return absl::InvalidArgumentError("host is not UTF-8; save the settings in that encoding");
+  }
   if (options.weight > kMaxWeight) {
     return absl::InvalidArgumentError(
         absl::StrCat("weight is ", options.weight, "; it must be at most ", kMaxWeight));
@@ -207,6 +208,10 @@ absl::Status ValidateWatches(const ServerOptions& options) {
 }
 
 }  // namespace
+
+uint64_t LargestCommand(const ServerOptions& options) {
+  return options.max_message_bytes.bytes - kMessageRest.bytes;
+}
 
 bool IsLoopback(const Address& address) {
   return address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.");

@@ -25,11 +25,12 @@ struct ServerOptions {
   uint64_t shards = 16;
   uint64_t replicas = 3;
   std::string zone;
+  std::string host;
   uint64_t weight = 1;
   bool balance = true;
   Duration dead_after = std::chrono::minutes(10);
-  ByteSize split_bytes{0};
-  uint64_t split_load = 0;
+  std::optional<ByteSize> split_bytes;
+  std::optional<uint64_t> split_load;
   std::optional<Duration> expiry_outage_max;
 
   Address listen_client{"127.0.0.1", 6170};
@@ -67,6 +68,7 @@ struct ServerOptions {
 
   // DivideMemory fills in this and the other sizes that have no default here.
   ByteSize memory;
+  std::optional<uint64_t> nodes_per_host;
   // These shares have no setting: committed entries per shard, the log's queue, and each peer's.
   ByteSize unapplied_bytes;
   ByteSize log_queue_bytes;
@@ -122,6 +124,8 @@ absl::Status Validate(const ServerOptions& options);
 // without `join` forms its own cluster, and a cluster begins with the nodes in `join`.
 void Complete(ServerOptions* options);
 
+// The size of the largest command that fits into a gRPC message of this node.
+uint64_t LargestCommand(const ServerOptions& options);
 bool IsLoopback(const Address& address);
 bool UsesTls(const ServerOptions& options);
 // The listen addresses at which other machines may speak plain text.

@@ -91,11 +91,14 @@ constexpr Setting kSettings[] = {
         "The number of nodes that bootstrap a new cluster. 0 means all nodes in --join."),
     Of<&O::shards>("shards", "The number of shards in a new cluster, at most 16384."),
     Of<&O::replicas>("replicas",
-                     "The number of replicas of each shard, fixed at bootstrap. A cluster with "
+                     "The number of replicas of each shard in a new cluster. A cluster with "
                      "fewer nodes keeps fewer replicas."),
     Of<&O::zone>("zone",
                  "This node's failure zone. The replicas of a shard are spread over zones. If "
                  "unset, the node is a zone of its own."),
+    Of<&O::host>("host",
+                 "The machine that this node runs on. The replicas of a shard never share a host. "
+                 "If unset, the node is a host of its own."),
     Of<&O::weight>(
         "weight",
         "This node's capacity relative to the other nodes. A node with weight 0 gets no replicas."),
@@ -104,10 +107,12 @@ constexpr Setting kSettings[] = {
                     "dead nodes, and to even out the load."),
     Of<&O::dead_after>("dead-after",
                        "Replace the replicas of a node that has been unresponsive for this long."),
-    Of<&O::split_bytes>("split-size", "Split shards that are larger than this. 0 disables it."),
+    Of<&O::split_bytes>("split-size",
+                        "Split shards that are larger than this. 0 disables it. If unset, the "
+                        "cluster's setting applies."),
     Of<&O::split_load>("split-load",
                        "Split shards that serve more single-slot requests per second than this. "
-                       "Use the same value on all nodes. 0 disables it."),
+                       "0 disables it. If unset, the cluster's setting applies."),
     Of<&O::expiry_outage_max>(
         "expiry.max-outage",
         "The longest part of an outage that counts against TTLs, measured by the leader's wall "
@@ -193,6 +198,9 @@ constexpr Setting kSettings[] = {
     Derived<&O::memory>("memory",
                         "The node's memory budget, at least 256MiB. Defaults to a quarter of the "
                         "machine's or the container's memory, and to more of a small one."),
+    Of<&O::nodes_per_host>("nodes-per-host",
+                           "The number of nodes on this machine. If set, they share half of its "
+                           "memory, unless --memory is set too."),
 
     Of<&O::default_timeout>("request.default-timeout",
                             "The timeout of requests that do not specify one."),
@@ -217,12 +225,15 @@ constexpr Setting kSettings[] = {
     Of<&O::max_message_bytes>(
         "max-message-size",
         "The largest gRPC message: at most 16MiB, and at least 2MiB more than --max-command-size."),
-    Of<&O::max_key_bytes>("max-key-size", "The largest key, at most 4KiB. Fixed at bootstrap."),
-    Of<&O::max_value_bytes>("max-value-size",
-                            "The largest value, at most 8MiB. Fixed at bootstrap."),
-    Of<&O::max_command_bytes>(
-        "max-command-size",
-        "The largest write, including all its values, at most 8MiB. Fixed at bootstrap."),
+    Of<&O::max_key_bytes>(
+        "max-key-size",
+        "The largest key, at most 4KiB. It applies until the cluster's limit is raised."),
+    Of<&O::max_value_bytes>(
+        "max-value-size",
+        "The largest value, at most 8MiB. It applies until the cluster's limit is raised."),
+    Of<&O::max_command_bytes>("max-command-size",
+                              "The largest write, including all its values, at most 8MiB. It "
+                              "applies until the cluster's limit is raised."),
 
     Of<&O::watch_retention>(
         "watch.retention",

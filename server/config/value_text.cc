@@ -88,13 +88,6 @@ absl::Status ParseValue(std::string_view text, Duration* value) {
   return absl::OkStatus();
 }
 
-absl::Status ParseValue(std::string_view text, std::optional<Duration>* value) {
-  Duration time{};
-  absl::Status parsed = ParseValue(text, &time);
-  if (parsed.ok()) *value = time;
-  return parsed;
-}
-
 absl::Status ParseValue(std::string_view text, Address* value) {
   text = WithoutScheme(text);
   const size_t colon = text.rfind(':');
@@ -141,9 +134,6 @@ std::string FormatValue(ByteSize value) {
   return FormatQuantity(static_cast<int64_t>(value.bytes), kSizeUnits);
 }
 std::string FormatValue(Duration value) { return FormatQuantity(value.count(), kTimeUnits); }
-std::string FormatValue(const std::optional<Duration>& value) {
-  return value.has_value() ? FormatValue(*value) : "";
-}
 std::string FormatValue(const Address& value) {
   if (value.empty()) return "";
   const bool ipv6 = value.host.find(':') != std::string::npos;

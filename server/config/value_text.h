@@ -36,21 +36,30 @@ absl::Status ParseValue(std::string_view text, bool* value);         // "true", 
 absl::Status ParseValue(std::string_view text, std::string* value);  // not empty
 absl::Status ParseValue(std::string_view text, ByteSize* value);
 absl::Status ParseValue(std::string_view text, Duration* value);  // "250ms", "1.5s", "10m", "2h"
-absl::Status ParseValue(std::string_view text, std::optional<Duration>* value);
 absl::Status ParseValue(std::string_view text, Address* value);
 absl::Status ParseValue(std::string_view text, std::vector<Address>* value);  // comma-separated
 absl::Status ParseValue(std::string_view text, LogLevel* value);
+template <typename T>
+absl::Status ParseValue(std::string_view text, std::optional<T>* value) {
+  T given{};
+  absl::Status parsed = ParseValue(text, &given);
+  if (parsed.ok()) *value = given;
+  return parsed;
+}
 
-// What ParseValue reads back as the same value; an empty address or time is "".
+// What ParseValue reads back as the same value; an empty address or an unset value is "".
 std::string FormatValue(uint64_t value);
 std::string FormatValue(bool value);
 std::string FormatValue(const std::string& value);
 std::string FormatValue(ByteSize value);
 std::string FormatValue(Duration value);
-std::string FormatValue(const std::optional<Duration>& value);
 std::string FormatValue(const Address& value);
 std::string FormatValue(const std::vector<Address>& value);
 std::string FormatValue(LogLevel value);
+template <typename T>
+std::string FormatValue(const std::optional<T>& value) {
+  return value.has_value() ? FormatValue(*value) : "";
+}
 
 // "debug", "info", "warning", "error".
 std::string_view ToString(LogLevel level);

@@ -91,6 +91,7 @@ Json NodeJson(const ClusterNode& node, const std::vector<NodeAnswer>& answers) {
                {"down_seconds", OrNull(node.down_seconds)},
                {"client_address", node.client_address},
                {"zone", node.zone},
+               {"host", node.host},
                {"replicas", node.replicas},
                {"leaders", node.leaders},
                {"directory_role", node.directory_role}};

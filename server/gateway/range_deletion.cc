@@ -61,7 +61,7 @@ class RangeDeletion final : public std::enable_shared_from_this<RangeDeletion>, 
     const kv::CommandResult& page = reply.result;
     if (reply.error.ok() && page.code != kv::ResultCode::kOk) {
       reply.error = node::InvalidRequest(absl::InvalidArgumentError(
-          "the range exceeds the limits that the cluster was bootstrapped with"));
+          "the range exceeds the cluster's limits; flotilla cluster settings shows them"));
     }
     if (!reply.error.ok()) {
       may_have_deleted_ |= reply.error.outcome != node::Outcome::kNotApplied;

@@ -14,6 +14,7 @@
 #include "server/codec/error_codec.h"
 #include "server/codec/grpc_status.h"
 #include "server/codec/plan_codec.h"
+#include "server/codec/settings_codec.h"
 #include "server/grpc/admission.h"
 #include "server/grpc/relay.h"
 #include "server/rpc/call_acceptor.h"
@@ -64,11 +65,13 @@ class ClusterService final : public StatusService {
     anyone(&Methods::RequestGetShardMap);
     anyone(&Methods::RequestListOperations);
     anyone(&Methods::RequestPlanChanges);
+    anyone(&Methods::RequestGetClusterSettings);
     administrator(&Methods::RequestTransferLeadership);
     administrator(&Methods::RequestChangeMembership);
     administrator(&Methods::RequestSetNodeDuty);
     administrator(&Methods::RequestBeginOperation);
     administrator(&Methods::RequestCancelOperation);
+    administrator(&Methods::RequestUpdateClusterSettings);
   }
 
  private:
@@ -165,6 +168,24 @@ class ClusterService final : public StatusService {
   void Handle(const v1::CancelOperationRequest& request, v1::CancelOperationResponse&,
               const Finish& finish) {
     node_.CancelOperation(kv::OperationId(request.operation_id()), AsDirectory(finish));
+  }
+
+  void Handle(const v1::GetClusterSettingsRequest&, v1::GetClusterSettingsResponse& response,
+              const Finish& finish) {
+    ChangeSettings({}, response.mutable_settings(), finish);
+  }
+
+  void Handle(const v1::UpdateClusterSettingsRequest& request,
+              v1::UpdateClusterSettingsResponse& response, const Finish& finish) {
+    ChangeSettings(DecodeSettingsChange(request.settings()), response.mutable_settings(), finish);
+  }
+
+  void ChangeSettings(const sharding::SettingsChange& change, v1::ClusterSettings* out,
+                      const Finish& finish) {
+    node_.ChangeSettings(change, [this, out, finish](const auto& settings) {
+      if (settings.ok()) EncodeSettings(*settings, out);
+      finish(AnswerOfDirectory(settings.status()));
+    });
   }
 
   v1::UsersState StateOfUsers() const {

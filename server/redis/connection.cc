@@ -36,7 +36,7 @@ RedisConnection::RedisConnection(Service& service, std::string address, Task on_
               .auth = std::make_shared<AuthContext>(
                   service.gateway.guard(), CallerCredentials{.address = std::move(address)})},
       on_progress_(std::move(on_progress)),
-      parser_(service.options.limits.max_command_bytes),
+      parser_(service.options.limits->max_command_bytes),
       input_(service.input, InputShare::kLoggedIn),
       account_(service.gateway.budget()) {
   service.clients[client_.id] = &client_;
@@ -157,6 +157,7 @@ bool RedisConnection::Step() {
   if (!next_.has_value()) {
     const bool is_logged_in = !NeedsLogin();
     const size_t affordable = is_logged_in ? parser_.command_memory() + FreeInputBytes() : 0;
+    parser_.set_command_bytes_max(client_.service.options.limits->max_command_bytes);
     next_ = parser_.Next({is_logged_in, std::max(kLittleInput, affordable)});
   }
   if (next_.has_value() && Dispatch(*next_)) {

@@ -77,7 +77,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
     } else {
       command.operation = std::move(call);
     }
-    const absl::Status valid = kv::Validate(command, client_.service.options.limits);
+    const absl::Status valid = kv::Validate(command, *client_.service.options.limits);
     if (!valid.ok()) return Fail(node::InvalidRequest(valid));
     const sharding::Slot slot = kv::SlotOf(command).value();
     client_.service.shards->Write(

@@ -34,7 +34,7 @@ class KeyspaceWalk : public KeyWalk, public std::enable_shared_from_this<Keyspac
   // Leaves out what the literal start of `pattern` rules out.
   void Begin(WalkPosition position, const std::string& pattern = "*") {
     form_.from = pattern.substr(0, std::min(pattern.find_first_of("*?[\\\xff"),
-                                            client_.service.options.limits.max_key_bytes));
+                                            client_.service.options.limits->max_key_bytes));
     form_.to = EndOfPrefix(form_.from);
     Walk(std::move(form_), std::move(position));
   }

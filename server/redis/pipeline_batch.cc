@@ -15,11 +15,11 @@ constexpr size_t kCommandsMax = 128;
 // Has the traits by which a batch treats any script.
 constexpr kv::redis::Command kAnyScript = {"eval", -3, nullptr, kv::redis::kWrites};
 
-// A node's limits may be wider than those that the cluster was founded with.
+// A node's limits may be higher than the cluster's.
 node::Error ErrorOf(const node::WriteReply& reply) {
   if (!reply.error.ok() || reply.result.code == kv::ResultCode::kOk) return reply.error;
   return node::InvalidRequest(absl::InvalidArgumentError(
-      "the command exceeds the cluster's limits, which were set at its bootstrap"));
+      "the command exceeds the cluster's limits; flotilla cluster settings shows them"));
 }
 
 bool IsForLackOfSpace(const node::Error& error) {
@@ -30,7 +30,7 @@ bool IsForLackOfSpace(const node::Error& error) {
 }  // namespace
 
 bool PipelineBatch::HasRoomFor(const Words& words) const {
-  const kv::Limits& limits = client_.service.options.limits;
+  const kv::Limits& limits = *client_.service.options.limits;
   return empty() || (commands_.size() < commands_max_ &&
                      bytes_ + BytesOf(words) <= std::min(kBytesMax, limits.max_command_bytes));
 }

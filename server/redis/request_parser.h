@@ -36,6 +36,7 @@ class RequestParser {
   explicit RequestParser(size_t command_bytes_max) : command_bytes_max_(command_bytes_max) {}
 
   void Add(std::string_view bytes);
+  void set_command_bytes_max(size_t bytes) { command_bytes_max_ = bytes; }
   // Returns nullopt if it needs more bytes.
   std::optional<Parsed> Next(const CommandAllowance& allowance = {});
   // Forgets all that was added.

@@ -161,7 +161,7 @@ Reply GetConfig(Client& client, const Words& words) {
       {"maxmemory-policy", "noeviction"},
       {"notify-keyspace-events", ""},
       {"port", OwnPort(client)},
-      {"proto-max-bulk-len", std::to_string(client.service.options.limits.max_value_bytes)},
+      {"proto-max-bulk-len", std::to_string(client.service.options.limits->max_value_bytes)},
       {"save", ""},
       {"timeout", "0"}};
   Reply pairs;

@@ -13,6 +13,7 @@
 #include "base/metrics.h"
 #include "base/random.h"
 #include "server/access/input_budget.h"
+#include "server/codec/shared_limits.h"
 #include "server/gateway/shard_caller.h"
 #include "server/redis/key_counter.h"
 #include "server/redis/scan_cursors.h"
@@ -48,7 +49,7 @@ struct ServiceOptions {
   std::string cluster_address;  // of a port that redirects, or empty
   HostFigures host;
   std::string version;
-  kv::Limits limits;
+  SharedLimits limits;
   Duration timeout = std::chrono::seconds(10);
   bool redirect = false;
   uint64_t seed = 0;

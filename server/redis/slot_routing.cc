@@ -88,7 +88,7 @@ std::optional<Reply> Route(const Client& client, const Command& command, Words w
     if (std::optional<Reply> refusal = RefuseUnconfirmed(client)) return refusal;
   }
   for (const Part& part : parts) {
-    const absl::Status valid = CheckSizes(command, part.words, client.service.options.limits);
+    const absl::Status valid = CheckSizes(command, part.words, *client.service.options.limits);
     if (!valid.ok()) return ToReply(node::InvalidRequest(valid));
   }
   return parts.size() > 1 ? std::nullopt

@@ -34,7 +34,7 @@ Reply Discard(Client& client, const Words& words) {
 
 // EXEC refuses a list beyond the limit, so it need not grow further.
 void NoteVersions(Client& client, const Words& keys, const kv::ReadResult& read) {
-  const size_t most = client.service.options.limits.max_batch_get;
+  const size_t most = client.service.options.limits->max_batch_get;
   for (size_t i = 0; i < keys.size() && client.watched.size() <= most; ++i) {
     if (std::ranges::count(client.watched, keys[i], &kv::redis::WatchedKey::key) > 0) continue;
     client.watched.push_back({keys[i], read.rows[i].has_value() ? read.rows[i]->version : 0});
@@ -42,7 +42,7 @@ void NoteVersions(Client& client, const Words& keys, const kv::ReadResult& read)
 }
 
 std::optional<Reply> RefuseWatchCount(const Client& client, size_t count) {
-  kv::Validator check(client.service.options.limits);
+  kv::Validator check(*client.service.options.limits);
   check.Limit("a call, in watched keys,", count, check.limits().max_batch_get);
   if (check.ok()) return std::nullopt;
   return ToReply(node::InvalidRequest(check.Finish()));
@@ -106,7 +106,7 @@ Reply Enqueue(Client& client, const Lookup& found, Words words) {
   Transaction& transaction = *client.transaction;
   transaction.bytes += BytesOf(words);
   std::optional<Reply> refusal;
-  if (transaction.bytes > client.service.options.limits.max_command_bytes) {
+  if (transaction.bytes > client.service.options.limits->max_command_bytes) {
     refusal = Error("ERR the transaction exceeds max-command-size");
   } else if (found.on_keys != nullptr) {
     std::vector<Part> parts;

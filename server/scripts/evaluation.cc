@@ -150,7 +150,7 @@ class Evaluator::BatchRun {
   std::optional<Reply> RefuseArguments(const kv::redis::Command& command,
                                        const Words& words) const {
     constexpr size_t kShownKeyBytes = 128;
-    kv::Validator check(evaluator_.limits_);
+    kv::Validator check(*evaluator_.limits_);
     for (size_t i = 1; i < words.size(); ++i) {
       if (!command.IsKey(i)) {
         check.Value(words[i]);
@@ -166,7 +166,7 @@ class Evaluator::BatchRun {
   }
 
   std::optional<std::string> ExceededLimit() const {
-    const kv::Limits& limits = evaluator_.limits_;
+    const kv::Limits& limits = *evaluator_.limits_;
     std::string what;
     if (effects_.bytes() > limits.max_command_bytes) {
       what = "the writes exceed max-command-size";
@@ -193,7 +193,7 @@ class Evaluator::BatchRun {
 
 absl::StatusOr<Evaluation> Evaluator::Evaluate(const Jobs& jobs, BatchInput& input, WallTime now,
                                                bool checks_all_keys) {
-  kv::redis::KeyCopies copies(limits_.max_value_bytes);
+  kv::redis::KeyCopies copies(limits_->max_value_bytes);
   std::vector<uint64_t> versions;
   for (size_t i = 0; i < input.keys.size(); ++i) {
     FLOTILLA_RETURN_IF_ERROR(copies.Add(input.keys[i], std::exchange(input.copies[i], {})));

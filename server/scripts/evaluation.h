@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -14,6 +15,7 @@
 #include "kv/commands/limits.h"
 #include "kv/commands/txn_operations.h"
 #include "kv/redis/store.h"
+#include "server/codec/shared_limits.h"
 #include "server/lua/interpreter.h"
 #include "server/scripts/job.h"
 
@@ -52,8 +54,8 @@ struct Evaluation {
 
 class Evaluator {
  public:
-  Evaluator(const kv::Limits& limits, KeylessCommands keyless)
-      : limits_(limits), keyless_(keyless) {}
+  Evaluator(SharedLimits limits, KeylessCommands keyless)
+      : limits_(std::move(limits)), keyless_(keyless) {}
 
   // With `checks_all_keys`, the commit has a condition even for the keys that nothing has read.
   // Returns kDataLoss for a malformed copy.
@@ -63,7 +65,7 @@ class Evaluator {
  private:
   class BatchRun;
 
-  const kv::Limits limits_;
+  const SharedLimits limits_;
   const KeylessCommands keyless_;
   lua::Interpreter interpreter_;
 };

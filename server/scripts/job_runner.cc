@@ -79,7 +79,7 @@ JobRunner::JobRunner(ShardCaller& shards, const CallPolicy& policy, const Option
       context_{shards, policy, evaluator_, *script_thread_, random_, guesser_} {}
 
 void JobRunner::Run(std::unique_ptr<Job> job) {
-  job->keys = KeysOfJob(*job, limits_);
+  job->keys = KeysOfJob(*job, *limits_);
   std::vector<sharding::Slot> slots;
   for (const std::string& key : job->keys) slots.push_back(sharding::SlotOf(key));
   SortUnique(slots);
@@ -107,7 +107,7 @@ void JobRunner::StartBatch(Queues::iterator place) {
       break;
     std::unique_ptr<Job> job = std::move(queue.waiting.front());
     queue.waiting.pop_front();
-    if (node::Error refusal = RefuseToStart(*job, now, limits_); !refusal.ok()) {
+    if (node::Error refusal = RefuseToStart(*job, now, *limits_); !refusal.ok()) {
       job->done({std::move(refusal)});
     } else {
       queue.running.push_back(std::move(job));

@@ -17,6 +17,7 @@
 #include "base/executor.h"
 #include "base/lifetime.h"
 #include "base/random.h"
+#include "server/codec/shared_limits.h"
 #include "server/gateway/shard_caller.h"
 #include "server/scripts/evaluation.h"
 #include "server/scripts/job.h"
@@ -28,7 +29,7 @@ namespace flotilla::server::scripts {
 class JobRunner {
  public:
   struct Options {
-    kv::Limits limits;
+    SharedLimits limits;
     KeylessCommands keyless;
     SequenceSource* sequences = nullptr;  // null: scripts run on the executor, which suits tests
     uint64_t seed = 0;
@@ -54,7 +55,7 @@ class JobRunner {
   void StartBatch(Queues::iterator place);
   void OnBatchDone(Queues::iterator place, BatchResult batch);
 
-  const kv::Limits limits_;
+  const SharedLimits limits_;
   Random random_;
   KeyGuesser guesser_;
   Evaluator evaluator_;

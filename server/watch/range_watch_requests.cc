@@ -73,7 +73,7 @@ void RangeWatch::OnRenewed(size_t index, node::WriteReply reply, MonoTime sent) 
   parts_[index].is_renewing = false;
   if (reply.error.ok() && reply.result.code != kv::ResultCode::kOk) {
     reply.error = node::InvalidRequest(absl::InvalidArgumentError(
-        "the range exceeds the limits that the cluster was bootstrapped with"));
+        "the range exceeds the cluster's limits; flotilla cluster settings shows them"));
   }
   if (!reply.error.ok()) {
     Part& part = parts_[index];

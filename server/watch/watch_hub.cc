@@ -74,7 +74,7 @@ std::unique_ptr<Watch> WatchHub::Open(const v1::WatchRequest& request,
                                       Watch::MayRespond may_respond) {
   RangeWatch::Start start{
       .range = {"", ""}, .auth = std::move(auth), .may_respond = std::move(may_respond)};
-  if (const absl::Status valid = CheckWatchRequest(request, context_->options.limits);
+  if (const absl::Status valid = CheckWatchRequest(request, *context_->options.limits);
       !valid.ok()) {
     start.refusal = node::InvalidRequest(valid);
   } else if (context_->index.size() >= context_->options.max_watches) {

@@ -17,6 +17,7 @@
 #include "kv/commands/limits.h"
 #include "node/node.h"
 #include "server/access/auth_context.h"
+#include "server/codec/shared_limits.h"
 #include "server/gateway/gateway.h"
 
 namespace flotilla::v1 {
@@ -53,7 +54,7 @@ class WatchHub {
     size_t max_watches = 10'000;
     // A watch renews its range in each shard this often: a sixth of the history's retention.
     Duration renew_interval = std::chrono::minutes(10);
-    kv::Limits limits{};
+    SharedLimits limits{};
   };
   // All references outlive the hub.
   WatchHub(node::Node& node, Gateway& gateway, MetricsRegistry& metrics, const Options& options);

@@ -13,7 +13,7 @@ std::vector<Parcel> MovableReplicas(const Placement& placement, NodeIndex from, 
   std::vector<Parcel> parcels;
   for (const ShardIndex i : placement.nodes()[from].shards) {
     const PlacedShard& shard = placement.shards()[i];
-    if (!placement.IsHealthy(shard) || !placement.Fits(shard, to)) continue;
+    if (!placement.IsHealthy(shard) || !placement.Fits(shard, to, from)) continue;
     if (placement.Conflicts(shard, from, to) > placement.Conflicts(shard)) continue;
     const MoveReplica move{shard.id, placement.nodes()[from].id, placement.nodes()[to].id};
     parcels.push_back({.amount = shard.bytes, .leads = shard.leader == from, .step = move});

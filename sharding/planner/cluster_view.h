@@ -35,6 +35,8 @@ struct NodeView {
   // The node refuses writes because its disk is nearly full. It gives up its leaderships and is
   // excluded as a target.
   bool disk_low = false;
+  // No two replicas of a shard are placed on one host. Empty: a host of its own.
+  std::string host{};
 };
 
 struct ReplicaView {
@@ -88,6 +90,10 @@ struct ShardView {
   // The rows of the replicas differ. Any one may be the only sound one, and a new replica is a copy
   // of the leader. So the shard changes only for a repair or a drain.
   bool divergent = false;
+  // The pending change is a split.
+  bool splitting = false;
+  // The shard is half of a split, and has yet to delete the rows of the other half.
+  bool sweeping = false;
 
   bool Avoids(NodeId node) const {
     return std::find(avoided.begin(), avoided.end(), node) != avoided.end();
@@ -96,6 +102,8 @@ struct ShardView {
 
 struct PlacementRules {
   uint32_t replicas = 3;
+  // Every shard has a replica in this zone, and is led from there. Empty: no such zone.
+  std::string leader_zone{};
 };
 
 struct ClusterView {

@@ -35,7 +35,8 @@ StepGroup NextLeaderBalance(const Placement& placement) {
   std::vector<Holder> holders;
   for (NodeIndex i = 0; i < placement.nodes().size(); ++i) {
     const PlacedNode& node = placement.nodes()[i];
-    if (node.state == NodeState::kUp) holders.push_back({i, {node.leaders, node.weight}});
+    if (node.state != NodeState::kUp || !placement.ShouldLead(i)) continue;
+    holders.push_back({i, {node.leaders, node.weight}});
   }
   if (holders.empty()) return {};
   const size_t longest = holders.size();

@@ -37,7 +37,7 @@ StepGroup NextLoadBalance(const Placement& placement, const PlannerOptions& opti
   std::vector<Vessel> vessels;
   for (NodeIndex i = 0; i < placement.nodes().size(); ++i) {
     const PlacedNode& node = placement.nodes()[i];
-    if (node.Accepts()) vessels.push_back({i, node.load, node.weight});
+    if (node.Accepts() && placement.ShouldLead(i)) vessels.push_back({i, node.load, node.weight});
   }
   const auto share = [&](NodeIndex node) {
     return WeightedCount{placement.nodes()[node].leaders, placement.nodes()[node].weight};

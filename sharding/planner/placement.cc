@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <string_view>
 #include <tuple>
 #include <utility>
 
@@ -20,7 +21,6 @@ std::map<NodeId, PlacedNode> NodesOf(const ClusterView& view, Duration dead_afte
   for (const NodeView& listed : view.nodes) {
     PlacedNode& node = nodes[listed.node];
     node.id = listed.node;
-    node.zone = listed.zone;
     node.weight = listed.weight;
     node.state = listed.state;
     node.settling = listed.settling;
@@ -59,6 +59,7 @@ Placement::Placement(const ClusterView& view, Duration dead_after) : rules_(view
     node_of_[id] = static_cast<NodeIndex>(nodes_.size());
     nodes_.push_back(std::move(node));
   }
+  NumberFailureDomains(view);
   for (const ShardView* from : ByArc(view)) {
     const auto index = static_cast<ShardIndex>(shards_.size());
     shard_of_[from->shard] = index;
@@ -68,6 +69,7 @@ Placement::Placement(const ClusterView& view, Duration dead_after) : rules_(view
     shard.bytes = from->bytes;
     shard.load = from->load;
     shard.pending = from->pending.has_value();
+    shard.splitting = from->splitting;
     shard.view = from;
     for (const ReplicaView& r : from->replicas) {
       shard.replicas.push_back({node_of_.at(r.node), r.role, r.failed, r.kept});
@@ -77,6 +79,22 @@ Placement::Placement(const ClusterView& view, Duration dead_after) : rules_(view
     for (const PlacedReplica& replica : shard.replicas) Tally(index, replica);
     const NodeIndex leader = NodeOf(from->leader);
     if (leader != kNobody && shard.On(leader) != nullptr) Lead(shard.id, leader);
+  }
+}
+
+void Placement::NumberFailureDomains(const ClusterView& view) {
+  std::vector<const NodeView*> listed(nodes_.size());
+  for (const NodeView& node : view.nodes) listed[NodeOf(node.node)] = &node;
+  std::map<std::string_view, NodeIndex> zones;
+  std::map<std::string_view, NodeIndex> hosts;
+  for (NodeIndex i = 0; i < nodes_.size(); ++i) {
+    PlacedNode& node = nodes_[i];
+    node.zone = node.host = i;
+    if (listed[i] == nullptr) continue;
+    if (!listed[i]->host.empty()) node.host = hosts.try_emplace(listed[i]->host, i).first->second;
+    if (listed[i]->zone.empty()) continue;
+    node.zone = zones.try_emplace(listed[i]->zone, i).first->second;
+    if (listed[i]->zone == rules_.leader_zone && node.Accepts()) leader_zone_ = node.zone;
   }
 }
 
@@ -129,8 +147,13 @@ bool Placement::KeepsQuorumWithout(const PlacedShard& shard, NodeIndex removed) 
   return MarginWithout(shard, removed) >= 0;
 }
 
-bool Placement::Fits(const PlacedShard& shard, NodeIndex to) const {
-  return nodes_[to].Accepts() && shard.On(to) == nullptr && !shard.view->Avoids(nodes_[to].id);
+bool Placement::Fits(const PlacedShard& shard, NodeIndex to, NodeIndex from) const {
+  const auto is_in_the_way = [&](const PlacedReplica& replica) {
+    return replica.node == to ||
+           (replica.node != from && nodes_[replica.node].host == nodes_[to].host);
+  };
+  return nodes_[to].Accepts() && std::ranges::none_of(shard.replicas, is_in_the_way) &&
+         !shard.view->Avoids(nodes_[to].id);
 }
 
 uint32_t Placement::Wanted(const PlacedShard& shard) const {
@@ -143,8 +166,11 @@ uint32_t Placement::PlacesFor(const PlacedShard& shard) const {
     const bool leaves = nodes_[replica.node].state == NodeState::kDraining;
     if (replica.IsVoter() && !leaves && !IsLost(shard, replica)) ++places;
   }
-  for (NodeIndex node = 0; node < nodes_.size(); ++node) places += Fits(shard, node) ? 1 : 0;
-  return places;
+  std::set<NodeIndex> hosts;
+  for (NodeIndex node = 0; node < nodes_.size(); ++node) {
+    if (Fits(shard, node)) hosts.insert(nodes_[node].host);
+  }
+  return places + static_cast<uint32_t>(hosts.size());
 }
 
 bool Placement::MayLead(const PlacedShard& shard, NodeIndex to) const {
@@ -154,19 +180,23 @@ bool Placement::MayLead(const PlacedShard& shard, NodeIndex to) const {
 }
 
 uint32_t Placement::Conflicts(const PlacedShard& shard, NodeIndex from, NodeIndex to) const {
+  constexpr uint32_t kOnOneHost = 1000;
   uint32_t pairs = 0;
+  bool has_leader_zone = false;
   const auto count_with = [&](NodeIndex node, size_t others) {
-    if (nodes_[node].zone.empty()) return;
+    has_leader_zone |= ShouldLead(node);
     for (size_t i = 0; i < others; ++i) {
       const NodeIndex other = shard.replicas[i].node;
-      if (other != from && nodes_[other].zone == nodes_[node].zone) ++pairs;
+      if (other == from) continue;
+      if (nodes_[other].zone == nodes_[node].zone) ++pairs;
+      if (nodes_[other].host == nodes_[node].host) pairs += kOnOneHost;
     }
   };
   for (size_t i = 0; i < shard.replicas.size(); ++i) {
     if (shard.replicas[i].node != from) count_with(shard.replicas[i].node, i);
   }
   if (to != kNobody) count_with(to, shard.replicas.size());
-  return pairs;
+  return pairs + (has_leader_zone || leader_zone_ == kNobody ? 0 : 1);
 }
 
 void Placement::Apply(const Step& step) {
@@ -182,7 +212,8 @@ void Placement::Apply(const Step& step) {
   } else if (const auto* transfer = std::get_if<TransferLeader>(&step)) {
     Lead(transfer->shard, NodeOf(transfer->to));
   } else {
-    shards_[ShardAt(std::get<SplitShard>(step).shard)].pending = true;
+    PlacedShard& shard = shards_[ShardAt(std::get<SplitShard>(step).shard)];
+    shard.pending = shard.splitting = true;
     ++splits_;
   }
 }

@@ -23,7 +23,9 @@ inline constexpr uint32_t kNobody = std::numeric_limits<uint32_t>::max();
 
 struct PlacedNode {
   NodeId id;
-  std::string zone;
+  // Nodes that share a zone or a host have the same number: the index of the first of them.
+  NodeIndex zone = kNobody;
+  NodeIndex host = kNobody;
   uint64_t weight = 0;
   NodeState state = NodeState::kDown;
   bool dead = true;
@@ -59,6 +61,7 @@ struct PlacedShard {
   std::vector<PlacedReplica> replicas;
   NodeIndex leader = kNobody;
   bool pending = false;
+  bool splitting = false;           // the pending change is a split
   const ShardView* view = nullptr;  // what it was made of
 
   const PlacedReplica* On(NodeIndex node) const;
@@ -90,21 +93,28 @@ class Placement {
   // Whether a majority of the voters that are left is live when this replica is removed. A live one
   // that comes in addition, or in place of another, never costs a shard its quorum.
   bool KeepsQuorumWithout(const PlacedShard& shard, NodeIndex removed) const;
-  // Whether a replica of the shard may be put on the node.
-  bool Fits(const PlacedShard& shard, NodeIndex to) const;
+  // Whether a replica of the shard may be put on the node, in place of the one on `from` if that is
+  // given.
+  bool Fits(const PlacedShard& shard, NodeIndex to, NodeIndex from = kNobody) const;
   // How many replicas the shard is to have.
   uint32_t Wanted(const PlacedShard& shard) const;
   // How many replicas the shard could have: those that may stay where they are, and one for each
-  // node that may take another one.
+  // host that may take another one.
   uint32_t PlacesFor(const PlacedShard& shard) const;
   // Whether leadership of the shard may be handed to the node.
   bool MayLead(const PlacedShard& shard, NodeIndex to) const;
   // Like MayLead, for a transfer whose only purpose is balance.
   bool MayLeadForBalance(const PlacedShard& shard, NodeIndex to) const {
-    return MayLead(shard, to) && !nodes_[to].settling && !shard.view->divergent;
+    return MayLead(shard, to) && ShouldLead(to) && !nodes_[to].settling && !shard.view->divergent;
+  }
+  // False for a node outside the leader zone, unless no node in that zone can lead.
+  bool ShouldLead(NodeIndex node) const {
+    return leader_zone_ == kNobody || nodes_[node].zone == leader_zone_;
   }
 
-  // Pairs of replicas in one zone, if the one on `from` went to `to`. Either may be kNobody.
+  // How far the shard would be from the rules if its replica on `from` went to `to`. Either may be
+  // kNobody. Each pair of replicas in one zone counts once, and so does the lack of a replica in
+  // the leader zone. A pair on one host outweighs all of those.
   uint32_t Conflicts(const PlacedShard& shard, NodeIndex from = kNobody,
                      NodeIndex to = kNobody) const;
 
@@ -113,6 +123,7 @@ class Placement {
   void Apply(const Step& step);
 
  private:
+  void NumberFailureDomains(const ClusterView& view);
   int MarginWithout(const PlacedShard& shard, NodeIndex removed) const;
   void Tally(ShardIndex shard, const PlacedReplica& replica);
   void Add(ShardId shard, NodeId node);
@@ -120,6 +131,7 @@ class Placement {
   void Lead(ShardId shard, NodeIndex node);
 
   PlacementRules rules_;
+  NodeIndex leader_zone_ = kNobody;
   uint32_t splits_ = 0;
   std::vector<PlacedNode> nodes_;
   std::vector<PlacedShard> shards_;

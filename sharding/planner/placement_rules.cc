@@ -1,5 +1,5 @@
 // Rules: keeps the wanted number of replicas, removes leftover learners, and spreads replicas over
-// as many zones as possible.
+// as many hosts and zones as possible.
 #include <algorithm>
 #include <optional>
 #include <tuple>

@@ -22,12 +22,16 @@ struct Proposal {
 Proposal MostUrgent(const Placement& placement, const PlannerOptions& options) {
   if (auto steps = NextRepair(placement); !steps.empty()) return {steps, Cause::kRepair};
   if (auto steps = NextDrain(placement); !steps.empty()) return {steps, Cause::kDrain};
+  if (auto steps = NextLeaderZoneFix(placement); !steps.empty()) return {steps, Cause::kLeaderZone};
   if (auto steps = NextRuleFix(placement); !steps.empty()) return {steps, Cause::kRule};
   if (auto steps = NextSplit(placement, options, SplitBy::kBytes); !steps.empty()) {
     return {steps, Cause::kSplit};
   }
   if (auto steps = NextSplit(placement, options, SplitBy::kLoad); !steps.empty()) {
     return {steps, Cause::kLoadSplit};
+  }
+  if (auto steps = NextSplitForNodes(placement, options); !steps.empty()) {
+    return {steps, Cause::kNodeCountSplit};
   }
   // Stop after splits: the new shards and their sizes affect all later phases.
   if (placement.splits() > 0) return {};
@@ -103,6 +107,7 @@ Plan MakeWholePlan(const ClusterView& view, PlannerOptions options) {
   options.max_moves_per_node = kNoLimit;
   options.max_transfers = kNoLimit;
   options.max_splits = kNoLimit;
+  options.max_splits_per_node = kNoLimit;
   return MakePlan(view, options);
 }
 

@@ -3,10 +3,11 @@
 // are listed does not matter.
 //
 // It takes one step after the other, each the most urgent one of the cluster as it will be after
-// the steps before: repair; drain; rules; splits; even numbers of replicas; of leaders; bytes;
-// load. No step undoes what a more urgent concern has reached, and each strictly improves its own,
-// so there is an end. A limit cuts this sequence off and never chooses from it: whatever the
-// limits, carrying out plans until none is left leads to the same placement.
+// the steps before: repair; drain; leader zone; rules; splits; even numbers of replicas; of
+// leaders; bytes; load. No step undoes what a more urgent concern has reached, and each strictly
+// improves its own, so there is an end. A limit on moves or transfers cuts this sequence off and
+// never chooses from it: whatever these limits are, carrying out plans until none is left leads to
+// the same placement.
 #ifndef FLOTILLA_SHARDING_PLANNER_PLANNER_H_
 #define FLOTILLA_SHARDING_PLANNER_PLANNER_H_
 
@@ -33,6 +34,9 @@ struct PlannerOptions {
   uint32_t max_moves_per_node = 2;  // at either end
   uint32_t max_transfers = 64;
   uint32_t max_splits = 4;
+  // A split counts until both halves have deleted each other's rows, which is most of its cost.
+  // Under an even load, all shards reach the size limit at the same time.
+  uint32_t max_splits_per_node = 4;
 
   // A node is relieved of bytes or load when it exceeds its share by this much. Noise of up to half
   // this much in the estimates never reverses a step: see level_balance.h.
@@ -45,6 +49,10 @@ struct PlannerOptions {
   // thresholds is needed; both are far above what a half that was just split off holds.
   uint64_t split_bytes = uint64_t{4} << 30;
   uint64_t split_load = 20'000;
+  // Shards are split until there are this many for each node, so that every node leads some.
+  uint64_t min_shards_per_node = 0;
+  // Load splits no shard once there are this many for each node; 0: no such limit.
+  uint64_t max_shards_per_node = 0;
   uint32_t max_shards = 4096;
 };
 

@@ -20,12 +20,17 @@ StepGroup NextRepair(const Placement& placement);
 // Leaders, then replicas, on nodes that are being drained; leaders on nodes without space.
 StepGroup NextDrain(const Placement& placement);
 
-// Replicas beyond the rules' number, learners that nobody waits for; then pairs of replicas in one
-// zone.
+// Leaders outside the leader zone.
+StepGroup NextLeaderZoneFix(const Placement& placement);
+
+// Replicas beyond the rules' number, learners that nobody waits for; then Placement::Conflicts.
 StepGroup NextRuleFix(const Placement& placement);
 
 // Shards that are too large, or too hot, the worst first.
 StepGroup NextSplit(const Placement& placement, const PlannerOptions& options, SplitBy by);
+
+// The shards that are missing for the number of nodes. The widest is split first.
+StepGroup NextSplitForNodes(const Placement& placement, const PlannerOptions& options);
 
 // The sum over nodes of replicas squared over weight: it is lowest when each node has its share.
 StepGroup NextReplicaBalance(const Placement& placement);

@@ -67,7 +67,7 @@ std::optional<Step> BestRelocation(const Placement& placement,
     const PlacedShard& shard = placement.shards()[vacancy.shard];
     const double room = RoomFor(placement, shard, share_of_weight);
     for (NodeIndex to = 0; to < placement.nodes().size(); ++to) {
-      if (!placement.Fits(shard, to)) continue;
+      if (!placement.Fits(shard, to, vacancy.leaving)) continue;
       const PlacedNode& node = placement.nodes()[to];
       const Target target{.vacancy = vacancy,
                           .node = to,

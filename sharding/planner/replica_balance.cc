@@ -54,7 +54,7 @@ std::optional<Step> BestMove(const Placement& placement, const Totals& totals, N
   Step move;
   for (const ShardIndex i : placement.nodes()[from].shards) {
     const PlacedShard& shard = placement.shards()[i];
-    if (!placement.IsHealthy(shard) || !placement.Fits(shard, to)) continue;
+    if (!placement.IsHealthy(shard) || !placement.Fits(shard, to, from)) continue;
     if (placement.Conflicts(shard, from, to) > placement.Conflicts(shard)) continue;
     const uint64_t misfit = shard.bytes < wanted ? wanted - shard.bytes : shard.bytes - wanted;
     const Rank rank{shard.leader == from, misfit, ~Affinity(shard, target)};

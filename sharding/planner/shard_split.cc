@@ -29,6 +29,50 @@ uint64_t Excess(uint64_t value, uint64_t limit) {
   return limit == 0 ? 0 : value / limit * 100 + value % limit * 100 / limit;
 }
 
+// The metadata shard has a number of replicas of its own, and no slots.
+bool HoldsKeys(const PlacedShard& shard) { return !shard.view->wanted.has_value(); }
+
+// Counts the shards that there will be once the pending splits are done.
+uint64_t CountShards(const Placement& placement) {
+  uint64_t shards = 0;
+  for (const PlacedShard& shard : placement.shards()) {
+    if (HoldsKeys(shard)) shards += shard.splitting ? 2 : 1;
+  }
+  return shards;
+}
+
+uint64_t CountServingNodes(const Placement& placement) {
+  return static_cast<uint64_t>(std::ranges::count_if(placement.nodes(), &PlacedNode::Accepts));
+}
+
+// Counts the halves of unfinished splits on a node. Those without a majority do no work.
+uint64_t CountHalves(const Placement& placement, const PlacedNode& node) {
+  uint64_t halves = 0;
+  for (const ShardIndex index : node.shards) {
+    const PlacedShard& shard = placement.shards()[index];
+    if (shard.splitting) {
+      halves += 2;
+    } else if (shard.view->sweeping && placement.Margin(shard) >= 0) {
+      ++halves;
+    }
+  }
+  return halves;
+}
+
+bool MayBeSplit(const Placement& placement, const PlacedShard& shard,
+                const PlannerOptions& options) {
+  if (!placement.CanChange(shard) || shard.view->kept_whole || shard.view->divergent) return false;
+  return std::ranges::none_of(shard.replicas, [&](const PlacedReplica& replica) {
+    const PlacedNode& node = placement.nodes()[replica.node];
+    // Both halves rewrite their tables before the disk gets any space back.
+    return node.disk_low || CountHalves(placement, node) / 2 >= options.max_splits_per_node;
+  });
+}
+
+bool HasAllShards(const Placement& placement, const PlannerOptions& options) {
+  return placement.shards().size() + placement.splits() >= options.max_shards;
+}
+
 }  // namespace
 
 std::optional<Slot> SplitPoint(const ShardView& shard, SplitBy by) {
@@ -68,21 +112,44 @@ std::optional<Slot> SplitPoint(const ShardView& shard, SplitBy by) {
 }
 
 StepGroup NextSplit(const Placement& placement, const PlannerOptions& options, SplitBy by) {
-  if (placement.shards().size() + placement.splits() >= options.max_shards) return {};
+  if (HasAllShards(placement, options)) return {};
+  if (by == SplitBy::kLoad && options.max_shards_per_node > 0 &&
+      CountShards(placement) >= options.max_shards_per_node * CountServingNodes(placement)) {
+    return {};
+  }
   uint64_t worst = 100;
   StepGroup split;
   for (const PlacedShard& shard : placement.shards()) {
-    if (!placement.CanChange(shard) || shard.view->kept_whole || shard.view->divergent) continue;
     const uint64_t excess = by == SplitBy::kBytes
                                 ? Excess(shard.bytes, options.split_bytes)
                                 : Excess(shard.view->divisible_load, options.split_load);
-    if (excess <= worst) continue;
+    if (excess <= worst || !MayBeSplit(placement, shard, options)) continue;
     const std::optional<Slot> at = SplitPoint(*shard.view, by);
     if (!at.has_value()) continue;
     worst = excess;
     split = {SplitShard{shard.id, *at}};
   }
   return split;
+}
+
+StepGroup NextSplitForNodes(const Placement& placement, const PlannerOptions& options) {
+  if (HasAllShards(placement, options) ||
+      CountShards(placement) >= options.min_shards_per_node * CountServingNodes(placement)) {
+    return {};
+  }
+  // A narrower shard is no substitute for a wide one that must wait, because splits are permanent.
+  const auto width = [](const PlacedShard& shard) {
+    const int slots = shard.arc.last.value - shard.arc.first.value + 1;
+    return HoldsKeys(shard) ? slots / (shard.splitting ? 2 : 1) : 0;
+  };
+  int widest = 0;
+  for (const PlacedShard& shard : placement.shards()) widest = std::max(widest, width(shard));
+  for (const PlacedShard& shard : placement.shards()) {
+    if (2 * width(shard) <= widest + 1 || !MayBeSplit(placement, shard, options)) continue;
+    if (const auto at = SplitPoint(*shard.view, SplitBy::kBytes))
+      return {SplitShard{shard.id, *at}};
+  }
+  return {};
 }
 
 }  // namespace flotilla::sharding

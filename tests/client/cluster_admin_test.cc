@@ -117,6 +117,10 @@ class FakeChannel final : public AdminChannel {
     reply.operations = model_.operations;
     return reply;
   }
+  AdminReply GetSettings(const NodeAddress& to) override { return OfDirectory(to); }
+  AdminReply UpdateSettings(const NodeAddress& to, const ClusterSettings&) override {
+    return OfDirectory(to);
+  }
   AdminReply CancelOperation(const NodeAddress& to, uint64_t operation) override {
     AdminReply reply = OfDirectory(to);
     if (!reply.status.ok()) return reply;

@@ -18,6 +18,7 @@ flotilla_test(node
     placement/balancer_rig.cc
     placement/balancer_rig.h
     placement/balancer_test.cc
+    placement/settings_test.cc
     placement/cluster_watch_test.cc
     placement/directory_reporter_test.cc
     placement/directory_test.cc

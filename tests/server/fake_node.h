@@ -82,6 +82,9 @@ class FakeNode : public node::Node {
                        absl::AnyInvocable<void(absl::Status)> done) override {
     done(on_cancel(operation));
   }
+  void ChangeSettings(const sharding::SettingsChange& change, node::SettingsDone done) override {
+    done(change.AppliedTo({}));
+  }
   void PlanChanges(const std::vector<node::DutyChange>& changes,
                    absl::AnyInvocable<void(absl::StatusOr<node::PlanPreview>)> done) override {
     done(on_plan(changes));

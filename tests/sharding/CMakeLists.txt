@@ -1,12 +1,14 @@
 flotilla_test(sharding
   SOURCES
     arc_cover_test.cc
+    cluster_settings_test.cc
     cluster_model.cc
     cluster_model.h
     level_balance_test.cc
     movement_test.cc
     planner_property_test.cc
     planner_split_test.cc
+    planner_domains_test.cc
     planner_test.cc
     scan_merge_test.cc
     session_window_test.cc

@@ -22,6 +22,50 @@ TEST(PlannerSplit, CutsWhatIsTooLargeUntilNothingIs) {
   EXPECT_LE(Spread(cluster, &ClusterModel::ReplicasOn), 1u);
 }
 
+TEST(PlannerSplit, BeginsOnlyAFewSplitsOnANodeUntilEarlierOnesAreSwept) {
+  ClusterModel cluster = Even(3, 16);
+  PlannerOptions options;
+  options.split_bytes = 10'000;
+  for (uint64_t id = 7; id <= 16; ++id) cluster.shard(id).bytes = 11'000;
+  for (uint64_t id = 1; id <= 6; ++id) cluster.shard(id).sweeping = true;
+  EXPECT_EQ(MakePlan(cluster.view(), options).steps.size(), 1u);
+  EXPECT_EQ(MakeWholePlan(cluster.view(), options).steps.size(), 10u);
+}
+
+TEST(PlannerSplit, WaitsWhileAReplicaLacksDiskSpace) {
+  ClusterModel cluster = Even(3, 3);
+  cluster.shard(1).divisible_load = 30'000;
+  cluster.node(2).disk_low = true;
+  cluster.Settle({});
+  EXPECT_EQ(cluster.view().shards.size(), 3u);
+}
+
+TEST(PlannerSplit, GivesEveryNodeOfAGrownClusterShardsToLead) {
+  ClusterModel cluster = Even(3, 16);
+  PlannerOptions options;
+  options.min_shards_per_node = 2;
+  while (cluster.view().nodes.size() < 20) cluster.AddNode();
+  EXPECT_EQ(cluster.Settle(options).steps.at(0).cause, Cause::kNodeCountSplit);
+  EXPECT_EQ(cluster.view().shards.size(), 40u);
+  for (uint64_t id = 1; id <= 20; ++id) EXPECT_GE(cluster.LeadersOn(id), 1u) << id;
+  for (const ShardView& shard : cluster.view().shards) {
+    const int slots = shard.arc.last.value - shard.arc.first.value + 1;
+    EXPECT_TRUE(slots == 512 || slots == 256) << slots;
+  }
+}
+
+TEST(PlannerSplit, StopsCuttingForLoadAtACeilingByTheNumberOfNodes) {
+  ClusterModel cluster = Even(3, 4);
+  PlannerOptions options;
+  options.max_shards_per_node = 5;
+  for (ShardView& shard : cluster.view().shards) shard.divisible_load = 10'000'000;
+  cluster.Settle(options);
+  EXPECT_EQ(cluster.view().shards.size(), 15u);
+  cluster.shard(1).bytes = options.split_bytes / 2 * 3;
+  cluster.Settle(options);
+  EXPECT_EQ(cluster.view().shards.size(), 16u) << "a size still splits";
+}
+
 TEST(PlannerSplit, CutsWhatIsTooHot) {
   ClusterModel cluster = Even(4, 4);
   cluster.shard(2).divisible_load = 30'000;

@@ -56,8 +56,8 @@ ROOMS = {
         "http": "access logging net process",
         "rest": "access codec config gateway http watch",
         "console": "codec gateway grpc http net peer rpc",
-        "scripts": "access gateway lua",
-        "redis": "access gateway lua scripts",
+        "scripts": "access codec gateway lua",
+        "redis": "access codec gateway lua scripts",
         ".": "config codec rpc system access gateway grpc redis net logging process peer "
              "http rest console watch",
     },

@@ -80,6 +80,7 @@ def try_credentials(house: House, ada: Guest) -> None:
 def try_all_methods(house: House, ada: Guest) -> None:
     """Takes the methods from the schema, so that a new one is tried too."""
     open_to_users = {"GetClusterStatus", "GetShardMap", "ListOperations", "PlanChanges", "WhoAmI",
+                     "GetClusterSettings",
                      "GetAccess"}
     for service in ("kv", "cluster", "auth", "upgrade", "backup"):
         servicer = getattr(getattr(api, f"{service}_service"), f"{service.title()}ServiceServicer")

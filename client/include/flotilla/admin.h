@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "flotilla/cluster_plan.h"
+#include "flotilla/cluster_settings.h"
 #include "flotilla/cluster_status.h"
 #include "flotilla/credentials.h"
 #include "flotilla/export.h"
@@ -143,8 +144,26 @@ class FLOTILLA_EXPORT Admin {
   // INVALID_ARGUMENT: a node is named twice.
   virtual StatusOr<ClusterPlan> PlanChanges(const std::vector<NodeDutyChange>& changes) = 0;
 
+  // Returns the settings that are in effect.
+  virtual StatusOr<ClusterSettings> GetSettings() { return NoSettings(); }
+  // Changes all the settings that are given, or none, and returns the settings afterwards. The
+  // balancer then adds, removes and moves replicas as needed.
+  // INVALID_ARGUMENT: a value is out of range, or would lower a size limit.
+  // NOT_FOUND: no node is in the leader zone.
+  // FAILED_PRECONDITION: a flag of the nodes overrides the setting.
+  // UNIMPLEMENTED: the cluster version is below 3.
+  virtual StatusOr<ClusterSettings> UpdateSettings(const ClusterSettings& /*changed*/) {
+    return NoSettings();
+  }
+
  protected:
   Admin() = default;
+
+ private:
+  // For subclasses that are older than the settings.
+  static Status NoSettings() {
+    return Status(StatusCode::kUnimplemented, "this Admin has no settings");
+  }
 };
 
 }  // namespace client_v1

@@ -28,6 +28,7 @@ struct PlannedStep {
   std::string cause;      // "repair", "drain", "placement rule", "size", "load", ...
   uint64_t shard_id = 0;  // 0: the directory itself
   uint64_t bytes = 0;     // the shard's size if the step copies a replica, else 0
+  std::string reason{};   // for a split, the figures behind its cause
 };
 
 // A change that a shard needs and the balancer cannot make.

@@ -62,6 +62,7 @@ struct ListedNode {
   std::string duty;     // "serve", "drain" (to be emptied) or "leave" (to be emptied and forgotten)
   // The time since the directory's leader last heard from the node. Only that leader sets it.
   std::optional<double> silent_seconds;
+  std::string host{};  // empty: a host of its own
 };
 
 // The progress of a new replica that is catching up.
@@ -89,7 +90,7 @@ struct ClusterOperation {
   uint64_t shard_id = 0;      // 0: the directory itself
   std::string cause;
   std::string state;   // "running", "cancelling", "succeeded", "failed" or "cancelled"
-  std::string reason;  // why it failed, or a note on how it ended
+  std::string reason;  // why it failed, a note on how it ended, or the figures behind a split
   int64_t begin_unix_ms = 0;
   double seconds = 0;  // the time since it began, or its duration once it has ended
   TransferProgress progress;
@@ -207,6 +208,7 @@ struct ClusterNode {
   // The problem that the node reports, if any: "disk full", "2 replicas failed", "refuses keys" or
   // "not ready".
   std::string trouble;
+  std::string host{};  // empty: a host of its own
 };
 
 struct HealthProblem {

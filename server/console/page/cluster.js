@@ -38,6 +38,7 @@ function resourcesOf({node_id: id, resources}, health) {
 
 function nodeRow(node, rate, health) {
   const facts = [node.client_address, node.zone && `zone ${node.zone}`,
+    node.host && `host ${node.host}`,
     node.version && `v${node.version}`, node.directory_role === "leader" && "metadata leader"];
   const work = `leads ${node.leaders} of its ${plural(node.replicas, "shard")}`;
   return html("li", {"data-node": node.node_id},

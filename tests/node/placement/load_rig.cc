@@ -134,7 +134,7 @@ void LoadRig::Report() {
   for (const auto& [id, claim] : shards_) {
     Change(directory_.Claim({&claim, 1}));
     ShardReport report{.claim = claim};
-    report.claim.counters = {.load = windows_[id].load, .report = windows_[id].number};
+    report.claim.counters = {.bytes = 1, .load = windows_[id].load, .report = windows_[id].number};
     report.load_sample = windows_[id].sample;
     for (const sharding::ReplicaPlace& place : claim.configuration.replicas) {
       if (place.role == sharding::ReplicaRole::kLearner) report.caught_up.push_back(place.node);

@@ -123,6 +123,7 @@ RunResult ClusterWorld::Run() {
     EachTime(run_.options.duty_interval, [this] { member_changer_.ChangeSomeDuty(); });
     EachTime(run_.options.cancel_interval, [this] { operations_.CancelSomeOperation(); });
     EachTime(run_.options.ask_interval, [this] { operations_.AskForSomeOperation(); });
+    EachTime(run_.options.settings_interval, [this] { operations_.ChangeSomeSetting(); });
     runner_.RunUntil(run_.world.now() + run_.options.safety_time);
   }
   run_.safety_phase = false;
@@ -288,6 +289,7 @@ RunResult RunClusterWorld(const RunRequest& request) {
   ClusterWorldOptions options = ClusterWorldOptions::Draw(random);
   options.skipped_faults = request.skipped_faults;
   if (request.scrubs) options.DrawScrubbing(random);
+  options.DrawSettings(random);
   ClusterWorld world(request.seed, options, request.trace);
   RunResult result = world.Run();
   if (request.history != nullptr) {

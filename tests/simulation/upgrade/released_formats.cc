@@ -47,7 +47,7 @@ uint32_t VersionOfCommand(std::string_view command) {
 }
 
 uint32_t VersionOfRecord(const sharding::NodeRecord& record) {
-  if (!record.redis_cluster_address.empty()) return 3;
+  if (!record.redis_cluster_address.empty() || !record.host.empty()) return 3;
   return record.redis_address.empty() ? 1 : 2;
 }
 

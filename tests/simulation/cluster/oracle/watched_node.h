@@ -59,6 +59,9 @@ class WatchedNode final : public node::Node {
                        absl::AnyInvocable<void(absl::Status)> done) override {
     node_->CancelOperation(operation, std::move(done));
   }
+  void ChangeSettings(const sharding::SettingsChange& change, node::SettingsDone done) override {
+    node_->ChangeSettings(change, std::move(done));
+  }
   void PlanChanges(const std::vector<node::DutyChange>& changes,
                    absl::AnyInvocable<void(absl::StatusOr<node::PlanPreview>)> done) override {
     node_->PlanChanges(changes, std::move(done));

@@ -200,6 +200,13 @@ void ClusterWorldOptions::DrawScrubbing(Random& random) {
   node.scrub_page_bytes = static_cast<uint32_t>(random.Between(500, 20'000));
 }
 
+void ClusterWorldOptions::DrawSettings(Random& random) {
+  if (!node.balance || random.Chance(1, 2)) return;
+  settings_interval = milliseconds(random.Between(300, 5'000));
+  node.initial_settings = sharding::SettingsOfNewCluster(node.initial_shards, nodes);
+  node.max_shards = std::min<uint32_t>(node.max_shards, 12);
+}
+
 ClusterWorldOptions ClusterWorldOptions::Draw(Random& random) {
   ClusterWorldOptions options;
   options.nodes = static_cast<uint32_t>(random.Chance(1, 8) ? random.Between(1, 5) : 3);

@@ -59,6 +59,8 @@ struct ClusterWorldOptions {
   // These two pace the attempts to cancel an operation and to begin one.
   Duration cancel_interval{};
   Duration ask_interval{};
+  // This paces the changes of the cluster's settings.
+  Duration settings_interval{};
   // The liveness phase reads at exactly this interval. Moves and splits by load must end under that
   // steady load.
   Duration steady_interval{};
@@ -87,6 +89,7 @@ struct ClusterWorldOptions {
   static ClusterWorldOptions Draw(Random& random);
   // Has the replicas compared often, in small pages.
   void DrawScrubbing(Random& random);
+  void DrawSettings(Random& random);
 };
 
 }  // namespace flotilla::simulation

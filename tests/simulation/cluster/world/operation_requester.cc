@@ -81,6 +81,20 @@ void OperationRequester::CancelSomeOperation() {
   });
 }
 
+// The checkers know the limits of keys and values, and the faults the number of replicas, so these
+// stay. tests/node/placement/settings_test.cc changes them.
+void OperationRequester::ChangeSomeSetting() {
+  node::Node* const leader = shards_.DirectoryLeader();
+  if (leader == nullptr) return;
+  const auto millis = static_cast<uint64_t>(run_.world.now() / milliseconds(1));
+  leader->ChangeSettings(
+      {.max_command_bytes = run_.options.node.limits.max_command_bytes + millis / 1000,
+       .min_shards_per_node = run_.random.Below(3)},
+      [this](const auto& settings) {
+        if (settings.ok()) run_.record.Mark("cluster.settings_changed");
+      });
+}
+
 bool OperationRequester::CarryOutOperations() {
   // A running balancer could move the same replicas first.
   if (run_.record.failed() || run_.options.node.balance) return !run_.record.failed();

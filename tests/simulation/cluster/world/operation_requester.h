@@ -28,9 +28,10 @@ class OperationRequester {
         convergence_(convergence),
         splitter_(splitter) {}
 
-  // These two act in the safety phase, where the directory may refuse.
+  // These three act in the safety phase, where the directory may refuse.
   void AskForSomeOperation();
   void CancelSomeOperation();
+  void ChangeSomeSetting();
 
   // Requests up to two operations, which the core must complete without the lost machines.
   bool CarryOutOperations();

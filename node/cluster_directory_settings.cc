@@ -1,0 +1,94 @@
+// The cluster's settings: which of them apply on this node, and how the directory's leader changes
+// them.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/status_macros.h"
+#include "kv/cluster_version.h"
+#include "node/api/errors.h"
+#include "node/cluster_directory.h"
+
+namespace flotilla::node {
+
+const sharding::ClusterSettings& ClusterDirectory::StoredSettings() const {
+  return keeper_.directory() != nullptr ? keeper_.directory()->settings() : reporter_.settings();
+}
+
+uint32_t ClusterDirectory::ReplicasWanted() const {
+  if (StoredSettings().replicas > 0) return static_cast<uint32_t>(StoredSettings().replicas);
+  const Identity& identity = context_.folder.identity();
+  return identity.plan.replicas > 0 ? identity.plan.replicas
+                                    : static_cast<uint32_t>(identity.founders.size());
+}
+
+sharding::ClusterSettings ClusterDirectory::Settings() const {
+  sharding::ClusterSettings settings = StoredSettings();
+  settings.replicas = ReplicasWanted();
+  settings.split_bytes = context_.options.split_bytes.value_or(settings.split_bytes);
+  settings.split_load = context_.options.split_load.value_or(settings.split_load);
+  const auto raise_to = [&settings](const auto& limits) {
+    settings.max_key_bytes = std::max(settings.max_key_bytes, limits.max_key_bytes);
+    settings.max_value_bytes = std::max(settings.max_value_bytes, limits.max_value_bytes);
+    settings.max_command_bytes = std::max(settings.max_command_bytes, limits.max_command_bytes);
+  };
+  raise_to(context_.folder.identity().plan.limits);
+  // Limits never fall, even if a deposed leader sends old settings.
+  raise_to(context_.node.settings);
+  // A restarted node finds them in its shards while the directory is down or lost.
+  for (const auto& [shard, replica] : replicas_.running()) {
+    if (shard != kv::kDirectoryShard && replica->HasState()) raise_to(replica->limits());
+  }
+  return settings;
+}
+
+// A cluster that begins at an older version stays without settings, like one of an older release.
+std::optional<sharding::ClusterSettings> ClusterDirectory::InitialSettings() const {
+  const sharding::ClusterSettings& initial = context_.options.initial_settings;
+  if (context_.node.cluster_version < kv::kVersionWithClusterSettings) return std::nullopt;
+  if (initial == sharding::ClusterSettings()) return std::nullopt;
+  return initial;
+}
+
+absl::Status ClusterDirectory::CheckChange(const sharding::SettingsChange& change,
+                                           const kv::Directory& directory) const {
+  FLOTILLA_RETURN_IF_ERROR(change.Check(Settings()));
+  if (const uint32_t version = context_.node.cluster_version;
+      version < kv::kVersionWithClusterSettings) {
+    return absl::UnimplementedError(NeedsUpgrade(kv::kVersionWithClusterSettings, version).message);
+  }
+  const auto overridden = [this](const std::string& flag) {
+    return absl::FailedPreconditionError("node " + ToString(context_.options.node) + " runs with " +
+                                         flag +
+                                         ", which overrides the cluster's setting; restart the "
+                                         "nodes without it");
+  };
+  if (change.split_bytes && context_.options.split_bytes) return overridden("--split-size");
+  if (change.split_load && context_.options.split_load) return overridden("--split-load");
+  const std::string zone = change.leader_zone.value_or("");
+  const auto is_in_zone = [&zone](const auto& node) { return node.second.zone == zone; };
+  if (!zone.empty() && std::ranges::none_of(directory.nodes(), is_in_zone)) {
+    return absl::NotFoundError("no node is in the zone \"" + zone + "\"");
+  }
+  return absl::OkStatus();
+}
+
+void ClusterDirectory::ChangeSettings(const sharding::SettingsChange& change, SettingsDone done) {
+  if (keeper_.directory() == nullptr) return done(NotTheDirectorysLeader());
+  keeper_.Change(
+      [this, change](const kv::Directory& directory) -> absl::StatusOr<kv::DirectoryChange> {
+        kv::DirectoryChange stored;
+        // The first change of a directory stores the initial settings.
+        if (directory.is_new()) return absl::UnavailableError("the cluster is being bootstrapped");
+        if (change.empty()) return stored;
+        FLOTILLA_RETURN_IF_ERROR(CheckChange(change, directory));
+        // Even settings that look the same are written, because this leader may be deposed.
+        stored.settings = change.AppliedTo(directory.settings());
+        return stored;
+      },
+      [this, done = std::move(done)](const absl::Status& status) {
+        done(status.ok() ? absl::StatusOr<sharding::ClusterSettings>(Settings()) : status);
+      });
+}
+
+}  // namespace flotilla::node

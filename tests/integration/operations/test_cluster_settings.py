@@ -1,0 +1,85 @@
+"""`flotilla cluster settings` changes a cluster while it serves, and shards split by themselves."""
+
+import json
+import pathlib
+from collections.abc import Callable
+from typing import Any
+
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.processes import wait_until
+from resp import Wire, add_redis_ports
+from shell import Shell
+
+MakeCluster = Callable[..., GrpcCluster]
+
+
+def output(shell: Shell, command: str) -> Any:
+    return json.loads(shell.run(f"flotilla {command} --json").stdout)
+
+
+def shards(shell: Shell) -> list[dict[str, Any]]:
+    listed: list[dict[str, Any]] = output(shell, "shard list")["shards"]
+    return listed
+
+
+def test_a_raised_limit_applies_on_every_port_and_after_a_restart(
+        make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(flags=["--http.keys=true"])
+    add_redis_ports(cluster)
+    cluster.start()
+    node = cluster.nodes[0]
+    shell = Shell(program, node, tmp_path)
+    value = bytes(5 << 20)
+    (tmp_path / "large").write_bytes(value)
+    opened_before = Wire(node.redis_port)
+    assert opened_before("set", "r", value).startswith(b"-ERR")
+    shell.run("flotilla put k < large", code=2)
+
+    shell.run("flotilla cluster settings --max-value-size 6MiB --max-command-size 8MiB")
+    shell.run("flotilla put k < large && flotilla get k -o raw | cmp - large")
+    assert opened_before("set", "r", value) == b"+OK\r\n"
+    assert opened_before("eval", "return #redis.call('get', KEYS[1])", "1", "r") == b":5242880\r\n"
+    shell.run(f"curl -fsS -X PUT --data-binary @large http://{node.http}/v1/keys/h")
+    refused = shell.run("flotilla cluster settings --max-value-size 1MiB", code=2)
+    assert "cannot be lowered" in refused.stderr
+
+    cluster.stop()
+    cluster.start()
+    assert output(shell, "cluster settings")["max_value_size_bytes"] == 6 << 20
+    shell.run("flotilla put again < large")
+
+
+def test_replicas_follow_the_setting_and_avoid_shared_hosts(
+        make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(size=6, flags=["--shards=6"])
+    for node in cluster.nodes:
+        node.flags += [f"--host=m{max(node.number, 2)}", f"--zone=z{max(node.number, 2) % 3}"]
+    shell = Shell(program, cluster.start().nodes[0], tmp_path)
+    shell.run("flotilla put kept 1")
+
+    def are_placed(replicas: int) -> bool:
+        return all(
+            len(shard["replicas"]) == replicas and shard["leader_node_id"] in (3, 6) and
+            len({max(replica["node_id"], 2) for replica in shard["replicas"]
+                 if replica["role"] != "learner"}) == replicas for shard in shards(shell))
+
+    shell.run("flotilla cluster settings --leader-zone mars", code=3)
+    for replicas in (5, 3):
+        shell.run(f"flotilla cluster settings --replicas {replicas} --leader-zone z0")
+        wait_until(lambda: are_placed(replicas), f"shards have {replicas} replicas", 90, pause=0.5)
+    assert shell.run("flotilla get kept").stdout.strip() == "1"
+
+
+def test_a_large_shard_is_split_once_and_the_plan_says_why(
+        make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    shell = Shell(program, make_cluster(flags=["--shards=1"]).start().nodes[0], tmp_path)
+    assert output(shell, "cluster settings")["split_size_bytes"] == 256 << 20
+    shell.run("flotilla cluster settings --split-size 2MiB")
+    rows = (json.dumps({"key": f"k{i}", "value": "v" * 1000}) for i in range(3000))
+    (tmp_path / "rows.jsonl").write_text("\n".join(rows))
+    shell.run("for pass in 1 2 3; do flotilla import rows.jsonl; done")
+    splits = wait_until(lambda: output(shell, "cluster plan").get("recent_splits"), "a split", 90,
+                        pause=0.5)
+    assert [split["cause"] for split in splits] == ["size"]
+    assert splits[0]["reason"].endswith("KiB, above the limit of 2048 KiB")
+    assert len(shell.records()) == 3000 and len(shards(shell)) == 2
