@@ -122,6 +122,22 @@ class Drain(Order):
             self.order("node", "serve", self._node)
 
 
+class MoreReplicas(Order):
+    """Every shard goes from three replicas to five, and back afterwards."""
+
+    kind = "five replicas"
+    needs = SPARE_NODES
+
+    def begin(self) -> Any:
+        self.order("--timeout=10s", "cluster", "settings", "--replicas", 5)
+
+    def recover(self) -> None:
+        self.order("cluster", "settings", "--replicas", 3)
+
+    def is_mended(self) -> bool:
+        return self._done
+
+
 class Replace(Order):
     """A node and its disk are lost for good; a new one takes its place."""
 
@@ -205,4 +221,4 @@ class Reshard(Fault):
 
 
 PLACEMENT_FAULTS: tuple[type[Fault], ...] = (
-    Split, Move, Transfer, Drain, Replace, AddAndRemove, Reshard)
+    Split, Move, Transfer, Drain, MoreReplicas, Replace, AddAndRemove, Reshard)
