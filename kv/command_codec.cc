@@ -162,11 +162,13 @@ uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
                   std::visit([](const auto& one) { return VersionOf(one); }, decoded->operation));
 }
 
+// A BeginTxn counts as a put: it is the whole commit of a script within one shard.
 bool HoldsOnlyPutsAndRenewals(std::string_view payload) {
   const absl::StatusOr<EntryPayload> entry = DecodeEntryPayload(payload);
   return entry.ok() && std::ranges::all_of(entry->commands, [](std::string_view command) {
            const uint8_t tag = HeadOf(command).tag;
-           return IsPutTag(tag) || tag == RenewLease::kTags[0].number;
+           return IsPutTag(tag) || tag == RenewLease::kTags[0].number ||
+                  tag == BeginTxn::kTags[0].number;
          });
 }
 
