@@ -172,6 +172,15 @@ absl::Status KeyRows::Remove(std::string row_key, uint64_t kept_hash) {
   FLOTILLA_RETURN_IF_ERROR(Release(row_key, kept_hash).status());
   // The hash has no fields left, or gets a new owner row with the key that takes it over.
   if (kept_hash != 0 && expiry_.has_owner_rows) rows_.Delete(OwnerRowKey(kept_hash));
+  // A delete has just found its row. A key that goes early in its life, as a lock does, still has
+  // the due time that it would get now. Any index row of a removed key may go, so a miss is safe.
+  if (MayLeaveRows() && expiry_.HasDeadlines() && !found_.empty()) {
+    FLOTILLA_ASSIGN_OR_RETURN(const DataRow old, DecodeDataRow(found_));
+    if (old.expiry.is_set()) {
+      const uint64_t due = DueTime(row_key, old.expiry.deadline_ms, expiry_.clock_ms);
+      rows_.Delete(DeadlineRowKey({due, row_key}));
+    }
+  }
   rows_.Delete(std::move(row_key));
   return absl::OkStatus();
 }

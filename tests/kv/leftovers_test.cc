@@ -90,6 +90,15 @@ TEST_F(LeftoversTest, RenewalsShareIndexRowsWithoutASearch) {
   }
 }
 
+TEST_F(LeftoversTest, AnEarlyDeleteLeavesNoIndexRow) {
+  shard_.UseVersion3();
+  for (const char* key : {"native", "redis", "kept"}) shard_.Do(Put{key, "v", 30'000});
+  Wait(1000);
+  shard_.Do(Delete{"native"});
+  Call({"del", "redis"});
+  EXPECT_EQ(RowsBesideKeys(), 1);
+}
+
 TEST_F(LeftoversTest, TheSearchRemovesOldDeadlinesAndStopsTheClock) {
   shard_.UseVersion3();
   for (int i = 0; i < 9; ++i) shard_.Do(Put{std::to_string(i), "v", 1'000'000'000});
