@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "base/check.h"
 #include "kv/redis/arguments.h"
 #include "sharding/slot.h"
@@ -126,12 +127,18 @@ void ReadCall::Validate(Validator& check) const {
   check.Require(!AnyHas(call, kWrites) && call.watched.empty(), "a read that needs the log");
 }
 
+// Each replica looks a command up many times: to route, validate, lock and run it.
 const Command* FindCommand(std::string_view name) {
-  for (const std::span<const Command> table : {StringCommands(), KeyCommands(), HashCommands()}) {
-    const auto found = std::ranges::find(table, name, &Command::name);
-    if (found != table.end()) return &*found;
-  }
-  return name == LifetimeCommand().name ? &LifetimeCommand() : nullptr;
+  static const auto* const kByName = [] {
+    auto* const by_name = new absl::flat_hash_map<std::string_view, const Command*>;
+    for (const std::span<const Command> table :
+         {StringCommands(), KeyCommands(), HashCommands(), std::span(&LifetimeCommand(), 1)}) {
+      for (const Command& command : table) by_name->emplace(command.name, &command);
+    }
+    return by_name;
+  }();
+  const auto found = kByName->find(name);
+  return found == kByName->end() ? nullptr : found->second;
 }
 
 bool AnyHas(const Call& call, Trait trait) {

@@ -5,10 +5,24 @@
 #include <map>
 
 #include "base/check.h"
+#include "kv/redis/arguments.h"
 
 namespace flotilla::server::scripts {
 
 using kv::redis::Words;
+
+namespace {
+
+// The commit checks the key's version, so no replica has to read the key again for NX, XX or GET.
+void DropOptionsThatRead(Words& set) {
+  const auto reads = [](const std::string& option) {
+    return kv::redis::Is(option, "nx") || kv::redis::Is(option, "xx") ||
+           kv::redis::Is(option, "get");
+  };
+  set.erase(std::remove_if(set.begin() + 3, set.end(), reads), set.end());
+}
+
+}  // namespace
 
 kv::redis::Reply Effects::Run(const kv::redis::Command& command, Words words, bool resp3) {
   const bool may_compare_ttl =
@@ -20,6 +34,7 @@ kv::redis::Reply Effects::Run(const kv::redis::Command& command, Words words, bo
   if (!command.SpansSlots(words)) {
     // GT and LT compare the time that is left, which is less by the commit.
     if (may_compare_ttl) words.resize(3);
+    if (command.name == "set") DropOptionsThatRead(words);
     Record(std::move(words));
   } else if (command.keys == kv::redis::Keys::kPairs) {
     for (size_t i = 1; i < words.size(); i += 2) Record({"set", words[i], words[i + 1]});
