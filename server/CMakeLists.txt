@@ -126,6 +126,7 @@ flotilla_library(server_gateway
     gateway/answer_budget.h
     gateway/arc_fan_out.h
     gateway/gateway.h
+    gateway/joint_admission.h
     gateway/key_walk.h
     gateway/paged_scan.h
     gateway/range_deletion.h
@@ -181,6 +182,7 @@ flotilla_library(server_scripts
     scripts/job_runner.cc
     scripts/key_guesser.cc
     scripts/reservation.cc
+    scripts/script_thread.cc
   HEADERS
     scripts/effects.h
     scripts/evaluation.h
@@ -190,6 +192,7 @@ flotilla_library(server_scripts
     scripts/key_guesser.h
     scripts/reservation.h
     scripts/script_cache.h
+    scripts/script_thread.h
   DEPS
     flotilla::server_gateway
     flotilla::server_lua

@@ -13,6 +13,7 @@
 #include "server/codec/lease_codec.h"
 #include "server/codec/reply_codec.h"
 #include "server/codec/wide_txn.h"
+#include "server/gateway/joint_admission.h"
 #include "server/gateway/range_deletion.h"
 #include "server/gateway/snapshot_reads.h"
 
@@ -212,13 +213,7 @@ std::optional<node::Error> Gateway::Charge(UserQuota& quota, const ClientOperati
   }
   if (RenewsOrRevokes(operation.answer.kind)) return quota.TakeForLease(bytes, clock_.Now());
   if (operation.joint == nullptr) return quota.Take(operation.weight, bytes, clock_.Now());
-  JointAdmission& joint = *operation.joint;
-  if (!std::exchange(joint.is_decided, true)) {
-    joint.refusal = quota.Take(operation.weight, bytes, clock_.Now());
-  } else if (!joint.refusal.has_value()) {
-    quota.Add(operation.weight, bytes, clock_.Now());
-  }
-  return joint.refusal;
+  return ChargeJointly(*operation.joint, quota, operation.weight, bytes, clock_.Now());
 }
 
 // A refusal costs the node nearly as much as a read. The pause slows a caller that ignores hints.

@@ -10,6 +10,7 @@
 #include "kv/expiry.h"
 #include "kv/redis/key_copies.h"
 #include "node/api/errors.h"
+#include "server/gateway/joint_admission.h"
 
 namespace flotilla::server::scripts {
 
@@ -51,19 +52,18 @@ JobBatch::JobBatch(const BatchContext& context, const Jobs& jobs, Done done)
 }
 
 // The gateway would refuse a batch only after it has used the script thread, if at all.
-bool JobBatch::Admit() {
+std::optional<node::Error> JobBatch::Admit() {
   Guard* const guard = gateway_.guard();
   UserQuota* const quota =
       guard == nullptr ? nullptr : guard->LimitedQuotaOf(jobs_.front()->auth->user());
-  if (quota == nullptr || std::exchange(admission_->is_decided, true)) return true;
+  if (quota == nullptr) return std::nullopt;
   // Jobs with keys are counted with their first call.
-  admission_->refusal =
-      quota->Take(input_.keys.empty() ? jobs_.size() : 0, 0, gateway_.clock().Now());
-  return !admission_->refusal.has_value();
+  const size_t requests = input_.keys.empty() ? jobs_.size() : 0;
+  return ChargeJointly(*admission_, *quota, requests, /*bytes=*/0, gateway_.clock().Now());
 }
 
 void JobBatch::Start(bool reserves) {
-  if (!Admit())
+  if (Admit().has_value())
     return gateway_.executor().Post(lifetime_.Guard([this] { Fail(*admission_->refusal); }));
   if (input_.keys.empty() || (!reserves && GuessKeys())) return Evaluate();
   if (!reserves || reservation_.has_value()) return Read();
@@ -170,7 +170,7 @@ void JobBatch::Evaluate() {
                       : context_.evaluator.Evaluate(jobs_, input_, clock.WallNow(),
                                                     /*checks_all_keys=*/reservation_.has_value());
   };
-  context_.script_thread.Run(evaluate, [this] { OnEvaluated(); });
+  context_.script_thread.Run(jobs_.front()->auth->user(), evaluate, [this] { OnEvaluated(); });
 }
 
 void JobBatch::OnEvaluated() {
@@ -187,8 +187,8 @@ void JobBatch::OnEvaluated() {
   if (node::Error full = TakeMemory(evaluation_->bytes); !full.ok()) return Fail(std::move(full));
   // The keys of one slot are from one moment after all jobs had arrived. Those of several slots are
   // known to fit together only once the commit has checked them, even if a script has failed.
-  const bool needs_check = !is_read_only_ && commit.Slots().size() > 1;
-  if (commit.call.commands.empty() && !needs_check) return Succeed();
+  const auto needs_check = [&] { return !is_read_only_ && commit.Slots().size() > 1; };
+  if (commit.call.commands.empty() && !needs_check()) return Succeed();
   Commit(std::move(evaluation_->commit),
          [this](const node::WriteReply& reply) { OnCommitted(reply); });
 }

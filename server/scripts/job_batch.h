@@ -15,7 +15,6 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "base/executor.h"
 #include "base/lifetime.h"
 #include "base/random.h"
 #include "server/gateway/shard_caller.h"
@@ -23,6 +22,7 @@
 #include "server/scripts/job.h"
 #include "server/scripts/key_guesser.h"
 #include "server/scripts/reservation.h"
+#include "server/scripts/script_thread.h"
 
 namespace flotilla::server::scripts {
 
@@ -31,7 +31,7 @@ struct BatchContext {
   ShardCaller& shards;
   const CallPolicy& policy;
   Evaluator& evaluator;
-  Sequence& script_thread;
+  ScriptThread& script_thread;
   Random& random;
   KeyGuesser& guesser;
 };
@@ -59,8 +59,8 @@ class JobBatch {
   void Start(bool reserves);
 
  private:
-  // Returns false if the user is over a rate limit.
-  bool Admit();
+  // Returns the refusal if the user is over a rate limit.
+  std::optional<node::Error> Admit();
   // Returns false if the keys must be read.
   bool GuessKeys();
   void AbandonGuess();

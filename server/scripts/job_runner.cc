@@ -15,25 +15,6 @@ constexpr size_t kKeysPerBatch = 1024;
 // A key that had a conflict is likely to stay busy.
 constexpr int kBatchesToReserve = 16;
 
-class ExecutorSequence final : public Sequence {
- public:
-  explicit ExecutorSequence(Executor& executor) : executor_(executor) {}
-
-  void Run(Task work, Task done) override {
-    work();
-    executor_.Post(lifetime_.Guard(std::move(done)));
-  }
-
- private:
-  Executor& executor_;
-  Lifetime lifetime_;
-};
-
-std::unique_ptr<Sequence> NewScriptThread(SequenceSource* sequences, Executor& executor) {
-  if (sequences == nullptr) return std::make_unique<ExecutorSequence>(executor);
-  return sequences->NewSequence(SequenceSource::Use::kScript, executor);
-}
-
 template <typename T>
 void SortUnique(std::vector<T>& items) {
   std::ranges::sort(items);
@@ -75,8 +56,8 @@ JobRunner::JobRunner(ShardCaller& shards, const CallPolicy& policy, const Option
     : limits_(options.limits),
       random_(options.seed),
       evaluator_(options.limits, options.keyless),
-      script_thread_(NewScriptThread(options.sequences, shards.gateway().executor())),
-      context_{shards, policy, evaluator_, *script_thread_, random_, guesser_} {}
+      script_thread_(options.sequences, shards.gateway().executor(), shards.gateway().clock()),
+      context_{shards, policy, evaluator_, script_thread_, random_, guesser_} {}
 
 void JobRunner::Run(std::unique_ptr<Job> job) {
   job->keys = KeysOfJob(*job, *limits_);

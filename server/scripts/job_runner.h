@@ -22,6 +22,7 @@
 #include "server/scripts/evaluation.h"
 #include "server/scripts/job.h"
 #include "server/scripts/job_batch.h"
+#include "server/scripts/script_thread.h"
 
 namespace flotilla::server::scripts {
 
@@ -59,8 +60,8 @@ class JobRunner {
   Random random_;
   KeyGuesser guesser_;
   Evaluator evaluator_;
-  Queues queues_;  // each has a running batch, or is about to start one
-  const std::unique_ptr<Sequence> script_thread_;  // it ends before the batches are destroyed
+  Queues queues_;               // each has a running batch, or is about to start one
+  ScriptThread script_thread_;  // it ends before the batches are destroyed
   const BatchContext context_;
   Lifetime lifetime_;
 };

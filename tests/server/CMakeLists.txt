@@ -10,6 +10,7 @@ flotilla_test(server
     gateway_test.cc
     http_api_test.cc
     http_endpoint_test.cc
+    inline_sequences.h
     key_counter_test.cc
     lasting_names_test.cc
     listener_test.cc
@@ -24,6 +25,7 @@ flotilla_test(server
     reply_codec_test.cc
     request_codec_test.cc
     retry_policy_test.cc
+    script_thread_test.cc
     stage_log_test.cc
     step_queue_test.cc
     transactions_test.cc
