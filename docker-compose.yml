@@ -19,7 +19,8 @@ x-node: &node
     FLOTILLA_LISTEN_PEER: 0.0.0.0:6171
     FLOTILLA_LISTEN_HTTP: 0.0.0.0:6172
     FLOTILLA_LISTEN_REDIS: 0.0.0.0:6173
-    FLOTILLA_LISTEN_REDIS_CLUSTER: 0.0.0.0:6174
+    # Unset unless your shell sets it: cluster clients on the host cannot reach a second port.
+    FLOTILLA_LISTEN_REDIS_CLUSTER:
     # The HTTP port is published and guarded exactly as the client port is.
     FLOTILLA_HTTP_KEYS: "true"
     FLOTILLA_TLS_DIR: /etc/flotilla/certs

@@ -177,6 +177,7 @@ bool RedisConnection::Step() {
 }
 
 bool RedisConnection::Dispatch(Parsed& parsed) {
+  client_.CancelReadOnlyIfListed();
   Words& words = parsed.words;
   Lookup found = parsed.error.empty() ? LookUp(words) : Lookup{.error = parsed.error};
   if (found.error.empty() && (found.on_keys != nullptr || !NeedsNoLogin(words[0]))) {

@@ -115,6 +115,14 @@ struct Client {
     return !redirect || service.topology.MasterOf(range).node == service.topology.self().node;
   }
 
+  // A cluster client that prefers replicas sends READONLY to every node. Release 0.2.0 showed it
+  // only the leaders, whose stale reads miss nothing. Where the map sends it to other nodes, this
+  // cancels READONLY for good, because the client may keep that map (decision 41).
+  void CancelReadOnlyIfListed() {
+    if (!redirect && service.topology.may_list_replicas())
+      read_level = node::ReadLevel::kLinearizable;
+  }
+
   Service& service;
   const bool on_cluster_port = false;
   const uint64_t id = ++service.connections;

@@ -40,7 +40,9 @@ void Topology::Refresh() {
       1, std::min<size_t>(status.directory.replicas_wanted, status.directory.nodes.size()));
   masters_ = {{self_.node, self_}};
   has_cluster_ports_ = !self_.cluster_address.port.empty();
+  has_other_redis_ports_ = false;
   for (const sharding::NodeRecord& record : status.directory.nodes) {
+    has_other_redis_ports_ |= record.node != self_.node && !record.redis_address.empty();
     if (std::ranges::count(status.connected, record.node) == 0) continue;
     has_cluster_ports_ &= !record.redis_cluster_address.empty();
     if (record.redis_address.empty()) continue;

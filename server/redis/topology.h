@@ -51,6 +51,9 @@ class Topology {
   const Master& self() const { return self_; }
   // Whether every reachable node has a port that redirects.
   bool has_cluster_ports() const { return has_cluster_ports_; }
+  // Whether the slot map may show this node's forwarding port as the only master of several nodes,
+  // or as one of its replicas.
+  bool may_list_replicas() const { return !has_cluster_ports_ && has_other_redis_ports_; }
   uint64_t epoch() const { return epoch_; }
   uint32_t replicas() const { return replicas_; }
 
@@ -62,6 +65,7 @@ class Topology {
   MonoTime fresh_until_ = MonoTime::min();
   std::map<NodeId, Master> masters_;
   bool has_cluster_ports_ = false;
+  bool has_other_redis_ports_ = false;  // on any other node, reachable or not
   uint64_t epoch_ = 0;
   uint32_t replicas_ = 1;
 };

@@ -15,10 +15,12 @@
 #include "flotilla/internal/v1/access_policy.pb.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kv/redis/key_copies.h"
 #include "node/api/errors.h"
 #include "server/access/policy_changes.h"
 #include "server/redis/connection.h"
 #include "tests/server/fake_node.h"
+#include "tests/server/inline_sequences.h"
 #include "tests/simulation/machine/sim_clock.h"
 #include "tests/simulation/machine/sim_executor.h"
 #include "tests/simulation/machine/sim_world.h"
@@ -60,7 +62,9 @@ class RedisConnectionTest : public testing::Test {
     node_.on_read = [this](const node::ReadRequest& request, node::ReadDone done) {
       node::ReadReply reply;
       const auto* read = std::get_if<kv::redis::ReadCall>(&request.read.operation);
-      if (read == nullptr) {
+      if (std::holds_alternative<kv::redis::CopyKeys>(request.read.operation)) {
+        reply.result.rows.emplace_back(kv::Row{.value = kv::redis::EncodeCopy({})});
+      } else if (read == nullptr) {
         reply.result.rows.emplace_back(kv::Row{.value = value_});
       } else {
         for (Reply& one : RepliesTo(read->call))
@@ -179,9 +183,10 @@ class RedisConnectionTest : public testing::Test {
   FakeNode node_;
   Gateway gateway_;
   InputBudget input_{kInputBytes};
+  InlineSequences sequences_;
   Service service_{node_,
                    std::make_shared<ShardCaller>(node_, gateway_),
-                   {.address = "node:6173", .input = &input_}};
+                   {.address = "node:6173", .input = &input_, .sequences = &sequences_}};
   std::string value_ = std::string(1000, 'v');
   Duration commit_time_{0};
   int lost_writes_ = 0;
@@ -395,6 +400,15 @@ TEST_F(RedisConnectionTest, LargeRepliesOfOneBatchWaitTheirTurn) {
   EXPECT_EQ(gateway_.budget().used(), 0U);
 }
 
+TEST_F(RedisConnectionTest, PipelinedScriptsStartAFewAtATime) {
+  const Connection connection = Connect();
+  Ask(connection, Repeated("incr n\n", 500));
+  const std::string script = Encoded({"eval_ro", "return string.rep('v', 100000)", "1", "k"});
+  EXPECT_TRUE(Ask(connection, Repeated(script, 60)) ==
+              Repeated(Bulk(std::string(100'000, 'v')), 60));
+  EXPECT_LT(most_answer_bytes_, kAnswerBytes / 2);
+}
+
 TEST_F(RedisConnectionTest, AReadThatIsRepeatedRepeatsNoWriteBeforeIt) {
   const Connection connection = Connect();
   Ask(connection, Repeated("incr n\n", 500));
@@ -475,6 +489,68 @@ TEST_F(RedisConnectionTest, AWriteWithoutASessionFailsNearItsDeadline) {
   const MonoTime began = clock_.Now();
   EXPECT_THAT(Ask(Connect(), "set k v\n"), StartsWith("-CLUSTERDOWN"));
   EXPECT_LT(clock_.Now() - began, std::chrono::seconds(11));
+}
+
+TEST_F(RedisConnectionTest, ReadOnlyHasNoEffectOnceTheSlotMapMayListReplicas) {
+  const auto has_stale_reads = [this](const Connection& connection, std::string_view before) {
+    bool is_stale = false;
+    node_.on_read = [&](const node::ReadRequest& request, node::ReadDone done) {
+      is_stale = request.level == node::ReadLevel::kStale;
+      done({});
+    };
+    world_.RunFor(std::chrono::seconds(1));
+    EXPECT_THAT(Ask(connection, std::string(before) + "get k\n"), EndsWith("$-1\r\n"));
+    return is_stale;
+  };
+  const Connection early = Connect();
+  EXPECT_TRUE(has_stale_reads(early, "readonly\n"));
+  node_.status.directory.nodes.push_back({.node = NodeId(2), .redis_address = "other:6173"});
+  EXPECT_FALSE(has_stale_reads(early, ""));
+  EXPECT_FALSE(has_stale_reads(Connect(), "readonly\n"));
+  EXPECT_TRUE(has_stale_reads(Connect(), "client redirect on\nreadonly\n"));
+  node_.status.directory.nodes.clear();
+  EXPECT_FALSE(has_stale_reads(early, "")) << "the client may have kept its map";
+}
+
+// Every commit meets a conflict unless it names a reservation.
+class RedisReservationTest : public RedisConnectionTest {
+ protected:
+  RedisReservationTest() {
+    node_.on_write = [this](const node::WriteRequest& request, node::WriteDone done) {
+      node::WriteReply reply;
+      reply.result.session_token = kv::EncodeSessionToken({ShardId(1), LogIndex(7)});
+      const kv::Operation step = kv::DecodeCommand(*request.command).value().operation;
+      if (std::holds_alternative<kv::PrepareTxn>(step)) {
+        reply.result.code = kv::ResultCode::kPrepared;
+        reply.result.arc = sharding::Arc();
+        events_ += "reserve ";
+      } else if (const auto* begin = std::get_if<kv::BeginTxn>(&step)) {
+        reply.result.conditions_held = begin->body.reservation.has_value();
+        events_ += reply.result.conditions_held ? "commit " : "conflict ";
+      } else if (std::holds_alternative<kv::FinishTxn>(step)) {
+        events_ += "release ";
+      }
+      Answer(std::move(reply), std::move(done), std::chrono::milliseconds(10));
+    };
+    sequences_.before_work = [this] { events_ += "run "; };
+  }
+
+  std::string events_;
+};
+
+TEST_F(RedisReservationTest, AReadOnlyScriptAcrossSlotsRunsAfterItsReservation) {
+  EXPECT_EQ(Ask(Connect(), Encoded({"eval_ro", "return 1", "2", "a", "b"})), Count(1));
+  EXPECT_EQ(events_, "conflict reserve commit run ");
+}
+
+TEST_F(RedisReservationTest, AReadOnlyScriptInOneSlotRunsAfterItsReservation) {
+  const Connection writer = Connect();
+  Send(writer, Encoded({"eval", "return redis.call('incr', 'a')", "1", "a"}));
+  // The reader queues behind the writer's last attempt, and inherits the need to reserve.
+  for (int i = 0; i < 1000 && !events_.ends_with("commit "); ++i) RunBriefly();
+  events_.clear();
+  EXPECT_EQ(Ask(Connect(), Encoded({"eval_ro", "return 1", "1", "a"})), Count(1));
+  EXPECT_EQ(events_, "reserve release run ");
 }
 
 class RedisReplyLimitTest : public RedisConnectionTest {

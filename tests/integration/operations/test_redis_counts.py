@@ -6,11 +6,13 @@ from collections.abc import Callable
 
 import pytest
 import redis
+import yaml
 
 from chaos.clusters.addresses import free_ports
 from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import SOURCE
 from resp import Wire, add_redis_ports
 from shell import Shell
 
@@ -56,12 +58,27 @@ def test_plain_and_cluster_clients_see_each_key_once(
     wait_until(lambda: estimate(plain) == sum(map(estimate, masters)) == len(KEYS), "INFO agrees")
     if third_port == "missing":
         assert len(masters) == 1 and {node.port for node in client.get_nodes()} == set(ports)
+        reader = redis.RedisCluster(HOST, ports[0], read_from_replicas=True)
+        for number, key in enumerate(KEYS[:60], 2):
+            reader.set(key, number)
+            assert int(reader.get(key)) == number
         return
     assert "[OK] 600 keys in 3 masters" in shell.run(
         f"redis-cli --cluster check {HOST}:{ports[0]}").stdout
     wire = Wire(int(cluster_address(third).split(":")[1]))
     assert wire.pipeline([["reset"], ["get", "{06S}"]])[1].decode() == (
         f"-MOVED 0 {cluster_address(cluster.nodes[0])}\r\n")
+
+
+def test_compose_publishes_every_redis_port_that_the_slot_map_names() -> None:
+    services = yaml.safe_load((SOURCE / "docker-compose.yml").read_text())["services"]
+    for name in "node1", "node2", "node3", "node4", "node5":
+        node = services[name]
+        named = [flag for flag in node["command"] if "redis" in flag] + [
+            value for variable, value in node["environment"].items()
+            if "REDIS" in variable and value]
+        published = {port.rsplit(":", 1)[1] for port in node["ports"]}
+        assert named and {address.rsplit(":", 1)[1] for address in named} <= published
 
 
 def test_the_picked_port_stays_the_same_unless_it_is_taken(make_cluster: MakeCluster) -> None:
