@@ -22,6 +22,15 @@
 namespace flotilla::server {
 namespace {
 
+// Nodes keep dialling a removed node in case it returns, but its name may have gone with it. Until
+// a node knows the members, any name may be one of theirs.
+bool MayNameMember(const std::string& host, const v1::DirectoryStatus& directory) {
+  return directory.nodes().empty() ||
+         std::ranges::any_of(directory.nodes(), [&](const v1::DirectoryNode& member) {
+           return member.peer_address().starts_with(host + ":");
+         });
+}
+
 class ClusterService final : public StatusService {
  public:
   ClusterService(node::Node& node, Guard* guard, Relay* relay,
@@ -97,6 +106,7 @@ class ClusterService final : public StatusService {
     response.set_server_version(server_version_);
     response.mutable_directory()->set_unknown_slots(CountUnknownSlots(node_.ShardMap()));
     for (UnresolvedName& unresolved : names_.Unresolved()) {
+      if (!MayNameMember(unresolved.name, response.directory())) continue;
       v1::UnresolvedName* const one = response.add_unresolved_names();
       one->set_name(std::move(unresolved.name));
       one->set_why(std::move(unresolved.why));

@@ -124,6 +124,27 @@ def test_names_that_come_late_change_and_go_are_followed(names, server, make_nam
                "the others find it by the address that they know", 20)
 
 
+def test_the_name_of_a_removed_node_may_go(names, server, make_named):
+    cluster = make_named()
+    cluster.start()
+    check_tool(cluster)
+    one = cluster.nodes[0]
+    server.addresses["node4"] = "127.0.0.14"
+    four = plan_named(one.folder.parent, 4)[-1]
+    four.program, four.join = one.program, ["node1:6171"]
+    four.start()
+    try:
+        wait_until(four.is_ready, "it has joined", 30)
+        assert cluster.run_tool("--endpoints=node1:6170", "node", "remove", "4").returncode == 0
+    finally:
+        four.kill()
+    del server.addresses["node4"]
+    wait_until(lambda: one.has_logged("name_unresolved"), "the name is missed", 20)
+    wait_until(
+        lambda: cluster.run_tool("--endpoints=node1:6170", "cluster", "health").returncode == 0,
+        "the cluster is healthy", 20, 0.2)
+
+
 def test_nodes_that_begin_again_while_no_name_resolves_find_each_other(names, server, make_named):
     cluster = make_named()
     cluster.start()
