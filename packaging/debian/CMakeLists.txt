@@ -10,7 +10,8 @@ add_custom_target(manuals DEPENDS flotilla.1.gz flotillad.1.gz)
 
 set(server COMPONENT server EXCLUDE_FROM_ALL)
 install(TARGETS flotillad RUNTIME ${server})
-install(FILES flotilla.service DESTINATION /lib/systemd/system ${server})
+install(FILES flotilla.service flotilla@.service flotilla.slice DESTINATION /lib/systemd/system
+  ${server})
 install(FILES flotilla.yaml DESTINATION /etc/flotilla ${server})
 install(FILES ../monitoring/alerts.yml ../monitoring/dashboard.json
   DESTINATION share/flotilla/monitoring ${server})
