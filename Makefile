@@ -6,7 +6,7 @@ targets := setup build demo reshard-demo test test-all test-asan test-tsan lint 
            image docs-test console-pictures sim-coverage \
            bench bench-real bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
            bench-coordination bench-txn backup-test security-test upgrade-test coordination-demo \
-           bank-demo redis-apps-test clean
+           bank-demo redis-apps-test kubernetes-test clean
 .PHONY: help $(targets)
 
 help:
@@ -39,6 +39,7 @@ help:
 	@echo 'make chaos-controls  stores broken on purpose: the checkers must detect each'
 	@echo 'make check-history judge any history (FILE=history.jsonl)'
 	@echo 'make compose-test  the docker-compose cluster: from the host as the manual shows, and under faults'
+	@echo 'make kubernetes-test  the Kubernetes manifests: their types, and their commands in Docker containers'
 	@echo 'make security-test TLS, users and limits: check every port, and measure what they cost'
 	@echo 'make backup-test   back up under load, destroy the cluster, restore it into five nodes'
 	@echo 'make redis-apps-test  locks, caches and rate limiters of Redis libraries, through a split and a kill'

@@ -1,0 +1,1 @@
+"""The manifests of packaging/kubernetes, checked and run without Kubernetes."""
