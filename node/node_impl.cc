@@ -217,7 +217,7 @@ void NodeImpl::Tick() {
   directory_->Tick();
   AdoptSettings();
   replicas_->ReopenFailed();
-  replicas_->KeepMemtableBudget();
+  replicas_->KeepMemoryBudgets();
   was_ready_ = was_ready_ || Ready();
   if (state_.ticks % kTicksBetweenDiskChecks == 0) CheckDisk();
   if (state_.ticks % kTicksBetweenLogChecks == 0) {

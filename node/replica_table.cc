@@ -214,9 +214,13 @@ void ReplicaTable::Close(const Error& error) {
   starting_.clear();
 }
 
-void ReplicaTable::KeepMemtableBudget() {
+void ReplicaTable::KeepMemoryBudgets() {
   std::vector<Unflushed> shards;
-  for (const auto& [shard, replica] : running()) shards.push_back(replica->trimmer().Flushable());
+  const raft::MemoryShare share = EntryShare(context_.options, running().size());
+  for (const auto& [shard, replica] : running()) {
+    replica->trimmer().SetMemoryShare(share);
+    shards.push_back(replica->trimmer().Flushable());
+  }
   const uint64_t budget = UsableMemtableBudget(context_.options, context_.node.free_disk_bytes);
   for (const ShardId shard : ShardsToFlush(std::move(shards), budget, context_.options.node)) {
     Find(shard)->trimmer().RequestFlush();

@@ -63,7 +63,7 @@ class ReplicaTable {
 
   void ShrinkLogOf(ShardId shard);
   void SaveLogSpace();
-  void KeepMemtableBudget();
+  void KeepMemoryBudgets();
 
   // These return a running replica, or null.
   Replica* Find(ShardId shard) const;

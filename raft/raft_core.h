@@ -61,6 +61,13 @@ struct RaftOptions {
   bool quorum_of_one = false;
 };
 
+// A member's share of its host's memory. It can only lower the limits in RaftOptions.
+struct MemoryShare {
+  size_t entry_cache_bytes = SIZE_MAX;
+  // Also limits what is in flight to a peer, which would drop the excess.
+  size_t unapplied_bytes = SIZE_MAX;
+};
+
 // The state from which a member starts, read from the log and the applied state.
 struct InitialState {
   Member self;
@@ -260,6 +267,8 @@ class RaftCore {
   // Frees the payloads of the applied entries up to `upto`. If a peer needs them later, the core
   // issues a FetchRequest.
   void ForgetApplied(LogIndex upto = LogIndex(UINT64_MAX));
+  // Applies to the entries that are sent, received or applied from now on.
+  void SetMemoryShare(const MemoryShare& share);
   // Forgets entries up to `index`, which the state machine durably contains. The host calls it
   // after its log holds the compaction. Precondition: index <= applied.
   void Compacted(LogIndex index);

@@ -40,9 +40,8 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.raft.election_timeout_ticks = static_cast<int>(options.election_timeout_ticks);
   node.raft.heartbeat_ticks = static_cast<int>(options.heartbeat_ticks);
   node.raft.entry_cache_bytes = options.entry_cache_bytes.bytes;
-  node.raft.max_unapplied_bytes = options.unapplied_bytes.bytes;
-  node.raft.max_inflight_bytes_per_peer =
-      std::min<size_t>(node.raft.max_inflight_bytes_per_peer, options.unapplied_bytes.bytes);
+  node.entry_cache_budget_bytes = options.entry_caches_bytes.bytes;
+  node.unapplied_budget_bytes = options.unapplied_bytes.bytes;
   node.raft.quorum_of_one = options.breakage.quorum_of_one;
   node.tick = options.tick;
   node.log.segment_bytes = options.log_segment_bytes.bytes;

@@ -98,6 +98,10 @@ struct NodeOptions {
   uint64_t flush_log_entries = 200'000;
   // The approximate limit on unflushed writes of all replicas (node/replica/memtable_budget.h).
   uint64_t memtable_budget_bytes = 32 << 20;
+  // The node's replicas share these evenly: the applied entries that are kept for slow peers, and
+  // the committed entries that wait to be applied. The limits in `raft` hold for each replica too.
+  size_t entry_cache_budget_bytes = SIZE_MAX;
+  size_t unapplied_budget_bytes = SIZE_MAX;
   // A replica rests once it has applied less than `rest_flush_bytes` in this time: it frees its
   // cached log entries, and flushes its engine if at least that much is unflushed.
   Duration rest_after = std::chrono::seconds(10);

@@ -32,6 +32,7 @@ class LogTrimmer {
   // What RequestFlush would free; nothing while a flush is under way.
   Unflushed Flushable() const;
   void RequestFlush();
+  void SetMemoryShare(const raft::MemoryShare& share) { shared_.core.SetMemoryShare(share); }
   // Keeps the entries behind this one, as for a lagging peer.
   void KeepForBackups(std::optional<LogIndex> after) { backed_up_ = after; }
 

@@ -70,4 +70,12 @@ std::vector<ShardId> ShardsToFlush(std::vector<Unflushed> shards, uint64_t budge
   return chosen;
 }
 
+raft::MemoryShare EntryShare(const NodeOptions& options, size_t replicas) {
+  replicas = std::max<size_t>(replicas, 1);
+  // A follower that gathers small writes before it applies them must not count as behind.
+  const size_t least_unapplied = 2 * options.gather_bytes;
+  return {.entry_cache_bytes = options.entry_cache_budget_bytes / replicas,
+          .unapplied_bytes = std::max(options.unapplied_budget_bytes / replicas, least_unapplied)};
+}
+
 }  // namespace flotilla::node

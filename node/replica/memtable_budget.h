@@ -10,11 +10,13 @@
 #ifndef FLOTILLA_NODE_REPLICA_MEMTABLE_BUDGET_H_
 #define FLOTILLA_NODE_REPLICA_MEMTABLE_BUDGET_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
 #include "base/ids.h"
 #include "node/api/options.h"
+#include "raft/raft_core.h"
 
 namespace flotilla::node {
 
@@ -37,6 +39,9 @@ uint64_t UsableMemtableBudget(const NodeOptions& options, uint64_t free_disk_byt
 // multiply the work of compaction. Shards that are behind may take as much as the budget on top.
 std::vector<ShardId> ShardsToFlush(std::vector<Unflushed> shards, uint64_t budget_bytes,
                                    NodeId node);
+
+// What each of so many replicas may keep of log entries in memory.
+raft::MemoryShare EntryShare(const NodeOptions& options, size_t replicas);
 
 }  // namespace flotilla::node
 

@@ -48,6 +48,7 @@ class RaftCore::Impl {
   absl::Status SnapshotInstalled(const InstalledSnapshot& snapshot);
   bool WouldInstall(const SnapshotMeta& meta) const;
   void ForgetApplied(LogIndex upto) { state_.ForgetApplied(upto); }
+  void SetMemoryShare(const MemoryShare& share) { state_.SetMemoryShare(share); }
   void Compacted(LogIndex index);
   LogIndex CompactionHint() const;
   Outputs TakeOutputs();

@@ -53,6 +53,7 @@ absl::Status RaftCore::SnapshotInstalled(const InstalledSnapshot& snapshot) {
 }
 bool RaftCore::WouldInstall(const SnapshotMeta& meta) const { return impl_->WouldInstall(meta); }
 void RaftCore::ForgetApplied(LogIndex upto) { impl_->ForgetApplied(upto); }
+void RaftCore::SetMemoryShare(const MemoryShare& share) { impl_->SetMemoryShare(share); }
 void RaftCore::Compacted(LogIndex index) { impl_->Compacted(index); }
 LogIndex RaftCore::CompactionHint() const { return impl_->CompactionHint(); }
 

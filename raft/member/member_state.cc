@@ -125,6 +125,19 @@ bool MemberState::CanCampaign() const {
          configurations_.Settled(log_.commit()).IsVoter(self.replica);
 }
 
+void MemberState::SetMemoryShare(const MemoryShare& share) {
+  share_ = share;
+  log_.set_cache_bytes(std::min(options.entry_cache_bytes, share.entry_cache_bytes));
+}
+
+size_t MemberState::MaxUnappliedBytes() const {
+  return std::min(options.max_unapplied_bytes, share_.unapplied_bytes);
+}
+
+size_t MemberState::MaxInflightBytes() const {
+  return std::min(options.max_inflight_bytes_per_peer, share_.unapplied_bytes);
+}
+
 uint64_t MemberState::UnappliedBytes() const {
   return log_.BytesBetween(log_.applied(), log_.commit());
 }

@@ -50,6 +50,7 @@ class MemberState {
   void CommitTo(LogIndex index) { log_.CommitTo(index); }
   void AppliedTo(LogIndex index) { log_.AppliedTo(index); }
   void ForgetApplied(LogIndex upto) { log_.ForgetApplied(upto); }
+  void SetMemoryShare(const MemoryShare& share);
   void CompactTo(LogIndex index);
   void InstallSnapshot(const SnapshotMeta& meta);
   void OnPersisted(Ticket ticket) { persistence_.OnDone(ticket); }
@@ -61,6 +62,9 @@ class MemberState {
   bool CanCampaign() const;
   // Bytes that are committed and wait for the state machine.
   uint64_t UnappliedBytes() const;
+  // The limits of the options, within the memory share.
+  size_t MaxUnappliedBytes() const;
+  size_t MaxInflightBytes() const;
   // How far entries may be applied: the state never overtakes the local log.
   LogIndex ApplyLimit() const { return persistence_.durable(); }
 
@@ -98,6 +102,7 @@ class MemberState {
   ConfigurationHistory configurations_;
   Persistence persistence_;
   Random random_;
+  MemoryShare share_;
   ReadId last_read_id_ = 0;
   uint64_t last_read_context_ = 0;
 };

@@ -62,6 +62,7 @@ class RaftLog {
   void AppliedTo(LogIndex index);
   // Forgets the payloads of what is applied up to `upto`, whatever the cache may hold.
   void ForgetApplied(LogIndex upto);
+  void set_cache_bytes(size_t bytes) { cache_bytes_ = bytes; }
   // Forgets the entries up to `index` altogether. Precondition: index <= applied.
   void CompactTo(LogIndex index);
   // A snapshot up to `base` has replaced the applied state. What follows it in the log is kept if
@@ -92,7 +93,7 @@ class RaftLog {
   void EvictBeyondCache();
   void EvictNext();
 
-  const size_t cache_bytes_;
+  size_t cache_bytes_;
   Position base_;
   uint64_t base_offset_ = 0;
   // Slot i holds index base_.index + 1 + i.

@@ -104,7 +104,7 @@ bool Follower::ContradictsCommitted(const AppendRequest& request) const {
 void Follower::AcceptEntries(const Member& leader, AppendRequest request) {
   // While the state machine is behind by more than its budget, new entries are left to a later
   // heartbeat. Only committed ones count: those can always drain without taking in more.
-  const bool overloaded = state_.UnappliedBytes() > state_.options.max_unapplied_bytes;
+  const bool overloaded = state_.UnappliedBytes() > state_.MaxUnappliedBytes();
   const LogIndex last = request.prev_index + request.entries.size();
   if (overloaded && last > state_.log().last_index()) return;
   state_.AppendFromLeader(std::move(request.entries));

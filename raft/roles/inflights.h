@@ -22,6 +22,7 @@ class Inflights {
   // Everything up to `index` is acknowledged.
   void FreeTo(LogIndex index);
   void Clear();
+  void set_max_bytes(size_t bytes) { max_bytes_ = bytes; }
 
   // The byte limit is soft by one message, so that an entry of any size gets through.
   bool full() const { return sent_.size() >= max_messages_ || bytes_ >= max_bytes_; }

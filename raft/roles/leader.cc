@@ -30,6 +30,7 @@ Leader::Verdict Leader::Tick() {
   TickTransfer();
   if (TickDisk() == Verdict::kStepsDown) return Verdict::kStepsDown;
   for (Peer& peer : peers_) {
+    peer.progress.LimitInflightBytes(state_.MaxInflightBytes());
     if (peer.removed_at.has_value() && *peer.removed_at <= state_.log().commit()) {
       ++peer.ticks_since_removal;
     }
@@ -72,10 +73,10 @@ absl::Status Leader::CheckMayPropose(size_t bytes) const {
         std::to_string(state_.options.max_uncommitted_bytes) + " bytes");
   }
   const uint64_t unapplied = state_.UnappliedBytes();
-  if (unapplied > state_.options.max_unapplied_bytes) {
-    return absl::ResourceExhaustedError(
-        "unapplied entries hold " + std::to_string(unapplied) + " of " +
-        std::to_string(state_.options.max_unapplied_bytes) + " bytes");
+  if (unapplied > state_.MaxUnappliedBytes()) {
+    return absl::ResourceExhaustedError("unapplied entries hold " + std::to_string(unapplied) +
+                                        " of " + std::to_string(state_.MaxUnappliedBytes()) +
+                                        " bytes");
   }
   return absl::OkStatus();
 }

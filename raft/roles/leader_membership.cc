@@ -77,7 +77,7 @@ void Leader::UpdatePeers() {
     // A replica comes to life by a committed entry only, else its id could be assigned twice.
     if (!settled.IsMember(member.replica)) continue;
     const Inflights window(state_.options.max_inflight_messages_per_peer,
-                           state_.options.max_inflight_bytes_per_peer);
+                           state_.MaxInflightBytes());
     // A new leader begins at its no-op; where the logs part is found by probing back.
     peers_.push_back({Progress(member, state_.log().last_index(), window), std::nullopt, 0});
   }

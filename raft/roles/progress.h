@@ -39,6 +39,7 @@ class Progress {
   LogIndex match() const { return match_; }
   LogIndex next() const { return next_; }
   const Inflights& inflights() const { return inflights_; }
+  void LimitInflightBytes(size_t bytes) { inflights_.set_max_bytes(bytes); }
   // While in kSnapshot: the transfer brings the peer at least here.
   LogIndex pending_snapshot() const { return pending_snapshot_; }
 

@@ -69,20 +69,21 @@ absl::Status DivideMemory(uint64_t available_bytes, Configuration* configuration
   const uint64_t buffer = std::min(sixteenth, 256 * kMiB);
   // A call gets at most a quarter of a buffer, and may need it for one whole message.
   const uint64_t message_buffer = std::max(buffer, 4 * options.max_message_bytes.bytes);
-  const uint64_t shards = std::max<uint64_t>(options.shards, 1);
-  const uint64_t per_shard = budget / 32 / shards / 1024 * 1024;
-  const Share shares[] = {
-      {"engine.cache", options.engine_cache_bytes, CacheShare(budget)},
-      // A memtable fills while the previous one is flushed. The default log holds both, and a
-      // restart after a crash replays them.
-      {"engine.memtable", options.engine_memtable_bytes,
-       std::min(sixteenth, ServerOptions().log_budget_bytes.bytes / 2), 2},
-      {"raft.entry-cache", options.entry_cache_bytes, std::min(per_shard, 32 * kMiB), shards},
-      {"request.max-pending-size", options.max_pending_bytes, buffer},
-      {"request.max-input-size", options.max_input_bytes, message_buffer},
-      {"request.max-answer-size", options.max_unsent_bytes, message_buffer}};
-  // A follower that gathers small writes before it applies them must not count as behind.
-  options.unapplied_bytes = {std::clamp(2 * per_shard, kMiB / 4, 64 * kMiB)};
+  // The replicas divide the default among themselves. A given size holds for each of them.
+  const bool is_cache_given = configuration->origins.contains("raft.entry-cache");
+  options.entry_caches_bytes = {is_cache_given ? UINT64_MAX : sixteenth / 2};
+  const uint64_t caches = is_cache_given ? std::max<uint64_t>(options.shards, 1) : 1;
+  const Share shares[] = {{"engine.cache", options.engine_cache_bytes, CacheShare(budget)},
+                          // A memtable fills while the previous one is flushed. The default log
+                          // holds both, and a restart after a crash replays them.
+                          {"engine.memtable", options.engine_memtable_bytes,
+                           std::min(sixteenth, ServerOptions().log_budget_bytes.bytes / 2), 2},
+                          {"raft.entry-cache", options.entry_cache_bytes,
+                           std::min(sixteenth / 2 / caches, 32 * kMiB), caches},
+                          {"request.max-pending-size", options.max_pending_bytes, buffer},
+                          {"request.max-input-size", options.max_input_bytes, message_buffer},
+                          {"request.max-answer-size", options.max_unsent_bytes, message_buffer}};
+  options.unapplied_bytes = {sixteenth};
   options.log_queue_bytes = {std::min(sixteenth, 128 * kMiB)};
   options.peer_queue_bytes = {std::clamp(sixteenth / 2, 16 * kMiB, 64 * kMiB)};
 

@@ -69,7 +69,9 @@ struct ServerOptions {
   // DivideMemory fills in this and the other sizes that have no default here.
   ByteSize memory;
   std::optional<uint64_t> nodes_per_host;
-  // These shares have no setting: committed entries per shard, the log's queue, and each peer's.
+  // These shares have no setting: the entry caches and the committed entries of all replicas, the
+  // log's queue, and each peer's.
+  ByteSize entry_caches_bytes;
   ByteSize unapplied_bytes;
   ByteSize log_queue_bytes;
   ByteSize peer_queue_bytes;

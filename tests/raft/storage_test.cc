@@ -208,6 +208,17 @@ TEST(RaftStorage, BackpressureOfASlowStateMachine) {
   EXPECT_EQ(core->last_index(), LogIndex(4));
 }
 
+TEST(RaftStorage, BackpressureFollowsTheMemoryShare) {
+  CoreDriver core({.term = 1});
+  core->SetMemoryShare({.unapplied_bytes = 50});
+  core.Receive(2, 1, Append(0, 0, EntriesOf({1, 1, 1}), 3));
+  core.Receive(2, 1, Append(3, 1, EntriesOf({1}, 4), 3));
+  EXPECT_EQ(core->last_index(), LogIndex(3));
+  core->SetMemoryShare({.unapplied_bytes = 5000});
+  core.Receive(2, 1, Append(3, 1, EntriesOf({1}, 4), 3));
+  EXPECT_EQ(core->last_index(), LogIndex(4));
+}
+
 TEST(RaftStorage, UncommittedEntriesNeverCountAsBackpressure) {
   // They cannot drain before more is taken in: counting them could stop a group for ever.
   CoreDriver core({.term = 1, .options = {.max_unapplied_bytes = 50}});

@@ -36,7 +36,8 @@ TEST(MemoryBudget, HoldsItsOwnSharesOnAnyMachine) {
       const Configuration divided = DividedOn(available, {shards});
       const ServerOptions& options = divided.options;
       EXPECT_THAT(divided.memory_warnings, testing::IsEmpty()) << available;
-      EXPECT_LE(options.entry_cache_bytes.bytes * options.shards, options.memory.bytes / 32);
+      EXPECT_LE(options.entry_caches_bytes.bytes, options.memory.bytes / 32);
+      EXPECT_LE(options.unapplied_bytes.bytes, options.memory.bytes / 16);
       EXPECT_GE(options.log_budget_bytes.bytes, 2 * options.engine_memtable_bytes.bytes);
       EXPECT_GE(options.peer_queue_bytes.bytes, options.max_message_bytes.bytes);
     }
@@ -52,6 +53,14 @@ TEST(MemoryBudget, LetsSettingsWinAndWarnsIfTheyDoNotFit) {
   EXPECT_EQ(large.options.max_input_bytes.bytes, 1024 * kMebibyte);
   EXPECT_THAT(large.memory_warnings,
               testing::ElementsAre(testing::HasSubstr("request.max-input-size 1GiB")));
+}
+
+TEST(MemoryBudget, AGivenEntryCacheHoldsForEachReplica) {
+  const Configuration given = DividedOn(512, {"--raft.entry-cache=32MiB"});
+  EXPECT_EQ(given.options.entry_cache_bytes.bytes, 32 * kMebibyte);
+  EXPECT_EQ(given.options.entry_caches_bytes.bytes, UINT64_MAX);
+  EXPECT_THAT(given.memory_warnings,
+              testing::ElementsAre(testing::HasSubstr("raft.entry-cache 32MiB")));
 }
 
 TEST(MemoryBudget, OnlyWarnsOfAMachineThatIsTooSmall) {

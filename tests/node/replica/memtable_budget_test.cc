@@ -25,6 +25,18 @@ TEST(MemtableBudget, FlushesJustEnoughAndLargeOnesFirst) {
   EXPECT_THAT(ShardsToFlush(shards, 1000, NodeId(1)), testing::ElementsAre(ShardId(5)));
 }
 
+TEST(EntryShare, ShrinksAsSplitsAddReplicas) {
+  NodeOptions options;
+  options.entry_cache_budget_bytes = 64 << 20;
+  options.unapplied_budget_bytes = 128 << 20;
+  for (const size_t replicas : {1, 16, 256}) {
+    const raft::MemoryShare share = EntryShare(options, replicas);
+    EXPECT_EQ(share.entry_cache_bytes * replicas, options.entry_cache_budget_bytes);
+    EXPECT_EQ(share.unapplied_bytes * replicas, options.unapplied_budget_bytes);
+  }
+  EXPECT_GT(EntryShare(options, 4096).unapplied_bytes, options.gather_bytes);
+}
+
 TEST(MemtableBudget, SparesTinyMemtables) {
   EXPECT_THAT(ShardsToFlush(EqualShards(100, 50), 1000, NodeId(1)), testing::IsEmpty());
 }
