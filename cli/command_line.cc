@@ -93,6 +93,9 @@ void CommandLine::AddGlobalOptions() {
       "Time limit of a request, including its retries (default: 5s for reads and writes, 60s for "
       "import)")
       ->envname("FLOTILLA_TIMEOUT");
+  app_.add_option("--zone", options.zone, "Send stale reads to a replica in this zone")
+      ->envname("FLOTILLA_ZONE")
+      ->type_name("NAME");
   const std::map<std::string, OutputFormat> formats = {{"table", OutputFormat::kTable},
                                                        {"plain", OutputFormat::kPlain},
                                                        {"json", OutputFormat::kJson},

@@ -50,6 +50,7 @@ flotilla_library(client_core
     fanout/fan_out_get.cc
     fanout/fan_out_runner.cc
     fanout/fan_out_scan.cc
+    routing/near_replicas.cc
     routing/node_link.cc
     routing/node_set.cc
     routing/route_table.cc
@@ -98,6 +99,7 @@ flotilla_library(client_core
     fanout/fan_out_scan.h
     routing/circuit_breaker.h
     routing/kv_channel.h
+    routing/near_replicas.h
     routing/node_link.h
     routing/node_set.h
     routing/route_table.h

@@ -117,7 +117,9 @@ void ClientCore::Enqueue(PendingCall& call) {
 
   // A newly split shard usually has its parent's leader, which is the node that reported the split.
   const std::string& leader = route->leader_endpoint;
-  NodeLink* link = nodes_.Choose(leader.empty() ? map_source_ : leader, call.search);
+  NodeLink* link = near_.Choose(call, leader, nodes_);
+  call.is_near = link != nullptr;
+  if (link == nullptr) link = nodes_.Choose(leader.empty() ? map_source_ : leader, call.search);
   if (link == nullptr) {
     AwaitNode(call);
     return;
@@ -129,7 +131,8 @@ void ClientCore::Enqueue(PendingCall& call) {
   Schedule(call, std::min(call.call.deadline, now + timeout));
   // Any node forwards the call, but reaching the leader directly saves a hop. A fresh map may name
   // a new leader.
-  if (!nodes_.IsUsable(leader)) AskForMap();
+  if (!call.is_near && !nodes_.IsUsable(leader)) AskForMap();
+  if (near_.TakeRefresh(call, now)) AskForMap();
 }
 
 const ShardRoute* ClientCore::RouteOf(const PendingCall& call) const {
@@ -288,6 +291,7 @@ void ClientCore::Retry(NodeLink& link, PendingCall& call, const ServerError& err
   if (route != nullptr && route->leader_endpoint == link.endpoint()) {
     routes_.ForgetLeader(link.endpoint());
   }
+  if (RemedyFor(error) != Remedy::kRefreshRoutes) near_.Forget(call.shard, link.endpoint());
   nodes_.Deprioritize(link);
   RecordFailedAttempt(call);
   BackOff(call, error.retry_after);

@@ -33,6 +33,7 @@
 #include "client/calls/session_manager.h"
 #include "client/fanout/fan_out_runner.h"
 #include "client/routing/kv_channel.h"
+#include "client/routing/near_replicas.h"
 #include "client/routing/node_link.h"
 #include "client/routing/node_set.h"
 #include "client/routing/route_table.h"
@@ -52,6 +53,8 @@ struct CoreOptions {
   Duration map_hedge_delay = std::chrono::milliseconds(200);
   // The timeout for opening a session, including retries.
   Duration session_timeout = std::chrono::seconds(5);
+  // Stale reads prefer the replicas in this zone. Empty: they go to the leader.
+  std::string zone;
   LinkLimits link;
   SessionLimits sessions;
 };
@@ -164,6 +167,7 @@ class ClientCore final : private NodeLink::Owner, private FanOutRunner::Host {
 
   NodeSet nodes_;
   RouteTable routes_;
+  NearReplicas near_{options_.zone};
   SessionManager sessions_;
   FanOutRunner fan_outs_{*this};
 

@@ -128,6 +128,7 @@ void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
       Status(StatusCode::kDeadlineExceeded,
              link.endpoint() + " answers other calls, but not this one", "DEADLINE_EXCEEDED");
   AvoidNode(link);
+  near_.Forget(call.shard, link.endpoint());
   RecordFailedAttempt(call);
   BackOff(call, Duration(0));
 }
@@ -235,6 +236,7 @@ void ClientCore::OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) {
   for (const ShardRoute& route : routes_.shards()) {
     if (!route.leader_endpoint.empty()) nodes_.Add(route.leader_endpoint);
   }
+  near_.Update(*map, clock_.Now());
   CallQueue waiting;
   waiting.TakeAll(await_map_);
   while (PendingCall* call = waiting.PopFront()) Enqueue(*call);
@@ -265,6 +267,7 @@ void ClientCore::AbandonDeposedLeader() {
   if (silent == nullptr) return;
   const bool deposed = std::any_of(calls_.begin(), calls_.end(), [&](const PendingCall& call) {
     if (call.link != silent) return false;
+    if (call.is_near) return false;  // it never took this node for the leader
     const ShardRoute* const route = RouteOf(call);
     return route != nullptr && nodes_.IsUsable(route->leader_endpoint) &&
            route->leader_endpoint != silent->endpoint();

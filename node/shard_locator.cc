@@ -25,6 +25,15 @@ Error SessionWithoutShard() {
       "a session belongs to one shard; set `key` in OpenSession to a key that it will write"));
 }
 
+std::vector<NodeId> VotersOf(const sharding::MappedShard* shard) {
+  std::vector<NodeId> voters;
+  if (shard == nullptr) return voters;
+  for (const sharding::ReplicaPlace& place : shard->claim.configuration.replicas) {
+    if (place.role == sharding::ReplicaRole::kVoter) voters.push_back(place.node);
+  }
+  return voters;
+}
+
 }  // namespace
 
 Route ShardLocator::RouteOf(std::string_view key) const {
@@ -55,7 +64,10 @@ std::vector<std::pair<sharding::ShardDescriptor, Route>> ShardLocator::ShardMap(
     }
   }
   std::vector<std::pair<sharding::ShardDescriptor, Route>> map;
-  for (auto& [shard, entry] : shards) map.push_back(std::move(entry));
+  for (auto& [shard, entry] : shards) {
+    entry.second.voters = VotersOf(reporter_.map().FindShard(shard));
+    map.push_back(std::move(entry));
+  }
   return map;
 }
 

@@ -60,6 +60,7 @@ KvClient* Context::Connect() {
   if (client_ != nullptr) return client_.get();
   ClientOptions client_options;
   client_options.timeout = TimeoutOr(client_options.timeout);
+  client_options.zone = options.zone;
   client_options.credentials = LoginCredentials();
   auto client = environment_.connect(options.endpoints, client_options);
   if (!client.ok()) {

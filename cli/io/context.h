@@ -22,6 +22,7 @@ struct GlobalOptions {
   std::optional<OutputFormat> output;
   // None: the command's own default.
   std::optional<std::chrono::milliseconds> timeout;
+  std::string zone;
 };
 
 // Which options for credentials the command line has.

@@ -49,6 +49,7 @@ struct PendingCall : TimerEntry, Linked<struct QueueTag> {
   MonoTime sent_at;            // kSent
   size_t sent_bytes = 0;       // kSent
   bool awaits_leader = false;  // kBackingOff: to be released when a leader or node comes up
+  bool is_near = false;        // the latest try is a stale read in the client's zone
   // kSent: the try waits for a lock at the node, which owes no reply before this time.
   std::optional<MonoTime> parked_until;
 

@@ -47,11 +47,18 @@ struct ShardRoute {
   sharding::ShardDescriptor descriptor;
   std::string leader_endpoint;  // empty: not known
 };
+// A node that has a zone, and the shards of which it has a voting replica.
+struct ZonedNode {
+  std::string endpoint;
+  std::string zone;
+  std::vector<ShardId> shards{};
+};
 struct ShardMap {
   std::vector<ShardRoute> shards;
   std::vector<std::string> endpoints;  // of all nodes, for clients
   ClusterId cluster = {};              // none: not known
   ClusterId restored_from = {};
+  std::vector<ZonedNode> zoned_nodes{};
 };
 
 // What happens on one connection. Never called from within a method of the connection or channel.

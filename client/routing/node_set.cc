@@ -52,6 +52,15 @@ NodeLink* NodeSet::ChooseForMap(std::string_view hint, NodeSearch& search) {
   return link != nullptr ? link : Choose(hint, search);
 }
 
+NodeLink* NodeSet::IfUsable(std::string_view endpoint) {
+  for (const auto& link : links_) {
+    if (link->endpoint() != endpoint) continue;
+    if (link->usable()) return link.get();
+    link->ProbeIfDue();
+  }
+  return nullptr;
+}
+
 NodeLink* NodeSet::FindStalled() const {
   for (const auto& link : links_) {
     if (link->IsStalled()) return link.get();

@@ -33,6 +33,8 @@ class NodeSet {
   NodeLink* Choose(std::string_view hint, NodeSearch& search);
   // Like Choose, for a shard map request. Nodes that already owe a map or are stalled come last.
   NodeLink* ChooseForMap(std::string_view hint, NodeSearch& search);
+  // Returns null if the node is unknown or failing. Probes a failing one if that is due.
+  NodeLink* IfUsable(std::string_view endpoint);
   bool IsUsable(std::string_view endpoint) const;
   // Whether some node is connected.
   bool AnyAnswers() const;

@@ -60,6 +60,7 @@ client::CoreOptions CoreOptionsOf(const ClientOptions& options,
                                   std::vector<std::string> endpoints) {
   client::CoreOptions core;
   core.endpoints = std::move(endpoints);
+  core.zone = options.zone;
   core.silence_limit = options.attempt_timeout;
   core.backoff = {options.backoff_min, options.backoff_max};
   core.link.backoff = core.backoff;

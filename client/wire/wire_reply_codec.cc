@@ -1,4 +1,5 @@
 // The answers: from messages of flotilla.v1 to the client's values.
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -244,14 +245,24 @@ ShardMap DecodeShardMap(const v1::GetShardMapResponse& response) {
   ShardMap map;
   map.cluster = ClusterId(response.cluster_id());
   map.restored_from = ClusterId(response.restored_from_cluster_id());
+  std::map<uint64_t, size_t> zoned;  // positions in `zoned_nodes`, by node id
+  for (const v1::Node& node : response.nodes()) {
+    if (node.client_address().empty()) continue;
+    map.endpoints.push_back(node.client_address());
+    if (node.zone().empty()) continue;
+    zoned[node.node_id()] = map.zoned_nodes.size();
+    map.zoned_nodes.push_back({node.client_address(), node.zone()});
+  }
   for (const v1::Shard& shard : response.shards()) {
     const std::optional<sharding::Arc> arc = ArcOf(shard.first_slot(), shard.last_slot());
     if (!arc.has_value()) continue;
     map.shards.push_back(
         {{ShardId(shard.shard_id()), *arc, shard.shard_version()}, shard.route().leader_address()});
-  }
-  for (const v1::Node& node : response.nodes()) {
-    if (!node.client_address().empty()) map.endpoints.push_back(node.client_address());
+    for (const uint64_t voter : shard.voter_node_ids()) {
+      const auto found = zoned.find(voter);
+      if (found == zoned.end()) continue;
+      map.zoned_nodes[found->second].shards.emplace_back(shard.shard_id());
+    }
   }
   return map;
 }

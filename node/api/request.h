@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -62,8 +63,9 @@ std::string_view ToString(Outcome outcome);
 struct Route {
   ShardId shard;
   uint64_t version = 0;
-  NodeId leader;               // none when unknown
-  std::string leader_address;  // the leader's advertised client address
+  NodeId leader;                 // none when unknown
+  std::string leader_address;    // the leader's advertised client address
+  std::vector<NodeId> voters{};  // only in Node::ShardMap, as the directory lists them
 };
 
 struct Error {

@@ -34,12 +34,15 @@ bool WasRemoved(NodeId peer, const node::NodeStatus& status) {
 
 template <typename Response>
 void EncodeNodes(const node::NodeStatus& status, Response* out) {
-  const auto add = [out](const node::NodeAddress& address, bool connected) {
+  const std::vector<sharding::NodeRecord>& listed = status.directory.nodes;
+  const auto add = [out, &listed](const node::NodeAddress& address, bool connected) {
     v1::Node* one = out->add_nodes();
     one->set_node_id(address.node.value());
     one->set_client_address(address.client_address);
     one->set_peer_address(address.peer_address);
     one->set_connected(connected);
+    const auto record = std::ranges::find(listed, address.node, &sharding::NodeRecord::node);
+    if (record != listed.end()) one->set_zone(record->zone);
   };
   add(status.self, true);
   for (const node::NodeAddress& peer : status.peers) {
@@ -261,6 +264,7 @@ void EncodeShardMap(const node::NodeStatus& status,
     shard->mutable_route()->set_shard_version(descriptor.version);
     shard->mutable_route()->set_leader_node_id(route.leader.value());
     shard->mutable_route()->set_leader_address(route.leader_address);
+    for (const NodeId voter : route.voters) shard->add_voter_node_ids(voter.value());
   }
 }
 

@@ -110,6 +110,7 @@ class CliTest : public ::testing::Test {
         [this](const std::string& endpoints, const ClientOptions& options) {
           endpoints_ = endpoints;
           timeout_ = options.timeout;
+          zone_ = options.zone;
           password_ = options.credentials.password;
           token_ = options.credentials.token;
           return StatusOr<std::unique_ptr<KvClient>>(std::make_unique<Forwarder>(store_, paging_));
@@ -151,6 +152,7 @@ class CliTest : public ::testing::Test {
   std::string token_;     // likewise
   std::string endpoints_;
   std::chrono::milliseconds timeout_{0};
+  std::string zone_;
 };
 
 }  // namespace flotilla::cli

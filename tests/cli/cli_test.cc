@@ -155,6 +155,11 @@ TEST_F(CliTest, EndpointsAndTimeoutAreGivenBeforeOrBehindTheCommand) {
   EXPECT_EQ(timeout_, std::chrono::seconds(5));
 }
 
+TEST_F(CliTest, TheZoneReachesTheClient) {
+  (void)Run({"get", "k", "--stale", "--zone", "east"});
+  EXPECT_EQ(zone_, "east");
+}
+
 TEST_F(CliTest, PutTakesItsValueFromStandardInput) {
   EXPECT_EQ(Run({"put", "k"}, "line one\nline two\n").code, 0);
   EXPECT_EQ(Run({"get", "k", "-o", "raw"}).out, "line one\nline two\n");

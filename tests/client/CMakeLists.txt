@@ -16,6 +16,7 @@ flotilla_test(client
     core_session_test.cc
     core_test.cc
     core_txn_test.cc
+    core_zone_test.cc
     endpoints_test.cc
     fake_cluster.cc
     fake_cluster.h

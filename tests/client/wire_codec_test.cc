@@ -234,6 +234,25 @@ TEST(WireCodec, OnlyTheDirectorysLeaderKnowsWhoIsSilent) {
   EXPECT_EQ(directory.replica->role, "leader");
 }
 
+TEST(WireCodec, AShardMapListsTheShardsOfNodesWithAZone) {
+  v1::GetShardMapResponse response;
+  for (const uint64_t id : {1, 2}) {
+    v1::Node& node = *response.add_nodes();
+    node.set_node_id(id);
+    node.set_client_address("n" + std::to_string(id));
+    v1::Shard& shard = *response.add_shards();
+    shard.set_shard_id(10 + id);
+    shard.add_voter_node_ids(id);
+    shard.add_voter_node_ids(9);  // not listed
+  }
+  response.mutable_nodes(1)->set_zone("east");
+  const ShardMap map = DecodeShardMap(response);
+  ASSERT_EQ(map.zoned_nodes.size(), 1);
+  EXPECT_EQ(map.zoned_nodes[0].endpoint, "n2");
+  EXPECT_EQ(map.zoned_nodes[0].zone, "east");
+  EXPECT_THAT(map.zoned_nodes[0].shards, ::testing::ElementsAre(ShardId(12)));
+}
+
 TEST(WireCodec, AShardMapOfAnotherRingIsNotTaken) {
   v1::GetShardMapResponse response;
   response.set_cluster_id(7);

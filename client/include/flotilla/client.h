@@ -39,6 +39,9 @@ struct ClientOptions {
   // RESOURCE_EXHAUSTED (reason::kClientOverloaded).
   size_t max_pending_bytes = 256 << 20;
   Credentials credentials{};
+  // The zone that this program runs in, as in the nodes' --zone. Stale reads then go to a replica
+  // in that zone, if there is one that answers.
+  std::string zone{};
 };
 
 class FLOTILLA_EXPORT Client final : public KvClient {
