@@ -6,7 +6,7 @@ targets := setup build demo reshard-demo test test-all test-asan test-tsan lint 
            image docs-test console-pictures sim-coverage \
            bench bench-real bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
            bench-coordination bench-txn backup-test security-test upgrade-test coordination-demo \
-           bank-demo redis-apps-test kubernetes-test clean
+           bank-demo redis-apps-test kubernetes-test scale-test bench-zones clean
 .PHONY: help $(targets)
 
 help:
@@ -53,6 +53,8 @@ help:
 	@echo 'make bench-coordination  watches, leases and locks, beside etcd (ROUNDS=3)'
 	@echo 'make bench-txn     transactions across shards beside etcd, and snapshot reads (ONLY=hot)'
 	@echo 'make bench-shards  a split, a move and idle shards: pause, time, memory (SIZE_MB=1000)'
+	@echo 'make bench-zones   three zones that are 30 ms apart: latency, throughput and elections'
+	@echo 'make scale-test    fill, restart, replace a node, split, back up and delete (SIZE_GB=5)'
 	@echo 'make clean         remove what the build made'
 
 $(targets):

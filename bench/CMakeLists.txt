@@ -78,6 +78,15 @@ flotilla_executable(shard_load
     flotilla::bench_meters
     nlohmann_json::nlohmann_json)
 
+flotilla_executable(scale_load
+  SOURCES
+    load/scale_load.cc
+  DEPS
+    absl::strings
+    CLI11::CLI11
+    flotilla::bench_load
+    nlohmann_json::nlohmann_json)
+
 if(NOT benchmark_FOUND)
   return()
 endif()

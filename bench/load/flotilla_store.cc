@@ -25,7 +25,7 @@ absl::Status FlotillaStore::Execute(Operation operation) {
         client_->Put(std::move(operation.key), std::move(operation.value), {.ttl = operation.ttl}));
   }
   if (operation.kind == Operation::Kind::kGet) {
-    return ToAbslStatus(client_->Get(std::move(operation.key)));
+    return ToAbslStatus(client_->Get(std::move(operation.key), {.level = gets_}));
   }
   return Store::Execute(std::move(operation));
 }
@@ -49,7 +49,7 @@ void FlotillaStore::Call(Operation operation, Done done) {
     (void)client_->ScanPageAsync({std::move(operation.key), std::move(operation.scan_end)})
         .then(std::move(report));
   } else {
-    (void)client_->GetAsync(std::move(operation.key)).then(std::move(report));
+    (void)client_->GetAsync(std::move(operation.key), {.level = gets_}).then(std::move(report));
   }
 }
 

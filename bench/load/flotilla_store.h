@@ -13,7 +13,8 @@ absl::Status AbslStatusOf(const Status& status);
 
 class FlotillaStore final : public Store {
  public:
-  explicit FlotillaStore(std::unique_ptr<Client> client) : client_(std::move(client)) {}
+  FlotillaStore(std::unique_ptr<Client> client, ReadLevel gets)
+      : client_(std::move(client)), gets_(gets) {}
 
   absl::Status Execute(Operation operation) override;
 
@@ -21,6 +22,7 @@ class FlotillaStore final : public Store {
   void Call(Operation operation, Done done) override;
 
   const std::unique_ptr<Client> client_;
+  const ReadLevel gets_;
 };
 
 }  // namespace flotilla::bench

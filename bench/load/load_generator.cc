@@ -42,6 +42,7 @@ struct Arguments {
   double warm_up_seconds = 2;
   double seconds = 5;
   double ttl_seconds = 0;
+  bool stale = false;
   ClientOptions client;
   WorkloadOptions workload;
   LoadOptions load;
@@ -63,6 +64,8 @@ void Describe(CLI::App& app, Arguments& arguments) {
   app.add_option("--timeout", arguments.timeout_seconds, "etcd, unary: seconds for a call");
   app.add_option("--pending-bytes", arguments.client.max_pending_bytes,
                  "flotilla: what the client admits");
+  app.add_option("--zone", arguments.client.zone, "flotilla: the client's zone");
+  app.add_flag("--stale", arguments.stale, "flotilla: gets are stale reads");
   app.add_option("--workload", arguments.mix,
                  "fill writes each key once, and ends; insert writes only new keys")
       ->check(CLI::IsMember(Mixes()));
@@ -109,6 +112,9 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectClient(const Arguments& arguments
 
 absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments) {
   const UnaryOptions unary = UnaryOptionsOf(arguments);
+  if (arguments.stale && arguments.store != "flotilla") {
+    return absl::InvalidArgumentError("--stale needs --store flotilla");
+  }
   if (arguments.store == "etcd") {
     if (arguments.ttl_seconds > 0) return absl::InvalidArgumentError("--store etcd lacks --ttl");
     return NewEtcdStore(unary);
@@ -118,7 +124,8 @@ absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments) {
   }
   if (arguments.store == "unary") return NewUnaryFlotillaStore(unary);
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Client> client, ConnectClient(arguments));
-  return std::make_unique<FlotillaStore>(std::move(client));
+  return std::make_unique<FlotillaStore>(
+      std::move(client), arguments.stale ? ReadLevel::kStale : ReadLevel::kLinearizable);
 }
 
 // Watchers get connections and a thread of their own, as they would in another process.

@@ -49,8 +49,8 @@ def say(text):
 class Probe:
     """The small puts; a context manager that leaves them ended."""
 
-    def __init__(self, cluster, log):
-        self._command = [PROGRAMS / "shard_load", "probe",
+    def __init__(self, cluster, log, per_second=1000):
+        self._command = [PROGRAMS / "shard_load", "probe", "--per-second", per_second,
                          "--endpoints", ",".join(cluster.endpoints)]
         self._log = log
         self._process = None

@@ -150,16 +150,21 @@ def scale_setting() -> float:
 
 
 def require_space(groups: list[str], scale: float) -> None:
-    needed = LOG_GB + scale * max(DATA_GB.get(group, 0) for group in groups)
+    require_free(LOG_GB + scale * max(DATA_GB.get(group, 0) for group in groups),
+                 "TMPDIR, ONLY or SCALE")
+
+
+def require_free(needed: float, settings: str) -> None:
+    """`needed` is in GB."""
     free = shutil.disk_usage(temporary_parent()).free / 1e9
     if free < needed:
         raise RuntimeError(f"this run needs {needed:.0f} GB in {temporary_parent()}, which has "
-                           f"{free:.0f} GB free. Set TMPDIR, ONLY or SCALE.")
+                           f"{free:.0f} GB free. Set {settings}.")
 
 
-def _give_up_after(minutes: int) -> None:
+def give_up_after(minutes: int, advice: str) -> None:
     def give_up(*_: object) -> None:
-        raise RuntimeError(f"not finished after {minutes} minutes; ONLY selects fewer loads")
+        raise RuntimeError(f"not finished after {minutes} minutes; {advice}")
 
     signal.signal(signal.SIGALRM, give_up)
     signal.alarm(60 * minutes)
@@ -189,7 +194,7 @@ def main() -> None:
     anchor = targets.anchor_name()
     conditions = {"anchor": anchor, "machine": machine.describe(), "rounds": rounds, "scale": scale}
     print(f"Flotilla beside {anchor} on {machine.describe()}. CPU: servers + client.", flush=True)
-    _give_up_after(MINUTES_MAX * max(rounds, ROUNDS) // ROUNDS)
+    give_up_after(MINUTES_MAX * max(rounds, ROUNDS) // ROUNDS, "ONLY selects fewer loads")
     runner = Runner(rounds, scale)
     for number, group in enumerate(groups, start=1):
         runner.say(f"--- {group}, {number} of {len(groups)}")

@@ -1,5 +1,6 @@
 """Figures that were measured in several rounds: their medians and their spread."""
 
+import json
 import os
 import statistics
 from collections.abc import Collection, Mapping, Sequence
@@ -40,6 +41,18 @@ def print_spread(rounds: Sequence[Figures], disturbed: Sequence[bool]) -> None:
 def quietness(disturbed: Sequence[bool]) -> str:
     return (f"The machine was NOT QUIET in {sum(disturbed)} of {len(disturbed)} runs."
             if any(disturbed) else "The machine was quiet.")
+
+
+def conclude(figures: Figures, minima: Figures, maxima: Figures) -> int:
+    """Prints the bounds that are missed, and the last line. Returns the exit code."""
+    missed = [f"{name} is {figures[name]}, above {most}" for name, most in maxima.items()
+              if figures[name] > most]
+    missed += [f"{name} is {figures[name]}, below {least}" for name, least in minima.items()
+               if figures[name] < least]
+    for text in missed:
+        print(f"MISSED: {text}")
+    print(json.dumps(figures, separators=(",", ":")))
+    return 1 if missed else 0
 
 
 def _rounded(name: str, value: float) -> float:

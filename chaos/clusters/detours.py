@@ -38,7 +38,7 @@ class Detours:
         self._folder = folder
         self._programs: dict[int, list[subprocess.Popen[bytes]]] = {}
 
-    def open(self, number: int, ms: int, jitter_ms: int) -> None:
+    def open(self, number: int, ms: float, jitter_ms: int) -> None:
         """So much longer each way, give or take the jitter. Packets stay in order."""
         own, near, far = _devices(number)
         _ip(f"link add {own} type bridge forward_delay 0", f"link set {own} up",
