@@ -33,11 +33,16 @@ SIZE_GB_MIN = 0.1
 ROW_BYTES = 1000
 MINUTES_MAX = 30
 WAIT_SECONDS_MAX = 900
+# The balancer has had its chance to split once it has been idle for so long.
+SPLIT_PATIENCE_SECONDS = 45
 PROGRESS_SECONDS = 10
 GETS_MAX = 500_000
 PROBES_PER_SECOND = 50
 # Three nodes during their splits, the replacement and the backup; and the nodes' logs.
 SPACE_PER_GB, LOG_GB = 8, 5
+# The deletes leave twice the live rows, and a replica compacts above about 1.5 times. It also keeps
+# a little garbage, and a small memtable.
+STORED_OVER_LIVE, SHARD_ALLOWANCE_BYTES = 1.75, 1_400_000
 MINIMA = {"slowest_second": 0.5}
 MAXIMA = {"largest_shard_over_limit": 1.5, "lost": 0, "peak_rss_over_budget": 1, "restart_s": 10}
 
@@ -113,8 +118,8 @@ class Run:
         self._cluster.start_all()
         self._cluster.wait_ready()
         # A linearizable scan needs a leader of each shard that has applied its whole log.
-        self._cluster.client.run("scan", "--prefix=big/", "--limit=1", "--keys-only",
-                                 "--timeout=60s", timeout=WAIT_SECONDS_MAX)
+        self._cluster.client.run("scan", "--prefix=big/0000", "--count", "--timeout=60s",
+                                 timeout=WAIT_SECONDS_MAX)
         return time.monotonic() - began
 
     def read(self) -> None:
@@ -156,16 +161,14 @@ class Run:
         self._load("delete-half", "--callers=1024")
 
     def reclaim(self) -> None:
-        """Waits until each node's tables are within their bound of twice the live rows.
-
-        Before any compaction they are above it, because a row takes more than its key and value.
-        """
+        """Waits until each node has freed a good part of the space of the deleted rows."""
         live = (self._keys - self._keys // 2) * ROW_BYTES
+        bound = STORED_OVER_LIVE * live + SHARD_ALLOWANCE_BYTES * len(self.shards())
 
         def excess() -> str:
             most = max(_metric(node, "flotilla_storage_bytes")
                        for node in self._cluster.nodes.values())
-            return "" if most <= 2 * live else f"a node stores {most / live:.2f} times its rows"
+            return "" if most <= bound else f"a node stores {most / live:.2f} times its rows"
 
         self._await(excess)
 
@@ -199,9 +202,17 @@ class Run:
         return report
 
     def _await_balancer(self, limit: int) -> None:
+        """A size includes garbage, so a shard may stay above the limit and never be split."""
+        busy_at = time.monotonic()
+
         def pending() -> str:
+            nonlocal busy_at
+            if text := self._unsettled():
+                busy_at = time.monotonic()
+                return text
             large = sum(shard["bytes"] > limit for shard in self.shards())
-            return f"{large} shards are above the limit" if large else self._unsettled()
+            is_patient = time.monotonic() < busy_at + SPLIT_PATIENCE_SECONDS
+            return f"{large} shards are above the limit" if large and is_patient else ""
 
         self._await(pending)
 
