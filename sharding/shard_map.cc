@@ -1,5 +1,6 @@
 #include "sharding/shard_map.h"
 
+#include <algorithm>
 #include <set>
 #include <string>
 #include <string_view>
@@ -20,6 +21,36 @@ absl::Status ContradictoryClaim(const ShardClaim& claim, std::string_view what) 
 
 absl::Status Broken(ShardId shard, std::string_view what) {
   return absl::DataLossError("shard map: shard " + ToString(shard) + " " + std::string(what));
+}
+
+// The invariants of one shard and all its holdings, in a map of `version`.
+absl::Status ValidateItem(const ShardMapDelta::Item& item, uint64_t version) {
+  const ShardDescriptor& newest = item.shard.claim.descriptor;
+  const ShardId id = newest.shard;
+  for (const Holding& held : item.holdings) {
+    if (held.shard != id) return Broken(id, "lists the slots of another shard");
+    if (held.version == 0 || held.version > newest.version) {
+      return Broken(id, "holds slots by a claim it never made");
+    }
+    const bool inside = newest.arc.Contains(held.arc.first) && newest.arc.Contains(held.arc.last);
+    if (held.version == newest.version && !inside) return Broken(id, "holds slots outside its arc");
+  }
+  if (!ValidateClaim(item.shard.claim).ok()) return Broken(id, "has a claim that nobody can make");
+  if (item.holdings.empty()) return Broken(id, "holds no slot");
+  if (item.shard.changed == 0 || item.shard.changed > version) {
+    return Broken(id, "has changed at a version that the map never had");
+  }
+  return absl::OkStatus();
+}
+
+ShardId IdOf(const ShardMapDelta::Item& item) { return item.shard.claim.descriptor.shard; }
+
+void AddHoldings(const SlotRing& ring, ShardMapDelta& delta) {
+  if (delta.items.empty()) return;
+  for (const Holding& held : ring.holdings()) {
+    const auto item = std::ranges::lower_bound(delta.items, held.shard, {}, IdOf);
+    if (item != delta.items.end() && IdOf(*item) == held.shard) item->holdings.push_back(held);
+  }
 }
 
 // Each of the following takes over one part of a claim if it is newer, and returns whether it was.
@@ -74,6 +105,32 @@ class Merger {
  public:
   Merger(const Shards& shards, const SlotRing& ring) : shards_(shards), ring_(ring) {}
 
+  // Returns what the claims make visible in a map of `version`.
+  absl::StatusOr<ShardMapDelta> Changes(std::span<const ShardClaim> claims, uint64_t version) {
+    for (const ShardClaim& claim : claims) FLOTILLA_RETURN_IF_ERROR(Add(claim));
+    ShardMapDelta delta{
+        .since = version, .version = visible_.empty() ? version : version + 1, .items = {}};
+    for (const ShardId shard : visible_) {
+      Touch(shard).changed = delta.version;
+      delta.items.push_back({Touch(shard), {}});
+    }
+    AddHoldings(ring_, delta);
+    // Every shard keeps a part of what it once held, and nobody can claim that part with a higher
+    // version than its own: so a shard without a slot means that a log has lied.
+    for (const ShardMapDelta::Item& item : delta.items) {
+      if (!item.holdings.empty()) continue;
+      return absl::FailedPreconditionError("shard " + ToString(IdOf(item)) +
+                                           " would be left without a slot");
+    }
+    return delta;
+  }
+
+  void Commit(Shards& shards, SlotRing& ring) && {
+    for (auto& [shard, merged] : touched_) shards[shard] = std::move(merged);
+    ring = std::move(ring_);
+  }
+
+ private:
   absl::Status Add(const ShardClaim& claim) {
     FLOTILLA_RETURN_IF_ERROR(ValidateClaim(claim));
     const ShardId shard = claim.descriptor.shard;
@@ -87,29 +144,6 @@ class Merger {
     return absl::OkStatus();
   }
 
-  // Every shard keeps a part of what it once held, and nobody can claim that part with a higher
-  // version than its own: so a shard without a slot means that a log has lied.
-  absl::Status CheckEachHoldsASlot() const {
-    std::set<ShardId> holders;
-    for (const Holding& held : ring_.holdings()) holders.insert(held.shard);
-    for (const ShardId shard : visible_) {
-      if (!holders.contains(shard)) {
-        return absl::FailedPreconditionError("shard " + ToString(shard) +
-                                             " would be left without a slot");
-      }
-    }
-    return absl::OkStatus();
-  }
-
-  // True if anything became visible, as of `version`.
-  bool Commit(uint64_t version, Shards& shards, SlotRing& ring) && {
-    for (const ShardId shard : visible_) Touch(shard).changed = version;
-    for (auto& [shard, merged] : touched_) shards[shard] = std::move(merged);
-    ring = std::move(ring_);
-    return !visible_.empty();
-  }
-
- private:
   MappedShard& Touch(ShardId shard) {
     const auto [touched, is_new] = touched_.try_emplace(shard);
     if (is_new) {
@@ -133,25 +167,23 @@ class Merger {
 
 absl::StatusOr<bool> ShardMap::Merge(std::span<const ShardClaim> claims) {
   Merger merger(shards_, ring_);
-  for (const ShardClaim& claim : claims) FLOTILLA_RETURN_IF_ERROR(merger.Add(claim));
-  FLOTILLA_RETURN_IF_ERROR(merger.CheckEachHoldsASlot());
-  const bool visible = std::move(merger).Commit(version_ + 1, shards_, ring_);
-  if (visible) ++version_;
-  return visible;
+  FLOTILLA_ASSIGN_OR_RETURN(const ShardMapDelta changes, merger.Changes(claims, version_));
+  std::move(merger).Commit(shards_, ring_);
+  version_ = changes.version;
+  return !changes.items.empty();
+}
+
+absl::StatusOr<ShardMapDelta> ShardMap::ChangesBy(std::span<const ShardClaim> claims) const {
+  return Merger(shards_, ring_).Changes(claims, version_);
 }
 
 ShardMapDelta ShardMap::Since(uint64_t since) const {
   ShardMapDelta delta{.since = since, .version = version_, .items = {}};
-  std::map<ShardId, size_t> item_of;
+  if (since >= version_) return delta;
   for (const auto& [shard, mapped] : shards_) {
-    if (mapped.changed <= since) continue;
-    item_of[shard] = delta.items.size();
-    delta.items.push_back({mapped, {}});
+    if (mapped.changed > since) delta.items.push_back({mapped, {}});
   }
-  for (const Holding& held : ring_.holdings()) {
-    const auto item = item_of.find(held.shard);
-    if (item != item_of.end()) delta.items[item->second].holdings.push_back(held);
-  }
+  AddHoldings(ring_, delta);
   return delta;
 }
 
@@ -162,25 +194,34 @@ absl::Status ShardMap::Apply(const ShardMapDelta& delta) {
                                          std::to_string(delta.since) + ", the map is at " +
                                          std::to_string(version_));
   }
-  ShardMap next;
-  next.version_ = delta.version;
-  next.shards_ = shards_;
   std::set<ShardId> replaced;
-  std::vector<Holding> holdings;
   for (const ShardMapDelta::Item& item : delta.items) {
-    const ShardId shard = item.shard.claim.descriptor.shard;
-    next.shards_[shard] = item.shard;
-    replaced.insert(shard);
-    holdings.insert(holdings.end(), item.holdings.begin(), item.holdings.end());
+    FLOTILLA_RETURN_IF_ERROR(ValidateItem(item, delta.version));
+    if (!replaced.insert(IdOf(item)).second) return Broken(IdOf(item), "is listed twice");
   }
-  for (const Holding& held : ring_.holdings()) {
-    if (!replaced.contains(held.shard)) holdings.push_back(held);
+  if (!KeepsRing(delta)) {
+    std::vector<Holding> holdings = ring_.holdings();
+    std::erase_if(holdings, [&](const Holding& held) { return replaced.contains(held.shard); });
+    for (const ShardMapDelta::Item& item : delta.items) {
+      holdings.insert(holdings.end(), item.holdings.begin(), item.holdings.end());
+    }
+    FLOTILLA_ASSIGN_OR_RETURN(SlotRing ring, SlotRing::Of(std::move(holdings)));
+    if (IsFounded() && !ring.IsCovered()) return absl::DataLossError("the delta leaves slots out");
+    ring_ = std::move(ring);
   }
-  FLOTILLA_ASSIGN_OR_RETURN(next.ring_, SlotRing::Of(std::move(holdings)));
-  FLOTILLA_RETURN_IF_ERROR(next.Validate());
-  if (IsFounded() && !next.IsFounded()) return absl::DataLossError("the delta leaves slots out");
-  *this = std::move(next);
+  for (const ShardMapDelta::Item& item : delta.items) shards_[IdOf(item)] = item.shard;
+  version_ = delta.version;
   return absl::OkStatus();
+}
+
+// Most deltas change only leaders and members. Every node applies each of them, so their cost must
+// not depend on the size of the map.
+bool ShardMap::KeepsRing(const ShardMapDelta& delta) const {
+  const bool one_holding_each = ring_.holdings().size() == shards_.size();
+  return one_holding_each && std::ranges::all_of(delta.items, [this](const auto& item) {
+           const Holding* const held = ring_.Find(item.holdings.front().arc.first);
+           return held != nullptr && item.holdings.size() == 1 && *held == item.holdings.front();
+         });
 }
 
 const MappedShard* ShardMap::Find(Slot slot) const {
@@ -194,27 +235,17 @@ const MappedShard* ShardMap::FindShard(ShardId shard) const {
 }
 
 absl::Status ShardMap::Validate() const {
-  std::set<ShardId> holders;
   for (const Holding& held : ring_.holdings()) {
-    const MappedShard* shard = FindShard(held.shard);
-    if (shard == nullptr) return Broken(held.shard, "holds slots and is not known");
-    const ShardDescriptor& newest = shard->claim.descriptor;
-    if (held.version == 0 || held.version > newest.version) {
-      return Broken(held.shard, "holds slots by a claim it never made");
-    }
-    const bool inside = newest.arc.Contains(held.arc.first) && newest.arc.Contains(held.arc.last);
-    if (held.version == newest.version && !inside) {
-      return Broken(held.shard, "holds slots outside its arc");
-    }
-    holders.insert(held.shard);
+    if (FindShard(held.shard) == nullptr) return Broken(held.shard, "holds slots and is not known");
   }
+  ShardMapDelta whole;
   for (const auto& [id, shard] : shards_) {
     if (shard.claim.descriptor.shard != id) return Broken(id, "is filed under another's id");
-    if (!ValidateClaim(shard.claim).ok()) return Broken(id, "has a claim that nobody can make");
-    if (!holders.contains(id)) return Broken(id, "holds no slot");
-    if (shard.changed == 0 || shard.changed > version_) {
-      return Broken(id, "has changed at a version that the map never had");
-    }
+    whole.items.push_back({shard, {}});
+  }
+  AddHoldings(ring_, whole);
+  for (const ShardMapDelta::Item& item : whole.items) {
+    FLOTILLA_RETURN_IF_ERROR(ValidateItem(item, version_));
   }
   return absl::OkStatus();
 }

@@ -71,6 +71,8 @@ class ShardMap {
   // Errors leave the map unchanged: kInvalidArgument (ValidateClaim), or kFailedPrecondition if a
   // claim contradicts an earlier one with the same version, index or term.
   absl::StatusOr<bool> Merge(std::span<const ShardClaim> claims);
+  // Returns the delta that Merge would cause, or its error, and changes nothing.
+  absl::StatusOr<ShardMapDelta> ChangesBy(std::span<const ShardClaim> claims) const;
 
   // Returns the changes after version `since`. It includes the counters of changed shards only.
   ShardMapDelta Since(uint64_t since) const;
@@ -100,6 +102,9 @@ class ShardMap {
   friend bool operator==(const ShardMap&, const ShardMap&) = default;
 
  private:
+  // Whether the delta certainly leaves every slot with its holder. Its items must be valid.
+  bool KeepsRing(const ShardMapDelta& delta) const;
+
   uint64_t version_ = 0;
   std::map<ShardId, MappedShard> shards_;
   SlotRing ring_;

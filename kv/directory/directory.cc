@@ -88,9 +88,8 @@ absl::Status Directory::TakeRow(const Row& row, sharding::ShardMapDelta& shards)
 
 absl::StatusOr<DirectoryChange> Directory::Claim(
     std::span<const sharding::ShardClaim> claims) const {
-  sharding::ShardMap next = shards_;
-  FLOTILLA_RETURN_IF_ERROR(next.Merge(claims).status());
-  return DirectoryChange{.nodes = {}, .forgotten = {}, .shards = next.Since(shards_.version())};
+  FLOTILLA_ASSIGN_OR_RETURN(sharding::ShardMapDelta changes, shards_.ChangesBy(claims));
+  return DirectoryChange{.nodes = {}, .forgotten = {}, .shards = std::move(changes)};
 }
 
 absl::StatusOr<DirectoryChange> Directory::Register(const sharding::NodeRecord& record) const {

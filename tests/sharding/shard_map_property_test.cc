@@ -103,6 +103,21 @@ TEST(ShardMapProperty, TheOrderOfClaimsDoesNotMatter) {
   }
 }
 
+TEST(ShardMapProperty, ChangesByForetellsWhatAMergeDoes) {
+  for (uint64_t seed = 0; seed < kMapSeeds; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    Random random(seed);
+    ShardMap map;
+    const ShardHistory history = HistoryOf(random, 30);
+    for (const Report& report : history.reports()) {
+      const absl::StatusOr<ShardMapDelta> foretold = map.ChangesBy(report);
+      const uint64_t before = map.version();
+      ASSERT_TRUE(foretold.ok() && map.Merge(report).ok());
+      ASSERT_EQ(*foretold, map.Since(before));
+    }
+  }
+}
+
 TEST(ShardMapProperty, DeltasBringEveryCopyUpToDate) {
   for (uint64_t seed = 0; seed < kMapSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
