@@ -16,6 +16,7 @@ SessionManager::Admission SessionManager::Admit(PendingCall& call, ShardId shard
   if (state.current == nullptr || !state.current->HasRoom()) {
     call.stage = PendingCall::Stage::kWaiting;
     state.waiting.PushBack(call);
+    awaited_.insert(shard);
     if (state.current != nullptr || state.opening) return Admission::kWaits;
     state.opening = true;
     state.delayed_by = Status();
@@ -82,8 +83,13 @@ void SessionManager::End(PendingCall& call) {
 }
 
 PendingCall* SessionManager::NextReady() {
-  for (auto& [shard, state] : shards_) {
-    if (state.waiting.empty()) continue;
+  for (auto next = awaited_.begin(); next != awaited_.end();) {
+    const auto shard = next++;
+    ShardState& state = shards_[*shard];
+    if (state.waiting.empty()) {
+      awaited_.erase(shard);
+      continue;
+    }
     const bool ready = state.current == nullptr
                            ? !state.opening
                            : state.current->HasRoom() || IsShared(*state.current);

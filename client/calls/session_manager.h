@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "base/clock.h"
@@ -74,6 +75,8 @@ class SessionManager {
 
   const SessionLimits limits_;
   std::map<ShardId, ShardState> shards_;
+  // Includes every shard with waiting writes. The core asks for them after each event.
+  std::set<ShardId> awaited_;
   // All shards share one sequence, so a write that moves with a split keeps its number.
   uint64_t next_sequence_ = 1;
 };

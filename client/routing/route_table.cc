@@ -1,9 +1,9 @@
 #include "client/routing/route_table.h"
 
 #include <algorithm>
+#include <iterator>
+#include <map>
 #include <utility>
-
-#include "sharding/arc_cover.h"
 
 namespace flotilla::client {
 
@@ -13,15 +13,24 @@ bool ByFirstSlot(const ShardRoute& a, const ShardRoute& b) {
   return a.descriptor.arc.first < b.descriptor.arc.first;
 }
 
+// `routes` are disjoint and sorted.
+bool OverlapsAny(const std::vector<ShardRoute>& routes, const sharding::Arc& arc) {
+  const auto next = std::ranges::partition_point(
+      routes, [&](const ShardRoute& route) { return route.descriptor.arc.last < arc.first; });
+  return next != routes.end() && next->descriptor.arc.first <= arc.last;
+}
+
 }  // namespace
 
 bool RouteTable::Update(const ShardMap& map, OnSplit on_split) {
   if (cluster_.is_none()) cluster_ = map.cluster;
   if (!map.cluster.is_none() && map.cluster != cluster_) return false;
+  std::map<ShardId, const ShardRoute*> by_id;
+  for (const ShardRoute& route : shards_) by_id.emplace(route.descriptor.shard, &route);
   std::vector<ShardRoute> fresh;
   fresh.reserve(map.shards.size());
   for (const ShardRoute& route : map.shards) {
-    const ShardRoute* known = Find(route.descriptor.shard);
+    const ShardRoute* known = by_id[route.descriptor.shard];
     if (known == nullptr) {
       const ShardRoute* parent = Find(route.descriptor.arc.first);
       if (parent != nullptr) on_split(route.descriptor.shard, parent->descriptor.shard);
@@ -42,15 +51,11 @@ bool RouteTable::Update(const ShardMap& map, OnSplit on_split) {
     }
     disjoint.push_back(std::move(route));
   }
-  const auto told = static_cast<ptrdiff_t>(disjoint.size());
-  for (ShardRoute& known : shards_) {
-    const bool replaced =
-        std::any_of(disjoint.begin(), disjoint.begin() + told, [&known](const ShardRoute& route) {
-          return sharding::Overlap(known.descriptor.arc, route.descriptor.arc).has_value() ||
-                 known.descriptor.shard == route.descriptor.shard;
-        });
-    if (!replaced) disjoint.push_back(std::move(known));
-  }
+  for (const ShardRoute& route : disjoint) by_id.erase(route.descriptor.shard);
+  std::erase_if(shards_, [&](const ShardRoute& known) {
+    return !by_id.contains(known.descriptor.shard) || OverlapsAny(disjoint, known.descriptor.arc);
+  });
+  std::ranges::move(shards_, std::back_inserter(disjoint));
   std::sort(disjoint.begin(), disjoint.end(), ByFirstSlot);
   shards_ = std::move(disjoint);
   return true;
