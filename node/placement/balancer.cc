@@ -13,6 +13,10 @@ namespace flotilla::node {
 namespace {
 
 constexpr Duration kLookInterval = std::chrono::milliseconds(200);
+// A look costs time for every shard, so a large cluster at rest gets fewer. The longest interval
+// still sees every window of the load.
+constexpr Duration kRestPerShard = std::chrono::microseconds(250);
+constexpr Duration kLongestRest = std::chrono::seconds(1);
 // The delay before an abandoned step is retried: the cause may persist.
 constexpr Duration kAvoidance = std::chrono::minutes(1);
 // A leader that was moved because of load stays for this many load spans.
@@ -112,6 +116,8 @@ void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
   Record(reports.wall_now);
   SendOrders(reports, shards);
   if (options_.plans) ForgetNodes(reports, shards);
+  const Duration rest = std::min(kRestPerShard * static_cast<int64_t>(shards.size()), kLongestRest);
+  if (under_way_.empty() && rest > kLookInterval) next_look_ = reports.now + rest;
 }
 
 void Balancer::Forget() {
@@ -358,7 +364,10 @@ void Balancer::AdoptLearners(const ClusterReports& reports, const Shards& shards
 }
 
 void Balancer::BeginSteps(const Shards& shards, const sharding::ClusterView& view, MonoTime now) {
-  const sharding::Plan plan = sharding::MakePlan(view, options_.planner);
+  // The limit for each node protects the nodes, so that for the cluster may grow with their number.
+  sharding::PlannerOptions planner = options_.planner;
+  planner.max_moves = std::max(planner.max_moves, static_cast<uint32_t>(view.nodes.size()));
+  const sharding::Plan plan = sharding::MakePlan(view, planner);
   for (size_t i = 0; i < plan.at_once; ++i) {
     const auto& [step, cause] = plan.steps[i];
     Begin(step, ToString(cause), shards.at(ShardOf(step)), now,

@@ -18,6 +18,12 @@ inline bool IsNextBefore(const WeightedCount& a, const WeightedCount& b) {
   return (2 * a.count + 1) * b.weight < (2 * b.count + 1) * a.weight;
 }
 
+// Whether `a` would have more of its share than `b`, if each gave one away.
+inline bool GivesBefore(const WeightedCount& a, const WeightedCount& b) {
+  return a.count > 0 &&
+         (b.count == 0 || (2 * a.count - 1) * b.weight > (2 * b.count - 1) * a.weight);
+}
+
 // Whether one unit that goes from one to the other makes the whole more even: the sum of
 // count^2 / weight falls. Never both ways. A weight of 0 gives all away and takes nothing.
 inline bool MakesMoreEven(const WeightedCount& from, const WeightedCount& to) {

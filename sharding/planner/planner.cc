@@ -8,7 +8,6 @@
 #include "sharding/planner/placement.h"
 #include "sharding/planner/plan_limits.h"
 #include "sharding/planner/planner_phases.h"
-#include "sharding/planner/relocation.h"
 
 namespace flotilla::sharding {
 
@@ -56,7 +55,9 @@ bool LacksTarget(const Placement& placement, ShardIndex index) {
     const PlacedNode& node = placement.nodes()[replica.node];
     const bool must_go = node.state == NodeState::kDraining || placement.IsLost(shard, replica);
     if (!must_go) continue;
-    if (!BestRelocation(placement, {{.shard = index, .leaving = replica.node}})) return true;
+    NodeIndex to = 0;
+    while (to < placement.nodes().size() && !placement.Fits(shard, to, replica.node)) ++to;
+    if (to == placement.nodes().size()) return true;
   }
   return false;
 }

@@ -1,6 +1,7 @@
 #include "sharding/planner/relocation.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "sharding/planner/fair_share.h"
 
@@ -13,16 +14,44 @@ struct Target {
   NodeIndex node = kNobody;
   uint32_t conflicts = 0;
   WeightedCount share;
+  // The replicas on the draining node that it relieves, and then that node.
+  std::pair<uint64_t, NodeIndex> backlog;
   double room = 0;
   uint64_t affinity = 0;
 };
 
-bool IsBetter(const Target& a, const Target& b) {
+// Compares all that is cheap to know. A plan ends at the first node with too many moves, so drained
+// nodes take turns.
+bool IsClearlyBetter(const Target& a, const Target& b) {
   if (a.conflicts != b.conflicts) return a.conflicts < b.conflicts;
   if (IsNextBefore(a.share, b.share)) return true;
   if (IsNextBefore(b.share, a.share)) return false;
+  return a.backlog > b.backlog;
+}
+
+bool IsBetter(const Target& a, const Target& b) {
+  if (IsClearlyBetter(a, b) || IsClearlyBetter(b, a)) return IsClearlyBetter(a, b);
   if (a.room != b.room) return a.room < b.room;
   return a.affinity > b.affinity;
+}
+
+WeightedCount CountOn(const PlacedNode& node) { return {node.replicas, node.weight}; }
+
+std::vector<NodeIndex> EmptiestFirst(const Placement& placement) {
+  const std::vector<PlacedNode>& nodes = placement.nodes();
+  std::vector<NodeIndex> order;
+  for (NodeIndex i = 0; i < nodes.size(); ++i) {
+    if (nodes[i].Accepts()) order.push_back(i);
+  }
+  std::ranges::stable_sort(order, [&](NodeIndex a, NodeIndex b) {
+    return IsNextBefore(CountOn(nodes[a]), CountOn(nodes[b]));
+  });
+  return order;
+}
+
+std::pair<uint64_t, NodeIndex> BacklogOf(const Placement& placement, NodeIndex leaving) {
+  if (leaving == kNobody || placement.nodes()[leaving].state != NodeState::kDraining) return {};
+  return {placement.nodes()[leaving].replicas, leaving};
 }
 
 // How many replicas the nodes that could take this one lack of their share. A replica that has
@@ -61,21 +90,28 @@ Step StepTo(const Placement& placement, const Target& target) {
 
 std::optional<Step> BestRelocation(const Placement& placement,
                                    const std::vector<Vacancy>& vacancies) {
+  if (vacancies.empty()) return std::nullopt;
   const double share_of_weight = ShareOfWeight(placement);
+  const std::vector<NodeIndex> nodes = EmptiestFirst(placement);
   std::optional<Target> best;
+  const auto is_beaten = [&](const Target& target) {
+    return best.has_value() && IsClearlyBetter(*best, target);
+  };
   for (const Vacancy& vacancy : vacancies) {
     const PlacedShard& shard = placement.shards()[vacancy.shard];
-    const double room = RoomFor(placement, shard, share_of_weight);
-    for (NodeIndex to = 0; to < placement.nodes().size(); ++to) {
-      if (!placement.Fits(shard, to, vacancy.leaving)) continue;
+    const auto backlog = BacklogOf(placement, vacancy.leaving);
+    std::optional<double> room;
+    for (const NodeIndex to : nodes) {
       const PlacedNode& node = placement.nodes()[to];
-      const Target target{.vacancy = vacancy,
-                          .node = to,
-                          .conflicts = placement.Conflicts(shard, vacancy.leaving, to),
-                          .share = {node.replicas, node.weight},
-                          .room = room,
-                          .affinity = Affinity(shard, node)};
-      if (target.conflicts > vacancy.max_conflicts) continue;
+      Target target{.vacancy = vacancy, .node = to, .share = CountOn(node), .backlog = backlog};
+      // If it loses even without conflicts, so do all fuller nodes.
+      if (is_beaten(target)) break;
+      if (!placement.Fits(shard, to, vacancy.leaving)) continue;
+      target.conflicts = placement.Conflicts(shard, vacancy.leaving, to);
+      if (target.conflicts > vacancy.max_conflicts || is_beaten(target)) continue;
+      if (!room.has_value()) room = RoomFor(placement, shard, share_of_weight);
+      target.room = *room;
+      target.affinity = Affinity(shard, node);
       if (!best.has_value() || IsBetter(target, *best)) best = target;
     }
   }

@@ -1,7 +1,9 @@
 // Even numbers of replicas: a node that joins is filled from the fullest ones, and nothing else
 // moves.
+#include <algorithm>
 #include <optional>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "sharding/planner/planner_phases.h"
@@ -66,6 +68,33 @@ std::optional<Step> BestMove(const Placement& placement, const Totals& totals, N
   return move;
 }
 
+// Where the replicas of one node cannot go, so that most pairs of nodes need no search for a move.
+class Barriers {
+ public:
+  Barriers(const Placement& placement, NodeIndex from) {
+    for (const ShardIndex i : placement.nodes()[from].shards) {
+      const PlacedShard& shard = placement.shards()[i];
+      if (!placement.IsHealthy(shard)) continue;
+      std::vector<NodeIndex> taken;
+      for (const PlacedReplica& other : shard.replicas) {
+        const NodeIndex zone = placement.nodes()[other.node].zone;
+        if (other.node != from && Bar(zone)) taken.push_back(zone);
+      }
+      if (placement.Conflicts(shard) > 0) taken.clear();
+      zones_ = std::move(taken);
+      if (zones_->empty()) return;
+    }
+  }
+
+  bool Bar(NodeIndex zone) const {
+    return !zones_.has_value() || std::ranges::count(*zones_, zone) > 0;
+  }
+
+ private:
+  // The zones in which every shard that may move has another replica. nullopt: no shard may move.
+  std::optional<std::vector<NodeIndex>> zones_;
+};
+
 }  // namespace
 
 StepGroup NextReplicaBalance(const Placement& placement) {
@@ -76,9 +105,13 @@ StepGroup NextReplicaBalance(const Placement& placement) {
   }
   if (holders.empty()) return {};
   const Totals totals = TotalsOf(placement);
-  return EvenOut(std::move(holders), kLongestChain, [&](NodeIndex from, NodeIndex to) {
+  std::vector<std::optional<Barriers>> barriers(placement.nodes().size());
+  const auto find_move = [&](NodeIndex from, NodeIndex to) -> std::optional<Step> {
+    if (!barriers[from].has_value()) barriers[from].emplace(placement, from);
+    if (barriers[from]->Bar(placement.nodes()[to].zone)) return std::nullopt;
     return BestMove(placement, totals, from, to);
-  });
+  };
+  return EvenOut(std::move(holders), kLongestChain, find_move);
 }
 
 }  // namespace flotilla::sharding

@@ -13,24 +13,32 @@ class ChainSearch {
  public:
   // `holders` ascend: the emptiest first.
   ChainSearch(const std::vector<Holder>& holders, FindStep find_step)
-      : holders_(holders), find_step_(find_step) {}
+      : holders_(holders), find_step_(find_step), hopeless_(holders.size(), false) {}
 
   StepGroup From(size_t start, size_t longest) {
+    if (hopeless_[start]) return {};
+    bool met_recipient = false;
     visited_ = {Visit{start, 0, std::nullopt}};
     std::vector<bool> reached(holders_.size(), false);
     reached[start] = true;
     size_t begin = 0;
     for (size_t length = 1; length <= longest; ++length) {
       const size_t end = visited_.size();
+      if (begin == end) {
+        if (!met_recipient) RuleOutVisited(holders_[start].share);
+        break;
+      }
       for (; begin < end; ++begin) {
         for (size_t next = 0; next < holders_.size(); ++next) {
-          if (reached[next]) continue;
+          const bool receives = MakesMoreEven(holders_[start].share, holders_[next].share);
+          if (reached[next] || (length == longest && !receives)) continue;
           std::optional<Step> step =
               find_step_(holders_[visited_[begin].holder].node, holders_[next].node);
           if (!step.has_value()) continue;
           reached[next] = true;
           visited_.push_back({next, begin, std::move(step)});
-          if (!MakesMoreEven(holders_[start].share, holders_[next].share)) continue;
+          if (!receives) continue;
+          met_recipient = true;
           if (StepGroup chain = ChainTo(visited_.size() - 1); !chain.empty()) return chain;
         }
       }
@@ -44,6 +52,15 @@ class ChainSearch {
     size_t before;             // index of the visit that it was reached from
     std::optional<Step> step;  // that leads here
   };
+
+  // No step leads out of the visited holders, and none of them should get anything from `start`. So
+  // a search from one that is no fuller fails too. Zones of unequal size keep a cluster so for
+  // ever.
+  void RuleOutVisited(const WeightedCount& start) {
+    for (const Visit& visit : visited_) {
+      if (!GivesBefore(holders_[visit.holder].share, start)) hopeless_[visit.holder] = true;
+    }
+  }
 
   // Returns an empty chain if one shard would take two steps: each step was validated only alone.
   StepGroup ChainTo(size_t visit) const {
@@ -59,6 +76,7 @@ class ChainSearch {
   const std::vector<Holder>& holders_;
   FindStep find_step_;
   std::vector<Visit> visited_;
+  std::vector<bool> hopeless_;  // by holder
 };
 
 bool IsEmptier(const Holder& a, const Holder& b) {
