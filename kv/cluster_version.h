@@ -19,6 +19,7 @@ inline constexpr uint32_t kVersionWithElapsedTime = 2;
 inline constexpr uint32_t kVersionWithRedisAddress = 2;
 inline constexpr uint32_t kVersionWithScrubbing = 2;
 inline constexpr uint32_t kVersionWithDescent = 3;
+inline constexpr uint32_t kVersionWithNodesDigest = 3;
 inline constexpr uint32_t kVersionWithMajorityTime = 3;
 inline constexpr uint32_t kVersionWithBlindPuts = 3;
 inline constexpr uint32_t kVersionWithRedisClusterAddress = 3;

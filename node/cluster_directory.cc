@@ -82,6 +82,9 @@ DirectoryReport ClusterDirectory::MakeReport() const {
     report.self.host = context_.options.host;
   }
   report.disk_low = context_.LacksSpace();
+  if (context_.node.cluster_version >= kv::kVersionWithNodesDigest) {
+    report.nodes_digest = reporter_.nodes_digest();
+  }
   for (const auto& [shard, replica] : replicas_.running()) {
     if (shard == kv::kDirectoryShard) continue;
     for (ShardReport& said : replica->Report()) report.shards.push_back(std::move(said));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/crc32c.h"
 #include "base/status_macros.h"
 #include "sharding/shard_map_codec.h"
 
@@ -44,6 +45,12 @@ ShardReport TakeShardReport(Decoder& in) {
 
 }  // namespace
 
+uint64_t NodesDigest(const std::map<NodeId, sharding::NodeRecord>& nodes) {
+  uint32_t crc = 0;
+  for (const auto& [id, node] : nodes) crc = ExtendCrc32c(crc, sharding::EncodeNodeRecord(node));
+  return (uint64_t{nodes.size()} + 1) << 32 | crc;
+}
+
 void PutDirectoryReport(std::string& out, const DirectoryReport& report) {
   PutString(out, sharding::EncodeNodeRecord(report.self));
   PutVarint(out, report.map_version);
@@ -72,18 +79,20 @@ void TakeLoadSamples(Decoder& in, DirectoryReport& report) {
   for (ShardReport& shard : report.shards) shard.load_sample = TakeLoadSample(in);
 }
 
-bool HasDivergentShard(const DirectoryReport& report) {
-  return std::ranges::any_of(report.shards, &ShardReport::divergent);
+bool HasAlarmsOrDigest(const DirectoryReport& report) {
+  return report.nodes_digest != 0 || std::ranges::any_of(report.shards, &ShardReport::divergent);
 }
 
-void PutAlarms(std::string& out, const DirectoryReport& report) {
+void PutAlarmsAndDigest(std::string& out, const DirectoryReport& report) {
   PutFixed8(out, report.disk_low ? 1 : 0);
   for (const ShardReport& shard : report.shards) PutFixed8(out, shard.divergent ? 1 : 0);
+  PutVarint(out, report.nodes_digest);
 }
 
-void TakeAlarms(Decoder& in, DirectoryReport& report) {
+void TakeAlarmsAndDigest(Decoder& in, DirectoryReport& report) {
   report.disk_low = in.Bool();
   for (ShardReport& shard : report.shards) shard.divergent = in.Bool();
+  report.nodes_digest = in.Varint();
 }
 
 void PutDirectoryUpdate(std::string& out, const DirectoryUpdate& update) {

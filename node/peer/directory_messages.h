@@ -3,6 +3,7 @@
 #define FLOTILLA_NODE_PEER_DIRECTORY_MESSAGES_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -41,6 +42,8 @@ struct DirectoryReport {
   std::vector<ShardReport> shards;
   // The node refuses writes because its disk is nearly full.
   bool disk_low = false;
+  // NodesDigest of the node's copy of the node records. 0 below kv::kVersionWithNodesDigest.
+  uint64_t nodes_digest = 0;
 
   friend bool operator==(const DirectoryReport&, const DirectoryReport&) = default;
 };
@@ -48,7 +51,8 @@ struct DirectoryReport {
 // The reply to a report. Any node replies with at least the directory's leader, if it knows it.
 struct DirectoryUpdate {
   NodeId leader;
-  // Only the leader sends this: the changes since the requester's version, and all nodes.
+  // Only the leader sends this: the changes since the requester's version, and all nodes. It
+  // sends no nodes if the requester's digest shows that it has them.
   struct News {
     sharding::ShardMapDelta shards;
     std::vector<sharding::NodeRecord> nodes;
@@ -61,6 +65,9 @@ struct DirectoryUpdate {
   friend bool operator==(const DirectoryUpdate&, const DirectoryUpdate&) = default;
 };
 
+// Never returns 0.
+uint64_t NodesDigest(const std::map<NodeId, sharding::NodeRecord>& nodes);
+
 // Omits the load samples. They follow as a separate list, so a report without samples keeps its
 // original encoding.
 void PutDirectoryReport(std::string& out, const DirectoryReport& report);
@@ -68,10 +75,11 @@ absl::StatusOr<DirectoryReport> TakeDirectoryReport(Decoder& in);
 bool HasLoadSamples(const DirectoryReport& report);
 void PutLoadSamples(std::string& out, const DirectoryReport& report);
 void TakeLoadSamples(Decoder& in, DirectoryReport& report);
-// If a shard is divergent, `disk_low` and one byte for each shard follow the samples.
-bool HasDivergentShard(const DirectoryReport& report);
-void PutAlarms(std::string& out, const DirectoryReport& report);
-void TakeAlarms(Decoder& in, DirectoryReport& report);
+// If a shard is divergent or the report has a digest, `disk_low`, one byte for each shard and the
+// digest follow the samples.
+bool HasAlarmsOrDigest(const DirectoryReport& report);
+void PutAlarmsAndDigest(std::string& out, const DirectoryReport& report);
+void TakeAlarmsAndDigest(Decoder& in, DirectoryReport& report);
 // Omits the settings. They follow if the cluster has any.
 void PutDirectoryUpdate(std::string& out, const DirectoryUpdate& update);
 absl::StatusOr<DirectoryUpdate> TakeDirectoryUpdate(Decoder& in);

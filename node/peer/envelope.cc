@@ -44,12 +44,12 @@ enum class ItemKind : uint8_t {
   kSnapshotOfferWithAncestors = 30,
   kDigestReportWithAncestors = 31,
   kScrubVerdictOfPass = 32,
-  kDirectoryReportWithAlarms = 33,  // with load
+  kDirectoryReportWithAlarms = 33,  // with load, and the digest of the nodes
   kDirectoryUpdateWithSettings = 34,
 };
 
 ItemKind KindOf(const DirectoryReport& report) {
-  if (HasDivergentShard(report)) return ItemKind::kDirectoryReportWithAlarms;
+  if (HasAlarmsOrDigest(report)) return ItemKind::kDirectoryReportWithAlarms;
   if (report.disk_low) return ItemKind::kDirectoryReportOfLowDisk;
   return HasLoadSamples(report) ? ItemKind::kDirectoryReportWithLoad : ItemKind::kDirectoryReport;
 }
@@ -215,7 +215,7 @@ class ItemEncoder {
     PutKind(out_, kind);
     PutDirectoryReport(out_, item);
     if (kind != ItemKind::kDirectoryReport) PutLoadSamples(out_, item);
-    if (kind == ItemKind::kDirectoryReportWithAlarms) PutAlarms(out_, item);
+    if (kind == ItemKind::kDirectoryReportWithAlarms) PutAlarmsAndDigest(out_, item);
   }
   void operator()(const DirectoryUpdate& item) {
     const bool has_settings = item.news && item.news->settings != sharding::ClusterSettings();
@@ -357,7 +357,7 @@ absl::Status TakeDirectoryItem(ItemKind kind, Decoder& in, const Visit& give) {
     FLOTILLA_ASSIGN_OR_RETURN(DirectoryReport report, TakeDirectoryReport(in));
     if (kind != ItemKind::kDirectoryReport) TakeLoadSamples(in, report);
     report.disk_low = kind == ItemKind::kDirectoryReportOfLowDisk;
-    if (kind == ItemKind::kDirectoryReportWithAlarms) TakeAlarms(in, report);
+    if (kind == ItemKind::kDirectoryReportWithAlarms) TakeAlarmsAndDigest(in, report);
     give(std::move(report));
   }
   return absl::OkStatus();

@@ -16,6 +16,9 @@ namespace {
 constexpr size_t kMaxMerged = 64;
 // The keeper pushes every change to nodes that reported this recently. Others get it when they ask.
 constexpr Duration kListening = std::chrono::seconds(5);
+// After this many pushed updates, further changes wait for the next tick and go together. Both the
+// rate of changes and the number of listeners grow with the cluster.
+constexpr size_t kPushesPerTick = 64;
 
 // Counters are not the directory's business: they would make every report a change.
 sharding::ShardClaim WithoutCounters(sharding::ShardClaim claim) {
@@ -57,7 +60,9 @@ void DirectoryKeeper::Tick(std::optional<Term> leads) {
     fresh_.clear();
   }
   if (!term_.has_value()) return;
+  pushed_since_tick_ = 0;
   if (directory_.has_value()) {
+    if (push_is_due_) Push();
     Pump();
   } else if (!loading_) {
     Load();
@@ -122,6 +127,8 @@ void DirectoryKeeper::OnLoaded(const Loading& loading) {
     return;
   }
   directory_ = *std::move(directory);
+  nodes_digest_ = NodesDigest(directory_->nodes());
+  last_delta_ = {};
   logger_.Info("directory_loaded", {{"nodes", directory_->nodes().size()},
                                     {"shards", directory_->shards().shards().size()},
                                     {"version", directory_->shards().version()}});
@@ -148,6 +155,7 @@ void DirectoryKeeper::OnReport(NodeId from, DirectoryReport report) {
   Heard& heard = heard_[from];
   heard = {.report = std::move(report), .at = clock_.Now(), .told = 0};
   heard.told = heard.report.map_version;
+  heard.told_nodes = heard.report.nodes_digest;
   fresh_.insert(from);
   Tell(from, heard);
   Pump();
@@ -164,14 +172,32 @@ void DirectoryKeeper::ForgetNode(NodeId node) {
   fresh_.erase(node);
 }
 
+void DirectoryKeeper::Push() {
+  push_is_due_ = pushed_since_tick_ >= kPushesPerTick;
+  if (push_is_due_) return;
+  for (auto& [node, heard] : heard_) {
+    if (clock_.Now() - heard.at >= kListening) continue;
+    ++pushed_since_tick_;
+    Tell(node, heard);
+  }
+}
+
 void DirectoryKeeper::Tell(NodeId node, Heard& heard) {
   DirectoryUpdate update{.leader = self_, .news = {}};
   if (directory_.has_value()) {
     DirectoryUpdate::News& news = update.news.emplace();
-    news.shards = directory_->shards().Since(heard.told);
-    for (const auto& [id, record] : directory_->nodes()) news.nodes.push_back(record);
+    const sharding::ShardMap& map = directory_->shards();
+    if (last_delta_.since != heard.told || last_delta_.version != map.version()) {
+      last_delta_ = map.Since(heard.told);
+    }
+    news.shards = last_delta_;
+    heard.told = map.version();
     news.settings = directory_->settings();
-    heard.told = directory_->shards().version();
+    if (heard.told_nodes != nodes_digest_) {
+      for (const auto& [id, record] : directory_->nodes()) news.nodes.push_back(record);
+    }
+    // A node that sends no digest takes every list for the whole one.
+    if (heard.told_nodes != 0) heard.told_nodes = nodes_digest_;
   }
   port_.send(node, update);
 }
@@ -235,6 +261,7 @@ kv::DirectoryChange DirectoryKeeper::MergeReports() {
     if (!all) break;
     fresh_.erase(fresh_.begin());
   }
+  if (claims.empty()) return change;
   auto merged = directory_->Claim(claims);
   if (!merged.ok() || merged->shards.items.size() > 2 * kMaxMerged) merged = ClaimFirst(claims);
   if (merged.ok()) change.shards = std::move(merged->shards);
@@ -274,9 +301,11 @@ void DirectoryKeeper::OnCommitted(const kv::DirectoryChange& change, const Write
     return Forget(absl::UnavailableError("the metadata shard could not be updated"));
   }
   const Done done = *std::exchange(committing_, std::nullopt);
-  for (auto& [node, heard] : heard_) {
-    if (clock_.Now() - heard.at < kListening) Tell(node, heard);
+  if (!change.nodes.empty() || !change.forgotten.empty()) {
+    nodes_digest_ = NodesDigest(directory_->nodes());
   }
+  // A change of operations contains nothing else, and their records stay with the leader.
+  if (change.operations.empty()) Push();
   done(absl::OkStatus());
   Pump();
 }

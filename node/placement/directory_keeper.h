@@ -41,7 +41,8 @@ class DirectoryKeeper {
   struct Heard {
     DirectoryReport report;
     MonoTime at;
-    uint64_t told = 0;  // the version of the map that it was sent
+    uint64_t told = 0;        // the version of the map that it was sent
+    uint64_t told_nodes = 0;  // the digest of the nodes that it has or was sent; 0: unknown
   };
   // An empty change writes nothing. An error is passed on to the caller.
   using MakeChange = std::function<absl::StatusOr<kv::DirectoryChange>(const kv::Directory&)>;
@@ -89,6 +90,8 @@ class DirectoryKeeper {
   absl::StatusOr<kv::DirectoryChange> ClaimFirst(const std::vector<sharding::ShardClaim>& claims);
   void Commit(kv::DirectoryChange change, Done done);
   void OnCommitted(const kv::DirectoryChange& change, const WriteReply& reply);
+  // Sends the changes to all nodes that listen, now or with the next tick.
+  void Push();
   void Tell(NodeId node, Heard& heard);
   void Refuse(const absl::Status& why);
   // Wraps a callback so that it does nothing once the keeper is destroyed or has started over.
@@ -106,6 +109,11 @@ class DirectoryKeeper {
   uint64_t epoch_ = 0;
   bool loading_ = false;
   std::optional<kv::Directory> directory_;
+  uint64_t nodes_digest_ = 0;  // of `directory_`
+  // The last delta that was sent. Most nodes need the same one.
+  sharding::ShardMapDelta last_delta_;
+  size_t pushed_since_tick_ = 0;
+  bool push_is_due_ = false;
   // The callback of the change in flight.
   std::optional<Done> committing_;
   std::vector<Request> requests_;

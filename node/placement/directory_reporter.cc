@@ -23,6 +23,7 @@ constexpr size_t kAskedAtOnce = 3;
 bool IsNews(DirectoryReport now, DirectoryReport before) {
   for (DirectoryReport* report : {&now, &before}) {
     report->map_version = 0;
+    report->nodes_digest = 0;
     for (ShardReport& shard : report->shards) {
       shard.claim.counters = {};
       shard.learners.clear();
@@ -98,8 +99,11 @@ void DirectoryReporter::OnUpdate(const DirectoryUpdate& update) {
     map_ = {};  // the whole map comes with the next update
   }
   settings_ = update.news->settings;
-  nodes_.clear();
-  for (const sharding::NodeRecord& node : update.news->nodes) nodes_.emplace(node.node, node);
+  if (!update.news->nodes.empty()) {
+    nodes_.clear();
+    for (const sharding::NodeRecord& node : update.news->nodes) nodes_.emplace(node.node, node);
+    nodes_digest_ = NodesDigest(nodes_);
+  }
   std::erase_if(named_leaders_, [this](const auto& named) {
     const sharding::MappedShard* const shard = map_.FindShard(named.first);
     return shard == nullptr || shard->claim.leader.term > named.second.after;

@@ -46,6 +46,7 @@ class DirectoryReporter {
   const sharding::ShardMap& map() const { return map_; }
   const std::map<NodeId, sharding::NodeRecord>& nodes() const { return nodes_; }
   const sharding::ClusterSettings& settings() const { return settings_; }
+  uint64_t nodes_digest() const { return nodes_digest_; }
   // None when unknown.
   NodeId leader() const { return leader_; }
 
@@ -60,6 +61,7 @@ class DirectoryReporter {
   sharding::ShardMap map_;
   std::map<NodeId, sharding::NodeRecord> nodes_;
   sharding::ClusterSettings settings_;
+  uint64_t nodes_digest_ = NodesDigest({});
   NodeId leader_;
   size_t next_other_ = 0;
   // A leader that a member of the shard has named.

@@ -65,6 +65,7 @@ DirectoryReport ReportOfLowDisk() {
 
 DirectoryReport ReportWithAlarm(bool disk_low) {
   DirectoryReport report = ReportWithLoad();
+  report.nodes_digest = NodesDigest({{report.self.node, report.self}});
   report.disk_low = disk_low;
   report.shards[1].divergent = true;
   return report;
