@@ -24,6 +24,8 @@ constexpr size_t kHearsayMax = 1000;
 constexpr uint64_t kRoundsBeforeFoundingAlone = 20;
 // Ten seconds: after a restart the members of its own cluster have called it by then.
 constexpr uint64_t kRefusedRoundsMax = 10;
+// A new node has time to appear in the directory. One that is forgotten too early calls again.
+constexpr uint64_t kRoundsBeforeForgetting = 5;
 
 const NodeAddress* Find(const std::vector<NodeAddress>& addresses, NodeId node) {
   const auto it = std::find_if(addresses.begin(), addresses.end(),
@@ -156,23 +158,11 @@ void ClusterJoin::AskAround() {
   std::erase_if(answers_, [&](const auto& answer) {
     return request.asked_at - answer.second.asked_at > kAnswerCounts;
   });
-  const std::string hello = EncodeHello(LocalHello());
-  std::vector<std::string> addresses = hello_.join;
-  for (const auto& [node, peer] : peers_) addresses.push_back(peer.peer_address);
-  // Two that joined at the same time may be connected to all whom they know, who are then not asked
-  // any more, before these know of both.
-  for (const auto& [node, address] : listener_.ListedAddresses()) addresses.push_back(address);
-  const std::set<std::string> hearsay = std::exchange(hearsay_, {});
-  addresses.insert(addresses.end(), hearsay.begin(), hearsay.end());
-  const std::set<std::string> disputed = std::exchange(disputed_, {});
-  std::sort(addresses.begin(), addresses.end());
-  addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
+  const std::map<NodeId, std::string> listed = listener_.ListedAddresses();
+  ForgetRemovedPeers(listed);
+  const std::set<std::string> addresses = TakeAddressesToAsk(listed);
+  const std::string hello = addresses.empty() ? "" : EncodeHello(LocalHello());
   for (const std::string& address : addresses) {
-    const bool known = std::any_of(peers_.begin(), peers_.end(), [&](const auto& peer) {
-      return peer.second.peer_address == address && listener_.IsConnected(peer.first);
-    });
-    if (address == hello_.self.peer_address) continue;
-    if (joined() && known && !disputed.contains(address)) continue;
     transport_.Exchange(
         address, hello,
         lifetime_.Guard([this, request, address](absl::StatusOr<std::string> reply) {
@@ -185,6 +175,51 @@ void ClusterJoin::AskAround() {
   const Duration jitter(random_.Below(static_cast<uint64_t>(pause.count() / 4)));
   timer_ =
       executor_.PostAt(clock_.Now() + pause + jitter, lifetime_.Guard([this] { AskAround(); }));
+}
+
+// The directory drops a node once it has been removed and stopped. This node's copy may be old, and
+// omits the members of the directory's own group, so a peer in a local group stays in any case.
+void ClusterJoin::ForgetRemovedPeers(const std::map<NodeId, std::string>& listed) {
+  std::map<NodeId, uint64_t> before = std::exchange(unlisted_rounds_, {});
+  if (listed.empty()) return;
+  for (auto next = peers_.begin(); next != peers_.end();) {
+    const auto peer = next++;
+    const NodeId node = peer->first;
+    if (listed.contains(node) || listener_.IsConnected(node) || listener_.SharesShardWith(node)) {
+      continue;
+    }
+    if (before[node] < kRoundsBeforeForgetting) {
+      unlisted_rounds_[node] = before[node] + 1;
+      continue;
+    }
+    const std::string& address = peer->second.peer_address;
+    logger_.Info("peer_removed", {{"peer", node}, {"address", address}});
+    if (std::ranges::count(hello_.join, address) > 0) vacated_.insert(address);
+    peers_.erase(peer);
+    listener_.OnPeerRemoved(node);
+  }
+}
+
+std::set<std::string> ClusterJoin::TakeAddressesToAsk(const std::map<NodeId, std::string>& listed) {
+  std::set<std::string> addresses = std::exchange(hearsay_, {});
+  std::set<std::string> connected;
+  for (const auto& [node, peer] : peers_) {
+    addresses.insert(peer.peer_address);
+    if (joined() && listener_.IsConnected(node)) connected.insert(peer.peer_address);
+  }
+  // A node that has lost all its peers tries everything.
+  for (const std::string& address : hello_.join) {
+    if (connected.empty() || !vacated_.contains(address)) addresses.insert(address);
+  }
+  // Two that joined at the same time may be connected to all whom they know, who are then not asked
+  // any more, before these know of both.
+  for (const auto& [node, address] : listed) addresses.insert(address);
+  const std::set<std::string> disputed = std::exchange(disputed_, {});
+  for (const std::string& address : connected) {
+    if (!disputed.contains(address)) addresses.erase(address);
+  }
+  addresses.erase(hello_.self.peer_address);
+  return addresses;
 }
 
 void ClusterJoin::OnReply(const HelloRequest& request, const std::string& address,
@@ -258,7 +293,7 @@ bool ClusterJoin::IsCurrentAddress(NodeId node, const std::string& address) cons
   const auto known = peers_.find(node);
   const bool is_known_there = known != peers_.end() && known->second.peer_address == address;
   if (!is_known_there && listener_.IsConnected(node)) return false;
-  // The directory knows better than `peers_`, which keeps removed nodes and founding addresses.
+  // The directory knows better than `peers_`, which begins with the founding addresses.
   if (const std::map<NodeId, std::string> listed = listener_.ListedAddresses(); !listed.empty()) {
     const auto entry = listed.find(node);
     return entry != listed.end() && entry->second == address;
@@ -369,6 +404,7 @@ void ClusterJoin::Learn(const Hello& peer, const std::string& called) {
     return;
   }
   if (!CheckIsOnlyProcess(peer, called).ok()) return;
+  unlisted_rounds_.erase(peer.self.node);
   NodeAddress& known = peers_[peer.self.node];
   if (known != peer.self) {
     known = peer.self;

@@ -42,7 +42,11 @@ class ClusterJoin {
     virtual void OnJoined() = 0;
     // Where a peer is, as it said itself; again whenever that changes.
     virtual void OnPeerAddress(const NodeAddress& peer) = 0;
+    // The peer has left the cluster. If it comes back, OnPeerAddress is called again.
+    virtual void OnPeerRemoved(NodeId peer) = 0;
     virtual bool IsConnected(NodeId peer) const = 0;
+    // Whether a replica on this node has the peer in its group.
+    virtual bool SharesShardWith(NodeId peer) const = 0;
     // Where nodes of the cluster are, as the directory says; empty until it has been heard.
     virtual std::map<NodeId, std::string> ListedAddresses() const = 0;
     // By which disk the directory knows the node; none when it does not, as far as is known here.
@@ -83,6 +87,8 @@ class ClusterJoin {
 
   std::string DescribeMissingAnswers() const;
   void AskAround();
+  void ForgetRemovedPeers(const std::map<NodeId, std::string>& listed);
+  std::set<std::string> TakeAddressesToAsk(const std::map<NodeId, std::string>& listed);
   void OnReply(const HelloRequest& request, const std::string& address,
                absl::StatusOr<std::string> reply);
   void JudgeRefusals();
@@ -130,6 +136,10 @@ class ClusterJoin {
   bool is_duplicate_ = false;
   uint64_t duplicate_rounds_ = 0;
   std::map<NodeId, NodeAddress> peers_;
+  // For how many rounds in a row a peer has been silent, and unknown to the directory.
+  std::map<NodeId, uint64_t> unlisted_rounds_;
+  // The addresses in the join list at which a removed peer was.
+  std::set<std::string> vacated_;
   // Addresses of connected peers that have also called from elsewhere; asked in the next round.
   std::set<std::string> disputed_;
   // Addresses that peers named, to be asked in the next round.

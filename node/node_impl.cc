@@ -55,6 +55,20 @@ kv::RaiseLimits RaisedAbove(const kv::Limits& founding, const kv::Limits& now) {
           .max_command_bytes = raised(&kv::Limits::max_command_bytes)};
 }
 
+std::vector<NodeId> NodesInGroupsOf(const std::vector<std::shared_ptr<Replica>>& replicas) {
+  std::vector<NodeId> nodes;
+  for (const std::shared_ptr<Replica>& replica : replicas) {
+    const raft::Configuration& group = replica->configuration();
+    for (const auto* members : {&group.voters, &group.voters_outgoing, &group.learners}) {
+      for (const raft::Member& member : *members) {
+        const auto place = std::ranges::lower_bound(nodes, member.node);
+        if (place == nodes.end() || *place != member.node) nodes.insert(place, member.node);
+      }
+    }
+  }
+  return nodes;
+}
+
 absl::Status NoReplicaOf(ShardId shard) {
   return absl::NotFoundError("this node has no replica of shard " + ToString(shard));
 }
@@ -174,9 +188,7 @@ void NodeImpl::Host::OnFailed(ShardId shard, ReplicaId replica) {
 }
 
 void NodeImpl::RequestTurn(ShardId shard) {
-  if (std::find(awaiting_turn_.begin(), awaiting_turn_.end(), shard) == awaiting_turn_.end()) {
-    awaiting_turn_.push_back(shard);
-  }
+  if (is_awaiting_turn_.insert(shard).second) awaiting_turn_.push_back(shard);
   ScheduleTurn();
 }
 
@@ -190,6 +202,7 @@ void NodeImpl::Turn() {
   FLOTILLA_CHECK(turn_scheduled_);
   turn_scheduled_ = false;
   const std::vector<ShardId> shards = std::exchange(awaiting_turn_, {});
+  for (const ShardId shard : shards) is_awaiting_turn_.erase(shard);
   for (const ShardId shard : shards) {
     if (Replica* replica = replicas_->Find(shard)) replica->Turn();
   }
@@ -209,10 +222,17 @@ void NodeImpl::Turn() {
 void NodeImpl::Tick() {
   if (log_ended_) return;
   ++state_.ticks;
+  state_.replicas = replicas_->running().size();
   // The loop walks a copy, because a tick may remove a replica.
-  const std::map<ShardId, std::shared_ptr<Replica>> replicas = replicas_->running();
-  for (const auto& [shard, replica] : replicas) replica->Tick();
-  for (const auto& [peer, since] : peers_->connected()) AskForClock(peer);
+  std::vector<std::shared_ptr<Replica>> replicas;
+  replicas.reserve(state_.replicas);
+  for (const auto& [shard, replica] : replicas_->running()) replicas.push_back(replica);
+  for (const std::shared_ptr<Replica>& replica : replicas) replica->Tick();
+  shard_peers_ = NodesInGroupsOf(replicas);
+  // A leader consults only the clocks of its own group.
+  for (const NodeId peer : shard_peers_) {
+    if (IsConnected(peer)) AskForClock(peer);
+  }
   retired_->Tick();
   directory_->Tick();
   AdoptSettings();

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "base/lifetime.h"
 #include "node/cluster_directory.h"
 #include "node/cluster_join.h"
@@ -86,7 +87,9 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   // ClusterJoin::Listener.
   void OnJoined() override;
   void OnPeerAddress(const NodeAddress& peer) override;
+  void OnPeerRemoved(NodeId peer) override;
   bool IsConnected(NodeId peer) const override { return peers_->connected().contains(peer); }
+  bool SharesShardWith(NodeId peer) const override;
   std::map<NodeId, std::string> ListedAddresses() const override {
     return peers_->ListedAddresses();
   }
@@ -192,6 +195,9 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
 
   // Lists each replica that has requested the next turn once, in the order of the requests.
   std::vector<ShardId> awaiting_turn_;
+  absl::flat_hash_set<ShardId> is_awaiting_turn_;  // the same shards
+  // The nodes that had a member of a local replica's group at the last tick, ascending.
+  std::vector<NodeId> shard_peers_;
   bool turn_scheduled_ = false;
   TimerId tick_timer_ = 0;
   // The node has been ready at some time since its start.

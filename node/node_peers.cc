@@ -1,4 +1,5 @@
 // What a node hears from its peers: handshakes, connections and messages.
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -32,6 +33,15 @@ void NodeImpl::OnClusterVersion(uint32_t version) {
 void NodeImpl::OnPeerAddress(const NodeAddress& peer) {
   peers_->OnAddress(peer);
   if (join_->joined()) env_.transport.SetPeer(peer.node, peer.peer_address);
+}
+
+void NodeImpl::OnPeerRemoved(NodeId peer) {
+  peers_->OnRemoved(peer);
+  env_.transport.RemovePeer(peer);
+}
+
+bool NodeImpl::SharesShardWith(NodeId peer) const {
+  return std::ranges::binary_search(shard_peers_, peer);
 }
 
 absl::StatusOr<std::string> NodeImpl::OnExchange(std::string_view bytes) {

@@ -17,6 +17,7 @@ class PeerTable {
       : self_(std::move(self)), reporter_(reporter) {}
 
   void OnAddress(const NodeAddress& peer) { addresses_[peer.node] = peer; }
+  void OnRemoved(NodeId node) { addresses_.erase(node); }
   void OnConnected(NodeId node, MonoTime now) { connected_.try_emplace(node, now); }
   // These two return whether that is news.
   bool OnLost(NodeId node) { return connected_.erase(node) > 0; }

@@ -105,6 +105,7 @@ class ReplicaTable {
   std::map<ShardId, ReplicaId> lowest_allowed_;
   // The first replica of this process has had the data folder note that its log is in use.
   bool log_marked_ = false;
+  size_t next_peer_asked_ = 0;  // by AskAboutReplicas
   Lifetime lifetime_;
 };
 

@@ -1,9 +1,17 @@
 // How a node learns from its peers that a group has added or removed it.
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "node/replica_table.h"
 
 namespace flotilla::node {
+
+namespace {
+
+constexpr size_t kPeersAskedAtOnce = 16;
+
+}  // namespace
 
 void ReplicaTable::DeliverRaft(NodeId from, raft::Message message) {
   // The message must come from the node that it names, and be meant for this one.
@@ -93,16 +101,22 @@ bool ReplicaTable::IsAwaitedFromParent(const MembershipAnswer& answer) const {
 // Asks the leader to replace unfit replicas, and whether leaderless ones were removed while they
 // were away. The questions go to all peers, since the leader is unknown.
 void ReplicaTable::AskAboutReplicas() {
-  const auto ask = [this](const auto& question) {
-    for (const auto& [peer, since] : peers_.connected()) context_.outbox.Add(peer, question);
-  };
+  std::vector<NodeId> peers;
+  for (const auto& [peer, since] : peers_.connected()) peers.push_back(peer);
+  // After an outage all replicas are leaderless, so in a large cluster the peers take turns.
+  const size_t asked = std::min(peers.size(), kPeersAskedAtOnce);
+  const size_t first = std::exchange(next_peer_asked_, next_peer_asked_ + asked);
   // Only damage asks for a successor: whatever else keeps a replica from running, its state is
   // whole.
   const auto ask_about = [&](ShardId shard, const raft::Member& member, const absl::Status& why) {
     if (absl::IsDataLoss(why)) {
-      ask(RepairRequest{.group = shard, .failed = member});
-    } else {
-      ask(MembershipQuestion{.group = shard, .member = member});
+      const RepairRequest request{.group = shard, .failed = member};
+      for (const NodeId peer : peers) context_.outbox.Add(peer, request);
+      return;
+    }
+    const MembershipQuestion question{.group = shard, .member = member};
+    for (size_t i = 0; i < asked; ++i) {
+      context_.outbox.Add(peers[(first + i) % peers.size()], question);
     }
   };
   for (const auto& [shard, failed] : failed_) {

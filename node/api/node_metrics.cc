@@ -16,7 +16,7 @@ NodeMetrics::NodeMetrics(MetricsRegistry& registry)
       read_rounds(registry.AddCounter(
           "flotilla_raft_read_rounds_total",
           "Read index rounds asked for; one serves many reads, an idle replica asks "
-          "for five a second.")),
+          "for up to five a second.")),
       snapshots_sent(registry.AddCounter("flotilla_raft_snapshots_sent_total",
                                          "Snapshots that a peer has installed.")),
       snapshots_installed(registry.AddCounter("flotilla_raft_snapshots_installed_total",

@@ -53,6 +53,8 @@ class PeerTransport {
 
   // Sets the address of a node. A new address replaces its connections.
   virtual void SetPeer(NodeId node, const std::string& address) = 0;
+  // Closes the connections to a node and stops dialling it, until the next SetPeer.
+  virtual void RemovePeer(NodeId node) = 0;
 
   // Queues bytes for a peer. If the peer is disconnected or its queue is full, drops all of them,
   // as a network may always do, and returns false. Never blocks.

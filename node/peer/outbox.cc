@@ -69,6 +69,7 @@ void Outbox::OnTimeout() {
 void Outbox::Add(NodeId to, const PeerItem& item) {
   const PeerChannel channel = ChannelOf(item);
   Leaving& leaving = leaving_[{to, channel}];
+  if (leaving.envelope.empty()) begun_.emplace_back(to, channel);
   leaving.envelope.Add(item, clock_.Now());
   if (const auto* write = std::get_if<ForwardedWrite>(&item)) leaving.requests.push_back(write->id);
   if (const auto* read = std::get_if<ForwardedRead>(&item)) leaving.requests.push_back(read->id);
@@ -83,10 +84,14 @@ void Outbox::Send(NodeId to, PeerChannel channel, Leaving& leaving) {
 }
 
 void Outbox::Flush() {
-  for (auto& [to, held] : held_) held.is_released = false;
-  for (auto& [key, leaving] : leaving_) {
-    if (!leaving.envelope.empty()) Send(key.first, key.second, leaving);
+  std::erase_if(held_, [](const auto& each) { return each.second.messages.empty(); });
+  // A peer's urgent envelope leaves before its others.
+  std::ranges::sort(begun_);
+  for (const auto& [to, channel] : begun_) {
+    Leaving& leaving = leaving_[{to, channel}];
+    if (!leaving.envelope.empty()) Send(to, channel, leaving);
   }
+  begun_.clear();
 }
 
 }  // namespace flotilla::node

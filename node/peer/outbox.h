@@ -52,11 +52,12 @@ class Outbox {
   Executor& executor_;
   const Duration longest_hold_;
   uint32_t cluster_version_ = 1;
-  // Ordered, so that peers are served in the same order in every run of a seed.
   std::map<std::pair<NodeId, PeerChannel>, Leaving> leaving_;
+  // The envelopes that this turn has begun, so that a turn's cost is independent of idle peers.
+  std::vector<std::pair<NodeId, PeerChannel>> begun_;
   std::vector<ForwardId> unsent_;
-  std::map<NodeId, Held> held_;
-  TimerId timer_ = 0;  // pending while any message is held
+  std::map<NodeId, Held> held_;  // between turns, only peers with held messages
+  TimerId timer_ = 0;            // pending while any message is held
 };
 
 }  // namespace flotilla::node

@@ -80,6 +80,7 @@ class Replica {
   Route CurrentRoute() const { return shared_.CurrentRoute(); }
   const sharding::ShardDescriptor& descriptor() const { return shared_.applied.descriptor; }
   const kv::Limits& limits() const { return shared_.applied.limits; }
+  const raft::Configuration& configuration() const { return shared_.core.configuration(); }
   bool HasFailed() const { return shared_.phase.has_failed(); }
   // OK unless the replica has failed.
   const absl::Status& failure() const { return shared_.phase.failure(); }

@@ -38,6 +38,8 @@ struct HostState {
   NodePhase phase = NodePhase::kStarting;
   // Counts the node's ticks since its start.
   uint64_t ticks = 0;
+  // The number of running replicas at the last tick.
+  size_t replicas = 0;
   // The node may write and send the formats up to this version (docs/upgrades.md). It only rises.
   uint32_t cluster_version = 1;
   // As of the last check.

@@ -118,6 +118,7 @@ class ReplicaRequests {
   // Set when a read index has failed. A retry before the next tick or the next leader would spin.
   bool reads_wait_for_tick_ = false;
   MonoTime last_read_round_;
+  MonoTime stale_reads_expected_until_ = MonoTime::min();
   Freshness freshness_;
   // The index of the last snapshot that this replica needed.
   LogIndex offered_index_;

@@ -18,6 +18,11 @@ constexpr size_t kReadBatches = 2;
 // An idle replica asks for a read index this often. The age that a stale read reports is about that
 // exact.
 constexpr Duration kIdleReadRounds = std::chrono::milliseconds(200);
+// Those requests cost as much as the heartbeats. So a node with many replicas makes them less often
+// for a replica that has served no stale read lately. The interval stays well below kLongBehind.
+constexpr size_t kManyReplicas = 32;
+constexpr Duration kRareIdleReadRounds = 3 * kIdleReadRounds;
+constexpr Duration kStaleReadsExpected = std::chrono::minutes(1);
 // A replica counts as behind when it was last up to date this long ago.
 constexpr Duration kLongBehind = std::chrono::seconds(1);
 
@@ -66,6 +71,7 @@ void ReplicaRequests::Queue(PendingRead read) {
     context_.pacing.read_rounds.OnRequest();
     reads_.Add(std::move(read));
   } else if (shared_.applier.has_state()) {
+    stale_reads_expected_until_ = shared_.Now() + kStaleReadsExpected;
     read.request.read.ignores_locks = true;
     read.milestones.begun = read.milestones.agreed = shared_.Now();
     reads_.AddReady(std::move(read));
@@ -79,14 +85,19 @@ void ReplicaRequests::Queue(PendingRead read) {
 // An idle replica also asks now and then, so that stale reads can report their age.
 void ReplicaRequests::RegisterReads() {
   FLOTILLA_CHECK(!shared_.phase.holds_snapshot());
-  const bool idle = !reads_.has_waiting() && shared_.Now() < last_read_round_ + kIdleReadRounds;
+  const MonoTime now = shared_.Now();
+  const bool rarely = context_.node.replicas > kManyReplicas && now >= stale_reads_expected_until_;
+  const Duration interval = rarely ? kRareIdleReadRounds : kIdleReadRounds;
+  // All replicas of the node ask at the same multiples of the interval, and so share envelopes.
+  const bool idle = !reads_.has_waiting() && now.time_since_epoch() / interval ==
+                                                 last_read_round_.time_since_epoch() / interval;
   if (idle || reads_wait_for_tick_) return;
   if (!context_.pacing.read_rounds.MayJoin(shared_.shard)) return;
   const absl::StatusOr<raft::ReadId> id = shared_.core.ReadIndex();
   if (id.ok()) {
     context_.metrics.read_rounds.Add();
     if (reads_.has_waiting()) context_.pacing.read_rounds.Await(shared_.shard);
-    last_read_round_ = shared_.Now();
+    last_read_round_ = now;
     reads_.Registered(*id, last_read_round_);
   } else {
     reads_wait_for_tick_ = true;

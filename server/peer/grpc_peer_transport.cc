@@ -51,7 +51,9 @@ GrpcPeerTransport::GrpcPeerTransport(const PeerOptions& options, GrpcLoop& loop,
 
 void GrpcPeerTransport::Close() {
   for (auto& [node, peer] : peers_) {
-    for (auto& link : peer.links) link->Close();
+    for (auto& link : peer.links) {
+      if (link != nullptr) link->Close();
+    }
   }
 }
 
@@ -86,6 +88,15 @@ void GrpcPeerTransport::SetPeer(NodeId node, const std::string& address) {
     peer.links[i] = std::make_shared<PeerLink>(
         environment_, node, static_cast<node::PeerChannel>(i), address, peer.metrics[i]);
     peer.links[i]->Start();
+  }
+}
+
+void GrpcPeerTransport::RemovePeer(NodeId node) {
+  const auto peer = peers_.find(node);
+  if (peer == peers_.end()) return;
+  peer->second.address.clear();
+  for (const auto& link : std::exchange(peer->second.links, {})) {
+    if (link != nullptr) link->Close();
   }
 }
 

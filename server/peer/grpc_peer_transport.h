@@ -40,11 +40,13 @@ class GrpcPeerTransport : public node::PeerTransport {
   std::string WhyUnreachable(NodeId node) const;
 
   void SetPeer(NodeId node, const std::string& address) override;
+  void RemovePeer(NodeId node) override;
   bool Send(NodeId to, node::PeerChannel channel, std::string bytes) override;
   void Exchange(const std::string& address, std::string hello,
                 absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) override;
 
  private:
+  // A removed peer keeps only its metrics, which the registry never drops.
   struct Peer {
     std::string address;
     std::array<PeerLinkMetrics, node::kPeerChannelCount> metrics;

@@ -21,6 +21,9 @@ constexpr int kLeastUnansweredTurns = kTurnsPerSilence;
 // A connection can be dead though others to the peer are alive. On a slow line an answer may take
 // its time.
 constexpr int kUnansweredTurnsMax = 20 * kTurnsPerSilence;
+// The answer to the urgent link's probe shows all three links that the peer is alive, so the other
+// two wait this long. That still leaves their probes kLeastUnansweredTurns.
+constexpr int kSilentTurnsBeforeAllAsk = kSilentTurnsMax - kLeastUnansweredTurns - 1;
 constexpr int kTurnsBetweenQuestions = 4 * kTurnsPerSilence;
 
 }  // namespace
@@ -101,7 +104,8 @@ void PeerLink::Watch() {
     return GiveUp("it has stopped responding");
   }
   if (unanswered_turns_ >= kUnansweredTurnsMax) return GiveUp("the connection is dead");
-  if (silent_turns_ > 0 || ++turns_since_question_ >= kTurnsBetweenQuestions) {
+  const int asks_after = channel_ == node::PeerChannel::kUrgent ? 1 : kSilentTurnsBeforeAllAsk;
+  if (silent_turns_ >= asks_after || ++turns_since_question_ >= kTurnsBetweenQuestions) {
     turns_since_question_ = 0;
     stream_->Ask();
   }

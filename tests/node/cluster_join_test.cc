@@ -342,6 +342,22 @@ TEST_F(ClusterJoinTest, NodesThatMissedEachOtherMeetThroughTheDirectory) {
   EXPECT_EQ(nodes_[5]->addresses[NodeId(4)].peer_address, AddressOf(4));
 }
 
+TEST_F(ClusterJoinTest, ASilentPeerIsForgottenUnlessTheDirectoryOrAGroupHasIt) {
+  FormAndServe();
+  Kill(3);
+  nodes_[1]->except = nodes_[2]->except = {NodeId(3)};
+  Run(std::chrono::seconds(10));
+  EXPECT_TRUE(nodes_[1]->addresses.contains(NodeId(3))) << "the directory has not been heard";
+  List({1, 2, 3});
+  Run(std::chrono::seconds(10));
+  EXPECT_TRUE(nodes_[1]->addresses.contains(NodeId(3)));
+  List({1, 2});
+  nodes_[2]->in_groups = {NodeId(3)};
+  Run(std::chrono::seconds(10));
+  EXPECT_FALSE(nodes_[1]->addresses.contains(NodeId(3)));
+  EXPECT_TRUE(nodes_[2]->addresses.contains(NodeId(3)));
+}
+
 TEST_F(ClusterJoinTest, TwoNodesUnderOneIdFormNothing) {
   Start(1);
   Start(2);

@@ -32,6 +32,7 @@ class FakeTransport : public PeerTransport {
   };
 
   void SetPeer(NodeId node, const std::string& address) override { peers[node] = address; }
+  void RemovePeer(NodeId node) override { peers.erase(node); }
   bool Send(NodeId to, PeerChannel channel, std::string bytes) override {
     if (drops) return false;
     sent.push_back({to, channel, std::move(bytes)});

@@ -51,6 +51,8 @@ class Joiner : public ClusterJoin::Listener {
   void OnJoined() override { ++joined; }
   void OnPeerAddress(const NodeAddress& peer) override { addresses[peer.node] = peer; }
   bool IsConnected(NodeId peer) const override { return connected && !except.contains(peer); }
+  void OnPeerRemoved(NodeId peer) override { addresses.erase(peer); }
+  bool SharesShardWith(NodeId peer) const override { return in_groups.contains(peer); }
   std::map<NodeId, std::string> ListedAddresses() const override { return listed; }
   Incarnation ListedIncarnation(NodeId node) const override {
     return disks.contains(node) ? disks.at(node) : Incarnation();
@@ -64,6 +66,7 @@ class Joiner : public ClusterJoin::Listener {
   FakeTransport transport;
   bool connected = false;   // to all whom it knows
   std::set<NodeId> except;  // but not to these
+  std::set<NodeId> in_groups;
   // What the directory says.
   std::map<NodeId, std::string> listed;
   std::map<NodeId, Incarnation> disks;

@@ -190,6 +190,23 @@ TEST(PeerTransport, ReportsALostPeerAndReconnectsWhenItIsBack) {
   EXPECT_THAT(two.events.Take(1), ElementsAre("1 urgent again"));
 }
 
+TEST(PeerTransport, DropsARemovedPeerUntilItIsSetAgain) {
+  Peer one(1);
+  Peer two(2);
+  one.Know(2, two.address());
+  EXPECT_THAT(one.events.Take(1), ElementsAre("connected 2"));
+  one.Run([&] {
+    one.transport().RemovePeer(NodeId(2));
+    EXPECT_FALSE(one.transport().Send(NodeId(2), PeerChannel::kUrgent, "dropped"));
+  });
+  EXPECT_THAT(one.events.Take(1), ElementsAre("lost 2"));
+  one.Know(2, two.address());
+  EXPECT_THAT(one.events.Take(1), ElementsAre("connected 2"));
+  one.Send(2, PeerChannel::kUrgent, "again");
+  EXPECT_THAT(two.events.Take(1), ElementsAre("1 urgent again"));
+  one.Run([&] { one.transport().RemovePeer(NodeId(2)); });
+}
+
 TEST(PeerTransport, ARefusedHandshakeIsTriedAgainUntilItIsTaken) {
   Peer one(1);
   Peer two(2);

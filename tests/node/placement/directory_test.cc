@@ -8,6 +8,7 @@
 
 #include "gtest/gtest.h"
 #include "node/node.h"
+#include "node/peer/envelope.h"
 #include "tests/node/node_rig.h"
 #include "tests/support/ring_halves.h"
 
@@ -161,6 +162,70 @@ TEST(NodeDirectory, TheNextLeaderKnowsAtOnceWhatIsUnderWay) {
   };
   ASSERT_TRUE(rig.RunUntil([&] { return !under_way().empty(); }, seconds(4)));
   EXPECT_EQ(under_way()[0].operation, *begun);
+}
+
+// Node 3 is a founder, and in every join list. Node 5 starts only after it has gone.
+TEST(NodeDirectory, NobodyCallsARemovedNodeUntilItComesBack) {
+  NodeRig rig(8, 5, 3, [](NodeOptions& options) {
+    options.balance = true;
+    options.gone_after = seconds(6);
+  });
+  const auto lists = [&](uint64_t id, size_t nodes) {
+    return rig.RunUntil([&] { return rig.node(id)->Status().directory.nodes.size() == nodes; });
+  };
+  for (const uint64_t id : {1, 2, 3, 4}) rig.Start(id);
+  ASSERT_TRUE(lists(1, 4));
+  rig.node(rig.LeaderOf(kv::kDirectoryShard))
+      ->SetNodeDuty(NodeId(3), sharding::NodeDuty::kLeave,
+                    [](const absl::Status& status) { EXPECT_TRUE(status.ok()) << status; });
+  rig.world().RunFor(seconds(1));
+  rig.Kill(3);
+  ASSERT_TRUE(lists(1, 3));
+  rig.Start(5);
+  rig.world().RunFor(seconds(10));
+
+  int calls = 0;
+  rig.network().SetFilter([&calls](auto, simulation::NodeIndex to, auto, std::string&) {
+    calls += to == 3 ? 1 : 0;
+    return true;
+  });
+  rig.world().RunFor(seconds(3));
+  rig.network().SetFilter(nullptr);
+  EXPECT_EQ(calls, 0);
+  rig.Start(3);
+  EXPECT_TRUE(lists(5, 5));
+  EXPECT_TRUE(rig.RunUntil([&] { return rig.node(5)->Status().connected.size() == 4; }));
+}
+
+TEST(NodeDirectory, SendsTheNodeRecordsOnlyToANodeThatLacksThem) {
+  NodeRig rig(9, 5, 3);
+  for (const uint64_t id : {1, 2, 3, 4}) rig.Start(id);
+  rig.world().RunFor(seconds(3));
+  int updates = 0;
+  int lists = 0;
+  bool loses = false;
+  rig.network().SetFilter([&](auto, simulation::NodeIndex to, int channel, std::string& bytes) {
+    if (to != 4 || channel != static_cast<int>(PeerChannel::kAppend)) return true;
+    const auto count = [&](const PeerItem& item) {
+      const auto* update = std::get_if<DirectoryUpdate>(&item);
+      if (update == nullptr || !update->news.has_value()) return;
+      ++updates;
+      lists += update->news->nodes.empty() ? 0 : 1;
+    };
+    EXPECT_TRUE(ReadEnvelope(simulation::SimTransport::PayloadOf(bytes), MonoTime(), count).ok());
+    return !loses;
+  });
+  rig.world().RunFor(seconds(3));
+  EXPECT_GT(updates, 0);
+  EXPECT_EQ(lists, 0);
+
+  loses = true;
+  rig.Start(5);
+  EXPECT_TRUE(rig.RunUntil([&] { return lists > 0; }));
+  EXPECT_EQ(rig.node(4)->Status().directory.nodes.size(), 4);
+  loses = false;
+  EXPECT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().directory.nodes.size() == 5; }));
+  rig.network().SetFilter(nullptr);
 }
 
 TEST(NodeDirectory, IsNotForClients) {

@@ -105,5 +105,19 @@ TEST_F(NodeFreshness, ARestartMakesNothingFresh) {
   EXPECT_GE(read.lag, std::chrono::hours(1000));
 }
 
+TEST(NodeFreshnessOfManyShards, OnlyTheFirstStaleReadReportsALongerLag) {
+  NodeRig rig(22, 3, 3, [](NodeOptions& options) { options.initial_shards = 40; });
+  rig.StartAll();
+  rig.world().RunFor(std::chrono::seconds(2));
+  const auto lag = [&] {
+    return rig.Read(1, {.operation = kv::Get{.key = "k"}}, ReadLevel::kStale).lag;
+  };
+  EXPECT_LE(lag(), std::chrono::milliseconds(700));
+  for (int i = 0; i < 10; ++i) {
+    rig.world().RunFor(std::chrono::milliseconds(100));
+    EXPECT_LE(lag(), std::chrono::milliseconds(300));
+  }
+}
+
 }  // namespace
 }  // namespace flotilla::node

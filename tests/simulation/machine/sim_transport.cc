@@ -83,14 +83,20 @@ void SimTransport::SetPeer(NodeId node, const std::string& address) {
   Dial(node);
 }
 
+void SimTransport::RemovePeer(NodeId node) {
+  const auto peer = peers_.extract(node);
+  if (!peer.empty() && peer.mapped().connected) events_->OnPeerLost(node);
+}
+
 void SimTransport::Dial(NodeId node) {
-  Peer& peer = peers_[node];
-  if (peer.connected) return;
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || found->second.connected) return;
+  Peer& peer = found->second;
   peer.dial = next_id_++;
   SendControl(peer.machine, kDial, peer.dial, events_->LocalHello());
   executor_.PostAt(clock_.Now() + kRedial, [this, node, dial = peer.dial] {
-    const Peer& dialled = peers_[node];
-    if (!dialled.connected && dialled.dial == dial) Dial(node);
+    const auto dialled = peers_.find(node);
+    if (dialled != peers_.end() && dialled->second.dial == dial) Dial(node);
   });
 }
 
@@ -236,8 +242,9 @@ void SimTransport::KeepAlive(NodeId node) {
   }
   SendControl(peer.machine, kPing, peer.dial, "");
   executor_.PostAt(clock_.Now() + kPingInterval, [this, node, dial = peer.dial] {
-    const Peer& asked = peers_[node];
-    if (asked.connected && asked.dial == dial) KeepAlive(node);
+    const auto asked = peers_.find(node);
+    if (asked == peers_.end()) return;
+    if (asked->second.connected && asked->second.dial == dial) KeepAlive(node);
   });
 }
 

@@ -34,6 +34,7 @@ class SimTransport : public node::PeerTransport {
   void Attach(node::PeerEvents& events, SimNetwork::Handler others = {});
 
   void SetPeer(NodeId node, const std::string& address) override;
+  void RemovePeer(NodeId node) override;
   bool Send(NodeId to, node::PeerChannel channel, std::string bytes) override;
   void Exchange(const std::string& address, std::string hello,
                 absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) override;

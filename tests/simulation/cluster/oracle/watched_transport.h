@@ -22,6 +22,7 @@ class WatchedTransport : public node::PeerTransport {
   void SetPeer(NodeId node, const std::string& address) override {
     transport_.SetPeer(node, address);
   }
+  void RemovePeer(NodeId node) override { transport_.RemovePeer(node); }
   bool Send(NodeId to, node::PeerChannel channel, std::string bytes) override {
     watcher_(bytes);
     return transport_.Send(to, channel, std::move(bytes));
