@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-all test-asan test-tsan lint format sim mutants \
            up down compose-test chaos chaos-matrix chaos-controls check-history recovery bench-smoke \
-           image docs-test console-pictures sim-coverage \
+           image docs-test console-pictures sim-coverage sim-large \
            bench bench-real bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
            bench-coordination bench-txn backup-test security-test upgrade-test coordination-demo \
            bank-demo redis-apps-test kubernetes-test scale-test bench-zones clean
@@ -31,6 +31,7 @@ help:
 	@echo 'make console-pictures  retake the pictures of docs/console.md'
 	@echo 'make format        format all C++ files'
 	@echo 'make sim           simulate new seeds (SEEDS=500), or one (SEED=n) with its trace'
+	@echo 'make sim-large     simulate 100 nodes and 4,000 shards, and count what they cost (SEED=n)'
 	@echo 'make sim-coverage  which lines of the store and the client the simulator never runs'
 	@echo 'make fuzz          feed the parsers with mutated inputs (ROUNDS=200000, SEED=n, ONLY=name)'
 	@echo 'make mutants       plant bugs, one at a time: the simulator must find each (ONLY=name)'

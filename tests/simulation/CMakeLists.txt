@@ -574,4 +574,5 @@ flotilla_executable(check_history
     flotilla::history
 )
 
+add_subdirectory(large)
 add_subdirectory(transactions)

@@ -142,7 +142,7 @@ void ClusterHost::Start(NodeIndex node) {
                                                      machine.executor(), MachineAt);
   process.watched_transport =
       std::make_unique<WatchedTransport>(*process.transport, [this, node](std::string_view bytes) {
-        oracle_.OnSent(node, bytes);
+        if (options_.checks_messages) oracle_.OnSent(node, bytes);
         events_.sent(node, bytes);
       });
   process.engines = oracle_.Watch(node, std::make_unique<storage::MapEngineSource>(

@@ -37,6 +37,8 @@ struct ClusterHostOptions {
   node::NodeOptions node;
   storage::MapEngineOptions engine;
   server::Gateway::Options gateway;
+  // Whether the oracle reads every message between nodes. It compares applied states either way.
+  bool checks_messages = true;
 
   NodeIndex machines() const { return founders + spares; }
 };

@@ -47,7 +47,11 @@ bool SimWorld::Step() {
   Note(uint64_t{event->payload_crc} << 32 | uint64_t{event->node} << 3 |
        static_cast<uint64_t>(event->kind));
   in_event_ = true;
-  event->task();
+  if (runner_) {
+    runner_(*event);
+  } else {
+    event->task();
+  }
   event.reset();
   in_event_ = false;
   RunEndOfEvent();

@@ -5,7 +5,9 @@
 #define FLOTILLA_TESTS_SIMULATION_MACHINE_SIM_WORLD_H_
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -48,6 +50,9 @@ class SimWorld {
   void RunUntil(Duration time);
   void RunFor(Duration time) { RunUntil(now_ + time); }
 
+  // Has `runner` run the task of every event, so that it can measure them. Null ends that.
+  void RunEventsWith(std::function<void(Event&)> runner) { runner_ = std::move(runner); }
+
   // Makes a fact part of the hash.
   void Note(uint64_t fact) { hash_ = Mix(hash_, fact); }
   uint64_t hash() const { return hash_; }
@@ -67,6 +72,7 @@ class SimWorld {
   bool in_event_ = false;
   bool ending_event_ = false;
   std::vector<Task> end_of_event_;
+  std::function<void(Event&)> runner_;
 };
 
 }  // namespace flotilla::simulation

@@ -166,7 +166,7 @@ class SimKvConnection final : public client::KvConnection {
       v1::GetShardMapResponse response;
       response.ParseFromString(bytes);
       asks_for_map_ = false;
-      TraceEvent("shard map, " + response.ShortDebugString());
+      if (channel_.record_.tracing()) TraceEvent("shard map, " + response.ShortDebugString());
       events_.OnShardMap(client::DecodeShardMap(response));
       return;
     }
