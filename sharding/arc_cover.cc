@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 
 namespace flotilla::sharding {
 namespace {
@@ -45,9 +46,15 @@ ArcCover ArcCover::WithoutKeys(std::string_view from, std::string_view to) {
 }
 
 std::vector<Arc> ArcCover::Add(const Arc& arc) {
-  std::vector<Arc> fresh = Without(arc, covered_);
-  covered_.insert(covered_.end(), fresh.begin(), fresh.end());
-  std::sort(covered_.begin(), covered_.end(), ByFirst);
+  // A scan adds an arc for each of thousands of shards, so only the overlapping ones are visited.
+  const auto begin = std::ranges::partition_point(
+      covered_, [&](const Arc& other) { return other.last < arc.first; });
+  const auto end = std::ranges::partition_point(
+      covered_, [&](const Arc& other) { return other.first <= arc.last; });
+  std::vector<Arc> fresh = Without(arc, std::span<const Arc>(begin, end));
+  const auto overlapping = end - begin;
+  const auto added = covered_.insert(end, fresh.begin(), fresh.end());
+  std::sort(added - overlapping, added + std::ssize(fresh), ByFirst);
   return fresh;
 }
 
