@@ -16,8 +16,6 @@ namespace {
 
 constexpr std::string_view kPrefix = "FLOTILLA_";
 constexpr std::string_view kConfigVariable = "FLOTILLA_CONFIG";
-// Kubernetes sets this for a service named "flotilla". It is only two letters from FLOTILLA_HOST.
-constexpr std::string_view kServiceVariable = "FLOTILLA_PORT";
 constexpr std::string_view kConsent = "--i-want-to-lose-data";
 
 absl::Status Unknown(std::string_view what, std::string_view name, std::string_view origin) {
@@ -47,7 +45,6 @@ bool TakeAction(std::string_view argument, CommandLine::Action* action) {
 
 // An environment variable that is spelt like a setting's, but not quite.
 const Setting* MisspeltSetting(std::string_view variable) {
-  if (variable == kServiceVariable) return nullptr;
   std::string name(variable.substr(kPrefix.size()));
   std::ranges::transform(name, name.begin(), [](char c) {
     return c == '_' ? '-' : static_cast<char>(std::tolower(static_cast<unsigned char>(c)));

@@ -133,7 +133,7 @@ absl::Status ValidateCluster(const ServerOptions& options) {
     return absl::InvalidArgumentError("zone is not UTF-8; save the settings in that encoding");
   }
   if (!IsUtf8(options.host)) {
-    return absl::InvalidArgumentError("host is not UTF-8; save the settings in that encoding");
+    return absl::InvalidArgumentError("host-id is not UTF-8; save the settings in that encoding");
   }
   if (options.weight > kMaxWeight) {
     return absl::InvalidArgumentError(

@@ -96,8 +96,9 @@ constexpr Setting kSettings[] = {
     Of<&O::zone>("zone",
                  "This node's failure zone. The replicas of a shard are spread over zones. If "
                  "unset, the node is a zone of its own."),
-    Of<&O::host>("host",
-                 "The machine that this node runs on. The replicas of a shard never share a host. "
+    Of<&O::host>("host-id",
+                 "A name for the machine that this node runs on. The replicas of a shard never "
+                 "share a host. "
                  "If unset, the node is a host of its own."),
     Of<&O::weight>(
         "weight",

@@ -53,7 +53,7 @@ def test_replicas_follow_the_setting_and_avoid_shared_hosts(
         make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
     cluster = make_cluster(size=6, flags=["--shards=6"])
     for node in cluster.nodes:
-        node.flags += [f"--host=m{max(node.number, 2)}", f"--zone=z{max(node.number, 2) % 3}"]
+        node.flags += [f"--host-id=m{max(node.number, 2)}", f"--zone=z{max(node.number, 2) % 3}"]
     shell = Shell(program, cluster.start().nodes[0], tmp_path)
     shell.run("flotilla put kept 1")
 
