@@ -1,4 +1,5 @@
-# Every target is one script in scripts/, which can be called directly and says what it does.
+# Every target is one script in scripts/ or scripts/scaling/, which can be called directly and says
+# what it does.
 
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-all test-asan test-tsan lint format sim mutants \
@@ -59,4 +60,4 @@ help:
 	@echo 'make clean         remove what the build made'
 
 $(targets):
-	@scripts/$@
+	@$(firstword $(wildcard scripts/scaling/$@) scripts/$@)

@@ -1,4 +1,4 @@
-// scale_load: what scripts/scale-test does to the data of a cluster.
+// scale_load: what make scale-test does to the data of a cluster.
 //
 //   scale_load fill|read|delete-half|verify --endpoints 127.0.0.1:6170 --keys 1000000
 //

@@ -1,5 +1,5 @@
 """Checks the manifests' types, and follows docs/kubernetes.md with stand-ins for Kubernetes.
-Usage: python3 -m chaos.drills.kubernetes IMAGE, which scripts/kubernetes-test does
+Usage: python3 -m chaos.drills.kubernetes IMAGE, which make kubernetes-test does
 
 The pods' logs go to out/kubernetes-test. The last line is JSON.
 """

@@ -53,7 +53,8 @@ def test_no_two_instances_share_a_port_or_a_data_directory(program: pathlib.Path
         _, *flags = command.replace("%i", instance).split()
         settings = yaml.safe_load(
             subprocess.check_output([program, *flags, "--insecure", "--print-config"]))
-        assert [settings[name] for name in ("node-id", "host", "nodes-per-host")] == [23, "big2", 4]
+        assert [settings[name] for name in ("node-id", "host-id", "nodes-per-host")] == [
+            23, "big2", 4]
         assert settings["data-dir"] == "/var/lib/" + unit["StateDirectory"].replace("%i", instance)
         taken += [settings["data-dir"], *(settings[f"listen-{port}"] for port in PORTS)]
     assert len(set(taken)) == len(taken)
