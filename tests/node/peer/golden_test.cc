@@ -169,6 +169,7 @@ TEST(GoldenFormats, AReportWithAnAlarm) {
   shard.claim.descriptor = {.shard = ShardId(7), .arc = {}, .version = 2};
   DirectoryReport report{.self = {.node = NodeId(2)}, .shards = {shard, shard}, .disk_low = true};
   report.shards[1].divergent = true;
+  report.nodes_digest = 0x2'0000'0005;
   EnvelopeWriter writer;
   writer.Add(report, kGoldenTime);
   EXPECT_EQ(tests::ToHex(writer.Take()),
