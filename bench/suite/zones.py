@@ -43,13 +43,23 @@ def zone_of(node_id: int) -> str:
 class ZonedCluster(NetworkCluster):
     """Each node is in a zone of its own."""
 
+    def __init__(self, folder: pathlib.Path) -> None:
+        super().__init__(network_cluster.plan(folder))
+        self.lines = detours.Detours(folder)
+
+    def kill_all(self) -> None:
+        try:
+            self.lines.close_all()
+        finally:
+            super().kill_all()
+
     def _wrapper(self, node_id: int) -> list[str]:
         return ["env", f"FLOTILLA_ZONE={zone_of(node_id)}", *super()._wrapper(node_id)]
 
 
 def load(cluster: ZonedCluster, name: str, beside: int, case: Case, *arguments: str) -> Report:
     """The client runs in the network of the node `beside`, so only the other two are far away."""
-    others = machine.OtherWork(cluster.pids)
+    others = machine.OtherWork([*cluster.pids, *cluster.lines.pids])
     output = subprocess.run(
         ["nsenter", f"--net={cluster.network_of(beside)}", PROGRAMS / "load_generator",
          f"--endpoints={cluster.nodes[beside].client}", *case.load_arguments(), *arguments],
@@ -71,19 +81,19 @@ def gather_leaders(cluster: ZonedCluster) -> None:
         "the leaders move to their zone", SETTLE_SECONDS_MAX, pause=0.5)
 
 
-def set_delay(cluster: ZonedCluster, lines: detours.Detours, round_trip_ms: float) -> float:
+def set_delay(cluster: ZonedCluster, round_trip_ms: float) -> float:
     """Returns the measured round trip. It passes the lines of two nodes, each of them twice."""
-    lines.close_all()
+    cluster.lines.close_all()
     for node_id in cluster.nodes:
-        lines.open(node_id, round_trip_ms / 4, 0)
+        cluster.lines.open(node_id, round_trip_ms / 4, 0)
     measured = sum(statistics.median(round_trip.round_trips_ms(cluster.nodes[node_id].host, 15))
                    for node_id in (HOME, AWAY))
     print(f"--- a round trip between two zones takes {measured:.1f} ms", flush=True)
     return measured
 
 
-def measure(cluster: ZonedCluster, lines: detours.Detours) -> dict[str, float]:
-    trip_ms = set_delay(cluster, lines, ROUND_TRIP_MS)
+def measure(cluster: ZonedCluster) -> dict[str, float]:
+    trip_ms = set_delay(cluster, ROUND_TRIP_MS)
     spread = load(cluster, "puts, one caller, leaders in all zones", HOME, ONE)
     gather_leaders(cluster)
     begin = time.time()
@@ -96,7 +106,7 @@ def measure(cluster: ZonedCluster, lines: detours.Detours) -> dict[str, float]:
     time.sleep(IDLE_SECONDS)
     roles = role_changes(list(cluster.nodes.values()), begin, time.time())
     # The detours stay, because they take much of the two cores whatever their delay.
-    set_delay(cluster, lines, 0)
+    set_delay(cluster, 0)
     undelayed = load(cluster, f"puts, {MANY.callers} callers", HOME, MANY)
     return {"round_trip_ms": round(trip_ms, 1),
             "write_round_trips": round(one["p50_ms"] / trip_ms, 2),
@@ -118,13 +128,9 @@ def main() -> int:
         print(f"zones: {error}; it takes root", file=sys.stderr)
         return NO_ROOT
     with tempfile.TemporaryDirectory(prefix="flotilla-zones.", dir=temporary_parent()) as name:
-        lines = detours.Detours(pathlib.Path(name))
-        cluster = ZonedCluster(network_cluster.plan(pathlib.Path(name)))
+        cluster = ZonedCluster(pathlib.Path(name))
         with cluster:
-            try:
-                figures = measure(cluster, lines)
-            finally:
-                lines.close_all()
+            figures = measure(cluster)
     return conclude(figures, MINIMA, MAXIMA)
 
 

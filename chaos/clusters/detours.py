@@ -38,6 +38,10 @@ class Detours:
         self._folder = folder
         self._programs: dict[int, list[subprocess.Popen[bytes]]] = {}
 
+    @property
+    def pids(self) -> list[int]:
+        return [program.pid for programs in self._programs.values() for program in programs]
+
     def open(self, number: int, ms: float, jitter_ms: int) -> None:
         """So much longer each way, give or take the jitter. Packets stay in order."""
         own, near, far = _devices(number)
