@@ -183,7 +183,9 @@ class Run:
         return int(settings["split_size_bytes"])
 
     def _check(self, command: str, *arguments: str) -> None:
-        self.lost += self._load(command, *arguments)["lost"]
+        lost = self._load(command, *arguments)["lost"]
+        self.say(f"{lost} keys are missing or wrong")
+        self.lost += lost
 
     def _load(self, command: str, *arguments: str) -> dict[str, Any]:
         log = self._folder / "load.log"
