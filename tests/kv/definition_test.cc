@@ -81,7 +81,7 @@ TEST(Definition, OneListOfFieldsEncodesAndDecodes) {
   using Extended = OperationVariant<Put, Truncate>;
   std::string bytes;
   FieldWriter{bytes}(Extended(Truncate{"k", 5}));
-  EXPECT_EQ(bytes, "\x2c\x01k\x05");
+  EXPECT_EQ(bytes, "\x2d\x01k\x05");
   Decoder in(bytes);
   Extended decoded;
   FieldReader{in}(decoded);

@@ -341,7 +341,7 @@ TEST(NodeRecordCodec, ReadsAndWritesTheGoldenFile) {
   record.redis_cluster_address = "n:2";
   EXPECT_EQ(sharding::EncodeNodeRecord(record), newer + "\x03n:1\x03n:2");
   EXPECT_EQ(*sharding::DecodeNodeRecord(newer + "\x03n:1\x03n:2"), record);
-  newer[1] = 4;
+  newer[1] = 5;
   EXPECT_TRUE(absl::IsUnimplemented(sharding::DecodeNodeRecord(newer).status()));
 }
 
