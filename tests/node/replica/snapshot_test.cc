@@ -157,8 +157,13 @@ TEST(Snapshot, ASnapshotThatCannotBeInstalledLeavesNothing) {
   rig.Start(follower);
   simulation::SimDisk& disk = rig.machine(follower).disk();
   ASSERT_TRUE(rig.RunUntil([&] { return ShardFolders(rig, follower).size() > generations; }));
-  disk.FailNextWrite();
+  // The fault must hit the snapshot. A failed write to the log would stop the node.
+  disk.WatchWrites([&disk](const std::string& path, uint64_t, std::string_view) {
+    if (path.starts_with("/data/shards/1/") && disk.counts().write_errors == 0)
+      disk.FailNextWrite();
+  });
   ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
+  EXPECT_EQ(disk.counts().write_errors, 1u);
   rig.world().RunFor(std::chrono::seconds(1));
   EXPECT_EQ(ShardFolders(rig, follower).size(), 1u);
 }
