@@ -126,7 +126,8 @@ TEST(NodeSettings, LeadersStayInTheirZoneAndReturnToIt) {
   };
   ASSERT_TRUE(rig.RunUntil(in_zone, seconds(60)));
   rig.Kill(2);
-  ASSERT_TRUE(rig.RunUntil([&] { return AllLeaders(rig, 3, [](auto...) { return true; }); }));
+  ASSERT_TRUE(
+      rig.RunUntil([&] { return AllLeaders(rig, 3, [](const auto&...) { return true; }); }));
   rig.Start(2);
   EXPECT_TRUE(rig.RunUntil(in_zone, seconds(60)));
 }
