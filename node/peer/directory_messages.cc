@@ -110,7 +110,7 @@ absl::StatusOr<DirectoryUpdate> TakeDirectoryUpdate(Decoder& in) {
   DirectoryUpdate update;
   update.leader = NodeId(in.Varint());
   if (!in.Bool()) return update;
-  DirectoryUpdate::News& news = update.news.emplace();
+  DirectoryUpdate::News& news = update.news.emplace(DirectoryUpdate::News());
   FLOTILLA_ASSIGN_OR_RETURN(news.shards, sharding::DecodeShardMapDelta(in.String()));
   for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
     FLOTILLA_ASSIGN_OR_RETURN(sharding::NodeRecord node, sharding::DecodeNodeRecord(in.String()));

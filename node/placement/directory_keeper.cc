@@ -185,7 +185,7 @@ void DirectoryKeeper::Push() {
 void DirectoryKeeper::Tell(NodeId node, Heard& heard) {
   DirectoryUpdate update{.leader = self_, .news = {}};
   if (directory_.has_value()) {
-    DirectoryUpdate::News& news = update.news.emplace();
+    DirectoryUpdate::News& news = update.news.emplace(DirectoryUpdate::News());
     const sharding::ShardMap& map = directory_->shards();
     if (last_delta_.since != heard.told || last_delta_.version != map.version()) {
       last_delta_ = map.Since(heard.told);
