@@ -22,7 +22,7 @@
 namespace flotilla::server {
 namespace {
 
-// Nodes keep dialling a removed node in case it returns, but its name may have gone with it. Until
+// A node dials a removed peer for some seconds more, but its name may have gone with it. Until
 // a node knows the members, any name may be one of theirs.
 bool MayNameMember(const std::string& host, const v1::DirectoryStatus& directory) {
   return directory.nodes().empty() ||
