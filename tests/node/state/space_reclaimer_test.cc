@@ -78,7 +78,7 @@ class SpaceReclaimerTest : public ::testing::Test {
   }
   void Add(SpaceReclaimer::State state, GarbageLimit limit = {}) {
     reclaimer_->Add(std::move(state), limit,
-                    [this](ReclaimResult result) { ends_.push_back(result.kind); });
+                    [this](const ReclaimResult& result) { ends_.push_back(result.kind); });
   }
   Kind RunPass(const std::shared_ptr<EngineInParts>& engine, GarbageLimit limit = {}) {
     ends_.clear();
