@@ -14,6 +14,9 @@ namespace {
 // A live sender sends something twice a second, even while it waits. This timeout equals the
 // sender's timeout for a reply.
 constexpr Duration kSlotKept = std::chrono::seconds(15);
+// A sender that has crashed or given up never says so, and the next snapshot in the queue may be
+// what a shard needs for a majority.
+constexpr Duration kFirstPatience = std::chrono::milliseconds(1500);
 
 // The last free space is reserved for existing replicas.
 absl::Status CheckSpace(Disk& disk, const std::string& folder, uint64_t least) {
@@ -71,6 +74,7 @@ void SnapshotReceiver::OnOffer(const SnapshotOffer& offer,
     transfer.ancestors = offer.ancestors;
   transfer.generation = context_.NewGeneration();
   transfer.heard = context_.env.clock.Now();
+  transfer.patience = kFirstPatience;
   transfer_ = std::move(transfer);
   context_.env.logger.Info(
       "snapshot_receive_started",
@@ -175,7 +179,13 @@ void SnapshotReceiver::Answer(SnapshotAnswer::Kind kind) {
 void SnapshotReceiver::Tick() {
   if (!transfer_.has_value()) return;
   const Duration silence = context_.env.clock.Now() - transfer_->heard;
-  if (silence > kSlotKept) transfer_->ticket.Release();
+  const bool is_in_the_way = silence > transfer_->patience && !transfer_->finishing &&
+                             context_.pacing.snapshot_receives.has_waiting();
+  if (!transfer_->ticket.empty() && (is_in_the_way || silence > kSlotKept)) {
+    transfer_->ticket.Release();
+    // On a slow link, transfers must not take the slot from each other for ever.
+    transfer_->patience = std::min(2 * transfer_->patience, kSlotKept);
+  }
   // Keep the data as long as the sender keeps its checkpoint, and always if it may become live.
   if (silence <= kSlotKept + context_.options.snapshot_keep || transfer_->finishing) return;
   RemoveFolder();

@@ -68,6 +68,8 @@ class SnapshotReceiver {
     uint64_t queued = 0;
     bool finishing = false;
     MonoTime heard;
+    // After this much silence, the slot goes to a transfer that waits for it.
+    Duration patience{0};
   };
 
   bool IsSame(const SnapshotOffer& offer, const storage::SnapshotManifest& manifest) const;

@@ -62,6 +62,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1798320001089, "a snapshot for a dead node kept the slot that a shard needed for a majority"},
     {1798320004305, "a check asked the disk for its free space, and that call was made to fail"},
     {1798349702383, "a busy node reported a refused snapshot long after its space had returned"},
+    {559, "a crashed sender's snapshot kept the slot that a shard needed to regain a majority"},
 };
 
 inline constexpr RegressionSeed kExpiryRegressions[] = {

@@ -388,5 +388,23 @@ TEST(SnapshotLimits, AReceiverTakesNoMoreThanItsLimitAndForgetsNobody) {
   ExpectOneAfterTheOther(watch.pieces());
 }
 
+TEST(SnapshotLimits, ASenderThatHasCrashedSoonLosesTheReceiversSlot) {
+  NodeRig rig(8, 5, 5, [](NodeOptions& options) {
+    SlowSnapshots(options);
+    options.snapshot_bytes_per_second = 600;
+    options.initial_shards = 5;
+    options.snapshot_max_receives = 1;
+  });
+  const uint64_t follower = LeaveAFollowerBehind(rig);
+  const SnapshotWatch watch(rig);
+  rig.Start(follower);
+  ASSERT_TRUE(rig.RunUntil([&] { return !watch.pieces().empty(); }));
+  const SnapshotWatch::Piece first = watch.pieces().front();
+  rig.PowerOff(first.from);
+  const auto is_of_another_shard = [&](const auto& piece) { return piece.shard != first.shard; };
+  EXPECT_TRUE(rig.RunUntil([&] { return std::ranges::any_of(watch.pieces(), is_of_another_shard); },
+                           seconds(3)));
+}
+
 }  // namespace
 }  // namespace flotilla::node
