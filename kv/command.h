@@ -111,8 +111,9 @@ struct EntryPayload {
   Elapsed elapsed;
 };
 absl::StatusOr<EntryPayload> DecodeEntryPayload(std::string_view bytes);
-// Reads only the heads of the entry's commands.
-bool HoldsOnlyPutsAndRenewals(std::string_view payload);
+// Whether the entry has only puts, lease renewals and BeginTxn, which a follower gathers into large
+// batches. Reads only the heads of its commands.
+bool MayBeAppliedLate(std::string_view payload);
 
 }  // namespace flotilla::kv
 

@@ -163,7 +163,7 @@ uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
 }
 
 // A BeginTxn counts as a put: it is the whole commit of a script within one shard.
-bool HoldsOnlyPutsAndRenewals(std::string_view payload) {
+bool MayBeAppliedLate(std::string_view payload) {
   const absl::StatusOr<EntryPayload> entry = DecodeEntryPayload(payload);
   return entry.ok() && std::ranges::all_of(entry->commands, [](std::string_view command) {
            const uint8_t tag = HeadOf(command).tag;

@@ -30,11 +30,11 @@ class ApplyQueue {
   bool empty() const { return entries_.empty(); }
   size_t bytes() const { return bytes_; }
   // Decodes only the entries that are new since the last call.
-  bool HoldsOnlyPutsAndRenewals() {
+  bool MayBeAppliedLate() {
     for (; checked_ < entries_.size(); ++checked_) {
       const raft::Entry& entry = entries_[checked_];
       const bool is_command = entry.kind == raft::EntryKind::kCommand;
-      if (!is_command || !kv::HoldsOnlyPutsAndRenewals(View(entry.payload))) return false;
+      if (!is_command || !kv::MayBeAppliedLate(View(entry.payload))) return false;
     }
     return true;
   }

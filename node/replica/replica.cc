@@ -285,7 +285,7 @@ bool Replica::ShouldDelayApply() {
   return HasLeader() && !shared_.phase.holds_snapshot() &&
          apply_queue_.bytes() < context_.options.gather_bytes &&
          shared_.Now() < shared_.apply_started + context_.options.gather_for &&
-         apply_queue_.HoldsOnlyPutsAndRenewals();
+         apply_queue_.MayBeAppliedLate();
 }
 
 void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
@@ -298,6 +298,8 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   // The state advances entry by entry, and only over committed ones.
   FLOTILLA_CHECK_EQ(applied->state.index, shared_.applied.index + applied->results.size());
   FLOTILLA_CHECK_LE(applied->state.index, shared_.core.commit());
+  const bool ends_sweep =
+      shared_.applied.sweep_from.has_value() && !applied->state.sweep_from.has_value();
   shared_.applied = std::move(applied->state);
   shared_.engine_stats = applied->stats;
   shared_.fields_written += applied->fields_written;
@@ -315,6 +317,8 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   splitter_.OnApplied(std::move(applied->draft));
   if (applied->page != nullptr) scrubber_.OnPage(std::move(applied->page));
   trimmer_.OnApplied(*applied);
+  // A snapshot holds the flushed state, which would go on including the other half of a split.
+  if (ends_sweep) trimmer_.EnsureFlushed(shared_.applied.index);
   if (membership_.IsRemoved()) context_.host.OnRemoved(shared_.shard, shared_.self.replica);
   shared_.RequestTurn();
 }

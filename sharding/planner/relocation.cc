@@ -9,6 +9,10 @@ namespace flotilla::sharding {
 
 namespace {
 
+// A plan ends at the first node with too many moves, so draining nodes take turns. With fewer
+// targets than this, the order must follow the room instead, or some replicas would move twice.
+constexpr size_t kTargetsForTakingTurns = 16;
+
 struct Target {
   Vacancy vacancy;
   NodeIndex node = kNobody;
@@ -20,8 +24,7 @@ struct Target {
   uint64_t affinity = 0;
 };
 
-// Compares all that is cheap to know. A plan ends at the first node with too many moves, so drained
-// nodes take turns.
+// Compares all that is cheap to know.
 bool IsClearlyBetter(const Target& a, const Target& b) {
   if (a.conflicts != b.conflicts) return a.conflicts < b.conflicts;
   if (IsNextBefore(a.share, b.share)) return true;
@@ -93,13 +96,14 @@ std::optional<Step> BestRelocation(const Placement& placement,
   if (vacancies.empty()) return std::nullopt;
   const double share_of_weight = ShareOfWeight(placement);
   const std::vector<NodeIndex> nodes = EmptiestFirst(placement);
+  const bool take_turns = nodes.size() >= kTargetsForTakingTurns;
   std::optional<Target> best;
   const auto is_beaten = [&](const Target& target) {
     return best.has_value() && IsClearlyBetter(*best, target);
   };
   for (const Vacancy& vacancy : vacancies) {
     const PlacedShard& shard = placement.shards()[vacancy.shard];
-    const auto backlog = BacklogOf(placement, vacancy.leaving);
+    const auto backlog = BacklogOf(placement, take_turns ? vacancy.leaving : kNobody);
     std::optional<double> room;
     for (const NodeIndex to : nodes) {
       const PlacedNode& node = placement.nodes()[to];

@@ -21,9 +21,9 @@ struct Vacancy {
 };
 
 // The best step of all that would fill one of the vacancies: fewest replicas in one zone, then the
-// node with the least of its share, then the draining node with the most replicas, then the replica
-// with the least room elsewhere, then by rendezvous hashing. None when no node may take any of
-// them.
+// node with the least of its share, then in a large cluster the draining node with the most
+// replicas, then the replica with the least room elsewhere, then by rendezvous hashing. None when
+// no node may take any of them.
 std::optional<Step> BestRelocation(const Placement& placement,
                                    const std::vector<Vacancy>& vacancies);
 

@@ -123,7 +123,7 @@ TEST(Fuzz, WalSegmentHeader) {
 
 TEST(Fuzz, KvEntryPayload) {
   Fuzz(Golden({"kv_entry_payload", "kv_entry_payload_with_elapsed"}), [](std::string_view input) {
-    kv::HoldsOnlyPutsAndRenewals(input);
+    kv::MayBeAppliedLate(input);
     return kv::DecodeEntryPayload(input).ok();
   });
 }

@@ -119,7 +119,7 @@ TEST_F(Leases, FollowersMayGatherRenewalsButNoRevocation) {
   const auto may_gather = [this](Operation operation) {
     const raft::Entry entry =
         shard_.MakeEntry({{.operation = Put{"k", "v"}}, {.operation = std::move(operation)}});
-    return HoldsOnlyPutsAndRenewals(View(entry.payload));
+    return MayBeAppliedLate(View(entry.payload));
   };
   EXPECT_TRUE(may_gather(RenewLease{Grant()}));
   EXPECT_FALSE(may_gather(RevokeLease{Grant()}));

@@ -104,6 +104,19 @@ TEST(Mit5A, SeveralLeaveAtOnce) {
   EXPECT_LE(Spread(cluster, &ClusterModel::ReplicasOn), 1u);
 }
 
+TEST(PlannerDrain, NodesOfALargeClusterTakeTurns) {
+  ClusterModel cluster = Even(20, 100);
+  for (uint64_t id = 1; id <= 4; ++id) cluster.node(id).state = NodeState::kDraining;
+  std::vector<NodeId> sources;
+  for (const PlannedStep& planned : MakeWholePlan(cluster.view(), {}).steps) {
+    if (const auto* move = std::get_if<MoveReplica>(&planned.step)) sources.push_back(move->from);
+  }
+  ASSERT_GE(sources.size(), 8u);
+  for (uint64_t id = 1; id <= 4; ++id) {
+    EXPECT_EQ(std::count(sources.begin(), sources.begin() + 8, NodeId(id)), 2) << id;
+  }
+}
+
 TEST(PlannerRepair, ReplacesWhatIsOnADeadNodeAndNothingElse) {
   ClusterModel cluster = Scattered(9, 60);
   const uint32_t lost = cluster.ReplicasOn(3);
