@@ -19,6 +19,14 @@ class BackgroundPool {
   // Runs `job` once, later; never inside this call, because callers hold locks that the job takes.
   virtual void Run(Task job) = 0;
 
+  enum class Priority {
+    kLow,  // yields the processor to the rest of the process
+    kNormal,
+    kHigh,  // a short job, which should not wait for the long ones
+  };
+  // A pool may ignore the priority.
+  virtual void RunWith(Priority /*priority*/, Task job) { Run(std::move(job)); }
+
   // Blocks the calling thread.
   virtual void Sleep(Duration duration) = 0;
 

@@ -60,7 +60,9 @@
 namespace flotilla::server {
 namespace {
 
-constexpr int kCompactionThreads = 2;
+// Compactions, those of engines that are behind, and flushes (decision 36). With two threads for
+// flushes, the small one of a split need not wait for a large one.
+constexpr PosixBackgroundPool::Threads kEngineThreads{.low = 1, .normal = 1, .high = 2};
 // Streams get this long to end by themselves after the node has answered everything.
 constexpr Duration kIdleStreams = std::chrono::milliseconds(200);
 
@@ -113,7 +115,7 @@ class Host : public NodeHost {
                NodeId(options.node_id), clock, logger, metrics_),
         descriptors_(descriptors),
         disks_(options, descriptors.files_from),
-        compactions_(kCompactionThreads),
+        compactions_(kEngineThreads),
         sequences_(PosixSequenceSource::Options{}),
         engines_(EngineOptionsOf(options, descriptors), disks_.top(), clock, compactions_,
                  on_fatal_),

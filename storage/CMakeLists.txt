@@ -12,6 +12,7 @@ flotilla_library(storage
     leveldb/leveldb_durability.cc
     leveldb/leveldb_engine.cc
     leveldb/leveldb_engine_source.cc
+    leveldb/leveldb_engine_space.cc
     leveldb/leveldb_env.cc
     leveldb/leveldb_files.cc
     leveldb/leveldb_garbage.cc

@@ -1,7 +1,9 @@
 #include "storage/leveldb/leveldb_database.h"
 
+#include <charconv>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
 #include "storage/durable_folder.h"
@@ -44,6 +46,19 @@ leveldb::ReadOptions LevelDBReading(const leveldb::Snapshot* snapshot) {
   options.verify_checksums = true;
   options.snapshot = snapshot;
   return options;
+}
+
+const std::string& TopKey() {
+  static const std::string kKey(64, '\xff');
+  return kKey;
+}
+
+int Level0Files(leveldb::DB& db) {
+  std::string text;
+  int files = 0;
+  FLOTILLA_CHECK(db.GetProperty("leveldb.num-files-at-level0", &text));
+  std::from_chars(text.data(), text.data() + text.size(), files);
+  return files;
 }
 
 // LevelDB waits for its background job when it is deleted.

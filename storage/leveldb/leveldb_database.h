@@ -30,6 +30,17 @@ struct LevelDBDatabase {
   absl::Status Explain(const leveldb::Status& status) const;
 };
 
+// LevelDB wants a compaction from four files on, so with five it has waited for a whole memtable.
+inline constexpr int kLevel0BehindFiles = 5;
+// Where LevelDB begins to slow writes down (db/dbformat.h, kL0_SlowdownWritesTrigger).
+inline constexpr int kLevel0SlowdownFiles = 8;
+// Where it makes them wait for a compaction (kL0_StopWritesTrigger).
+inline constexpr int kLevel0StopFiles = 12;
+int Level0Files(leveldb::DB& db);
+
+// Sorts after every row key, because row keys have a bounded length.
+const std::string& TopKey();
+
 // How databases of one source are opened. Outlives them.
 struct LevelDBOpener {
   LevelDBWorld world;

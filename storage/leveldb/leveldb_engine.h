@@ -52,6 +52,7 @@ class LevelDBEngine : public Engine {
 
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override;
   std::unique_ptr<RowIterator> NewIterator() const override;
+  std::unique_ptr<RowIterator> NewUncachedIterator() const override;
   absl::Status Write(const WriteBatch& batch, LogIndex applied) override;
   bool WriteToMemory(const WriteBatch& batch, LogIndex applied) override;
   absl::StatusOr<std::optional<std::string>> GetFromMemory(std::string_view key) override;
@@ -93,8 +94,9 @@ class LevelDBEngine : public Engine {
   absl::StatusOr<ManifestContents> ReadTables(const LevelDBDatabase& open) const;
   // The size of the next range to compact.
   uint64_t PartBytes() const;
-  static void CompactPart(LevelDBDatabase& open, const std::string& from,
-                          const std::optional<std::string>& end);
+  void CompactPart(LevelDBDatabase& open, const std::string& from,
+                   const std::optional<std::string>& end);
+  absl::Status BeginFlush(LevelDBDatabase& open) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mu_);
   // Makes those of the tables that still exist and hold garbage part of the next compaction of
   // their range. Returns whether there were any.
   absl::StatusOr<bool> TouchTablesWithGarbage(LevelDBDatabase& open,
@@ -127,6 +129,9 @@ class LevelDBEngine : public Engine {
   Mutex reclaim_mu_;
   // Keeps the writer's batches and flushes apart from a Touch.
   Mutex write_mu_;
+  // No flush can begin during CompactPart, which then begins the one that was requested.
+  bool is_compacting_part_ ABSL_GUARDED_BY(write_mu_) = false;
+  bool is_flush_deferred_ ABSL_GUARDED_BY(write_mu_) = false;
   // The last batch for whose flush space is reserved.
   std::atomic<uint64_t> reserved_for_batch_ = 0;
   // The applied index at the last MeasureSpace.

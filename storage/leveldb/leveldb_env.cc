@@ -1,6 +1,7 @@
 #include "storage/leveldb/leveldb_env.h"
 
 #include <algorithm>
+#include <atomic>
 #include <limits>
 #include <memory>
 #include <utility>
@@ -373,11 +374,50 @@ leveldb::Status LevelDBEnv::UnlockFile(leveldb::FileLock* lock) {
 
 // --- Threads and time.
 
+// May be in the pool several times, and runs once. The other entries can outlast the database.
+class LevelDBEnv::QueuedJob {
+ public:
+  explicit QueuedJob(Task job) : job_(std::move(job)) {}
+  bool has_begun() const { return has_begun_; }
+  void Run() {
+    if (!has_begun_.exchange(true)) job_();
+  }
+
+ private:
+  Task job_;
+  std::atomic<bool> has_begun_ = false;
+};
+
 // LevelDB schedules at most one job per database at a time, holding its mutex.
 void LevelDBEnv::Schedule(void (*function)(void*), void* argument) {
-  world_.pool.Run([this, function, argument] {
-    RunOrPutOff([=] { function(argument); }, /*is_resumed=*/false);
+  MutexLock lock(mu_);
+  Enqueue([=] { function(argument); }, /*is_resumed=*/false);
+}
+
+void LevelDBEnv::Enqueue(Task job, bool is_resumed) {
+  queued_job_ = std::make_shared<QueuedJob>([this, job = std::move(job), is_resumed]() mutable {
+    RunOrPutOff(std::move(job), is_resumed);
   });
+  queued_with_.reset();
+  PrioritizeJob();
+}
+
+// LevelDB's next job flushes if there is a memtable to flush, whatever it was scheduled for. A
+// split waits for that, and must not wait for the compactions of other databases.
+void LevelDBEnv::PrioritizeJob() {
+  using Priority = BackgroundPool::Priority;
+  Priority priority = Priority::kLow;
+  if (is_behind_ || compaction_needs_ > 0) priority = Priority::kNormal;
+  if (is_closing_ || durability_.flushing()) priority = Priority::kHigh;
+  if (queued_job_ == nullptr || queued_job_->has_begun() || queued_with_ >= priority) return;
+  queued_with_ = priority;
+  world_.pool.RunWith(priority, [queued = queued_job_] { queued->Run(); });
+}
+
+void LevelDBEnv::SetBehind(bool is_behind) {
+  MutexLock lock(mu_);
+  is_behind_ = is_behind;
+  PrioritizeJob();
 }
 
 // Nothing may follow the job here: once it has ended, the database may be closed.
@@ -404,14 +444,13 @@ void LevelDBEnv::Closing() {
   MutexLock lock(mu_);
   if (put_off_job_ != nullptr) write_failure_.Update(absl::CancelledError("the database closes"));
   ++compaction_needs_;
+  is_closing_ = true;
   ResumeJob();
 }
 
 void LevelDBEnv::ResumeJob() {
-  if (put_off_job_ == nullptr) return;
-  world_.pool.Run([this, job = std::exchange(put_off_job_, nullptr)]() mutable {
-    RunOrPutOff(std::move(job), /*is_resumed=*/true);
-  });
+  if (put_off_job_ != nullptr) Enqueue(std::exchange(put_off_job_, nullptr), /*is_resumed=*/true);
+  PrioritizeJob();
 }
 
 LevelDBEnv::CompactionNeed::CompactionNeed(LevelDBEnv& env) : env_(env) {

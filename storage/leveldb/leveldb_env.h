@@ -22,6 +22,8 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -76,6 +78,8 @@ class LevelDBEnv final : public leveldb::Env {
   void BatchReturned(LogIndex index, uint64_t bytes);
   // LevelDB is about to be closed, and will wait for its job. One that was put off writes nothing.
   void Closing();
+  // The compactions of a database that is behind take precedence over those of the others.
+  void SetBehind(bool is_behind);
   // A copy of what is known: written, durable, in flight.
   LevelDBDurability durability() const;
   // Counts removals of logs and tables: each follows a change of what the tables hold.
@@ -171,7 +175,12 @@ class LevelDBEnv final : public leveldb::Env {
   // Forgets the table. Returns true if its removal must wait for the end of a checkpoint.
   bool DeferRemoval(const std::string& path, uint64_t number);
   void EndRemovalPause();
+  class QueuedJob;
+  void Enqueue(Task job, bool is_resumed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RunOrPutOff(Task job, bool is_resumed);
+  // Gives the queued job the priority that it has by now.
+  void PrioritizeJob() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Queues the job if it was put off, and prioritizes it.
   void ResumeJob() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const LevelDBWorld world_;
@@ -195,7 +204,11 @@ class LevelDBEnv final : public leveldb::Env {
   bool memtable_refused_ ABSL_GUARDED_BY(mu_) = false;
   CondVar memtable_released_;
   int compaction_needs_ ABSL_GUARDED_BY(mu_) = 0;
+  bool is_behind_ ABSL_GUARDED_BY(mu_) = false;
+  bool is_closing_ ABSL_GUARDED_BY(mu_) = false;
   Task put_off_job_ ABSL_GUARDED_BY(mu_);
+  std::shared_ptr<QueuedJob> queued_job_ ABSL_GUARDED_BY(mu_);
+  std::optional<BackgroundPool::Priority> queued_with_ ABSL_GUARDED_BY(mu_);
   // The job that runs or ran last, and those of its tables that the MANIFEST has yet to name.
   CompactionRoom::Job job_ ABSL_GUARDED_BY(mu_);
   std::vector<std::string> unnamed_tables_ ABSL_GUARDED_BY(mu_);

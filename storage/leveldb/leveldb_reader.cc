@@ -85,6 +85,13 @@ std::unique_ptr<RowIterator> NewRowIterator(std::shared_ptr<LevelDBDatabase> dat
   return std::make_unique<LevelDBRowIterator>(std::move(database), LevelDBReading(snapshot));
 }
 
+std::unique_ptr<RowIterator> NewUncachedRowIterator(std::shared_ptr<LevelDBDatabase> database,
+                                                    const leveldb::Snapshot* snapshot) {
+  leveldb::ReadOptions reading = LevelDBReading(snapshot);
+  reading.fill_cache = false;
+  return std::make_unique<LevelDBRowIterator>(std::move(database), reading);
+}
+
 LevelDBView::LevelDBView(std::shared_ptr<LevelDBDatabase> database)
     : database_(std::move(database)), snapshot_(database_->db->GetSnapshot()) {}
 
@@ -99,9 +106,7 @@ std::unique_ptr<RowIterator> LevelDBView::NewIterator() const {
 }
 
 std::unique_ptr<RowIterator> LevelDBView::NewUncachedIterator() const {
-  leveldb::ReadOptions reading = LevelDBReading(snapshot_);
-  reading.fill_cache = false;
-  return std::make_unique<LevelDBRowIterator>(database_, reading);
+  return NewUncachedRowIterator(database_, snapshot_);
 }
 
 }  // namespace flotilla::storage

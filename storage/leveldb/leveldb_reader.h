@@ -34,6 +34,8 @@ absl::StatusOr<std::optional<std::string>> GetRow(LevelDBDatabase& database,
                                                   std::string_view key);
 std::unique_ptr<RowIterator> NewRowIterator(std::shared_ptr<LevelDBDatabase> database,
                                             const leveldb::Snapshot* snapshot);
+std::unique_ptr<RowIterator> NewUncachedRowIterator(std::shared_ptr<LevelDBDatabase> database,
+                                                    const leveldb::Snapshot* snapshot);
 // Never valid; tells why.
 std::unique_ptr<RowIterator> NewFailedRowIterator(absl::Status status);
 

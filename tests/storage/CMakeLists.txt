@@ -17,6 +17,7 @@ flotilla_test(storage
     leveldb_manifest_test.cc
     leveldb_memory_test.cc
     leveldb_overrides_test.cc
+    leveldb_priority_test.cc
     leveldb_recovery_test.cc
     log_crash_test.cc
     log_damage_test.cc

@@ -1,0 +1,180 @@
+// How LevelDBEngine measures the space of deleted rows, and gives it back.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/status_macros.h"
+#include "storage/leveldb/leveldb_engine.h"
+#include "storage/leveldb/leveldb_garbage.h"
+#include "storage/leveldb/leveldb_reader.h"
+
+namespace flotilla::storage {
+namespace {
+
+// With so many samples, the share of garbage errs by less than 0.045 (one standard deviation).
+constexpr uint64_t kGarbageSamples = 128;
+// So many are enough to see that there is little, which is the rule.
+constexpr uint64_t kFewGarbageSamples = 24;
+
+}  // namespace
+
+absl::StatusOr<ManifestContents> LevelDBEngine::ReadTables(const LevelDBDatabase& open) const {
+  const ManifestPosition position = open.env->manifest();
+  FLOTILLA_ASSIGN_OR_RETURN(
+      const std::string manifest,
+      ReadWholeFile(opener_.world.disk, JoinPath(folder_, LevelDBManifestName(position.number))));
+  return ReadManifest(manifest, position.synced_bytes);
+}
+
+// The part is written anew before it goes; the less space there is, the smaller it must be.
+uint64_t LevelDBEngine::PartBytes() const {
+  constexpr uint64_t kPartBytes = 16 << 20;
+  return std::min(kPartBytes, opener_.world.disk.FreeBytes(folder_).value_or(0) / 4);
+}
+
+absl::StatusOr<SpaceUse> LevelDBEngine::MeasureSpace() const {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
+  // A compaction has failed, and no other will run. kAborted tells the owner to ask Flush why.
+  if (const absl::Status writable = open->env->CheckWritable(); !writable.ok()) {
+    return absl::AbortedError(writable.message());
+  }
+  measured_index_ = open->env->durability().written().index.value();
+  const LevelDBEnv::RemovalPause pause(*open->env);
+  FLOTILLA_ASSIGN_OR_RETURN(const ManifestContents contents, ReadTables(*open));
+  const std::vector<uint64_t> tables = contents.TablesOfPart("", std::nullopt);
+  SpaceUse use;
+  for (const uint64_t table : tables) use.bytes += contents.tables.at(table).bytes;
+  GarbageSampler sampler(*open, opener_.world.files, folder_, contents);
+  FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kFewGarbageSamples));
+  if (use.garbage_bytes < use.bytes / 10) return use;
+  FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kGarbageSamples));
+  return use;
+}
+
+absl::StatusOr<SpaceUse> LevelDBEngine::MeasurePart(const std::string& from) const {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
+  const LevelDBEnv::RemovalPause pause(*open->env);
+  FLOTILLA_ASSIGN_OR_RETURN(const ManifestContents contents, ReadTables(*open));
+  SpaceUse use{.next = contents.EndOfPart(from, PartBytes())};
+  const std::vector<uint64_t> tables = contents.TablesOfPart(from, use.next);
+  for (const uint64_t table : tables) use.bytes += contents.tables.at(table).bytes;
+  GarbageSampler sampler(*open, opener_.world.files, folder_, contents);
+  FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kGarbageSamples));
+  return use;
+}
+
+// Works in parts, because it blocks LevelDB's other compactions, which writes may be waiting for.
+std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) {
+  MutexLock reclaiming(reclaim_mu_);
+  const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
+  if (!open.ok()) return std::nullopt;
+  if (!CheckSpaceToCompact().ok()) {
+    if (FlushNewDeletions(**open)) opener_.world.compaction_room.AllowEarlyTry(folder_);
+    return from;
+  }
+  const uint64_t part_bytes = PartBytes();
+  if (part_bytes < options_.table_bytes / 4) return from;
+  // The latest deletions are still in the memtable.
+  if (from.empty() || Durable().index < LogIndex(measured_index_.load())) {
+    if (!ReserveSpaceToFlush((*open)->env->durability()).ok()) return from;
+    // The deletions go first, so that a compaction that was put off has less to write.
+    if (!FlushNewDeletions(**open)) WriteNow(**open, nullptr).IgnoreError();
+    FlushAndWait(**open);
+  }
+  const absl::StatusOr<ManifestContents> contents = ReadTables(**open);
+  if (!contents.ok()) return std::nullopt;
+  std::optional<std::string> end = contents->EndOfPart(from, part_bytes);
+  CompactPart(**open, from, end);
+  if (TouchTablesWithGarbage(**open, contents->TablesOfPart(from, end)).value_or(false)) {
+    FlushAndWait(**open);
+    CompactPart(**open, from, end);
+  }
+  return end;
+}
+
+void LevelDBEngine::CompactPart(LevelDBDatabase& open, const std::string& from,
+                                const std::optional<std::string>& end) {
+  const leveldb::Slice first = from;
+  const leveldb::Slice last = end.has_value() ? leveldb::Slice(*end) : leveldb::Slice();
+  {
+    MutexLock writing(write_mu_);
+    is_compacting_part_ = true;
+  }
+  {
+    const LevelDBEnv::MemtableHold hold(*open.env);
+    const LevelDBEnv::CompactionNeed need(*open.env);
+    open.db->CompactRange(&first, end.has_value() ? &last : nullptr);
+  }
+  MutexLock writing(write_mu_);
+  is_compacting_part_ = false;
+  // As after a flush that fails in the background, the owner learns why when it asks again.
+  if (std::exchange(is_flush_deferred_, false)) BeginFlush(open).IgnoreError();
+}
+
+// LevelDB rewrites a table of the deepest level only to merge another into it. Such a table holds
+// garbage if a flush has put it there, or if a view was open when it was written.
+absl::StatusOr<bool> LevelDBEngine::TouchTablesWithGarbage(LevelDBDatabase& open,
+                                                           const std::vector<uint64_t>& tables) {
+  std::vector<std::string> keys;
+  {
+    const LevelDBEnv::RemovalPause pause(*open.env);
+    FLOTILLA_ASSIGN_OR_RETURN(const ManifestContents contents, ReadTables(open));
+    GarbageSampler sampler(open, opener_.world.files, folder_, contents);
+    for (const uint64_t number : tables) {
+      const auto table = contents.tables.find(number);
+      if (table == contents.tables.end()) continue;
+      FLOTILLA_ASSIGN_OR_RETURN(const uint64_t garbage,
+                                sampler.Estimate({number}, kGarbageSamples));
+      if (garbage > 0) keys.push_back(table->second.last_key);
+    }
+  }
+  if (keys.empty()) return false;
+  FLOTILLA_RETURN_IF_ERROR(CheckSpaceToCompact());
+  FLOTILLA_RETURN_IF_ERROR(ReserveSpaceToFlush(open.env->durability()));
+  for (const std::string& key : keys) FLOTILLA_RETURN_IF_ERROR(Touch(open, key));
+  return true;
+}
+
+// It changes no row, so it need not count as a batch, and a crash may lose it.
+absl::Status LevelDBEngine::Touch(LevelDBDatabase& open, const std::string& key) {
+  // GetRow hides this row, and TablesOfPart leaves out a table that ends with it.
+  FLOTILLA_CHECK(key != kAppliedKey);
+  MutexLock writing(write_mu_);
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> value, GetRow(open, nullptr, key));
+  leveldb::WriteBatch again;
+  if (value.has_value()) {
+    again.Put(key, *value);
+  } else {
+    again.Delete(key);
+  }
+  return WriteNow(open, &again);
+}
+
+// Holds no CompactionNeed, which would start the compaction ahead of the flush.
+bool LevelDBEngine::FlushNewDeletions(LevelDBDatabase& open) {
+  const LogIndex last(last_deletion_.load());
+  if (last <= flushed_deletion_) return false;
+  const LevelDBDurability known = open.env->durability();
+  if (known.durable().index < last) {
+    // The writer may add one more file meanwhile.
+    const int files = Level0Files(*open.db) + (known.flushing() ? 1 : 0);
+    if (files + 1 >= kLevel0StopFiles || !ReserveSpaceToFlush(known).ok()) return false;
+    const leveldb::Status written = open.db->Write(leveldb::WriteOptions(), nullptr);
+    open.pool.Settle();
+    // Without a new log, a batch of the writer has absorbed the request.
+    if (!written.ok() || open.env->durability().logs().back() == known.logs().back()) return false;
+  }
+  flushed_deletion_ = last;
+  return true;
+}
+
+// Compacts a range above all keys, which only flushes. Returns when the old memtable has been
+// written or its write has failed.
+void LevelDBEngine::FlushAndWait(LevelDBDatabase& open) {
+  const leveldb::Slice top = TopKey();
+  const LevelDBEnv::CompactionNeed need(*open.env);
+  open.db->CompactRange(&top, &top);
+}
+
+}  // namespace flotilla::storage

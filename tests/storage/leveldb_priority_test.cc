@@ -1,0 +1,88 @@
+// Flushes and writes do not wait for the compactions of other databases.
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <future>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "base/posix/posix_background_pool.h"
+#include "base/posix/posix_clock.h"
+#include "storage/leveldb/leveldb_engine_source.h"
+#include "tests/storage/engine_world.h"
+#include "tests/storage/shorthand.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::storage {
+namespace {
+
+// Its thread for compactions is occupied, as by the compaction of another database, until Release.
+class BusyPool : public PosixBackgroundPool {
+ public:
+  BusyPool() : PosixBackgroundPool(Threads{.normal = 1, .high = 1}) {
+    PosixBackgroundPool::RunWith(Priority::kNormal,
+                                 [released = release_.get_future()] { released.wait(); });
+  }
+  void RunWith(Priority priority, Task job) override {
+    PosixBackgroundPool::RunWith(priority, std::move(job));
+    ++jobs;
+  }
+  void Release() { release_.set_value(); }
+
+  std::atomic<int> jobs = 0;
+
+ private:
+  std::promise<void> release_;
+};
+
+class LevelDBEngineInABusyPool : public ::testing::Test {
+ protected:
+  static bool Await(const std::function<bool()>& condition) {
+    const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    while (!condition() && std::chrono::steady_clock::now() < limit) std::this_thread::yield();
+    return condition();
+  }
+  void WriteAndFlush(uint64_t index) {
+    EXPECT_EQ(engine_->Write(Put("k", std::to_string(index)), LogIndex(index)), absl::OkStatus());
+    EXPECT_EQ(engine_->Flush(), absl::OkStatus());
+  }
+  bool AwaitDurable(uint64_t index) {
+    return Await([&] { return engine_->Durable().index == LogIndex(index); });
+  }
+
+  const std::unique_ptr<EngineWorld> world_ = EngineWorld::Make(EngineKind::kLevelDBOnPosix);
+  BusyPool pool_;
+  PosixClock clock_;
+  LevelDBEngineSource source_{SmallLevelDBOptions(), world_->disk(), clock_, pool_,
+                              [](const absl::Status& status) { ADD_FAILURE() << status; }};
+  std::unique_ptr<Engine> engine_ = *source_.Open(world_->folder(), "", /*create=*/true);
+};
+
+TEST_F(LevelDBEngineInABusyPool, FlushesAndClosesAlsoWhileItsOwnCompactionIsQueued) {
+  // From the fourth table in level 0 on, LevelDB has a compaction in the pool.
+  for (uint64_t index = 1; engine_->Stats().level0_files < 6; ++index) {
+    WriteAndFlush(index);
+    if (!AwaitDurable(index) || index == 12) break;
+  }
+  EXPECT_GE(engine_->Stats().level0_files, 6);
+  engine_.reset();
+  pool_.Release();
+}
+
+TEST_F(LevelDBEngineInABusyPool, AFlushDoesNotMakeWritesWaitForTheReclaimingOfSpace) {
+  WriteAndFlush(1);
+  EXPECT_TRUE(AwaitDurable(1));
+  const int jobs = pool_.jobs;
+  std::thread reclaimer([this] { engine_->ReclaimSpace("a"); });
+  EXPECT_TRUE(Await([&] { return pool_.jobs > jobs; }));
+  WriteAndFlush(2);
+  EXPECT_EQ(engine_->Durable().index, LogIndex(1));
+  pool_.Release();
+  reclaimer.join();
+  EXPECT_TRUE(AwaitDurable(2));
+}
+
+}  // namespace
+}  // namespace flotilla::storage
