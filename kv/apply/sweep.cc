@@ -50,8 +50,8 @@ absl::StatusOr<CommandResult> Sweep(const SweepShard& sweep, const CommandScope&
     }
     return true;
   };
-  FLOTILLA_RETURN_IF_ERROR(
-      scope.rows.Walk(scope.engine, *applied.sweep_from, LeaseRowsEnd(), visit));
+  FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(*scope.engine.NewUncachedIterator(), *applied.sweep_from,
+                                           LeaseRowsEnd(), visit));
   scope.budget.SpendOnDeletePage(bytes_read);
   result.deleted = unowned.size();
   KeyRows keys(scope);

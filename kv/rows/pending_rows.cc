@@ -38,31 +38,29 @@ void PendingRows::ListChanges(const std::string& from, const std::string& to,
   below_.ListChanges(from, to, changes);
 }
 
-absl::Status PendingRows::Walk(
-    const storage::StateReader& engine, const std::string& from, const std::string& to,
-    absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) const {
+absl::Status PendingRows::Walk(storage::RowIterator& engine, const std::string& from,
+                               const std::string& to, Visit visit) const {
   Changes changes;
   ListChanges(from, to, changes);
   std::ranges::stable_sort(changes, {}, &WriteBatch::Operation::key);
   changes.erase(std::ranges::unique(changes, {}, &WriteBatch::Operation::key).begin(),
                 changes.end());
 
-  const std::unique_ptr<storage::RowIterator> rows = engine.NewIterator();
-  rows->Seek(from);
+  engine.Seek(from);
   auto change = changes.begin();
   while (true) {
     // Without this check the changes would be visited as if the unreadable rows did not exist.
-    if (!rows->Valid()) FLOTILLA_RETURN_IF_ERROR(rows->status());
-    const bool row_left = rows->Valid() && rows->key() < to;
+    if (!engine.Valid()) FLOTILLA_RETURN_IF_ERROR(engine.status());
+    const bool row_left = engine.Valid() && engine.key() < to;
     const bool change_left = change != changes.end();
     if (!row_left && !change_left) return absl::OkStatus();
-    if (!change_left || (row_left && rows->key() < (*change)->key)) {
-      if (!visit(rows->key(), rows->value())) return absl::OkStatus();
-      rows->Next();
+    if (!change_left || (row_left && engine.key() < (*change)->key)) {
+      if (!visit(engine.key(), engine.value())) return absl::OkStatus();
+      engine.Next();
       continue;
     }
     // The change hides the row that it replaces or deletes.
-    if (row_left && rows->key() == (*change)->key) rows->Next();
+    if (row_left && engine.key() == (*change)->key) engine.Next();
     if ((*change)->value.has_value() && !visit((*change)->key, *(*change)->value)) {
       return absl::OkStatus();
     }

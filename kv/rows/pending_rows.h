@@ -62,9 +62,13 @@ class PendingRows final : public RowSource {
 
   // Calls `visit` with the rows of [from, to) in key order, those of `engine` as the layers change
   // them, until it returns false. It must not write here. `engine` is the state below all layers.
-  absl::Status Walk(
-      const storage::StateReader& engine, const std::string& from, const std::string& to,
-      absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) const;
+  using Visit = absl::FunctionRef<bool(std::string_view key, std::string_view value)>;
+  absl::Status Walk(const storage::StateReader& engine, const std::string& from,
+                    const std::string& to, Visit visit) const {
+    return Walk(*engine.NewIterator(), from, to, visit);
+  }
+  absl::Status Walk(storage::RowIterator& engine, const std::string& from, const std::string& to,
+                    Visit visit) const;
   absl::StatusOr<bool> HasAny(const storage::StateReader& engine, const std::string& from,
                               const std::string& to) const;
 

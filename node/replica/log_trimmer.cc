@@ -223,8 +223,12 @@ void LogTrimmer::ContinueReleasingLog() {
 }
 
 void LogTrimmer::MaybeConfirmSize() {
-  if (!shared_.IsLeader() || !size_.AwaitsMeasurement(context_.node.settings.split_bytes)) return;
+  const uint64_t limit = context_.node.settings.split_bytes;
+  if (!shared_.IsLeader() || !size_.AwaitsMeasurement(limit)) return;
   space_.RequirePass();
+  // A busy shard flushes by itself, and early flushes would multiply its compactions.
+  if (bytes_since_flush_ >= context_.options.rest_flush_bytes && !size_.MayBeFarAbove(limit))
+    return;
   const bool flushed_lately =
       shared_.Now() < flush_requested_time_ + context_.options.reclaim_interval;
   if (shared_.applied.index > durable_.index && !IsFlushing() && !flushed_lately) RequestFlush();

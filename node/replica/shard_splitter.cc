@@ -295,15 +295,15 @@ void ShardSplitter::OnChildMade(ReplicaStart start, absl::StatusOr<Applier::Chil
 // waits.
 void ShardSplitter::MaybeSweep() {
   if (!shared_.IsLeader() || sweeping_ || !shared_.applied.sweep_from.has_value()) return;
-  if (preparing_split_.has_value()) return;
+  if (preparing_split_.has_value() || !sweep_pace_.IsDue(shared_.Now())) return;
   sweeping_ = true;
-  requests_.RunCommand(kv::SweepShard{.rows = sweep_pace_.rows()},
-                       shared_.Alive([this](const WriteReply& reply) {
-                         sweeping_ = false;
-                         if (reply.error.ok()) {
-                           sweep_pace_.Took(shared_.Now() - shared_.apply_started);
-                         }
-                       }));
+  requests_.RunCommand(
+      kv::SweepShard{.rows = sweep_pace_.rows()}, shared_.Alive([this](const WriteReply& reply) {
+        sweeping_ = false;
+        if (reply.error.ok()) {
+          sweep_pace_.OnApplied(shared_.apply_started, shared_.Now(), requests_.per_second());
+        }
+      }));
 }
 
 }  // namespace flotilla::node

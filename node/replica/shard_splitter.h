@@ -27,25 +27,34 @@
 
 namespace flotilla::node {
 
-// Chooses how many rows a sweep examines. If earlier splits left many deleted rows uncompacted
-// (space_reclaimer.h), the engine skips a hundred of them per live row, and other entries wait to
-// be applied meanwhile. So pages are sized to take a few milliseconds.
+// Chooses how many rows a sweep examines, and when. Other entries wait to be applied meanwhile, and
+// a page can be slow: it may come from the disk, or the engine may skip a hundred deleted rows per
+// live one (space_reclaimer.h). So pages are sized by their time, and are shorter and rarer while
+// the shard is busy.
 class SweepPace {
  public:
   uint32_t rows() const { return rows_; }
-  // What the last sweep took to be applied.
-  void Took(Duration time) {
-    constexpr Duration kLong = std::chrono::milliseconds(5);
-    if (time > kLong) {
+  bool IsDue(MonoTime now) const { return now >= next_page_; }
+  // The last page was applied between these times, while the shard had this load.
+  void OnApplied(MonoTime began, MonoTime ended, double requests_per_second) {
+    using std::chrono::milliseconds;
+    const bool is_busy = requests_per_second >= kBusyRequestsPerSecond;
+    const Duration time = ended - began;
+    const Duration longest = is_busy ? milliseconds(5) : milliseconds(20);
+    if (time > longest) {
       rows_ = std::max(rows_ / 2, kFewest);
-    } else if (time < kLong / 2) {
+    } else if (time < longest / 2) {
       rows_ = std::min(rows_ * 2, kv::SweepShard().rows);
     }
+    if (is_busy) next_page_ = began + std::min<Duration>(kPausePerTime * time, milliseconds(150));
   }
 
  private:
+  static constexpr double kBusyRequestsPerSecond = 100;
+  static constexpr int kPausePerTime = 25;
   static constexpr uint32_t kFewest = 128;
   uint32_t rows_ = 256;
+  MonoTime next_page_;
 };
 
 class ShardSplitter {

@@ -37,7 +37,10 @@ class SizeMeter {
     return std::min(Estimate(), std::max(split_bytes, Confirmed()));
   }
   // Whether the shard may be above the limit, which a flush and a measurement would settle.
-  bool AwaitsMeasurement(uint64_t split_bytes) const { return Bytes(split_bytes) < Estimate(); }
+  bool AwaitsMeasurement(uint64_t split_bytes) const {
+    return split_bytes > 0 && Estimate() > split_bytes && Confirmed() <= split_bytes;
+  }
+  bool MayBeFarAbove(uint64_t split_bytes) const { return Estimate() / 5 * 4 > split_bytes; }
 
  private:
   static uint64_t Minus(uint64_t a, uint64_t b) { return a - std::min(a, b); }

@@ -155,16 +155,35 @@ TEST_F(SpaceReclaimerTest, APassThatAchievesNothingSaysSo) {
 
 TEST(SweepPaceTest, PagesAreAsLargeAsTakesAFewMilliseconds) {
   SweepPace pace;
-  for (int i = 0; i < 20; ++i) pace.Took(milliseconds(1));
+  const auto took = [&pace](Duration time) { pace.OnApplied(MonoTime(), MonoTime() + time, 1000); };
+  for (int i = 0; i < 20; ++i) took(milliseconds(1));
   EXPECT_EQ(pace.rows(), kv::SweepShard().rows);
   const uint32_t most = pace.rows();
-  pace.Took(milliseconds(4));
+  took(milliseconds(4));
   EXPECT_EQ(pace.rows(), most);
-  pace.Took(milliseconds(100));
+  took(milliseconds(100));
   EXPECT_EQ(pace.rows(), most / 2);
-  for (int i = 0; i < 20; ++i) pace.Took(milliseconds(100));
+  for (int i = 0; i < 20; ++i) took(milliseconds(100));
   EXPECT_GT(pace.rows(), 0u);
   EXPECT_LE(pace.rows(), most / 10);
+}
+
+TEST(SweepPaceTest, SlowPagesComeLessOftenButSeveralTimesASecond) {
+  SweepPace pace;
+  const MonoTime began = MonoTime() + std::chrono::hours(1);
+  EXPECT_TRUE(pace.IsDue(began));
+  pace.OnApplied(began, began + milliseconds(4), 1000);
+  EXPECT_FALSE(pace.IsDue(began + milliseconds(99)));
+  EXPECT_TRUE(pace.IsDue(began + milliseconds(100)));
+  pace.OnApplied(began, began + milliseconds(80), 1000);
+  EXPECT_TRUE(pace.IsDue(began + milliseconds(150)));
+}
+
+TEST(SweepPaceTest, AQuietShardIsSweptInLargePagesWithoutPauses) {
+  SweepPace pace;
+  for (int i = 0; i < 20; ++i) pace.OnApplied(MonoTime(), MonoTime() + milliseconds(8), 10);
+  EXPECT_EQ(pace.rows(), kv::SweepShard().rows);
+  EXPECT_TRUE(pace.IsDue(MonoTime() + milliseconds(8)));
 }
 
 }  // namespace
