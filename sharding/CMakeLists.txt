@@ -16,7 +16,6 @@ flotilla_library(sharding
     planner/byte_balance.cc
     planner/drain.cc
     planner/leader_balance.cc
-    planner/leader_zone.cc
     planner/level_balance.cc
     planner/load_balance.cc
     planner/movement.cc

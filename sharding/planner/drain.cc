@@ -1,5 +1,5 @@
 // Drain: empties a node while every shard keeps its number of replicas. A node whose disk is nearly
-// full gives up only its leaderships.
+// full, or that is outside the leader zone, gives up only its leaderships.
 #include <optional>
 #include <vector>
 
@@ -19,14 +19,15 @@ bool MustNotLead(const Placement& placement, NodeIndex node) {
   return IsDraining(placement, node) || (node != kNobody && placement.nodes()[node].disk_low);
 }
 
-// The voter that leads the least of its share; kNobody when none may lead.
-NodeIndex BestHeir(const Placement& placement, const PlacedShard& shard) {
+// The voter that leads the least of its share, of those that `may_lead`; kNobody if there is none.
+NodeIndex BestHeir(const Placement& placement, const PlacedShard& shard,
+                   bool (Placement::*may_lead)(const PlacedShard&, NodeIndex) const) {
   const auto share = [&](NodeIndex node) {
     return WeightedCount{placement.nodes()[node].leaders, placement.nodes()[node].weight};
   };
   NodeIndex best = kNobody;
   for (const PlacedReplica& replica : shard.replicas) {
-    if (!placement.MayLead(shard, replica.node)) continue;
+    if (!(placement.*may_lead)(shard, replica.node)) continue;
     if (best == kNobody || IsNextBefore(share(replica.node), share(best))) best = replica.node;
   }
   return best;
@@ -45,7 +46,7 @@ StepGroup NextDrain(const Placement& placement) {
     if (!placement.CanChange(shard)) continue;
     // Move leaders first: a transfer is cheap, and clients notice when a leader's node stops.
     if (MustNotLead(placement, shard.leader)) {
-      const NodeIndex heir = BestHeir(placement, shard);
+      const NodeIndex heir = BestHeir(placement, shard, &Placement::MayLead);
       const NodeId from = placement.nodes()[shard.leader].id;
       if (heir != kNobody) return {TransferLeader{shard.id, from, placement.nodes()[heir].id}};
     }
@@ -59,6 +60,17 @@ StepGroup NextDrain(const Placement& placement) {
     }
   }
   if (const std::optional<Step> step = BestRelocation(placement, vacancies)) return {*step};
+  return {};
+}
+
+StepGroup NextLeaderZoneFix(const Placement& placement) {
+  for (const PlacedShard& shard : placement.shards()) {
+    if (shard.leader == kNobody || placement.ShouldLead(shard.leader)) continue;
+    if (!placement.CanChange(shard)) continue;
+    const NodeIndex heir = BestHeir(placement, shard, &Placement::MayLeadForBalance);
+    const NodeId from = placement.nodes()[shard.leader].id;
+    if (heir != kNobody) return {TransferLeader{shard.id, from, placement.nodes()[heir].id}};
+  }
   return {};
 }
 

@@ -109,6 +109,7 @@ Plan MakeWholePlan(const ClusterView& view, PlannerOptions options) {
   options.max_transfers = kNoLimit;
   options.max_splits = kNoLimit;
   options.max_splits_per_node = kNoLimit;
+  options.max_size_splits_per_node = kNoLimit;
   return MakePlan(view, options);
 }
 

@@ -37,6 +37,9 @@ struct PlannerOptions {
   // A split counts until both halves have deleted each other's rows, which is most of its cost.
   // Under an even load, all shards reach the size limit at the same time.
   uint32_t max_splits_per_node = 4;
+  // A shard of the split size takes long to sweep, and clients notice it. So fewer of those run on
+  // a node: this many for each multiple of that size that the next shard has reached.
+  uint32_t max_size_splits_per_node = 1;
 
   // A node is relieved of bytes or load when it exceeds its share by this much. Noise of up to half
   // this much in the estimates never reverses a step: see level_balance.h.

@@ -59,13 +59,19 @@ uint64_t CountHalves(const Placement& placement, const PlacedNode& node) {
   return halves;
 }
 
-bool MayBeSplit(const Placement& placement, const PlacedShard& shard,
-                const PlannerOptions& options) {
+uint64_t SplitsAllowedFor(const PlacedShard& shard, const PlannerOptions& options, SplitBy by) {
+  const uint64_t most = options.max_splits_per_node;
+  if (by == SplitBy::kLoad) return most;
+  const uint64_t multiples = std::min(shard.bytes / options.split_bytes, most);
+  return std::min(multiples * options.max_size_splits_per_node, most);
+}
+
+bool MayBeSplit(const Placement& placement, const PlacedShard& shard, uint64_t splits_per_node) {
   if (!placement.CanChange(shard) || shard.view->kept_whole || shard.view->divergent) return false;
   return std::ranges::none_of(shard.replicas, [&](const PlacedReplica& replica) {
     const PlacedNode& node = placement.nodes()[replica.node];
     // Both halves rewrite their tables before the disk gets any space back.
-    return node.disk_low || CountHalves(placement, node) / 2 >= options.max_splits_per_node;
+    return node.disk_low || CountHalves(placement, node) / 2 >= splits_per_node;
   });
 }
 
@@ -123,7 +129,8 @@ StepGroup NextSplit(const Placement& placement, const PlannerOptions& options, S
     const uint64_t excess = by == SplitBy::kBytes
                                 ? Excess(shard.bytes, options.split_bytes)
                                 : Excess(shard.view->divisible_load, options.split_load);
-    if (excess <= worst || !MayBeSplit(placement, shard, options)) continue;
+    if (excess <= worst) continue;
+    if (!MayBeSplit(placement, shard, SplitsAllowedFor(shard, options, by))) continue;
     const std::optional<Slot> at = SplitPoint(*shard.view, by);
     if (!at.has_value()) continue;
     worst = excess;
@@ -145,7 +152,8 @@ StepGroup NextSplitForNodes(const Placement& placement, const PlannerOptions& op
   int widest = 0;
   for (const PlacedShard& shard : placement.shards()) widest = std::max(widest, width(shard));
   for (const PlacedShard& shard : placement.shards()) {
-    if (2 * width(shard) <= widest + 1 || !MayBeSplit(placement, shard, options)) continue;
+    if (2 * width(shard) <= widest + 1) continue;
+    if (!MayBeSplit(placement, shard, options.max_splits_per_node)) continue;
     if (const auto at = SplitPoint(*shard.view, SplitBy::kBytes))
       return {SplitShard{shard.id, *at}};
   }

@@ -26,10 +26,23 @@ TEST(PlannerSplit, BeginsOnlyAFewSplitsOnANodeUntilEarlierOnesAreSwept) {
   ClusterModel cluster = Even(3, 16);
   PlannerOptions options;
   options.split_bytes = 10'000;
-  for (uint64_t id = 7; id <= 16; ++id) cluster.shard(id).bytes = 11'000;
+  for (uint64_t id = 7; id <= 16; ++id) cluster.shard(id).bytes = 90'000;
   for (uint64_t id = 1; id <= 6; ++id) cluster.shard(id).sweeping = true;
   EXPECT_EQ(MakePlan(cluster.view(), options).steps.size(), 1u);
   EXPECT_EQ(MakeWholePlan(cluster.view(), options).steps.size(), 10u);
+}
+
+TEST(PlannerSplit, SplitsBySizeOneAtATimeUnlessShardsAreFarAboveTheLimit) {
+  ClusterModel cluster = Even(3, 16);
+  PlannerOptions options;
+  options.split_bytes = 10'000;
+  for (uint64_t id = 3; id <= 16; ++id) cluster.shard(id).bytes = 19'000;
+  EXPECT_EQ(MakePlan(cluster.view(), options).steps.size(), 1u);
+  EXPECT_EQ(MakeWholePlan(cluster.view(), options).steps.size(), 14u);
+  cluster.shard(1).sweeping = cluster.shard(2).sweeping = true;
+  EXPECT_EQ(MakePlan(cluster.view(), options).steps.size(), 0u);
+  cluster.shard(8).bytes = cluster.shard(9).bytes = 20'000;
+  EXPECT_EQ(MakePlan(cluster.view(), options).steps.size(), 1u);
 }
 
 TEST(PlannerSplit, WaitsWhileAReplicaLacksDiskSpace) {
