@@ -6,6 +6,7 @@
 // scattered order, and values are random bytes. Each line of output is JSON: the progress once a
 // second, and then the result.
 
+#include <algorithm>
 #include <atomic>
 #include <charconv>
 #include <chrono>
@@ -138,15 +139,19 @@ StatusOr<Json> Fill(Client& client, const Arguments& arguments) {
   return Calls(arguments.keys, put).Run(arguments.callers);
 }
 
-// Deletes the odd numbers, which leaves garbage in every table.
+// Deletes the odd numbers, which leaves garbage in every table. It goes in key order, as a program
+// would that scans for what to delete: each delete reads its row, and the data exceeds the caches.
 StatusOr<Json> DeleteHalf(Client& client, const Arguments& arguments) {
-  const auto remove = [&](uint64_t pair, Calls::Done done) {
-    (void)client.DeleteAsync(KeyOf(2 * pair + 1))
+  std::vector<uint64_t> numbers(arguments.keys / 2);
+  for (uint64_t i = 0; i < numbers.size(); ++i) numbers[i] = 2 * i + 1;
+  std::ranges::sort(numbers, {}, [](uint64_t number) { return number * kScatter; });
+  const auto remove = [&](uint64_t position, Calls::Done done) {
+    (void)client.DeleteAsync(KeyOf(numbers[position]))
         .then([done = std::move(done)](const StatusOr<DeleteResult>& result) {
           done(result.status());
         });
   };
-  return Calls(arguments.keys / 2, remove).Run(arguments.callers);
+  return Calls(numbers.size(), remove).Run(arguments.callers);
 }
 
 StatusOr<Json> Read(Client& client, const Arguments& arguments) {

@@ -32,9 +32,10 @@ SIZE_GB = 5
 SIZE_GB_MIN = 0.1
 ROW_BYTES = 1000
 MINUTES_MAX = 30
-WAIT_SECONDS_MAX = 900
-# The balancer has had its chance to split once it has been idle for so long.
-SPLIT_PATIENCE_SECONDS = 45
+# The limit on the whole run is usually reached first.
+WAIT_SECONDS_MAX = 3600
+# A shard that is above the limit stays so if nothing has been split or shrunk for this long.
+SPLIT_PATIENCE_SECONDS = 120
 PROGRESS_SECONDS = 10
 GETS_MAX = 500_000
 PROBES_PER_SECOND = 50
@@ -52,6 +53,12 @@ def slowest_second(seconds: Sequence[int]) -> float:
     if not seconds:
         raise RuntimeError("the fill took less than a second; raise SIZE_GB")
     return math.floor(100 * min(seconds) / max(statistics.median(seconds), 1)) / 100
+
+
+def tenths(seconds: Sequence[int]) -> list[float]:
+    """The means of ten equal parts, or of fewer if there are not ten seconds."""
+    parts = (seconds[len(seconds) * i // 10:len(seconds) * (i + 1) // 10] for i in range(10))
+    return [statistics.fmean(part) for part in parts if part]
 
 
 def _rounded_up(value: float) -> float:
@@ -106,6 +113,8 @@ class Run:
     def fill(self) -> float:
         seconds = self._load("fill")["seconds"]
         share = slowest_second(seconds)
+        self.say(f"{len(self.shards())} shards; mean puts per second in each tenth of the fill: "
+                 + " ".join(f"{rate:.0f}" for rate in tenths(seconds)))
         self.say(f"puts in a second: median {statistics.median(seconds):.0f}, most {max(seconds)}, "
                  f"least {min(seconds)} in second {seconds.index(min(seconds)) + 1}")
         return share
@@ -205,16 +214,17 @@ class Run:
 
     def _await_balancer(self, limit: int) -> None:
         """A size includes garbage, so a shard may stay above the limit and never be split."""
-        busy_at = time.monotonic()
+        said, said_since = "", time.monotonic()
 
         def pending() -> str:
-            nonlocal busy_at
+            nonlocal said, said_since
             if text := self._unsettled():
-                busy_at = time.monotonic()
                 return text
-            large = sum(shard["bytes"] > limit for shard in self.shards())
-            is_patient = time.monotonic() < busy_at + SPLIT_PATIENCE_SECONDS
-            return f"{large} shards are above the limit" if large and is_patient else ""
+            shards = self.shards()
+            large = sum(shard["bytes"] > limit for shard in shards)
+            if (text := f"{large} of {len(shards)} shards are above the limit") != said:
+                said, said_since = text, time.monotonic()
+            return text if large and time.monotonic() < said_since + SPLIT_PATIENCE_SECONDS else ""
 
         self._await(pending)
 

@@ -14,6 +14,11 @@ WITHIN = {"largest_shard_over_limit": 1.5, "lost": 0, "peak_rss_over_budget": 1,
           "slowest_second": 0.5}
 
 
+def test_the_tenths_of_a_fill_cover_every_second():
+    assert scale.tenths([1, 3] * 5 + [8] * 10) == [2] * 5 + [8] * 5
+    assert scale.tenths([4, 5]) == [4, 5]
+
+
 def test_missing_changed_and_surplus_keys_count_as_lost(tmp_path):
     with LocalCluster(plan(tmp_path, 1), ["--log.segment-size=4MiB"]) as cluster:
         def load(*arguments):
