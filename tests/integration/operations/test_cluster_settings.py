@@ -49,6 +49,21 @@ def test_a_raised_limit_applies_on_every_port_and_after_a_restart(
     shell.run("flotilla put again < large")
 
 
+def test_a_backup_with_raised_limits_is_restored_once_the_new_cluster_has_them_too(
+        make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    old, new = (Shell(program, make_cluster(1, folder=tmp_path / name).start().nodes[0], tmp_path)
+                for name in ("old", "new"))
+    (tmp_path / "large").write_bytes(bytes(5 << 20))
+    raise_limits = "flotilla cluster settings --max-value-size 6MiB --max-command-size 8MiB"
+    old.run("flotilla put small 1 && flotilla backup create b")
+    old.run(f"{raise_limits} && flotilla put k < large && flotilla backup create b")
+
+    assert "flotilla cluster settings" in new.run("flotilla backup restore b", code=5).stderr
+    assert not new.records()
+    new.run(f"{raise_limits} && flotilla backup restore b")
+    new.run("flotilla get small && flotilla get k -o raw | cmp - large")
+
+
 def test_replicas_follow_the_setting_and_avoid_shared_hosts(
         make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
     cluster = make_cluster(size=6, flags=["--shards=6"])
