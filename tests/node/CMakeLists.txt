@@ -66,6 +66,7 @@ flotilla_test(node
     state/outage_watch_test.cc
     state/retired_states_test.cc
     state/reap_pace_test.cc
+    state/size_meter_test.cc
     state/space_reclaimer_test.cc
     state/space_watch_test.cc
     txn/transactions_test.cc
