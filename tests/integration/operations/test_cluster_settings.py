@@ -58,7 +58,7 @@ def test_a_backup_with_raised_limits_is_restored_once_the_new_cluster_has_them_t
     old.run("flotilla put small 1 && flotilla backup create b")
     old.run(f"{raise_limits} && flotilla put k < large && flotilla backup create b")
 
-    assert "flotilla cluster settings" in new.run("flotilla backup restore b", code=5).stderr
+    assert "flotilla cluster settings" in new.run("flotilla backup restore b", code=1).stderr
     assert not new.records()
     new.run(f"{raise_limits} && flotilla backup restore b")
     new.run("flotilla get small && flotilla get k -o raw | cmp - large")
