@@ -60,8 +60,8 @@
 namespace flotilla::server {
 namespace {
 
-// Compactions, those of engines that are behind, and flushes (decision 36). With two threads for
-// flushes, the small one of a split need not wait for a large one.
+// Compactions have low priority, overdue compactions normal, and flushes high (decision 36). With
+// two threads for flushes, a split's small flush need not wait for a large one.
 constexpr PosixBackgroundPool::Threads kEngineThreads{.low = 1, .normal = 1, .high = 2};
 // Streams get this long to end by themselves after the node has answered everything.
 constexpr Duration kIdleStreams = std::chrono::milliseconds(200);

@@ -37,8 +37,8 @@ struct PlannerOptions {
   // A split counts until both halves have deleted each other's rows, which is most of its cost.
   // Under an even load, all shards reach the size limit at the same time.
   uint32_t max_splits_per_node = 4;
-  // A shard of the split size takes long to sweep, and clients notice it. So fewer of those run on
-  // a node: this many for each multiple of that size that the next shard has reached.
+  // Splits by size slow clients down the most, so they have a lower limit on each node. The limit
+  // doubles for a shard of twice `split_bytes`, and so on up to `max_splits_per_node`.
   uint32_t max_size_splits_per_node = 1;
 
   // A node is relieved of bytes or load when it exceeds its share by this much. Noise of up to half
