@@ -11,7 +11,7 @@ namespace flotilla::kv {
 struct ReadRequest;
 
 // The newest version that this build supports. It supports all from 1 on.
-inline constexpr uint32_t kNewestClusterVersion = 3;
+inline constexpr uint32_t kNewestClusterVersion = 4;
 
 // The first version with each of the formats that a node writes without a request.
 inline constexpr uint32_t kVersionWithCensus = 2;

@@ -11,6 +11,7 @@ namespace {
 constexpr std::string_view kTokenName = "session token";
 constexpr std::string_view kPayloadName = "entry payload";
 constexpr uint8_t kPayloadWithElapsed = 2;
+// From here on, the version of a payload is the cluster version at which it was written.
 constexpr uint8_t kPayloadWithMajority = 3;
 
 }  // namespace
@@ -48,7 +49,7 @@ std::string EncodeEntryPayload(WallTime log_time, const std::vector<std::string_
     PutFormat(out, Format::kEntryPayload);
   } else {
     PutFormatHeader(out, static_cast<uint8_t>(Format::kEntryPayload),
-                    majority.has_value() ? kPayloadWithMajority : kPayloadWithElapsed);
+                    majority.has_value() ? elapsed.cluster_version : kPayloadWithElapsed);
     PutVarint(out, elapsed.measured_ms);
     PutVarint(out, elapsed.outage_ms_max);
   }
@@ -66,12 +67,14 @@ absl::StatusOr<EntryPayload> DecodeEntryPayload(std::string_view bytes) {
   Decoder in(bytes);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kEntryPayload),
-                                            kPayloadWithMajority, kPayloadName, &header));
+                                            kNewestClusterVersion, kPayloadName, &header));
   EntryPayload payload;
   if (header.version >= kPayloadWithElapsed)
     payload.elapsed = {.measured_ms = in.Varint(), .outage_ms_max = in.Varint()};
-  if (header.version >= kPayloadWithMajority)
+  if (header.version >= kPayloadWithMajority) {
     payload.elapsed.majority = MajorityTime{.earliest_ms = in.Varint(), .latest_ms = in.Varint()};
+    payload.elapsed.cluster_version = header.version;
+  }
   payload.log_time = WallTime(Duration(static_cast<int64_t>(in.Fixed64())));
   const uint64_t count = in.Varint();
   // Every command takes a byte at least, so a damaged count cannot make us reserve more.

@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "kv/cluster_version.h"
 
 namespace flotilla::kv {
 
@@ -38,6 +39,8 @@ struct Elapsed {
   // The time of the entry, from cluster version 3 on. With an earliest time, the entry counts all
   // that has passed since the latest time of the entry before.
   std::optional<MajorityTime> majority{};
+  // With `majority`: the leader's cluster version, whose rules every replica applies the entry by.
+  uint32_t cluster_version = kVersionWithMajorityTime;
 };
 
 struct Expiry {

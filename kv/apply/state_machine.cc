@@ -47,7 +47,7 @@ uint64_t MillisFrom(uint64_t begin_ms, uint64_t end_ms) {
 
 // Every entry from cluster version 3 on has a majority's time. Versions 1 and 2 apply alike.
 uint32_t ClusterVersionOf(const EntryPayload& payload) {
-  return payload.elapsed.majority.has_value() ? 3 : 2;
+  return payload.elapsed.majority.has_value() ? payload.elapsed.cluster_version : 2;
 }
 
 class KvStateMachine final : public StateMachine {
@@ -237,7 +237,7 @@ void KvStateMachine::AdvanceClock(const EntryPayload& payload) {
   stamp_ = payload.log_time;
   cluster_version_ = ClusterVersionOf(payload);
   if (!applied_.expiry.HasDeadlines()) return;
-  const auto& [measured, outage_max, majority] = payload.elapsed;
+  const auto& [measured, outage_max, majority, version] = payload.elapsed;
   const LastTick& last = applied_.expiry.last_tick;
   const bool has_tick = majority.has_value() && last != LastTick();
   const uint64_t since = has_tick ? last.stamp_ms : UnixMillis(applied_.log_time);

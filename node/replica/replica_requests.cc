@@ -239,6 +239,7 @@ std::optional<kv::Elapsed> ReplicaRequests::ElapsedToLog(MonoTime now, WallTime 
   if (context_.node.cluster_version < kv::kVersionWithElapsedTime) return kv::Elapsed();
   kv::Elapsed elapsed = clock_.ElapsedAt(now);
   if (context_.node.cluster_version < kv::kVersionWithMajorityTime) return elapsed;
+  elapsed.cluster_version = context_.node.cluster_version;
   const PeerClocks::Verdict verdict =
       context_.node.peer_clocks.Consult(shared_.core.configuration(), now, stamp);
   elapsed.majority = kv::MajorityTime{.latest_ms = verdict.time.latest_ms};

@@ -5,11 +5,13 @@ CONTRIBUTING.md says how to record one.
 """
 
 import base64
+import concurrent.futures
+import contextlib
 import io
 import json
 import pathlib
 import tarfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
@@ -24,7 +26,10 @@ from shell import Shell
 RECORDINGS = sorted((SOURCE / "tests/golden/releases").iterdir())
 # The recordings are kept in the repository, so they have one node, two shards and a short log.
 FLAGS = ("--shards=2", *NO_BALANCER, "--log.segment-size=1MiB", "--log.flush-after=1MiB",
-         "--log.budget=4MiB")
+         "--log.budget=4MiB",
+         # The recorded lease must outlive the years between the recording and the test.
+         "--expiry.max-outage=1m")
+WATCH = "watch --prefix live/watched/ --json --cursor-file"
 # A restored key expires at its old wall time, which must be far ahead whenever the test runs.
 TTL_DAYS = 30_000
 ADMINISTRATOR = "FLOTILLA_USER=root FLOTILLA_PASSWORD=password-of-root"
@@ -112,6 +117,7 @@ def write_rows(store: Store, age: str) -> str:
 
 def answers_of(store: Store, sessions: dict[str, str]) -> dict[str, Any]:
     rows = [json.loads(line) for line in store.administer("scan -o json").splitlines()]
+    rows = [row for row in rows if not row["key"].startswith("live/")]
     answers = {"sessions": sessions, "rows": rows,
                "users": store.administer("user list").splitlines(),
                "roles": store.administer("role list").splitlines()}
@@ -124,6 +130,65 @@ def answers_of(store: Store, sessions: dict[str, str]) -> dict[str, Any]:
             "write without the right": redis("SET", f"{age}/plain", "x").decode().split()[0]}
     store.run("flotilla get early/plain", code=5)
     return answers
+
+
+def leave_lease_and_history(store: Store) -> dict[str, Any]:
+    lease = store.administer("lease grant live/leased --ttl 1h").strip()
+    store.administer(f"lease put {lease} live/leased v")
+    store.administer("put live/watched/k listed")
+    store.administer(f"{WATCH} cursor --initial --limit 1")
+    cursor = (store.folder / "cursor").read_text()
+    store.administer("put live/watched/k changed")
+    store.administer("del live/watched/k")
+    events = store.administer(f"{WATCH} cursor --limit 2").splitlines()
+    return {"lease": lease, "cursor": cursor, "events": events}
+
+
+def pair_of(number: int) -> list[str]:
+    """Two keys in different shards."""
+    return [f"live/{{n}}{number}", f"live/{{a}}{number}"]
+
+
+@contextlib.contextmanager
+def transactions_until_killed(store: Store) -> Iterator[list[int]]:
+    """Yields the last acknowledged value of each pair. Some are always in mid-commit."""
+    acknowledged = [0] * 8
+
+    def count_up(number: int, redis: Wire) -> None:
+        with contextlib.suppress(OSError):
+            while reply := redis.transaction(*(["INCR", key] for key in pair_of(number))):
+                assert reply.startswith(b"*2"), reply
+                acknowledged[number] += 1
+
+    with concurrent.futures.ThreadPoolExecutor(len(acknowledged)) as pool:
+        writers = [pool.submit(count_up, i, store.redis()) for i in range(len(acknowledged))]
+        try:
+            wait_until(lambda: all(acknowledged), "every pair is written")
+            yield acknowledged
+        finally:
+            store.node.kill()
+    for writer in writers:
+        writer.result()
+
+
+def check_unfinished_work(store: Store, recording: pathlib.Path, is_restored: bool) -> None:
+    """Releases before 0.3.0 had no leases, watches or transactions across shards."""
+    if not (recording / "unfinished.json").exists():
+        return
+    left = json.loads((recording / "unfinished.json").read_text())
+    (store.folder / "cursor").write_text(left["cursor"])
+    if is_restored:
+        store.run(f"{ADMINISTRATOR} flotilla {WATCH} cursor --limit 2", code=8)
+    else:
+        assert store.administer(f"{WATCH} cursor --limit 2").splitlines() == left["events"]
+        store.administer(f"lease keep-alive {left['lease']} --once")
+        store.administer("get live/leased")
+        store.administer(f"lease revoke {left['lease']}")
+    store.run(f"{ADMINISTRATOR} flotilla get live/leased", code=3)
+    redis = store.redis()
+    for number, acknowledged in enumerate(left["acknowledged"]):
+        first, second = (int(redis("INCR", key)[1:]) - 1 for key in pair_of(number))
+        assert (1 if is_restored else acknowledged) <= first == second <= acknowledged + 1
 
 
 def record(store: Store, recording: pathlib.Path) -> None:
@@ -147,12 +212,14 @@ def record(store: Store, recording: pathlib.Path) -> None:
     store.administer("backup create backup")
     store.administer("shard split 2")
     sessions["late"] = write_rows(store, "late")
-    store.administer("backup create backup")
+    unfinished = leave_lease_and_history(store)
     answers = answers_of(store, sessions)
-    store.node.kill()
+    with transactions_until_killed(store) as unfinished["acknowledged"]:
+        store.administer("backup create backup")
     assert is_logged(b"late-value")
     recording.mkdir()
     (recording / "answers.json").write_text(json.dumps(answers, indent=1) + "\n")
+    (recording / "unfinished.json").write_text(json.dumps(unfinished, indent=1) + "\n")
     pack(store.node.data, recording / "data.tar.xz.base64")
     pack(store.folder / "backup", recording / "backup.tar.xz.base64")
 
@@ -169,6 +236,7 @@ def check_data_folder(recording: pathlib.Path, make_store: MakeStore, folder: pa
             assert 0 <= TTL_DAYS * 86_400 - int(store.redis()("TTL", row["key"])[1:]) < 3600
     store.administer("cluster upgrade")
     store.administer("put after-the-upgrade v")
+    check_unfinished_work(store, recording, is_restored=False)
 
 
 def check_backup(recording: pathlib.Path, make_store: MakeStore, folder: pathlib.Path) -> None:
@@ -177,6 +245,7 @@ def check_backup(recording: pathlib.Path, make_store: MakeStore, folder: pathlib
     store.administer("backup restore backup")
     recorded = json.loads((recording / "answers.json").read_text())
     assert answers_of(store, recorded["sessions"]) == recorded
+    check_unfinished_work(store, recording, is_restored=True)
 
 
 @pytest.mark.parametrize("check", [check_data_folder, check_backup])

@@ -68,7 +68,7 @@ struct Truncate {
 
   static constexpr std::string_view kName = "truncate";
   static constexpr Role kRole = Role::kData;
-  static constexpr Tag kTags[] = {{.number = 45, .since = 3}};
+  static constexpr Tag kTags[] = {{.number = 45, .since = 4}};
   static void Fields(auto& self, auto& codec) { codec(self.key, self.size); }
   void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, key}); }
   bool Grows() const { return false; }

@@ -110,6 +110,10 @@ class TestShard {
 
   // From now on, Apply and Do write their entries as cluster version 3 does.
   void UseVersion3() { elapsed_.majority = MajorityTime(); }
+  void UseVersion4() {
+    UseVersion3();
+    elapsed_.cluster_version = 4;
+  }
   void PassTime(Duration duration) { now_ += duration; }
   void SetTime(WallTime now) { now_ = now; }
   WallTime now() const { return now_; }

@@ -189,7 +189,7 @@ raft::Entry CommandEntry(std::string payload) {
 TEST(StateMachine, StopsAtAnEntryOfANewerVersion) {
   TestShard shard;
   std::string payload = EncodeEntryPayload(WallTime{}, {});
-  payload[1] = 4;
+  payload[1] = kNewestClusterVersion + 1;
   EXPECT_EQ(shard.TryApply({CommandEntry(payload)}).status().code(),
             absl::StatusCode::kUnimplemented);
 }

@@ -47,14 +47,15 @@ TEST(ClusterVersion, ATimeToLiveBeyondACenturyNeedsVersion3) {
   EXPECT_EQ(VersionNeededBy(EncodeCommand({.operation = Txn{.otherwise = {far}}}), 2), 3);
 }
 
-TEST(ClusterVersion, Kinds16To21NeedVersion2AndAllLaterOnesVersion3) {
+TEST(ClusterVersion, EachKindNeedsTheVersionOfTheFirstReleaseThatHadIt) {
   for (int kind = 16; kind < 256; ++kind) {
     std::string command = EncodeCommand({.operation = KeepAlive{}});
     command.back() = static_cast<char>(kind);
     // The version of a swap also depends on its condition.
     if (kind == 17) command = EncodeCommand({.operation = CompareAndSwap{{.key = "k"}, "v", 5}});
-    EXPECT_EQ(VersionNeededBy(command), kind <= 21 ? 2 : 3) << kind;
-    EXPECT_EQ(VersionNeededBy(command, 2), kind <= 21 ? 2 : 3) << kind;
+    const uint32_t version = kind <= 21 ? 2 : kind <= 44 ? 3 : 4;
+    EXPECT_EQ(VersionNeededBy(command), version) << kind;
+    EXPECT_EQ(VersionNeededBy(command, 2), version) << kind;
   }
 }
 

@@ -15,12 +15,13 @@ namespace {
 
 // The greatest number that each released cluster version knows.
 using Released = std::array<uint8_t, kv::kNewestClusterVersion - 1>;
-constexpr Released kEnvelopeItems = {22, 24};
-constexpr Released kOperationTags = {15, 21};
-constexpr Released kResultCodes = {13, 14};
-constexpr Released kPayloadVersions = {1, 2};
-constexpr Released kAppliedAndShardRowVersions = {2, 3};
-constexpr Released kFirstVersionOnly = {1, 1};
+constexpr Released kEnvelopeItems = {22, 24, 34};
+constexpr Released kOperationTags = {15, 21, 44};
+constexpr Released kResultCodes = {13, 14, 21};
+constexpr Released kPayloadVersions = {1, 2, 3};
+constexpr Released kAppliedRowVersions = {2, 3, 7};
+constexpr Released kShardRowVersions = {2, 3, 3};
+constexpr Released kFirstVersionOnly = {1, 1, 1};
 
 uint32_t FirstWith(const Released& released, uint8_t number) {
   return 1 + std::ranges::count_if(released, [number](uint8_t last) { return last < number; });
@@ -104,7 +105,9 @@ uint32_t VersionOfItem(const node::PeerItem& item) {
 }
 
 uint32_t VersionOfRow(std::string_view key, std::string_view value) {
-  if (key == "\1a" || key == "\1s") return FirstWithHeader(kAppliedAndShardRowVersions, value);
+  if (key == "\1a") return FirstWithHeader(kAppliedRowVersions, value);
+  if (key == "\1s") return FirstWithHeader(kShardRowVersions, value);
+  if (key == "\1p") return 3;
   const bool is_hash = value.starts_with(static_cast<char>(kv::Format::kHashRow));
   switch (key.front()) {
     case 0x02:  // a session
@@ -114,6 +117,13 @@ uint32_t VersionOfRow(std::string_view key, std::string_view value) {
     case 0x15:  // a field
     case 0x16:  // a dropped hash
       return 2;
+    case 0x01:  // a transaction or a hold
+    case 0x12:  // a lease
+    case 0x13:  // a change
+    case 0x18:  // a kept range
+      return std::max<uint32_t>(FirstWithHeader(kFirstVersionOnly, value), 3);
+    case 0x17:  // the owner of a hash
+      return 3;
     default:
       return kv::kNewestClusterVersion;
   }
