@@ -356,6 +356,8 @@ absl::Status LevelDBEngine::ReopenWhenManifestIsLarge() {
     if (!found.ok()) return OpenAgain();
     LevelDBDatabase* const open = found->get();
     if (open->env->manifest().synced_bytes < reopen_at_manifest_bytes_) return absl::OkStatus();
+    // A third owner is a view, which may prevent the reopening for hours. Every write would flush.
+    if (found->use_count() > 2) return absl::OkStatus();
     // What is in memtables would be lost.
     FLOTILLA_RETURN_IF_ERROR(Flush());
     const LevelDBDurability known = open->env->durability();

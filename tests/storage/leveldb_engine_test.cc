@@ -386,6 +386,14 @@ TEST_F(LargeManifest, WaitsForOpenViews) {
   EXPECT_EQ(ReadAll(*engine_), rows_);
 }
 
+TEST_F(LargeManifest, CausesNoFlushesWhileAViewIsOpen) {
+  const auto view = engine_->OpenView();
+  WriteAndFlush(100);
+  const LogIndex flushed = last_.index;
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(engine_->Write(Put("k", "v"), LogIndex(index_++)).ok());
+  EXPECT_EQ(last_.index, flushed);
+}
+
 // The writer takes a full disk for something that passes, and tries the same batch again.
 TEST_F(LargeManifest, IsReplacedOnceThereIsRoomAgain) {
   const auto write = [&] { return engine_->Write(Put("k", "late"), LogIndex(index_)); };
