@@ -21,9 +21,14 @@ find_package(CLI11 REQUIRED CONFIG)
 find_package(yaml-cpp REQUIRED CONFIG)
 find_package(nlohmann_json REQUIRED CONFIG)
 
-# LevelDB is linked statically, because storage/CMakeLists.txt redirects two of its internal calls.
+# LevelDB is linked statically, because storage/CMakeLists.txt redirects some of its internal calls.
 # Debian's CMake package, which checks the version, describes only the shared library.
-find_package(leveldb 1.23 REQUIRED CONFIG)
+find_package(leveldb REQUIRED CONFIG)
+if(NOT leveldb_VERSION VERSION_EQUAL 1.23)
+  message(FATAL_ERROR "Found LevelDB ${leveldb_VERSION}, but Flotilla relies on private functions "
+    "and layouts that have been checked only for 1.23. Install that version, or see "
+    "docs/supply-chain.md for what to check in another.")
+endif()
 find_library(FLOTILLA_LEVELDB libleveldb.a REQUIRED)
 find_library(FLOTILLA_SNAPPY snappy REQUIRED)
 add_library(leveldb_static STATIC IMPORTED)

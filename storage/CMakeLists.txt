@@ -22,6 +22,7 @@ flotilla_library(storage
     leveldb/leveldb_recovery.cc
     leveldb/leveldb_status.cc
     leveldb/leveldb_table_check.cc
+    leveldb/leveldb_tombstones.cc
     leveldb/memory_only.cc
     leveldb/open_files.cc
     leveldb/row_cache.cc
@@ -106,6 +107,7 @@ flotilla_library(storage
 
 # See leveldb/leveldb_overrides.h. --undefined makes the order of the archives irrelevant.
 foreach(symbol
+    _ZN7leveldb10Compaction17IsBaseLevelForKeyERKNS_5SliceE
     _ZN7leveldb6crc32c6ExtendEjPKcm
     _ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE
     _ZN7leveldb18NewMergingIteratorEPKNS_10ComparatorEPPNS_8IteratorEi

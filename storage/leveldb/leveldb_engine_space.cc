@@ -126,7 +126,14 @@ absl::StatusOr<bool> LevelDBEngine::TouchTablesWithGarbage(LevelDBDatabase& open
       if (table == contents.tables.end()) continue;
       FLOTILLA_ASSIGN_OR_RETURN(const uint64_t garbage,
                                 sampler.Estimate({number}, kGarbageSamples));
-      if (garbage > 0) keys.push_back(table->second.last_key);
+      if (garbage == 0) continue;
+      keys.push_back(table->second.last_key);
+      // Under a view, the rows of one key can span two tables. The older go only with the newer.
+      const std::string& first = table->second.first_key;
+      const auto ends_there = [&](const auto& other) { return other.second.last_key == first; };
+      if (first != kAppliedKey && std::ranges::any_of(contents.tables, ends_there)) {
+        keys.push_back(first);
+      }
     }
   }
   if (keys.empty()) return false;

@@ -1,7 +1,8 @@
-// Replaces four internal functions of LevelDB 1.23, for which it has no options. The linker
+// Replaces five internal functions of LevelDB 1.23, for which it has no options. The linker
 // redirects LevelDB's own calls (--wrap in storage/CMakeLists.txt). The files on disk are
 // unaffected.
 //
+// - Compaction::IsBaseLevelForKey: it can bring deleted rows back (leveldb_tombstones.cc).
 // - crc32c::Extend: Debian builds LevelDB without the processor's CRC32C instruction.
 // - Version::UpdateStats: LevelDB compacts a table after one unsuccessful lookup per 16 KiB of its
 //   size. That rule assumes a disk seek per lookup, but the bloom filter answers from memory. So

@@ -6,6 +6,7 @@ flotilla_test(storage
     engine_world.cc
     engine_world.h
     forgetful_disk_test.cc
+    leveldb_ageing_test.cc
     leveldb_compression_test.cc
     leveldb_database_test.cc
     leveldb_durability_test.cc
@@ -44,3 +45,10 @@ flotilla_test(storage
     flotilla::simulation
     flotilla::storage
 )
+
+# See leveldb_ageing_test.cc.
+string(CONCAT make_versions
+  _ZN7leveldb10VersionSetC1ERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE
+  PKNS_7OptionsEPNS_10TableCacheEPKNS_21InternalKeyComparatorE)
+target_link_options(storage_test PRIVATE LINKER:--wrap=${make_versions}
+  LINKER:--wrap=_ZN7leveldb7Version26PickLevelForMemTableOutputERKNS_5SliceES3_)

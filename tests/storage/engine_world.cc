@@ -8,6 +8,7 @@
 #include "base/posix/posix_background_pool.h"
 #include "base/posix/posix_clock.h"
 #include "base/posix/posix_disk.h"
+#include "storage/disks/never_syncing_disk.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 #include "tests/simulation/machine/sim_clock.h"
 #include "tests/simulation/machine/sim_executor.h"
@@ -24,8 +25,8 @@ using simulation::SimWorld;
 
 class LevelDBPosixWorld : public EngineWorld {
  public:
-  explicit LevelDBPosixWorld(const LevelDBOptions& options)
-      : source_(options, disk_, clock_, pool_,
+  explicit LevelDBPosixWorld(const LevelDBOptions& options, bool syncs = true)
+      : source_(options, syncs ? static_cast<Disk&>(disk_) : unsynced_, clock_, pool_,
                 [this](const absl::Status& status) { OnFatal(status); }) {
     std::string pattern = ::testing::TempDir() + "engine_XXXXXX";
     EXPECT_NE(mkdtemp(pattern.data()), nullptr);
@@ -41,6 +42,7 @@ class LevelDBPosixWorld : public EngineWorld {
  private:
   std::string root_;
   PosixDisk disk_;
+  NeverSyncingDisk unsynced_{disk_};
   PosixClock clock_;
   PosixBackgroundPool pool_{2};
   LevelDBEngineSource source_;
@@ -101,6 +103,8 @@ std::ostream& operator<<(std::ostream& os, EngineKind kind) {
       return os << "LevelDBOnPosix";
     case EngineKind::kCompressedLevelDB:
       return os << "CompressedLevelDB";
+    case EngineKind::kLevelDBWithoutSyncs:
+      return os << "LevelDBWithoutSyncs";
     case EngineKind::kLevelDBInSimulator:
       return os << "LevelDBInSimulator";
     case EngineKind::kMap:
@@ -120,6 +124,8 @@ std::unique_ptr<EngineWorld> EngineWorld::Make(EngineKind kind, uint64_t seed) {
       options.compress = true;
       return std::make_unique<LevelDBPosixWorld>(options);
     }
+    case EngineKind::kLevelDBWithoutSyncs:
+      return std::make_unique<LevelDBPosixWorld>(SmallLevelDBOptions(), /*syncs=*/false);
     case EngineKind::kLevelDBInSimulator:
       return std::make_unique<LevelDBSimulatedWorld>(seed);
     case EngineKind::kMap:

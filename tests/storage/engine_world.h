@@ -20,11 +20,12 @@
 namespace flotilla::storage {
 
 enum class EngineKind {
-  kLevelDBOnPosix,      // real files, real background threads
-  kCompressedLevelDB,   // the same, with Snappy
-  kLevelDBInSimulator,  // a simulated disk, background jobs inside the calls
-  kMap,                 // flushes complete inside the calls
-  kMapInSimulator,      // flushes begin by themselves and complete late
+  kLevelDBOnPosix,       // real files, real background threads
+  kCompressedLevelDB,    // the same, with Snappy
+  kLevelDBWithoutSyncs,  // the same, for tests that write thousands of tables and never crash
+  kLevelDBInSimulator,   // a simulated disk, background jobs inside the calls
+  kMap,                  // flushes complete inside the calls
+  kMapInSimulator,       // flushes begin by themselves and complete late
 };
 std::ostream& operator<<(std::ostream& os, EngineKind kind);
 
