@@ -236,7 +236,8 @@ void LogTrimmer::MaybeConfirmSize() {
 
 void LogTrimmer::MaybeReclaimSpace() {
   const std::optional<GarbageLimit> limit =
-      space_.BeginPass(shared_.Now(), shared_.engine_stats.bytes, context_.node.disk_low);
+      space_.BeginPass(shared_.Now(), shared_.engine_stats.bytes, context_.node.disk_low,
+                       shared_.applier.views().Oldest());
   if (!limit.has_value()) return;
   context_.reclaimer.Add(
       shared_.applier.StateInUse(), *limit,

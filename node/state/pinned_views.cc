@@ -35,4 +35,12 @@ std::shared_ptr<const PinnedView> PinnedViews::Find(uint64_t number) const {
   return entry == views_.end() ? nullptr : entry->second.view;
 }
 
+std::optional<uint64_t> PinnedViews::Oldest() const {
+  std::optional<uint64_t> oldest;
+  for (const auto& [number, entry] : views_) {
+    oldest = std::min(oldest.value_or(UINT64_MAX), entry.view->pinned_as->as_of.index.value());
+  }
+  return oldest;
+}
+
 }  // namespace flotilla::node

@@ -43,6 +43,8 @@ absl::Status SpaceReclaimer::TakeStep(storage::Engine& engine, Pass& pass) {
     pass.from.emplace();
     if (!pass.limit.is_urgent && !ExceedsLimit(*pass.before, pass.limit)) {
       pass.end = Kind::kWithinLimit;
+    } else if (pass.limit.is_held) {
+      pass.end = Kind::kPutOff;
     }
   } else if (pass.from.has_value()) {
     FLOTILLA_ASSIGN_OR_RETURN(storage::SpaceUse part, engine.MeasurePart(*pass.from));

@@ -32,8 +32,10 @@ class SpaceWatch {
     passes_spared_ = kMostSpared;
   }
 
-  // Returns the limit if a pass is due. EndPass must follow before the next is.
-  std::optional<GarbageLimit> BeginPass(MonoTime now, uint64_t state_bytes, bool disk_low);
+  // Returns the limit if a pass is due. EndPass must follow before the next is. `oldest_view`
+  // identifies the oldest view of a snapshot read, if one is open.
+  std::optional<GarbageLimit> BeginPass(MonoTime now, uint64_t state_bytes, bool disk_low,
+                                        std::optional<uint64_t> oldest_view = std::nullopt);
   void EndPass(MonoTime now, const ReclaimResult& result);
 
  private:
@@ -46,6 +48,10 @@ class SpaceWatch {
   bool is_pass_owed_ = true;
   bool was_urgent_ = false;
   std::optional<MonoTime> next_pass_;  // nullopt during a pass
+  // The oldest view when the last pass began, and whether a pass has rewritten the state under it.
+  // Another rewrite could free nothing, because the view holds all that was replaced since.
+  std::optional<uint64_t> oldest_view_;
+  bool is_rewritten_under_view_ = false;
   // Both count in a row.
   int passes_spared_ = 0;
   int passes_in_vain_ = 0;

@@ -14,7 +14,8 @@ class SpaceWatchTest : public ::testing::Test {
   // Lets one interval pass. A pass that is due ends at once.
   std::optional<GarbageLimit> Wait(ReclaimResult::Kind end = ReclaimResult::Kind::kWithinLimit) {
     now_ += options_.reclaim_interval;
-    const std::optional<GarbageLimit> limit = watch_.BeginPass(now_, state_bytes_, disk_low_);
+    const std::optional<GarbageLimit> limit =
+        watch_.BeginPass(now_, state_bytes_, disk_low_, view_);
     if (limit.has_value()) watch_.EndPass(now_, {.kind = end});
     return limit;
   }
@@ -24,7 +25,18 @@ class SpaceWatchTest : public ::testing::Test {
   SpaceWatch watch_{options_, now_};
   uint64_t state_bytes_ = 100 << 20;
   bool disk_low_ = false;
+  std::optional<uint64_t> view_;
 };
+
+TEST_F(SpaceWatchTest, AStateIsRewrittenOnceUnderAViewAndAgainAsSoonAsThatCloses) {
+  for (const uint64_t view : {7, 8, 9}) {
+    view_ = view;
+    EXPECT_FALSE(Wait(ReclaimResult::Kind::kInVain).value().is_held);
+  }
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(Wait(ReclaimResult::Kind::kPutOff).value().is_held);
+  view_.reset();
+  EXPECT_FALSE(Wait().value().is_held);
+}
 
 TEST_F(SpaceWatchTest, AStateIsMeasuredOnceAfterItIsOpenedOrItsTablesChange) {
   EXPECT_TRUE(Wait().has_value());
