@@ -30,6 +30,7 @@ flotilla_library(cli_commands
     commands/op_command.cc
     commands/plan_command.cc
     commands/scan_command.cc
+    commands/scrub_command.cc
     commands/settings_command.cc
     commands/shard_command.cc
     commands/txn_command.cc

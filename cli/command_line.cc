@@ -277,6 +277,13 @@ void CommandLine::AddShards() {
       "The first slot of the new shard (default: the middle)", {.max = sharding::kSlotCount - 1});
   OnRun(command, RunShardSplit, split);
 
+  auto scrub = std::make_shared<ShardScrubArguments>();
+  command = AddAdminCommand(*shard, "scrub", "Compare the replicas of each shard now");
+  AddNumber<uint64_t>(*command, "shard", [scrub = scrub.get()](uint64_t id) { scrub->shard = id; },
+                      "The shard's id, or 0 for the metadata shard (default: all)", {});
+  command->footer("Exits with 3 if replicas differ, and with 4 if some did not take part.");
+  OnRun(command, RunShardScrub, scrub);
+
   const auto add = [&](const char* name, const char* description,
                        ExitCode (*run)(Context&, const ShardReplicaArguments&)) {
     auto arguments = std::make_shared<ShardReplicaArguments>();

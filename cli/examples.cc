@@ -85,6 +85,7 @@ constexpr Example kClusterExamples[] = {
     {"node remove", "flotilla node remove 4 --dry-run"},
     {"shard list", "flotilla shard list"},
     {"shard split", "flotilla shard split 1 --at 512"},
+    {"shard scrub", "flotilla shard scrub"},
     {"shard transfer", "flotilla shard transfer 1 3", "Let node 3 lead shard 1"},
     {"shard add-replica", "flotilla shard add-replica 1 4", "Add a replica of shard 1 on node 4"},
     {"shard remove-replica", "flotilla shard remove-replica 1 2",

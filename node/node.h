@@ -48,6 +48,10 @@ class Node : public PeerEvents {
   virtual void TransferLeadership(ShardId shard, NodeId target,
                                   absl::AnyInvocable<void(absl::Status)> done) = 0;
 
+  // Has the shard's replicas compared, unless a pass that began after the entry `after` has done
+  // so. An `after` of none stands for the commit index. Only the shard's leader accepts the call.
+  virtual absl::StatusOr<ScrubProgress> Scrub(ShardId shard, LogIndex after) = 0;
+
   // Splits a shard without recording an operation in the directory; see kv::SplitShard. The caller
   // chooses an unused id for the child, and only the shard's leader accepts the call. `done` runs
   // once the split is applied here, or with an error. After kFailedPrecondition, kInvalidArgument

@@ -295,13 +295,6 @@ void NodeImpl::OnDiskChecked(absl::StatusOr<uint64_t> free_bytes) {
   for (const auto& [shard, replica] : replicas_->running()) RequestTurn(shard);
 }
 
-Replica* NodeImpl::FindReplicaOr(ShardId shard,
-                                 absl::AnyInvocable<void(absl::Status)>& refuse) const {
-  Replica* replica = replicas_->Find(shard);
-  if (replica == nullptr) refuse(NoReplicaOf(shard));
-  return replica;
-}
-
 absl::StatusOr<BackupSource*> NodeImpl::BackupSourceOf(ShardId shard) {
   if (state_.phase != NodePhase::kServing)
     return absl::UnavailableError("this node is not serving");
@@ -310,24 +303,32 @@ absl::StatusOr<BackupSource*> NodeImpl::BackupSourceOf(ShardId shard) {
   return &replica->backups();
 }
 
+absl::StatusOr<ScrubProgress> NodeImpl::Scrub(ShardId shard, LogIndex after) {
+  if (state_.phase != NodePhase::kServing)
+    return absl::UnavailableError("this node is not serving");
+  Replica* const replica = replicas_->Find(shard);
+  if (replica == nullptr) return NotForThisNode("this node has no replica of the shard");
+  return replica->Scrub(after);
+}
+
 void NodeImpl::ChangeMembership(ShardId shard, const raft::ConfigurationChange& change,
                                 absl::AnyInvocable<void(absl::Status)> done) {
-  if (Replica* replica = FindReplicaOr(shard, done)) {
-    replica->membership().Change(change, std::move(done));
-  }
+  Replica* const replica = replicas_->Find(shard);
+  if (replica == nullptr) return done(NoReplicaOf(shard));
+  replica->membership().Change(change, std::move(done));
 }
 
 void NodeImpl::TransferLeadership(ShardId shard, NodeId target,
                                   absl::AnyInvocable<void(absl::Status)> done) {
-  if (Replica* replica = FindReplicaOr(shard, done)) {
-    replica->membership().TransferLeadership(target, std::move(done));
-  }
+  Replica* const replica = replicas_->Find(shard);
+  if (replica == nullptr) return done(NoReplicaOf(shard));
+  replica->membership().TransferLeadership(target, std::move(done));
 }
 
 void NodeImpl::SplitShard(ShardId shard, const kv::SplitShard& split,
                           absl::AnyInvocable<void(absl::Status)> done) {
-  Replica* const replica = FindReplicaOr(shard, done);
-  if (replica == nullptr) return;
+  Replica* const replica = replicas_->Find(shard);
+  if (replica == nullptr) return done(NoReplicaOf(shard));
   if (split.child >= kv::kFirstNamedShard) {
     return done(absl::InvalidArgumentError("shard ids from " + ToString(kv::kFirstNamedShard) +
                                            " on are reserved for the cluster to assign"));

@@ -43,6 +43,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
                           absl::AnyInvocable<void(absl::Status)> done) override;
   void SplitShard(ShardId shard, const kv::SplitShard& split,
                   absl::AnyInvocable<void(absl::Status)> done) override;
+  absl::StatusOr<ScrubProgress> Scrub(ShardId shard, LogIndex after) override;
   absl::StatusOr<BackupSource*> BackupSourceOf(ShardId shard) override;
   void SetNodeDuty(NodeId node, sharding::NodeDuty duty,
                    absl::AnyInvocable<void(absl::Status)> done) override {
@@ -153,8 +154,6 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void AskForClock(NodeId peer);
   // Hands one item of a peer's message to the part that it is for (node_peers.cc).
   void Deliver(NodeId from, PeerItem item);
-  // Returns the running replica, or calls `refuse` and returns null.
-  Replica* FindReplicaOr(ShardId shard, absl::AnyInvocable<void(absl::Status)>& refuse) const;
 
   NodeOptions options_;
   NodeEnvironment env_;

@@ -1,9 +1,10 @@
-// shard list, split, transfer, add-replica, remove-replica, move: the shards of a cluster, and what
-// an operator does to them.
+// shard list, split, scrub, transfer, add-replica, remove-replica, move: the shards of a cluster,
+// and what an operator does to them.
 #ifndef FLOTILLA_CLI_COMMANDS_SHARD_COMMAND_H_
 #define FLOTILLA_CLI_COMMANDS_SHARD_COMMAND_H_
 
 #include <cstdint>
+#include <optional>
 
 #include "cli/io/context.h"
 #include "flotilla/admin.h"
@@ -19,6 +20,12 @@ struct ShardSplitArguments {
   SplitOptions options;
 };
 ExitCode RunShardSplit(Context& context, const ShardSplitArguments& arguments);
+
+struct ShardScrubArguments {
+  std::optional<uint64_t> shard;  // unset: all shards
+};
+// Exit code 3 if replicas differ, and otherwise 4 if some did not take part.
+ExitCode RunShardScrub(Context& context, const ShardScrubArguments& arguments);
 
 // Arguments of the commands that change a shard's leader or replicas. These commands show progress
 // on a terminal, and do nothing if the goal is already reached.

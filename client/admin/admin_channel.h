@@ -32,6 +32,12 @@ struct DutyRequest {
   bool force = false;  // even if no other node could take its replicas
 };
 
+struct ScrubReply {
+  uint64_t after_index = 0;
+  bool finished = false;
+  ScrubResult so_far;
+};
+
 struct AdminReply {
   Status status;
   // The node redirects the caller when another node is the leader.
@@ -40,6 +46,7 @@ struct AdminReply {
   std::vector<ClusterOperation> operations;
   ClusterPlan plan;
   ClusterSettings settings;
+  ScrubReply scrub;
 };
 
 class AdminChannel {
@@ -48,6 +55,7 @@ class AdminChannel {
 
   virtual ClusterStatus Describe() = 0;
   virtual AdminReply TransferLeadership(const NodeAddress& to, uint64_t shard, uint64_t node) = 0;
+  virtual AdminReply ScrubShard(const NodeAddress& to, uint64_t shard, uint64_t after_index) = 0;
 
   virtual AdminReply SetNodeDuty(const NodeAddress& to, const DutyRequest& order) = 0;
   virtual AdminReply BeginOperation(const NodeAddress& to, const ReplicaChange& change) = 0;

@@ -169,6 +169,38 @@ Status ClusterAdmin::TransferLeadership(uint64_t id, uint64_t node) {
   }
 }
 
+StatusOr<ScrubResult> ClusterAdmin::ScrubShard(uint64_t id) {
+  StallTimer timer = NewStallTimer();
+  ScrubReply last;
+  // An outvoted leader takes its result with it, and the next may find the shard repaired.
+  bool has_differed = false;
+  while (true) {
+    const ClusterStatus cluster = channel_->Describe();
+    const std::optional<ShardStatus> shard =
+        id == 0 ? cluster.directory_shard() : Find(cluster, id);
+    AdminReply reply;
+    if (!shard.has_value() || shard->leader_node_id == 0) {
+      reply.status = NoLeader(cluster, shard, id);
+    } else {
+      reply = CallLeader(cluster, shard->leader_node_id, [&](const NodeAddress& to) {
+        return channel_->ScrubShard(to, id, last.after_index);
+      });
+    }
+    if (reply.status.ok()) {
+      if (reply.scrub.so_far.pages != last.so_far.pages) Renew(timer);
+      last = reply.scrub;
+      has_differed = has_differed || last.so_far.divergent;
+    } else if (!IsTransient(reply.status)) {
+      return reply.status;
+    }
+    const auto [pages, divergent, all_equal] = last.so_far;
+    if (last.finished) return ScrubResult{pages, has_differed, all_equal && !has_differed};
+    timer.last_error = reply.status;
+    const std::string what = "comparing page " + std::to_string(pages + 1) + " of " + ShardName(id);
+    if (Status late = WaitBeforePoll(timer, id, what); !late.ok()) return late;
+  }
+}
+
 StatusOr<SplitRequest> ClusterAdmin::PlanSplit(uint64_t id, const SplitOptions& options) {
   StallTimer timer = NewStallTimer();
   while (true) {

@@ -31,6 +31,7 @@ class ClusterAdmin final : public Admin {
   ClusterStatus DescribeCluster() override { return channel_->Describe(); }
   StatusOr<SplitResult> SplitShard(uint64_t shard, SplitOptions options) override;
   Status TransferLeadership(uint64_t shard, uint64_t node) override;
+  StatusOr<ScrubResult> ScrubShard(uint64_t shard) override;
   Status AddReplica(uint64_t shard, uint64_t node) override;
   Status RemoveReplica(uint64_t shard, uint64_t node) override;
   Status MoveReplica(uint64_t shard, uint64_t from, uint64_t to) override;

@@ -76,6 +76,18 @@ class GrpcAdminChannel final : public AdminChannel {
     return Call(to, &Stub::TransferLeadership, request, response);
   }
 
+  AdminReply ScrubShard(const NodeAddress& to, uint64_t shard, uint64_t after_index) override {
+    v1::ScrubShardRequest request;
+    request.set_shard_id(shard);
+    request.set_after_index(after_index);
+    v1::ScrubShardResponse response;
+    AdminReply reply = Call(to, &Stub::ScrubShard, request, response);
+    reply.scrub = {.after_index = response.after_index(),
+                   .finished = response.finished(),
+                   .so_far = {response.pages(), response.divergent(), response.all_equal()}};
+    return reply;
+  }
+
   AdminReply SetNodeDuty(const NodeAddress& to, const DutyRequest& order) override {
     v1::SetNodeDutyRequest request;
     request.set_node_id(order.node);

@@ -29,6 +29,15 @@ enum class NodePhase : uint8_t {
 };
 std::string_view ToString(NodePhase phase);
 
+// How far a requested comparison of a shard's replicas has come.
+struct ScrubProgress {
+  LogIndex after;  // only a pass that begins after this entry counts
+  bool finished = false;
+  uint64_t pages = 0;
+  bool divergent = false;
+  bool all_equal = false;  // every member took part in the whole pass, and none differs
+};
+
 // For `cluster status`, /readyz, metrics and the simulator's invariants.
 struct ReplicaStatus {
   ShardId shard;

@@ -124,6 +124,18 @@ void Replica::OnPeerConnected(NodeId node) {
   if (shared_.core.HasOutputs()) shared_.RequestTurn();
 }
 
+absl::StatusOr<ScrubProgress> Replica::Scrub(LogIndex after) {
+  if (shared_.phase.has_failed() || !shared_.IsLeader()) return shared_.NotTheLeader();
+  if (shared_.context.node.cluster_version < kv::kVersionWithScrubbing) {
+    return absl::UnimplementedError(
+        "a scrub needs cluster version 2: run flotilla cluster upgrade");
+  }
+  if (shared_.context.LacksSpace()) {
+    return absl::ResourceExhaustedError("the disk of the shard's leader is full");
+  }
+  return scrubber_.Request(after.is_none() ? std::max(shared_.core.commit(), LogIndex(1)) : after);
+}
+
 void Replica::Tick() {
   installer_.Tick();
   backups_.Tick();

@@ -47,6 +47,8 @@ class Replica {
   const ShardSplitter& splitter() const { return splitter_; }
   LogTrimmer& trimmer() { return trimmer_; }
   Scrubber& scrubber() { return scrubber_; }
+  // As Node::Scrub.
+  absl::StatusOr<ScrubProgress> Scrub(LogIndex after);
   SnapshotInstaller& installer() { return installer_; }
   BackupSource& backups() { return backups_; }
 

@@ -29,6 +29,7 @@ class ScrubSchedule {
   bool IsDue() const {
     if (!is_on()) return false;
     const MonoTime now = clock_.Now();
+    if (requested_at_.has_value() && now >= *requested_at_) return true;
     return (repeat_at_.has_value() && now >= *repeat_at_) ||
            (now >= warm_at_ && Period() != period_);
   }
@@ -36,7 +37,10 @@ class ScrubSchedule {
   void OnBegun() {
     period_ = Period();
     repeat_at_.reset();
+    requested_at_.reset();
   }
+  // Makes one pass due after `delay`, unless another begins before.
+  void Request(Duration delay = Duration::zero()) { requested_at_ = clock_.Now() + delay; }
   // A difference is unresolved. The next pass follows soon, and later each time.
   void Repeat() {
     repeat_at_ = clock_.Now() + pause_;
@@ -68,6 +72,7 @@ class ScrubSchedule {
   const MonoTime warm_at_;
   uint64_t period_;  // in which the last pass began, or this replica started
   std::optional<MonoTime> repeat_at_;
+  std::optional<MonoTime> requested_at_;
   Duration pause_ = kFirstPause;
 };
 

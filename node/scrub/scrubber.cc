@@ -114,10 +114,40 @@ void Scrubber::EndAlarm() {
   schedule_.OnResolved();
 }
 
+// Earlier releases could bring deleted rows back (docs/upgrades.md). So a pass follows each start
+// at their cluster versions, and one more the upgrade, after which none of them can be running.
+void Scrubber::ScheduleAfterUpgrade() {
+  constexpr uint32_t kFirstSafeVersion = 4;
+  constexpr Duration kAfterStart = std::chrono::minutes(1);
+  const uint32_t version = port_.cluster_version;
+  const uint32_t before = std::exchange(seen_version_, version);
+  if (before == version) return;
+  if (before == 0 && version < kFirstSafeVersion) schedule_.Request(kAfterStart);
+  if (before != 0 && before < kFirstSafeVersion) schedule_.Request();
+}
+
 // --- The leader.
 
+ScrubProgress Scrubber::Request(LogIndex after) {
+  EnsureLeaderState();
+  if (port_.core.configuration().AllMembers().size() == 1) {
+    return {.after = after, .finished = true, .all_equal = true};
+  }
+  if (leader_->last_result_began > after) {
+    ScrubProgress result = leader_->last_result;
+    result.after = after;
+    return result;
+  }
+  // A pass that is under way may have begun too early. The caller then asks again after its end.
+  if (!leader_->pass.has_value()) BeginPass();
+  return {.after = after,
+          .pages = leader_->pass->pages(),
+          .divergent = leader_->pass->divergent_pages() > 0};
+}
+
 void Scrubber::Tick() {
-  if (!IsLeader() || !schedule_.is_on()) return leader_.reset();
+  ScheduleAfterUpgrade();
+  if (!IsLeader() || !IsActive()) return leader_.reset();
   EnsureLeaderState();
   if (is_divergent_ && Now() >= leader_->remind_at) Announce();
   if (leader_->pending_page.has_value()) JudgeWhenAnswered();
@@ -150,6 +180,7 @@ void Scrubber::BeginPass() {
     return;
   }
   leader_->pass.emplace(configuration);
+  leader_->is_pass_whole = true;
   leader_->pass_began = LogIndex();
   leader_->reports.clear();
   leader_->silent.clear();
@@ -244,6 +275,13 @@ void Scrubber::EndPass() {
     port_.env.logger.Info("divergence_resolved", {{"shard", shard_}});
   }
   if (is_divergent_) schedule_.Repeat();
+  if (leader_->is_pass_whole) {
+    leader_->last_result_began = leader_->pass_began;
+    leader_->last_result = {.finished = true,
+                            .pages = pass.pages(),
+                            .divergent = is_divergent_ || pass.divergent_pages() > 0,
+                            .all_equal = pass.IsUnanimous()};
+  }
   const std::set<raft::Member> dissenters = pass.Dissenters(configuration);
   const std::set<raft::Member> outvoted = pass.Outvoted(configuration);
   if (outvoted != dissenters) {

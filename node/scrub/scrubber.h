@@ -22,6 +22,7 @@
 #include "node/api/node_metrics.h"
 #include "node/api/options.h"
 #include "node/api/request.h"
+#include "node/api/status.h"
 #include "node/peer/descent.h"
 #include "node/peer/envelope.h"
 #include "node/scrub/scrub_pass.h"
@@ -59,6 +60,8 @@ class Scrubber {
 
   // May discard the replica.
   void Tick();
+  // As Node::Scrub. Precondition: this replica leads.
+  ScrubProgress Request(LogIndex after);
   // Takes the rows as of an applied kv::DigestPage.
   void OnPage(std::unique_ptr<PinnedPage> page);
   void OnReport(const DigestReport& report);
@@ -66,7 +69,7 @@ class Scrubber {
   void OnVerdict(NodeId from, const ScrubVerdict& verdict);
 
   // Whether this replica leads and knows of a difference that is unresolved.
-  bool ReportsDivergence() const { return is_divergent_ && IsLeader() && schedule_.is_on(); }
+  bool ReportsDivergence() const { return is_divergent_ && IsLeader() && IsActive(); }
 
  private:
   // The page whose digests the leader collects.
@@ -88,13 +91,21 @@ class Scrubber {
     // These have let a page time out. The leader waits for them again once they answer.
     std::set<raft::Member> silent;
     MonoTime remind_at;
+    // Whether this leader began `pass` at the first row.
+    bool is_pass_whole = false;
+    // The result of the last such pass, and the index of its first page.
+    ScrubProgress last_result{};
+    LogIndex last_result_began{};
   };
 
   bool IsLeader() const { return port_.core.role() == raft::Role::kLeader; }
   bool HasLeaderStateFor(Term term) const { return leader_.has_value() && leader_->term == term; }
+  // With the periodic passes off, a request activates the leader for the rest of its term.
+  bool IsActive() const { return schedule_.is_on() || HasLeaderStateFor(port_.core.term()); }
   bool KnowsDescent() const;
   MonoTime Now() const { return port_.env.clock.Now(); }
 
+  void ScheduleAfterUpgrade();
   void DigestNext();
   void OnDigested(LogIndex index, const Ancestors& ancestors,
                   const absl::StatusOr<kv::PageDigest>& digest);
@@ -116,6 +127,8 @@ class Scrubber {
   const raft::Member self_;
   const Port port_;
   ScrubSchedule schedule_;
+  // The cluster version at the last tick, or 0 before the first.
+  uint32_t seen_version_ = 0;
 
   // One page is digested at a time, and only the newest waits.
   bool is_digesting_ = false;

@@ -9,6 +9,7 @@
 
 #include "base/status_macros.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
+#include "kv/directory/directory.h"
 #include "node/api/errors.h"
 #include "server/codec/cluster_codec.h"
 #include "server/codec/error_codec.h"
@@ -70,6 +71,13 @@ class ClusterService final : public StatusService {
           this->Handle(request, response, [](const grpc::Status&) {});
           if (!auth->is_logged_in()) KeepOnlyPublic(&response);
           finish(grpc::Status::OK);
+        });
+    ServeRelayed(
+        calls, &Methods::RequestScrubShard, guard_, relay_, Clearance::kAdministrator,
+        [this](const auto& auth, const auto& request, auto& response, const Finish& finish) {
+          // The calls that follow the first only ask for the progress.
+          if (request.after_index() != 0) return this->Handle(request, response, finish);
+          this->Handle(request, response, Audited(auth, "cluster_change", request, finish));
         });
     anyone(&Methods::RequestGetShardMap);
     anyone(&Methods::RequestListOperations);
@@ -142,6 +150,22 @@ class ClusterService final : public StatusService {
               const Finish& finish) {
     const ShardId shard(request.shard_id());
     node_.TransferLeadership(shard, NodeId(request.target_node_id()), AsShard(shard, finish));
+  }
+
+  void Handle(const v1::ScrubShardRequest& request, v1::ScrubShardResponse& response,
+              const Finish& finish) {
+    const ShardId shard(request.shard_id());
+    const absl::StatusOr<node::ScrubProgress> progress =
+        node_.Scrub(shard.is_none() ? kv::kDirectoryShard : shard, LogIndex(request.after_index()));
+    if (progress.ok()) {
+      response.set_after_index(progress->after.value());
+      response.set_finished(progress->finished);
+      response.set_pages(progress->pages);
+      response.set_divergent(progress->divergent);
+      response.set_all_equal(progress->all_equal);
+    }
+    finish(shard.is_none() ? AnswerOfDirectory(progress.status())
+                           : AnswerOfShard(shard, progress.status()));
   }
 
   void Handle(const v1::ChangeMembershipRequest& request, v1::ChangeMembershipResponse&,

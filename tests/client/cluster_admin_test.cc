@@ -97,6 +97,15 @@ class FakeChannel final : public AdminChannel {
     return cluster;
   }
 
+  // The second of three calls sees a difference, which is repaired by the third.
+  AdminReply ScrubShard(const NodeAddress&, uint64_t, uint64_t after_index) override {
+    AdminReply reply;
+    const uint64_t call = after_index + 1;
+    reply.scrub = {
+        call, call == 3, {.pages = call, .divergent = call == 2, .all_equal = call == 3}};
+    return reply;
+  }
+
   AdminReply TransferLeadership(const NodeAddress& to, uint64_t id, uint64_t node) override {
     return Call(to, id, "lead " + std::to_string(node),
                 [&](ClusterModel::Shard& shard) { shard.leader = node; });
@@ -315,6 +324,12 @@ class ClusterAdminTest : public ::testing::Test {
   ClusterModel model_;
   std::vector<AdminProgress> progress_;
 };
+
+TEST_F(ClusterAdminTest, AScrubReportsADifferenceThatWasRepairedBeforeItsEnd) {
+  const StatusOr<ScrubResult> result = NewAdmin().ScrubShard(1);
+  ASSERT_TRUE(result.ok());
+  EXPECT_TRUE(result->divergent && !result->all_equal);
+}
 
 TEST_F(ClusterAdminTest, AMoveIsBegunAndAwaited) {
   EXPECT_TRUE(NewAdmin().MoveReplica(1, 2, 4).ok());

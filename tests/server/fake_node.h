@@ -57,6 +57,9 @@ class FakeNode : public node::Node {
                         absl::AnyInvocable<void(absl::Status)> done) override {
     done(on_change(change));
   }
+  absl::StatusOr<node::ScrubProgress> Scrub(ShardId, LogIndex) override {
+    return absl::NotFoundError("no replica");
+  }
   absl::StatusOr<node::BackupSource*> BackupSourceOf(ShardId) override {
     return absl::NotFoundError("no replica");
   }

@@ -60,6 +60,13 @@ struct SplitResult {
   ShardArc child;
 };
 
+// If neither flag is set, some replicas did not respond, and the others are equal.
+struct ScrubResult {
+  uint64_t pages = 0;
+  bool divergent = false;
+  bool all_equal = false;
+};
+
 // Every call finds the leader of the shard or the directory and follows leader changes. It reads
 // the current state and does only the missing steps. You can therefore retry a call that was
 // interrupted at any point, and a call with nothing left to do succeeds at once.
@@ -154,6 +161,13 @@ class FLOTILLA_EXPORT Admin {
   // UNIMPLEMENTED: the cluster version is below 3.
   virtual StatusOr<ClusterSettings> UpdateSettings(const ClusterSettings& /*changed*/) {
     return NoSettings();
+  }
+
+  // Compares all rows of the shard's replicas, and returns when that is done. Shard 0 is the
+  // metadata shard. The cluster replaces a replica that a majority outvotes.
+  // UNIMPLEMENTED: the shard's leader runs a release before 0.4.0.
+  virtual StatusOr<ScrubResult> ScrubShard(uint64_t /*shard*/) {
+    return Status(StatusCode::kUnimplemented, "this Admin cannot scrub");
   }
 
  protected:

@@ -107,6 +107,17 @@ def test_a_change_that_checksums_miss_is_repaired(flushed: GrpcCluster) -> None:
     expect_repair_of_node_2(flushed)
 
 
+def test_the_command_compares_now(
+        flushed: GrpcCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    shell = Shell(program, flushed.nodes[0], tmp_path)
+    shell.run("flotilla cluster status --wait 60s")
+    assert re.fullmatch(r"0\tequal\t\d+\n1\tequal\t\d+\n", shell.run("flotilla shard scrub").stdout)
+    assert "there is no shard 9" in shell.run("flotilla shard scrub 9", code=3).stderr
+    restart_damaged(flushed, {1: UNNOTICED, 2: b"\0" + UNNOTICED}, interval="0s")
+    flushed.wait_until_ready()
+    assert shell.run("flotilla shard scrub 1", code=3).stdout.startswith("1\tdifferent\t")
+
+
 def test_a_damaged_block_that_nobody_reads_is_repaired(flushed: GrpcCluster) -> None:
     restart_damaged(flushed, {2: b"\x01"})
     expect_repair_of_node_2(flushed)

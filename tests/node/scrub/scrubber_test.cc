@@ -127,6 +127,17 @@ class Scrub : public ::testing::Test {
     ASSERT_TRUE(rig_->RunUntil([&] { return Logged("scrub_finished") >= wanted; }, minutes(5)));
   }
 
+  ScrubProgress ScrubNow() {
+    ScrubProgress progress;
+    EXPECT_TRUE(rig_->RunUntil(
+        [&] {
+          progress = rig_->node(Leader())->Scrub(kScrubbedShard, progress.after).value();
+          return progress.finished;
+        },
+        minutes(1)));
+    return progress;
+  }
+
   bool trims_logs_ = false;
   bool compares_ = true;
   uint32_t version_ = kv::kNewestClusterVersion;
@@ -158,6 +169,39 @@ TEST_F(Scrub, AChangedRowOfAFollowerIsNamedAndRepaired) {
   EXPECT_EQ(Logged("replica_diverged"), 1);
   EXPECT_EQ(Logged("replica_diverged from=key \"k108\""), 1);
   EXPECT_EQ(Logged("replica_diverged to=key \"k112\""), 1);
+}
+
+TEST_F(Scrub, EachRequestGetsANewPassEvenWithPeriodicPassesOff) {
+  Start(Duration::zero());
+  EXPECT_FALSE(rig_->node(Follower())->Scrub(kScrubbedShard, LogIndex()).ok());
+  EXPECT_TRUE(ScrubNow().all_equal);
+  Tamper(Follower(), Key(9), "wrong");
+  const ScrubProgress second = ScrubNow();
+  EXPECT_TRUE(second.divergent && !second.all_equal);
+  EXPECT_EQ(Logged("scrub_finished"), 2);
+}
+
+TEST_F(Scrub, ARequestDoesNotCallReplicasEqualWhileOneIsDown) {
+  Start(Duration::zero());
+  rig_->Kill(Follower());
+  const ScrubProgress result = ScrubNow();
+  EXPECT_FALSE(result.divergent || result.all_equal);
+}
+
+TEST_F(Scrub, APassFollowsAStartAtClusterVersion3AndTheUpgradeButNoLaterStart) {
+  version_ = 3;
+  Start(std::chrono::hours(24));
+  version_ = kv::kNewestClusterVersion;
+  const auto passes_after_a_while = [&] {
+    rig_->world().RunFor(seconds(80));
+    return Logged("scrub_finished") / 2;  // the metadata shard has as many
+  };
+  RestartAll(/*compares=*/true);
+  EXPECT_EQ(passes_after_a_while(), 1);
+  rig_->node(1)->UpgradeCluster(UpgradeMode::kRaise, [](const auto&) {});
+  EXPECT_EQ(passes_after_a_while(), 2);
+  RestartAll(/*compares=*/true);
+  EXPECT_EQ(passes_after_a_while(), 2);
 }
 
 TEST_F(Scrub, ALeaderThatLacksARowIsRepaired) {

@@ -75,6 +75,9 @@ class WatchedNode final : public node::Node {
     return node_->ShardMap();
   }
   bool Ready() const override { return node_->Ready(); }
+  absl::StatusOr<node::ScrubProgress> Scrub(ShardId shard, LogIndex after) override {
+    return node_->Scrub(shard, after);
+  }
   absl::StatusOr<node::BackupSource*> BackupSourceOf(ShardId shard) override {
     return node_->BackupSourceOf(shard);
   }
