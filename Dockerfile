@@ -24,7 +24,6 @@ RUN apt-get update \
       libcsv3 \
       libgrpc++1.51 \
       libisal2 \
-      liblua5.1-0 \
       libprotobuf32 \
       libsnappy1v5 \
       libtcmalloc-minimal4 \
@@ -35,6 +34,7 @@ RUN apt-get update \
     && useradd --system --uid 6170 --home-dir /var/lib/flotilla --no-create-home flotilla
 COPY --from=build /image/bin/ /usr/local/bin/
 COPY packaging/leveldb.copyright /usr/share/doc/flotilla/copyright.leveldb
+COPY packaging/lua.copyright /usr/share/doc/flotilla/copyright.lua
 COPY packaging/cjson.copyright /usr/share/doc/flotilla/copyright.cjson
 # A new volume takes its owner from the directory that it covers.
 COPY --from=build --chown=flotilla:flotilla /image/data /var/lib/flotilla

@@ -3,7 +3,7 @@
 # Targets to name in DEPS: absl::status absl::statusor absl::strings ..., leveldb_static,
 # isal, csv, protobuf::libprotobuf, gRPC::grpc++, CLI11::CLI11, yaml-cpp,
 # nlohmann_json::nlohmann_json, PkgConfig::HTTPLIB, PkgConfig::TCMALLOC, benchmark::benchmark,
-# GTest::gmock, OpenSSL::SSL, argon2, PkgConfig::LUA.
+# GTest::gmock, OpenSSL::SSL, argon2.
 
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED CONFIG)
@@ -40,8 +40,10 @@ set_target_properties(leveldb_static PROPERTIES
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 pkg_check_modules(TCMALLOC REQUIRED IMPORTED_TARGET libtcmalloc_minimal)
-pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.1-bitop lua5.1)
-# Static, because server/lua/CMakeLists.txt redirects some of its calls.
+pkg_check_modules(LUA REQUIRED lua5.1)
+find_library(FLOTILLA_LUA_BITOP lua5.1-bitop REQUIRED)
+# Static, because server/lua/CMakeLists.txt redirects some of their calls.
+find_library(FLOTILLA_LUA liblua5.1.a REQUIRED)
 find_library(FLOTILLA_LUA_CJSON liblua5.1-cjson.a REQUIRED)
 
 # The programs build without these. Then the tests and the microbenchmarks are left out.

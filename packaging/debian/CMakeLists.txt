@@ -28,7 +28,8 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/flotilla ${to
 install(FILES ../leveldb.copyright DESTINATION share/doc/flotilla-server RENAME copyright.leveldb
   ${server})
 install(FILES ../leveldb.copyright DESTINATION share/doc/flotilla RENAME copyright.leveldb ${tool})
-# The server also contains lua-cjson.
+# The server also contains Lua and lua-cjson.
+install(FILES ../lua.copyright DESTINATION share/doc/flotilla-server RENAME copyright.lua ${server})
 install(FILES ../cjson.copyright DESTINATION share/doc/flotilla-server RENAME copyright.cjson
   ${server})
 

@@ -177,6 +177,40 @@ TEST(Lua, ExtremeIntegersDoNotOverflow) {
                         "(''):rep(2^31 - 1) == ''", "not pcall(struct.unpack, 'bc0', '\\255')"});
 }
 
+TEST(Lua, SimilarLongStringsDoNotTakeQuadraticTime) {
+  // Lua's own hash skips the five bytes before the last one.
+  for (const char* length : {"200", "600"}) {
+    LuaHost host(ScriptLimits{});
+    host.arguments = {length};
+    const char* source =
+        "local prefix, t = ('x'):rep(ARGV[1]), {} "
+        "for i = 10000, 50000 do t[prefix .. i .. '}'] = i end return t[prefix .. '12345}']";
+    EXPECT_EQ(host.Run(source).reply, ":12345\r\n");
+  }
+}
+
+TEST(Lua, AStringThatIsUsedAgainBeforeItIsSweptSurvives) {
+  const char* source =
+      "local kept = {} for i = 1, 5e4 do local garbage = {} kept[i % 500] = 's' .. i % 1100 "
+      "if i > 500 and kept[(i - 499) % 500] ~= 's' .. (i - 499) % 1100 then return i end end";
+  EXPECT_EQ(LuaHost({.cpu_time = std::chrono::hours(1)}).Run(source).reply, "$-1\r\n");
+}
+
+TEST(Lua, InputThatRedisHadToGuardAgainstIsHarmless) {
+  LuaHost host;
+  host.ExpectTrue({
+      "pcall(loadstring('(function(' .. ('p,'):rep(190) .. '...) local a, b, c end)()'))",
+      "loadstring('return [' .. ('='):rep(1e4) .. '[a]' .. ('='):rep(1e4) .. ']')() == 'a'",
+      "not pcall(struct.pack, 'I2147483648', 1)",
+      "not pcall(struct.unpack, 'b', 'a', 0)",
+      "not pcall(struct.unpack, 'b', 'a', 2^62)",
+      R"(not pcall(cmsgpack.unpack, '\219\255\255\255\255'))",
+      R"(not pcall(cmsgpack.unpack, ('\1'):rep(1e4)))",
+      "not pcall(setmetatable, cjson.null, {})",
+  });
+  EXPECT_THAT(host.Run(R"(error({err='NO\r\n+OK'}))").reply, StartsWith("-NO  +OK"));
+}
+
 TEST(Lua, AScriptCannotCatchALimit) {
   for (const auto& [cause, body] : {std::pair{"instruction limit", "while true do end"},
                                     {"memory limit", "local s = 'x' while true do s = s .. s end"},
