@@ -1,5 +1,5 @@
-# Every target is one script in scripts/ or scripts/scaling/, which can be called directly and says
-# what it does.
+# The targets run scripts in scripts/ or scripts/scaling/, which can be called directly and say what
+# they do.
 
 .DEFAULT_GOAL := help
 targets := setup build demo reshard-demo test test-all test-asan test-tsan lint format sim mutants \
@@ -8,7 +8,7 @@ targets := setup build demo reshard-demo test test-all test-asan test-tsan lint 
            bench bench-real bench-full bench-redis bench-shards package sbom check-dependencies fuzz \
            bench-coordination bench-txn backup-test security-test upgrade-test coordination-demo \
            bank-demo redis-apps-test kubernetes-test scale-test bench-zones clean
-.PHONY: help $(targets)
+.PHONY: help release-check $(targets)
 
 help:
 	@echo 'make demo          three nodes, a real data set, a killed leader: see it work'
@@ -25,6 +25,7 @@ help:
 	@echo 'make sbom          list what the packages and the image contain, into out/sbom'
 	@echo 'make check-dependencies  check those lists against Debian security data (FILE=tracker.json)'
 	@echo 'make test-all      make test, then sanitizers, lint, drills and builds of outside projects'
+	@echo 'make release-check make test-all, then the upgrades from all releases'
 	@echo 'make test-asan     the tests under AddressSanitizer and UndefinedBehaviorSanitizer'
 	@echo 'make test-tsan     the tests under ThreadSanitizer'
 	@echo 'make lint          clang-tidy and clang-format on all files'
@@ -58,6 +59,9 @@ help:
 	@echo 'make bench-zones   three zones that are 30 ms apart: latency, throughput and elections'
 	@echo 'make scale-test    fill, restart, replace a node, split, back up and delete (SIZE_GB=5)'
 	@echo 'make clean         remove what the build made'
+
+release-check:
+	@scripts/test-all && scripts/upgrade-test
 
 $(targets):
 	@$(firstword $(wildcard scripts/scaling/$@) scripts/$@)

@@ -124,13 +124,17 @@ class Catalogue:
 
     def rest(self) -> list[Job]:
         """What needs a second build or a second pass over the sources, and the drills."""
+        # Each release costs a build, so the older ones are left to make release-check.
+        last = {"FROM": "last"}
+
         def drill(name: str, *needs: Job) -> Job:
             # The figures are left out, because they need a quiet machine.
             return Job("drills", f"make {name}", [f"scripts/{name}"], Result.ONE_TEST,
-                       needs=[self.everything, *needs], environment={"MEASURE": "0"}, may_skip=True)
+                       needs=[self.everything, *needs], environment={"MEASURE": "0", **last},
+                       may_skip=True)
 
         releases = Job("build releases", "build the releases", ["scripts/upgrade-test", "--build"],
-                       Result.BUILD, Lane.BACKGROUND, CORES, may_skip=True)
+                       Result.BUILD, Lane.BACKGROUND, CORES, environment=last, may_skip=True)
         return [
             self.programs, self.everything, releases,
             drill("security-test"), drill("backup-test"), drill("upgrade-test", releases),

@@ -64,7 +64,7 @@ def main() -> int:
         return exit_code
     with scratch() as folder:
         python_api.generate(folder)
-        passed = all(upgrade_from(each, folder / each.name) for each in release.RELEASES)
+        passed = all(upgrade_from(each, folder / each.name) for each in release.CHOSEN)
     return 0 if passed else 1
 
 

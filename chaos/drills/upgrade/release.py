@@ -33,10 +33,11 @@ class Release:
 COMMITS = [line for line in (ROOT / "RELEASES").read_text().splitlines() if line[:1] != "#"]
 RELEASES = [Release(commit, version) for version, commit in enumerate(COMMITS, start=1)]
 NEWEST_VERSION = RELEASES[-1].version + 1
+CHOSEN = RELEASES[-1:] if os.environ.get("FROM") == "last" else RELEASES
 
 
 def build_all() -> int:
-    for release in RELEASES:
+    for release in CHOSEN:
         if (release.programs / "flotillad").exists():
             continue
         archive = subprocess.run(["git", "-C", ROOT, "archive", release.commit],
