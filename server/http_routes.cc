@@ -1,5 +1,6 @@
 #include "server/http_routes.h"
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -36,17 +37,26 @@ bool IsAboutKeys(std::string_view path) {
 }
 
 // Limits the requests of one kind that wait for the node, also after their callers have left, and
-// with them the replies that the endpoint's thread makes between two probes.
+// with them the replies that the endpoint's thread makes between two probes. Thread-safe.
 class Seats {
  public:
   explicit Seats(long count) : count_(count) {}
 
-  // Returns a responder that holds a seat until the reply is made, or null if all are taken.
-  HttpResponder Take(const HttpResponder& respond) const {
-    if (seat_.use_count() > count_) return nullptr;
+  bool is_unused() const { return seat_.use_count() == 1; }
+
+  // Returns a responder that holds a seat until the reply is made. If all are taken, it refuses the
+  // request and returns null.
+  HttpResponder Take(bool is_write, const HttpResponder& respond) const {
+    auto held = std::make_shared<std::shared_ptr<void>>(seat_);
+    if (seat_.use_count() > count_ + 1) {
+      respond([is_write] {
+        return ErrorReply(
+            ToHttpError(is_write, node::Overloaded("too many HTTP requests wait on this node")));
+      });
+      return nullptr;
+    }
     // All copies of the responder let go before the caller can come again.
-    return [held = std::make_shared<std::shared_ptr<void>>(seat_),
-            respond](std::function<HttpReply()> make_reply) {
+    return [held = std::move(held), respond](std::function<HttpReply()> make_reply) {
       respond([seat = std::move(*held), make = std::move(make_reply)] { return make(); });
     };
   }
@@ -54,6 +64,30 @@ class Seats {
  private:
   const long count_;
   const std::shared_ptr<void> seat_ = std::make_shared<char>();
+};
+
+// Seats for requests whose password may have to wait for its check. One host cannot take them all,
+// and with the streams they leave some of the port's connections free.
+class LoginSeats {
+ public:
+  explicit LoginSeats(size_t connections)
+      : per_host_(std::max(kLeastPerHost, static_cast<long>(connections / 4))),
+        all_(per_host_ * 3 / 2) {}
+
+  HttpResponder Take(const std::string& host, bool is_write, const HttpResponder& respond) {
+    if (!by_host_.contains(host))
+      std::erase_if(by_host_, [](const auto& one) { return one.second.is_unused(); });
+    const HttpResponder seated =
+        by_host_.try_emplace(host, per_host_).first->second.Take(is_write, respond);
+    return seated == nullptr ? nullptr : all_.Take(is_write, seated);
+  }
+
+ private:
+  static constexpr long kLeastPerHost = 48;
+
+  const long per_host_;
+  const Seats all_;
+  std::map<std::string, Seats> by_host_;
 };
 
 // Wraps a handler that any user may call.
@@ -119,15 +153,17 @@ HttpReply WithinBudget(HttpReply reply, AnswerBudget& budget, AnswerBudget* rese
 // Runs on the endpoint's thread.
 class Routes {
  public:
-  Routes(const ServerOptions& options, AnswerBudget& answers, std::set<std::string> pages,
-         HttpHandler guarded)
+  Routes(const ServerOptions& options, const HttpBackends& backends, std::set<std::string> pages,
+         GuardedPages guarded)
       : serves_console_(options.http_console),
         serves_keys_(options.http_keys),
         hosts_(absl::StrCat(options.http_hosts, ",", options.listen_http.host, ",",
                             options.advertise_http.host, ",", options.advertise_client.host)),
-        answers_(answers),
+        guard_(*backends.gateway.guard()),
+        answers_(backends.gateway.budget()),
         pages_(std::move(pages)),
-        guarded_(std::move(guarded)) {}
+        guarded_(std::move(guarded)),
+        login_seats_(backends.max_connections) {}
 
   void Serve(HttpRequest request, CallerCredentials credentials, const HttpResponder& respond) {
     std::optional<HttpReply> file = serves_console_ ? ConsoleFile(request.path) : std::nullopt;
@@ -142,14 +178,17 @@ class Routes {
       if (file.has_value()) return finish([reply = *std::move(file)] { return reply; });
     } else if (!pages_.contains(request.path)) {
       // The refusal of an unknown path must not take a scraper's seat.
-      return guarded_(std::move(request), std::move(credentials), respond);
+      return guarded_(std::move(request), std::move(credentials), respond, nullptr);
     }
-    if (HttpResponder seated = seats->Take(finish))
-      return guarded_(std::move(request), std::move(credentials), std::move(seated));
-    finish([is_write = !request.only_reads()] {
-      return ErrorReply(
-          ToHttpError(is_write, node::Overloaded("too many HTTP requests wait on this node")));
-    });
+    const bool is_write = !request.only_reads();
+    if (credentials.user.empty() || guard_.is_open()) {
+      if (HttpResponder seated = seats->Take(is_write, finish))
+        guarded_(std::move(request), std::move(credentials), std::move(seated), nullptr);
+    } else if (HttpResponder seated = login_seats_.Take(credentials.Host(), is_write, finish)) {
+      // Logins that have waited keep these seats, because many of them may end at the same moment.
+      guarded_(std::move(request), std::move(credentials), std::move(seated),
+               [seats, is_write, finish] { return seats->Take(is_write, finish); });
+    }
   }
 
  private:
@@ -229,11 +268,13 @@ class Routes {
   const bool serves_console_;
   const bool serves_keys_;
   const KnownHosts hosts_;
+  const Guard& guard_;
   AnswerBudget& answers_;
   // Operators need the metrics and the console most when unread keys have used up the budget.
   AnswerBudget page_reserve_{8 << 20};
   const std::set<std::string> pages_;
-  const HttpHandler guarded_;
+  const GuardedPages guarded_;
+  LoginSeats login_seats_;
   // Each kind has its own, so that callers of keys keep out neither operators nor scrapers.
   const Seats key_seats_{48};
   const Seats status_seats_{12};
@@ -248,7 +289,7 @@ HttpHandler RouteHttp(const ServerOptions& options, const HttpBackends& backends
   for (const auto& [path, page] : pages) paths.insert(path);
   const auto tickets = std::make_shared<const LoginTickets>(*backends.gateway.guard());
   const auto routes = std::make_shared<Routes>(
-      options, backends.gateway.budget(), std::move(paths),
+      options, backends, std::move(paths),
       GuardPages(
           *backends.gateway.guard(), backends.gateway.executor(), tickets, std::move(pages),
           {{std::string(kKeysPath), KeysHandler(backends.gateway, backends.codec)},

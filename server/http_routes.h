@@ -21,6 +21,7 @@ struct HttpBackends {
   WatchStreams& watches;
   Reporter& reporter;
   Survey& survey;
+  size_t max_connections = 0;  // of the endpoint
 };
 
 // `pages` need a user once access control is on, and are served under any host name.

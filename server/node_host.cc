@@ -260,8 +260,10 @@ class Host : public NodeHost {
     http_->Serve(
         {{"/livez", [this](const HttpQuery& query) { return LivePage(*board_, query); }},
          {"/readyz", [this](const HttpQuery& query) { return ReadyPage(*board_, query); }}},
-        RouteHttp(options_, {*gateway_, *codec_, *http_watches_, *reporter_, *survey_},
-                  {{"/metrics", [this](const HttpQuery&) { return ServeMetrics(); }}}));
+        RouteHttp(
+            options_,
+            {*gateway_, *codec_, *http_watches_, *reporter_, *survey_, http_->max_connections()},
+            {{"/metrics", [this](const HttpQuery&) { return ServeMetrics(); }}}));
   }
 
   void ServeClients(std::unique_ptr<Listener> listener) {

@@ -40,8 +40,7 @@ void CallerCredentials::TakeHeader(std::string_view header) {
 void AuthContext::Identify(Task then) {
   if (Check()) return then();
   const std::string hash = PasswordHash();
-  const std::string host = credentials_.address.substr(0, credentials_.address.rfind(':'));
-  guard_->passwords().Check({host, credentials_.user, *credentials_.secret, hash},
+  guard_->passwords().Check({credentials_.Host(), credentials_.user, *credentials_.secret, hash},
                             [self = shared_from_this(), hash,
                              then = std::move(then)](PasswordChecker::Verdict verdict) mutable {
                               if (verdict == PasswordChecker::Verdict::kBusy) return then();

@@ -17,6 +17,7 @@ namespace flotilla::server {
 struct CallerCredentials {
   // Takes the value of an HTTP or gRPC "authorization" header.
   void TakeHeader(std::string_view header);
+  std::string Host() const { return address.substr(0, address.rfind(':')); }
 
   std::string address;                // "host:port"
   std::string user;                   // may be empty if the secret is a token

@@ -1,5 +1,6 @@
 #include "server/access/password_checker.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/coding.h"
@@ -9,8 +10,12 @@ namespace flotilla::server {
 
 namespace {
 
-constexpr int kHashesOfAHostMax = 16;
-constexpr size_t kHashesMax = 256;
+constexpr size_t kLongQueue = 16;
+// About half a minute of hashing, after which few callers still wait.
+constexpr size_t kLoginsOfAHostMax = 1024;
+constexpr size_t kCallersOfAHostMax = 4096;
+// Long queues may fill half of this, so that they do not keep other hosts out.
+constexpr size_t kCallersMax = 16384;
 
 }  // namespace
 
@@ -18,33 +23,68 @@ PasswordChecker::PasswordChecker(Executor& executor, BackgroundPool& hashing)
     : executor_(executor), hashing_(hashing), pepper_(RandomBytes(32)) {}
 
 void PasswordChecker::Check(Attempt attempt, Done done) {
-  const auto of_host = hashes_of_host_.find(attempt.host);
-  if (waiting_.size() >= kHashesMax ||
-      (of_host != hashes_of_host_.end() && of_host->second >= kHashesOfAHostMax)) {
-    return done(Verdict::kBusy);
-  }
+  const auto own = queues_.find(attempt.host);
+  const bool is_long = own != queues_.end() && own->second.logins.size() >= kLongQueue;
+  const bool is_full =
+      is_long && (own->second.logins.size() >= kLoginsOfAHostMax ||
+                  own->second.callers >= kCallersOfAHostMax || callers_ >= kCallersMax / 2);
+  if (is_full || callers_ >= kCallersMax) return done(Verdict::kBusy);
   std::string all = pepper_;
   for (const std::string* part : {&attempt.user, &attempt.hash, &attempt.password})
     PutString(all, *part);
   const std::string digest = Sha256(all);
-  const auto right = right_digests_.find(attempt.user);
-  if (right != right_digests_.end() && AreSameSecret(right->second, digest))
-    return done(Verdict::kRight);
-  std::vector<Done>& waiting = waiting_[digest];
-  waiting.push_back(std::move(done));
-  if (waiting.size() > 1) return;
-  ++hashes_of_host_[attempt.host];
-  hashing_.Run([this, &executor = executor_, attempt = std::move(attempt), digest] {
-    const bool is_right = MatchesHash(attempt.password, attempt.hash);
-    executor.Post([this, attempt, digest, is_right] { OnHashed(attempt, digest, is_right); });
-  });
+  if (!is_long && IsRemembered(attempt.user, digest)) return done(Verdict::kRight);
+
+  if (own == queues_.end()) turns_.push_back(attempt.host);
+  Queue& queue = queues_[attempt.host];
+  auto login = std::ranges::find(queue.logins, digest, &Login::digest);
+  if (login == queue.logins.end())
+    login = queue.logins.insert(login, Login{std::move(attempt), digest, {}});
+  login->callers.push_back(std::move(done));
+  ++queue.callers;
+  ++callers_;
+  CheckNext();
 }
 
-void PasswordChecker::OnHashed(const Attempt& attempt, const std::string& digest, bool is_right) {
-  if (--hashes_of_host_[attempt.host] == 0) hashes_of_host_.erase(attempt.host);
-  if (is_right) right_digests_[attempt.user] = digest;
-  auto waiting = waiting_.extract(digest);
-  for (Done& done : waiting.mapped()) done(is_right ? Verdict::kRight : Verdict::kWrong);
+bool PasswordChecker::IsRemembered(const std::string& user, const std::string& digest) const {
+  const auto right = right_digests_.find(user);
+  return right != right_digests_.end() && AreSameSecret(right->second, digest);
+}
+
+// The pool gets one hash at a time, so that its other work does not wait behind the queues.
+void PasswordChecker::CheckNext() {
+  while (!is_checking_ && !turns_.empty()) {
+    is_checking_ = true;
+    const Login& login = queues_.at(turns_.front()).logins.front();
+    if (IsRemembered(login.attempt.user, login.digest)) {
+      FinishTurn(/*is_right=*/true);
+      continue;
+    }
+    hashing_.Run([this, &executor = executor_, attempt = login.attempt] {
+      executor.Post([this, is_right = MatchesHash(attempt.password, attempt.hash)] {
+        FinishTurn(is_right);
+        CheckNext();
+      });
+    });
+  }
+}
+
+void PasswordChecker::FinishTurn(bool is_right) {
+  Queue& queue = queues_.at(turns_.front());
+  turns_.pop_front();
+  Login login = std::move(queue.logins.front());
+  queue.logins.pop_front();
+  queue.callers -= login.callers.size();
+  callers_ -= login.callers.size();
+  if (queue.logins.empty()) {
+    queues_.erase(login.attempt.host);
+  } else {
+    turns_.push_back(login.attempt.host);
+  }
+  if (is_right) right_digests_[login.attempt.user] = login.digest;
+  // A caller may call Check again, which must not begin a turn within this one.
+  for (Done& done : login.callers) done(is_right ? Verdict::kRight : Verdict::kWrong);
+  is_checking_ = false;
 }
 
 void PasswordChecker::Hash(std::string password, absl::AnyInvocable<void(std::string)> done) {

@@ -1,10 +1,13 @@
 // Hashes passwords away from the node's thread, and remembers the right ones.
 //
-// Every wrong guess costs a hash. A host with too many under way gets no verdict at all, even on a
-// remembered password, because a quick yes would let it guess at the speed of the network.
+// Each host's attempts wait in a queue, and the hosts take turns. Every wrong guess costs a hash.
+// In a long queue even a remembered password waits, because a quick yes would let the host guess at
+// the speed of the network.
 #ifndef FLOTILLA_SERVER_ACCESS_PASSWORD_CHECKER_H_
 #define FLOTILLA_SERVER_ACCESS_PASSWORD_CHECKER_H_
 
+#include <cstddef>
+#include <deque>
 #include <map>
 #include <string>
 #include <vector>
@@ -27,19 +30,34 @@ class PasswordChecker {
 
   PasswordChecker(Executor& executor, BackgroundPool& hashing);
 
-  // `done` may run at once.
+  // `done` may run at once. kBusy means that the queue is full.
   void Check(Attempt attempt, Done done);
   void Hash(std::string password, absl::AnyInvocable<void(std::string)> done);
 
  private:
-  void OnHashed(const Attempt& attempt, const std::string& digest, bool is_right);
+  // Equal attempts of a host share a hash.
+  struct Login {
+    Attempt attempt;
+    std::string digest;
+    std::vector<Done> callers;
+  };
+  struct Queue {
+    std::deque<Login> logins;  // never empty
+    size_t callers = 0;
+  };
+
+  bool IsRemembered(const std::string& user, const std::string& digest) const;
+  void CheckNext();
+  void FinishTurn(bool is_right);
 
   Executor& executor_;
   BackgroundPool& hashing_;
   const std::string pepper_;
   std::map<std::string, std::string> right_digests_;  // by user
-  std::map<std::string, std::vector<Done>> waiting_;  // by digest; equal attempts share a hash
-  std::map<std::string, int> hashes_of_host_;
+  std::map<std::string, Queue> queues_;               // by host
+  std::deque<std::string> turns_;                     // the hosts of `queues_`
+  size_t callers_ = 0;                                // in all queues
+  bool is_checking_ = false;                          // the first login of the first host
 };
 
 }  // namespace flotilla::server

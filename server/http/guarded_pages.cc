@@ -24,13 +24,14 @@ void Show(const HttpPage& page, const HttpRequest& request, const HttpResponder&
 
 }  // namespace
 
-HttpHandler GuardPages(Guard& guard, Executor& executor,
-                       std::shared_ptr<const LoginTickets> tickets,
-                       std::map<std::string, HttpPage> pages,
-                       std::map<std::string, GuardedHandler> handlers) {
+GuardedPages GuardPages(Guard& guard, Executor& executor,
+                        std::shared_ptr<const LoginTickets> tickets,
+                        std::map<std::string, HttpPage> pages,
+                        std::map<std::string, GuardedHandler> handlers) {
   return [&guard, &executor, tickets = std::move(tickets), pages = std::move(pages),
           handlers = std::move(handlers)](HttpRequest request, CallerCredentials credentials,
-                                          const HttpResponder& respond) {
+                                          const HttpResponder& respond,
+                                          std::function<HttpResponder()> on_quick_login) {
     GuardedHandler handle;
     for (const auto& [prefix, handler] : handlers) {
       if (request.path.starts_with(prefix)) handle = handler;
@@ -46,12 +47,17 @@ HttpHandler GuardPages(Guard& guard, Executor& executor,
       return respond(
           [reads = request.only_reads()] { return HttpReply{.status = reads ? 404 : 405}; });
     executor.Post([&guard, tickets, handle, request = std::move(request),
-                   credentials = std::move(credentials), respond]() mutable {
+                   credentials = std::move(credentials), respond,
+                   on_quick_login = std::move(on_quick_login)]() mutable {
       tickets->Redeem(credentials);
       const auto auth = std::make_shared<AuthContext>(&guard, std::move(credentials));
-      auth->Identify([auth, handle, request = std::move(request), respond]() mutable {
-        handle(std::move(request), auth, respond);
+      const auto has_waited = std::make_shared<bool>(false);
+      auth->Identify([auth, handle, request = std::move(request), respond, has_waited,
+                      on_quick_login = std::move(on_quick_login)]() mutable {
+        HttpResponder to = *has_waited || on_quick_login == nullptr ? respond : on_quick_login();
+        if (to != nullptr) handle(std::move(request), auth, std::move(to));
       });
+      *has_waited = true;
     });
   };
 }

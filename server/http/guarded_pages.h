@@ -17,12 +17,18 @@ namespace flotilla::server {
 using GuardedHandler =
     std::function<void(HttpRequest, const std::shared_ptr<AuthContext>&, HttpResponder)>;
 
+// An HttpHandler with one more argument, which may be null. It runs on the executor unless the
+// login had to wait, and returns the responder to use from then on, or null if it has refused the
+// request.
+using GuardedPages = std::function<void(HttpRequest, CallerCredentials, HttpResponder,
+                                        std::function<HttpResponder()> on_quick_login)>;
+
 // While access control is off, `pages` are served even if the executor hangs. `handlers` are keyed
 // by the beginning of their paths.
-HttpHandler GuardPages(Guard& guard, Executor& executor,
-                       std::shared_ptr<const LoginTickets> tickets,
-                       std::map<std::string, HttpPage> pages,
-                       std::map<std::string, GuardedHandler> handlers = {});
+GuardedPages GuardPages(Guard& guard, Executor& executor,
+                        std::shared_ptr<const LoginTickets> tickets,
+                        std::map<std::string, HttpPage> pages,
+                        std::map<std::string, GuardedHandler> handlers = {});
 
 }  // namespace flotilla::server
 

@@ -45,6 +45,7 @@ class Endpoint : public HttpEndpoint {
   ~Endpoint() override { Stop(); }
 
   const Address& address() const override { return address_; }
+  size_t max_connections() const override { return max_connections_; }
 
   void Serve(std::map<std::string, HttpPage> probes, HttpHandler others) override {
     FLOTILLA_CHECK(!thread_.joinable());

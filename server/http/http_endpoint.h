@@ -43,6 +43,7 @@ class HttpEndpoint {
 
   // The address that the listener bound.
   virtual const Address& address() const = 0;
+  virtual size_t max_connections() const = 0;
   // Starts serving. `probes` are keyed by path ("/livez"), and need neither a user nor a client
   // certificate. Call it once.
   virtual void Serve(std::map<std::string, HttpPage> probes, HttpHandler others) = 0;

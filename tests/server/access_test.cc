@@ -242,7 +242,31 @@ TEST_F(AccessTest, ARememberedPasswordIsNoOracleForAHostThatGuesses) {
   for (int i = 0; i < 16; ++i) guess("abroad", std::to_string(i));
   guess("abroad", "right");
   guess("home", "right");
-  EXPECT_THAT(verdicts, testing::ElementsAre(Verdict::kRight, Verdict::kBusy, Verdict::kRight));
+  EXPECT_THAT(verdicts, testing::ElementsAre(Verdict::kRight, Verdict::kRight));
+  hashing_.Settle();
+  ASSERT_EQ(verdicts.size(), 19U);
+  EXPECT_EQ(verdicts.back(), Verdict::kRight) << "it has waited behind all the guesses";
+
+  verdicts.clear();
+  for (int i = 0; i < 1024; ++i) guess("abroad", std::to_string(i));
+  guess("abroad", "right");
+  guess("home", "right");
+  EXPECT_THAT(verdicts, testing::ElementsAre(Verdict::kBusy, Verdict::kRight));
+}
+
+TEST_F(AccessTest, LoginsFromOneHostWaitTheirTurnAndHoldUpNoOtherHost) {
+  const std::string hash = HashPassword("right");
+  std::vector<std::string> accepted;
+  const auto log_in = [&](const char* host, const std::string& user) {
+    guard_.passwords().Check({host, user, "right", hash}, [&accepted, user](Verdict verdict) {
+      if (verdict == Verdict::kRight) accepted.push_back(user);
+    });
+  };
+  for (int i = 0; i < 1000; ++i) log_in("proxy", std::to_string(i % 20));
+  log_in("home", "ada");
+  hashing_.Settle();
+  ASSERT_EQ(accepted.size(), 1001U);
+  EXPECT_EQ(accepted[50], "ada") << "it has waited for one hash";
 }
 
 TEST_F(AccessTest, ACutOrChangedPolicyIsRefused) {
