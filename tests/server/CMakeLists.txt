@@ -28,6 +28,7 @@ flotilla_test(server
     script_thread_test.cc
     stage_log_test.cc
     step_queue_test.cc
+    storage_meter_test.cc
     transactions_test.cc
     value_text_test.cc
     watched_range_test.cc
