@@ -4,6 +4,7 @@
 #define FLOTILLA_SERVER_CODEC_SHARED_LIMITS_H_
 
 #include <atomic>
+#include <cstddef>
 #include <deque>
 #include <memory>
 
@@ -18,19 +19,35 @@ class SharedLimits {
   SharedLimits(const kv::Limits& limits = {}) { Set(limits); }
 
   // The result stays valid and unchanged for as long as a copy of this object exists.
-  const kv::Limits& operator*() const { return *state_->current.load(std::memory_order_acquire); }
+  const kv::Limits& operator*() const { return Current()->limits; }
   const kv::Limits* operator->() const { return &**this; }
 
+  // Whether a value that grows from `before` to `after` bytes passes a limit that once applied.
+  bool PassesEarlierValueLimit(size_t before, size_t after) const {
+    for (const Version* old = Current()->earlier; old != nullptr; old = old->earlier) {
+      if (before <= old->limits.max_value_bytes && old->limits.max_value_bytes < after) return true;
+    }
+    return false;
+  }
+
   void Set(const kv::Limits& limits) {
-    state_->current.store(&state_->all.emplace_back(limits), std::memory_order_release);
+    state_->current.store(&state_->all.emplace_back(Version{limits, Current()}),
+                          std::memory_order_release);
   }
 
  private:
+  struct Version {
+    kv::Limits limits;
+    const Version* earlier;
+  };
   struct State {
     // Readers may still use the earlier ones. Each change by an operator adds one.
-    std::deque<kv::Limits> all;
-    std::atomic<const kv::Limits*> current = nullptr;
+    std::deque<Version> all;
+    std::atomic<const Version*> current = nullptr;
   };
+
+  const Version* Current() const { return state_->current.load(std::memory_order_acquire); }
+
   std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "base/check.h"
 #include "kv/redis/arguments.h"
@@ -22,16 +23,26 @@ void DropOptionsThatRead(Words& set) {
   set.erase(std::remove_if(set.begin() + 3, set.end(), reads), set.end());
 }
 
+size_t ValueBytesOf(const std::optional<kv::redis::Item>& item) {
+  return item.has_value() ? item->value.size() : 0;
+}
+
 }  // namespace
 
 kv::redis::Reply Effects::Run(const kv::redis::Command& command, Words words, bool resp3) {
   const bool may_compare_ttl =
       (command.name == "expire" || command.name == "pexpire") && words.size() > 3;
   has_read_ttl_ |= may_compare_ttl || command.name.ends_with("ttl");
+  const bool extends = command.name == "append" || command.name == "setrange";
+  const size_t old_bytes = extends ? ValueBytesOf(copies_.Peek(words[1])) : 0;
   const uint64_t changes = copies_.changes();
   kv::redis::Reply reply = command.run({words, copies_, resp3});
   if (copies_.changes() == changes) return reply;
-  if (!command.SpansSlots(words)) {
+  if (extends && limits_.PassesEarlierValueLimit(old_bytes, ValueBytesOf(copies_.Peek(words[1])))) {
+    // A shard that still has the earlier limit would fail this command alone, and commit the rest.
+    // Given the whole value, it refuses the commit.
+    Record({"setrange", words[1], "0", copies_.Peek(words[1])->value});
+  } else if (!command.SpansSlots(words)) {
     // GT and LT compare the time that is left, which is less by the commit.
     if (may_compare_ttl) words.resize(3);
     if (command.name == "set") DropOptionsThatRead(words);

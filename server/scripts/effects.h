@@ -11,12 +11,14 @@
 
 #include "kv/redis/commands.h"
 #include "kv/redis/key_copies.h"
+#include "server/codec/shared_limits.h"
 
 namespace flotilla::server::scripts {
 
 class Effects {
  public:
-  explicit Effects(kv::redis::KeyCopies& copies) : copies_(copies) {}
+  Effects(kv::redis::KeyCopies& copies, const SharedLimits& limits)
+      : copies_(copies), limits_(limits) {}
 
   // Precondition: command.Takes(words.size()), and all its keys were copied.
   kv::redis::Reply Run(const kv::redis::Command& command, kv::redis::Words words, bool resp3);
@@ -36,6 +38,7 @@ class Effects {
   void RecordRename(const std::string& from, const std::string& to);
 
   kv::redis::KeyCopies& copies_;
+  const SharedLimits& limits_;
   std::vector<kv::redis::Words> commands_;
   size_t bytes_ = 0;
   bool has_read_ttl_ = false;

@@ -130,10 +130,10 @@ class Evaluator::BatchRun {
          .resp3 = job.resp3,
          .seed = seed,
          .stop = &job.is_killed},
-        [&](Words words, bool resp3) { return RunForScript(step, std::move(words), resp3); });
+        [&](Words words, bool resp3) { return RunForScript(job, step, std::move(words), resp3); });
   }
 
-  Reply RunForScript(const Step& step, Words words, bool resp3) {
+  Reply RunForScript(const Job& job, const Step& step, Words words, bool resp3) {
     absl::AsciiStrToLower(&words[0]);
     const kv::redis::Command* const command = kv::redis::FindCommand(words[0]);
     if (command == nullptr) return evaluator_.keyless_(words, time_);
@@ -142,15 +142,16 @@ class Evaluator::BatchRun {
       return Error("ERR Write commands are not allowed from read-only scripts.");
     }
     if (command->LacksValue(words)) return kv::redis::WrongArity(command->name);
-    if (std::optional<Reply> refusal = RefuseArguments(*command, words)) return *std::move(refusal);
+    if (std::optional<Reply> refusal = RefuseArguments(job, *command, words))
+      return *std::move(refusal);
     if (const std::optional<std::string> limit = ExceededLimit()) return Error("ERR " + *limit);
     return effects_.Run(*command, std::move(words), resp3);
   }
 
-  std::optional<Reply> RefuseArguments(const kv::redis::Command& command,
+  std::optional<Reply> RefuseArguments(const Job& job, const kv::redis::Command& command,
                                        const Words& words) const {
     constexpr size_t kShownKeyBytes = 128;
-    kv::Validator check(*evaluator_.limits_);
+    kv::Validator check(*job.limits);
     for (size_t i = 1; i < words.size(); ++i) {
       if (!command.IsKey(i)) {
         check.Value(words[i]);
@@ -185,7 +186,7 @@ class Evaluator::BatchRun {
   Evaluator& evaluator_;
   kv::redis::KeyCopies& copies_;
   const WallTime time_;
-  Effects effects_{copies_};
+  Effects effects_{copies_, evaluator_.limits_};
   std::vector<std::string_view> declared_;  // by the running script, ascending
   uint64_t instructions_ = 0;
   size_t reply_bytes_ = 0;

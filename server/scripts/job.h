@@ -13,6 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/clock.h"
+#include "kv/commands/limits.h"
 #include "kv/commands/redis_call.h"
 #include "kv/redis/reply.h"
 #include "node/api/request.h"
@@ -49,6 +50,8 @@ struct Job {
 
   // The runner sets the rest.
   std::vector<std::string> keys;  // all that it may use, ascending
+  // Those by which `keys` was chosen. A raised limit would allow a key that was not copied.
+  const kv::Limits* limits = nullptr;
   MonoTime deadline;
   uint64_t seed = 0;
   bool runs_alone = false;  // it may be the one for which its batch was refused

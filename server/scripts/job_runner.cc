@@ -60,7 +60,8 @@ JobRunner::JobRunner(ShardCaller& shards, const CallPolicy& policy, const Option
       context_{shards, policy, evaluator_, script_thread_, random_, guesser_} {}
 
 void JobRunner::Run(std::unique_ptr<Job> job) {
-  job->keys = KeysOfJob(*job, *limits_);
+  job->limits = &*limits_;
+  job->keys = KeysOfJob(*job, *job->limits);
   std::vector<sharding::Slot> slots;
   for (const std::string& key : job->keys) slots.push_back(sharding::SlotOf(key));
   SortUnique(slots);

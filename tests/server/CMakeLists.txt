@@ -25,6 +25,7 @@ flotilla_test(server
     reply_codec_test.cc
     request_codec_test.cc
     retry_policy_test.cc
+    script_effects_test.cc
     script_thread_test.cc
     stage_log_test.cc
     step_queue_test.cc

@@ -409,6 +409,14 @@ TEST_F(RedisConnectionTest, PipelinedScriptsStartAFewAtATime) {
   EXPECT_LT(most_answer_bytes_, kAnswerBytes / 2);
 }
 
+TEST_F(RedisConnectionTest, AScriptKeepsTheKeyLimitWithWhichItArrived) {
+  const Connection connection = Connect();
+  connection->Receive(
+      Encoded({"eval", "return redis.call('get', KEYS[1])", "1", std::string(5000, 'k')}));
+  SharedLimits(service_.options.limits).Set({.max_key_bytes = 8192});
+  EXPECT_THAT(ReadReplies(connection), HasSubstr("4096"));
+}
+
 TEST_F(RedisConnectionTest, AReadThatIsRepeatedRepeatsNoWriteBeforeIt) {
   const Connection connection = Connect();
   Ask(connection, Repeated("incr n\n", 500));
