@@ -44,6 +44,7 @@ struct ReplicaStatus {
   uint64_t shard_version = 0;
   sharding::Arc arc;
   raft::RaftStatus raft;
+  bool is_behind = false;  // it has not been up to date with its leader in the last second
   LogIndex engine_durable;
   uint64_t engine_bytes = 0;
   uint64_t pending_writes = 0;

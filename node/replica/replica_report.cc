@@ -50,6 +50,7 @@ ReplicaStatus Replica::Status() const {
   status.shard_version = shared_.applied.descriptor.version;
   status.arc = shared_.applied.descriptor.arc;
   status.raft = shared_.core.Status();
+  status.is_behind = requests_.IsBehind();
   status.engine_durable = trimmer_.durable().index;
   status.engine_bytes = shared_.engine_stats.bytes;
   status.pending_writes = requests_.pending_writes();

@@ -24,6 +24,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      # No job starts while another is active, so one that hangs or stays pending must end.
+      activeDeadlineSeconds: 10800
       template:
         metadata:
           # The services and the disruption budget must not take this pod for a node.

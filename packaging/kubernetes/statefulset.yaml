@@ -13,8 +13,6 @@ spec:
   serviceName: flotilla-nodes
   # No node is ready without the others, so the default would wait for the first pod for ever.
   podManagementPolicy: Parallel
-  # A node is ready before it has caught up. This gives it time before the next one restarts.
-  minReadySeconds: 30
   selector:
     matchLabels: *node
   template:
@@ -67,15 +65,18 @@ spec:
             - --data-dir=/var/lib/flotilla/data
             # The first three pods bootstrap the cluster. The list stays as it is when it grows.
             - --join=flotilla-0.$(DOMAIN):6171,flotilla-1.$(DOMAIN):6171,flotilla-2.$(DOMAIN):6171
-            - --listen-client=0.0.0.0:6170
-            - --listen-peer=0.0.0.0:6171
-            - --listen-http=0.0.0.0:6172
-            - --listen-redis=0.0.0.0:6173
-            - --listen-redis-cluster=0.0.0.0:6174
+            # [::] includes IPv4, and works on a kernel without IPv6 too.
+            - --listen-client=[::]:6170
+            - --listen-peer=[::]:6171
+            - --listen-http=[::]:6172
+            - --listen-redis=[::]:6173
+            - --listen-redis-cluster=[::]:6174
             - --advertise-client=$(POD).$(DOMAIN):6170
             - --advertise-peer=$(POD).$(DOMAIN):6171
             - --advertise-http=$(POD).$(DOMAIN):6172
             - --advertise-redis=$(POD).$(DOMAIN):6173
+            # The console refuses names that it does not know.
+            - --http.hosts=flotilla,flotilla.$(NAMESPACE),flotilla.$(NAMESPACE).svc,flotilla.$(NAMESPACE).svc.cluster.local,$(POD).$(DOMAIN).cluster.local
             # The memory budget is half of the container's limit.
             - --nodes-per-host=1
             - --tls.dir=/etc/flotilla/certs
@@ -107,8 +108,10 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # A rollout stops the next pod as soon as this one is ready. minReadySeconds would not
+          # delay that, because many versions ignore it for Parallel pods (kubernetes#119234).
           readinessProbe:
-            httpGet: {scheme: HTTPS, port: http, path: /readyz}
+            httpGet: {scheme: HTTPS, port: http, path: "/readyz?caught_up"}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3

@@ -65,6 +65,10 @@ HttpReply ReadyPage(const StatusBoard& board, const HttpQuery& query) {
   const bool is_joining = status.phase == node::NodePhase::kJoining;
   checks.push_back({"linearizable_read", report->ready,
                     is_joining ? "the node has not joined a cluster yet" : report->wait.why});
+  if (report->ready && query.values.contains("caught_up")) {
+    checks.push_back({"caught_up", report->catching_up == 0,
+                      absl::StrCat("replicas that are still behind: ", report->catching_up)});
+  }
   return Page(checks, query, report->wait.next_step);
 }
 

@@ -9,7 +9,8 @@ namespace flotilla::server {
 
 // Whether the process is worth keeping: 200, or 503 when the node's executor has hung.
 HttpReply LivePage(const StatusBoard& board, const HttpQuery& query);
-// Whether requests should be sent here: 200, or 503.
+// Whether requests should be sent here: 200, or 503. With ?caught_up, a node that has started must
+// also have caught up, so that a rolling restart may stop the next one.
 HttpReply ReadyPage(const StatusBoard& board, const HttpQuery& query);
 
 }  // namespace flotilla::server

@@ -26,6 +26,7 @@ void StatusBoard::Report() {
   report->status = node_.Status();
   report->ready = !stopped_ && node_.Ready() && knows_cluster_();
   report->when = clock_.Now();
+  TrackCatchingUp(*report);
   const bool ready = report->ready;
   if (stopped_) {
     report->wait = {"the node is stopping", ""};
@@ -39,6 +40,20 @@ void StatusBoard::Report() {
   }
   if (ready != std::exchange(ready_, ready)) on_ready_(ready);
   if (!stopped_) timer_ = executor_.PostAt(clock_.Now() + kInterval, [this] { Report(); });
+}
+
+// Later lags do not count, or one shard without a majority would take all its nodes out of service.
+void StatusBoard::TrackCatchingUp(StatusReport& report) {
+  if (!report.ready) return;
+  std::set<ShardId> behind;
+  const auto examine = [&](const node::ReplicaStatus& replica) {
+    const bool counts = !catching_up_.has_value() || catching_up_->contains(replica.shard);
+    if (counts && replica.is_behind) behind.insert(replica.shard);
+  };
+  for (const node::ReplicaStatus& replica : report.status.replicas) examine(replica);
+  if (report.status.directory.replica.has_value()) examine(*report.status.directory.replica);
+  report.catching_up = behind.size();
+  catching_up_ = std::move(behind);
 }
 
 std::shared_ptr<const StatusReport> StatusBoard::Latest() const {

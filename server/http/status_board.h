@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "absl/base/thread_annotations.h"
 #include "base/clock.h"
@@ -20,6 +21,8 @@ struct StatusReport {
   node::NodeStatus status;
   bool ready = false;
   Wait wait;  // empty while ready
+  // The replicas with which the node first became ready, and that have not caught up since.
+  size_t catching_up = 0;
   MonoTime when;
 };
 
@@ -47,6 +50,7 @@ class StatusBoard {
 
  private:
   void Report();
+  void TrackCatchingUp(StatusReport& report);
 
   node::Node& node_;
   Executor& executor_;
@@ -55,6 +59,7 @@ class StatusBoard {
   std::function<bool()> knows_cluster_ = [] { return true; };
   PeerFailures peer_failures_;
   std::optional<WaitLog> wait_log_;
+  std::optional<std::set<ShardId>> catching_up_;  // unset until the node is ready; only shrinks
   bool ready_ = false;
   bool stopped_ = false;
   TimerId timer_ = 0;

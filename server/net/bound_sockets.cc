@@ -140,6 +140,9 @@ absl::StatusOr<BoundSockets> BindAll(const Address& address, std::vector<Place> 
 absl::StatusOr<BoundSockets> Listen(const Address& address) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Place> places, PlacesOf(address));
   absl::StatusOr<BoundSockets> bound = BindAll(address, places);
+  // [::] means all addresses, also on a kernel without IPv6.
+  if (address.host == "::" && absl::IsNotFound(bound.status()))
+    return Listen({"0.0.0.0", address.port});
   for (int i = 1; i < kFreePortTries && address.port == 0; ++i) {
     if (!absl::IsAlreadyExists(bound.status())) break;
     bound = BindAll(address, places);

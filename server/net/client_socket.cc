@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "openssl/err.h"
 #include "openssl/ssl.h"
 
@@ -34,7 +35,8 @@ std::string PeerAddressOf(int socket) {
     ::getnameinfo(address, size, host.data(), host.size(), port.data(), port.size(),
                   NI_NUMERICHOST | NI_NUMERICSERV);
   }
-  return absl::StrCat(host.data(), ":", port.data());
+  // A listener on [::] sees IPv4 clients under mapped addresses.
+  return absl::StrCat(absl::StripPrefix(host.data(), "::ffff:"), ":", port.data());
 }
 
 FirstByte PeekFirstByte(int socket) {

@@ -1,7 +1,15 @@
 #include "server/net/bound_sockets.h"
 
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <netdb.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
+
+#include <cerrno>
+#include <cstddef>
+#include <thread>
 
 #include "base/status_macros.h"
 #include "gmock/gmock.h"
@@ -46,6 +54,24 @@ TEST(BoundSockets, RefusesANameWhosePortIsTakenAtOneAddress) {
 TEST(BoundSockets, TakesANumericAddressAlone) {
   EXPECT_EQ(Listen({"0.0.0.0", 0})->sockets.size(), 1u);
   EXPECT_EQ(Listen({"127.0.0.1", 0})->sockets.size(), 1u);
+}
+
+TEST(BoundSockets, TakesAllIPv4AddressesOnAKernelWithoutIPv6) {
+  // The filter applies to this thread alone.
+  std::thread([] {
+    sock_filter no_ipv6[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+                             BPF_JUMP(BPF_JMP | BPF_JEQ, SYS_socket, 0, 3),
+                             BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, args)),
+                             BPF_JUMP(BPF_JMP | BPF_JEQ, AF_INET6, 0, 1),
+                             BPF_STMT(BPF_RET, SECCOMP_RET_ERRNO | EAFNOSUPPORT),
+                             BPF_STMT(BPF_RET, SECCOMP_RET_ALLOW)};
+    const sock_fprog filter{std::size(no_ipv6), no_ipv6};
+    ASSERT_EQ(::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), 0);
+    ASSERT_EQ(::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter), 0);
+    const absl::StatusOr<BoundSockets> bound = Listen({"::", 0});
+    ASSERT_TRUE(bound.ok()) << bound.status();
+    EXPECT_THAT(PlaceOf(bound->sockets.at(0)), testing::StartsWith("0.0.0.0 "));
+  }).join();
 }
 
 TEST(BoundSockets, SaysThatThereIsNoSuchHost) {

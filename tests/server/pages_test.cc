@@ -69,6 +69,20 @@ TEST_F(PagesTest, ANodeThatIsOnlyStartingIsAliveButNotReady) {
   EXPECT_EQ(ReadyPage(board_, {}).status, 503);
 }
 
+TEST_F(PagesTest, ARolloutWaitsUntilEachReplicaHasCaughtUpOnce) {
+  const auto status_if_behind = [this](bool in_shard, bool in_directory) {
+    node_.status.replicas[0].is_behind = in_shard;
+    node_.status.directory.replica.emplace().is_behind = in_directory;
+    board_.Start();
+    EXPECT_EQ(ReadyPage(board_, {}).status, 200);
+    return ReadyPage(board_, {.values = {{"caught_up", ""}}}).status;
+  };
+  EXPECT_EQ(status_if_behind(true, true), 503);
+  EXPECT_EQ(status_if_behind(false, true), 503);
+  EXPECT_EQ(status_if_behind(true, false), 200);
+  EXPECT_EQ(status_if_behind(true, true), 200);
+}
+
 TEST_F(PagesTest, EveryWeaknessIsNamed) {
   node_.ready = false;
   node_.status.phase = node::NodePhase::kJoining;

@@ -130,7 +130,7 @@ class ControlPlane:
         self._start(pod)
 
     def _update_next(self, stateful_set: Object, names: list[str]) -> None:
-        """Goes on as soon as a pod is ready, which is harder on the nodes than minReadySeconds."""
+        """Goes on as soon as a pod is ready, as Kubernetes does with Parallel pods."""
         current = {manifests.REVISION_LABEL: manifests.revision(stateful_set)}
         for kubelet in map(self.kubelet, reversed(names)):
             if not manifests.selects(current, kubelet.pod):

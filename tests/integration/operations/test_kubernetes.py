@@ -2,10 +2,13 @@
 
 import pathlib
 import subprocess
+from collections.abc import Callable
 
 import pytest
 import yaml
 
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.processes import wait_until
 from chaos.drills.kubernetes import manifests
 
 
@@ -37,6 +40,29 @@ def test_the_id_comes_from_the_ordinal_unless_the_pod_was_given_another(
     settings = yaml.safe_load(run_pod(program, tmp_path, ordinal, "--print-config", zone).stdout)
     assert (settings["node-id"], settings.get("zone", "")) == (node_id, zone)
     assert settings["advertise-peer"] == f"flotilla-{ordinal}.flotilla-nodes.shop.svc:6171"
+
+
+def test_a_pod_serves_both_address_families_under_every_name_of_the_service(
+        program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    settings = yaml.safe_load(run_pod(program, tmp_path, 0, "--print-config").stdout)
+    assert {address.rpartition(":")[0] for name, address in settings.items()
+            if name.startswith("listen-")} == {"[::]"}
+    assert set(settings["http.hosts"].split(",")) >= {
+        "flotilla", "flotilla.shop", "flotilla.shop.svc", "flotilla.shop.svc.cluster.local"}
+
+
+def test_the_readiness_probe_waits_until_the_node_has_caught_up(
+        make_cluster: Callable[..., GrpcCluster]) -> None:
+    [stateful_set] = manifests.read(manifests.DIRECTORY / "statefulset.yaml")
+    probe = manifests.container_of(stateful_set["spec"]["template"])["readinessProbe"]["httpGet"]
+    for node in make_cluster().start().nodes:
+        wait_until(lambda: "[+]caught_up" in node.get_page(probe["path"] + "&verbose")[1],
+                   "the node has caught up")
+
+
+def test_a_backup_job_that_hangs_makes_way_for_the_next() -> None:
+    _, cron_job = manifests.read(manifests.DIRECTORY / "backup.yaml")
+    assert cron_job["spec"]["jobTemplate"]["spec"]["activeDeadlineSeconds"] > 0
 
 
 def test_the_services_and_the_disruption_budget_select_the_nodes_and_no_job() -> None:
