@@ -268,18 +268,22 @@ class HealthCheck {
 
   // A shard's leader checks every request again, so its refusal affects callers of all nodes.
   void ExamineRefusals(const std::vector<ShardStatus>& shards) {
-    std::map<UsersState, std::vector<uint64_t>> refusing;
+    std::map<std::string, std::vector<uint64_t>> refusing;  // by cause
     for (const auto& [node_id, status] : answers_) {
       if (!health::RefusesKeys(*status)) continue;
-      refusing[status->users_state].push_back(node_id);
+      if (health::HasYetToReadUsers(*status)) {
+        Add("keys_refused", node_id, health::DescribeNotReady(NameOf(node_id), *status));
+      } else {
+        refusing[health::WhyKeysAreRefused(*status)].push_back(node_id);
+      }
       for (const ShardStatus& shard : shards) {
         unavailable_ |= shard.shard_id != 0 && shard.leader_node_id == node_id;
       }
     }
-    for (const auto& [state, ids] : refusing) {
+    for (const auto& [why, ids] : refusing) {
       Add("keys_refused", ids.front(),
           ListInWords("node", ids) + (ids.size() == 1 ? " refuses" : " refuse") +
-              " all keys: " + health::WhyKeysAreRefused(state));
+              " all keys: " + why);
     }
   }
 

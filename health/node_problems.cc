@@ -13,7 +13,7 @@ std::string WhyNotReady(const NodeStatus& node) {
   if (node.directory.replica.has_value()) replicas.push_back(*node.directory.replica);
   const auto has_failed = [](const ReplicaStatus& replica) { return !replica.failure.empty(); };
   if (std::ranges::any_of(replicas, has_failed)) return "one of its replicas has failed";
-  if (RefusesKeys(node)) return WhyKeysAreRefused(node.users_state);
+  if (RefusesKeys(node)) return WhyKeysAreRefused(node);
   return replicas.empty() ? "it holds no replicas" : "it is waiting for its shards' leaders";
 }
 
@@ -23,8 +23,18 @@ bool RefusesKeys(const NodeStatus& node) {
   return node.phase == "serving" && node.users_state != UsersState::kCurrent;
 }
 
-std::string WhyKeysAreRefused(UsersState state) {
-  if (state == UsersState::kRolledBack) {
+// Such a node cannot tell who may see its status, so it reports nothing about its cluster.
+bool HasYetToReadUsers(const NodeStatus& node) {
+  return node.users_state == UsersState::kUnconfirmed && node.cluster_id == 0 &&
+         node.replicas.empty();
+}
+
+std::string WhyKeysAreRefused(const NodeStatus& node) {
+  if (HasYetToReadUsers(node)) {
+    return "it is still starting, and has yet to learn whether the cluster has users; if this "
+           "lasts, its log says what it waits for";
+  }
+  if (node.users_state == UsersState::kRolledBack) {
     return "the cluster has lost changes to its users and roles; to accept that, stop all nodes, "
            "delete the file ACCESS from each data directory and start them again (read \"Users "
            "and roles\" in docs/disaster-recovery.md first)";

@@ -12,7 +12,9 @@ namespace flotilla::health {
 // Whether the node has joined its cluster but refuses every request for a key.
 bool RefusesKeys(const NodeStatus& node);
 // The cause and the remedy of such a refusal.
-std::string WhyKeysAreRefused(UsersState state);
+std::string WhyKeysAreRefused(const NodeStatus& node);
+// Whether the node refuses keys only because it has never read the users.
+bool HasYetToReadUsers(const NodeStatus& node);
 
 // Precondition: the node is not ready.
 std::string DescribeNotReady(const std::string& name, const NodeStatus& node);

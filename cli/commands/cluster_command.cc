@@ -238,7 +238,13 @@ ExitCode RunClusterStatus(Context& context, const ClusterStatusArguments& argume
       // Scripts read the report even if no node answers.
       if (handshake.ok() || !context.WantsSentences()) Print(context, *status, arguments.all);
       if (!handshake.ok()) return context.Report("cluster status", handshake);
-      return status->healthy() ? kExitOk : kExitUnavailable;
+      if (status->healthy()) return kExitOk;
+      // A caller that only waits discards the report, and would take silence for success.
+      if (arguments.wait.has_value()) {
+        environment.err << "error: the cluster did not become healthy within --wait: "
+                        << status->problems().front() << "\n";
+      }
+      return kExitUnavailable;
     }
     std::this_thread::sleep_for(kAskAgainAfter);
   }

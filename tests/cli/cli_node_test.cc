@@ -130,7 +130,7 @@ class CliNodeTest : public ::testing::Test {
               return StatusOr<std::unique_ptr<Admin>>(
                   std::make_unique<RecordingAdmin>(calls_, answer_, awaited_, operations_, plan_));
             },
-        .now = [] { return std::chrono::steady_clock::time_point(); },
+        .now = [this] { return now_ += clock_step_; },
         .pause = [this](std::chrono::milliseconds) { return on_pause_(); }};
     const int code = RunCommandLine(std::move(args), environment);
     return {code, out.str(), err.str()};
@@ -146,6 +146,8 @@ class CliNodeTest : public ::testing::Test {
     };
   }
 
+  std::chrono::steady_clock::time_point now_;
+  std::chrono::seconds clock_step_{0};
   bool terminal_ = false;
   std::vector<std::string> users_;  // of the admin connections
   ClusterStatus cluster_;
@@ -501,6 +503,12 @@ TEST_F(CliNodeTest, StatusIsASummaryOnATerminal) {
             "healthy\n");
   EXPECT_THAT(Run({"cluster", "status", "--all"}).out, HasSubstr("SHARD  NODE  ROLE"));
   EXPECT_EQ(Run({"cluster", "status", "-o", "plain"}).out, piped);
+}
+
+TEST_F(CliNodeTest, StatusSaysThatItHasWaitedInVain) {
+  clock_step_ = std::chrono::seconds(1);
+  cluster_.nodes[0].ready = false;
+  EXPECT_THAT(Run({"cluster", "status", "--wait", "1ms"}).err, HasSubstr("within --wait: node 1"));
 }
 
 TEST_F(CliNodeTest, StatusSucceedsAfterARecoveryButDoesNotSayHealthy) {

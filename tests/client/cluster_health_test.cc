@@ -360,6 +360,14 @@ TEST_F(ClusterHealthTest, KeysAreUnavailableOnceALeaderRefusesThem) {
   EXPECT_THAT(cluster_.problems().at(0), HasSubstr("delete the file ACCESS"));
 }
 
+TEST_F(ClusterHealthTest, ANodeThatHasYetToReadTheUsersIsOnlyStarting) {
+  RefuseKeys(2, UsersState::kUnconfirmed);
+  cluster_.nodes[1].replicas.clear();
+  cluster_.nodes[1].directory = {};
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("node 2 is not ready: it is still starting")));
+  EXPECT_THAT(cluster_.problems(), ElementsAre(HasSubstr("it is still starting")));
+}
+
 TEST_F(ClusterHealthTest, AnUnfinishedRestoreIsUnavailable) {
   cluster_.nodes[1].replicas[0].restoring = true;
   EXPECT_EQ(cluster_.health().state, "healthy") << "a follower may apply the end a moment later";
