@@ -1,11 +1,14 @@
 #include "base/posix/posix_clock.h"
 
 #include <chrono>
+#include <ctime>
 
 namespace flotilla {
 
 MonoTime PosixClock::Now() const {
-  return MonoTime(std::chrono::steady_clock::now().time_since_epoch());
+  timespec now{};
+  clock_gettime(CLOCK_BOOTTIME, &now);
+  return MonoTime(std::chrono::seconds(now.tv_sec) + Duration(now.tv_nsec));
 }
 
 WallTime PosixClock::WallNow() const {

@@ -6,8 +6,14 @@
 
 namespace flotilla {
 
+// The timeouts of poll and of condition variables stand still while the machine is suspended. So a
+// thread that waits for a timer reads the clock at least this often.
+inline constexpr Duration kLongestTimerWait = std::chrono::milliseconds(100);
+
 class PosixClock : public Clock {
  public:
+  // CLOCK_BOOTTIME. Unlike steady_clock it counts the time that the machine was suspended, during
+  // which leases run out and copies grow stale.
   MonoTime Now() const override;
   WallTime WallNow() const override;
 };

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "base/check.h"
+#include "base/posix/posix_clock.h"
 
 namespace flotilla {
 
@@ -94,7 +95,8 @@ void PosixExecutor::Run() {
 
 bool PosixExecutor::TakeTasks(std::vector<Task>& tasks) {
   const Duration until_timer =
-      timers_.empty() ? kNoTimer : timers_.begin()->first.first - clock_.Now();
+      timers_.empty() ? kNoTimer
+                      : std::min(timers_.begin()->first.first - clock_.Now(), kLongestTimerWait);
   MutexLock lock(mu_);
   asleep_ =
       queue_.empty() && until_timer > Duration::zero() && !stopped_.load(std::memory_order_relaxed);

@@ -8,13 +8,14 @@
 #ifndef FLOTILLA_CHAOS_PROGRAMS_SERVICE_LOG_H_
 #define FLOTILLA_CHAOS_PROGRAMS_SERVICE_LOG_H_
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/mutex.h"
-#include "base/posix/posix_clock.h"
 #include "bench/machine_halts.h"
 
 namespace flotilla::chaos {
@@ -39,11 +40,13 @@ class ServiceLog {
     Duration halted;  // by then, in all
   };
 
-  Moment Now() const { return {clock_.Now(), halts_.Total()}; }
+  // The clock of Python's time.monotonic, with which the readers compare these times.
+  Moment Now() const {
+    return {MonoTime(std::chrono::steady_clock::now().time_since_epoch()), halts_.Total()};
+  }
   void EndGap(size_t arc, const Moment& now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void EndSeconds(MonoTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  const PosixClock clock_;
   const bench::MachineHalts halts_;
   const size_t arcs_;
   const Duration shortest_gap_;

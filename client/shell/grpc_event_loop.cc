@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/posix/posix_clock.h"
 #include "client/shell/handles/blocking.h"
 #include <grpc/support/time.h>
 
@@ -110,7 +111,7 @@ void GrpcEventLoop::RunTimers() {
 gpr_timespec GrpcEventLoop::NextDeadline() const {
   if (timers_.empty()) return After(kLongestWait);
   const Duration wait = timers_.begin()->first.first - clock_.Now();
-  return After(std::clamp(wait, Duration(0), kLongestWait));
+  return After(std::clamp(wait, Duration(0), kLongestTimerWait));
 }
 
 void GrpcEventLoop::Poll() {

@@ -1,6 +1,8 @@
 #include <chrono>
+#include <future>
 
 #include "base/posix/posix_clock.h"
+#include "base/posix/posix_executor.h"
 #include "client/shell/grpc_event_loop.h"
 #include <gtest/gtest.h>
 
@@ -18,6 +20,41 @@ TEST(GrpcEventLoop, EndsInWhateverItIsDoing) {
     loop.Stop([&] { ++lasts; });
   }
   EXPECT_EQ(lasts, 2000);
+}
+
+// The machine is suspended for an hour at `suspended_at`. Only the executor uses the clock.
+class SuspendedClock final : public PosixClock {
+ public:
+  MonoTime Now() const override {
+    const MonoTime now = PosixClock::Now();
+    return now < suspended_at ? now : now + std::chrono::hours(1);
+  }
+  MonoTime suspended_at = MonoTime::max();
+};
+
+void SetTimerThenSuspend(SuspendedClock& clock, Executor& executor, std::promise<void>& fired) {
+  executor.Post([&] {
+    const MonoTime now = clock.Now();
+    clock.suspended_at = now + std::chrono::milliseconds(20);
+    executor.PostAt(now + std::chrono::hours(1), [&] { fired.set_value(); });
+  });
+  EXPECT_EQ(fired.get_future().wait_for(std::chrono::seconds(9)), std::future_status::ready);
+}
+
+TEST(GrpcEventLoop, TimersCountTheTimeThatTheMachineWasSuspended) {
+  SuspendedClock clock;
+  std::promise<void> fired;
+  GrpcEventLoop loop(clock, [] {});
+  loop.Start();
+  SetTimerThenSuspend(clock, loop, fired);
+  loop.Stop([] {});
+}
+
+TEST(PosixExecutor, TimersCountTheTimeThatTheMachineWasSuspended) {
+  SuspendedClock clock;
+  std::promise<void> fired;
+  PosixExecutor executor(clock, "test");
+  SetTimerThenSuspend(clock, executor, fired);
 }
 
 }  // namespace
