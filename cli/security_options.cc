@@ -1,13 +1,14 @@
 // Declares the options for credentials, and the commands cert, auth, user and role.
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 
 #include "cli/command_tree.h"
 #include "cli/commands/access_commands.h"
 #include "cli/commands/cert_command.h"
-#include "cli/io/input.h"
 #include "cli/option_kinds.h"
+#include "client/shell/secret_line.h"
 
 namespace flotilla::cli {
 
@@ -47,13 +48,16 @@ void AddCredentials(CLI::App& app, Credentials& credentials) {
   add("--user", credentials.user, "NAME",
       "Log in as this user. On a terminal, the CLI asks for the password if it has no other "
       "credentials [FLOTILLA_USER]");
-  const auto add_secret = [&](const char* name, std::string& field, const char* description) {
+  const auto add_secret = [&](const char* name, std::string& field, std::string& renewed_from,
+                              const char* description) {
     // The check keeps what it reads, because a pipe can be read only once.
-    const auto read = [&field](const std::string& path) {
+    const auto read = [&field, &renewed_from](const std::string& path) {
       std::ifstream file(path);
       if (!file.is_open()) return "cannot read " + path + ": " + std::strerror(errno);
-      const StatusOr<std::string> line = ReadSecretLine(file);
+      const StatusOr<std::string> line = client::ReadSecretLine(file);
       if (line.ok()) field = *line;
+      std::error_code unknown;
+      if (std::filesystem::is_regular_file(path, unknown)) renewed_from = path;
       return std::string(line.status().message());
     };
     app.add_option(name)
@@ -62,9 +66,9 @@ void AddCredentials(CLI::App& app, Credentials& credentials) {
         ->type_name("FILE")
         ->group("Credentials");
   };
-  add_secret("--password-file", credentials.password,
+  add_secret("--password-file", credentials.password, credentials.password_file,
              "Read the password from this file instead of FLOTILLA_PASSWORD");
-  add_secret("--token-file", credentials.token,
+  add_secret("--token-file", credentials.token, credentials.token_file,
              "Read a token from this file instead of FLOTILLA_TOKEN");
 }
 

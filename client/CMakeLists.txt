@@ -167,6 +167,7 @@ flotilla_library(client
     shell/handshake_probe.h
     shell/login.h
     shell/node_contact.h
+    shell/secret_line.h
     shell/stream_event.h
   DEPS
     flotilla::client_core

@@ -180,6 +180,7 @@ class OverGrpc final : public GrpcBackupCluster {
   struct Link {
     client::NodeContact contact;
     MonoTime doubted_until;
+    uint64_t login_generation = 0;  // of the contact's channel
   };
 
   absl::StatusOr<Layout> Adopt(const wire::GetLayoutResponse& response) {
@@ -285,8 +286,10 @@ class OverGrpc final : public GrpcBackupCluster {
     const auto patience = std::min<std::chrono::milliseconds>(seeds_.timeout / 3, kTryTimeout);
     Link& link = links_[address];
     client::NodeContact& contact = link.contact;
-    if (contact.channel == nullptr)
+    if (contact.channel == nullptr) {
+      link.login_generation = seeds_.login.generation();
       contact = client::ContactNodes({address}, {seeds_.endpoints, seeds_.login, patience}).front();
+    }
     if (!contact.node.status.ok()) {
       link.doubted_until = Now() + kDoubt;
       return ToAbsl(contact.node.status);
@@ -299,6 +302,11 @@ class OverGrpc final : public GrpcBackupCluster {
     const grpc::Status status = (Stub(contact.channel).*method)(&context, request, &response);
     if (status.ok()) return response;
     const Status failure = client::TakeFailure(status, contact.target);
+    if (failure.code() == StatusCode::kUnauthenticated &&
+        seeds_.login.RenewSince(link.login_generation)) {
+      contact.channel.reset();
+      return Call(address, method, request);
+    }
     if (contact.channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_READY ||
         failure.code() == StatusCode::kDeadlineExceeded) {
       contact.channel.reset();

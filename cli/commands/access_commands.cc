@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
-#include "cli/io/input.h"
+#include "client/shell/secret_line.h"
 
 namespace flotilla::cli {
 
@@ -87,7 +87,7 @@ Status AccessCommand::ListUsers() {
 StatusOr<std::string> AccessCommand::ReadNewPassword() {
   Environment& environment = context_.environment();
   if (given_.no_password) return std::string();
-  if (environment.ask_secret == nullptr) return ReadSecretLine(environment.in);
+  if (environment.ask_secret == nullptr) return client::ReadSecretLine(environment.in);
   std::string password = environment.ask_secret("New password for " + given_.user + ": ");
   if (password.empty()) {
     return Status(StatusCode::kInvalidArgument,

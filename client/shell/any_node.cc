@@ -31,10 +31,12 @@ Status AnyNode::Call(const Try& call) const {
         AwaitTargets({endpoints[turn % endpoints.size()]}, try_timeout, try_timeout).front();
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + try_timeout);
+    const uint64_t generation = login.generation();
     login.Sign(context);
     const grpc::Status answer = call(Dial(target, login), &context);
     if (answer.ok()) return Status();
     Status failure = TakeFailure(answer, target);
+    if (failure.code() == StatusCode::kUnauthenticated && login.RenewSince(generation)) continue;
     if (!IsTransient(failure) && failure.code() != StatusCode::kUnknown) return failure;
     if (IsHandshakeError(failure.message()) && std::chrono::steady_clock::now() >= next_diagnosis) {
       if (Status mismatch = FindMismatch(); !mismatch.ok()) return mismatch;

@@ -179,6 +179,7 @@ class GrpcAdminChannel final : public AdminChannel {
   }
 
   AdminReply Call(const NodeAddress& to, auto method, const auto& request, auto& response) const {
+    const uint64_t generation = login_.generation();
     const NodeContact contact = ContactNodes({to}, {endpoints_, login_, attempt_timeout_}).front();
     if (!contact.node.status.ok()) {
       AdminReply reply;
@@ -191,7 +192,11 @@ class GrpcAdminChannel final : public AdminChannel {
     context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                                       gpr_time_from_seconds(kChangeTimeout.count(), GPR_TIMESPAN)));
     Stub stub(contact.channel);
-    return ReplyOf((stub.*method)(&context, request, &response), contact.target);
+    const grpc::Status status = (stub.*method)(&context, request, &response);
+    if (status.error_code() == grpc::StatusCode::UNAUTHENTICATED && login_.RenewSince(generation)) {
+      return Call(to, method, request, response);
+    }
+    return ReplyOf(status, contact.target);
   }
 
   const std::vector<std::string> endpoints_;

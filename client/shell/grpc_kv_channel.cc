@@ -89,6 +89,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
 
  private:
   void Start() {
+    login_generation_ = login_.generation();
     const std::shared_ptr<grpc::Channel> channel = Dial(target_, login_);
     login_.Sign(context_);
     kv_ = v1::KvService::NewStub(channel);
@@ -134,6 +135,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
       timer_ = 0;
       Read();
     });
+    const bool reconnects = DropRefusalsIfRenewed();
     const int count = response_->results_size();
     for (int first = 0; first < count && events_ != nullptr; first += kRepliesAtOnce) {
       const int end = std::min(count, first + kRepliesAtOnce);
@@ -143,6 +145,25 @@ class Stream : public std::enable_shared_from_this<Stream> {
         replies.push_back(DecodeReply(*response_->mutable_results(i)));
       events_->OnReplies(std::move(replies));
     }
+    if (reconnects && events_ != nullptr) events_->OnClosed(ReconnectAfterRenewal(endpoint_));
+  }
+
+  // A connection keeps the credentials that it was opened with. If there are newer ones, the calls
+  // that these fail stay unanswered, so that the core repeats them on the next connection.
+  bool DropRefusalsIfRenewed() {
+    const auto is_refusal = [](const v1::PipelineResult& result) {
+      return result.has_error() && result.error().reason() == v1::REASON_UNAUTHENTICATED;
+    };
+    auto& results = *response_->mutable_results();
+    const auto first = std::find_if(results.begin(), results.end(), is_refusal);
+    if (first == results.end() || !login_.RenewSince(login_generation_)) return false;
+    results.erase(std::remove_if(first, results.end(), is_refusal), results.end());
+    return true;
+  }
+
+  bool IsRenewedAfter(const grpc::Status& failure) const {
+    return failure.error_code() == grpc::StatusCode::UNAUTHENTICATED &&
+           login_.RenewSince(login_generation_);
   }
 
   void OnWritten(bool ok) {
@@ -162,6 +183,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   void ReportClosed() {
     const auto alive = shared_from_this();
     timer_ = 0;
+    if (IsRenewedAfter(status_)) return events_->OnClosed(ReconnectAfterRenewal(endpoint_));
     // gRPC reports only "cancelled" when the connect timeout ends the call.
     if (gave_up_) status_ = grpc::Status(grpc::StatusCode::UNAVAILABLE, "the connection timed out");
     const Status failure = TakeFailure(status_, target_);
@@ -190,6 +212,8 @@ class Stream : public std::enable_shared_from_this<Stream> {
     if (events_ == nullptr) return;
     if (map_status_.ok()) {
       events_->OnShardMap(DecodeShardMap(map_));
+    } else if (IsRenewedAfter(map_status_)) {
+      events_->OnClosed(ReconnectAfterRenewal(endpoint_));
     } else {
       events_->OnShardMap(StatusOfCall(map_status_, target_));
     }
@@ -202,6 +226,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   int& failed_handshakes_;  // the channel's count for this endpoint
   const MonoTime open_by_;
   DialTarget target_;
+  uint64_t login_generation_ = 0;
   Duration name_interval_ = kResolvePollMin;
   std::unique_ptr<v1::KvService::Stub> kv_;
   std::unique_ptr<v1::ClusterService::Stub> cluster_;

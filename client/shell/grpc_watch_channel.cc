@@ -31,6 +31,7 @@ struct GrpcWatchChannel::Connection {
   // Null until the endpoint's name is resolved.
   std::shared_ptr<grpc::Channel> channel{};
   std::unique_ptr<v1::WatchService::Stub> stub{};
+  uint64_t login_generation = 0;  // of the channel
 };
 
 namespace {
@@ -169,6 +170,7 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
     if (connection.stub == nullptr) {
       connection.target = FindTarget(SystemNames(), connection.endpoint);
       if (!connection.target.is_known()) return AwaitName();
+      connection.login_generation = login_.generation();
       connection.channel = Dial(connection.target, login_);
       connection.stub = v1::WatchService::NewStub(connection.channel);
     }
@@ -267,9 +269,17 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
       if (result.has_response()) {
         found->second->OnResponse(*result.mutable_response());
       } else {
-        found->second->OnEnd(StatusOfWatchError(result.error(), connection_->endpoint));
+        found->second->OnEnd(
+            UnlessRenewed(StatusOfWatchError(result.error(), connection_->endpoint)));
       }
     }
+  }
+
+  // A refused login ends a watch only if a new connection would fare no better.
+  Status UnlessRenewed(const Status& failure) const {
+    const bool is_renewed = failure.code() == StatusCode::kUnauthenticated &&
+                            login_.RenewSince(connection_->login_generation);
+    return is_renewed ? ReconnectAfterRenewal(connection_->endpoint) : failure;
   }
 
   void Finish() {
@@ -289,7 +299,7 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
     const bool lacks_watch_many = is_shared_ && !has_responded_ && !details.has_value() &&
                                   status_.error_code() == grpc::StatusCode::UNIMPLEMENTED;
     if (lacks_watch_many) connection_->has_watch_many = false;
-    const Status failure = TakeFailure(status_, connection_->target);
+    const Status failure = UnlessRenewed(TakeFailure(status_, connection_->target));
     const Status why(Status::Fields{
         .code = failure.code(),
         .message = failure.message(),

@@ -3,8 +3,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdlib>
 #include <ctime>
+#include <sstream>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -13,8 +15,10 @@
 #include "base/net/address_text.h"
 #include "base/net/certificate_names.h"
 #include "base/net/tls_files.h"
+#include "base/posix/posix_small_file.h"
 #include "base/posix/posix_tls_files.h"
 #include "base/status_macros.h"
+#include "client/shell/secret_line.h"
 #include <grpcpp/client_context.h>
 #include <grpcpp/security/credentials.h>
 
@@ -61,6 +65,29 @@ std::string ComplaintAbout(const Credentials& given, std::string_view endpoints)
   return "";
 }
 
+// Replaces the token or the password with the first line of its file. A token takes precedence.
+absl::Status ReadSecretFile(Credentials& given) {
+  constexpr size_t kMaxSecretFileBytes = 64 << 10;
+  const bool is_token = !given.token.empty() || !given.token_file.empty();
+  const std::string& path = is_token ? given.token_file : given.password_file;
+  if (path.empty()) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string content, ReadSmallFile(path, kMaxSecretFileBytes));
+  std::istringstream lines(content);
+  StatusOr<std::string> line = ReadSecretLine(lines);
+  if (!line.ok()) return absl::InvalidArgumentError(path + ": " + line.status().message());
+  if (is_token) absl::StripAsciiWhitespace(&*line);
+  if (is_token && (line->empty() || !std::ranges::all_of(*line, absl::ascii_isgraph))) {
+    return absl::InvalidArgumentError(path + ": the token is malformed");
+  }
+  (is_token ? given.token : given.password) = *std::move(line);
+  return absl::OkStatus();
+}
+
+std::string AuthorizationOf(const Credentials& given) {
+  if (!given.token.empty()) return "Bearer " + given.token;
+  return "Basic " + absl::Base64Escape(given.user + ":" + given.password);
+}
+
 Status BadCredentials(std::string_view why) {
   return Status(StatusCode::kInvalidArgument, "credentials: " + std::string(why),
                 reason::kInvalidRequest);
@@ -82,6 +109,7 @@ class Login::Tls {
         DecodeTlsFiles(names_, contents, TlsRole::kClient, std::time(nullptr)));
     contents_ = std::move(contents);
     files_ = std::make_shared<const DecodedTlsFiles>(std::move(files));
+    ++generation_;
     return absl::OkStatus();
   }
 
@@ -91,18 +119,53 @@ class Login::Tls {
     return files_;
   }
 
+  uint64_t generation() const { return generation_; }
+
  private:
   const TlsFiles names_;
+  std::atomic<uint64_t> generation_{0};
   mutable Mutex mu_;
   TlsFiles contents_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const DecodedTlsFiles> files_ ABSL_GUARDED_BY(mu_);
+};
+
+// It is kept until a node refuses it, so a file may hold the next password before that is valid.
+class Login::Secret {
+ public:
+  explicit Secret(Credentials given) : given_(std::move(given)) {}
+
+  void Read() {
+    MutexLock lock(mu_);
+    const std::string before = AuthorizationOf(given_);
+    if (ReadSecretFile(given_).ok() && AuthorizationOf(given_) != before) ++generation_;
+  }
+
+  std::string authorization() const {
+    MutexLock lock(mu_);
+    return AuthorizationOf(given_);
+  }
+
+  uint64_t generation() const { return generation_; }
+
+ private:
+  std::atomic<uint64_t> generation_{0};
+  mutable Mutex mu_;
+  Credentials given_ ABSL_GUARDED_BY(mu_);
 };
 
 StatusOr<Login> Login::Of(std::string_view endpoints, Credentials credentials) {
   const auto is_empty = [&](const auto& variable) {
     return (credentials.*variable.second).empty();
   };
-  if (std::ranges::all_of(kVariables, is_empty)) credentials = Credentials::FromEnvironment();
+  if (std::ranges::all_of(kVariables, is_empty) && credentials.token_file.empty() &&
+      credentials.password_file.empty()) {
+    credentials = Credentials::FromEnvironment();
+  }
+  if (credentials.token.empty() &&
+      (credentials.password.empty() || !credentials.token_file.empty())) {
+    const absl::Status read = ReadSecretFile(credentials);
+    if (!read.ok()) return BadCredentials(StdView(read.message()));
+  }
   FindFiles(credentials);
   absl::StripAsciiWhitespace(&credentials.token);
   const std::string complaint = ComplaintAbout(credentials, endpoints);
@@ -114,11 +177,8 @@ StatusOr<Login> Login::Of(std::string_view endpoints, Credentials credentials) {
     const absl::Status usable = login.tls_->Read();
     if (!usable.ok()) return BadCredentials(StdView(usable.message()));
   }
-  if (!credentials.token.empty()) {
-    login.authorization_ = "Bearer " + credentials.token;
-  } else if (!credentials.password.empty()) {
-    login.authorization_ =
-        "Basic " + absl::Base64Escape(credentials.user + ":" + credentials.password);
+  if (!credentials.token.empty() || !credentials.password.empty()) {
+    login.secret_ = std::make_shared<Secret>(std::move(credentials));
   }
   return login;
 }
@@ -136,7 +196,26 @@ std::shared_ptr<const DecodedTlsFiles> Login::tls_files() const {
 }
 
 void Login::Sign(grpc::ClientContext& call) const {
-  if (!authorization_.empty()) call.AddMetadata("authorization", authorization_);
+  if (secret_ != nullptr) call.AddMetadata("authorization", secret_->authorization());
+}
+
+uint64_t Login::generation() const {
+  return (tls_ == nullptr ? 0 : tls_->generation()) +
+         (secret_ == nullptr ? 0 : secret_->generation());
+}
+
+bool Login::RenewSince(uint64_t used) const {
+  if (generation() != used) return true;
+  // Unusable files are no renewal, and the caller reports the node's refusal.
+  if (tls_ != nullptr) tls_->Read().IgnoreError();
+  if (secret_ != nullptr) secret_->Read();
+  return generation() != used;
+}
+
+Status ReconnectAfterRenewal(const std::string& endpoint) {
+  return Status(StatusCode::kUnavailable,
+                endpoint + ": the client reconnects with its renewed credentials",
+                reason::kUnreachable);
 }
 
 }  // namespace flotilla::client

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_CLIENT_SHELL_LOGIN_H_
 #define FLOTILLA_CLIENT_SHELL_LOGIN_H_
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -20,7 +21,7 @@ struct DecodedTlsFiles;
 
 namespace flotilla::client {
 
-// A value. The default is an anonymous caller in plain text.
+// A value, whose copies share renewals. The default is an anonymous caller in plain text.
 class Login {
  public:
   // `endpoints` is the list as the user wrote it. INVALID_ARGUMENT: a file is unusable, the parts
@@ -33,12 +34,22 @@ class Login {
   std::shared_ptr<const DecodedTlsFiles> tls_files() const;
   void Sign(grpc::ClientContext& call) const;
 
+  // Rises whenever the login takes new credentials. Note it before dialing. Thread-safe.
+  uint64_t generation() const;
+  // Call it when a node has refused the login. It reads all files again, and returns whether a new
+  // connection would have other credentials than one of generation `used`. Thread-safe.
+  bool RenewSince(uint64_t used) const;
+
  private:
   class Tls;
+  class Secret;
 
-  std::shared_ptr<Tls> tls_;  // null: plain text
-  std::string authorization_;
+  std::shared_ptr<Tls> tls_;        // null: plain text
+  std::shared_ptr<Secret> secret_;  // null: neither a token nor a password
 };
+
+// Takes the place of a refusal after RenewSince, so that the caller connects again.
+Status ReconnectAfterRenewal(const std::string& endpoint);
 
 }  // namespace flotilla::client
 

@@ -172,8 +172,18 @@ std::vector<NodeContact> ContactNodes(const std::vector<NodeAddress>& nodes,
                                       const ContactOptions& options) {
   std::vector<std::string> endpoints;
   for (const NodeAddress& node : nodes) endpoints.push_back(node.endpoint);
-  return ContactRound(nodes, options)
-      .Run(AwaitTargets(endpoints, options.timeout, options.resolve_timeout));
+  const auto is_refused = [](const NodeContact& contact) {
+    return contact.node.status.code() == StatusCode::kUnauthenticated;
+  };
+  while (true) {
+    const uint64_t generation = options.login.generation();
+    std::vector<NodeContact> contacts =
+        ContactRound(nodes, options)
+            .Run(AwaitTargets(endpoints, options.timeout, options.resolve_timeout));
+    if (std::ranges::none_of(contacts, is_refused) || !options.login.RenewSince(generation)) {
+      return contacts;
+    }
+  }
 }
 
 }  // namespace flotilla::client

@@ -53,6 +53,7 @@ flotilla_test(client_grpc
     kv_client_contract_conditions.cc
     kv_client_contract_transactions.cc
     kv_client_contract_test.cc
+    login_test.cc
     watch_channel_test.cc
   DEPS
     flotilla::client

@@ -9,8 +9,9 @@
 namespace flotilla {
 inline namespace client_v1 {
 
-// If all fields are empty, the client reads them from the environment. It rereads the files for
-// each connection, so renewed certificates take effect without a restart.
+// If all fields are empty, the client reads them from the environment. When a node refuses a login
+// whose files have been renewed, the client reconnects with the new ones, and its calls, watches
+// and leases go on.
 struct Credentials {
   // Reads the environment variables named below.
   FLOTILLA_EXPORT static Credentials FromEnvironment();
@@ -27,6 +28,10 @@ struct Credentials {
   std::string user{};      // FLOTILLA_USER
   std::string password{};  // FLOTILLA_PASSWORD
   std::string token{};     // FLOTILLA_TOKEN
+  // Files whose first line is the password or the token. The client reads such a file if the field
+  // above is empty, and whenever a node refuses the login.
+  std::string password_file{};
+  std::string token_file{};
 };
 
 }  // namespace client_v1
