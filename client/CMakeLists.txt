@@ -4,6 +4,7 @@
 set(public_headers
   include/flotilla/access.h
   include/flotilla/admin.h
+  include/flotilla/await_check.h
   include/flotilla/client.h
   include/flotilla/cluster_plan.h
   include/flotilla/cluster_settings.h

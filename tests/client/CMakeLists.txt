@@ -3,6 +3,7 @@ flotilla_test(client
     cluster_admin_test.cc
     cluster_health_test.cc
     coordination_contract.h
+    coordination_contract_await.cc
     coordination_contract_leases.cc
     coordination_contract_watches.cc
     coordination_manual_test.cc

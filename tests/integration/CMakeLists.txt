@@ -16,7 +16,7 @@ set_tests_properties(integration/dependency PROPERTIES RUN_SERIAL ON TIMEOUT 900
 # The C++ client against the same nodes.
 add_executable(client_integration_test
   client_test.cc ../client/kv_client_contract.cc ../client/kv_client_contract_conditions.cc
-  ../client/kv_client_contract_transactions.cc
+  ../client/kv_client_contract_transactions.cc ../client/coordination_contract_await.cc
   ../client/coordination_contract_leases.cc ../client/coordination_contract_watches.cc)
 target_link_libraries(client_integration_test PRIVATE flotilla::client flotilla::test_main)
 target_compile_options(client_integration_test PRIVATE -O0)

@@ -41,7 +41,7 @@ class FLOTILLA_EXPORT CoordinationClient {
   StatusOr<Lease> GrantLease(std::string key, LeaseOptions options = {}) {
     return GrantLeaseAsync(std::move(key), std::move(options)).get();
   }
-  Future<StatusOr<Lease>> GrantLeaseAsync(std::string key, LeaseOptions options = {});
+  Future<StatusOr<Lease>> GrantLeaseAsync(std::string key, LeaseOptions options = LeaseOptions());
   // Renews an existing lease, and returns a handle that keeps renewing it.
   StatusOr<Lease> AdoptLease(std::string lease_id, LeaseCallOptions options = {});
   // The calls by lease id, which renew nothing by themselves.
@@ -52,7 +52,7 @@ class FLOTILLA_EXPORT CoordinationClient {
   StatusOr<HeldLock> Lock(std::string key, LockOptions options = {}) {
     return LockAsync(std::move(key), std::move(options)).get();
   }
-  Future<StatusOr<HeldLock>> LockAsync(std::string key, LockOptions options = {});
+  Future<StatusOr<HeldLock>> LockAsync(std::string key, LockOptions options = LockOptions());
   // Fails with ABORTED (reason::kLockHeld) instead of waiting.
   StatusOr<HeldLock> TryLock(std::string key, LockOptions options = {}) {
     options.wait = std::chrono::milliseconds(0);
@@ -64,7 +64,7 @@ class FLOTILLA_EXPORT CoordinationClient {
     return CampaignAsync(std::move(key), std::move(value), std::move(options)).get();
   }
   Future<StatusOr<Leadership>> CampaignAsync(std::string key, std::string value,
-                                             LockOptions options = {});
+                                             LockOptions options = LockOptions());
   // Of the options, it uses progress_interval and the timeouts.
   Observer Observe(std::string key, WatchOptions options = {});
 

@@ -170,7 +170,8 @@ class [[nodiscard]] Future {
   auto then(F continuation);
 
 #if defined(__cpp_impl_coroutine)
-  // co_await: resumes where a continuation would run.
+  // co_await: resumes where a continuation would run. With g++ 12, the operand must not initialize
+  // a struct with braces (await_check.h).
   bool await_ready() const { return ready(); }
   void await_suspend(std::coroutine_handle<> waiting) {
     struct Resume final : internal::Continuation {

@@ -46,7 +46,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   StatusOr<GetResult> Get(std::string key, ReadOptions options = {}) {
     return GetAsync(std::move(key), std::move(options)).get();
   }
-  Future<StatusOr<GetResult>> GetAsync(std::string key, ReadOptions options = {}) {
+  Future<StatusOr<GetResult>> GetAsync(std::string key, ReadOptions options = ReadOptions()) {
     return DoGet(std::move(key), std::move(options));
   }
 
@@ -56,7 +56,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
     return BatchGetAsync(std::move(keys), std::move(options)).get();
   }
   Future<StatusOr<BatchGetResult>> BatchGetAsync(std::vector<std::string> keys,
-                                                 ReadOptions options = {}) {
+                                                 ReadOptions options = ReadOptions()) {
     return DoBatchGet(std::move(keys), std::move(options));
   }
 
@@ -65,7 +65,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
     return ScanRange(*this, std::move(range), std::move(options));
   }
   // Fetches one page. Continue with its next_page_token.
-  Future<StatusOr<ScanPage>> ScanPageAsync(KeyRange range, ScanOptions options = {}) {
+  Future<StatusOr<ScanPage>> ScanPageAsync(KeyRange range, ScanOptions options = ScanOptions()) {
     return DoScanPage(std::move(range), std::move(options), /*count_only=*/false);
   }
   // Ends the snapshot of a scan whose remaining pages nobody will fetch, so that the cluster need
@@ -81,7 +81,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
     return PutAsync(std::move(key), std::move(value), std::move(options)).get();
   }
   Future<StatusOr<PutResult>> PutAsync(std::string key, std::string value,
-                                       WriteOptions options = {}) {
+                                       WriteOptions options = WriteOptions()) {
     return DoPut(std::move(key), std::move(value), std::move(options));
   }
 
@@ -89,7 +89,8 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   StatusOr<DeleteResult> Delete(std::string key, WriteOptions options = {}) {
     return DeleteAsync(std::move(key), std::move(options)).get();
   }
-  Future<StatusOr<DeleteResult>> DeleteAsync(std::string key, WriteOptions options = {}) {
+  Future<StatusOr<DeleteResult>> DeleteAsync(std::string key,
+                                             WriteOptions options = WriteOptions()) {
     return DoDelete(std::move(key), std::move(options));
   }
 
@@ -100,7 +101,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
     return CompareAndSwapAsync(std::move(condition), std::move(value), std::move(options)).get();
   }
   Future<StatusOr<CasResult>> CompareAndSwapAsync(Condition condition, std::string value,
-                                                  WriteOptions options = {}) {
+                                                  WriteOptions options = WriteOptions()) {
     return DoCompareAndSwap(std::move(condition), std::move(value), std::move(options));
   }
 
@@ -110,8 +111,8 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
                                                     WriteOptions options = {}) {
     return CompareAndDeleteAsync(std::move(condition), std::move(options)).get();
   }
-  Future<StatusOr<CompareAndDeleteResult>> CompareAndDeleteAsync(Condition condition,
-                                                                 WriteOptions options = {});
+  Future<StatusOr<CompareAndDeleteResult>> CompareAndDeleteAsync(
+      Condition condition, WriteOptions options = WriteOptions());
 
   // Makes an existing key expire after `ttl`, or never if that is 0. The key keeps its value and
   // gets a new version. An absent key stays absent, with ExpireResult::found false.
@@ -120,7 +121,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
     return ExpireAsync(std::move(key), ttl, std::move(options)).get();
   }
   Future<StatusOr<ExpireResult>> ExpireAsync(std::string key, std::chrono::milliseconds ttl,
-                                             WriteOptions options = {});
+                                             WriteOptions options = WriteOptions());
 
   // Returns the new value for the current entry, which is nullopt for an absent key.
   using Change = std::function<StatusOr<std::string>(const std::optional<Entry>& current)>;
@@ -137,7 +138,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
     return IncrementAsync(std::move(key), delta, std::move(options)).get();
   }
   Future<StatusOr<IncrementResult>> IncrementAsync(std::string key, int64_t delta = 1,
-                                                   WriteOptions options = {}) {
+                                                   WriteOptions options = WriteOptions()) {
     return DoIncrement(std::move(key), delta, std::move(options));
   }
 
@@ -146,7 +147,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
     return AppendAsync(std::move(key), std::move(value), std::move(options)).get();
   }
   Future<StatusOr<AppendResult>> AppendAsync(std::string key, std::string value,
-                                             WriteOptions options = {}) {
+                                             WriteOptions options = WriteOptions()) {
     return DoAppend(std::move(key), std::move(value), std::move(options));
   }
 
@@ -154,8 +155,8 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   // kUnknown some pages may be gone; the status detail "deleted" counts the confirmed deletions.
   StatusOr<DeleteRangeResult> DeleteRange(const KeyRange& range, DeleteRangeOptions options = {});
   // Deletes one page, atomically within each shard. Continue with its next_page_token.
-  Future<StatusOr<DeleteRangeResult>> DeleteRangePageAsync(KeyRange range,
-                                                           DeleteRangeOptions options = {}) {
+  Future<StatusOr<DeleteRangeResult>> DeleteRangePageAsync(
+      KeyRange range, DeleteRangeOptions options = DeleteRangeOptions()) {
     return DoDeleteRangePage(std::move(range), std::move(options));
   }
 
@@ -165,14 +166,15 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
     return BatchAsync(std::move(mutations), std::move(options)).get();
   }
   Future<StatusOr<BatchResult>> BatchAsync(std::vector<Mutation> mutations,
-                                           WriteOptions options = {}) {
+                                           WriteOptions options = WriteOptions()) {
     return DoBatch(std::move(mutations), std::move(options));
   }
 
   StatusOr<TxnResult> Txn(Transaction transaction, WriteOptions options = {}) {
     return TxnAsync(std::move(transaction), std::move(options)).get();
   }
-  Future<StatusOr<TxnResult>> TxnAsync(Transaction transaction, WriteOptions options = {}) {
+  Future<StatusOr<TxnResult>> TxnAsync(Transaction transaction,
+                                       WriteOptions options = WriteOptions()) {
     return DoTxn(std::move(transaction), std::move(options));
   }
 
@@ -189,7 +191,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
 
   // Runs Redis commands, such as those on hashes. UNIMPLEMENTED: the node runs an older release, or
   // this client is not a Client.
-  Future<StatusOr<RedisResult>> RedisAsync(RedisCall call, RedisOptions options = {}) {
+  Future<StatusOr<RedisResult>> RedisAsync(RedisCall call, RedisOptions options = RedisOptions()) {
     return DoRedis(std::move(call), std::move(options));
   }
 

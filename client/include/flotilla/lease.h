@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "flotilla/await_check.h"
 #include "flotilla/export.h"
 #include "flotilla/future.h"
 #include "flotilla/status.h"
@@ -33,10 +34,12 @@ struct LeaseOptions {
   std::chrono::milliseconds ttl{10'000};  // from one second to one day
   std::chrono::milliseconds timeout{0};   // of the grant; 0: the client's default
   std::string traceparent{};
+  internal::AwaitCheck await_check{};
 };
 struct LeaseCallOptions {
   std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
   std::string traceparent{};
+  internal::AwaitCheck await_check{};
 };
 
 struct GrantResult {
@@ -85,15 +88,18 @@ class FLOTILLA_EXPORT Lease {
     return PutAsync(std::move(key), std::move(value), std::move(options)).get();
   }
   Future<StatusOr<PutResult>> PutAsync(std::string key, std::string value,
-                                       LeaseCallOptions options = {});
+                                       LeaseCallOptions options = LeaseCallOptions());
 
   // Whether the holder must assume that the lease has ended. That is so from nine tenths of the TTL
   // after the last successful renewal was sent, or once the store has said so, or after Revoke or
-  // Detach. It reads the clock, so it is right after a pause of the process too. Loss is final.
+  // Detach. It reads the clock, so it is right after a pause of the process or a suspension of the
+  // machine too. Loss is final.
   bool Lost() const { return !status().ok(); }
   // OK, or why the lease is lost: reason::kLeaseLost, kLeaseNotFound, kLockLost, kClientClosed, or
   // kCancelled after Revoke or Detach.
   Status status() const;
+  // The time until the lease is lost, unless a renewal succeeds before; 0 if it is lost.
+  std::chrono::milliseconds TimeLeft() const;
   // Waits until the lease is lost, and returns why.
   Status WaitUntilLost() const;
   // Returns whether the lease was lost within `limit`.
@@ -106,7 +112,7 @@ class FLOTILLA_EXPORT Lease {
   // Stops renewing, ends the lease and deletes its keys. After an error the lease runs out, or
   // Revoke can be called again.
   Status Revoke(LeaseCallOptions options = {}) { return RevokeAsync(std::move(options)).get(); }
-  Future<Status> RevokeAsync(LeaseCallOptions options = {});
+  Future<Status> RevokeAsync(LeaseCallOptions options = LeaseCallOptions());
   // Stops renewing and leaves the lease to run out, or to another holder of its id.
   void Detach();
 
@@ -127,7 +133,8 @@ class FLOTILLA_EXPORT LeaseCalls {
   StatusOr<GrantResult> Grant(std::string key, LeaseOptions options = {}) const {
     return GrantAsync(std::move(key), std::move(options)).get();
   }
-  Future<StatusOr<GrantResult>> GrantAsync(std::string key, LeaseOptions options = {}) const;
+  Future<StatusOr<GrantResult>> GrantAsync(std::string key,
+                                           LeaseOptions options = LeaseOptions()) const;
 
   // Makes the lease last for its TTL, which counts from the start of this call. The condition is on
   // a key of the lease's slot.
@@ -137,10 +144,10 @@ class FLOTILLA_EXPORT LeaseCalls {
   }
   Future<StatusOr<RenewResult>> RenewAsync(std::string lease_id,
                                            std::optional<Condition> condition = {},
-                                           LeaseCallOptions options = {}) const;
+                                           LeaseCallOptions options = LeaseCallOptions()) const;
 
-  // Writes a key of the lease's slot and attaches it to the lease. Increment, Append, Expire and
-  // SetValue keep a key attached. Any other write detaches it.
+  // Writes a key of the lease's slot and attaches it to the lease. Increment, Append, Expire,
+  // Update and SetValue keep a key attached. Any other write detaches it.
   StatusOr<LeasePutResult> Put(std::string lease_id, std::string key, std::string value,
                                std::optional<Condition> condition = {},
                                LeaseCallOptions options = {}) const {
@@ -151,7 +158,7 @@ class FLOTILLA_EXPORT LeaseCalls {
   Future<StatusOr<LeasePutResult>> PutAsync(std::string lease_id, std::string key,
                                             std::string value,
                                             std::optional<Condition> condition = {},
-                                            LeaseCallOptions options = {}) const;
+                                            LeaseCallOptions options = LeaseCallOptions()) const;
 
   // Ends the lease and deletes its keys. For a lease that has ended, it succeeds with
   // RevokeResult::found false.
@@ -159,12 +166,13 @@ class FLOTILLA_EXPORT LeaseCalls {
     return RevokeAsync(std::move(lease_id), std::move(options)).get();
   }
   Future<StatusOr<RevokeResult>> RevokeAsync(std::string lease_id,
-                                             LeaseCallOptions options = {}) const;
+                                             LeaseCallOptions options = LeaseCallOptions()) const;
 
   StatusOr<LeaseInfo> TimeToLive(std::string lease_id, ReadOptions options = {}) const {
     return TimeToLiveAsync(std::move(lease_id), std::move(options)).get();
   }
-  Future<StatusOr<LeaseInfo>> TimeToLiveAsync(std::string lease_id, ReadOptions options = {}) const;
+  Future<StatusOr<LeaseInfo>> TimeToLiveAsync(std::string lease_id,
+                                              ReadOptions options = ReadOptions()) const;
 
   // Creates `key` under the lease if the key is absent, waiting up to `wait` for that. The timeout
   // counts from the end of the wait. A repeat under the same lease returns the same token. After an
@@ -179,7 +187,7 @@ class FLOTILLA_EXPORT LeaseCalls {
   Future<StatusOr<LockResult>> LockAsync(std::string lease_id, std::string key,
                                          std::string value = {},
                                          std::chrono::milliseconds wait = {},
-                                         LeaseCallOptions options = {}) const;
+                                         LeaseCallOptions options = LeaseCallOptions()) const;
 
  private:
   std::shared_ptr<internal::Coordinator> coordinator_;

@@ -18,6 +18,7 @@
 #include <string>
 #include <utility>
 
+#include "flotilla/await_check.h"
 #include "flotilla/export.h"
 #include "flotilla/future.h"
 #include "flotilla/lease.h"
@@ -57,6 +58,7 @@ struct LockOptions {
   std::chrono::milliseconds timeout{0};
   std::string traceparent{};
   std::optional<Cancellation> cancellation{};
+  internal::AwaitCheck await_check{};
 };
 
 // A lock that this client has acquired: one key under a lease of its own, which the client renews.
@@ -86,7 +88,7 @@ class FLOTILLA_EXPORT HeldLock {
 
   // Revokes the lease. It never disturbs a later holder, and it succeeds for a lock that was lost.
   Status Unlock(LeaseCallOptions options = {}) { return lease_.Revoke(std::move(options)); }
-  Future<Status> UnlockAsync(LeaseCallOptions options = {}) {
+  Future<Status> UnlockAsync(LeaseCallOptions options = LeaseCallOptions()) {
     return lease_.RevokeAsync(std::move(options));
   }
 
@@ -110,7 +112,7 @@ class Leadership : public HeldLock {
   Status Proclaim(std::string value, LeaseCallOptions options = {}) {
     return ProclaimAsync(std::move(value), std::move(options)).get();
   }
-  Future<Status> ProclaimAsync(std::string value, LeaseCallOptions options = {}) {
+  Future<Status> ProclaimAsync(std::string value, LeaseCallOptions options = LeaseCallOptions()) {
     return SetValueAsync(std::move(value), std::move(options));
   }
   Status Resign(LeaseCallOptions options = {}) { return Unlock(std::move(options)); }

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "flotilla/await_check.h"
 #include "flotilla/types.h"
 
 namespace flotilla {
@@ -39,6 +40,7 @@ struct RedisOptions {
   // A read-only call reads from this open snapshot (ScanRange::snapshot_token). Only the keys in
   // the range of its scan are sure to be as they were at its moment.
   std::string snapshot_token{};
+  internal::AwaitCheck await_check{};
 };
 
 struct RedisResult {

@@ -65,7 +65,8 @@ class FLOTILLA_EXPORT Tx {
   // limit, that covers the range only up to the last entry.
   StatusOr<std::vector<Entry>> Scan(const KeyRange& range, const TxScanOptions& options = {});
 
-  // These are as in Mutation. They read nothing, so they cause no conflict.
+  // These are as in Mutation. They read nothing, so they cause no conflict. To change the value of
+  // a key that has a TTL or a lease, use SetValue: Put removes both.
   void Put(std::string key, std::string value, std::chrono::milliseconds ttl = {});
   void SetValue(std::string key, std::string value);
   void Delete(std::string key);

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "flotilla/await_check.h"
 #include "flotilla/export.h"
 
 namespace flotilla {
@@ -49,6 +50,7 @@ struct ReadOptions {
   std::string traceparent{};             // W3C trace context, for the server's logs
   // BatchGet reads the keys of all slots at one moment. Such a read cannot be stale.
   bool snapshot = false;
+  internal::AwaitCheck await_check{};
 };
 struct WriteOptions {
   std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
@@ -56,6 +58,7 @@ struct WriteOptions {
   // The key expires this long after a Put or CompareAndSwap. 0: the key never expires, even if it
   // had a ttl before. Other calls refuse a ttl with INVALID_ARGUMENT.
   std::chrono::milliseconds ttl{0};
+  internal::AwaitCheck await_check{};
 };
 
 // Keys in byte order from `from` up to, but not including, `to`. Empty: no bound on that side.
@@ -84,6 +87,7 @@ struct ScanOptions {
   // The snapshot outlasts its last page, until the ScanRange is destroyed or, with ScanPageAsync,
   // until you close it.
   bool keep_snapshot = false;
+  internal::AwaitCheck await_check{};
 };
 
 struct DeleteRangeOptions {
@@ -92,12 +96,14 @@ struct DeleteRangeOptions {
   uint32_t page_size = 0;
   std::string page_token{};  // resumes after an earlier page
   std::string traceparent{};
+  internal::AwaitCheck await_check{};
 };
 
 struct UpdateOptions {
   std::chrono::milliseconds timeout{0};  // of each read and write; 0: the client's default
   std::string traceparent{};
-  // The key expires this long after the update. 0: the key keeps the TTL that it has.
+  // The key expires this long after the update. 0: the key keeps the TTL that it has. It keeps its
+  // lease in either case.
   std::chrono::milliseconds ttl{0};
   // The update fails with ABORTED (reason::kConflict) after losing this many races.
   uint32_t max_attempts = 1000;
@@ -200,7 +206,7 @@ struct Mutation {
   static Mutation Expire(std::string key, std::chrono::milliseconds ttl) {
     return {Kind::kExpire, std::move(key), {}, 0, ttl};
   }
-  // Like Put, but an existing key keeps its TTL and its created_version.
+  // Like Put, but an existing key keeps its TTL, its lease and its created_version.
   static Mutation SetValue(std::string key, std::string value) {
     return {Kind::kSetValue, std::move(key), std::move(value)};
   }

@@ -1,5 +1,6 @@
 #include "client/shell/handles/lease_state.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -42,6 +43,11 @@ Status LeaseState::status() {
   MutexLock lock(mu_);
   CheckTime();
   return status_;
+}
+
+Duration LeaseState::TimeLeft() {
+  MutexLock lock(mu_);
+  return status_.ok() ? std::max(valid_until_ - coordinator_->Now(), Duration(0)) : Duration(0);
 }
 
 void LeaseState::Extend(MonoTime valid_until) {
@@ -162,6 +168,10 @@ const std::string& Lease::id() const { return state_->lease().lease_id; }
 std::chrono::milliseconds Lease::ttl() const { return state_->lease().ttl; }
 Status Lease::status() const { return state_->status(); }
 Status Lease::WaitUntilLost() const { return state_->AwaitLoss(client::RealDeadline()); }
+
+std::chrono::milliseconds Lease::TimeLeft() const {
+  return std::chrono::floor<std::chrono::milliseconds>(state_->TimeLeft());
+}
 
 bool Lease::WaitUntilLost(std::chrono::milliseconds limit) const {
   return !state_->AwaitLoss(client::RealDeadline(limit)).ok();

@@ -33,6 +33,7 @@ class LeaseState final : public Activity, public std::enable_shared_from_this<Le
   Coordinator& coordinator() { return *coordinator_; }
 
   Status status();
+  Duration TimeLeft();
   // Returns status() once that is an error, or at the deadline.
   Status AwaitLoss(const client::RealDeadline& deadline);
   void OnLost(LossCallback callback);
