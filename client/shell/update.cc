@@ -21,17 +21,21 @@ StatusOr<std::optional<uint64_t>> WriteIfUnchanged(KvClient& client, const std::
                                                    const std::string& value,
                                                    const UpdateOptions& options) {
   const Condition unchanged = Condition::VersionIs(key, read.has_value() ? read->version : 0);
-  const WriteOptions write{options.timeout, options.traceparent, options.ttl};
-  if (options.ttl.count() != 0 || !read.has_value() || read->expire_time_ms == 0) {
-    const StatusOr<CasResult> cas = client.CompareAndSwap(unchanged, value, write);
+  const bool sets_ttl = options.ttl.count() != 0;
+  // A swap removes the key's TTL and its lease, but works at every cluster version.
+  if (!read.has_value() || (!read->is_leased && (sets_ttl || read->expire_time_ms == 0))) {
+    const StatusOr<CasResult> cas = client.CompareAndSwap(
+        unchanged, value, {options.timeout, options.traceparent, options.ttl});
     if (!cas.ok()) return cas.status();
     return cas->swapped ? std::optional(cas->version) : std::nullopt;
   }
+  Transaction write = Transaction().If(unchanged).Then(Mutation::SetValue(key, value));
+  if (sets_ttl) write.Then(Mutation::Expire(key, options.ttl));
   const StatusOr<TxnResult> txn =
-      client.Txn(Transaction().If(unchanged).Then(Mutation::SetValue(key, value)), write);
+      client.Txn(std::move(write), {options.timeout, options.traceparent});
   if (!txn.ok()) return txn.status();
   if (!txn->conditions_held) return std::optional<uint64_t>();
-  return std::optional(txn->results.empty() ? 0 : txn->results.front().version);
+  return std::optional(txn->results.empty() ? 0 : txn->results.back().version);
 }
 
 // Random pauses keep the callers that lost a race from meeting again.

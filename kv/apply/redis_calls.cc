@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "kv/redis/commands.h"
 #include "kv/redis/key_copies.h"
 #include "kv/rows/key_rows.h"
@@ -126,6 +127,9 @@ class ShardStore final : public redis::Store {
 
   int64_t unix_ms() const override { return static_cast<int64_t>(scope_.unix_ms); }
   size_t max_value_bytes() const override { return scope_.limits.max_value_bytes; }
+  bool KeepsLeaseWithTtl() const override {
+    return scope_.cluster_version >= kVersionWithKeepTtlLeases;
+  }
   uint64_t bytes_handled() const override { return scope_.budget.spent() - spent_before_; }
 
  private:

@@ -63,6 +63,8 @@ class Store {
 
   virtual int64_t unix_ms() const = 0;
   virtual size_t max_value_bytes() const = 0;
+  // Whether SET with KEEPTTL keeps a key's lease. Older log entries detach the key.
+  virtual bool KeepsLeaseWithTtl() const { return true; }
   // Counts what this call has read and written so far.
   virtual uint64_t bytes_handled() const = 0;
 };

@@ -76,6 +76,10 @@ Reply SetWith(const Request& request, const std::string& value, const Options& o
   Item item{.value = value};
   if (keeps && old.has_value()) {
     item.lifetime = old->lifetime;
+    if (old->lease != 0 && request.store.KeepsLeaseWithTtl()) {
+      item.lease = old->lease;
+      item.created_version = old->created_version;
+    }
     request.store.Write(request.key(), item);
   } else {
     WriteWithLifetime(request, item, lifetime);

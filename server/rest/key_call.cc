@@ -56,6 +56,14 @@ v1::RequestHeader& EncodeOperation(KeyRequest& asked, v1::PipelineOperation& ope
     get.set_consistency(ConsistencyOf(asked));
     return *get.mutable_header();
   }
+  if (asked.keeps_ttl) {
+    v1::TxnRequest& txn = *operation.mutable_txn();
+    if (is_conditional) EncodeCondition(asked, *txn.add_conditions());
+    v1::WriteOperation::SetValue& set = *txn.add_then()->mutable_set_value();
+    set.set_key(asked.key);
+    set.set_value(std::move(asked.value));
+    return *txn.mutable_header();
+  }
   if (asked.kind == Kind::kPut && is_conditional) {
     v1::CompareAndSwapRequest& swap = *operation.mutable_compare_and_swap();
     EncodeCondition(asked, *swap.mutable_condition());

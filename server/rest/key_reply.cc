@@ -118,9 +118,11 @@ HttpReply KeyReply(const KeyRequest& asked, const v1::PipelineResult& result) {
     }
     case Result::kDelete:
       return result.delete_().found() ? Written(result.delete_().version()) : NotFound(asked);
-    case Result::kTxn:
-      return result.txn().succeeded() ? Written(result.txn().results(0).version())
-                                      : ConditionFailed(asked);
+    case Result::kTxn: {
+      if (!result.txn().succeeded()) return ConditionFailed(asked);
+      const uint64_t version = result.txn().results(0).version();
+      return Tagged(Written(version), asked.kind == KeyRequest::Kind::kPut ? version : 0);
+    }
     default:
       return ErrorReply(ToHttpError(result.error()));
   }

@@ -33,6 +33,8 @@ absl::Status TakeParameter(const std::string& name, const std::string& text, Key
   if (name == "snapshot") return ParseSwitch(text, asked.snapshot);
   if (name == "key" || name == "prefix") {
     asked.key = text;
+  } else if (name == "ttl" && text == "keep") {
+    asked.keeps_ttl = true;
   } else if (name == "ttl") {
     FLOTILLA_ASSIGN_OR_RETURN(asked.ttl_ms, ParseMillis(text));
   } else if (name == "timeout") {

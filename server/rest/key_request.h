@@ -37,6 +37,7 @@ struct KeyRequest {
   std::optional<EntityTag> if_none_match;
   uint64_t ttl_ms = 0;      // 0: the key stays
   uint32_t timeout_ms = 0;  // 0: the node's default
+  bool keeps_ttl = false;   // and the lease
   bool stale = false;
   bool raw = false;
   bool keys_only = false;

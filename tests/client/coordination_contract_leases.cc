@@ -49,6 +49,44 @@ TEST_P(CoordinationContract, RevokingALeaseDeletesTheKeysThatAreStillAttached) {
   }
 }
 
+TEST_P(CoordinationContract, AnUpdateKeepsTheLeaseAndTheFencingToken) {
+  auto lock = kv().Lock("k", {.ttl = seconds(60)});
+  for (const seconds ttl : {seconds(0), seconds(3600)}) {
+    const auto update =
+        kv().Update("k", [](const auto& old) { return old->value + "x"; }, {.ttl = ttl});
+    const GetResult entry = *kv().Get("k");
+    EXPECT_TRUE(entry.is_leased);
+    EXPECT_EQ(entry.created_version, lock->token());
+    EXPECT_EQ(entry.version, update->version);
+    EXPECT_EQ(entry.expire_time_ms != 0, ttl != seconds(0));
+  }
+  ASSERT_TRUE(lock->Unlock().ok());
+  EXPECT_TRUE(IsNotFound(kv().Get("k").status()));
+}
+
+TEST_P(CoordinationContract, ATransactionSeesWhichOfItsWritesKeepTheLease) {
+  auto lease = kv().GrantLease("{l}", {.ttl = seconds(60)});
+  ASSERT_TRUE(lease->Put("{l}kept", "1").ok() && lease->Put("{l}put", "1").ok());
+  const Status done = kv().Transact([](Tx& tx) {
+    tx.SetValue("{l}kept", "2");
+    tx.Put("{l}put", "2");
+    tx.Put("another slot", "2");
+    EXPECT_TRUE(tx.Get("{l}kept")->is_leased);
+    EXPECT_FALSE(tx.Get("{l}put")->is_leased);
+    return Status();
+  });
+  ASSERT_TRUE(done.ok()) << done;
+  EXPECT_THAT(kv().leases().TimeToLive(lease->id())->keys, ElementsAre("{l}kept"));
+}
+
+TEST_P(CoordinationContract, ALeaseSaysHowLongItLastsWithoutARenewal) {
+  auto lease = kv().GrantLease("k", {.ttl = seconds(1000)});
+  EXPECT_LE(lease->TimeLeft(), seconds(900));
+  EXPECT_GT(lease->TimeLeft(), seconds(800));
+  ASSERT_TRUE(lease->Revoke().ok());
+  EXPECT_EQ(lease->TimeLeft(), seconds(0));
+}
+
 TEST_P(CoordinationContract, AFailedConditionStopsARenewalAndAPut) {
   const LeaseCalls leases = kv().leases();
   const std::string id = leases.Grant("k")->lease_id;

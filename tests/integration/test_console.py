@@ -135,6 +135,19 @@ def test_a_key_is_made_changed_and_deleted(browser: Browser, node: Node) -> None
     browser.wait_for("#key-status", "Deleted. 0 keys.")
 
 
+def test_a_leased_key_is_marked_and_saving_keeps_its_lease(browser: Browser, node: Node) -> None:
+    lease = tool(node, "lease", "grant", "service/a", "--ttl", "1h").strip()
+    tool(node, "lease", "put", lease, "service/a", "idle")
+    list_keys(browser, node, "service/", "1 key.")
+    browser.wait_for("#key-list li", "leased")
+    open_first_key(browser)
+    browser.wait_for("#editor-lease", "ends with its lease")
+    browser.activate("[name=save]")
+    browser.wait_for("#key-status", "Saved.")
+    tool(node, "lease", "revoke", lease)
+    assert call(node, "GET", "/v1/keys/service/a").status == 404
+
+
 @pytest.mark.parametrize("value", [bytes(range(256)), b"a\r\nb", b"\n\xef\xbb\xbf\n", MARKUP])
 def test_saving_keeps_every_byte_and_runs_none(browser: Browser, node: Node, value: bytes) -> None:
     path = path_of(b"bytes/\\\n" + MARKUP)

@@ -43,6 +43,17 @@ def node(nodes: list[Node]) -> Node:
     return nodes[0]
 
 
+def test_a_put_can_keep_the_ttl(node: Node) -> None:
+    path = "/v1/keys/keeps"
+    old = {"If-Match": call(node, "PUT", f"{path}?ttl=1h", b"1").headers["ETag"]}
+    expiry = call(node, "GET", path).json["expire_time_ms"]
+    new = {"If-Match": call(node, "PUT", f"{path}?ttl=keep", b"2").headers["ETag"]}
+    assert call(node, "PUT", f"{path}?ttl=keep", b"3", new).status == 200
+    assert call(node, "PUT", f"{path}?ttl=keep", b"4", old).status == 412
+    entry = call(node, "GET", path).json
+    assert (entry["value"], entry["expire_time_ms"]) == ("3", expiry)
+
+
 def test_what_one_node_takes_the_others_give(nodes: list[Node]) -> None:
     put = call(nodes[0], "PUT", "/v1/keys/a/b", "grüße".encode())
     version = put.json["version"]

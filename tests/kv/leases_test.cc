@@ -145,6 +145,19 @@ TEST_F(Leases, TheEndDeletesOnlyTheKeysThatAreStillAttached) {
   }
 }
 
+TEST_F(Leases, SetWithKeepTtlKeepsTheLeaseFromVersion4On) {
+  const LeaseId lease = Grant();
+  shard_.Do(LeasePut{lease, "{t}old", "1"});
+  const uint64_t token = shard_.Do(Lock{lease, "{t}new"}).version;
+  Redis({"set", "{t}old", "2", "keepttl"});
+  shard_.UseVersion4();
+  Redis({"set", "{t}new", "2", "keepttl"});
+  EXPECT_EQ(Code(RenewLease{lease, Fence("{t}new", token)}), ResultCode::kOk);
+  shard_.Do(RevokeLease{lease});
+  EXPECT_EQ(shard_.Value("{t}old"), "2");
+  EXPECT_EQ(shard_.Value("{t}new"), std::nullopt);
+}
+
 TEST_F(Leases, EachHolderOfALockGetsAHigherTokenAndKeepsIt) {
   const LeaseId second = Grant();
   const LeaseId first = Grant();

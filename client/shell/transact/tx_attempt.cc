@@ -85,7 +85,8 @@ StatusOr<std::optional<Entry>> TxAttempt::WithOwnWrites(const std::string& key,
       if (!sum.ok()) return Fail(sum.status());
       value = std::to_string(*sum);
     }
-    entry = Entry{key, std::move(value)};
+    const bool is_leased = entry.has_value() && entry->is_leased;
+    entry = Entry{.key = key, .value = std::move(value), .is_leased = is_leased};
   }
   return entry;
 }

@@ -8,7 +8,7 @@ import {capital} from "./format.js";
 const dialog = byId("editor");
 const form = dialog.querySelector("form");
 const fields = form.elements;
-// The key in the dialog: its `etag` unless it is new, and whom to tell of a change.
+// The key in the dialog: its `etag` unless it is new, `isLeased`, and whom to tell of a change.
 let edit = null;
 
 const complain = (text) => (form.querySelector(".complaint").textContent = text);
@@ -21,6 +21,8 @@ function open(title, key, state) {
   fields.key.value = key;
   fields.key.readOnly = Boolean(edit.etag);
   fields.save.disabled = fields.value.disabled = false;
+  fields.ttl.disabled = Boolean(edit.isLeased);
+  byId("editor-lease").hidden = !edit.isLeased;
   fields.remove.hidden = !edit.etag;
   fields.remove.textContent = "Delete";
   dialog.showModal();
@@ -34,7 +36,8 @@ export function newKey(prefix, onChange) {
 export async function editKey(key, onChange) {
   const entry = await call(pathOfKey(bytes.fromJson(key)));
   if (entry.error) return entry.error;
-  open(`Version ${entry.version}`, bytes.escapeKey(key), {etag: entry.etag, onChange});
+  open(`Version ${entry.version}`, bytes.escapeKey(key),
+    {etag: entry.etag, isLeased: entry.is_leased, onChange});
   // A put without a TTL would remove the expiry time.
   if (entry.expire_time_ms) {
     fields.ttl.value = `${Math.max(1, Math.round((entry.expire_time_ms - Date.now()) / 1000))}s`;
@@ -87,7 +90,8 @@ form.addEventListener("submit", (event) => {
     complain("The value is not base64.");
     return;
   }
-  const ttl = fields.ttl.value.trim();
+  // Any other put would detach the key from its lease.
+  const ttl = edit.isLeased ? "keep" : fields.ttl.value.trim();
   write("PUT", ttl && `&ttl=${encodeURIComponent(ttl)}`, value, "Saved.");
 });
 

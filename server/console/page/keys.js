@@ -30,7 +30,7 @@ function row(entry) {
   });
   const left = entry.expire_time_ms && duration(Math.max(0, entry.expire_time_ms - Date.now()));
   const facts = [entry.is_hash ? "Redis hash" : size(sizeOfJson(entry.value)),
-    left && `expires in ${left}`, `v${entry.version}`];
+    entry.is_leased && "leased", left && `expires in ${left}`, `v${entry.version}`];
   return html("li", open, html("span.muted", facts.filter(Boolean).join(" · ")),
     entry.value && html("code.wide", preview(entry.value)));
 }
