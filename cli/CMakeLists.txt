@@ -36,10 +36,12 @@ flotilla_library(cli_commands
     commands/txn_command.cc
     commands/upgrade_command.cc
     coordination/caught_signals.cc
-    coordination/child_process.cc
+    coordination/job.cc
     coordination/lease_commands.cc
     coordination/lock_commands.cc
+    coordination/process_tree.cc
     coordination/watch_command.cc
+    coordination/watchdog.cc
     io/client_port.cc
     io/context.cc
     io/duration_text.cc
@@ -93,11 +95,13 @@ flotilla_library(cli_commands
     commands/transfer_commands.h
     commands/txn_command.h
     coordination/caught_signals.h
-    coordination/child_process.h
+    coordination/job.h
     coordination/lease_commands.h
     coordination/lock_commands.h
+    coordination/process_tree.h
     coordination/streaming.h
     coordination/watch_command.h
+    coordination/watchdog.h
     io/client_port.h
     io/context.h
     io/duration_text.h

@@ -113,7 +113,7 @@ void AddLock(CommandTree& tree) {
       ->type_name("VALUE");
   command->footer(
       "The command gets the fencing token in FLOTILLA_FENCING_TOKEN, and its exit code is passed "
-      "on. If the lock is lost, its process group is stopped and the exit code is 7. Without a "
+      "on. If the lock is lost, its process tree is stopped and the exit code is 7. Without a "
       "command, the CLI prints the token and holds the lock until interrupted.");
   tree.OnRun(command, RunLock, lock);
 }

@@ -6,8 +6,9 @@
 #include <system_error>
 #include <utility>
 
+#include "base/posix/posix_clock.h"
 #include "cli/coordination/caught_signals.h"
-#include "cli/coordination/child_process.h"
+#include "cli/coordination/job.h"
 #include "cli/coordination/streaming.h"
 
 namespace flotilla::cli {
@@ -16,6 +17,8 @@ namespace {
 
 // How often the holder looks at its lock. A signal wakes it at once.
 constexpr std::chrono::milliseconds kLockCheckInterval{20};
+// Most processes that outlast a command do so only for a moment, which needs no explanation.
+constexpr int kChecksBeforeNote = std::chrono::seconds(1) / kLockCheckInterval;
 
 class LockHolder {
  public:
@@ -72,21 +75,38 @@ class LockHolder {
   ExitCode Supervise(const HeldLock& lock) {
     if (lock.Lost()) return ReportLoss(lock);
     {
-      ChildProcess child;
+      Job job;
       const int error =
-          child.Start(arguments_.command, "FLOTILLA_FENCING_TOKEN=" + std::to_string(lock.token()));
+          job.Start(arguments_.command, "FLOTILLA_FENCING_TOKEN=" + std::to_string(lock.token()),
+                    JobDeadline(lock));
       if (error != 0) return ReportUnrunnable(error);
-      // The lock is checked after the child, so a success means that it was held throughout.
-      for (std::optional<int> code = child.Poll(); !lock.Lost(); code = child.Poll()) {
+      int64_t late_checks = 0;
+      // The lock is checked after the job, so a success means that it was held throughout.
+      for (std::optional<int> code = job.Poll(); !lock.Lost(); code = job.Poll()) {
         if (code.has_value()) return static_cast<ExitCode>(*code);
-        if (const std::optional<int> number = TakeRequest(kLockCheckInterval)) {
-          child.Signal(*number);
-        }
+        job.ExtendTo(JobDeadline(lock));
+        if (job.awaited() != 0 && ++late_checks == kChecksBeforeNote) NoteWaitFor(job.awaited());
+        if (const std::optional<int> number = TakeRequest(kLockCheckInterval)) job.Signal(*number);
       }
-      // The client reports a loss a tenth of the TTL before the lease can run out.
-      child.Stop(arguments_.options.ttl / 10);
+      job.Stop(grace());
     }
     return ReportLoss(lock);
+  }
+
+  // The job must be gone a little before the lease can run out, even if this process is stopped.
+  MonoTime JobDeadline(const HeldLock& lock) const {
+    // In this order, a pause between the two readings cannot postpone the deadline.
+    const MonoTime now = PosixClock().Now();
+    const Duration left = lock.lease().TimeLeft();
+    return left > Duration(0) ? now + left + grace() * 4 / 5 : now;
+  }
+
+  // The client reports a loss this long before the lease can run out.
+  std::chrono::milliseconds grace() const { return arguments_.options.ttl / 10; }
+
+  void NoteWaitFor(pid_t process) {
+    context_.environment().err << "note: the command has exited, but " << Quoted(arguments_.key)
+                               << " stays locked while its process " << process << " runs\n";
   }
 
   void Unlock(HeldLock& lock) {

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import select
 import signal
 import subprocess
@@ -10,6 +11,8 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
+from chaos.clusters.grpc_cluster import ONE_SHARD
+from chaos.clusters.hardware import HOUR, WallClock
 from chaos.clusters.processes import identity, wait_until
 from shell import Shell
 
@@ -164,11 +167,157 @@ def test_a_paused_holder_is_fenced_off_and_learns_it(shell: Shell, start: Start)
     assert holder.end(signal.SIGCONT) == 7
 
 
-def test_a_command_does_not_outlive_a_killed_holder(start: Start) -> None:
-    holder = start("flotilla lock l -- sh -c 'echo $$; exec sleep 600'")
-    child = int(holder.line())
-    holder.end(signal.SIGKILL)
-    wait_until(lambda: identity(child) is None, "the command is killed")
+# It reports SIGTERM, and ends only once the file `finish` exists.
+WORKER = """trap 'echo asked' TERM
+echo $$
+while [ $((turns += 1)) -lt 2400 ]; do [ -e finish ] && exec flotilla get l; sleep 0.05; done
+"""
+# The worker is in the script's group, in another group, or an orphan in another session.
+SCRIPTS = ["sh worker; true", "timeout 1h sh worker; true", "setsid --fork sh worker; sleep 120"]
+
+
+def start_worker(shell: Shell, start: Start, script: str, ttl: str = "1h") -> tuple[Job, int]:
+    (shell.folder / "worker").write_text(WORKER)
+    holder = start(f"flotilla elect l mine --ttl {ttl} -- sh -c '{script}'")
+    return holder, int(holder.line())
+
+
+def finish_under_the_lock(shell: Shell, holder: Job) -> None:
+    shell.run("flotilla lock l --no-wait -- true", code=3)
+    shell.run("touch finish")
+    while (line := holder.line()) == "asked":
+        pass
+    assert line == "mine"
+
+
+@pytest.mark.parametrize("script", SCRIPTS)
+def test_an_interrupted_job_keeps_the_lock_until_its_last_process_ends(
+        shell: Shell, start: Start, script: str) -> None:
+    holder, _ = start_worker(shell, start, script)
+    holder.process.terminate()
+    assert holder.line() == "asked"
+    finish_under_the_lock(shell, holder)
+    assert holder.end() == 143
+
+
+def test_ctrl_c_ends_background_processes_that_ignore_it(shell: Shell, start: Start) -> None:
+    holder, _ = start_worker(shell, start, "sh worker & wait")
+    holder.process.send_signal(signal.SIGINT)
+    assert holder.line() == "asked"
+    finish_under_the_lock(shell, holder)
+    assert holder.end() == 130
+
+
+def test_a_background_process_keeps_the_lock(shell: Shell, start: Start) -> None:
+    holder, _ = start_worker(shell, start, "sh worker & exit 5")
+    assert b"stays locked while its process" in holder.process.stderr.readline()
+    finish_under_the_lock(shell, holder)
+    assert holder.end() == 5
+
+
+def test_a_finished_job_may_leave_a_daemon_behind(shell: Shell, start: Start) -> None:
+    holder, _ = start_worker(shell, start, "setsid --fork sh worker")
+    assert holder.end() == 0
+    shell.run("flotilla cas l alive --if-absent && touch finish")
+    assert holder.line() == "alive"
+
+
+def test_a_lost_lock_stops_processes_of_other_sessions(shell: Shell, start: Start) -> None:
+    holder, worker = start_worker(shell, start, SCRIPTS[-1], ttl="3s")
+    shell.run("flotilla del l")
+    assert (holder.end(), identity(worker)) == (7, None)
+
+
+@pytest.mark.parametrize("script", SCRIPTS)
+def test_a_job_does_not_outlive_a_killed_holder(shell: Shell, start: Start, script: str) -> None:
+    holder, worker = start_worker(shell, start, script)
+    os.killpg(holder.process.pid, signal.SIGKILL)
+    wait_until(lambda: identity(worker) is None, "the worker is killed")
+
+
+def test_a_job_does_not_outlive_its_watchdog(shell: Shell, start: Start) -> None:
+    holder, worker = start_worker(shell, start, f"echo $PPID >parent; {SCRIPTS[-1]}")
+    os.kill(int((shell.folder / "parent").read_text()), signal.SIGKILL)
+    assert (holder.end(), identity(worker)) == (137, None)
+
+
+def test_a_job_lasts_only_while_its_holder_renews(shell: Shell, start: Start) -> None:
+    holder, worker = start_worker(shell, start, SCRIPTS[1], ttl="3s")
+    shell.run("flotilla lock l --wait 3s -- true", code=3)
+    assert identity(worker) is not None
+    holder.process.send_signal(signal.SIGSTOP)
+    wait_until(lambda: identity(worker) is None, "the worker is killed")
+    assert holder.end(signal.SIGCONT) == 7
+
+
+def test_a_signal_to_the_parent_of_a_command_reaches_the_holder(shell: Shell) -> None:
+    shell.run("flotilla lock l -- sh -c 'kill $PPID; exec sleep 60'", code=143)
+
+
+@pytest.fixture
+def suspendable(tmp_path: pathlib.Path) -> str:
+    """A command's prefix. Its machine was suspended for as many seconds as `asleep` has bytes."""
+    source = pathlib.Path(__file__).with_name("suspended.c")
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", tmp_path / "suspended.so", source], check=True)
+    return f"env LD_PRELOAD={tmp_path}/suspended.so SUSPENDED={tmp_path}/asleep"
+
+
+def test_a_holder_counts_the_time_that_its_machine_was_suspended(
+        shell: Shell, start: Start, suspendable: str) -> None:
+    holder = start(f"{suspendable} flotilla lock l --ttl 1h")
+    assert holder.line()
+    shell.run("truncate -s 3600 asleep")
+    assert holder.end() == 7
+
+
+def test_a_node_counts_the_time_that_its_machine_was_suspended(
+        shell: Shell, make_cluster, suspendable: str) -> None:
+    cluster = make_cluster(1, ONE_SHARD)
+    cluster.nodes[0].wrapper = suspendable.split()
+    shell.environment["FLOTILLA_ENDPOINTS"] = cluster.start().nodes[0].client
+    shell.run('flotilla lease put "$(flotilla lease grant l --ttl 1h)" l up')
+    shell.run("truncate -s 3601 asleep && flotilla lock l --wait 30s -- true")
+
+
+@pytest.mark.parametrize("kind", ["certificate", "token", "password"])
+def test_renewed_credentials_interrupt_nothing(
+        shell: Shell, start: Start, make_cluster, kind: str) -> None:
+    node = make_cluster(1, [*ONE_SHARD, f"--tls.dir={shell.folder}/certs"]).nodes[0]
+    shell.environment.update(FLOTILLA_ENDPOINTS=node.client, FLOTILLA_CERTS="certs",
+                             FLOTILLA_TIMEOUT="30s")
+    shell.run("flotilla cert ca && flotilla cert node 1 && flotilla cert client root")
+    clock = WallClock(shell.folder / "clock")
+    node.wrapper = clock.wrapper
+    node.start()
+    root = "flotilla --user root"
+    shell.run(f"{root} cluster status --wait 60s && for name in root ada; do "
+              f"{root} user add $name --role admin --no-password; done && {root} auth enable")
+    login, issue = {
+        "certificate": ("--user ada", "flotilla cert client ada --ttl {}"),
+        "token": ("--token-file secret", f"{root} user token create ada --ttl {{}} >secret"),
+        "password": ("--user ada --password-file secret",
+                     f"echo good-for-{{}} >secret && {root} user passwd ada <secret")}[kind]
+    shell.run(issue.format("1h"))
+    holder = start(f"flotilla {login} lock l --ttl 1h")
+    assert holder.line()
+    waiter = start(f"flotilla {login} lock l -- echo next")
+    watch = start(f"flotilla {login} watch k --initial")
+    backup = start(f"flotilla {login} backup create b --follow --interval 200ms")
+    assert [watch.line(), watch.line()] == ["RESET", "SYNCED"] and backup.line()
+
+    shell.run(issue.format("9h"))
+    clock.set(2 * HOUR)
+    shell.run(f"{root} put k new")
+    assert watch.line() == "PUT\tk\tnew"
+    assert (holder.end(signal.SIGTERM), holder.errors()) == (0, "")
+    assert (waiter.line(), waiter.end()) == ("next", 0)
+    while select.select([backup.process.stdout], [], [], 0)[0]:
+        assert backup.line()
+    assert backup.line() and backup.line()
+
+    # Without another renewal, a refusal is final.
+    shell.run(f"{root} user remove ada && {root} put k newer")
+    assert "UNAUTHENTICATED" in watch.errors()
 
 
 def catches_signals(job: Job) -> bool:
@@ -201,6 +350,24 @@ def test_a_command_can_read_the_terminal_and_gives_it_back(shell: Shell) -> None
         os.close(ours)
         os.close(theirs)
     assert (shell.folder / "log").read_text() == "first\nsecond\n"
+
+
+def test_ctrl_c_ends_the_whole_job_when_it_has_the_terminal(shell: Shell, start: Start) -> None:
+    (shell.folder / "worker").write_text(WORKER)
+    ours, theirs = os.openpty()
+    try:
+        os.write(ours, b"first\n")
+        # The leader of a new session gets the first terminal that it opens.
+        holder = start("flotilla lock l --value mine -- "
+                       f"sh -c 'read a; setsid sh worker & read b' <{os.ttyname(theirs)}")
+        assert holder.line()
+        os.write(ours, b"\x03")
+        assert holder.line() == "asked"
+        finish_under_the_lock(shell, holder)
+        assert holder.end() == 130
+    finally:
+        os.close(ours)
+        os.close(theirs)
 
 
 def test_an_observer_sees_each_leader_in_turn(start: Start) -> None:
