@@ -10,14 +10,18 @@ namespace flotilla::kv {
 
 namespace {
 
-constexpr uint8_t kHasLaterRevision = 0x80;  // in the byte of the type
+// The parts of a change's first byte.
+constexpr uint8_t kHasLaterRevision = 0x80;
+constexpr int kChangeOutcomeShift = 5;
+constexpr uint8_t kChangeTypeMask = (1 << kChangeOutcomeShift) - 1;
 
 }  // namespace
 
 void PutChange(std::string& out, const Change& change) {
   FLOTILLA_CHECK_LT(change.command, change.revision());
   const bool is_later = change.later_revision != 0;
-  PutFixed8(out, static_cast<uint8_t>(change.type) | (is_later ? kHasLaterRevision : 0));
+  const int outcome = static_cast<int>(change.outcome) << kChangeOutcomeShift;
+  PutFixed8(out, static_cast<uint8_t>(change.type) | outcome | (is_later ? kHasLaterRevision : 0));
   if (is_later) PutVarint(out, change.later_revision);
   PutVarint(out, change.revision() - change.command);
   PutRow(out, &change.row);
@@ -25,7 +29,9 @@ void PutChange(std::string& out, const Change& change) {
 
 Change TakeChange(Decoder& in) {
   const uint8_t head = in.Fixed8();
-  Change change{.type = static_cast<Change::Type>(head & ~kHasLaterRevision)};
+  Change change{.type = static_cast<Change::Type>(head & kChangeTypeMask)};
+  change.outcome = static_cast<Change::Outcome>((head & ~kHasLaterRevision) >> kChangeOutcomeShift);
+  if (change.outcome > Change::Outcome::kAborted) in.Fail();
   if ((head & kHasLaterRevision) != 0) change.later_revision = in.Varint();
   const uint64_t since_command = in.Varint();
   change.row = TakeRow(in).value_or(Row());

@@ -47,6 +47,9 @@ struct Change {
   // A transaction across shards gives a row its version when it prepares, and the change its
   // revision when it finishes. This is 0 for all other changes, whose revision is the version.
   uint64_t later_revision = 0;
+  // A watch waits at an undecided change (RecordIntents), and skips an aborted one.
+  enum class Outcome : uint8_t { kCommitted = 0, kUndecided = 1, kAborted = 2 };
+  Outcome outcome = Outcome::kCommitted;
 
   uint64_t revision() const { return later_revision != 0 ? later_revision : row.version; }
   // An upper bound on its size in a message.
@@ -80,6 +83,8 @@ class ChangePager {
   // when the page has ended before that change.
   bool Visit(const Change& change);
   bool Take(Change change);
+  // Ends the page before the change that would be visited next.
+  void Stop() { EndAt(page_.through); }
   // The source has no changes beyond the visited ones up to `newest`, unless the page has ended.
   ChangePage Finish(uint64_t newest) &&;
 

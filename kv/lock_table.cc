@@ -80,6 +80,7 @@ LockHolder LockTable::Find(const KeyUse& use) const {
 
 LockHolder LockTable::FindIntent(absl::FunctionRef<bool(const KeyLock&)> matches) const {
   for (const auto& part : state_.txns.parts) {
+    if (part->is_recorded()) continue;
     for (const KeyLock& lock : part->keys) {
       if (lock.has_intent && state_.descriptor.arc.Contains(lock.slot) && matches(lock)) {
         return part->number;

@@ -25,7 +25,7 @@ class LockTable {
 
   // Locks on keys that the shard has lost in a split do not count.
   LockHolder Find(const KeyUse& use) const;
-  // Returns a transaction with an intent on a key of the shard that `matches` accepts.
+  // Returns a transaction with an unrecorded intent on a key of the shard that `matches` accepts.
   LockHolder FindIntent(absl::FunctionRef<bool(const KeyLock&)> matches) const;
   // Returns a transaction that must finish before the hold's ranges can be read.
   LockHolder FindOlderThan(const Hold& hold) const;

@@ -37,7 +37,7 @@ struct ReadResult {
   bool wrong_shard = false;
   // Get: zero or one. BatchGet: one optional per key, in order. ScanPage: rows in scan order.
   // redis::ReadCall: one per reply, as its value. GetLease: the keys. redis::CopyKeys: one per
-  // key, whose value is the encoded copy.
+  // key, whose value is the encoded copy. ReadChanges: the keys of open transactions.
   std::vector<std::optional<Row>> rows;
   // ScanPage with count_only. GetLease: the milliseconds that are left. GetTxn: 1 if the record
   // exists. OpenSnapshot: the view.

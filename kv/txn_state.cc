@@ -9,6 +9,8 @@ uint64_t TxnPart::FilterBit(std::string_view key) {
   return uint64_t{1} << (std::hash<std::string_view>()(key) % 64);
 }
 
+bool TxnPart::HasIntents() const { return std::ranges::any_of(keys, &KeyLock::has_intent); }
+
 void TxnPart::ComputeFilter() {
   filter = 0;
   for (const KeyLock& lock : keys) filter |= FilterBit(lock.key);
@@ -33,7 +35,10 @@ std::shared_ptr<const TxnRecord> TxnState::FindRecord(const TxnId& id) const {
 
 bool TxnState::Has(LockHolder holder) const {
   if (holder == kHeldForSnapshot) return hold != nullptr;
-  return std::ranges::binary_search(parts, holder, {}, &TxnPart::number);
+  const uint64_t number = holder & ~kUntilRecorded;
+  const auto part = std::ranges::lower_bound(parts, number, {}, &TxnPart::number);
+  if (part == parts.end() || (*part)->number != number) return false;
+  return holder == number || !(*part)->is_recorded();
 }
 
 bool TxnState::operator==(const TxnState& other) const {

@@ -27,6 +27,8 @@ inline constexpr LockHolder kNoLockHolder = 0;
 inline constexpr LockHolder kHeldForSnapshot = std::numeric_limits<uint64_t>::max();
 // The key's lease is overdue, and new locks would keep it from ending.
 inline constexpr LockHolder kLeaseIsEnding = kHeldForSnapshot - 1;
+// Added to TxnPart::number if a write waits only until that part's changes are in the history.
+inline constexpr LockHolder kUntilRecorded = uint64_t{1} << 62;
 
 // A shared lock counts as exclusive once the shard's clock has passed its deadline. Otherwise a
 // reader could see that the key has expired, and then miss a write that depended on its existence.
@@ -60,7 +62,12 @@ struct TxnPart {
   std::vector<RangeLock> ranges{};
   // Has the bit FilterBit of each key, so that most parts need no search. It is not stored.
   uint64_t filter = 0;
+  // RecordIntents has given its changes the revisions in (recorded_after, recorded_through].
+  uint64_t recorded_after = 0;
+  uint64_t recorded_through = 0;
 
+  bool is_recorded() const { return recorded_through != 0; }
+  bool HasIntents() const;
   static uint64_t FilterBit(std::string_view key);
   void ComputeFilter();
   static void Fields(auto& self, auto& codec) {

@@ -59,6 +59,17 @@ void ApplyFields(std::vector<FieldIntent> fields, PendingRows& rows) {
   }
 }
 
+absl::Status RecordIntent(const TxnPart& part, const Intent& intent, KeyRows& keys) {
+  // The lock has the deadline only of a key that was live at the prepare.
+  const bool was_live =
+      std::ranges::lower_bound(part.keys, intent.key, {}, &KeyLock::key)->deadline_ms != 0;
+  if (!intent.row.has_value()) {
+    return keys.RecordPreparedDelete(intent.key, intent.deleted_version, was_live);
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*intent.row));
+  return keys.RecordPreparedWrite(intent.key, row, was_live);
+}
+
 }  // namespace
 
 absl::StatusOr<CollectedIntents> CollectIntents(std::span<const std::string_view> writes,
@@ -86,22 +97,31 @@ absl::StatusOr<CollectedIntents> CollectIntents(std::span<const std::string_view
   return collected;
 }
 
+absl::Status RecordChangesOf(const TxnPart& part, const CommandScope& scope) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Intent> intents, LoadIntents(scope.rows, part));
+  scope.budget.Spend(part.bytes);
+  KeyRows keys(scope);
+  for (const Intent& intent : intents) {
+    if (!scope.arc.Contains(sharding::SlotOf(intent.key))) continue;
+    FLOTILLA_RETURN_IF_ERROR(RecordIntent(part, intent, keys));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope) {
   FLOTILLA_ASSIGN_OR_RETURN(std::vector<Intent> intents, LoadIntents(scope.rows, part));
   scope.budget.Spend(part.bytes);
   KeyRows keys(scope);
   for (Intent& intent : intents) {
     if (!scope.arc.Contains(sharding::SlotOf(intent.key))) continue;
-    // The lock has the deadline only of a key that was live at the prepare.
-    const bool was_live =
-        std::ranges::lower_bound(part.keys, intent.key, {}, &KeyLock::key)->deadline_ms != 0;
+    if (!part.is_recorded()) FLOTILLA_RETURN_IF_ERROR(RecordIntent(part, intent, keys));
     if (intent.hands_over_hash) FLOTILLA_RETURN_IF_ERROR(keys.DetachHash(intent.key));
     if (intent.fields.has_value()) ApplyFields(*std::move(intent.fields), scope.rows);
     if (intent.row.has_value()) {
       FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*intent.row));
-      FLOTILLA_RETURN_IF_ERROR(keys.WritePrepared(intent.key, row, was_live));
+      FLOTILLA_RETURN_IF_ERROR(keys.WritePrepared(intent.key, row));
     } else {
-      FLOTILLA_RETURN_IF_ERROR(keys.DeletePrepared(intent.key, was_live));
+      FLOTILLA_RETURN_IF_ERROR(keys.DeletePrepared(intent.key));
     }
   }
   return absl::OkStatus();

@@ -28,7 +28,9 @@ absl::StatusOr<CollectedIntents> CollectIntents(std::span<const std::string_view
                                                 const storage::WriteBatch& changes,
                                                 const RowSource& before);
 
-// Applies those of the part's intents whose keys the shard still owns.
+// Both act on those of the part's intents whose keys the shard still owns. ApplyIntents also
+// records their changes, unless the part is recorded already.
+absl::Status RecordChangesOf(const TxnPart& part, const CommandScope& scope);
 absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope);
 
 }  // namespace flotilla::kv

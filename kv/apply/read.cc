@@ -98,6 +98,7 @@ class Reader {
     if (!as_of_.descriptor.arc.Contains(read.slots.first)) return WrongShard();
     result_.arc = as_of_.descriptor.arc;
     FLOTILLA_ASSIGN_OR_RETURN(ChangePage page, ReadChangePage(state_, as_of_, read));
+    if (!page.has_more) result_.rows = KeysOfOpenTxns(as_of_, read);
     result_.change_pages.push_back(std::move(page));
     return absl::OkStatus();
   }

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +15,7 @@
 #include "kv/apply/data_operations.h"
 #include "kv/apply/intents.h"
 #include "kv/apply/redis_calls.h"
+#include "kv/cluster_version.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/lock_checks.h"
@@ -50,6 +53,8 @@ class PartRunner {
     if (!refusal_.has_value()) FLOTILLA_RETURN_IF_ERROR(LockKeys());
     if (!refusal_.has_value()) FLOTILLA_RETURN_IF_ERROR(CheckLeases());
     if (refusal_.has_value()) return PreparedPart{*std::move(refusal_)};
+    const bool prepares_removals = scope_.cluster_version >= kVersionWithPreparedRemovals;
+    if (prepares_removals) FLOTILLA_RETURN_IF_ERROR(RemoveExpiredRows());
     // Nothing of this run is kept but its rows and versions. Watches hear of them at the commit.
     CommandScope unrecorded = scope_;
     unrecorded.recording = {};
@@ -57,6 +62,7 @@ class PartRunner {
     FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, RunOperations(trial));
     if (refusal_.has_value()) return PreparedPart{*std::move(refusal_)};
     scope_.revision = trial.scope().revision;
+    if (prepares_removals) NoteVersionsOfDeletions(result);
     // A failed operation keeps shared locks, because it counts only if all conditions hold
     // meanwhile.
     result.votes = {{.code = std::exchange(result.code, ResultCode::kPrepared),
@@ -135,6 +141,7 @@ class PartRunner {
       scope_.budget.Spend(keys.bytes_found());
       if (!IsWithinLimits()) break;
       if (row.has_value()) NoteLifetime(*row, lock.slot, lock.deadline_ms);
+      if (!row.has_value() && keys.bytes_found() > 0) expired_.insert(lock.key);
       // Nothing relies on a reserved key staying alive, and its script must be able to read it.
       if (!body_.reserved_keys.empty()) lock.deadline_ms = 0;
     }
@@ -158,6 +165,32 @@ class PartRunner {
       }
     }
     return absl::OkStatus();
+  }
+
+  // An expiry needs a lower version than the write that follows it. That goes for unwatched keys
+  // too, because a watch may begin before the commit.
+  absl::Status RemoveExpiredRows() {
+    if (expired_.empty()) return absl::OkStatus();
+    KeyRows keys(scope_);
+    absl::Status damage;
+    body_.ListKeys([&](const KeyUse& use) {
+      if (use.access == Access::kRead || expired_.erase(use.key) == 0) return;
+      damage.Update(keys.Delete(use.key).status());
+    });
+    return damage;
+  }
+
+  // The answer to a Redis command has no versions, so its deletions get theirs at the commit.
+  void NoteVersionsOfDeletions(const CommandResult& result) {
+    std::map<std::string_view, Intent*> deletions;
+    for (Intent& intent : intents_) {
+      if (!intent.row.has_value()) deletions[intent.key] = &intent;
+    }
+    for (size_t i = 0; i < std::min(result.nested.size(), body_.operations.size()); ++i) {
+      const auto deletion = deletions.find(KeyOf(body_.operations[i]));
+      if (deletion == deletions.end() || result.nested[i].version == 0) continue;
+      deletion->second->deleted_version = result.nested[i].version;
+    }
   }
 
   absl::StatusOr<CommandResult> RunCommands(CommandScope scope) const {
@@ -205,6 +238,7 @@ class PartRunner {
   std::optional<CommandResult> refusal_;
   std::vector<uint64_t> counts_;
   std::vector<LeaseId> leases_;
+  std::set<std::string> expired_;  // the locked keys whose rows the reaper has yet to remove
   TxnPart part_;
   std::vector<Intent> intents_;
   uint64_t intent_bytes_ = 0;

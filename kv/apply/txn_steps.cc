@@ -9,6 +9,7 @@
 #include "kv/apply/intents.h"
 #include "kv/apply/txn_parts.h"
 #include "kv/lock_table.h"
+#include "kv/rows/change_log.h"
 
 namespace flotilla::kv {
 
@@ -123,11 +124,27 @@ absl::StatusOr<CommandResult> TxnSteps::Run(const FinishTxn& finish, const Comma
   return CommandResult{.arc = scope.arc, .votes = {{.id = finish.id, .position = Here()}}};
 }
 
+absl::StatusOr<CommandResult> TxnSteps::Run(const RecordIntents& record,
+                                            const CommandScope& scope) {
+  const std::shared_ptr<const TxnPart> found = applied_.txns.FindPart(record.id);
+  if (found == nullptr || found->is_recorded()) return CommandResult();
+  TxnPart part = *found;
+  part.recorded_after = scope.revision;
+  FLOTILLA_RETURN_IF_ERROR(RecordChangesOf(part, scope));
+  part.recorded_through = scope.revision;
+  FLOTILLA_RETURN_IF_ERROR(SetOutcomeOfChanges(scope, part, Change::Outcome::kUndecided));
+  rows_.ReplacePart(std::move(part), scope.rows);
+  return CommandResult();
+}
+
 absl::Status TxnSteps::Settle(const TxnId& id, const LogPosition& prepare,
                               const CommandScope& scope) {
   const std::shared_ptr<const TxnPart> part = applied_.txns.FindPart(id);
   if (part == nullptr) return absl::OkStatus();
   if (part->prepared.position == prepare) FLOTILLA_RETURN_IF_ERROR(ApplyIntents(*part, scope));
+  const Change::Outcome outcome =
+      prepare == part->prepared.position ? Change::Outcome::kCommitted : Change::Outcome::kAborted;
+  FLOTILLA_RETURN_IF_ERROR(SetOutcomeOfChanges(scope, *part, outcome));
   rows_.RemovePart(*part, scope.rows);
   return absl::OkStatus();
 }

@@ -25,7 +25,8 @@ namespace flotilla::kv {
 template <typename T>
 concept TxnStep =
     std::same_as<T, PrepareTxn> || std::same_as<T, DecideTxn> || std::same_as<T, FinishTxn> ||
-    std::same_as<T, ForgetTxns> || std::same_as<T, HoldRanges> || std::same_as<T, ReleaseHold>;
+    std::same_as<T, ForgetTxns> || std::same_as<T, HoldRanges> || std::same_as<T, ReleaseHold> ||
+    std::same_as<T, RecordIntents>;
 
 class TxnSteps {
  public:
@@ -63,6 +64,7 @@ class TxnSteps {
   absl::StatusOr<CommandResult> Run(const PrepareTxn& prepare, const CommandScope& scope);
   absl::StatusOr<CommandResult> Run(const DecideTxn& decide, const CommandScope& scope);
   absl::StatusOr<CommandResult> Run(const FinishTxn& finish, const CommandScope& scope);
+  absl::StatusOr<CommandResult> Run(const RecordIntents& record, const CommandScope& scope);
   CommandResult Run(const ForgetTxns& forget, const CommandScope& scope);
   CommandResult Run(const HoldRanges& hold, const CommandScope& scope);
   CommandResult Run(const ReleaseHold& release, const CommandScope& scope);

@@ -48,6 +48,10 @@ struct TrimHistory {
 
 // Reads a page of the changes that follow the revision `after`. The owner of the first of `slots`
 // answers, and ReadResult::arc tells which of the others the page covers.
+//
+// A transaction across shards is acknowledged before all shards have applied it. So the result's
+// rows name the keys that open transactions may yet change, oldest first. Each row is a range
+// [key, value) with TxnPart::number as its version. A last row of all keys stands for the rest.
 struct ReadChanges {
   // As `after` of a shared read, this asks only for the present revision.
   static constexpr uint64_t kFromNow = std::numeric_limits<uint64_t>::max();

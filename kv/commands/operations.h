@@ -172,7 +172,7 @@ using Operation =
                      Reap, redis::Call, DigestPage, RestorePage, CompareAndDelete, Expire,
                      GrantLease, RenewLease, LeasePut, RevokeLease, Lock, KeepHistory, TrimHistory,
                      BeginTxn, PrepareTxn, DecideTxn, FinishTxn, ForgetTxns, HoldRanges,
-                     ReleaseHold, DropView, RaiseLimits>;
+                     RecordIntents, ReleaseHold, DropView, RaiseLimits>;
 
 }  // namespace flotilla::kv
 

@@ -157,6 +157,22 @@ struct FinishTxn {
   void Validate(Validator&) const {}
 };
 
+// Writes the changes of a stuck transaction to the history as undecided, so that the other watched
+// keys of their slots need not wait for it (decision 38). It is safe to repeat.
+struct RecordIntents {
+  TxnId id;
+  sharding::Slot slot;
+
+  static constexpr std::string_view kName = "record_intents";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Tag kTags[] = {{.number = 51, .since = 4}};
+  static void Fields(auto& self, auto& codec) { codec(self.id, self.slot); }
+  sharding::Slot AddressedSlot() const { return slot; }
+  // FinishTxn would write the same rows.
+  bool Grows() const { return false; }
+  void Validate(Validator&) const {}
+};
+
 // Deletes committed records whose slots have all finished, and records that a split has left in the
 // half without their home slot.
 struct ForgetTxns {

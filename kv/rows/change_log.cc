@@ -41,6 +41,7 @@ absl::StatusOr<bool> HasHistory(const storage::StateReader& state, const Applied
 
 bool IsAskedFor(const Change& change, const ReadChanges& read, const sharding::Arc& owned) {
   if (change.type == Change::Type::kLapse) return read.is_shared;
+  if (change.outcome == Change::Outcome::kAborted) return false;
   if (!read.is_shared && !IsInRange(change.row.key, read.from, read.to)) return false;
   const sharding::Slot slot = sharding::SlotOf(change.row.key);
   return read.slots.Contains(slot) && owned.Contains(slot);
@@ -108,11 +109,64 @@ absl::StatusOr<ChangePage> ReadChangePage(const storage::StateReader& state,
     }
     FLOTILLA_ASSIGN_OR_RETURN(ChangeRow row, DecodeChangeRow(rows->value()));
     const bool is_newest = row.change.revision() == as_of.history.newest;
-    if (!pager.Visit(row.change)) break;
     const bool is_wanted = IsAskedFor(row.change, read, as_of.descriptor.arc);
+    // A shared read goes on, for the watches of other keys.
+    if (is_wanted && !read.is_shared && row.change.outcome == Change::Outcome::kUndecided) {
+      pager.Stop();
+      break;
+    }
+    if (!pager.Visit(row.change)) break;
     if ((is_wanted && !pager.Take(std::move(row.change))) || is_newest) break;
   }
   return std::move(pager).Finish(as_of.revision);
+}
+
+absl::Status SetOutcomeOfChanges(const CommandScope& scope, const TxnPart& part,
+                                 Change::Outcome outcome) {
+  for (uint64_t revision = part.recorded_after + 1; revision <= part.recorded_through; ++revision) {
+    std::string key = ChangeRowKey(revision);
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, scope.rows.Get(key));
+    // The change was trimmed, or it deletes a key that nobody watches.
+    if (!bytes.has_value()) continue;
+    FLOTILLA_ASSIGN_OR_RETURN(ChangeRow row, DecodeChangeRow(*bytes));
+    row.change.outcome = outcome;
+    scope.rows.Put(std::move(key), EncodeChangeRow(row));
+  }
+  return absl::OkStatus();
+}
+
+std::vector<std::optional<Row>> KeysOfOpenTxns(const AppliedState& as_of, const ReadChanges& read) {
+  // Every page carries the list. Beyond these sizes it gets coarser, which only raises a lag.
+  constexpr size_t kMaxKeysOfPart = 32;
+  constexpr size_t kMaxListBytes = 32 << 10;
+  const sharding::Arc& owned = as_of.descriptor.arc;
+  std::vector<std::optional<Row>> rows;
+  size_t bytes = 0;
+  for (const auto& part : as_of.txns.parts) {
+    // The home applies its part before it answers.
+    if (owned.Contains(part->id.home)) continue;
+    if (bytes >= kMaxListBytes) {
+      rows.emplace_back(Row{.version = part->number});
+      break;
+    }
+    std::vector<const std::string*> keys;
+    for (const KeyLock& lock : part->keys) {
+      if (lock.has_intent && owned.Contains(lock.slot) && read.slots.Contains(lock.slot) &&
+          (read.is_shared || IsInRange(lock.key, read.from, read.to))) {
+        keys.push_back(&lock.key);
+      }
+    }
+    const auto add = [&](const std::string& first, const std::string& last) {
+      rows.emplace_back(Row{.key = first, .value = last + '\0', .version = part->number});
+      bytes += sizeof(Row) + first.size() + last.size();
+    };
+    if (keys.size() > kMaxKeysOfPart) {
+      add(*keys.front(), *keys.back());
+    } else {
+      for (const std::string* const key : keys) add(*key, *key);
+    }
+  }
+  return rows;
 }
 
 }  // namespace flotilla::kv

@@ -3,6 +3,10 @@
 #ifndef FLOTILLA_KV_ROWS_CHANGE_LOG_H_
 #define FLOTILLA_KV_ROWS_CHANGE_LOG_H_
 
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kv/applied_state.h"
 #include "kv/commands/history_operations.h"
@@ -15,6 +19,9 @@ namespace flotilla::kv {
 // The change alone has taken `later_revision`, or else the row's version.
 void RecordChange(const CommandScope& scope, Change::Type type, Row row,
                   uint64_t later_revision = 0);
+// Rewrites the changes that RecordIntents has recorded for the part, if any. They keep their size.
+absl::Status SetOutcomeOfChanges(const CommandScope& scope, const TxnPart& part,
+                                 Change::Outcome outcome);
 
 // Deletes a page of the oldest changes, and returns whether all that are due have gone.
 absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& trim);
@@ -22,6 +29,8 @@ absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& t
 // Returns the changes to the slots that are both asked for and owned.
 absl::StatusOr<ChangePage> ReadChangePage(const storage::StateReader& state,
                                           const AppliedState& as_of, const ReadChanges& read);
+// Returns the rows of the read's result, as ReadChanges describes them.
+std::vector<std::optional<Row>> KeysOfOpenTxns(const AppliedState& as_of, const ReadChanges& read);
 
 }  // namespace flotilla::kv
 

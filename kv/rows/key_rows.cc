@@ -61,18 +61,35 @@ absl::StatusOr<uint64_t> KeyRows::Write(std::string_view key, DataRow row) {
   return row.version;
 }
 
-absl::Status KeyRows::WritePrepared(std::string_view key, const DataRow& row, bool was_live) {
-  FLOTILLA_CHECK_LE(row.version, scope_.revision);
+absl::Status KeyRows::RecordPreparedWrite(std::string_view key, const DataRow& row, bool was_live) {
   if (IsWatched(key)) {
     if (!was_live) FLOTILLA_RETURN_IF_ERROR(RecordExpiryBeforeWrite(key));
     RecordChange(scope_, Change::Type::kPut, ToRow(key, row), ++scope_.revision);
   }
+  return absl::OkStatus();
+}
+
+absl::Status KeyRows::RecordPreparedDelete(std::string_view key, std::optional<uint64_t> version,
+                                           bool was_live) {
+  const uint64_t revision = ++scope_.revision;
+  if (!IsWatched(key)) return absl::OkStatus();
+  Presence before = Presence::kLive;
+  if (!was_live) {
+    FLOTILLA_ASSIGN_OR_RETURN(before, PresenceOf(key));
+  }
+  if (before == Presence::kAbsent) return absl::OkStatus();
+  RecordChange(scope_, before == Presence::kExpired ? Change::Type::kExpire : Change::Type::kDelete,
+               {.key = std::string(key), .version = version.value_or(revision)},
+               version.has_value() ? revision : 0);
+  return absl::OkStatus();
+}
+
+absl::Status KeyRows::WritePrepared(std::string_view key, const DataRow& row) {
+  FLOTILLA_CHECK_LE(row.version, scope_.revision);
   return Store(DataRowKey(scope_.keyspace, key), row);
 }
 
-absl::Status KeyRows::DeletePrepared(std::string_view key, bool was_live) {
-  if (!was_live || !IsWatched(key)) return Delete(key).status();
-  RecordRemoval(key, Change::Type::kDelete);
+absl::Status KeyRows::DeletePrepared(std::string_view key) {
   return Remove(DataRowKey(scope_.keyspace, key), 0);
 }
 

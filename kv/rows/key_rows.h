@@ -48,11 +48,16 @@ class KeyRows {
   // The fields of `kept_hash` stay, because another key takes them over.
   absl::StatusOr<uint64_t> Delete(std::string_view key, uint64_t kept_hash = 0,
                                   Change::Type how = Change::Type::kDelete);
-  // These apply the intent of a transaction. The row has had its version since the prepare, so the
-  // write takes a revision only to record the change. A key that `was_live` then has not expired,
-  // because nobody could see its deadline pass under the lock.
-  absl::Status WritePrepared(std::string_view key, const DataRow& row, bool was_live);
-  absl::Status DeletePrepared(std::string_view key, bool was_live);
+  // These record the intent of a transaction for watches. It has had its version since the prepare,
+  // so it takes a revision only as its place in the history. A key that `was_live` then has not
+  // expired, because nobody could see its deadline pass under the lock.
+  absl::Status RecordPreparedWrite(std::string_view key, const DataRow& row, bool was_live);
+  // A deletion without a `version` gets that revision as its version.
+  absl::Status RecordPreparedDelete(std::string_view key, std::optional<uint64_t> version,
+                                    bool was_live);
+  // These apply an intent that has been recorded.
+  absl::Status WritePrepared(std::string_view key, const DataRow& row);
+  absl::Status DeletePrepared(std::string_view key);
   // Keeps the fields of the key's hash from being dropped by the intent that must follow.
   absl::Status DetachHash(std::string_view key);
   uint64_t NewHashId() { return ++scope_.revision; }

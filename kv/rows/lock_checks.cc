@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "kv/cluster_version.h"
 #include "kv/lock_table.h"
 #include "kv/rows/kept_ranges.h"
 #include "sharding/slot.h"
@@ -17,9 +18,11 @@ LockHolder FindLock(const CommandScope& scope, const KeyUse& use) {
   const std::optional<sharding::Slot> slot = use.range_end == nullptr
                                                  ? sharding::SlotOf(use.key)
                                                  : sharding::SlotOfRange(use.key, *use.range_end);
-  return scope.locks->FindIntent([&](const KeyLock& lock) {
+  const LockHolder earlier = scope.locks->FindIntent([&](const KeyLock& lock) {
     return lock.slot == slot.value_or(lock.slot) && watched->Covers(lock.key);
   });
+  const bool may_be_recorded = scope.cluster_version >= kVersionWithRecordedIntents;
+  return earlier != kNoLockHolder && may_be_recorded ? earlier | kUntilRecorded : earlier;
 }
 
 }  // namespace flotilla::kv

@@ -10,8 +10,8 @@
 
 namespace flotilla::kv {
 
-// A write of a watched key also waits for the intents on other watched keys of its slot. Otherwise
-// its event could overtake those of a transaction that has already been answered.
+// A write of a watched key also waits for the intents on other watched keys of its slot, until they
+// are applied or recorded. Otherwise its event could overtake those of an answered transaction.
 LockHolder FindLock(const CommandScope& scope, const KeyUse& use);
 
 template <ListsKeys T>

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include "base/check.h"
@@ -42,10 +43,16 @@ std::string TxnRowKey(const TxnRowKind& kind, uint64_t number) {
   return key;
 }
 
-void PutTxnRow(const TxnRowKind& kind, uint64_t number, const auto& contents, PendingRows& rows) {
+template <typename T>
+void PutTxnRow(const TxnRowKind& kind, uint64_t number, const T& contents, PendingRows& rows) {
   std::string row;
   PutFormat(row, kind.format);
   FieldWriter{row}(contents);
+  if constexpr (std::is_same_v<T, TxnPart>) {
+    if (contents.is_recorded()) {
+      FieldWriter{row}(contents.recorded_after, contents.recorded_through);
+    }
+  }
   rows.Put(TxnRowKey(kind, number), std::move(row));
 }
 
@@ -58,12 +65,11 @@ absl::StatusOr<T> GetTxnRow(const TxnRowKind& kind, uint64_t number, const RowSo
   FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, kind.format, kind.name));
   T contents;
   FieldReader{in}(contents);
+  if constexpr (std::is_same_v<T, TxnPart>) {
+    if (!in.done()) FieldReader{in}(contents.recorded_after, contents.recorded_through);
+  }
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kind.name));
   return contents;
-}
-
-bool HasIntents(const TxnPart& part) {
-  return std::ranges::any_of(part.keys, &KeyLock::has_intent);
 }
 
 }  // namespace
@@ -89,13 +95,13 @@ absl::StatusOr<TxnState> LoadTxns(const storage::StateReader& state) {
 }
 
 absl::StatusOr<std::vector<Intent>> LoadIntents(const RowSource& rows, const TxnPart& part) {
-  if (!HasIntents(part)) return std::vector<Intent>();
+  if (!part.HasIntents()) return std::vector<Intent>();
   return GetTxnRow<std::vector<Intent>>(kIntentsRow, part.number, rows);
 }
 
 void TxnRows::AddPart(TxnPart part, const std::vector<Intent>& intents, PendingRows& rows) {
   FLOTILLA_CHECK(state_.parts.empty() || state_.parts.back()->number < part.number);
-  FLOTILLA_CHECK_EQ(HasIntents(part), !intents.empty());
+  FLOTILLA_CHECK_EQ(part.HasIntents(), !intents.empty());
   if (!intents.empty()) PutTxnRow(kIntentsRow, part.number, intents, rows);
   PutTxnRow(kLocksRow, part.number, part, rows);
   part.ComputeFilter();
@@ -103,8 +109,15 @@ void TxnRows::AddPart(TxnPart part, const std::vector<Intent>& intents, PendingR
   list_has_changed_ = true;
 }
 
+void TxnRows::ReplacePart(TxnPart part, PendingRows& rows) {
+  PutTxnRow(kLocksRow, part.number, part, rows);
+  const auto found = std::ranges::find(state_.parts, part.number, &TxnPart::number);
+  FLOTILLA_CHECK(found != state_.parts.end());
+  *found = std::make_shared<const TxnPart>(std::move(part));
+}
+
 void TxnRows::RemovePart(const TxnPart& part, PendingRows& rows) {
-  if (HasIntents(part)) rows.Delete(TxnRowKey(kIntentsRow, part.number));
+  if (part.HasIntents()) rows.Delete(TxnRowKey(kIntentsRow, part.number));
   rows.Delete(TxnRowKey(kLocksRow, part.number));
   const auto found = std::ranges::find(state_.parts, part.number, &TxnPart::number);
   FLOTILLA_CHECK(found != state_.parts.end());

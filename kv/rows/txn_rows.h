@@ -11,6 +11,7 @@
 #ifndef FLOTILLA_KV_ROWS_TXN_ROWS_H_
 #define FLOTILLA_KV_ROWS_TXN_ROWS_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -42,12 +43,15 @@ struct Intent {
   std::optional<std::vector<FieldIntent>> fields{};
   // The key has a hash now, which a rename gives to another key of its slot.
   bool hands_over_hash = false;
+  // The version that the transaction's answer gives for a deletion.
+  std::optional<uint64_t> deleted_version{};
 
   static void Fields(auto& self, auto& codec) {
     codec(self.key);
-    codec.Flags(self.row, self.fields, self.hands_over_hash);
+    codec.Flags(self.row, self.fields, self.hands_over_hash, self.deleted_version);
     if (self.row.has_value()) codec(*self.row);
     if (self.fields.has_value()) codec(*self.fields);
+    if (self.deleted_version.has_value()) codec(*self.deleted_version);
   }
 };
 
@@ -62,6 +66,8 @@ class TxnRows {
   explicit TxnRows(TxnState& state) : state_(state) {}
 
   void AddPart(TxnPart part, const std::vector<Intent>& intents, PendingRows& rows);
+  // Replaces the part that has the same number.
+  void ReplacePart(TxnPart part, PendingRows& rows);
   void RemovePart(const TxnPart& part, PendingRows& rows);
   // Adds the record, or replaces the one with its id.
   void PutRecord(TxnRecord record, PendingRows& rows);

@@ -26,10 +26,22 @@ void LockAges::Tick() {
   for (const auto& record : txns.records) keep(record->id.number);
   for (const auto& part : txns.parts) {
     Age& age = keep(part->number);
+    RecordIfStuck(*part, age);
     if (now < age.next_inquiry || !context_.IsLeader()) continue;
     age.next_inquiry = now + kBetweenInquiries;
     AskHome(part->id);
   }
+}
+
+// Its time for voting is over. So if it commits, it has all its locks by now, and it precedes every
+// later write.
+void LockAges::RecordIfStuck(const kv::TxnPart& part, Age& age) {
+  if (context_.applied.history.ranges == 0 || part.is_recorded() || !context_.IsLeader()) return;
+  if (context_.Now() < age.next_recording || !IsStuck(part.number) || !part.HasIntents()) return;
+  age.next_recording = context_.Now() + kBetweenInquiries;
+  // Unlike a proposal, this is refused if the cluster's version is too low.
+  context_.SendStep(kv::RecordIntents{part.id, context_.applied.descriptor.arc.first},
+                    age.next_recording, [](const WriteReply&) {});
 }
 
 void LockAges::AskHome(const kv::TxnId& id) {

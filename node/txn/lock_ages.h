@@ -30,8 +30,11 @@ class LockAges {
   struct Age {
     MonoTime since;
     MonoTime next_inquiry;
+    MonoTime next_recording = MonoTime::min();
   };
 
+  // Frees the other watched keys in the slots of a stuck transaction.
+  void RecordIfStuck(const kv::TxnPart& part, Age& age);
   void AskHome(const kv::TxnId& id);
 
   const TxnContext& context_;

@@ -34,6 +34,11 @@ std::vector<Codec> TxnCodecs() {
       command("prepare_txn", PrepareTxn{id, slots, body, 20}),
       command("decide_txn", DecideTxn{id, "answer", {{slots, position}}}),
       command("finish_txn", FinishTxn{id, {5}, position, {ShardId(4), 9}}),
+      command("record_intents", RecordIntents{id, {5}}),
+      {"undecided_change_row",
+       EncodeChangeRow(
+           {5, {Change::Type::kPut, 9, {"k", "v", 7, 7}, 11, Change::Outcome::kUndecided}}),
+       Recode<DecodeChangeRow, EncodeChangeRow>},
       command("forget_txns", ForgetTxns{{id}, {position}}),
       command("hold_ranges", HoldRanges{{5}, {{"a", "b"}}}),
       command("release_hold", ReleaseHold{{5}, 300, {8, 9}}),
@@ -58,6 +63,17 @@ std::vector<Codec> TxnCodecs() {
 namespace {
 
 using TxnRowFormats = TwoShards;
+
+TEST_F(TxnRowFormats, ARecordedDeletionIsWhatTheGoldenFileHolds) {
+  home_.UseVersion4();
+  home_.Do(Put{a_});
+  home_.Do(RecordIntents{Prepare({.operations = {Delete{a_}, Put{b_}}}).id, kLowerHalf.first});
+  std::string bytes;
+  const auto rows = home_.state().NewIterator();
+  for (rows->Seek("\x01i"); rows->key() < "\x01m"; rows->Next()) bytes.append(rows->value());
+  EXPECT_EQ(tests::ToHex(bytes),
+            tests::ToHex(tests::ReadGoldenFile("transactions/kv_recorded_part.hex")));
+}
 
 TEST_F(TxnRowFormats, AreWhatTheGoldenFileHolds) {
   const TxnBody body{.ranges = {{"x", "y", 0}}, .operations = {Put{a_, "1"}, Put{b_, "2"}}};

@@ -143,6 +143,16 @@ TEST_F(NodeTransactions, BusyKeysStarveNeitherWideTransactionsNorPlainCalls) {
   EXPECT_THAT(plain.failures, testing::IsEmpty());
 }
 
+TEST_F(NodeTransactions, AStuckTransactionDoesNotBlockTheOtherWatchedKeysOfItsSlot) {
+  const std::string locked = KeyIn(2);
+  const kv::KeepHistory keep{"", "", sharding::SlotOf(locked)};
+  ASSERT_TRUE(rig_.Write(1, {.operation = keep}).error.ok());
+  PrepareOrphan(locked);
+  EXPECT_TRUE(rig_.Put(1, "{" + locked + "}other", "v").error.ok());
+  const WriteReply refused = rig_.Write(1, PutCommand(locked, "v"), std::chrono::milliseconds(200));
+  EXPECT_FALSE(refused.error.ok()) << "the put has waited until the lock was gone";
+}
+
 TEST_F(NodeTransactions, AShardUnlocksATransactionThatItsHomeDoesNotKnow) {
   PrepareOrphan(KeyIn(2));
   const WriteReply early = rig_.Write(1, PutCommand(KeyIn(2), "early"), std::chrono::seconds(1));
