@@ -160,6 +160,7 @@ flotilla_library(server_watch
   HEADERS
     watch/change_feeds.h
     watch/range_watch.h
+    watch/recent_renewals.h
     watch/request_queue.h
     watch/step_queue.h
     watch/watch_context.h

@@ -237,7 +237,7 @@ class Routes {
 
   // Returns a responder that counts its reply in the budget.
   HttpResponder Counting(const HttpRequest& request, const HttpResponder& respond) {
-    // A watch counts its own parts, because it must word a refusal as an event.
+    // A watch counts its own parts, because it waits for room instead of failing.
     if (IsAtOrBelow(kWatchPath, request.path)) return respond;
     AnswerBudget* const reserve = IsAboutKeys(request.path) ? nullptr : &page_reserve_;
     return [budget = &answers_, reserve, respond](std::function<HttpReply()> make_reply) {

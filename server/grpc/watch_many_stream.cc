@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "flotilla/v1/error.pb.h"
 #include "flotilla/v1/watch.pb.h"
+#include "node/api/errors.h"
 #include "server/codec/error_codec.h"
 #include "server/codec/grpc_status.h"
 #include "server/grpc/admission.h"
@@ -138,20 +139,18 @@ class WatchManyStream : public std::enable_shared_from_this<WatchManyStream> {
                            request.commands_size())};
     }
     const auto creates = std::ranges::count_if(request.commands(), &v1::WatchCommand::has_create);
-    if (!rpc_->Hold(rpc_->held() + static_cast<size_t>(creates) * kCreateBytes)) {
-      return StatusOfUnread(*rpc_, *auth_);
-    }
+    const bool has_room = rpc_->Hold(rpc_->held() + static_cast<size_t>(creates) * kCreateBytes);
     for (const v1::WatchCommand& command : request.commands()) {
-      if (grpc::Status refusal = Execute(command); !refusal.ok()) return refusal;
+      if (grpc::Status refusal = Execute(command, has_room); !refusal.ok()) return refusal;
     }
     return grpc::Status::OK;
   }
 
-  grpc::Status Execute(const v1::WatchCommand& command) {
+  grpc::Status Execute(const v1::WatchCommand& command, bool has_room) {
     const uint64_t id = command.watch_id();
     switch (command.action_case()) {
       case v1::WatchCommand::kCreate:
-        return Create(id, command.create());
+        return Create(id, command.create(), has_room);
       case v1::WatchCommand::kCredit:
         AddCredit(id, command.credit());
         return grpc::Status::OK;
@@ -165,13 +164,18 @@ class WatchManyStream : public std::enable_shared_from_this<WatchManyStream> {
             absl::StrCat("the command for watch ", id, " has no action that this node knows")};
   }
 
-  grpc::Status Create(uint64_t id, const v1::WatchCommand::Create& create) {
+  grpc::Status Create(uint64_t id, const v1::WatchCommand::Create& create, bool has_room) {
     // With an id used twice, a client could take an old watch's results for the new one's.
     if (id <= last_id_) {
       return {grpc::StatusCode::INVALID_ARGUMENT,
               absl::StrCat("a new watch needs an id above ", last_id_, ", not ", id)};
     }
     last_id_ = id;
+    // The stream's other watches go on.
+    if (!has_room) {
+      OnError(id, node::Overloaded("the node has no room for more input (request.max-input-size)"));
+      return grpc::Status::OK;
+    }
     Entry& entry = watches_[id];
     entry.credit = std::max<uint32_t>(create.credit(), 1);
     entry.watch = hub_.Open(create.request(), auth_, [this, id] { return MayRespond(id); });

@@ -1,6 +1,8 @@
 #include "server/rest/watch_streams.h"
 
+#include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "flotilla/v1/watch.pb.h"
@@ -23,6 +25,17 @@ v1::WatchRequest WatchRequestOf(const WatchQuery& asked) {
   request.set_initial_state(asked.initial_state);
   request.set_progress_interval_ms(asked.progress_interval_ms);
   return request;
+}
+
+// The watch waits until the budget has room for its events in JSON, and holds that room until they
+// are sent. A third is for base64.
+size_t GrowthInJson(std::string_view bytes) {
+  size_t escapes = 0;
+  for (const char c : bytes) {
+    if (static_cast<unsigned char>(c) < ' ') escapes += 5;
+    if (c == '"' || c == '\\') ++escapes;
+  }
+  return std::max(escapes, bytes.size() / 3);
 }
 
 // Once the head has been sent, the status can no longer tell of the error.
@@ -71,10 +84,10 @@ void WatchStreams::Open(const HttpRequest& request, const std::shared_ptr<AuthCo
       return ErrorReply(error);
     });
   }
-  streams_[++last_id_] =
-      std::make_unique<Stream>(Stream{.watch = hub_.Open(WatchRequestOf(*asked), auth),
-                                      .respond = std::move(respond),
-                                      .options = {.keys_only = asked->keys_only}});
+  streams_[++last_id_] = std::make_unique<Stream>(
+      Stream{.watch = hub_.Open(WatchRequestOf(*asked), auth, nullptr, GrowthInJson),
+             .respond = std::move(respond),
+             .options = {.keys_only = asked->keys_only}});
   Pull(last_id_);
 }
 
@@ -98,15 +111,13 @@ void WatchStreams::Send(uint64_t id, v1::WatchResponse& response) {
   stream.options.was_synced = response.synced();
   // The responder's wrappers copy the function.
   const auto shared = std::make_shared<const v1::WatchResponse>(std::move(response));
-  stream.respond(
-      [&budget = gateway_.budget(), reader = std::move(reader), shared, options, has_begun] {
-        HttpReply part{.body = FormatEvents(*shared, options), .content_type = "text/event-stream"};
-        if (!CountInBudget(part, budget)) return EndOfEvents(NoRoomForReply(), has_begun);
-        // Keeps nginx from collecting the events in its buffer.
-        part.headers["X-Accel-Buffering"] = "no";
-        part.ask_for_more = [reader] { reader->AskForMore(); };
-        return part;
-      });
+  stream.respond([reader = std::move(reader), shared, options] {
+    HttpReply part{.body = FormatEvents(*shared, options), .content_type = "text/event-stream"};
+    // Keeps nginx from collecting the events in its buffer.
+    part.headers["X-Accel-Buffering"] = "no";
+    part.ask_for_more = [reader] { reader->AskForMore(); };
+    return part;
+  });
 }
 
 void WatchStreams::Fail(uint64_t id, const node::Error& why) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "kv/lock_table.h"
 #include "node/api/authorizer.h"
 #include "node/api/errors.h"
 #include "node/api/retry_policy.h"
@@ -14,8 +15,8 @@ namespace flotilla::server {
 
 namespace {
 
-// A pull without news returns after this long, and renews the feed's freshness.
-constexpr uint32_t kPullWaitMs = 500;
+// A pull without news returns after this long at most, and renews the feed's freshness.
+constexpr Duration kLongestPull = std::chrono::milliseconds(500);
 // A feed that has not been fresh for this long reads linearizably.
 constexpr Duration kFreshEnough = std::chrono::seconds(2);
 // All feeds together keep about this many bytes, and each at least its last page.
@@ -28,7 +29,10 @@ std::optional<node::Error> FailureStreak::Add(const node::Error& error, MonoTime
   constexpr node::RetryPolicy kPolicy{.is_idempotent = true, .reroutes = true, .backs_off = true};
   if (!since_.has_value()) since_ = sent;
   if (!node::MayRetry(error, kPolicy)) return error;
-  if (now - *since_ < kLimit) return std::nullopt;
+  if (error.reason == node::Reason::kOverloaded) overloaded_at_ = now;
+  if (now - std::max(*since_, overloaded_at_) < kLimit && now - *since_ < kOverloadLimit) {
+    return std::nullopt;
+  }
   since_ = now;
   if (error.reason == node::Reason::kOverloaded) return error;
   node::Error unavailable = node::NoLeader();
@@ -58,12 +62,41 @@ std::optional<kv::ChangePage> ChangeFeed::Read(const WatchedRange& range,
       const std::string& key = change->row.key;
       const bool is_wanted =
           !is_lapse && range.Contains(key) && position.slots.Contains(sharding::SlotOf(key));
+      if (is_wanted && change->outcome == kv::Change::Outcome::kUndecided) return std::nullopt;
       if (!pager.Visit(*change) || (is_wanted && !pager.Take(*change))) {
         return std::move(pager).Finish(*end_);
       }
     }
   }
   return std::move(pager).Finish(*end_);
+}
+
+MonoTime ChangeFeed::FreshAsOf(const WatchedRange& range) const {
+  const kv::KeyUse watched{kv::Access::kRead, range.from(), &range.to()};
+  MonoTime time = fresh_as_of_;
+  for (const OpenTxn& txn : open_txns_) {
+    if (txn.not_before < time && kv::Overlaps(txn.keys, watched)) time = txn.not_before;
+  }
+  return time;
+}
+
+void ChangeFeed::NoteFreshness(kv::ReadResult& result, MonoTime time) {
+  // A replica that is behind does not know the newer transactions.
+  if (result.revision < fresh_revision_) return;
+  std::vector<OpenTxn> open;
+  for (std::optional<kv::Row>& row : result.rows) {
+    if (!row.has_value()) continue;
+    // A transaction that the last state lacked was acknowledged after that state's time. Any other
+    // is in the last list, by its own number or under the row that stands for the rest.
+    const auto next = std::ranges::upper_bound(open_txns_, row->version, {}, &OpenTxn::number);
+    const bool is_new = row->version > fresh_revision_ || next == open_txns_.begin();
+    open.push_back({.number = row->version,
+                    .keys = {std::move(row->key), std::move(row->value)},
+                    .not_before = is_new ? fresh_as_of_ : std::prev(next)->not_before});
+  }
+  open_txns_ = std::move(open);
+  fresh_revision_ = result.revision;
+  fresh_as_of_ = std::max(fresh_as_of_, time);
 }
 
 void ChangeFeed::Append(kv::ChangePage page, size_t kept_bytes) {
@@ -119,10 +152,13 @@ void ChangeFeeds::Pull(sharding::Slot first) {
   }
   const MonoTime now = clock_.Now();
   const bool is_fresh = feed.fresh_as_of_ > now - kFreshEnough;
+  // The wait counts twice in a lag: in the age of the last answer, and until the next one.
+  const Duration wait = std::min(kLongestPull, readers_.shortest_progress_interval() / 2);
+  const auto wait_ms = static_cast<uint32_t>(wait / std::chrono::milliseconds(1));
   const kv::ReadChanges changes{.slots = feed.slots_,
                                 .after = feed.end_.value_or(kv::ReadChanges::kFromNow),
                                 .is_shared = true,
-                                .wait_ms = is_fresh ? kPullWaitMs : 0};
+                                .wait_ms = is_fresh ? wait_ms : 0};
   node_.Read({.context = ContextOfWatchRequest(now),
               .level = is_fresh ? node::ReadLevel::kStale : node::ReadLevel::kLinearizable,
               .read = {.operation = changes}},
@@ -156,7 +192,7 @@ void ChangeFeeds::OnPage(ChangeFeed& feed, node::ReadReply reply, MonoTime sent)
     for (const kv::Change& change : page.changes) readers_.WakeReadersOf(change);
     feed.Append(std::move(page), kBytesOfAllFeeds / feeds_.size());
   }
-  if (is_complete) feed.fresh_as_of_ = std::max(feed.fresh_as_of_, sent - reply.lag);
+  if (is_complete) feed.NoteFreshness(reply.result, sent - reply.lag);
   // The watches that were woken respond first.
   executor_.Post(lifetime_.Guard([this, first = feed.slots_.first] { Pull(first); }));
 }

@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/executor.h"
@@ -32,15 +33,18 @@ namespace flotilla::server {
 class FailureStreak {
  public:
   static constexpr Duration kLimit = std::chrono::seconds(5);
+  // A shortage of memory usually passes, and only delays the watches meanwhile.
+  static constexpr Duration kOverloadLimit = std::chrono::minutes(1);
   static constexpr Duration kRetryDelay = std::chrono::milliseconds(50);
 
   bool is_running() const { return since_.has_value(); }
-  void Reset() { since_.reset(); }
+  void Reset() { *this = {}; }
   // Returns the error for the callers, or nullopt if the request should be retried.
   std::optional<node::Error> Add(const node::Error& error, MonoTime sent, MonoTime now);
 
  private:
   std::optional<MonoTime> since_;
+  MonoTime overloaded_at_ = MonoTime::min();  // the last time
 };
 
 // The context of a request that the node makes for its watches.
@@ -53,17 +57,26 @@ class ChangeFeed {
   bool is_live() const { return end_.has_value() && !failures_.is_running(); }
   // The feed has read all changes up to this revision, if it has read anything.
   const std::optional<uint64_t>& end() const { return end_; }
-  // Those include every change that was acknowledged before this time.
-  MonoTime fresh_as_of() const { return fresh_as_of_; }
+  // Those include every change to the range that was acknowledged before this time.
+  MonoTime FreshAsOf(const WatchedRange& range) const;
 
   // Returns the changes that follow the position. Returns nullopt if they are no longer in memory,
-  // or if the shard may have stopped recording the range.
+  // if one of them was undecided, or if the shard may have stopped recording the range.
   std::optional<kv::ChangePage> Read(const WatchedRange& range, const CursorPosition& position,
                                      size_t max_bytes) const;
 
  private:
   friend class ChangeFeeds;
 
+  // Keys that a transaction has yet to change, although it may have been acknowledged.
+  struct OpenTxn {
+    uint64_t number = 0;
+    kv::KeySpan keys;
+    MonoTime not_before;  // it was not acknowledged before this time
+  };
+
+  // The result's state is fresh as of `time`, and the feed has all its changes.
+  void NoteFreshness(kv::ReadResult& result, MonoTime time);
   void Append(kv::ChangePage page, size_t kept_bytes);
   void RestartAt(std::optional<uint64_t> revision);
 
@@ -73,7 +86,10 @@ class ChangeFeed {
   size_t bytes_ = 0;
   uint64_t begin_ = 0;
   std::optional<uint64_t> end_;
+  // These describe the newest state of which the feed has all changes.
   MonoTime fresh_as_of_ = MonoTime::min();
+  uint64_t fresh_revision_ = 0;
+  std::vector<OpenTxn> open_txns_;  // ascending by number
   FailureStreak failures_;
 };
 

@@ -14,6 +14,7 @@ namespace {
 
 // A response takes the pages of further shards only while it stays below this size.
 constexpr size_t kResponseBytes = 1 << 20;
+constexpr Duration kFreshnessPoll = std::chrono::milliseconds(250);
 
 static_assert(static_cast<int>(kv::Change::Type::kPut) == v1::WatchEvent::TYPE_PUT &&
               static_cast<int>(kv::Change::Type::kDelete) == v1::WatchEvent::TYPE_DELETE &&
@@ -21,6 +22,26 @@ static_assert(static_cast<int>(kv::Change::Type::kPut) == v1::WatchEvent::TYPE_P
 
 UserQuota* LimitedQuotaOf(Gateway& gateway, const AuthContext& auth) {
   return gateway.guard() == nullptr ? nullptr : gateway.guard()->LimitedQuotaOf(auth.user());
+}
+
+// The listing has waited for the transactions that were open at its start, and has their rows.
+// Below cluster version 4, such a row can follow the EXPIRE of the row that it has replaced. The
+// two go or stay together, or the consumer would lose the key.
+void DropListedChanges(std::vector<kv::Change>& changes, uint64_t listed_through,
+                       bool continues_command) {
+  const auto is_listed = [listed_through](const kv::Change& change) {
+    return change.later_revision != 0 && change.row.version <= listed_through;
+  };
+  if (std::ranges::none_of(changes, is_listed)) return;
+  std::vector<kv::Change> kept;
+  for (kv::Change& change : changes) {
+    if (std::exchange(continues_command, false) || !is_listed(change)) {
+      kept.push_back(std::move(change));
+    } else if (!kept.empty() && kept.back().row.key == change.row.key) {
+      kept.pop_back();
+    }
+  }
+  changes = std::move(kept);
 }
 
 }  // namespace
@@ -35,6 +56,7 @@ RangeWatch::RangeWatch(WatchContext& context, Start start)
       range_(std::move(start.range)),
       auth_(std::move(start.auth)),
       progress_interval_(start.progress_interval),
+      growth_(start.growth),
       is_listing_(start.lists),
       may_respond_(std::move(start.may_respond)),
       account_(context.gateway.budget()) {
@@ -42,7 +64,9 @@ RangeWatch::RangeWatch(WatchContext& context, Start start)
   context_.watches.Add(1);
   parts_.reserve(start.positions.size());
   for (const CursorPosition& position : start.positions) {
-    parts_.push_back({.position = position, .stage = Stage::kCatchingUp});
+    parts_.push_back({.position = position,
+                      .stage = Stage::kCatchingUp,
+                      .renew_at = context_.renewals.DueAt(range_, position.slots)});
   }
   if (parts_.empty()) Begin();
   if (!start.refusal.ok()) Fail(start.refusal);
@@ -158,7 +182,7 @@ void RangeWatch::AlignWithFeeds() {
     if (!part.is_idle) continue;
     FLOTILLA_CHECK(feed.end().has_value());
     part.position.revision = std::max(part.position.revision, *feed.end());
-    part.fresh_as_of = std::max(part.fresh_as_of, feed.fresh_as_of());
+    part.fresh_as_of = std::max(part.fresh_as_of, feed.FreshAsOf(range_));
   }
 }
 
@@ -194,19 +218,29 @@ void RangeWatch::ReadFeeds() {
 }
 
 void RangeWatch::Accept(Part& part, Page page) {
-  // The listing has waited for the transactions that were open at its start, and has their rows.
-  std::erase_if(page.events.changes, [&part](const kv::Change& change) {
-    return change.later_revision != 0 && change.row.version <= part.listed_through;
-  });
+  DropListedChanges(page.events.changes, part.listed_through, part.is_inside_command());
   if (page.events.changes.empty()) return Advance(part, page);
-  // Refusing a page this small would save nothing.
-  constexpr size_t kSmallPage = 256;
   page.bytes = page.events.ByteSize();
-  if (page.bytes > std::max(kSmallPage, account_.room())) {
+  if (growth_ != nullptr) {
+    for (const kv::Change& change : page.events.changes) {
+      page.bytes += growth_(change.row.key) + growth_(change.row.value);
+    }
+  }
+  if (!HasRoomFor(part, page.bytes)) {
     return OnFailure(part, node::Overloaded("too many bytes of answers wait to be read"), Now());
   }
   account_.Take(page.bytes);
   part.EnsureBacklog().page = std::move(page);
+}
+
+bool RangeWatch::HasRoomFor(const Part& part, size_t bytes) const {
+  // Refusing a page this small would save nothing.
+  constexpr size_t kSmallPage = 256;
+  if (bytes <= std::max(kSmallPage, account_.room())) return true;
+  // A command can be larger than any account's share, and must not stop its watch for good.
+  const AnswerBudget& budget = context_.gateway.budget();
+  const bool is_next = account_.held() == 0 || part.is_inside_command();
+  return is_next && budget.used() <= account_.held() + budget.free() / 4;
 }
 
 void RangeWatch::Advance(Part& part, Page& page) {
@@ -217,6 +251,7 @@ void RangeWatch::Advance(Part& part, Page& page) {
   part.fresh_as_of = std::max(part.fresh_as_of, page.fresh_as_of);
   part.backlog.reset();
   if (!page.next_key.empty()) part.EnsureBacklog().next_key = std::move(page.next_key);
+  if (page.next_read_at != MonoTime()) part.EnsureBacklog().retry_at = page.next_read_at;
 }
 
 void RangeWatch::TakeEvents(v1::WatchResponse& response) {
@@ -260,17 +295,23 @@ bool RangeWatch::Complete(v1::WatchResponse& response) {
         part.position.revision >= *feed.end()) {
       part.is_idle = true;
       is_awake_ = false;
-      part.fresh_as_of = std::max(part.fresh_as_of, feed.fresh_as_of());
+      part.fresh_as_of = std::max(part.fresh_as_of, feed.FreshAsOf(range_));
     }
     has_positions &= part.stage != Stage::kRegistering;
     is_following &= part.stage == Stage::kFollowing;
     fresh_as_of = std::min(fresh_as_of, part.fresh_as_of);
   }
   if (!is_listing_ && !has_positions) return false;
-  const bool has_news = !response.events().empty() || (is_following && !has_sent_cursor_);
+  // A caller waits only briefly for its first response, so a blocked watch sends one too.
+  const bool starts_blocked =
+      !is_listing_ && !has_sent_cursor_ && std::ranges::any_of(parts_, &Part::is_blocked);
+  const bool is_fresh_at_last = fresh_as_of >= opened_ && std::exchange(owes_freshness_, false);
+  const bool has_news = !response.events().empty() || (is_following && !has_caught_up_) ||
+                        starts_blocked || is_fresh_at_last;
   if (!has_news && now < ProgressDue()) return false;
 
   if (is_following) is_listing_ = false;
+  has_caught_up_ |= is_following;
   response.set_reset(std::exchange(must_reset_, false));
   response.set_partial(std::ranges::any_of(parts_, &Part::is_inside_command));
   if (!is_listing_) {
@@ -281,15 +322,22 @@ bool RangeWatch::Complete(v1::WatchResponse& response) {
     response.set_synced(true);
     has_sent_cursor_ = true;
   }
-  if (!is_listing_ && fresh_as_of != MonoTime::min()) {
-    response.set_lag_ms(std::chrono::ceil<std::chrono::milliseconds>(now - fresh_as_of).count());
-  }
-  response.set_elapsed_ms((now - opened_) / std::chrono::milliseconds(1));
+  SetTimes(response, fresh_as_of, now);
   last_response_ = now;
   context_.events.Add(response.events_size());
   UserQuota* const quota = LimitedQuotaOf(context_.gateway, *auth_);
   if (quota != nullptr && sending_bytes_ > 0) quota->Add(1, sending_bytes_, now);
   return true;
+}
+
+void RangeWatch::SetTimes(v1::WatchResponse& response, MonoTime fresh_as_of, MonoTime now) const {
+  response.set_elapsed_ms((now - opened_) / std::chrono::milliseconds(1));
+  if (is_listing_ || fresh_as_of == MonoTime::min()) return;
+  response.set_lag_ms(std::chrono::ceil<std::chrono::milliseconds>(now - fresh_as_of).count());
+  // Rounding must not hide that the caller has all changes from before its request.
+  if (fresh_as_of >= opened_) {
+    response.set_elapsed_ms(std::max(response.elapsed_ms(), response.lag_ms()));
+  }
 }
 
 // The times are rounded down, so that the responses of many idle watches leave together.
@@ -307,6 +355,8 @@ void RangeWatch::ArmTimer() {
   };
   consider(ProgressDue());
   consider(throttled_until_);
+  // A feed wakes nobody when it only gets fresher.
+  if (owes_freshness_ && is_asked()) consider(now + kFreshnessPoll);
   for (const Part& part : parts_) {
     consider(part.renew_at);
     consider(part.retry_at());

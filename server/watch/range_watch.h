@@ -34,6 +34,7 @@ class RangeWatch final : public Watch, private FeedReader {
     WatchedRange range;
     std::shared_ptr<AuthContext> auth;
     MayRespond may_respond{};
+    Growth growth = nullptr;
     node::Error refusal{};                    // unless it is ok(), the watch only reports it
     std::vector<CursorPosition> positions{};  // empty: the watch begins now
     bool lists = false;
@@ -54,6 +55,7 @@ class RangeWatch final : public Watch, private FeedReader {
     Stage next_stage = Stage::kFollowing;
     std::string next_key{};
     MonoTime fresh_as_of = MonoTime::min();
+    MonoTime next_read_at{};
     size_t bytes = 0;
   };
   // What a part needs only while it is behind. An idle watch has a part for every shard.
@@ -72,9 +74,13 @@ class RangeWatch final : public Watch, private FeedReader {
     bool is_idle = false;
     bool is_reading = false;
     bool is_renewing = false;
+    bool is_blocked = false;  // by an undecided change
     MonoTime fresh_as_of = MonoTime::min();
     MonoTime renew_at{};
     uint64_t listed_through = 0;  // the initial state has the rows up to this version
+    // The part is fresh as of that time once the transactions up to this number have ended.
+    uint64_t awaited_txns = 0;
+    MonoTime awaited_since{};
     std::unique_ptr<Backlog> backlog{};
 
     Backlog& EnsureBacklog();
@@ -86,6 +92,7 @@ class RangeWatch final : public Watch, private FeedReader {
 
   // FeedReader.
   const WatchedRange& range() const override { return range_; }
+  Duration progress_interval() const override { return progress_interval_; }
   void Wake() override;
   void Fail(const node::Error& error) override;
 
@@ -102,10 +109,12 @@ class RangeWatch final : public Watch, private FeedReader {
   void Cut(size_t part, sharding::Slot last);
   void ReadFeeds();
   void Accept(Part& part, Page page);
+  bool HasRoomFor(const Part& part, size_t bytes) const;
   void Advance(Part& part, Page& page);
   void TakeEvents(v1::WatchResponse& response);
   // Completes the response. Returns false if there is nothing to say yet.
   bool Complete(v1::WatchResponse& response);
+  void SetTimes(v1::WatchResponse& response, MonoTime fresh_as_of, MonoTime now) const;
   MonoTime ProgressDue() const;
   void ArmTimer();
 
@@ -118,6 +127,8 @@ class RangeWatch final : public Watch, private FeedReader {
                 void (RangeWatch::*handle)(size_t, Reply, MonoTime));
   void OnRenewed(size_t part, node::WriteReply reply, MonoTime sent);
   void OnRead(size_t part, node::ReadReply reply, MonoTime sent);
+  // The page has the last changes of the result's state. Decides how fresh it makes the part.
+  void NoteCaughtUp(Part& part, const kv::ReadResult& result, MonoTime sent, Page& page);
   void OnFailure(Part& part, const node::Error& error, MonoTime sent);
   size_t PageBytes() const;
 
@@ -127,6 +138,7 @@ class RangeWatch final : public Watch, private FeedReader {
   const WatchedRange range_;
   const std::shared_ptr<AuthContext> auth_;
   const Duration progress_interval_;
+  const Growth growth_;
   const MonoTime opened_ = Now();
 
   std::vector<Part> parts_;  // ascending; they cover the range's slots
@@ -135,8 +147,12 @@ class RangeWatch final : public Watch, private FeedReader {
   bool is_listing_;          // the initial state is incomplete
   bool must_reset_ = false;  // the next response is the first of a listing
   bool has_sent_cursor_ = false;
-  bool is_admitted_ = false;  // the caller has passed the first check
-  node::Error error_;         // the watch has ended unless this is ok()
+  // The watch has stopped waiting for a transaction, and owes a response once it is as fresh as
+  // its request.
+  bool owes_freshness_ = false;
+  bool has_caught_up_ = false;  // a response has left while all parts were following
+  bool is_admitted_ = false;    // the caller has passed the first check
+  node::Error error_;           // the watch has ended unless this is ok()
 
   Done done_;  // null while the caller sends a response
   MayRespond may_respond_;

@@ -12,6 +12,15 @@
 
 namespace flotilla::server {
 
+namespace {
+
+// A part that has met an undecided change reads again after this long.
+constexpr Duration kBlockedReadInterval = std::chrono::milliseconds(250);
+// A watch that starts waits this long for the open transactions in its range.
+constexpr Duration kOpenTxnWait = std::chrono::milliseconds(250);
+
+}  // namespace
+
 void RangeWatch::SendRequests() {
   const MonoTime now = Now();
   awaits_feed_ = false;
@@ -86,12 +95,14 @@ void RangeWatch::OnRenewed(size_t index, node::WriteReply reply, MonoTime sent) 
   Cut(index, reply.result.arc->last);
   Part& part = parts_[index];
   part.renew_at = sent + context_.options.renew_interval;
+  context_.renewals.Add(range_, part.position.slots, sent);
   if (part.stage != Stage::kRegistering) return;
   if (is_listing_) part.listed_through = reply.result.version;
   Page start{.events = {.through = reply.result.version},
              .next_stage = is_listing_ ? Stage::kListing : Stage::kFollowing,
              .next_key = is_listing_ ? range_.from() : "",
-             .fresh_as_of = sent};
+             // Only a listing waits for the transactions that are open now.
+             .fresh_as_of = is_listing_ ? sent : MonoTime::min()};
   Advance(part, start);
 }
 
@@ -139,15 +150,49 @@ void RangeWatch::OnRead(size_t index, node::ReadReply reply, MonoTime sent) {
     return Fail(node::Compacted("the changes after the cursor are no longer stored"));
   }
   page.next_stage = page.events.has_more ? Stage::kCatchingUp : Stage::kFollowing;
-  if (!page.events.has_more) page.fresh_as_of = sent;
+  part.is_blocked = page.events.has_more && page.events.through == part.position.revision;
+  if (part.is_blocked) page.next_read_at = Now() + kBlockedReadInterval;
+  if (!page.events.has_more) NoteCaughtUp(part, result, sent, page);
   Accept(part, std::move(page));
+}
+
+void RangeWatch::NoteCaughtUp(Part& part, const kv::ReadResult& result, MonoTime sent, Page& page) {
+  if (result.rows.empty()) {
+    page.fresh_as_of = sent;
+    return;
+  }
+  // A busy range always has open transactions, so the part waits only for those of one moment.
+  const uint64_t oldest = result.rows.front().value_or(kv::Row()).version;
+  if (part.awaited_txns == 0) {
+    part.awaited_txns = result.revision;
+    part.awaited_since = sent;
+  }
+  const Duration waited = Now() - part.awaited_since;
+  if (oldest > part.awaited_txns) {
+    page.fresh_as_of = part.awaited_since;
+    part.awaited_txns = 0;
+  } else if (!has_caught_up_ && waited < kOpenTxnWait) {
+    // The feed would vouch for this moment much later, and Mirror::Sync is waiting.
+    page.next_stage = Stage::kCatchingUp;
+    page.next_read_at = Now() + std::max<Duration>(waited / 4, std::chrono::milliseconds(1));
+  } else if (!has_caught_up_) {
+    owes_freshness_ = true;
+  }
 }
 
 void RangeWatch::OnFailure(Part& part, const node::Error& error, MonoTime sent) {
   const MonoTime now = Now();
   Backlog& backlog = part.EnsureBacklog();
   backlog.retry_at = now + FailureStreak::kRetryDelay;
-  if (const std::optional<node::Error> last = backlog.failures.Add(error, sent, now)) Fail(*last);
+  std::optional<node::Error> last = backlog.failures.Add(error, sent, now);
+  if (!last.has_value()) return;
+  // The shard answers its feed, so it has a leader. A listing may have waited for a locked key.
+  if (error.reason == node::Reason::kDeadlineExceeded &&
+      context_.feeds.Of(part.position.slots.first).is_live()) {
+    last->reason = error.reason;
+    last->message = error.message;
+  }
+  Fail(*last);
 }
 
 // Pages shrink while slow callers hold much of the node's memory for answers.

@@ -7,6 +7,7 @@
 #include "node/node.h"
 #include "server/gateway/gateway.h"
 #include "server/watch/change_feeds.h"
+#include "server/watch/recent_renewals.h"
 #include "server/watch/request_queue.h"
 #include "server/watch/step_queue.h"
 #include "server/watch/watch_hub.h"
@@ -26,6 +27,7 @@ struct WatchContext {
   WatchIndex index{};
   ChangeFeeds feeds{node, gateway.executor(), gateway.clock(), index};
   RequestQueue requests{};
+  RecentRenewals renewals{options.renew_interval / 64};
   StepQueue steps{gateway.executor()};
   Lifetime lifetime{};
 };

@@ -71,9 +71,10 @@ void WatchHub::AfterDueWork(Task task) { context_->steps.Post(std::move(task)); 
 
 std::unique_ptr<Watch> WatchHub::Open(const v1::WatchRequest& request,
                                       std::shared_ptr<AuthContext> auth,
-                                      Watch::MayRespond may_respond) {
+                                      Watch::MayRespond may_respond, Watch::Growth growth) {
   RangeWatch::Start start{
       .range = {"", ""}, .auth = std::move(auth), .may_respond = std::move(may_respond)};
+  start.growth = growth;
   if (const absl::Status valid = CheckWatchRequest(request, *context_->options.limits);
       !valid.ok()) {
     start.refusal = node::InvalidRequest(valid);

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <string_view>
 
 #include "absl/functional/any_invocable.h"
 #include "base/clock.h"
@@ -35,6 +36,8 @@ class Watch {
   // responds. After a no, it reports only an error until Resume is called. Such a port charges the
   // responses to the budget for answers itself.
   using MayRespond = absl::AnyInvocable<bool()>;
+  // For a port whose encoding makes a key or a value longer. It returns by how many bytes.
+  using Growth = size_t (*)(std::string_view bytes);
 
   virtual ~Watch() = default;
 
@@ -63,7 +66,8 @@ class WatchHub {
   // A refusal is reported by the watch's first Next. The watch checks the caller's login,
   // permissions and rate limits before each response.
   std::unique_ptr<Watch> Open(const v1::WatchRequest& request, std::shared_ptr<AuthContext> auth,
-                              Watch::MayRespond may_respond = nullptr);
+                              Watch::MayRespond may_respond = nullptr,
+                              Watch::Growth growth = nullptr);
   // Runs `task` once the watches have done the work that is due now.
   void AfterDueWork(Task task);
   // Ends all watches, so that their callers move to other nodes. Call it when the node stops.

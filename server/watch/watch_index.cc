@@ -13,7 +13,7 @@ void WatchIndex::Add(FeedReader& reader) {
   if (is_new) ++prefix_lengths_[entry->first.size()];
   entry->second.push_back(&reader);
   if (!range.slots().IsWholeRing()) single_slots_.insert(range.slots().first);
-  ++size_;
+  progress_intervals_.insert(reader.progress_interval());
 }
 
 void WatchIndex::Remove(FeedReader& reader) {
@@ -27,11 +27,11 @@ void WatchIndex::Remove(FeedReader& reader) {
     by_prefix_.erase(entry);
   }
   if (!range.slots().IsWholeRing()) single_slots_.erase(single_slots_.find(range.slots().first));
-  --size_;
+  progress_intervals_.erase(progress_intervals_.find(reader.progress_interval()));
 }
 
 bool WatchIndex::HasReadersOf(const sharding::Arc& slots) const {
-  if (size_ > single_slots_.size()) return true;
+  if (size() > single_slots_.size()) return true;
   const auto next = single_slots_.lower_bound(slots.first);
   return next != single_slots_.end() && slots.Contains(*next);
 }

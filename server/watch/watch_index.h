@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "base/clock.h"
 #include "kv/history.h"
 #include "node/api/request.h"
 #include "server/watch/watched_range.h"
@@ -21,6 +22,7 @@ namespace flotilla::server {
 class FeedReader {
  public:
   virtual const WatchedRange& range() const = 0;
+  virtual Duration progress_interval() const = 0;
   // A feed is about to advance over something that concerns the watch.
   virtual void Wake() = 0;
   // Ends the watch, which leaves the index.
@@ -35,7 +37,9 @@ class WatchIndex {
   void Add(FeedReader& reader);
   void Remove(FeedReader& reader);
 
-  size_t size() const { return size_; }
+  size_t size() const { return progress_intervals_.size(); }
+  // Precondition: there is a reader.
+  Duration shortest_progress_interval() const { return *progress_intervals_.begin(); }
   bool HasReadersOf(const sharding::Arc& slots) const;
   std::vector<FeedReader*> ReadersOf(const sharding::Arc& slots) const;
   void WakeReadersOf(const kv::Change& change) const;
@@ -45,7 +49,7 @@ class WatchIndex {
   std::map<std::string, std::vector<FeedReader*>, std::less<>> by_prefix_;
   std::map<size_t, size_t> prefix_lengths_;     // with the number of prefixes of that length
   std::multiset<sharding::Slot> single_slots_;  // of the readers that have only one
-  size_t size_ = 0;
+  std::multiset<Duration> progress_intervals_;  // of all readers
 };
 
 }  // namespace flotilla::server

@@ -40,6 +40,7 @@ class WatchedRange {
 
   const std::string& from() const { return from_; }
   const std::string& to() const { return to_; }
+  uint32_t fingerprint() const { return fingerprint_; }
   // One slot if all keys of the range share it, and else all slots.
   const sharding::Arc& slots() const { return slots_; }
   // Every key of the range begins with this.

@@ -113,4 +113,7 @@ MUTANTS: list[Mutant] = [
     mutant("event_overtakes_a_transaction", "A write passes the intents of its watched slot.",
            "kv/rows/lock_checks.cc", "watched->Covers(lock.key)", "lock.key.empty()",
            ("overtaken event",)),
+    mutant("lag_ignores_open_transactions", "A watch is current while a shard has yet to finish.",
+           "kv/apply/read.cc", "if (!page.has_more) result_.rows =",
+           "if (page.is_compacted) result_.rows =", ("lag",)),
 ]

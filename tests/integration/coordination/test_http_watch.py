@@ -159,6 +159,18 @@ def test_a_reader_that_stalls_delays_nobody_and_misses_nothing(node: Node) -> No
     assert [stalled.next().data["version"] for _ in versions] == versions
 
 
+def test_an_event_beyond_a_callers_share_of_memory_does_not_end_its_watch(
+        make_cluster: MakeCluster) -> None:
+    flags = [*ONE_SHARD, "--http.keys", "--request.max-answer-size=64MiB"]
+    node = make_cluster(1, flags).start().nodes[0]
+    events = Events(node, "/v1/watch").synced()
+    # JSON takes six bytes for each of these.
+    puts = [{"put": {"key": b"{k}%d" % number, "value": bytes(1_000_000)}} for number in range(3)]
+    assert all(result.HasField("batch")
+               for result in Caller(node).pipeline([{"batch": {"operations": puts}}]))
+    assert [events.next().name for _ in puts] == ["put"] * 3
+
+
 def test_streams_are_limited_leave_room_for_probes_and_end_with_their_readers(
         make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1, [*ONE_SHARD, "--http.keys"])

@@ -47,6 +47,7 @@ flotilla_test(txn_simulation
     interleavings_test.cc
     list_judge_test.cc
     txn_judges_test.cc
+    watch_interleavings_test.cc
   DEPS
     flotilla::simulation_transactions
 )

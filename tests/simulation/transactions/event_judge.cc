@@ -47,6 +47,10 @@ class ListFollower {
   std::map<std::string, size_t> seen_;                    // the length of each list
 };
 
+bool WasAnsweredBefore(const ListCall& call, Duration time) {
+  return call.fate == CallFate::kCommitted && call.completed < time;
+}
+
 bool WasWritten(const std::string& key, const Elements& list, const ListHistory& history) {
   const auto all = history.final_lists.find(key);
   return !list.empty() && all != history.final_lists.end() &&
@@ -72,12 +76,20 @@ std::string JudgeEvents(const WatchedLists& watch, const ListHistory& history) {
     for (const uint64_t element : follower.Owed(event.key, event.list)) {
       if (&follower.CallOf(element) != &call) return wrong("missing event: before ");
     }
+    if (WasAnsweredBefore(call, event.complete_until)) return wrong("lag: lag_ms hid ");
     follower.Follow(event);
     Duration& invoked = latest[sharding::SlotOf(event.key)];
     if (call.fate == CallFate::kCommitted && std::max(call.completed, watch.synced_at) < invoked) {
       return wrong("overtaken event: ");
     }
     invoked = std::max(invoked, call.invoked);
+  }
+  for (const auto& [key, list] : history.final_lists) {
+    if (!key.starts_with(watch.prefix)) continue;
+    for (const uint64_t element : follower.Owed(key, list)) {
+      if (!WasAnsweredBefore(follower.CallOf(element), watch.complete_until)) continue;
+      return absl::StrCat("lag: lag_ms hides ", key, " += ", element);
+    }
   }
   return "";
 }

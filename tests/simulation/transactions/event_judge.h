@@ -15,6 +15,8 @@ struct WatchedLists {
   struct Event {
     std::string key;
     Elements list;
+    // An earlier response had said that all calls which were answered before this had arrived.
+    Duration complete_until{};
   };
 
   std::string prefix;  // of the watched keys
@@ -24,11 +26,12 @@ struct WatchedLists {
   bool has_initial_state = false;
   ListsByKey listed{};
   std::vector<Event> events{};
+  Duration complete_until{};  // by the lags of all responses
 };
 
 // Returns the first wrong event, or an empty text. Every call must have one event for each key, or
 // one for each append. Within a slot, no event may precede that of a call which had been answered
-// before its own call began.
+// before its own call began. No lag may hide a call that had been answered.
 std::string JudgeEvents(const WatchedLists& watch, const ListHistory& history);
 
 // Names a key whose last change the watch is still owed, or returns an empty text.

@@ -1,6 +1,8 @@
 #include "tests/simulation/transactions/list_watchers.h"
 
+#include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "flotilla/v1/watch.pb.h"
 #include "tests/simulation/transactions/list_workload.h"
@@ -23,6 +25,7 @@ void ListWatchers::Open(Watcher& watcher) {
   request.set_end_key(SpanOfPrefix(watcher.watches_mortal_keys ? kMortalPrefix : kListPrefix).to);
   request.set_cursor(watcher.cursor);
   request.set_initial_state(watcher.lists.has_initial_state);
+  request.set_progress_interval_ms(random_.Pick<uint32_t>({0, 200}));
   watcher.watch = ports_.Open(request);
   Read(watcher);
 }
@@ -30,6 +33,8 @@ void ListWatchers::Open(Watcher& watcher) {
 void ListWatchers::Abandon(Watcher& watcher) {
   abandoned_.push_back(watcher.lists);
   watcher.lists.events.clear();
+  watcher.lists.complete_until = {};
+  watcher.versions.clear();
   watcher.cursor.clear();
 }
 
@@ -59,6 +64,7 @@ void ListWatchers::OnResponse(Watcher& watcher, const v1::WatchResponse& respons
   if (response.reset()) {
     lists.listed.clear();
     watcher.gone.clear();
+    watcher.versions.clear();
   }
   for (const v1::WatchEvent& event : response.events()) {
     const std::string& key = event.row().key();
@@ -66,17 +72,27 @@ void ListWatchers::OnResponse(Watcher& watcher, const v1::WatchResponse& respons
       run_.record.Trace("a watch gets " + v1::WatchEvent::Type_Name(event.type()) + " " + key +
                         " " + event.row().value());
     }
+    const uint64_t version = event.row().version();
+    if (std::exchange(watcher.versions[key], version) >= version) {
+      run_.record.Fail("repeated event: the version of " + key + " has not risen");
+    }
     if (key.starts_with(kMortalPrefix)) {
       if (watcher.gone.contains(key)) run_.record.Fail("invented event: " + key + " was gone");
       if (event.type() != v1::WatchEvent::TYPE_PUT) watcher.gone.insert(key);
     } else if (is_listing) {
       lists.listed[key] = ParseList(event.row().value());
     } else {
-      lists.events.push_back({key, ParseList(event.row().value())});
+      lists.events.push_back({key, ParseList(event.row().value()), lists.complete_until});
       run_.record.Mark("txn.event_checked");
     }
   }
   watcher.cursor = response.cursor();
+  if (!response.has_lag_ms()) return;
+  // A slow clock shows less time than has passed.
+  const auto lag_ms = static_cast<int64_t>(std::min<uint64_t>(response.lag_ms(), 1'000'000));
+  const std::chrono::microseconds lag(
+      lag_ms * 1'000'000'000 / (1'000'000 - run_.options.nemesis.clock_error_ppm) + 1);
+  lists.complete_until = std::max(lists.complete_until, run_.world.now() - lag);
 }
 
 std::string ListWatchers::WhatIsOwed(const ListHistory& history) const {

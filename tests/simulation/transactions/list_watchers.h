@@ -4,7 +4,9 @@
 #ifndef FLOTILLA_TESTS_SIMULATION_TRANSACTIONS_LIST_WATCHERS_H_
 #define FLOTILLA_TESTS_SIMULATION_TRANSACTIONS_LIST_WATCHERS_H_
 
+#include <cstdint>
 #include <deque>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -31,8 +33,9 @@ class ListWatchers {
  private:
   struct Watcher {
     WatchedLists lists;
-    bool watches_mortal_keys = false;  // in addition
-    std::set<std::string> gone{};      // of those keys
+    bool watches_mortal_keys = false;            // in addition
+    std::set<std::string> gone{};                // of those keys
+    std::map<std::string, uint64_t> versions{};  // of the last event of each key
     std::string cursor{};
     CoordinationPorts::WatchId watch{};
   };

@@ -66,6 +66,7 @@ constexpr std::string_view kTransactionsMarks[] = {
     "txn.expired_under_shared_lock",
     "txn.finished_in_child",
     "txn.finishes_lost",
+    "txn.intents_recorded",
     "txn.lease_was_ending",
     "txn.page_ended_at_lock",
     "txn.prepared_in_part",

@@ -69,6 +69,13 @@ TEST_F(EventJudgeTest, ACallHasAnEventForEachKeyOrEachAppend) {
   EXPECT_EQ(Judge({{x_, {1}}, {x_, {1, 2}}, {y_, {3}}, {x_, {1, 2, 4}}}), "");
 }
 
+TEST_F(EventJudgeTest, ALagMustNotHideAnAnsweredCall) {
+  EXPECT_EQ(Judge({{x_, {1, 2}, seconds(3)}, {y_, {3}}, {x_, {1, 2, 4}}}), "");
+  EXPECT_THAT(Judge({{x_, {1, 2}, seconds(4)}}), StartsWith("lag"));
+  watch_.complete_until = seconds(6);
+  EXPECT_THAT(Judge({{x_, {1, 2}}}), StartsWith("lag"));
+}
+
 TEST_F(EventJudgeTest, NamesWrongEvents) {
   EXPECT_THAT(Judge({{x_, {1, 2}}, {x_, {1, 2}}}), StartsWith("repeated event"));
   EXPECT_THAT(Judge({{x_, {1, 3}}}), StartsWith("invented event"));

@@ -178,6 +178,8 @@ void TxnOracle::MarkSituations(const ReplayedStep& step) {
     MarkIf(has_run, "txn.condition_false_in_participant");
     MarkIf(result.arc.has_value() && result.arc->last < prepare->slots.last,
            "txn.prepared_in_part");
+  } else if (std::holds_alternative<kv::RecordIntents>(operation)) {
+    MarkIf(has_run, "txn.intents_recorded");
   } else if (std::holds_alternative<kv::HoldRanges>(operation)) {
     MarkIf(has_run && !step.after.txns.parts.empty(), "snapshot.hold_met_locks");
   } else if (std::holds_alternative<kv::SplitShard>(operation)) {
