@@ -14,8 +14,7 @@ namespace {
 // The node's clock may run faster than ours by one part in this many: NTP slews each by half that.
 constexpr int kClockRateParts = 1000;
 // That allowance and a slow connection set-up make the lag too high for the rest of a stream. So a
-// new stream replaces one whose responses seem older than this and than the progress interval.
-constexpr Duration kLargestOverstatement = std::chrono::milliseconds(500);
+// new stream replaces one whose responses seem older than the progress interval.
 constexpr Duration kShortestStream = std::chrono::seconds(10);
 // The patience grows up to this factor: while the node starts other watches, and after silent
 // streams, because a response may be large and the network slow.
@@ -52,7 +51,7 @@ ResumingWatch::~ResumingWatch() { executor_.Cancel(timer_); }
 void ResumingWatch::Open() {
   stream_.reset();
   partial_.reset();
-  stream_has_responded_ = false;
+  stream_has_responded_ = stream_has_caught_up_ = is_refresh_due_ = false;
   choice_ = router_.choice();
   opened_at_ = clock_.Now();
   stream_ = router_.Open(options_.request, *this);
@@ -72,7 +71,8 @@ void ResumingWatch::ReadStream() {
 }
 
 void ResumingWatch::Refresh() {
-  const bool is_idle = reading_ && stream_ != nullptr && stream_has_responded_ && !partial_;
+  is_refresh_due_ = true;
+  const bool is_idle = reading_ && stream_ != nullptr && stream_has_caught_up_ && !partial_;
   if (is_idle && !options_.request.cursor.empty()) Open();
 }
 
@@ -89,14 +89,18 @@ void ResumingWatch::OnResponse(WatchResponse response) {
 
   const MonoTime written_at =
       std::min(now, opened_at_ + response.elapsed - response.elapsed / kClockRateParts);
-  if (const auto lag = std::exchange(batch.lag, std::nullopt))
-    update.complete_at = written_at - *lag;
+  if (const auto lag = std::exchange(batch.lag, std::nullopt)) {
+    // Both times are on the node's clock, so its rate does not matter here.
+    stream_has_caught_up_ |= *lag <= response.elapsed;
+    update.complete_at =
+        std::max(written_at - *lag, stream_has_caught_up_ ? opened_at_ : MonoTime::min());
+  }
   if (batch.synced) {
     options_.request.cursor = batch.cursor;
-    const Duration allowed =
-        std::max<Duration>(kLargestOverstatement, options_.request.progress_interval);
-    const bool is_overstated = now - written_at > allowed && now - opened_at_ > kShortestStream;
-    if (is_overstated && !batch.partial) stream_.reset();
+    const bool is_overstated =
+        now - written_at > options_.request.progress_interval && now - opened_at_ > kShortestStream;
+    const bool refreshes = is_refresh_due_ && stream_has_caught_up_;
+    if ((is_overstated || refreshes) && !batch.partial) stream_.reset();
   } else {
     // The consumer has part of a listing, so the next stream must begin another.
     options_.request.cursor.clear();

@@ -54,7 +54,8 @@ class ResumingWatch final : private WatchStreamEvents {
 
   // Precondition: the sink has had an update since the last Read.
   void Read();
-  // Makes an idle watch ask for a response now, by opening a new stream.
+  // Asks for an update that is complete as of now. It opens a new stream, for which the node reads
+  // every shard. Calls that come while a stream catches up share the next one.
   void Refresh();
 
  private:
@@ -83,6 +84,8 @@ class ResumingWatch final : private WatchStreamEvents {
   WatchRouter::Choice choice_;
   MonoTime opened_at_;
   bool stream_has_responded_ = false;
+  bool stream_has_caught_up_ = false;  // an update was complete as of opened_at_
+  bool is_refresh_due_ = false;
   std::optional<WatchBatch> partial_;  // of this stream
 
   bool has_responded_ = false;  // on any stream

@@ -161,6 +161,22 @@ TEST_P(CoordinationContract, AMirrorServesItsRangeAndFollowsChanges) {
   EXPECT_EQ(mirror->Scan({"m/c", ""})->entries.at(0).value, "3");
 }
 
+TEST_P(CoordinationContract, SyncShowsATransactionWithoutWaitingForAProgressReport) {
+  auto mirror =
+      kv().OpenMirror(KeyRange::Prefix("s/"), {.progress_interval = milliseconds(60'000)});
+  ASSERT_TRUE(mirror.ok()) << mirror.status();
+  for (int round = 1; round <= 10; ++round) {
+    std::vector<Mutation> increments;
+    for (const char* key : {"s/a", "s/b", "s/c", "s/d"})
+      increments.push_back(Mutation::Increment(key));
+    ASSERT_TRUE(kv().Batch(increments).ok());
+    ASSERT_TRUE(mirror->Sync(kLongWait).ok());
+    const auto rows = mirror->Scan();
+    ASSERT_EQ(rows->entries.size(), increments.size());
+    for (const Entry& entry : rows->entries) EXPECT_EQ(entry.value, std::to_string(round));
+  }
+}
+
 // Each batch is larger than one response of a node.
 TEST_P(CoordinationContract, AMirrorNeverShowsHalfACommand) {
   std::vector<std::string> keys;

@@ -95,6 +95,29 @@ TEST(FakeKvClient, AMirrorListsAgainAfterCompactionAndReportsTheDifferences) {
   EXPECT_EQ(mirror->size(), 2);
 }
 
+TEST(FakeKvClient, AMirrorShowsEachSlotsPartOfATransactionSeparately) {
+  testing::FakeKvClient kv;
+  std::vector<std::string> steps;
+  MirrorOptions options;
+  options.on_change = [&](const std::vector<WatchEvent>& events) {
+    std::string& step = steps.emplace_back();
+    for (const WatchEvent& event : events) step += Describe(event) + ";";
+  };
+  const auto mirror = kv.OpenMirror(KeyRange::All(), options);
+  ASSERT_TRUE(kv.Batch({Mutation::Put("{a}1", "1"), Mutation::Put("b", "1"),
+                        Mutation::Increment("b"), Mutation::Put("{a}2", "1")})
+                  .ok());
+  EXPECT_EQ(steps, (std::vector<std::string>{"put {a}1=1;put {a}2=1;", "put b=2;"}));
+}
+
+TEST(FakeKvClient, AMirrorAsksForProgressOftenEnoughForItsLimit) {
+  using namespace std::chrono_literals;
+  testing::FakeKvClient kv;
+  const auto mirror = kv.OpenMirror(KeyRange::All(), {.max_lag = 1s});
+  kv.AdvanceTime(400ms);
+  EXPECT_LE(mirror->lag(), 125ms);
+}
+
 TEST(FakeKvClient, AMirrorRefusesReadsWhileItsLagIsAboveTheLimit) {
   using namespace std::chrono_literals;
   testing::FakeKvClient kv;

@@ -104,6 +104,22 @@ TEST_F(ResumingWatchTest, ResumesFromItsCursorOnADiscoveredNode) {
   EXPECT_TRUE(errors_.empty());
 }
 
+TEST_F(ResumingWatchTest, RefreshesShareTheStreamAfterTheOneThatIsCatchingUp) {
+  Start();
+  Respond({.cursor = "1", .synced = true, .lag = milliseconds(500)});
+  time_.RunFor(milliseconds(5));
+  watch_->Refresh();
+  watch_->Refresh();
+  EXPECT_EQ(nodes_.opened.size(), 1);
+  const WatchBatch current{.cursor = "2", .synced = true, .lag = milliseconds(3)};
+  Respond(current, milliseconds(3));
+  EXPECT_EQ(updates_.back().complete_at, start_);
+  time_.RunFor(milliseconds(5));
+  Respond(current, milliseconds(3));
+  EXPECT_EQ(updates_.back().complete_at, start_ + milliseconds(5));
+  EXPECT_EQ(nodes_.opened.size(), 2);
+}
+
 TEST_F(ResumingWatchTest, EveryOtherAttemptGoesToAConfiguredEndpointWithGrowingDelays) {
   Start();
   Respond(At("1"));

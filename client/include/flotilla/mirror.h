@@ -32,7 +32,8 @@ struct MirrorOptions {
   // Reads fail with UNAVAILABLE (reason::kStale) while the lag is above this. 0: no limit.
   std::chrono::milliseconds max_lag{0};
   // How often an idle mirror learns that it is up to date, as in WatchOptions. A healthy mirror's
-  // lag stays below this interval plus about two seconds.
+  // lag stays below three intervals plus about 300 ms. With max_lag, the default shrinks to an
+  // eighth of that limit, but not below 100 ms.
   std::chrono::milliseconds progress_interval{500};
   // Of the first listing; 0: the client's default.
   std::chrono::milliseconds timeout{0};
@@ -40,14 +41,16 @@ struct MirrorOptions {
   // values exceed this size. While it lists again, it holds two copies.
   size_t max_bytes = 256 << 20;
   // Called after reads have begun to show these changes, which follow the first listing. A new
-  // listing is reported as its differences. It runs on the client's thread, so it must not block.
+  // listing is reported as its differences, whose deletions have no version. It runs on the
+  // client's thread, so it must not block.
   std::function<void(const std::vector<WatchEvent>& changes)> on_change{};
 };
 
 // Each hash slot of a mirror is in a state that the store once had, and never goes back to an older
-// one, unless the cluster is restored. So a read never sees half a command. If the mirror falls
-// behind the history, it lists the range again and serves the old rows until that is complete. An
-// expired key stays until its event arrives.
+// one, unless the cluster is restored. Different slots advance independently, so a read can see
+// half of a transaction unless its keys share a hash tag. If the mirror falls behind the history,
+// it lists the range again and serves the old rows until that is complete. An expired key stays
+// until its event arrives.
 //
 // Thread-safe. A mirror may outlive its client. It then keeps its rows, and its lag grows.
 class FLOTILLA_EXPORT Mirror {
@@ -68,8 +71,9 @@ class FLOTILLA_EXPORT Mirror {
   // The mirror has every change that was acknowledged longer ago than this. The bound may be too
   // high, but never too low: it keeps growing while the network, the node or this process stalls.
   std::chrono::milliseconds lag() const;
-  // Waits until the mirror has every change that was acknowledged before this call. It fails with
-  // DEADLINE_EXCEEDED after `limit`, or with status().
+  // Waits until the mirror has every change that was acknowledged before this call, which
+  // takes about one read of each shard. It fails with DEADLINE_EXCEEDED after `limit`, or with
+  // status().
   Status Sync(std::chrono::milliseconds limit) const;
   // OK while the mirror follows the store or tries to. Otherwise the error that has ended its
   // watch, such as PERMISSION_DENIED.

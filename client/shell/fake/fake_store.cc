@@ -178,6 +178,21 @@ StatusOr<std::vector<MutationResult>> FakeStore::ApplyAll(const std::vector<Muta
     }
     results.push_back(*result);
   }
+  const auto differ_in_slot = [](const Mutation& a, const Mutation& b) {
+    return HashSlot(a.key) != HashSlot(b.key);
+  };
+  if (std::ranges::adjacent_find(mutations, differ_in_slot) == mutations.end()) return results;
+  // A transaction across shards reports only what becomes of each key.
+  std::map<std::string, uint64_t> last_versions;
+  for (size_t i = changes; i < changes_.size(); ++i) {
+    last_versions[changes_[i].entry.key] = changes_[i].entry.version;
+  }
+  std::erase_if(changes_, [&](const WatchEvent& change) {
+    const std::string& key = change.entry.key;
+    if (change.entry.version <= revision) return false;
+    return change.entry.version != last_versions[key] ||
+           !(rows.contains(key) || rows_.contains(key));
+  });
   return results;
 }
 

@@ -1,10 +1,12 @@
 #include "client/shell/fake/fake_watches.h"
 
+#include <algorithm>
 #include <cstring>
 #include <functional>
 #include <optional>
 #include <random>
 #include <utility>
+#include <vector>
 
 #include "client/shell/fake/fake_checks.h"
 
@@ -27,6 +29,16 @@ size_t BytesOfChange(const WatchEvent& event) {
 
 KeyRange RangeOf(const WatchRequest& request) {
   return request.key.empty() ? request.range : KeyRange{request.key, request.key + '\0'};
+}
+
+// The slots keep the order of their first changes.
+void GroupBySlot(std::vector<WatchEvent>& changes) {
+  std::map<uint16_t, size_t> places;
+  for (const WatchEvent& change : changes)
+    places.try_emplace(HashSlot(change.entry.key), places.size());
+  std::ranges::stable_sort(changes, {}, [&places](const WatchEvent& change) {
+    return places.at(HashSlot(change.entry.key));
+  });
 }
 
 Status HistoryIsGone() {
@@ -114,9 +126,18 @@ class FakeWatches::Stream final : public WatchStream {
             {WatchEvent::Type::kPut, FakeStore::ToEntry(row->first, row->second)});
       }
     }
+    const Change* last = nullptr;
     for (; cursor_.position < watches_.end(); ++cursor_.position) {
-      const WatchEvent& event = watches_.history_[cursor_.position - watches_.first_];
-      if (Contains(event.entry.key)) batch.events.push_back(event);
+      const Change& change = watches_.history_[cursor_.position - watches_.first_];
+      if (!Contains(change.event.entry.key)) continue;
+      // Any two slots may be in different shards, which report their parts separately.
+      if (last != nullptr && last->command == change.command &&
+          HashSlot(last->event.entry.key) != HashSlot(change.event.entry.key)) {
+        batch.lag.reset();
+        break;
+      }
+      batch.events.push_back(change.event);
+      last = &change;
     }
     return batch;
   }
@@ -148,16 +169,18 @@ void FakeWatches::Publish() {
   std::vector<WatchEvent> changes = store_.TakeChanges();
   if (changes.empty()) return;
   TrimTo(kHistoryBytes);
+  GroupBySlot(changes);
+  const uint64_t command = end();
   for (WatchEvent& change : changes) {
     bytes_ += BytesOfChange(change);
-    history_.push_back(std::move(change));
+    history_.push_back({std::move(change), command});
   }
   for (const auto& [number, stream] : streams_) stream->Wake();
 }
 
 void FakeWatches::TrimTo(size_t bytes) {
   for (; bytes_ > bytes; ++first_) {
-    bytes_ -= BytesOfChange(history_.front());
+    bytes_ -= BytesOfChange(history_.front().event);
     history_.pop_front();
   }
 }

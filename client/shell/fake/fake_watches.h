@@ -30,6 +30,10 @@ class FakeWatches final : public WatchChannel {
 
  private:
   class Stream;
+  struct Change {
+    WatchEvent event;
+    uint64_t command = 0;  // the position of its command's first change
+  };
 
   // Changes are numbered from 0, and a position is the number of the next one to send.
   uint64_t end() const { return first_ + history_.size(); }
@@ -39,7 +43,7 @@ class FakeWatches final : public WatchChannel {
   FakeLoop& loop_;
   const uint64_t cluster_;  // tells the cursors of different fakes apart
 
-  std::deque<WatchEvent> history_;  // since the first watch
+  std::deque<Change> history_;  // since the first watch
   uint64_t first_ = 0;
   size_t bytes_ = 0;
   std::map<uint64_t, Stream*> streams_;  // in the order of opening

@@ -72,7 +72,6 @@ class Coordinator {
   MonoTime Now() const { return host_.clock->Now(); }
   // `timeout`, or the client's default.
   Duration TimeoutOr(std::chrono::milliseconds timeout) const;
-  bool has_manual_clock() const { return host_.drive != nullptr; }
   const Status& closed_status() const { return closed_status_; }
   // Runs task(true) on the executor, or task(false) at once after Close.
   void Post(absl::AnyInvocable<void(bool on_executor)> task);

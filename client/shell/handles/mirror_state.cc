@@ -11,6 +11,12 @@ StatusOr<Mirror> MirrorState::Open(const std::shared_ptr<Coordinator>& coordinat
                                    MirrorOptions options, client::ResumingWatch::Options watch) {
   // The watch's own timeout comes first, because its error names the cause.
   const client::RealDeadline deadline(watch.timeout + Duration(std::chrono::milliseconds(100)));
+  const std::chrono::milliseconds max_lag = options.max_lag;
+  if (max_lag.count() > 0 && options.progress_interval == MirrorOptions().progress_interval) {
+    constexpr std::chrono::milliseconds kShortestInterval(100);
+    watch.request.progress_interval =
+        std::clamp(max_lag / 8, kShortestInterval, options.progress_interval);
+  }
   auto state = std::make_shared<MirrorState>(coordinator, std::move(range), std::move(options));
   const std::shared_ptr<WatchState> watch_state = WatchState::Start(
       coordinator, std::move(watch),
@@ -18,6 +24,8 @@ StatusOr<Mirror> MirrorState::Open(const std::shared_ptr<Coordinator>& coordinat
   state->watch_ = watch_state;
   Mirror mirror(state, Subscription(watch_state));
   if (Status failed = state->Await(MonoTime::min(), deadline); !failed.ok()) return failed;
+  // The time for connecting and logging in counts as lag for as long as the first stream lasts.
+  if (max_lag.count() > 0 && state->lag() > max_lag / 8) watch_state->Refresh();
   return mirror;
 }
 
@@ -174,10 +182,7 @@ Status MirrorState::status() const {
 
 Status MirrorState::Sync(std::chrono::milliseconds limit) const {
   const MonoTime now = coordinator_->Now();
-  // No progress report is due while the clock stands still.
-  if (const auto watch = watch_.lock(); watch != nullptr && coordinator_->has_manual_clock()) {
-    watch->Refresh();
-  }
+  if (const auto watch = watch_.lock()) watch->Refresh();
   return Await(now, client::RealDeadline(limit));
 }
 

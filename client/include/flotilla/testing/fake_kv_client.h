@@ -1,6 +1,7 @@
 // An in-memory store for testing programs that take a KvClient. It keeps the real client's
 // contract: versions, conditions, transactions, limits, scan order, paging and snapshots,
-// and watches, leases and locks. It behaves like a cluster with one shard.
+// and watches, leases and locks. It behaves like a cluster with one shard, except that watches and
+// mirrors get each hash slot's part of a write separately, as they may from a larger cluster.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TESTING_FAKE_KV_CLIENT_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_TESTING_FAKE_KV_CLIENT_H_
 
