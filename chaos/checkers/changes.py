@@ -10,6 +10,7 @@ import collections
 import dataclasses
 from collections.abc import Iterable, Iterator, Sequence
 
+from chaos.calls import tag_of
 from chaos.checkers.feeds import DELETE, EXPIRE, PUT, Change, Delivery
 from chaos.checkers.order import ended_as
 from chaos.history import Operation
@@ -33,6 +34,7 @@ class Changes:
         self._first_ttl: dict[str, int] = {}
         # Deletions with an unknown outcome that explain no event yet, the earliest first.
         self._spare_deletes: dict[str, list[Operation]] = collections.defaultdict(list)
+        self._maybe_deleted_across_slots: set[str] = set()
         for operation in operations:
             if operation.may_have_happened:
                 self._add_write(operation)
@@ -44,6 +46,12 @@ class Changes:
 
     def cause(self, change: Change) -> Operation | None:
         return self.known[change].cause if change in self.known else None
+
+    def may_span_slots(self, change: Change) -> bool:
+        """Whether a transaction across slots may have made the change."""
+        if cause := self.cause(change):
+            return _spans_slots(cause)
+        return change.type == DELETE and change.key in self._maybe_deleted_across_slots
 
     def has_ttl(self, put: Change) -> bool:
         cause = self.cause(put)
@@ -58,9 +66,11 @@ class Changes:
                 self._puts[key, value] = write
             elif not write.happened:
                 self._spare_deletes[key].append(write)
+                if _spans_slots(write):
+                    self._maybe_deleted_across_slots.add(key)
             if write.f == "write-expiring":
                 self._first_ttl.setdefault(key, write.invoked_as)
-            if write.happened and version is not None:
+            if write.happened and version:
                 self._learn(Change(kind, key, value, version), write, write)
 
     def _explain(self, change: Change, witness: Operation) -> None:
@@ -87,6 +97,10 @@ class Changes:
 
 def change_seen_by(read: Operation) -> Change:
     return Change(PUT, str(read.key), read.value, read.version or 0)
+
+
+def _spans_slots(write: Operation) -> bool:
+    return len({tag_of(key) for _, key, _, _ in _effects(write)}) > 1
 
 
 def _effects(write: Operation) -> Iterator[tuple[str, str, str | None, int | None]]:

@@ -2,6 +2,9 @@
 
 The changes of one slot have rising versions, because a split continues the shard's revision. Keys
 are grouped by hash tag, which demands less than the promise if two tags share a slot.
+
+A transaction across slots takes its versions before it commits. Other keys may expire in between,
+so its events may follow an EXPIRE with a higher version. The versions of one key always rise.
 """
 
 from __future__ import annotations
@@ -49,10 +52,12 @@ class _Audit:
         # By hash tag: the events with the lowest and the highest version.
         self._lowest: dict[str, Delivery] = {}
         self._highest: dict[str, Delivery] = {}
+        self._highest_write: dict[str, Delivery] = {}
 
     def findings(self) -> Iterator[Finding]:
         yield from self._check_origins()
         yield from self._check_order()
+        yield from self._check_versions()
         yield from self._check_commands()
         if self._feed.synced is not None:
             owed = [known for known in self._changes.known.values()
@@ -84,29 +89,48 @@ class _Audit:
                 yield self._found("repeated", change, "arrived twice", first.poll, delivery.poll)
                 continue
             self._events[change] = delivery
-            cause, before = self._changes.cause(change), self._highest.get(tag)
+            cause, before = self._changes.cause(change), self._last_in_order_with(change)
             if before and before.change.version >= change.version:
                 yield self._found("reordered", change, f"arrived after the {before.change}",
                                   before.poll, delivery.poll)
             elif cause and tag in latest and ended_as(cause) < latest[tag].invoked_as:
                 yield self._found("reordered", change, "arrived after a write that was sent once "
                                   "it had been acknowledged", cause, latest[tag], delivery.poll)
-            self._lowest[tag] = min(self._lowest.get(tag, delivery), delivery, key=_version)
-            self._highest[tag] = max(before or delivery, delivery, key=_version)
+            if not self._changes.may_span_slots(change):
+                self._lowest[tag] = min(self._lowest.get(tag, delivery), delivery, key=_version)
+            self._highest[tag] = max(self._highest.get(tag, delivery), delivery, key=_version)
+            if change.type != EXPIRE:
+                self._highest_write[tag] = max(self._highest_write.get(tag, delivery), delivery,
+                                               key=_version)
             if cause and (tag not in latest or latest[tag].invoked_as < cause.invoked_as):
                 latest[tag] = cause
 
+    def _last_in_order_with(self, change: Change) -> Delivery | None:
+        """Of the events that are ordered with the change by version, the one with the highest."""
+        highest = self._highest_write if self._changes.may_span_slots(change) else self._highest
+        return highest.get(tag_of(change.key))
+
+    def _check_versions(self) -> Iterator[Finding]:
+        last: dict[str, Delivery] = {}
+        for delivery in (*self._feed.listing, *self._events.values()):
+            change, before = delivery.change, last.get(delivery.change.key)
+            if before and before.change != change and _version(before) >= change.version:
+                yield self._found("version", change, f"followed the {before.change}", before.poll,
+                                  delivery.poll)
+            last[change.key] = delivery
+
     def _check_commands(self) -> Iterator[Finding]:
         """A write over an expired key records the EXPIRE first, even in the middle of a batch."""
-        places: dict[int, tuple[int, Delivery]] = {}
+        places: dict[tuple[int, str], tuple[int, Delivery]] = {}
         written = (each for each in self._events.values() if each.change.type != EXPIRE)
         for place, delivery in enumerate(written):
             if cause := self._changes.cause(delivery.change):
-                last_place, last = places.get(cause.invoked_as, (place - 1, delivery))
+                part = cause.invoked_as, tag_of(delivery.change.key)
+                last_place, last = places.get(part, (place - 1, delivery))
                 if last_place != place - 1 or last.response != delivery.response:
                     yield self._found("torn", delivery.change, "arrived apart from the rest of its "
                                       "batch", cause, last.poll, delivery.poll)
-                places[cause.invoked_as] = place, delivery
+                places[part] = place, delivery
 
     def _check_gaps(self, owed: Sequence[Known], synced: Operation) -> Iterator[Finding]:
         polls, settled = self._feed.polls, self._feed.settled
@@ -118,8 +142,8 @@ class _Audit:
                 continue  # It may have happened before the watch began.
             delivery = self._events.get(change)
             place = bisect.bisect_right(complete_until, known.proof.end or 0)
-            if not delivery and tag in self._highest and change.version < _version(
-                    self._highest[tag]):
+            highest = self._last_in_order_with(change)
+            if not delivery and highest and change.version < _version(highest):
                 later = next(each for each in self._events.values()
                              if tag_of(each.change.key) == tag and _version(each) > change.version)
                 yield self._found("missed", change, f"never arrived, but the {later.change} did",
@@ -171,8 +195,11 @@ class _Audit:
         """It must be the state just before each slot's first event, and lead to what is read."""
         newest: dict[str, Known] = {}
         for known in sorted(owed, key=lambda known: known.change.version):
-            tag = tag_of(known.change.key)
-            if tag in self._lowest and known.change.version < _version(self._lowest[tag]):
+            first = self._lowest.get(tag_of(known.change.key))
+            if not first or known.change in self._events or (
+                    first.change.type == EXPIRE and self._changes.may_span_slots(known.change)):
+                continue
+            if known.change.version < _version(first):
                 newest[known.change.key] = known
         wrong = {known.change: known.proof for known in newest.values()
                  if not self._is_listed(known.change)}

@@ -13,11 +13,11 @@ CATCH_UP_SECONDS_MAX = 30.0
 # The keys of each prefix share a slot.
 PREFIXES = [f"watch/{{w{number:02}}}/" for number in range(24)]
 _NAMES = "abc"
-_TTLS_MS = (50, 200, 500, 1000)
+_TTLS_MS = (5, 20, 50, 200, 500, 1000)
 
 
 class Watch(Workload):
-    """Puts, deletions, batches and expiries in enough slots to meet most shards."""
+    """Puts, deletions, batches, transactions and expiries in enough slots to meet most shards."""
 
     name = "watch"
     rest_seconds = 5
@@ -25,13 +25,14 @@ class Watch(Workload):
     def __init__(self, seed: int) -> None:
         super().__init__(seed)
         self._callers = itertools.count(1)
+        self._expiring = PREFIXES[0] + _NAMES[0]
 
     def script(self, uses_library: bool) -> Script:
         return _WritingWatcher(self, f"watcher{next(self._callers)}")
 
     def next(self) -> Call:
         # Half of the calls go to a few slots, where they are close enough to change places.
-        prefix = self.random.choice(self.random.choice((PREFIXES, PREFIXES[::8])))
+        prefix, far = self.random.sample(self.random.choice((PREFIXES, PREFIXES[::8])), 2)
         key, other = (prefix + name for name in self.random.sample(_NAMES, 2))
         chance = self.random.random()
         if chance < 0.15:
@@ -39,10 +40,18 @@ class Watch(Workload):
         if chance < 0.3:
             return self.call("delete", key)
         if chance < 0.45:
+            self._expiring = key
             return self.call("write-expiring", key, [self.mark(), self.random.choice(_TTLS_MS)])
         if chance < 0.6:
             return self.call("batch", tag_of(prefix),
                              [["write", key, self.mark()], ["write", other, self.mark()]])
+        if chance < 0.75:
+            # It aims at a row that has expired, and that the reaper has yet to remove.
+            expiring = self._expiring
+            third = far + _NAMES[0] if expiring.startswith(prefix) else expiring
+            return self.call("batch", tag_of(prefix), [
+                ["write", key, self.mark()], ["delete", other, None],
+                ["write", third, self.mark()]])
         return self.call("write", key, self.mark())
 
     def last(self) -> list[Call]:

@@ -16,6 +16,7 @@ B2 = "B write {s}b b2 | ok @2"
 OTHER_SLOT = "B write {t}a a2 | ok @2"
 EXPIRING = 'A write-expiring {s}a ["a1",1] | ok @1'
 BATCH = 'A batch s [["write","{s}a","a1"],["write","{s}b","b2"]] | ok'
+ACROSS = 'A batch s [["write","{s}a","a2"],["write","{t}a","a1"]] | ok'
 GONE = "R read {s}a | ok"
 UNKNOWN_DELETE = "U delete {s}a | info"
 
@@ -92,6 +93,9 @@ def violations(*lines: str) -> set[str]:
     ("invented", [START, EXPIRING, A2], poll("a1 a2 !a3"), poll("a1 a2")),
     ("invented", [poll("", to="{t"), A1, OTHER_SLOT], poll("a1 t:a2"), poll("a1")),
     ("invented", [A1], listing("reset a1 b2"), listing("reset a1")),
+    ("version", [START, EXPIRING, ACROSS], poll("a1 !a3 a2"), poll("a1 !a2 a2@3")),
+    ("version", [A1, A2], listing("reset a2 a1"), listing("reset a1 a2")),
+    ("reordered", [START, ACROSS, "B write {s}b b3 | ok @3"], poll("b3 a2"), poll("a2 b3")),
     ("absent", [START, EXPIRING], poll("a1 !a2 !a3"), poll("a1 !a2")),
     ("torn", [START, BATCH], poll("a1", "b2"), poll("a1 b2")),
     ("torn", [START, OTHER_SLOT, BATCH], poll("a1 t:a2 b2"), poll("t:a2 a1 b2")),
@@ -120,6 +124,8 @@ def test_the_initial_state_must_be_true(before: list[str], wrong: str, right: st
 
 @pytest.mark.parametrize("lines", [
     [A1, START, A2, settled("a2")],
+    [START, ACROSS, settled("t:a1", "a2")],
+    [START, 'A write-expiring {s}b ["b1",1] | ok @1', ACROSS, settled("b1 !b3 a2 t:a1")],
     ["A write {s}a a1 |", START, "A | ok @1", settled()],
     [START, "U write {s}a a1 | info", B2, settled("b2")],
     [START, "U write {s}a a1 | info", B2, settled("b2 a1@3")],
@@ -143,6 +149,16 @@ def test_a_cursor_may_be_compacted_once_one_of_its_slots_is_older_than_the_reten
                                       resumed(error="OUT_OF_RANGE COMPACTED")]))
     start = dataclasses.replace(start, begin=-RETENTION_MS * 1_000_000)
     assert kinds([start, *rest]) == expected
+
+
+@pytest.mark.parametrize("last,expected", [
+    (poll("a1 -t:a2", lag_ms=0), set()), (poll("a1", lag_ms=0), {"lag"}),
+    (poll("a1 -t:a4"), {"invented"})])
+def test_each_part_of_a_transaction_is_owed_with_the_version_of_its_answer(
+        last: str, expected: set[str]) -> None:
+    start, batch, *rest = history("\n".join([
+        START, 'A batch s [["write","{s}a","a1"],["delete","{t}a",null]] | ok', poll(""), last]))
+    assert kinds([start, dataclasses.replace(batch, versions=[1, 2]), *rest]) == expected
 
 
 def test_a_watcher_that_nobody_waited_for_is_unknown() -> None:
