@@ -15,8 +15,6 @@ namespace {
 
 // A follower of a busy shard is always some entries behind.
 constexpr uint64_t kLagEntriesMax = 1000;
-// The directory's replica count is independent of the other shards' (kv/directory/directory.h).
-constexpr uint32_t kDirectoryReplicas = 3;
 // A disk is nearly full with less than this share left above --min-free-space. The alert
 // FlotillaDiskNearlyFull uses the same figure.
 constexpr uint64_t kNearlyFullPercent = 10;
@@ -166,6 +164,8 @@ class HealthCheck {
   bool IsLiveVoter(const ShardReplica& replica, const ShardStatus& shard) const {
     const auto node = nodes_.find(replica.node_id);
     if (node != nodes_.end() && !IsLive(node->second)) return false;
+    const auto answer = answers_.find(replica.node_id);
+    if (answer != answers_.end() && answer->second->disk_hung) return false;
     if (replica.state == "failed") return false;
     return replica.state != "silent" || FollowsLeader(replica.node_id, shard);
   }
@@ -239,7 +239,8 @@ class HealthCheck {
 
   // A cluster may be too small for --replicas on purpose, but not one that has lost its nodes.
   uint64_t WantedVoters(const ShardStatus& shard) const {
-    const uint32_t wanted = shard.shard_id == 0 ? kDirectoryReplicas : directory_.replicas_wanted;
+    const uint32_t wanted =
+        shard.shard_id == 0 ? directory_.own_replicas_wanted : directory_.replicas_wanted;
     const uint32_t possible = sharding::PossibleReplicas(wanted, UsableNodes());
     // The metadata shard never has an even number of voters, as it would with --replicas=2.
     const uint32_t asked = sharding::PossibleReplicas(wanted, directory_.replicas_wanted);
@@ -335,8 +336,9 @@ class HealthCheck {
       Add("node_not_listed", node.node_id,
           name + " has not registered with the metadata shard yet, or was refused");
     }
+    const bool has_known_cause = health::RefusesKeys(status) || status.disk_hung;
     // Readiness is irrelevant for a serving node that holds no replica.
-    if (!status.ready && (held > 0 || status.phase != "serving") && !health::RefusesKeys(status)) {
+    if (!status.ready && (held > 0 || status.phase != "serving") && !has_known_cause) {
       Add("node_not_ready", node.node_id, health::DescribeNotReady(name, status));
     }
     if (status.ready && status.directory.unknown_slots > 0) {
@@ -366,6 +368,10 @@ class HealthCheck {
 
   void ExamineDisk(const NodeStatus& status) {
     const std::string disk = "the disk of " + NameOf(status.node_id);
+    if (status.disk_hung) Add("disk_hung", status.node_id, disk + " is hung: writes do not return");
+    if (status.disk_slow) {
+      Warn("disk_slow", status.node_id, disk + " is much slower than those of its peers");
+    }
     if (status.disk_full) return Add("disk_full", status.node_id, disk + " is full");
     const NodeResources resources = status.resources.value_or(NodeResources());
     const uint64_t size = resources.disk_used_bytes + resources.disk_free_bytes;

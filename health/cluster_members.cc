@@ -62,6 +62,7 @@ ClusterNode MakeNode(const ListedNode& listed, const Evidence& evidence) {
 }
 
 std::string TroubleOf(const NodeStatus& status) {
+  if (status.disk_hung) return "disk hung";
   if (status.disk_full) return "disk full";
   const auto failed =
       std::count_if(status.replicas.begin(), status.replicas.end(),
@@ -71,7 +72,8 @@ std::string TroubleOf(const NodeStatus& status) {
   if (health::RefusesKeys(status)) return "refuses keys";
   // Readiness is irrelevant for a node that holds no replica.
   const bool held = !status.replicas.empty() || status.directory.replica.has_value();
-  return held && !status.ready && status.phase == "serving" ? "not ready" : "";
+  if (held && !status.ready && status.phase == "serving") return "not ready";
+  return status.disk_slow ? "disk slow" : "";
 }
 
 // Describes a node that answers but is missing from the directory's list.

@@ -9,6 +9,7 @@ namespace {
 
 std::string WhyNotReady(const NodeStatus& node) {
   if (node.phase != "serving") return node.phase + (node.detail.empty() ? "" : ", " + node.detail);
+  if (node.disk_hung) return "its disk is hung";
   std::vector<ReplicaStatus> replicas = node.replicas;
   if (node.directory.replica.has_value()) replicas.push_back(*node.directory.replica);
   const auto has_failed = [](const ReplicaStatus& replica) { return !replica.failure.empty(); };

@@ -117,6 +117,9 @@ DirectoryStatus Decode(const v1::DirectoryStatus& message) {
   directory.leader_node_id = message.leader_node_id();
   directory.map_version = message.map_version();
   directory.replicas_wanted = message.replicas_wanted();
+  if (message.own_replicas_wanted() > 0) {
+    directory.own_replicas_wanted = message.own_replicas_wanted();
+  }
   directory.unknown_slots = message.unknown_slots();
   for (const v1::DirectoryNode& node : message.nodes()) {
     ListedNode& listed = directory.nodes.emplace_back();
@@ -165,6 +168,8 @@ NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response) {
   status.detail = response.detail();
   status.ready = response.ready();
   status.disk_full = response.disk_full();
+  status.disk_hung = response.disk_hung();
+  status.disk_slow = response.disk_slow();
   status.version = response.server_version();
   status.log_bytes = response.log_bytes();
   for (const v1::Node& node : response.nodes()) {

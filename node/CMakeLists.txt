@@ -35,6 +35,7 @@ flotilla_library(node
     placement/load_watch.cc
     placement/plan_basis.cc
     placement/plan_progress.cc
+    placement/removal_check.cc
     placement/requested_step.cc
     placement/split_reason.cc
     placement/step_end.cc
@@ -75,6 +76,8 @@ flotilla_library(node
     state/applier_reads.cc
     state/child_draft.cc
     state/data_folder.cc
+    state/disk_health.cc
+    state/disk_probe.cc
     state/reap_pace.cc
     state/outage_watch.cc
     state/pinned_views.cc
@@ -105,6 +108,7 @@ flotilla_library(node
     shard_locator.h
     api/authorizer.h
     api/backup.h
+    api/disk_status.h
     api/environment.h
     api/errors.h
     api/founding_plan.h
@@ -137,6 +141,7 @@ flotilla_library(node
     placement/load_watch.h
     placement/plan_basis.h
     placement/plan_progress.h
+    placement/removal_check.h
     placement/requested_step.h
     placement/split_reason.h
     placement/step_end.h
@@ -181,6 +186,8 @@ flotilla_library(node
     state/applier.h
     state/child_draft.h
     state/data_folder.h
+    state/disk_health.h
+    state/disk_probe.h
     state/history_pace.h
     state/leaving_folders.h
     state/reap_pace.h

@@ -82,6 +82,12 @@ DirectoryReport ClusterDirectory::MakeReport() const {
     report.self.host = context_.options.host;
   }
   report.disk_low = context_.LacksSpace();
+  if (context_.node.cluster_version >= kv::kVersionWithDiskReports) {
+    report.disk = context_.node.disk_health.status().condition;
+  } else {
+    // Every release keeps leaders and new replicas away from a full disk.
+    report.disk_low |= context_.node.disk_health.is_hung();
+  }
   if (context_.node.cluster_version >= kv::kVersionWithNodesDigest) {
     report.nodes_digest = reporter_.nodes_digest();
   }
@@ -158,7 +164,8 @@ ClusterReports ClusterDirectory::Reports(const kv::Directory& directory) const {
                          .now = context_.env.clock.Now(),
                          .directory_shard = std::nullopt,
                          .wall_now = context_.env.clock.WallNow(),
-                         .connected_since = peers_.connected()};
+                         .connected_since = peers_.connected(),
+                         .directory_replicas = OwnReplicasWanted()};
   // A restarted node may report before this node has connected to it.
   for (const auto& [node, record] : directory.nodes()) {
     if (node != context_.options.node) reports.connected_since.try_emplace(node, reports.now);
@@ -194,7 +201,12 @@ void ClusterDirectory::ForgetNode(NodeId node) {
   keeper_.Change(
       [node](const kv::Directory& directory) {
         kv::DirectoryChange change;
-        if (directory.nodes().contains(node)) change.forgotten = {node};
+        // An operator's change of the duty may have been queued before this one.
+        const auto listed = directory.nodes().find(node);
+        if (listed != directory.nodes().end() &&
+            listed->second.duty == sharding::NodeDuty::kLeave) {
+          change.forgotten = {node};
+        }
         return change;
       },
       [](const absl::Status&) {});
@@ -204,6 +216,7 @@ DirectoryStatus ClusterDirectory::Status() const {
   DirectoryStatus status;
   status.leader = DirectoryLeader();
   status.replicas_wanted = ReplicasWanted();
+  status.own_replicas_wanted = OwnReplicasWanted();
   if (keeper_.directory() == nullptr) {
     status.map_version = reporter_.map().version();
     for (const auto& [node, record] : reporter_.nodes()) status.nodes.push_back(record);

@@ -54,6 +54,8 @@ class ClusterDirectory {
   NodeId DirectoryLeader() const;
   absl::Status NotTheDirectorysLeader() const;
   uint32_t ReplicasWanted() const;
+  // The same for the directory itself.
+  uint32_t OwnReplicasWanted() const;
   const sharding::ClusterSettings& StoredSettings() const;
   std::optional<sharding::ClusterSettings> InitialSettings() const;
   absl::Status CheckChange(const sharding::SettingsChange& change,

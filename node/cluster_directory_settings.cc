@@ -22,6 +22,16 @@ uint32_t ClusterDirectory::ReplicasWanted() const {
                                     : static_cast<uint32_t>(identity.founders.size());
 }
 
+uint32_t ClusterDirectory::OwnReplicasWanted() const {
+  // Only the balancer adds replicas, and that of an older release would remove them again.
+  const bool grows =
+      context_.options.balance && context_.node.cluster_version >= kv::kVersionWithLargerDirectory;
+  if (!grows || ReplicasWanted() <= kv::kDirectoryReplicas) return kv::kDirectoryReplicas;
+  // It must survive as many failures as the shards, or nothing could be repaired afterwards.
+  const uint32_t failures = (ReplicasWanted() - 1) / 2;
+  return 2 * failures + 1;
+}
+
 sharding::ClusterSettings ClusterDirectory::Settings() const {
   sharding::ClusterSettings settings = StoredSettings();
   settings.replicas = ReplicasWanted();

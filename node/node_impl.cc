@@ -69,6 +69,39 @@ std::vector<NodeId> NodesInGroupsOf(const std::vector<std::shared_ptr<Replica>>&
   return nodes;
 }
 
+void LogDiskCondition(const DiskStatus& disk, Logger& logger) {
+  constexpr Duration kUnit = std::chrono::milliseconds(1);
+  if (disk.condition == DiskCondition::kHung) {
+    logger.Error("disk_hung");
+  } else if (disk.condition == DiskCondition::kSlow) {
+    logger.Warning("disk_slow", {{"sync_ms", disk.sync_time / kUnit},
+                                 {"peer_sync_ms", disk.peer_sync_time / kUnit}});
+  } else {
+    logger.Info("disk_responsive");
+  }
+}
+
+void UpdateDiskHealth(DiskHealth& health, DiskTiming timing, const ReplicaContext& context) {
+  const MonoTime now = context.env.clock.Now();
+  // The log may be on a device of its own.
+  timing.waiting = std::max(timing.waiting, now - context.log.Status().writing_since.value_or(now));
+  const DiskCondition before = health.status().condition;
+  health.Tick(now, context.options.tick, timing);
+  if (health.status().condition != before) LogDiskCondition(health.status(), context.env.logger);
+}
+
+void MoveWorkOffStalledDisk(const DiskHealth& health,
+                            const std::vector<std::shared_ptr<Replica>>& replicas,
+                            const ShardLocator& locator) {
+  if (!health.is_stalled()) return;
+  for (const std::shared_ptr<Replica>& replica : replicas) {
+    // Raft notices a hung disk only in a shard that writes.
+    if (health.is_hung()) replica->membership().GiveUpLeadership();
+    // The retries of these requests go to other nodes.
+    if (locator.Bypasses(*replica)) replica->requests().FailAll(NoLeader());
+  }
+}
+
 absl::Status NoReplicaOf(ShardId shard) {
   return absl::NotFoundError("this node has no replica of shard " + ToString(shard));
 }
@@ -122,6 +155,8 @@ absl::Status NodeImpl::Open() {
   // The check of the free space has its own sequence, because bulk work may take minutes.
   disk_check_ = env_.sequences.NewSequence(SequenceSource::Use::kRead, env_.executor);
   preview_ = env_.sequences.NewSequence(SequenceSource::Use::kRead, env_.executor);
+  disk_probe_ = std::make_unique<DiskProbe>(env_.disk, options_.data_folder, env_.clock,
+                                            env_.sequences, env_.executor);
   retired_ = std::make_unique<RetiredStates>(env_.disk, env_.sequences, env_.executor);
   reclaimer_ = std::make_unique<SpaceReclaimer>(env_.clock, env_.sequences, env_.executor);
   context_ = std::make_unique<ReplicaContext>(MakeContext(newest.next()));
@@ -228,6 +263,10 @@ void NodeImpl::Tick() {
   replicas.reserve(state_.replicas);
   for (const auto& [shard, replica] : replicas_->running()) replicas.push_back(replica);
   for (const std::shared_ptr<Replica>& replica : replicas) replica->Tick();
+  if (state_.phase == NodePhase::kServing) {
+    UpdateDiskHealth(state_.disk_health, disk_probe_->Tick(), *context_);
+    MoveWorkOffStalledDisk(state_.disk_health, replicas, *locator_);
+  }
   shard_peers_ = NodesInGroupsOf(replicas);
   // A leader consults only the clocks of its own group.
   for (const NodeId peer : shard_peers_) {
@@ -410,12 +449,13 @@ NodeStatus NodeImpl::Status() const {
   }
   status.log = log_->Status();
   status.log.disk_full = context_->LacksSpace();
+  status.disk = state_.disk_health.status();
   return status;
 }
 
 bool NodeImpl::Ready() const {
   if (state_.phase != NodePhase::kServing || !replicas_->failed().empty() ||
-      replicas_->IsOpeningAny()) {
+      replicas_->IsOpeningAny() || state_.disk_health.is_hung()) {
     return false;
   }
   size_t led = 0;

@@ -20,6 +20,7 @@
 #include "node/replica_table.h"
 #include "node/request_router.h"
 #include "node/shard_locator.h"
+#include "node/state/disk_probe.h"
 
 namespace flotilla::node {
 
@@ -150,7 +151,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void Fatal(absl::Status status);
   void StopWhenIdle(MonoTime limit, Task done);
 
-  // Asks for the wall clock of a peer, if that is due.
+  // Asks for the wall clock of a peer if that is due, and sends it a DiskReport along.
   void AskForClock(NodeId peer);
   // Hands one item of a peer's message to the part that it is for (node_peers.cc).
   void Deliver(NodeId from, PeerItem item);
@@ -188,6 +189,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   std::unique_ptr<RequestRouter> router_;
   std::unique_ptr<Sequence> cleanup_;
   std::unique_ptr<Sequence> disk_check_;
+  std::unique_ptr<DiskProbe> disk_probe_;
   std::unique_ptr<Sequence> preview_;
   // The replicas use all of the above, so they end first.
   std::unique_ptr<ReplicaTable> replicas_;

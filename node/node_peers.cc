@@ -75,7 +75,11 @@ void NodeImpl::OnPeerConnected(NodeId node) {
 void NodeImpl::AskForClock(NodeId peer) {
   if (state_.cluster_version < kv::kVersionWithMajorityTime) return;
   const std::optional<ClockQuestion> question = state_.peer_clocks.Ask(peer, env_.clock.Now());
-  if (question.has_value()) context_->Send(peer, *question);
+  if (!question.has_value()) return;
+  context_->Send(peer, *question);
+  if (state_.cluster_version >= kv::kVersionWithDiskReports) {
+    context_->Send(peer, state_.disk_health.Report());
+  }
 }
 
 void NodeImpl::OnPeerLost(NodeId node) {
@@ -154,6 +158,8 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     context_->Send(from, ClockAnswer{*asked, kv::UnixMillis(env_.clock.WallNow())});
   } else if (auto* reading = std::get_if<ClockAnswer>(&item)) {
     state_.peer_clocks.OnAnswer(from, *reading, env_.clock.Now());
+  } else if (auto* disk = std::get_if<DiskReport>(&item)) {
+    state_.disk_health.OnReport(from, *disk, env_.clock.Now());
   } else if (auto* report = std::get_if<DirectoryReport>(&item)) {
     directory_->OnReport(from, std::move(*report));
   } else if (auto* update = std::get_if<DirectoryUpdate>(&item)) {

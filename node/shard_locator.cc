@@ -1,5 +1,6 @@
 #include "node/shard_locator.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <variant>
@@ -36,8 +37,21 @@ std::vector<NodeId> VotersOf(const sharding::MappedShard* shard) {
 
 }  // namespace
 
+bool ShardLocator::Bypasses(const Replica& replica) const {
+  const DiskHealth& disks = context_.node.disk_health;
+  if (!disks.is_stalled() || replica.IsLeader()) return false;
+  // If no other voter can do better, the replica still serves stale reads.
+  return std::ranges::any_of(
+      VotersOf(reporter_.map().FindShard(replica.shard())),
+      [&](NodeId voter) { return peers_.CanAsk(voter) && !disks.IsStalledOn(voter); });
+}
+
+Replica* ShardLocator::IfUsable(Replica* replica) const {
+  return replica != nullptr && Bypasses(*replica) ? nullptr : replica;
+}
+
 Route ShardLocator::RouteOf(std::string_view key) const {
-  if (const Replica* replica = replicas_.Owning(sharding::SlotOf(key))) {
+  if (const Replica* replica = IfUsable(replicas_.Owning(sharding::SlotOf(key)))) {
     return replica->CurrentRoute();
   }
   const sharding::MappedShard* const known = Mapped({}, key);
@@ -52,7 +66,7 @@ std::vector<std::pair<sharding::ShardDescriptor, Route>> ShardLocator::ShardMap(
   }
   for (const auto& [shard, replica] : replicas_.running()) {
     const sharding::ShardDescriptor& own = replica->descriptor();
-    if (own.shard.is_none() || shard == kv::kDirectoryShard) continue;
+    if (own.shard.is_none() || shard == kv::kDirectoryShard || Bypasses(*replica)) continue;
     const auto known = shards.find(shard);
     if (known != shards.end() && known->second.first.version > own.version) continue;
     const Route route = replica->CurrentRoute();
@@ -123,6 +137,7 @@ std::optional<Error> ShardLocator::NameOnlyShard(Target& target, uint64_t& versi
   std::optional<sharding::ShardDescriptor> only;
   for (const auto& [shard, replica] : replicas_.running()) {
     if (shard == kv::kDirectoryShard || replica->descriptor().shard.is_none()) continue;
+    if (Bypasses(*replica)) continue;
     if (only.has_value()) return SeveralShards();
     only = replica->descriptor();
   }
@@ -141,7 +156,7 @@ std::optional<Error> ShardLocator::NameOnlyShard(Target& target, uint64_t& versi
 }
 
 void ShardLocator::NameShardOf(sharding::Slot slot, Target& target) const {
-  if (const Replica* replica = replicas_.Owning(slot)) {
+  if (const Replica* replica = IfUsable(replicas_.Owning(slot))) {
     target.shard = replica->descriptor().shard;
   } else if (const sharding::MappedShard* known = reporter_.map().Find(slot)) {
     target.shard = known->claim.descriptor.shard;
@@ -150,18 +165,20 @@ void ShardLocator::NameShardOf(sharding::Slot slot, Target& target) const {
 }
 
 const sharding::Arc* ShardLocator::ArcWith(sharding::Slot slot) const {
-  if (const Replica* replica = replicas_.Owning(slot)) return &replica->descriptor().arc;
+  if (const Replica* replica = IfUsable(replicas_.Owning(slot))) return &replica->descriptor().arc;
   const sharding::MappedShard* const known = reporter_.map().Find(slot);
   return known == nullptr ? nullptr : &known->claim.descriptor.arc;
 }
 
 Replica* ShardLocator::ReplicaFor(const Target& target, std::string_view key) const {
-  if (!target.shard.is_none()) return replicas_.Find(target.shard);
-  if (!key.empty()) return replicas_.Owning(sharding::SlotOf(key));
+  if (!target.shard.is_none()) return IfUsable(replicas_.Find(target.shard));
+  if (!key.empty()) return IfUsable(replicas_.Owning(sharding::SlotOf(key)));
   // A request without a key, such as OpenSession, goes to the shard that owns the whole ring.
   const sharding::Arc whole;
   for (const auto& [shard, replica] : replicas_.running()) {
-    if (shard != kv::kDirectoryShard && replica->descriptor().arc == whole) return replica.get();
+    if (shard != kv::kDirectoryShard && replica->descriptor().arc == whole) {
+      return IfUsable(replica.get());
+    }
   }
   return nullptr;
 }

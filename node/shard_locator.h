@@ -34,6 +34,9 @@ class ShardLocator {
   // Returns null while the slot's owner is unknown.
   const sharding::Arc* ArcWith(sharding::Slot slot) const;
 
+  // Whether requests are routed as if this node lacked the replica. A follower on a stalled disk
+  // applies nothing, so it cannot serve reads and misses splits.
+  bool Bypasses(const Replica& replica) const;
   // Returns the request's replica on this node, or null.
   Replica* ReplicaFor(const Target& target, std::string_view key) const;
   // Returns another node that may serve the request, or none.
@@ -49,6 +52,8 @@ class ShardLocator {
   Error Elsewhere(const Target& target, std::string_view key) const;
 
  private:
+  // Returns `replica`, or null if it is null or bypassed.
+  Replica* IfUsable(Replica* replica) const;
   // Returns what the directory has said of the request's shard, or null.
   const sharding::MappedShard* Mapped(const Target& target, std::string_view key) const;
   Route RouteTo(const sharding::MappedShard& shard) const;

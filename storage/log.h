@@ -149,6 +149,8 @@ struct LogStatus {
   uint64_t bytes = 0;  // of live segments
   uint64_t queued_bytes = 0;
   Lsn durable_lsn;
+  // When the batch that is being written went to the disk.
+  std::optional<MonoTime> writing_since{};
 };
 
 class Log {

@@ -32,6 +32,7 @@ std::string Joined(const std::vector<uint64_t>& numbers) {
 
 std::string StateOf(const NodeStatus& node) {
   if (!node.status.ok()) return "unreachable";
+  if (node.disk_hung) return "disk hung";
   if (node.disk_full) return "disk full";
   return node.ready ? "ready" : node.phase;
 }
@@ -187,6 +188,8 @@ json StatusJson(const NodeStatus& node) {
   object["detail"] = node.detail;
   object["ready"] = node.ready;
   object["disk_full"] = node.disk_full;
+  object["disk_hung"] = node.disk_hung;
+  object["disk_slow"] = node.disk_slow;
   object["version"] = node.version;
   object["log_bytes"] = node.log_bytes;
   object["connected"] = node.connected;

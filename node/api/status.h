@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "kv/directory/operation_record.h"
+#include "node/api/disk_status.h"
 #include "node/api/peer_transport.h"
 #include "node/api/transfer_meter.h"
 #include "raft/raft_core.h"
@@ -74,6 +75,7 @@ struct DirectoryStatus {
   NodeId leader;  // none when unknown
   uint64_t map_version = 0;
   uint32_t replicas_wanted = 0;
+  uint32_t own_replicas_wanted = 0;  // of the directory itself
   std::vector<sharding::NodeRecord> nodes;
   // Only the directory's leader fills `heard` and `under_way`. A node's silence counts from its
   // last report, or from the beginning of this leadership.
@@ -110,6 +112,7 @@ struct NodeStatus {
   std::vector<ReplicaStatus> replicas;  // of shards
   DirectoryStatus directory;
   storage::LogStatus log;
+  DiskStatus disk;
 };
 
 }  // namespace flotilla::node

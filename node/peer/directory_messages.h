@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "base/coding.h"
 #include "base/ids.h"
+#include "node/api/disk_status.h"
 #include "node/api/transfer_meter.h"
 #include "node/peer/load_sample.h"
 #include "sharding/cluster_settings.h"
@@ -44,6 +45,8 @@ struct DirectoryReport {
   bool disk_low = false;
   // NodesDigest of the node's copy of the node records. 0 below kv::kVersionWithNodesDigest.
   uint64_t nodes_digest = 0;
+  // Reported from kv::kVersionWithDiskReports on.
+  DiskCondition disk = DiskCondition::kOk;
 
   friend bool operator==(const DirectoryReport&, const DirectoryReport&) = default;
 };

@@ -46,9 +46,12 @@ enum class ItemKind : uint8_t {
   kScrubVerdictOfPass = 32,
   kDirectoryReportWithAlarms = 33,  // with load, and the digest of the nodes
   kDirectoryUpdateWithSettings = 34,
+  kDiskReport = 38,
+  kDirectoryReportOfBadDisk = 39,  // with alarms
 };
 
 ItemKind KindOf(const DirectoryReport& report) {
+  if (report.disk != DiskCondition::kOk) return ItemKind::kDirectoryReportOfBadDisk;
   if (HasAlarmsOrDigest(report)) return ItemKind::kDirectoryReportWithAlarms;
   if (report.disk_low) return ItemKind::kDirectoryReportOfLowDisk;
   return HasLoadSamples(report) ? ItemKind::kDirectoryReportWithLoad : ItemKind::kDirectoryReport;
@@ -210,12 +213,18 @@ class ItemEncoder {
     PutClockQuestion(out_, item.question);
     PutVarint(out_, item.unix_ms);
   }
+  void operator()(const DiskReport& item) {
+    PutKind(out_, ItemKind::kDiskReport);
+    PutSignedVarint(out_, item.sync_time.count());
+    PutFixed8(out_, item.stalled ? 1 : 0);
+  }
   void operator()(const DirectoryReport& item) {
     const ItemKind kind = KindOf(item);
     PutKind(out_, kind);
     PutDirectoryReport(out_, item);
     if (kind != ItemKind::kDirectoryReport) PutLoadSamples(out_, item);
-    if (kind == ItemKind::kDirectoryReportWithAlarms) PutAlarmsAndDigest(out_, item);
+    if (kind >= ItemKind::kDirectoryReportWithAlarms) PutAlarmsAndDigest(out_, item);
+    if (item.disk != DiskCondition::kOk) PutFixed8(out_, static_cast<uint8_t>(item.disk));
   }
   void operator()(const DirectoryUpdate& item) {
     const bool has_settings = item.news && item.news->settings != sharding::ClusterSettings();
@@ -309,7 +318,10 @@ SplitPreparationAnswer TakeSplitPreparationAnswer(Decoder& in) {
   return {.group = ShardId(in.Varint()), .from = TakeMember(in), .durable = LogIndex(in.Varint())};
 }
 
-PeerItem TakeClockItem(ItemKind kind, Decoder& in) {
+PeerItem TakeMachineItem(ItemKind kind, Decoder& in) {
+  if (kind == ItemKind::kDiskReport) {
+    return DiskReport{.sync_time = Duration(in.SignedVarint()), .stalled = in.Bool()};
+  }
   const ClockQuestion question = TakeClockQuestion(in);
   if (kind == ItemKind::kClockQuestion) return question;
   return ClockAnswer{.question = question, .unix_ms = in.Varint()};
@@ -357,7 +369,11 @@ absl::Status TakeDirectoryItem(ItemKind kind, Decoder& in, const Visit& give) {
     FLOTILLA_ASSIGN_OR_RETURN(DirectoryReport report, TakeDirectoryReport(in));
     if (kind != ItemKind::kDirectoryReport) TakeLoadSamples(in, report);
     report.disk_low = kind == ItemKind::kDirectoryReportOfLowDisk;
-    if (kind == ItemKind::kDirectoryReportWithAlarms) TakeAlarmsAndDigest(in, report);
+    if (kind >= ItemKind::kDirectoryReportWithAlarms) TakeAlarmsAndDigest(in, report);
+    if (kind == ItemKind::kDirectoryReportOfBadDisk) {
+      report.disk = static_cast<DiskCondition>(in.Fixed8());
+      if (report.disk != DiskCondition::kSlow && report.disk != DiskCondition::kHung) in.Fail();
+    }
     give(std::move(report));
   }
   return absl::OkStatus();
@@ -429,7 +445,8 @@ absl::Status TakeItem(ItemKind kind, Decoder& in, MonoTime now, const Visit& vis
       return absl::OkStatus();
     case ItemKind::kClockQuestion:
     case ItemKind::kClockAnswer:
-      give(TakeClockItem(kind, in));
+    case ItemKind::kDiskReport:
+      give(TakeMachineItem(kind, in));
       return absl::OkStatus();
     case ItemKind::kDirectoryReport:
     case ItemKind::kDirectoryUpdate:
@@ -437,6 +454,7 @@ absl::Status TakeItem(ItemKind kind, Decoder& in, MonoTime now, const Visit& vis
     case ItemKind::kShardOrder:
     case ItemKind::kDirectoryReportWithLoad:
     case ItemKind::kDirectoryReportOfLowDisk:
+    case ItemKind::kDirectoryReportOfBadDisk:
     case ItemKind::kDirectoryReportWithAlarms:
       return TakeDirectoryItem(kind, in, give);
   }

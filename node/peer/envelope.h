@@ -120,7 +120,7 @@ using PeerItem = std::variant<raft::Message, ForwardedWrite, ForwardedRead, Writ
                               SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest,
                               MembershipQuestion, MembershipAnswer, SplitPreparationRequest,
                               SplitPreparationAnswer, DirectoryReport, DirectoryUpdate, ShardOrder,
-                              DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer>;
+                              DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer, DiskReport>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.

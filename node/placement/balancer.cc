@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
+#include "node/placement/removal_check.h"
 #include "node/placement/requested_step.h"
 #include "node/placement/split_reason.h"
 
@@ -90,6 +91,7 @@ StepUnderWay UnderWay(const kv::OperationRecord& record, MonoTime now) {
   under_way.shard_version = record.shard_version;
   under_way.configuration = record.configuration;
   under_way.voters = record.voters;
+  under_way.requested = record.cause == kAskedFor;
   return under_way;
 }
 
@@ -106,7 +108,7 @@ void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
   loads_.Note(shards, reports.now);
   NoteUnmeasured(reports, shards);
   NoteDivergent(shards, reports.now);
-  EndSteps(reports, shards);
+  EndSteps(reports, shards, replicas);
   // Plan only when all ends are recorded, or the view would count an abandoned step as done.
   if (options_.plans && !recording_ && news_.empty()) {
     const sharding::ClusterView view = View(reports, shards, replicas);
@@ -114,7 +116,7 @@ void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
     if (news_.empty()) BeginSteps(shards, view, reports.now);
   }
   Record(reports.wall_now);
-  SendOrders(reports, shards);
+  SendOrders(reports, shards, replicas);
   if (options_.plans) ForgetNodes(reports, shards);
   const Duration rest = std::min(kRestPerShard * static_cast<int64_t>(shards.size()), kLongestRest);
   if (under_way_.empty() && rest > kLookInterval) next_look_ = reports.now + rest;
@@ -239,7 +241,7 @@ void Balancer::Measure(const Shards& shards, MonoTime now) {
 }
 
 bool Balancer::IsUp(NodeId node, const ClusterReports& reports) const {
-  return SilenceOf(node, reports) <= options_.down_after;
+  return !DowntimeOf(node, reports, options_.down_after).has_value();
 }
 
 sharding::ClusterView Balancer::View(const ClusterReports& reports, const Shards& shards,
@@ -311,7 +313,7 @@ void Balancer::Weigh(sharding::ClusterView& view) const {
   }
 }
 
-void Balancer::EndSteps(const ClusterReports& reports, const Shards& shards) {
+void Balancer::EndSteps(const ClusterReports& reports, const Shards& shards, uint32_t replicas) {
   std::erase_if(avoided_, [&](const auto& avoided) { return reports.now >= avoided.second; });
   std::erase_if(settled_, [&](const auto& settled) { return reports.now >= settled.second; });
   std::vector<ShardId> gone;
@@ -324,6 +326,9 @@ void Balancer::EndSteps(const ClusterReports& reports, const Shards& shards) {
     std::optional<StepEnd> end =
         EndOf(under_way, found == shards.end() ? nullptr : &found->second, reports.now,
               [&](NodeId node) { return IsUp(node, reports); });
+    if (!end.has_value()) {
+      end = CheckRemoval(under_way, found->second, reports, replicas, options_.down_after).end;
+    }
     if (!end.has_value()) continue;
     if (hand_over) gone.push_back(id);
     End(id, under_way, *std::move(end), reports.now);
@@ -407,7 +412,7 @@ void Balancer::OnRecorded(bool ok) {
   for (auto& [shard, under_way] : under_way_) under_way.ending = false;
 }
 
-void Balancer::SendOrders(const ClusterReports& reports, const Shards& shards) {
+void Balancer::SendOrders(const ClusterReports& reports, const Shards& shards, uint32_t replicas) {
   const auto is_up = [&](NodeId node) { return IsUp(node, reports); };
   for (const auto& [id, under_way] : under_way_) {
     const auto shard = shards.find(id);
@@ -416,6 +421,9 @@ void Balancer::SendOrders(const ClusterReports& reports, const Shards& shards) {
     if (id == kv::kDirectoryShard && IsHandOver(under_way.step) && recording_) continue;
     // A step that has ended may still be waiting for its turn to be recorded.
     if (EndOf(under_way, &shard->second, reports.now, is_up).has_value()) continue;
+    if (!CheckRemoval(under_way, shard->second, reports, replicas, options_.down_after).is_safe) {
+      continue;
+    }
     const std::optional<ShardOrder> order = NextOrder(under_way, shard->second, is_up);
     if (order.has_value()) port_.send(shard->second.claim.leader.node, *order);
   }

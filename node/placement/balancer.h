@@ -97,7 +97,7 @@ class Balancer {
               const Shards& shards);
   void DropEnded(const kv::Directory& directory);
   void Measure(const Shards& shards, MonoTime now);
-  void EndSteps(const ClusterReports& reports, const Shards& shards);
+  void EndSteps(const ClusterReports& reports, const Shards& shards, uint32_t replicas);
   void End(ShardId shard, StepUnderWay& under_way, StepEnd end, MonoTime now);
   // Returns the planner's view, with recently failed or cancelled steps ruled out.
   sharding::ClusterView View(const ClusterReports& reports, const Shards& shards,
@@ -115,7 +115,7 @@ class Balancer {
              MonoTime now, std::string reason = "");
   void Record(WallTime now);
   void OnRecorded(bool ok);
-  void SendOrders(const ClusterReports& reports, const Shards& shards);
+  void SendOrders(const ClusterReports& reports, const Shards& shards, uint32_t replicas);
   bool IsUp(NodeId node, const ClusterReports& reports) const;
   void ForgetNodes(const ClusterReports& reports, const Shards& shards);
 

@@ -23,18 +23,19 @@ std::vector<sharding::NodeView> NodesOf(const ClusterReports& reports, Duration 
   for (const auto& [node, record] : reports.directory.nodes()) {
     sharding::NodeView view{.node = node, .zone = record.zone, .weight = record.weight};
     view.host = record.host;
-    const Duration silence = SilenceOf(node, reports);
-    if (silence > down_after) {
-      // A leaving node that is silent counts as gone, so its replicas are replaced at once.
+    if (const std::optional<Duration> downtime = DowntimeOf(node, reports, down_after)) {
+      // A leaving node that is down counts as gone, so its replicas are replaced at once.
       if (record.duty == NodeDuty::kLeave) continue;
       view.state = NodeState::kDown;
-      view.down_for = silence;
+      view.down_for = *downtime;
     } else if (record.duty != NodeDuty::kServe) {
       view.state = NodeState::kDraining;
     }
     view.settling = IsSettling(node, reports, down_after);
     const auto heard = reports.heard.find(node);
     view.disk_low = heard != reports.heard.end() && heard->second.report.disk_low;
+    view.disk_slow =
+        heard != reports.heard.end() && heard->second.report.disk == DiskCondition::kSlow;
     nodes.push_back(std::move(view));
   }
   return nodes;
@@ -115,6 +116,16 @@ Duration SilenceOf(NodeId node, const ClusterReports& reports) {
   return reports.now - (heard == reports.heard.end() ? reports.leading_since : heard->second.at);
 }
 
+std::optional<Duration> DowntimeOf(NodeId node, const ClusterReports& reports,
+                                   Duration down_after) {
+  const auto heard = reports.heard.find(node);
+  if (heard != reports.heard.end() && heard->second.hung_since.has_value()) {
+    return reports.now - *heard->second.hung_since;
+  }
+  const Duration silence = SilenceOf(node, reports);
+  return silence > down_after ? std::optional(silence) : std::nullopt;
+}
+
 sharding::ClusterView ViewOf(const ClusterReports& reports,
                              const std::map<ShardId, ShardReport>& shards,
                              const std::map<ShardId, StepUnderWay>& under_way, uint32_t replicas,
@@ -125,7 +136,7 @@ sharding::ClusterView ViewOf(const ClusterReports& reports,
       .shards = {}};
   for (const auto& [shard, report] : shards) {
     view.shards.push_back(ShardOf(report));
-    if (shard == kv::kDirectoryShard) view.shards.back().wanted = kv::kDirectoryReplicas;
+    if (shard == kv::kDirectoryShard) view.shards.back().wanted = reports.directory_replicas;
     const auto step = under_way.find(shard);
     if (step == under_way.end()) continue;
     if (step->second.cancelled.has_value()) {

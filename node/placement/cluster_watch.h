@@ -28,6 +28,8 @@ struct ClusterReports {
   // Since when this node has been connected to each other one. One that it is not connected to
   // counts as connected just now.
   std::map<NodeId, MonoTime> connected_since{};
+  // How many replicas the directory is to have.
+  uint32_t directory_replicas = kv::kDirectoryReplicas;
 };
 
 // All shards, the directory's among them: what the directory knows of each, with the counters and
@@ -36,9 +38,12 @@ std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports);
 
 // For how long a node has been silent.
 Duration SilenceOf(NodeId node, const ClusterReports& reports);
+// For how long a node has been down; nullopt if it is up. A node is down if it has been silent for
+// longer than `down_after`, or if its disk is hung.
+std::optional<Duration> DowntimeOf(NodeId node, const ClusterReports& reports, Duration down_after);
 
 // Builds the view without load, which LoadWatch supplies. A shard with a running step appears as it
-// will be after that step. A node that is silent for longer than `down_after` is down.
+// will be after that step.
 sharding::ClusterView ViewOf(const ClusterReports& reports,
                              const std::map<ShardId, ShardReport>& shards,
                              const std::map<ShardId, StepUnderWay>& under_way, uint32_t replicas,

@@ -153,7 +153,9 @@ void DirectoryKeeper::OnReport(NodeId from, DirectoryReport report) {
            (!leader.is_none() && leader != from);
   });
   Heard& heard = heard_[from];
+  const MonoTime hung_since = heard.hung_since.value_or(clock_.Now());
   heard = {.report = std::move(report), .at = clock_.Now(), .told = 0};
+  if (heard.report.disk == DiskCondition::kHung) heard.hung_since = hung_since;
   heard.told = heard.report.map_version;
   heard.told_nodes = heard.report.nodes_digest;
   fresh_.insert(from);

@@ -43,6 +43,8 @@ class DirectoryKeeper {
     MonoTime at;
     uint64_t told = 0;        // the version of the map that it was sent
     uint64_t told_nodes = 0;  // the digest of the nodes that it has or was sent; 0: unknown
+    // Set while its reports say that its disk is hung.
+    std::optional<MonoTime> hung_since{};
   };
   // An empty change writes nothing. An error is passed on to the caller.
   using MakeChange = std::function<absl::StatusOr<kv::DirectoryChange>(const kv::Directory&)>;

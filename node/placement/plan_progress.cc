@@ -70,6 +70,8 @@ struct Next {
   // in addition, and leads before the old one goes.
   std::optional<What> operator()(const MoveReplica& move) const {
     if (StandingOf(move.to, shard.claim) == Standing::kVoter) {
+      // The new replica may have failed since its promotion.
+      if (!KeepsUp(move.to, shard)) return std::nullopt;
       return TakeAway(move.from, move.to, shard.claim);
     }
     const bool leads = shard.claim.leader.node == move.from;

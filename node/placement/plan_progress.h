@@ -32,6 +32,8 @@ struct StepUnderWay {
   LogIndex configuration;
   size_t voters = 0;
   ShardId child;  // of a split
+  // An operator has chosen the step, and not the planner.
+  bool requested = false;
   // The step's record in the directory. None for a leadership transfer, or until the record is
   // durable.
   kv::OperationId operation;

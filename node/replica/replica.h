@@ -74,6 +74,7 @@ class Replica {
   // Fails all requests that wait at this replica.
   void FailAll(const Error& error);
 
+  ShardId shard() const { return shared_.shard; }
   raft::Member self() const { return shared_.self; }
   // False while the replica waits for its first snapshot.
   bool HasState() const { return shared_.applier.has_state(); }

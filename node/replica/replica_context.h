@@ -24,6 +24,7 @@
 #include "node/requests/request_budget.h"
 #include "node/requests/retry_queue.h"
 #include "node/state/data_folder.h"
+#include "node/state/disk_health.h"
 #include "node/state/retired_states.h"
 #include "node/state/space_reclaimer.h"
 #include "node/transfer/byte_rate.h"
@@ -49,6 +50,7 @@ struct HostState {
   // While it is, changes of expiry and moves within the log may write this many bytes between two
   // checks.
   uint64_t rewrite_bytes_max = 0;
+  DiskHealth disk_health{};
   PeerClocks peer_clocks{};
   // The cluster's settings as they apply on this node (ClusterDirectory::Settings).
   sharding::ClusterSettings settings{};

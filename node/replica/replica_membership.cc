@@ -9,6 +9,24 @@
 
 namespace flotilla::node {
 
+namespace {
+
+// Raft checks that a majority of the remaining voters answers, but heartbeats need no disk.
+absl::Status CheckDisksAfter(const raft::ConfigurationChange& change,
+                             const raft::RaftStatus& status, const DiskHealth& disks) {
+  size_t voters = change.add_voters.size();
+  size_t stalled = 0;
+  for (const raft::Member& voter : status.configuration.voters) {
+    if (std::ranges::count(change.remove, voter.node) > 0) continue;
+    ++voters;
+    if (disks.IsStalledOn(voter.node)) ++stalled;
+  }
+  if (stalled == 0 || 2 * stalled < voters) return absl::OkStatus();
+  return absl::UnavailableError("too few of the remaining voters have a disk that responds");
+}
+
+}  // namespace
+
 void ReplicaMembership::Change(const raft::ConfigurationChange& change,
                                absl::AnyInvocable<void(absl::Status)> done) {
   if (shared_.phase.has_failed()) {
@@ -43,12 +61,13 @@ absl::StatusOr<raft::Position> ReplicaMembership::Propose(raft::ConfigurationCha
   for (const raft::Member& learner : status.configuration.learners) {
     const bool promoted = std::find(change.add_voters.begin(), change.add_voters.end(),
                                     learner.node) != change.add_voters.end();
-    if (promoted && !HasCaughtUp(status, learner)) {
+    if (promoted && !KeepsUp(status, learner)) {
       return absl::UnavailableError("node " + ToString(learner.node) +
                                     " has not caught up yet, or does not answer: as a voter "
                                     "it would hold up every write");
     }
   }
+  FLOTILLA_RETURN_IF_ERROR(CheckDisksAfter(change, status, context_.node.disk_health));
   return shared_.core.ProposeConfiguration(change);
 }
 
@@ -56,6 +75,8 @@ void ReplicaMembership::TransferLeadership(NodeId target,
                                            absl::AnyInvocable<void(absl::Status)> done) {
   if (shared_.phase.has_failed()) {
     done(Annotate(shared_.phase.failure(), "the replica failed"));
+  } else if (context_.node.disk_health.IsStalledOn(target)) {
+    done(absl::UnavailableError("the disk of node " + ToString(target) + " does not respond"));
   } else {
     done(shared_.IsLeader() ? shared_.core.TransferLeadership(target) : shared_.NotTheLeader());
   }
@@ -67,6 +88,7 @@ void ReplicaMembership::GiveUpLeadership() {
   const raft::RaftStatus status = shared_.core.Status();
   const raft::PeerProgress* best = nullptr;
   for (const raft::PeerProgress& peer : status.peers) {
+    if (context_.node.disk_health.IsStalledOn(peer.member.node)) continue;
     const bool candidate = peer.is_voter && peer.recently_active && peer.member != shared_.self;
     if (candidate && (best == nullptr || peer.match > best->match)) best = &peer;
   }
@@ -98,7 +120,7 @@ void ReplicaMembership::Obey(const HandOver& hand_over) {
   // The directory may name a node that has just died. A transfer blocks writes until it is given
   // up, and the order would be repeated.
   const auto ready = [&](const raft::Member& voter) {
-    return voter.node == hand_over.to && HasCaughtUp(status, voter);
+    return voter.node == hand_over.to && KeepsUp(status, voter);
   };
   const std::vector<raft::Member>& voters = status.configuration.voters;
   if (std::none_of(voters.begin(), voters.end(), ready)) return;

@@ -36,6 +36,11 @@ class ReplicaMembership {
 
   // Returns what the group has committed about a member; nullopt when this replica cannot tell.
   std::optional<MembershipAnswer> Of(const raft::Member& member) const;
+  // Whether the leader can count on a member. In a quiet shard, one whose disk is stalled still
+  // looks caught up.
+  bool KeepsUp(const raft::RaftStatus& status, const raft::Member& member) const {
+    return HasCaughtUp(status, member) && !context_.node.disk_health.IsStalledOn(member.node);
+  }
   // Whether the group has removed this replica for good.
   bool IsRemoved() const;
   // Whether this replica leads and waits for another member to take over.

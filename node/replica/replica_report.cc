@@ -89,10 +89,10 @@ std::vector<ShardReport> Replica::Report() const {
   report.divergent = scrubber_.ReportsDivergence() &&
                      shared_.context.node.cluster_version >= kv::kVersionWithDescent;
   for (const raft::Member& voter : status.configuration.voters) {
-    if (HasCaughtUp(status, voter)) report.caught_up.push_back(voter.node);
+    if (membership_.KeepsUp(status, voter)) report.caught_up.push_back(voter.node);
   }
   for (const raft::Member& learner : status.configuration.learners) {
-    if (HasCaughtUp(status, learner)) report.caught_up.push_back(learner.node);
+    if (membership_.KeepsUp(status, learner)) report.caught_up.push_back(learner.node);
     report.learners.push_back(ProgressOfLearner(sender_, status, learner));
   }
   std::vector<ShardReport> reports{std::move(report)};

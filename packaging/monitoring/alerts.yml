@@ -88,10 +88,19 @@ groups:
           summary: Node {{ $labels.instance }} refuses writes because its disk is full
           runbook_url: file:///usr/share/doc/flotilla/docs/alerts/disk-full.md
 
+      - alert: FlotillaDiskHung
+        expr: flotilla_disk_hung == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of node {{ $labels.instance }} is hung
+          runbook_url: file:///usr/share/doc/flotilla/docs/alerts/disk-hung.md
+
       - alert: FlotillaSlowDisk
         expr: |
           histogram_quantile(0.99,
             sum by (job, instance, le) (rate(flotilla_log_append_seconds_bucket[5m]))) > 0.25
+          or max by (job, instance) (flotilla_disk_slow) == 1
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -269,6 +269,29 @@ tests:
         eval_time: 30m
         exp_alerts: []
 
+  - name: FlotillaDiskHung fires
+    interval: 1m
+    input_series:
+      - series: flotilla_disk_hung{job="flotilla",instance="a"}
+        values: '1x30'
+    alert_rule_test:
+      - alertname: FlotillaDiskHung
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: flotilla, instance: a}
+            exp_annotations:
+              summary: The disk of node a is hung
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/disk-hung.md
+  - name: FlotillaDiskHung is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_disk_hung{job="flotilla",instance="a"}
+        values: '0x30'
+    alert_rule_test:
+      - alertname: FlotillaDiskHung
+        eval_time: 30m
+        exp_alerts: []
+
   - name: FlotillaSlowDisk fires
     interval: 1m
     input_series:
@@ -278,6 +301,19 @@ tests:
         values: '0+600x30'
       - series: flotilla_log_append_seconds_bucket{job="flotilla",instance="a",le="+Inf"}
         values: '0+600x30'
+    alert_rule_test:
+      - alertname: FlotillaSlowDisk
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a}
+            exp_annotations:
+              summary: Node a syncs its log slowly
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/slow-disk.md
+  - name: FlotillaSlowDisk fires for a disk that is slower than its peers
+    interval: 1m
+    input_series:
+      - series: flotilla_disk_slow{job="flotilla",instance="a"}
+        values: '1x30'
     alert_rule_test:
       - alertname: FlotillaSlowDisk
         eval_time: 30m

@@ -184,6 +184,7 @@ void EncodeDirectory(const node::DirectoryStatus& directory, v1::DirectoryStatus
   out->set_leader_node_id(directory.leader.value());
   out->set_map_version(directory.map_version);
   out->set_replicas_wanted(directory.replicas_wanted);
+  out->set_own_replicas_wanted(directory.own_replicas_wanted);
   for (const sharding::NodeRecord& record : directory.nodes) {
     v1::DirectoryNode* node = out->add_nodes();
     node->set_node_id(record.node.value());
@@ -230,6 +231,8 @@ void EncodeStatus(const node::NodeStatus& status, v1::GetClusterStatusResponse* 
   }
   out->set_log_bytes(status.log.bytes);
   out->set_disk_full(status.log.disk_full);
+  out->set_disk_hung(status.disk.condition == node::DiskCondition::kHung);
+  out->set_disk_slow(status.disk.condition == node::DiskCondition::kSlow);
   EncodeDirectory(status.directory, out->mutable_directory());
 }
 
@@ -240,6 +243,7 @@ void KeepOnlyPublic(v1::GetClusterStatusResponse* status) {
   kept.set_detail(status->detail());
   kept.set_server_version(status->server_version());
   kept.set_disk_full(status->disk_full());
+  kept.set_disk_hung(status->disk_hung());
   kept.set_users_state(status->users_state());
   kept.mutable_unresolved_names()->Swap(status->mutable_unresolved_names());
   for (const v1::Node& one : status->nodes()) {

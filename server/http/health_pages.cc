@@ -58,7 +58,9 @@ HttpReply ReadyPage(const StatusBoard& board, const HttpQuery& query) {
   const node::NodeStatus& status = report->status;
   checks.push_back({"cluster", status.phase == node::NodePhase::kServing,
                     absl::StrCat(AbslView(node::ToString(status.phase)), ": ", status.detail)});
-  checks.push_back({"disk", !status.log.disk_full, "the disk is full; writes are refused"});
+  const bool is_hung = status.disk.condition == node::DiskCondition::kHung;
+  checks.push_back({"disk", !is_hung && !status.log.disk_full,
+                    is_hung ? "the disk is hung" : "the disk is full; writes are refused"});
   for (const node::ReplicaStatus& replica : status.replicas) {
     if (replica.failed) checks.push_back({"replica", false, replica.failure});
   }

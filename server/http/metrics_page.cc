@@ -93,6 +93,12 @@ void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
   writer.Sample("flotilla_log_syncs_total", {}, Count(status.log.durable_lsn.value()));
   WriteGauge(writer, "flotilla_log_disk_full",
              "Whether writes are refused because the disk is full.", status.log.disk_full ? 1 : 0);
+  WriteGauge(writer, "flotilla_disk_hung", "Whether writes to the disk do not return.",
+             status.disk.condition == node::DiskCondition::kHung ? 1 : 0);
+  WriteGauge(writer, "flotilla_disk_slow", "Whether the disk is much slower than the peers' disks.",
+             status.disk.condition == node::DiskCondition::kSlow ? 1 : 0);
+  WriteGauge(writer, "flotilla_disk_sync_seconds", "Median time of a small write and its sync.",
+             std::chrono::duration<double>(status.disk.sync_time).count());
   WriteGauge(writer, "flotilla_directory_map_version",
              "Version of the shard map that this node knows.", Count(status.directory.map_version));
   WriteGauge(writer, "flotilla_directory_nodes", "Nodes that the metadata shard lists.",

@@ -33,6 +33,10 @@ std::string DescribeMissing(const std::set<NodeId>& nodes, const node::NodeStatu
 
 Wait ExplainWaitOfMember(const node::NodeStatus& status, bool knows_users,
                          const PeerFailures& failures) {
+  if (status.disk.condition == node::DiskCondition::kHung) {
+    return {"writes to this node's disk do not return",
+            "check the disk; see docs/disk-failures.md"};
+  }
   std::vector<const node::ReplicaStatus*> replicas;
   for (const node::ReplicaStatus& replica : status.replicas) replicas.push_back(&replica);
   if (status.directory.replica.has_value()) replicas.push_back(&*status.directory.replica);

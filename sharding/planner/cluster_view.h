@@ -35,6 +35,9 @@ struct NodeView {
   // The node refuses writes because its disk is nearly full. It gives up its leaderships and is
   // excluded as a target.
   bool disk_low = false;
+  // The node's disk is much slower than its peers' disks. It gives up its leaderships, but still
+  // takes replicas: a majority can do without a slow follower.
+  bool disk_slow = false;
   // No two replicas of a shard are placed on one host. Empty: a host of its own.
   std::string host{};
 };

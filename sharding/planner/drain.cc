@@ -1,5 +1,5 @@
 // Drain: empties a node while every shard keeps its number of replicas. A node whose disk is nearly
-// full, or that is outside the leader zone, gives up only its leaderships.
+// full or slow, or that is outside the leader zone, gives up only its leaderships.
 #include <optional>
 #include <vector>
 
@@ -33,6 +33,18 @@ NodeIndex BestHeir(const Placement& placement, const PlacedShard& shard,
   return best;
 }
 
+// Returns kNobody if the leader stays. A slow disk is still better than one that must not lead.
+NodeIndex HeirOfUnfitLeader(const Placement& placement, const PlacedShard& shard) {
+  if (shard.leader == kNobody) return kNobody;
+  const bool must_go = MustNotLead(placement, shard.leader);
+  // New replicas are copies of the leader, so speed is no reason to change that of a divergent
+  // shard.
+  const bool should_go = placement.nodes()[shard.leader].disk_slow && !shard.view->divergent;
+  if (!must_go && !should_go) return kNobody;
+  const NodeIndex heir = BestHeir(placement, shard, &Placement::MayLeadAtFullSpeed);
+  return heir == kNobody && must_go ? BestHeir(placement, shard, &Placement::MayLead) : heir;
+}
+
 uint32_t ReplicasOf(const PlacedShard& shard) {
   return static_cast<uint32_t>(shard.replicas.size());
 }
@@ -45,15 +57,14 @@ StepGroup NextDrain(const Placement& placement) {
     const PlacedShard& shard = placement.shards()[i];
     if (!placement.CanChange(shard)) continue;
     // Move leaders first: a transfer is cheap, and clients notice when a leader's node stops.
-    if (MustNotLead(placement, shard.leader)) {
-      const NodeIndex heir = BestHeir(placement, shard, &Placement::MayLead);
+    if (const NodeIndex heir = HeirOfUnfitLeader(placement, shard); heir != kNobody) {
       const NodeId from = placement.nodes()[shard.leader].id;
-      if (heir != kNobody) return {TransferLeader{shard.id, from, placement.nodes()[heir].id}};
+      return {TransferLeader{shard.id, from, placement.nodes()[heir].id}};
     }
     for (const PlacedReplica& replica : shard.replicas) {
       if (!IsDraining(placement, replica.node)) continue;
       const bool is_spare = ReplicasOf(shard) > placement.Wanted(shard) && !replica.kept;
-      if (is_spare && placement.KeepsQuorumWithout(shard, replica.node)) {
+      if (is_spare && placement.MayRemove(shard, replica)) {
         return {RemoveReplica{shard.id, placement.nodes()[replica.node].id}};
       }
       vacancies.push_back({.shard = i, .leaving = replica.node});

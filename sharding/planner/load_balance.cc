@@ -37,6 +37,7 @@ StepGroup NextLoadBalance(const Placement& placement, const PlannerOptions& opti
   std::vector<Vessel> vessels;
   for (NodeIndex i = 0; i < placement.nodes().size(); ++i) {
     const PlacedNode& node = placement.nodes()[i];
+    if (node.disk_slow) continue;
     if (node.Accepts() && placement.ShouldLead(i)) vessels.push_back({i, node.load, node.weight});
   }
   const auto share = [&](NodeIndex node) {

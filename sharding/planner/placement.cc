@@ -25,6 +25,7 @@ std::map<NodeId, PlacedNode> NodesOf(const ClusterView& view, Duration dead_afte
     node.state = listed.state;
     node.settling = listed.settling;
     node.disk_low = listed.disk_low;
+    node.disk_slow = listed.disk_slow;
     node.dead = listed.state == NodeState::kDown && listed.down_for >= dead_after;
   }
   return nodes;
@@ -94,7 +95,8 @@ void Placement::NumberFailureDomains(const ClusterView& view) {
     if (!listed[i]->host.empty()) node.host = hosts.try_emplace(listed[i]->host, i).first->second;
     if (listed[i]->zone.empty()) continue;
     node.zone = zones.try_emplace(listed[i]->zone, i).first->second;
-    if (listed[i]->zone == rules_.leader_zone && node.Accepts()) leader_zone_ = node.zone;
+    const bool can_lead = node.Accepts() && !node.disk_slow;
+    if (listed[i]->zone == rules_.leader_zone && can_lead) leader_zone_ = node.zone;
   }
 }
 
@@ -143,8 +145,13 @@ bool Placement::IsHealthy(const PlacedShard& shard) const {
          std::ranges::all_of(shard.replicas, is_live_voter);
 }
 
-bool Placement::KeepsQuorumWithout(const PlacedShard& shard, NodeIndex removed) const {
-  return MarginWithout(shard, removed) >= 0;
+bool Placement::MayRemove(const PlacedShard& shard, const PlacedReplica& removed) const {
+  const auto is_away = [this](const PlacedReplica& replica) {
+    return replica.IsVoter() && !IsLive(replica);
+  };
+  const bool counts = removed.IsVoter() && IsLive(removed);
+  if (counts && std::ranges::any_of(shard.replicas, is_away)) return false;
+  return MarginWithout(shard, removed.node) >= 0;
 }
 
 bool Placement::Fits(const PlacedShard& shard, NodeIndex to, NodeIndex from) const {

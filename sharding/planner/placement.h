@@ -31,6 +31,7 @@ struct PlacedNode {
   bool dead = true;
   bool settling = false;
   bool disk_low = false;
+  bool disk_slow = false;
 
   // Of all replicas on the node, of whatever role; load is that of the shards it leads.
   uint64_t replicas = 0;
@@ -90,9 +91,9 @@ class Placement {
   bool CanChange(const PlacedShard& shard) const;
   // Whether it may be changed for mere balance: it has only live voters, and is not divergent.
   bool IsHealthy(const PlacedShard& shard) const;
-  // Whether a majority of the voters that are left is live when this replica is removed. A live one
-  // that comes in addition, or in place of another, never costs a shard its quorum.
-  bool KeepsQuorumWithout(const PlacedShard& shard, NodeIndex removed) const;
+  // Whether a surplus replica may be removed: a majority of the remaining voters is live, and all
+  // of them are if the replica is a live voter itself.
+  bool MayRemove(const PlacedShard& shard, const PlacedReplica& removed) const;
   // Whether a replica of the shard may be put on the node, in place of the one on `from` if that is
   // given.
   bool Fits(const PlacedShard& shard, NodeIndex to, NodeIndex from = kNobody) const;
@@ -103,9 +104,13 @@ class Placement {
   uint32_t PlacesFor(const PlacedShard& shard) const;
   // Whether leadership of the shard may be handed to the node.
   bool MayLead(const PlacedShard& shard, NodeIndex to) const;
+  bool MayLeadAtFullSpeed(const PlacedShard& shard, NodeIndex to) const {
+    return MayLead(shard, to) && !nodes_[to].disk_slow;
+  }
   // Like MayLead, for a transfer whose only purpose is balance.
   bool MayLeadForBalance(const PlacedShard& shard, NodeIndex to) const {
-    return MayLead(shard, to) && ShouldLead(to) && !nodes_[to].settling && !shard.view->divergent;
+    return MayLeadAtFullSpeed(shard, to) && ShouldLead(to) && !nodes_[to].settling &&
+           !shard.view->divergent;
   }
   // False for a node outside the leader zone, unless no node in that zone can lead.
   bool ShouldLead(NodeIndex node) const {

@@ -364,7 +364,8 @@ LogStatus GroupCommitLog::Status() const {
           .overloaded = queued > options_.max_queued_bytes,
           .bytes = segments_.bytes(),
           .queued_bytes = queued,
-          .durable_lsn = writer_.durable_lsn()};
+          .durable_lsn = writer_.durable_lsn(),
+          .writing_since = writer_.writing_since()};
 }
 
 }  // namespace flotilla::storage

@@ -78,6 +78,9 @@ class LogWriter {
   bool stopped() const { return failed_ || closing_; }
   bool failed() const { return failed_; }
   uint64_t queued_bytes() const { return queue_.bytes() + in_flight_bytes_; }
+  std::optional<MonoTime> writing_since() const {
+    return writing_ ? std::optional(last_start_) : std::nullopt;
+  }
 
  private:
   struct ActiveSegment {

@@ -250,6 +250,22 @@ TEST_F(ClusterHealthTest, FullDisksAndNodesThatAreNotReadyAreNamed) {
                           "node 3 is not ready: it is waiting for its shards' leaders"));
 }
 
+TEST_F(ClusterHealthTest, AHungDiskIsNamedAndItsVotersDoNotCount) {
+  cluster_.nodes[1].disk_hung = true;
+  cluster_.nodes[1].ready = false;
+  EXPECT_THAT(Problems(),
+              ElementsAre(HasSubstr("the disk of node 2 is hung"), HasSubstr("2 of 3 voters up")));
+  EXPECT_EQ(cluster_.health().failures_tolerated, 0u);
+}
+
+TEST_F(ClusterHealthTest, ASlowDiskIsAWarning) {
+  cluster_.nodes[1].disk_slow = true;
+  const ClusterHealth health = cluster_.health();
+  EXPECT_EQ(health.state, "healthy");
+  ASSERT_EQ(health.warnings.size(), 1u);
+  EXPECT_THAT(health.warnings[0].text, HasSubstr("the disk of node 2 is much slower"));
+}
+
 TEST_F(ClusterHealthTest, ACertificateIsNearItsEndIfItsNodeSaysSoOrElseByTwoWeeks) {
   for (NodeStatus& node : cluster_.nodes) node.certificate_seconds_left = 3600;
   cluster_.nodes[0].certificate_expiring = false;

@@ -1,6 +1,7 @@
 flotilla_test(node
   SOURCES
     cluster_join_test.cc
+    disk_trouble_test.cc
     failing_engine.h
     fake_transport.h
     held_sequences.cc
@@ -28,6 +29,7 @@ flotilla_test(node
     placement/load_watch_test.cc
     placement/operations_test.cc
     placement/plan_preview_test.cc
+    placement/removal_check_test.cc
     recovery/offline_recovery_test.cc
     recovery/recovery_plan_test.cc
     replica/backup_readers_test.cc
@@ -63,6 +65,7 @@ flotilla_test(node
     scrub/scrubber_test.cc
     state/applier_test.cc
     state/data_folder_test.cc
+    state/disk_health_test.cc
     state/outage_watch_test.cc
     state/retired_states_test.cc
     state/reap_pace_test.cc

@@ -83,6 +83,13 @@ TEST_F(PagesTest, ARolloutWaitsUntilEachReplicaHasCaughtUpOnce) {
   EXPECT_EQ(status_if_behind(true, true), 200);
 }
 
+TEST_F(PagesTest, ANodeWithAHungDiskIsAliveButNotReady) {
+  node_.status.disk.condition = node::DiskCondition::kHung;
+  board_.Start();
+  EXPECT_EQ(LivePage(board_, {}).status, 200);
+  EXPECT_THAT(ReadyPage(board_, {}).body, HasSubstr("[-]disk failed: the disk is hung\n"));
+}
+
 TEST_F(PagesTest, EveryWeaknessIsNamed) {
   node_.ready = false;
   node_.status.phase = node::NodePhase::kJoining;

@@ -424,6 +424,30 @@ TEST(PlannerBalance, ANodeWithoutSpaceLeadsNothingAndIsGivenNothing) {
   EXPECT_EQ(cluster.LeadersOn(1), 10u);
 }
 
+TEST(PlannerBalance, ANodeWithASlowDiskLeadsOnlyWhatNoOtherCan) {
+  ClusterModel cluster = Even(3, 30);
+  cluster.node(1).disk_slow = true;
+  cluster.Settle({});
+  EXPECT_EQ(cluster.LeadersOn(1), 0u);
+  EXPECT_EQ(cluster.LeadersOn(2), 15u);
+  EXPECT_EQ(cluster.ReplicasOn(1), 30u);
+  cluster.node(2).disk_low = true;
+  cluster.Settle({});
+  EXPECT_EQ(cluster.LeadersOn(3), 30u);
+  cluster.node(3).disk_low = true;
+  cluster.Settle({});
+  EXPECT_EQ(cluster.LeadersOn(1), 30u);
+}
+
+TEST(PlannerBalance, ANodeWithASlowDiskStillTakesReplicas) {
+  ClusterModel cluster = Even(4, 12);
+  cluster.node(1).disk_slow = true;
+  cluster.node(2).state = NodeState::kDraining;
+  cluster.Settle({});
+  EXPECT_EQ(cluster.ReplicasOn(1), 12u);
+  EXPECT_EQ(cluster.LeadersOn(1), 0u);
+}
+
 TEST(PlannerBalance, WhereNobodyHasSpaceLeadersStay) {
   ClusterModel cluster = Even(3, 30);
   for (uint64_t node = 1; node <= 3; ++node) cluster.node(node).disk_low = true;

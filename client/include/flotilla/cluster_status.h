@@ -111,6 +111,7 @@ struct DirectoryStatus {
   std::optional<ReplicaStatus> replica;
   // The number of slots whose shard the answering node does not know yet.
   uint32_t unknown_slots = 0;
+  uint32_t own_replicas_wanted = 3;  // of the directory itself, given enough nodes
 };
 
 // A peer's host name that a node cannot resolve.
@@ -161,6 +162,8 @@ struct NodeStatus {
   // The restore point of the last successful backup that the node took part in. 0: none.
   int64_t last_backup_unix_ms = 0;
   bool recovered = false;  // its data directory has been through `flotilla debug recover`
+  bool disk_hung = false;  // a write to its disk has not returned for several seconds
+  bool disk_slow = false;  // its disk is much slower than those of its peers
 };
 
 // A replica as its shard's leader and its own node describe it.

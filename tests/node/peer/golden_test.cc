@@ -164,6 +164,24 @@ TEST(GoldenFormats, ReportsToTheDirectory) {
   EXPECT_EQ(std::get<DirectoryReport>(items[0]), report);
 }
 
+TEST(GoldenFormats, ReportsOfABadDisk) {
+  const DiskReport to_peer{.sync_time = std::chrono::milliseconds(200), .stalled = true};
+  const DirectoryReport report{.self = {.node = NodeId(2), .incarnation = Incarnation(9)},
+                               .nodes_digest = 5,
+                               .disk = DiskCondition::kHung};
+  EnvelopeWriter writer;
+  writer.Add(to_peer, kGoldenTime);
+  writer.Add(report, kGoldenTime);
+  const std::string bytes = writer.Take(4);
+  EXPECT_EQ(tests::ToHex(bytes), tests::ToHex(tests::ReadGoldenFile("disks/reports.hex")));
+  std::vector<PeerItem> items;
+  ASSERT_TRUE(ReadEnvelope(bytes, kGoldenTime, [&](PeerItem item) {
+                items.push_back(std::move(item));
+              }).ok());
+  EXPECT_EQ(std::get<DiskReport>(items.at(0)), to_peer);
+  EXPECT_EQ(std::get<DirectoryReport>(items.at(1)), report);
+}
+
 TEST(GoldenFormats, AReportWithAnAlarm) {
   ShardReport shard;
   shard.claim.descriptor = {.shard = ShardId(7), .arc = {}, .version = 2};

@@ -10,7 +10,6 @@ namespace flotilla::node {
 namespace {
 
 constexpr uint64_t kNodes = 4;
-constexpr uint32_t kReplicas = 3;
 
 sharding::NodeRecord NodeOf(uint64_t id) {
   return {.node = NodeId(id),
@@ -84,7 +83,7 @@ void BalancerRig::Look(Duration later) {
   }
   for (const uint64_t voter : keep_up) report_.caught_up.emplace_back(voter);
   Report();
-  balancer_->Tick(Reports(directory_), kReplicas);
+  balancer_->Tick(Reports(directory_), replicas);
 }
 
 ClusterReports BalancerRig::Reports(const kv::Directory& directory) const {
@@ -99,7 +98,7 @@ ClusterReports BalancerRig::Reports(const kv::Directory& directory) const {
 absl::StatusOr<PlanPreview> BalancerRig::Preview(const std::vector<DutyChange>& changes) const {
   const auto directory = WithDuties(directory_, changes);
   if (!directory.ok()) return directory.status();
-  const auto basis = balancer_->Basis(Reports(*directory), kReplicas);
+  const auto basis = balancer_->Basis(Reports(*directory), replicas);
   if (!basis.ok()) return basis.status();
   return PreviewOf(*basis);
 }

@@ -16,8 +16,7 @@
 
 namespace flotilla::node {
 
-// Shard 1 on nodes 1, 2 and 3, led by node 1, in a cluster of four. Every shard is to have three
-// replicas.
+// Shard 1 on nodes 1, 2 and 3, led by node 1, in a cluster of four.
 class BalancerRig {
  public:
   static constexpr ShardId kShard{1};
@@ -60,6 +59,7 @@ class BalancerRig {
   const std::map<ShardId, StepUnderWay>& under_way() const { return balancer_->under_way(); }
 
   bool hold_records = false;  // until FinishRecord
+  uint32_t replicas = 3;
   bool lose_orders = false;
   bool fills = true;  // learners catch up
   // Voters of which the leader says that they have; none: it says so of nobody.

@@ -99,6 +99,50 @@ TEST(NodeSettings, ReplicasGoFromThreeToFiveAndBackThroughPowerCuts) {
   }
 }
 
+size_t DirectoryVoters(NodeRig& rig) {
+  const uint64_t leader = rig.LeaderOf(kv::kDirectoryShard);
+  if (leader == 0) return 0;
+  return rig.node(leader)->Status().directory.replica->raft.configuration.voters.size();
+}
+
+TEST(NodeSettings, TheDirectorySurvivesAsManyFailuresAsTheShardsFromVersion4On) {
+  for (const uint32_t version : {3U, 4U}) {
+    NodeRig rig(7, 5, 3, [version](NodeOptions& options) {
+      options.replicas = 3;
+      options.balance = true;
+      options.supported_version = version;
+    });
+    rig.StartAll();
+    for (const uint64_t replicas : {5U, 4U}) {
+      ASSERT_TRUE(Configure(rig, {.replicas = replicas}).ok());
+      rig.world().RunFor(seconds(30));
+      ASSERT_TRUE(AllHaveVoters(rig, replicas));
+      EXPECT_EQ(DirectoryVoters(rig), version == 4 && replicas == 5 ? 5u : 3u);
+    }
+  }
+}
+
+TEST(NodeSettings, FewerReplicasCostTheNodesThatHaveJustDiedTheirs) {
+  NodeRig rig(8, 5, 5, [](NodeOptions& options) {
+    options.initial_shards = kSettingsShards;
+    options.replicas = 5;
+    options.balance = true;
+  });
+  rig.StartAll();
+  rig.world().RunFor(seconds(30));
+  const uint64_t leader = rig.LeaderOf(kv::kDirectoryShard);
+  rig.PowerOff(leader % 5 + 1);
+  rig.PowerOff((leader + 2) % 5 + 1);
+  ASSERT_TRUE(Configure(rig, {.replicas = 3}).ok());
+  rig.world().RunFor(seconds(25));
+  EXPECT_TRUE(AllHaveVoters(rig, 3));
+  EXPECT_TRUE(AllLeaders(rig, 5, [&](uint64_t, const ReplicaStatus& replica) {
+    return std::ranges::all_of(replica.raft.configuration.voters, [&](const raft::Member& voter) {
+      return rig.running(voter.node.value());
+    });
+  }));
+}
+
 TEST(NodeSettings, ARaisedLimitHoldsInEveryShardAndAfterARestart) {
   NodeRig rig(2, 3, 3, AsNewCluster);
   rig.StartAll();

@@ -43,6 +43,7 @@ enum class MessageKind : uint8_t {
   kShardOrder,
   kDigestReport,
   kScrubVerdict,
+  kDiskReport,
   kClockQuestion,
   kClockAnswer,
 };

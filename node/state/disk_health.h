@@ -1,0 +1,62 @@
+// Decides whether a node's disk is slow or hung. Neither fault causes an error, so both are told
+// from timing. NodeImpl owns it and feeds it, and the replicas read it, on the node's executor.
+//
+// A disk is stalled before it counts as hung. A stall only makes requests and leaders avoid the
+// node, which costs little if it passes.
+#ifndef FLOTILLA_NODE_STATE_DISK_HEALTH_H_
+#define FLOTILLA_NODE_STATE_DISK_HEALTH_H_
+
+#include <deque>
+#include <map>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "node/api/disk_status.h"
+
+namespace flotilla::node {
+
+struct DiskTiming {
+  Duration sync_time{0};  // of the latest probe
+  // What a job without I/O took just before. On a busy machine, that explains a long sync time.
+  Duration scheduling_delay{0};
+  Duration waiting{0};  // the age of the oldest unfinished write
+};
+
+class DiskHealth {
+ public:
+  // Call on every tick. `tick` is the time that should have passed since the last one.
+  void Tick(MonoTime now, Duration tick, const DiskTiming& timing);
+  void OnReport(NodeId peer, const DiskReport& report, MonoTime now);
+
+  const DiskStatus& status() const { return status_; }
+  bool is_hung() const { return status_.condition == DiskCondition::kHung; }
+  bool is_stalled() const { return stalled_; }
+  // False for a peer that has sent no report lately.
+  bool IsStalledOn(NodeId peer) const;
+  DiskReport Report() const { return {.sync_time = status_.sync_time, .stalled = stalled_}; }
+
+ private:
+  struct Peer {
+    DiskReport report;
+    MonoTime heard;
+  };
+
+  void AddSample(const DiskTiming& timing);
+  void CompareWithPeers();
+
+  DiskStatus status_;
+  // DiskTiming::waiting, without the time for which the whole process was paused.
+  Duration waited_{0};
+  bool stalled_ = false;
+  // One sample a second, the newest last.
+  std::deque<Duration> sync_times_;
+  std::deque<Duration> scheduling_delays_;
+  MonoTime next_sample_ = MonoTime::min();
+  // For how many samples in a row the disk has been much slower than the peers' disks.
+  int slow_samples_ = 0;
+  std::map<NodeId, Peer> peers_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_STATE_DISK_HEALTH_H_

@@ -1,0 +1,51 @@
+#include "node/state/disk_probe.h"
+
+#include "base/status_macros.h"
+
+namespace flotilla::node {
+
+namespace {
+
+constexpr Duration kDiskProbeInterval = std::chrono::seconds(1);
+
+absl::Status WriteProbeFile(Disk& disk, const std::string& path) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                            disk.Open(path, OpenMode::kCreateOrReuse));
+  FLOTILLA_RETURN_IF_ERROR(file->Write(0, "\n"));
+  return file->Sync();
+}
+
+}  // namespace
+
+// Like the log, the probe has a thread of its own, so that it never waits behind other work.
+DiskProbe::DiskProbe(Disk& disk, const std::string& data_folder, const Clock& clock,
+                     SequenceSource& sequences, Executor& home)
+    : disk_(disk),
+      path_(JoinPath(data_folder, "PROBE")),
+      clock_(clock),
+      started_(clock.Now()),
+      sequence_(sequences.NewSequence(SequenceSource::Use::kLog, home)) {}
+
+DiskTiming DiskProbe::Tick() {
+  const MonoTime now = clock_.Now();
+  if (!running_ && now >= started_ + kDiskProbeInterval) {
+    running_ = true;
+    started_ = now;
+    sequence_->Run([] {}, [this] { StartSync(); });
+  }
+  timing_.waiting = running_ ? now - started_ : Duration::zero();
+  return timing_;
+}
+
+void DiskProbe::StartSync() {
+  const MonoTime begun = clock_.Now();
+  timing_.scheduling_delay = begun - started_;
+  // An error is a response too. The log and the engines deal with a full or failing disk.
+  sequence_->Run([this] { WriteProbeFile(disk_, path_).IgnoreError(); },
+                 [this, begun] {
+                   timing_.sync_time = clock_.Now() - begun;
+                   running_ = false;
+                 });
+}
+
+}  // namespace flotilla::node
