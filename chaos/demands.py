@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from chaos.checkers.finding import Finding, Verdict
@@ -11,6 +11,10 @@ from chaos.schedule import Episode
 
 # The workload of the steady writes, which is about the service as a whole.
 STEADY = "steady"
+# The cluster has this long to work around a lasting fault. It must then make progress in each
+# further period of this length.
+PROGRESS_NS = 10_000_000_000
+STEADY_WAIT_MS_MAX = 5000
 
 
 def periods(episodes: Sequence[Episode], end: int) -> list[Period]:
@@ -21,6 +25,22 @@ def periods(episodes: Sequence[Episode], end: int) -> list[Period]:
     return [Period("before the first fault", 0, begin),
             Period("between the first fault and the last recovery", begin, recovered),
             Period("after the last recovery", recovered, end)]
+
+
+def progress_periods(episodes: Iterable[Episode]) -> list[Period]:
+    """The times in which something was broken, and every workload had to make progress anyway."""
+    return [Period(f"during {' + '.join(episode.kinds)}", end - PROGRESS_NS, end)
+            for episode in episodes if episode.lasting and episode.majorities
+            for end in range(episode.begin + 2 * PROGRESS_NS, episode.end + 1, PROGRESS_NS)]
+
+
+def steady_progress(during: Iterable[Period], wait_ms: Callable[[int, int], float]
+                    ) -> Iterator[Finding]:
+    """The workloads could make progress without some shard. The steady writes reach them all."""
+    for period in during:
+        if (wait := wait_ms(period.begin, period.end)) > STEADY_WAIT_MS_MAX:
+            yield _found("progress", "invalid", f"some slots took no write for {wait:.0f} ms "
+                         f"{period.name}", period.begin, period.end)
 
 
 def findings(episodes: Iterable[Episode], steady: dict[str, Any], end: int, unanswered: int = 0

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from chaos import checkers, demands, history, told_by_nodes
-from chaos.checkers import commits, traffic
+from chaos.checkers import commits, progress, traffic
 from chaos.clusters.node import PROGRAMS
 from chaos.options import Options
 from chaos.schedule import Schedule
@@ -41,8 +41,10 @@ def worst(verdicts: Iterable[str]) -> str:
     return max(verdicts, key=VERDICTS.index, default="void")
 
 
-def judge_file(path: pathlib.Path, periods: Sequence[traffic.Period] = ()) -> dict[str, Any]:
-    """What all checkers say of a history, whoever wrote it; void where a period has no traffic."""
+def judge_file(path: pathlib.Path, periods: Sequence[traffic.Period] = (),
+               during_faults: Sequence[traffic.Period] = ()) -> dict[str, Any]:
+    """What all checkers say of a history, whoever wrote it; void where a period has no traffic,
+    and invalid where one of `during_faults` has no progress."""
     operations = history.pair(history.read_events(path))
     is_mixed = any(operation.workload in NOT_SEARCHED for operation in operations)
     searched = search_the_rest(path) if is_mixed else search(path)
@@ -56,6 +58,8 @@ def judge_file(path: pathlib.Path, periods: Sequence[traffic.Period] = ()) -> di
             found += traffic.check(workload, mine, periods, SUCCESSES_MIN)
         if workload in MUST_COMMIT:
             found += commits.check(workload, mine, periods)
+        if during_faults:
+            found += progress.check(workload, mine, during_faults)
         findings += map(dataclasses.asdict, found)
     verdicts = {workload: worst(["valid", searched["workloads"].get(workload, {}).get(
         "verdict", "valid"), *(finding["verdict"] for finding in findings
@@ -95,9 +99,11 @@ def run_summary(folder: pathlib.Path, options: Options, schedule: Schedule, serv
                 ) -> dict[str, Any]:
     """What run.json says. The run took from 0 to `end`."""
     path = folder / "history.jsonl"
-    judged = judge_file(path, demands.periods(schedule.episodes, end))
+    during_faults = demands.progress_periods(schedule.episodes)
+    judged = judge_file(path, demands.periods(schedule.episodes, end), during_faults)
     found = list(demands.findings(schedule.episodes, steady, end, unanswered))
     found += demands.leftovers(left, end)
+    found += demands.steady_progress(during_faults, service.wait_ms)
     judged["findings"] += map(dataclasses.asdict, found)
     judged["workloads"][demands.STEADY] = worst(["valid", *(each.verdict for each in found)])
     gaps = service.recoveries(schedule.episodes)

@@ -16,6 +16,7 @@ FaultKind = type[Fault]
 Maker = Callable[[Scene], Fault]
 # From the end of one fault to the beginning of the next, at least.
 QUIET_SECONDS = 2.0
+LASTING_SECONDS = 30.0
 
 
 @dataclasses.dataclass
@@ -29,6 +30,7 @@ class Episode:
     observed: bool = True
     majorities: bool = True  # every shard had one, up and connected
     healed: bool = True
+    lasting: bool = False
 
     @property
     def alone(self) -> bool:
@@ -62,7 +64,7 @@ class Schedule:
         return [kind for kind in kinds if kind not in spared]
 
     def episode(self, makers: Sequence[Maker], seconds: float) -> Episode:
-        """All of them for so long, and then until the cluster is well."""
+        """All of them for so long, unless one is lasting, and then until the cluster is well."""
         faults = [make(self._scene) for make in makers]
         shards = self._scene.shards()
         episode = Episode([fault.kind for fault in faults], self._recorder.now())
@@ -74,7 +76,8 @@ class Schedule:
         episode.majorities = self._scene.have_majorities(shards)
         self._say((" + ".join(episode.kinds) or "nothing")
                   + ("" if episode.observed else " (not observed)"))
-        time.sleep(seconds)
+        episode.lasting = any(fault.is_lasting for fault in faults)
+        time.sleep(LASTING_SECONDS if episode.lasting else seconds)
         for fault in reversed(faults):
             fault.end()
         episode.end = self._recorder.now()

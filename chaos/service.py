@@ -54,13 +54,14 @@ class Service:
             elif episode.kinds == ["partition: leader"]:
                 gaps["leader_cut"].append(self.gap_ms(*while_broken))
             if episode.kinds[0].startswith("partition"):
-                gaps["partition_heal"].append(self._wait_after_ms(episode))
+                # Until the healing, a shard may have lacked its majority.
+                gaps["partition_heal"].append(self.wait_ms(episode.end, episode.recovered))
         return gaps
 
-    def _wait_after_ms(self, episode: Episode) -> float:
-        """The longest wait from the healing on: until then a shard may have lacked its majority."""
-        wait: float = self._load.longest_wait_ms(self._recorder.seconds(episode.end),
-                                                 self._recorder.seconds(episode.recovered))
+    def wait_ms(self, begin: int, end: int) -> float:
+        """Like gap_ms, but the time before `begin` does not count."""
+        wait: float = self._load.longest_wait_ms(self._recorder.seconds(begin),
+                                                 self._recorder.seconds(end))
         return wait
 
     def availability(self, episodes: Iterable[Episode]) -> float | None:

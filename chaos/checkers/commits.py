@@ -17,7 +17,7 @@ COMMITS_MIN = 3
 
 def check(workload: str, operations: Sequence[Operation], periods: Sequence[Period]
           ) -> Iterator[Finding]:
-    ends = [each.end for each in operations if each.end is not None and _is_commit(each)]
+    ends = [each.end for each in operations if each.end is not None and is_commit(each)]
     for period in periods:
         number = sum(period.begin <= end < period.end for end in ends)
         if number < COMMITS_MIN:
@@ -26,7 +26,7 @@ def check(workload: str, operations: Sequence[Operation], periods: Sequence[Peri
                           period.begin, period.end)
 
 
-def _is_commit(operation: Operation) -> bool:
+def is_commit(operation: Operation) -> bool:
     if operation.happened and operation.f.endswith("-lists"):
         steps = operation.argument  # `key#field` is a field of a hash
         return (any(f == "append" for f, _, _ in steps)

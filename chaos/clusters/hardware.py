@@ -24,10 +24,12 @@ class Hardware(ctypes.Structure):
     is_short_of_space: int
     free_bytes: int
     fails: int
+    hangs: int
     wrong_times: int
     delayed: int
     refused: int
     failed: int
+    hung: int
 
     _fields_ = [(name, ctypes.c_int64) for name in __annotations__]
 

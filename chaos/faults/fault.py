@@ -16,6 +16,8 @@ class Fault(abc.ABC):
     needs: ClassVar[str | None] = None
     # Whether a node loses what it had synced. Only one may at a time: the others have the copies.
     loses_data: ClassVar[bool] = False
+    # Whether it comes alone and for long, and the workloads must make progress meanwhile.
+    is_lasting: ClassVar[bool] = False
 
     def __init__(self, scene: Scene) -> None:
         self.scene = scene

@@ -1,5 +1,5 @@
-// A disk that is slow, full or failing, for the files of the node's data folder. These are all the
-// calls by which a node writes and reads them (base/posix/posix_disk.cc).
+// A disk that is slow, hung, full or failing, for the files of the node's data folder. These are
+// all the calls by which a node writes and reads them (base/posix/posix_disk.cc).
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -27,6 +27,10 @@ static int is_data(int fd) {
 }
 
 static void delay(int64_t microseconds, int fd) {
+  if (hardware()->hangs && is_data(fd)) {
+    count(&hardware()->hung);
+    while (__atomic_load_n(&hardware()->hangs, __ATOMIC_RELAXED)) usleep(10000);
+  }
   if (microseconds == 0 || !is_data(fd)) return;
   count(&hardware()->delayed);
   usleep((useconds_t)microseconds);

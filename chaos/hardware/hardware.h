@@ -21,11 +21,13 @@ struct Hardware {
   int64_t is_short_of_space;
   int64_t free_bytes;  // when it is
   int64_t fails;       // FAILS_...
+  int64_t hangs;       // writes and syncs wait until this is 0 again
   // What the process has met.
   int64_t wrong_times;
   int64_t delayed;
   int64_t refused;
   int64_t failed;
+  int64_t hung;
 };
 
 // Never null: without a file nothing is wrong.

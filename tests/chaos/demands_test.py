@@ -39,6 +39,16 @@ def test_the_periods_cover_the_run() -> None:
         assert all(one.end == other.begin for one, other in zip(periods, periods[1:]))
 
 
+def test_progress_is_due_once_a_fault_has_lasted_and_only_with_all_majorities() -> None:
+    step = demands.PROGRESS_NS
+    periods = demands.progress_periods([
+        Episode(["link"], 0, 3 * step + 5, lasting=True), Episode(["kill"], 0, 3 * step),
+        Episode(["disk"], 0, 3 * step, lasting=True, majorities=False)])
+    assert [(each.begin, each.end) for each in periods] == [(step, 2 * step), (2 * step, 3 * step)]
+    found = demands.steady_progress(periods, lambda begin, _: 6000 if begin == step else 900)
+    assert [(each.verdict, each.begin) for each in found] == [("invalid", step)]
+
+
 def test_elections_and_steps_are_found_in_logs(tmp_path: pathlib.Path) -> None:
     lines = [{"ts": f"2026-01-01T00:00:{second:02}.500Z", "event": event, "node": 2, **fields}
              for second, event, fields in (

@@ -7,10 +7,11 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from chaos.clusters import hardware
+from chaos.clusters import hardware, processes
 from chaos.clusters.hardware import Hardware
 
 Look = Callable[[str], str]
@@ -59,6 +60,19 @@ def test_syncs_take_as_long_as_they_are_told(look: Look, broken: Hardware) -> No
     line = f"{WRITE}; begin = time.monotonic(); os.fsync(file); print(time.monotonic() - begin)"
     assert float(look(line)) >= 0.3
     assert broken.delayed == 1
+
+
+def test_a_write_to_a_hung_disk_returns_when_the_disk_does(
+        look: Look, broken: Hardware, tmp_path: pathlib.Path) -> None:
+    broken.hangs = 1
+    with ThreadPoolExecutor() as threads:
+        printed = threads.submit(look, f"{WRITE}; print('written')")
+        try:
+            processes.wait_until(lambda: broken.hung, "the write hangs", 60)
+            assert (tmp_path / "data/f").stat().st_size == 0
+        finally:
+            broken.hangs = 0
+    assert printed.result() == "written"
 
 
 @pytest.mark.parametrize("bit, call", [

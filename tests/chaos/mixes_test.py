@@ -15,7 +15,7 @@ from chaos.mixes import draw_mixes
 
 @pytest.mark.parametrize("seed", range(10))
 def test_a_short_run_meets_every_fault_and_times_both_recoveries(seed: int) -> None:
-    mixes = list(itertools.islice(draw_mixes(list(KINDS.values()), 3, random.Random(seed)), 32))
+    mixes = list(itertools.islice(draw_mixes(list(KINDS.values()), 3, random.Random(seed)), 36))
     assert {kind for mix in mixes for kind in mix} == set(KINDS.values())
     assert {len(mix) for mix in mixes} == {1, 2, 3}
     for timed in ("kill: leader", "partition: leader"):
@@ -25,6 +25,13 @@ def test_a_short_run_meets_every_fault_and_times_both_recoveries(seed: int) -> N
 def test_only_the_faults_that_were_asked_for_come() -> None:
     only = [KINDS["pause"]]
     assert list(itertools.islice(draw_mixes(only, 3, random.Random(1)), 9)) == [only] * 9
+
+
+def test_lasting_faults_come_alone_and_in_turn() -> None:
+    lasting = [kind for kind in KINDS.values() if kind.is_lasting]
+    for kinds, count in ((list(KINDS.values()), 27), (lasting, 3)):
+        mixes = list(itertools.islice(draw_mixes(kinds, 3, random.Random(1)), count))
+        assert all([mix for mix in mixes if kind in mix] == [[kind]] for kind in lasting)
 
 
 @pytest.mark.parametrize("count", range(4, 10))
