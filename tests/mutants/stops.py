@@ -8,8 +8,8 @@ MUTANTS = [
         wrong="A node that stops hands nothing over, and its shards wait for an election.",
         changes=(
             Change("node/node_impl.cc",
-                   "replica->membership().GiveUpLeadership();",
-                   "(void)replica;"),
+                   "  replica->membership().GiveUpLeadership();",
+                   "  (void)replica;"),
         ),
         expected=("promptness",)),
     Mutant(
