@@ -30,9 +30,9 @@ void WriteLease(const CommandScope& scope, const Lease& lease) {
   scope.rows.Put(LeaseRowKey(lease.id), std::move(row));
 }
 
-// Writes the lease together with an index row at its deadline.
-void WriteLeaseAndIndexRow(const CommandScope& scope, Lease lease) {
-  lease.due_ms = lease.expiry.deadline_ms;
+// Writes the lease together with an index row at its deadline, or `delay_ms` after it.
+void WriteLeaseAndIndexRow(const CommandScope& scope, Lease lease, uint64_t delay_ms = 0) {
+  lease.due_ms = lease.expiry.deadline_ms + delay_ms;
   scope.rows.Put(DeadlineRowKey({lease.due_ms, LeaseRowKey(lease.id)}), "");
   WriteLease(scope, lease);
 }
@@ -179,8 +179,14 @@ absl::StatusOr<uint64_t> ReapLease(const CommandScope& scope, std::string_view r
   }
   FLOTILLA_ASSIGN_OR_RETURN(const LockHolder holder, FindLockOnLease(scope, id));
   if (holder != kNoLockHolder) {
-    WriteLeaseAndIndexRow(scope, *lease);
-    return lease->expiry.deadline_ms;
+    // The row moves behind the others that are due, or stuck leases would use up every page.
+    constexpr uint64_t kLongestPauseMs = 500;
+    const uint64_t overdue_ms = scope.expiry.clock_ms - lease->expiry.deadline_ms;
+    const uint64_t delay_ms = scope.cluster_version < kVersionWithReapingPastLocks
+                                  ? 0
+                                  : overdue_ms + std::min(overdue_ms / 4, kLongestPauseMs);
+    WriteLeaseAndIndexRow(scope, *lease, delay_ms);
+    return lease->expiry.deadline_ms + delay_ms;
   }
   FLOTILLA_RETURN_IF_ERROR(EndLease(scope, *lease, Change::Type::kExpire).status());
   return 0;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "kv/lock_table.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
@@ -16,9 +17,17 @@ namespace flotilla::kv {
 
 namespace {
 
-bool IsLockedRow(const CommandScope& scope, std::string_view row_key) {
-  if (scope.locks == nullptr || row_key >= DataRowsEnd(0)) return false;
-  return scope.locks->Find({Access::kWrite, std::string(UserKey(row_key))}) != kNoLockHolder;
+LockHolder LockOnRow(const CommandScope& scope, std::string_view row_key) {
+  if (scope.locks == nullptr || row_key >= DataRowsEnd(0)) return kNoLockHolder;
+  return scope.locks->Find({Access::kWrite, std::string(UserKey(row_key))});
+}
+
+// The keys of a stuck transaction stay at the front of the index, where they would use up every
+// page. A hold is brief, but may cover any number of keys, so those do count.
+bool IsSkippedByPage(const CommandScope& scope, std::string_view row_key) {
+  if (scope.cluster_version < kVersionWithReapingPastLocks) return false;
+  const LockHolder holder = LockOnRow(scope, row_key);
+  return holder != kNoLockHolder && holder != kHeldForSnapshot;
 }
 
 // Deletes a due index row, and its key or lease if that has expired. A row that was due early moves
@@ -35,7 +44,7 @@ absl::StatusOr<uint64_t> ReapDueRow(const CommandScope& scope, const std::string
   scope.budget.Spend(bytes->size());
   FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
   if (row.expiry.HasPassed(scope.expiry.clock_ms)) {
-    if (IsLockedRow(scope, row_key)) {
+    if (LockOnRow(scope, row_key) != kNoLockHolder) {
       scope.rows.Put(index_key, std::string(index_value));
       return id.due_ms;
     }
@@ -54,10 +63,11 @@ absl::Status ReapKeys(const CommandScope& scope, uint32_t rows) {
   std::vector<std::pair<std::string, std::string>> due;
   uint64_t next_due = 0;
   const auto visit = [&](std::string_view index_key, std::string_view value) {
-    const uint64_t due_ms = DecodeDeadlineRowKey(index_key).due_ms;
-    if (due.size() == rows || !Expiry{due_ms}.HasPassed(expiry.clock_ms)) {
-      next_due = due_ms;
-      return false;
+    const auto [due_ms, row_key] = DecodeDeadlineRowKey(index_key);
+    const bool ends = due.size() == rows || !Expiry{due_ms}.HasPassed(expiry.clock_ms);
+    if (ends || IsSkippedByPage(scope, row_key)) {
+      if (next_due == 0) next_due = due_ms;
+      return !ends;
     }
     due.emplace_back(index_key, value);
     return true;

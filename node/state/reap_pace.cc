@@ -8,6 +8,7 @@ namespace flotilla::node {
 namespace {
 
 constexpr Duration kBetweenReaps = std::chrono::milliseconds(10);
+constexpr Duration kBetweenStuckReaps = std::chrono::milliseconds(100);
 constexpr uint64_t kFewestReapRows = 64;
 constexpr uint64_t kMostBacklogRows = 4096;
 // An entry holds about 100,000 of the smallest fields.
@@ -69,7 +70,11 @@ kv::Reap ReapPace::BeginPage(MonoTime now, const kv::AppliedState& applied,
   } else {
     backlog_rows_ = std::max(backlog_rows_ / 2, kFewestReapRows);
   }
-  earliest_ = now + kBetweenReaps;
+  // An expired key under a stuck lock keeps a page due, however little there is to reap.
+  const bool is_stuck = keys_left && !fields_left && applied.txns.HasLocks() &&
+                        expiry.first_deadline_ms == expiry_.first_deadline_ms &&
+                        backlog_rows_ == kMostBacklogRows;
+  earliest_ = now + (is_stuck ? kBetweenStuckReaps : kBetweenReaps);
   revision_ = applied.revision;
   fields_written_ = fields_written;
   expiry_ = expiry;

@@ -91,6 +91,33 @@ TEST_F(TxnLocks, AKeyThatExpiresUnderASharedLockIsNeitherReadNorReaped) {
   EXPECT_FALSE(other_.applied().expiry.HasDeadlines());
 }
 
+TEST_F(TxnLocks, LockedKeysAndLeasesDoNotKeepOthersFromBeingReaped) {
+  const auto put_leased = [this](const std::string& key, uint64_t ttl_ms) {
+    const LeaseId lease{sharding::SlotOf(key), other_.Do(GrantLease{key, ttl_ms}).version};
+    other_.Do(LeasePut{lease, key, "held"});
+  };
+  const auto reap = [this] {
+    for (int page = 0; page < 5; ++page) other_.Do(Reap{.rows = 1});
+  };
+  other_.Do(Put{b_, "v", 100});
+  put_leased(Tagged("locked"), 1000);
+  put_leased(Tagged("free"), 2000);
+  const Decided txn =
+      Prepare({.conditions = {Exists(b_), Exists(Tagged("locked"))}, .operations = {Put{a_}}});
+  Pass(other_, 2001);
+  reap();
+  EXPECT_EQ(other_.applied().expiry.leases, 2U) << "entries of version 3 replay as before";
+  other_.UseVersion4();
+  reap();
+  EXPECT_EQ(other_.Value(Tagged("free")), std::nullopt);
+  EXPECT_EQ(other_.Value(Tagged("locked")), "held");
+  Complete(txn);
+  Pass(other_, 501);
+  reap();
+  EXPECT_EQ(other_.applied().expiry.leases, 0U);
+  EXPECT_FALSE(other_.applied().expiry.HasDeadlines());
+}
+
 TEST_F(TxnLocks, ALeaseEndsOnlyOnceItsKeysAreFreeAndTakesNoNewLocksMeanwhile) {
   const LeaseId lease{sharding::SlotOf(b_), other_.Do(GrantLease{b_, 1000}).version};
   other_.Do(LeasePut{lease, b_, "held"});
