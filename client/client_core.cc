@@ -252,6 +252,9 @@ void ClientCore::OnRefusal(NodeLink& link, PendingCall& call, const ServerError&
   if (open != nullptr && error.code == StatusCode::kUnavailable) {
     sessions_.OpeningDelayed(open->shard, call.last_error);
   }
+  // A key can stay locked for long, and no try has used the write's place in the session.
+  const bool fills_window = call.session != nullptr && !call.session->HasRoom();
+  if (error.reason == Reason::kTxnConflict && fills_window && !call.ambiguous) sessions_.End(call);
   Retry(link, call, error);
 }
 
@@ -361,8 +364,10 @@ void ClientCore::FinishRefused(PendingCall& call, const ServerError& error) {
 
 bool ClientCore::LacksLeader(const PendingCall& call) const {
   const Status& last = call.last_error;
-  const bool is_explained = !last.ok() && last.reason() != reason::kUnreachable &&
-                            last.reason() != ToString(Reason::kDeadlineExceeded);
+  // A snapshot read may have waited for any shard.
+  const bool is_explained =
+      !last.ok() && last.reason() != reason::kUnreachable &&
+      (last.reason() != ToString(Reason::kDeadlineExceeded) || IsSnapshotRead(call.call.operation));
   const ShardRoute* const route = RouteOf(call);
   return !is_explained && route != nullptr && nodes_.AnyAnswers() &&
          !nodes_.IsUsable(route->leader_endpoint);

@@ -111,7 +111,8 @@ void ClientCore::OnSilence(PendingCall& call, MonoTime now) {
   const MonoTime stalled_at = link.StalledAt();
   if (now < stalled_at) next_check = std::min(next_check, stalled_at);
   if (sent) {
-    Duration timeout = kSlowTryFactor * options_.silence_limit + link.TransferTime();
+    Duration timeout =
+        kSlowTryFactor * options_.silence_limit + link.TransferTime() + call.extra_time;
     if (const auto* lock = std::get_if<AcquireLock>(&call.call.operation)) {
       timeout +=
           std::clamp(lock->wait_until - call.sent_at, Duration(0), options_.link.longest_wait);

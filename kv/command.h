@@ -87,6 +87,9 @@ struct CommandSummary {
 // Decodes the command, so callers ask only when they need the answer. A malformed command gets the
 // defaults.
 CommandSummary Summarize(std::string_view command);
+// Whether the operation is a transaction, or a part of one, that changes no key. It is safe to
+// repeat, and so needs no session.
+bool OnlyReads(const Operation& operation);
 
 std::string EncodeCommand(const Command& command);
 absl::StatusOr<Command> DecodeCommand(std::string_view bytes);

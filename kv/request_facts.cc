@@ -54,11 +54,18 @@ bool NeedsSpace(const T& operation) {
   }
 }
 
+bool IsReadKey(const SimpleOperation& operation) {
+  return std::holds_alternative<ReadKey>(operation);
+}
+
+bool BodyOnlyReads(const TxnBody& body) {
+  return std::ranges::all_of(body.operations, IsReadKey) && !body.call.Writes();
+}
+
 bool StoresRowsInSession(const Command& command) {
   const auto* const begin = std::get_if<BeginTxn>(&command.operation);
-  const auto reads = [](const auto& one) { return std::holds_alternative<ReadKey>(one); };
   return begin != nullptr && command.identity.session.has_value() &&
-         std::ranges::any_of(begin->body.operations, reads);
+         std::ranges::any_of(begin->body.operations, IsReadKey) && !BodyOnlyReads(begin->body);
 }
 
 }  // namespace
@@ -131,9 +138,17 @@ size_t BytesOf(const ReadRequest& read) {
 }
 
 Duration WaitOf(const ReadRequest& read) {
-  if (std::holds_alternative<OpenSnapshot>(read.operation)) return OpenSnapshot::kUsualWait;
+  if (std::holds_alternative<OpenSnapshot>(read.operation)) return OpenSnapshot::kLongestWait;
   const auto* const changes = std::get_if<ReadChanges>(&read.operation);
   return std::chrono::milliseconds(changes == nullptr ? 0 : changes->wait_ms);
+}
+
+bool OnlyReads(const Operation& operation) {
+  if (const auto* begin = std::get_if<BeginTxn>(&operation)) return BodyOnlyReads(begin->body);
+  if (const auto* prepare = std::get_if<PrepareTxn>(&operation))
+    return BodyOnlyReads(prepare->body);
+  const auto* const call = std::get_if<redis::Call>(&operation);
+  return call != nullptr && call->is_transaction && !call->Writes();
 }
 
 CommandSummary Summarize(std::string_view command) {

@@ -25,6 +25,7 @@ flotilla_library(node
     peer/load_sample.cc
     peer/outbox.cc
     peer/peer_clocks.cc
+    peer/relaying_transport.cc
     peer/request_codec.cc
     peer/scrub_messages.cc
     peer/shard_order.cc
@@ -84,6 +85,7 @@ flotilla_library(node
     state/recovery_marks.cc
     state/replica_state.cc
     state/retired_states.cc
+    state/saved_views.cc
     state/space_reclaimer.cc
     state/space_watch.cc
     transfer/byte_rate.cc
@@ -131,6 +133,7 @@ flotilla_library(node
     peer/load_sample.h
     peer/outbox.h
     peer/peer_clocks.h
+    peer/relaying_transport.h
     peer/request_codec.h
     peer/scrub_messages.h
     peer/shard_order.h
@@ -196,6 +199,7 @@ flotilla_library(node
     state/recovery_marks.h
     state/replica_state.h
     state/retired_states.h
+    state/saved_views.h
     state/shard_clock.h
     state/size_meter.h
     state/space_reclaimer.h
@@ -209,6 +213,7 @@ flotilla_library(node
     txn/lock_ages.h
     txn/lock_waiters.h
     txn/snapshot_opener.h
+    txn/step_times.h
     txn/transactions.h
     txn/txn_context.h
   DEPS

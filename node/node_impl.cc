@@ -121,7 +121,7 @@ NodeImpl::NodeImpl(NodeOptions options, NodeEnvironment env)
       metrics_(env_.metrics != nullptr ? *env_.metrics : unseen_metrics_),
       pacing_(options_, env_, host_),
       budget_(options_.max_pending_requests, options_.max_pending_bytes),
-      outbox_(env_.transport, env_.clock, env_.executor, options_.round_spacing),
+      outbox_(transport_, env_.clock, env_.executor, options_.round_spacing),
       forwarder_(outbox_, env_.clock, env_.executor, random_.Next() >> 1),
       retries_(env_.clock, env_.executor,
                {.write = [this](PendingWrite write) { router_->Try(std::move(write)); },
@@ -166,6 +166,11 @@ absl::Status NodeImpl::Open() {
   MakeParts();
   OnDiskChecked(env_.disk.FreeBytes(options_.data_folder));
   replicas_->Open(recovery);
+  saved_views_ = std::make_unique<SavedViews>(options_.data_folder, env_, *retired_, *preview_);
+  for (const SavedViews::View& view : saved_views_->Load()) {
+    Replica* const replica = replicas_->Find(view->pinned_as->as_of.descriptor.shard);
+    if (replica != nullptr) replica->views().Pin(view, env_.clock.Now());
+  }
 
   join_ = std::make_unique<ClusterJoin>(HelloOf(options_, *folder_), *folder_, env_.clock,
                                         env_.executor, env_.transport, env_.logger, random_.Split(),
@@ -272,6 +277,10 @@ void NodeImpl::Tick() {
   for (const NodeId peer : shard_peers_) {
     if (IsConnected(peer)) AskForClock(peer);
   }
+  transport_.Tick();
+  for (const auto& [peer, address] : peers_->addresses()) transport_.Seek(peer);
+  for (const auto& [peer, record] : reporter_->nodes()) transport_.Seek(peer);
+  saved_views_->RemoveUnused();
   retired_->Tick();
   directory_->Tick();
   AdoptSettings();
@@ -390,6 +399,11 @@ void NodeImpl::Fatal(absl::Status status) {
 void NodeImpl::Stop(Duration limit, Task done) {
   state_.phase = NodePhase::kStopping;
   env_.logger.Info("node_stopping");
+  if (state_.cluster_version >= kv::kVersionWithSavedViews) {
+    for (const auto& [shard, replica] : replicas_->running()) {
+      for (const SavedViews::View& view : replica->views().All()) saved_views_->Add(view);
+    }
+  }
   StopWhenIdle(env_.clock.Now() + limit, std::move(done));
 }
 
@@ -403,7 +417,15 @@ void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
   const bool handing_over =
       std::any_of(replicas_->running().begin(), replicas_->running().end(),
                   [](const auto& replica) { return replica.second->membership().IsHandingOver(); });
-  if ((handing_over || budget_.requests() > 0) && env_.clock.Now() < limit) {
+  const bool has_saved =
+      saved_views_->Save([this](ShardId shard, LogIndex upto) -> absl::StatusOr<bool> {
+        Replica* const replica = replicas_->Find(shard);
+        if (replica == nullptr || replica->HasFailed()) return NoReplicaOf(shard);
+        if (replica->trimmer().EnsureFlushed(upto)) return true;
+        if (context_->LacksSpace()) return absl::ResourceExhaustedError("the disk is full");
+        return false;
+      });
+  if ((handing_over || !has_saved || budget_.requests() > 0) && env_.clock.Now() < limit) {
     env_.executor.PostAt(env_.clock.Now() + kStopPoll,
                          lifetime_.Guard([this, limit, done = std::move(done)]() mutable {
                            StopWhenIdle(limit, std::move(done));
@@ -429,7 +451,7 @@ NodeStatus NodeImpl::Status() const {
   status.phase = state_.phase;
   status.detail = detail_.empty() ? join_->Describe() : detail_;
   for (const auto& [node, address] : peers_->addresses()) status.peers.push_back(address);
-  for (const auto& [peer, since] : peers_->connected()) status.connected.push_back(peer);
+  status.connected.assign(transport_.connected().begin(), transport_.connected().end());
   status.directory = directory_->Status();
   const auto list = [&status](ReplicaStatus replica) {
     if (replica.shard == kv::kDirectoryShard) {

@@ -15,12 +15,14 @@
 #include "node/cluster_join.h"
 #include "node/cluster_upgrade.h"
 #include "node/node.h"
+#include "node/peer/relaying_transport.h"
 #include "node/peer_table.h"
 #include "node/replica/replica_context.h"
 #include "node/replica_table.h"
 #include "node/request_router.h"
 #include "node/shard_locator.h"
 #include "node/state/disk_probe.h"
+#include "node/state/saved_views.h"
 
 namespace flotilla::node {
 
@@ -83,8 +85,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   absl::StatusOr<NodeId> OnHandshake(std::string_view hello) override;
   std::string LocalHello() override;
   void OnPeerMessage(NodeId from, PeerChannel channel, std::string_view bytes) override;
-  void OnPeerConnected(NodeId node) override;
-  void OnPeerLost(NodeId node) override;
+  void OnPeerConnected(NodeId node) override { transport_.OnConnected(node); }
+  void OnPeerLost(NodeId node) override { transport_.OnLost(node); }
 
   // ClusterJoin::Listener.
   void OnJoined() override;
@@ -102,7 +104,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void OnClusterVersion(uint32_t version) override;
 
  private:
-  class Host final : public ReplicaHost {
+  class Host final : public ReplicaHost, public RelayingTransport::Listener {
    public:
     explicit Host(NodeImpl& node) : node_(node) {}
 
@@ -132,6 +134,9 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
     }
     void OnRemoved(ShardId shard, ReplicaId replica) override;
     void OnFailed(ShardId shard, ReplicaId replica) override;
+
+    void OnReachable(NodeId peer, NodeId relay) override;
+    void OnUnreachable(NodeId peer) override;
 
    private:
     NodeImpl& node_;
@@ -174,6 +179,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   // The pointers are valid once Open has succeeded.
   std::unique_ptr<DataFolder> folder_;
   std::unique_ptr<storage::Log> log_;
+  RelayingTransport transport_{options_.node, env_.transport, env_.clock, *this, host_};
   Outbox outbox_;
   Forwarder forwarder_;
   RetryQueue retries_;
@@ -191,6 +197,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   std::unique_ptr<Sequence> disk_check_;
   std::unique_ptr<DiskProbe> disk_probe_;
   std::unique_ptr<Sequence> preview_;
+  std::unique_ptr<SavedViews> saved_views_;
   // The replicas use all of the above, so they end first.
   std::unique_ptr<ReplicaTable> replicas_;
 

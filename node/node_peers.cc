@@ -25,6 +25,7 @@ void NodeImpl::OnJoinFailed(absl::Status status) { Fatal(std::move(status)); }
 void NodeImpl::OnClusterVersion(uint32_t version) {
   FLOTILLA_CHECK_GE(version, state_.cluster_version);
   state_.cluster_version = version;
+  transport_.SetClusterVersion(version);
   outbox_.SetClusterVersion(version);
   if (version >= kv::kVersionWithCensus) log_->BeginCensuses();
   metrics_.cluster_version.Set(version);
@@ -63,13 +64,17 @@ absl::StatusOr<NodeId> NodeImpl::OnHandshake(std::string_view bytes) {
 
 std::string NodeImpl::LocalHello() { return EncodeHello(join_->LocalHello()); }
 
-void NodeImpl::OnPeerConnected(NodeId node) {
-  peers_->OnConnected(node, env_.clock.Now());
-  env_.logger.Info("peer_connected", {{"peer", node}});
-  state_.peer_clocks.OnConnected(node);
-  AskForClock(node);
-  for (const auto& [shard, replica] : replicas_->running()) replica->OnPeerConnected(node);
-  retries_.Wake();
+void NodeImpl::Host::OnReachable(NodeId peer, NodeId relay) {
+  node_.peers_->OnConnected(peer, node_.env_.clock.Now());
+  if (relay.is_none()) {
+    node_.env_.logger.Info("peer_connected", {{"peer", peer}});
+  } else {
+    node_.env_.logger.Warning("peer_relayed", {{"peer", peer}, {"relay", relay}});
+  }
+  node_.state_.peer_clocks.OnConnected(peer);
+  node_.AskForClock(peer);
+  for (const auto& [shard, replica] : node_.replicas_->running()) replica->OnPeerConnected(peer);
+  node_.retries_.Wake();
 }
 
 void NodeImpl::AskForClock(NodeId peer) {
@@ -82,20 +87,22 @@ void NodeImpl::AskForClock(NodeId peer) {
   }
 }
 
-void NodeImpl::OnPeerLost(NodeId node) {
-  if (peers_->OnLost(node)) env_.logger.Warning("peer_lost", {{"peer", node}});
-  forwarder_.OnPeerLost(node);
-  reporter_->OnPeerLost(node);
-  for (const auto& [shard, replica] : replicas_->running()) replica->OnPeerLost(node);
+void NodeImpl::Host::OnUnreachable(NodeId peer) {
+  if (node_.peers_->OnLost(peer)) node_.env_.logger.Warning("peer_lost", {{"peer", peer}});
+  node_.forwarder_.OnPeerLost(peer);
+  node_.reporter_->OnPeerLost(peer);
+  for (const auto& [shard, replica] : node_.replicas_->running()) replica->OnPeerLost(peer);
 }
 
-void NodeImpl::OnPeerMessage(NodeId from, PeerChannel, std::string_view bytes) {
+void NodeImpl::OnPeerMessage(NodeId from, PeerChannel channel, std::string_view bytes) {
   if (state_.phase == NodePhase::kFailed) return;
   // The folder must shut older releases out before it takes anything that they cannot read.
   absl::Status read = join_->RaiseVersion(ClusterVersionOf(bytes));
   if (read.ok()) {
+    const NodeId author = transport_.OnMessage(from, channel, bytes);
+    if (author.is_none()) return;
     read = ReadEnvelope(bytes, env_.clock.Now(),
-                        [&](PeerItem item) { Deliver(from, std::move(item)); });
+                        [&](PeerItem item) { Deliver(author, std::move(item)); });
   }
   if (!read.ok()) {
     env_.logger.Error("peer_message_refused",
@@ -163,6 +170,8 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
   } else if (auto* report = std::get_if<DirectoryReport>(&item)) {
     directory_->OnReport(from, std::move(*report));
   } else if (auto* update = std::get_if<DirectoryUpdate>(&item)) {
+    // A new node may know of the metadata leader only by this hint.
+    transport_.Seek(update->leader);
     directory_->OnUpdate(from, *update);
     AdoptSettings();
   } else if (auto* order = std::get_if<ShardOrder>(&item)) {

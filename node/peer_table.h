@@ -24,7 +24,7 @@ class PeerTable {
   bool OnCalledBy(NodeId node) { return callers_.insert(node).second; }
 
   const std::map<NodeId, NodeAddress>& addresses() const { return addresses_; }
-  // Says for each connected peer since when it is.
+  // Says since when each peer has been connected, directly or through a relay.
   const std::map<NodeId, MonoTime>& connected() const { return connected_; }
   // Whether a request to that node, and its answer, have a way to go.
   bool CanAsk(NodeId node) const { return connected_.contains(node) && callers_.contains(node); }

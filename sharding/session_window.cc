@@ -9,6 +9,7 @@ uint64_t SessionWindow::Admit(uint64_t sequence) {
   FLOTILLA_CHECK_GE(sequence, next_sequence_);
   next_sequence_ = sequence + 1;
   writes_.push_back({sequence, /*ended=*/false});
+  ++unanswered_;
   return first_position_ + writes_.size() - 1;
 }
 
@@ -17,6 +18,7 @@ void SessionWindow::End(uint64_t position) {
   Write& write = writes_.at(position - first_position_);
   FLOTILLA_CHECK(!write.ended);
   write.ended = true;
+  --unanswered_;
   while (!writes_.empty() && writes_.front().ended) {
     writes_.pop_front();
     ++first_position_;

@@ -10,6 +10,10 @@
 
 namespace flotilla::sharding {
 
+// A caller sets aside at most this many blocked sessions of a shard, and uses them again later. A
+// new session each time would push those of other callers out of the shard.
+inline constexpr size_t kMaxSpareSessions = 31;
+
 class SessionWindow {
  public:
   // The window holds at most `size` writes, counted from the lowest unanswered one. The shard must
@@ -17,6 +21,9 @@ class SessionWindow {
   explicit SessionWindow(size_t size) : size_(size) {}
 
   bool HasRoom() const { return writes_.size() < size_; }
+  // Whether the window is full only because a few writes take long, as those of a locked key do.
+  // The other writes should then use another session.
+  bool IsBlocked() const { return !HasRoom() && 4 * unanswered_ < size_; }
   // The lowest sequence number that Admit accepts.
   uint64_t next_sequence() const { return next_sequence_; }
 
@@ -37,6 +44,7 @@ class SessionWindow {
   const size_t size_;
   // Starts at the lowest write that is still open. Invariant: empty, or the front has not ended.
   std::deque<Write> writes_;
+  size_t unanswered_ = 0;        // of writes_
   uint64_t first_position_ = 0;  // of writes_.front()
   uint64_t next_sequence_ = 1;
 };

@@ -26,6 +26,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/disk.h"
 #include "base/ids.h"
 
 namespace flotilla::storage {
@@ -55,6 +56,11 @@ class StateReader {
   virtual std::unique_ptr<RowIterator> NewIterator() const = 0;
   // For background scans, which should not evict the rows that clients read.
   virtual std::unique_ptr<RowIterator> NewUncachedIterator() const { return NewIterator(); }
+  // Like Engine::Checkpoint, for a view whose writes are all durable. The copy has exactly the
+  // view's rows, and only EngineSource::OpenReadOnly may open it.
+  virtual absl::StatusOr<std::string> SaveTo(Disk& /*disk*/, const std::string& /*folder*/) const {
+    return absl::UnimplementedError("only the view of an engine can be saved");
+  }
 };
 
 // An atomic set of puts and deletes. The last operation on a key wins. The empty key is reserved

@@ -83,6 +83,9 @@ std::string StepForCause(const Status& status, std::string_view command) {
   if (status.reason() == "NOT_READY" && Mentions(status, "being restored")) {
     return "wait for flotilla backup restore to finish, or repeat it if it was interrupted";
   }
+  if (status.reason() == reason::kTxnConflict && Mentions(status, "cannot finish")) {
+    return "flotilla cluster health names the shard; the key is unlocked once that shard is back";
+  }
   for (const auto& [why, step] : kStepsByReason) {
     if (status.reason() == why) return std::string(step);
   }

@@ -52,6 +52,8 @@ struct PendingCall : TimerEntry, Linked<struct QueueTag> {
   bool is_near = false;        // the latest try is a stale read in the client's zone
   // kSent: the try waits for a lock at the node, which owes no reply before this time.
   std::optional<MonoTime> parked_until;
+  // A try may take this much longer than usual.
+  Duration extra_time{0};
 
   uint32_t tries = 0;      // sent
   uint32_t failures = 0;   // in a row, for the back-off

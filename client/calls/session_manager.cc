@@ -13,6 +13,7 @@ SessionManager::Admission SessionManager::Admit(PendingCall& call, ShardId shard
   if (now - state.used_at > limits_.idle_limit) state.current.reset();
   const bool full = state.current != nullptr && !state.current->HasRoom();
   if (full && IsShared(*state.current)) state.current.reset();
+  if (CanSwitch(state)) Switch(state, now);
   if (state.current == nullptr || !state.current->HasRoom()) {
     call.stage = PendingCall::Stage::kWaiting;
     state.waiting.PushBack(call);
@@ -28,6 +29,23 @@ SessionManager::Admission SessionManager::Admit(PendingCall& call, ShardId shard
   call.session_inherited = state.inherited;
   state.used_at = now;
   return Admission::kAdmitted;
+}
+
+bool SessionManager::CanSwitch(const ShardState& state) {
+  return state.current != nullptr && state.current->IsBlocked() &&
+         (state.spares.size() < sharding::kMaxSpareSessions ||
+          std::ranges::any_of(state.spares, &Spare::HasRoom));
+}
+
+void SessionManager::Switch(ShardState& state, MonoTime now) const {
+  std::erase_if(state.spares,
+                [&](const Spare& one) { return now - one.used_at > limits_.idle_limit; });
+  state.spares.push_back({std::exchange(state.current, nullptr), state.used_at, state.inherited});
+  const auto spare = std::ranges::find_if(state.spares, &Spare::HasRoom);
+  if (spare == state.spares.end()) return;
+  state.current = std::move(spare->session);
+  state.inherited = spare->inherited;
+  state.spares.erase(spare);
 }
 
 void SessionManager::Opened(ShardId shard, std::string token, MonoTime now) {
@@ -64,10 +82,15 @@ void SessionManager::Inherit(ShardId child, ShardId parent) {
 void SessionManager::Drop(ShardId shard, const WriteSession& session) {
   ShardState& state = shards_[shard];
   if (state.current.get() == &session) state.current.reset();
+  // The spares have been idle for longer, so the shard has probably lost them too.
+  state.spares.clear();
 }
 
 void SessionManager::DropAll() {
-  for (auto& [shard, state] : shards_) state.current.reset();
+  for (auto& [shard, state] : shards_) {
+    state.current.reset();
+    state.spares.clear();
+  }
 }
 
 bool SessionManager::IsShared(const WriteSession& session) const {
@@ -90,9 +113,9 @@ PendingCall* SessionManager::NextReady() {
       awaited_.erase(shard);
       continue;
     }
-    const bool ready = state.current == nullptr
-                           ? !state.opening
-                           : state.current->HasRoom() || IsShared(*state.current);
+    const bool ready = state.current == nullptr ? !state.opening
+                                                : state.current->HasRoom() ||
+                                                      IsShared(*state.current) || CanSwitch(state);
     if (ready) return state.waiting.PopFront();
   }
   return nullptr;

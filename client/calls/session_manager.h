@@ -11,6 +11,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/ids.h"
@@ -60,6 +61,14 @@ class SessionManager {
   PendingCall* NextWaiting(ShardId shard);
 
  private:
+  // A former `current`, which was blocked.
+  struct Spare {
+    std::shared_ptr<WriteSession> session;
+    MonoTime used_at;
+    bool inherited = false;
+
+    bool HasRoom() const { return session->HasRoom(); }
+  };
   struct ShardState {
     // Shared with the calls that use it and with shards related by a split.
     std::shared_ptr<WriteSession> current;
@@ -68,7 +77,13 @@ class SessionManager {
     bool opening = false;
     Status delayed_by;  // the error that delays opening the session
     CallQueue waiting;
+    std::vector<Spare> spares;
   };
+
+  // Whether the current session is blocked, and another one can take its place.
+  static bool CanSwitch(const ShardState& state);
+  // Leaves no current session if a new one must be opened.
+  void Switch(ShardState& state, MonoTime now) const;
 
   // Whether another shard uses the same session and so may block its window.
   bool IsShared(const WriteSession& session) const;

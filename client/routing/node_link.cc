@@ -33,6 +33,16 @@ void Prefetch(const PendingCall& call) {
   }
 }
 
+// Each try starts over, so short ones would all fail while a disk is slow. The test reads still
+// detect a node that is cut off.
+constexpr Duration kTimeForSnapshot = std::chrono::seconds(30);
+
+bool TakesSnapshot(const Operation& operation) {
+  if (const auto* get = std::get_if<BatchGet>(&operation)) return get->snapshot;
+  const auto* const scan = std::get_if<Scan>(&operation);
+  return scan != nullptr && scan->snapshot && scan->page_token.empty();
+}
+
 // Returns a key that the operation uses, or the start of its range. Never empty.
 std::string KeyNear(const Operation& operation) {
   const std::string* key = RoutingKey(operation);
@@ -164,6 +174,7 @@ void NodeLink::SendBatch(const RouteTable& routes) {
 
 OutgoingOperation NodeLink::Outgoing(PendingCall& call, size_t payload, const RouteTable& routes,
                                      MonoTime now) {
+  if (TakesSnapshot(call.call.operation)) call.extra_time = kTimeForSnapshot;
   call.stage = PendingCall::Stage::kSent;
   call.try_id = next_try_++;
   call.sent_at = now;
@@ -198,7 +209,8 @@ OutgoingOperation NodeLink::Outgoing(PendingCall& call, size_t payload, const Ro
     out.acknowledged_below = call.session->acknowledged_below();
     out.first_try = !call.ambiguous;
   }
-  out.timeout = std::min(call.call.deadline - now, limits_.try_timeout + out.wait);
+  out.timeout =
+      std::min(call.call.deadline - now, limits_.try_timeout + call.extra_time + out.wait);
   out.traceparent = call.call.traceparent;
   return out;
 }

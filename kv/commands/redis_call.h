@@ -44,6 +44,7 @@ struct Call {
   }
   void ListKeys(KeyVisitor use) const;
   bool Grows() const;
+  bool Writes() const;
   void Validate(Validator& check) const;
 
   // These apply in a TxnBody, where each command may have another slot.

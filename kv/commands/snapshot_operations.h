@@ -34,8 +34,9 @@ struct KeySpan {
 struct OpenSnapshot {
   std::vector<KeySpan> ranges;
 
-  // A request waits for its turn at the leader about this long.
-  static constexpr std::chrono::seconds kUsualWait{3};
+  // A request waits for its turn at the leader up to this long if a disk is slow. A repeat would
+  // lose its place.
+  static constexpr std::chrono::seconds kLongestWait{30};
 
   static constexpr std::string_view kName = "open_snapshot";
   static constexpr bool kIsInternal = true;

@@ -65,6 +65,8 @@ void Call::ListKeys(KeyVisitor use) const {
 
 bool Call::Grows() const { return AnyHas(*this, kGrows); }
 
+bool Call::Writes() const { return AnyHas(*this, kWrites); }
+
 void Call::Validate(Validator& check) const {
   check.Require(FirstKey() != nullptr, "a call without keys");
   for (const Words& words : commands) {

@@ -10,6 +10,7 @@ namespace {
 
 // A forwarded error has no result code, so this text identifies it in every release.
 constexpr const char* kSessionFull = "too many unacknowledged writes in the session";
+constexpr const char* kNoVote = "another shard of the transaction is unreachable or too slow: ";
 // Short enough that a client waits no longer than it must, long enough to let a queue drain.
 constexpr Duration kRetrySoon = std::chrono::milliseconds(20);
 constexpr Duration kRetryLater = std::chrono::milliseconds(500);
@@ -73,10 +74,36 @@ Error TxnConflict() {
               "other transactions or a snapshot read had locked the keys; try again");
 }
 
+Error LockIsStuck() {
+  Error error = Make(absl::StatusCode::kAborted, Reason::kTxnConflict,
+                     "a key is locked by a transaction that cannot finish, because one of its "
+                     "shards is unreachable or slow");
+  error.retry_after = kRetrySoon;
+  return error;
+}
+
+// Clients take the reason kDeadlineExceeded for a sign that the node has lost its majority.
+Error LockedUntilDeadline() {
+  Error error =
+      DeadlineExceeded(Outcome::kNotApplied, "a key was locked by transactions across shards");
+  error.reason = Reason::kTxnConflict;
+  return error;
+}
+
+Error NoVote(const Error& why) {
+  Error error = NoLeader();
+  error.message = kNoVote + why.message;
+  return error;
+}
+
+bool IsNoVote(const Error& error) {
+  return error.reason == Reason::kNoLeader && error.message.starts_with(kNoVote);
+}
+
 Error SnapshotLost() {
   return Make(absl::StatusCode::kOutOfRange, Reason::kSnapshotLost,
               "the snapshot is gone, because it was unused for a minute, or its replicas have "
-              "restarted or moved; start the read again");
+              "crashed or moved; start the read again");
 }
 
 Error NotLeader(const Route& route) {

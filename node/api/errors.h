@@ -21,6 +21,13 @@ Error QuotaExceeded(std::string what);
 Error LeaseNotFound(std::string why = "the lease has run out or was revoked");
 Error Compacted(const std::string& why);
 Error TxnConflict();
+// Two more causes of a conflict: the holder of the lock waits for a failure to be repaired, or the
+// request has waited until its deadline.
+Error LockIsStuck();
+Error LockedUntilDeadline();
+// A transaction was aborted because a shard other than its home did not vote.
+Error NoVote(const Error& why);
+bool IsNoVote(const Error& error);
 Error SnapshotLost();
 Error NotLeader(const Route& route);
 Error NoLeader();

@@ -12,7 +12,10 @@ namespace flotilla::node {
 
 namespace {
 
-constexpr uint8_t kEnvelopeKind = 0x45;  // 'E'
+constexpr uint8_t kEnvelopeKind = 0x45;   // 'E'
+constexpr size_t kEnvelopeHeadBytes = 3;  // kind, version and flags
+// It stands in the place of the first item's kind, so no ItemKind may have this number.
+constexpr char kRelayHeaderKind = 35;
 
 enum class ItemKind : uint8_t {
   kRaft = 1,
@@ -461,7 +464,32 @@ absl::Status TakeItem(ItemKind kind, Decoder& in, MonoTime now, const Visit& vis
   return absl::UnimplementedError("peer envelope holds an item of an unknown kind");
 }
 
+std::optional<RelayHeader> TakeRelayHeader(Decoder& in) {
+  if (!in.rest().starts_with(kRelayHeaderKind)) return std::nullopt;
+  in.Fixed8();
+  RelayHeader header{.from = NodeId(in.Varint()),
+                     .to = NodeId(in.Varint()),
+                     .is_probe = in.Fixed8() != 0,
+                     .hello = std::string(in.String())};
+  return in.ok() ? std::optional(std::move(header)) : std::nullopt;
+}
+
 }  // namespace
+
+void AddRelayHeader(const RelayHeader& header, std::string& envelope) {
+  std::string bytes(1, kRelayHeaderKind);
+  PutVarint(bytes, header.from.value());
+  PutVarint(bytes, header.to.value());
+  PutFixed8(bytes, header.is_probe ? 1 : 0);
+  PutString(bytes, header.hello);
+  envelope.insert(kEnvelopeHeadBytes, bytes);
+}
+
+std::optional<RelayHeader> RelayHeaderOf(std::string_view envelope) {
+  if (envelope.size() < kEnvelopeHeadBytes || ClusterVersionOf(envelope) == 0) return std::nullopt;
+  Decoder in(envelope.substr(kEnvelopeHeadBytes));
+  return TakeRelayHeader(in);
+}
 
 void EnvelopeWriter::Add(const PeerItem& item, MonoTime now) {
   if (const auto* message = std::get_if<raft::Message>(&item)) {
@@ -511,6 +539,7 @@ absl::Status ReadEnvelope(std::string_view bytes, MonoTime now, const Visit& vis
   Decoder in(bytes);
   FLOTILLA_RETURN_IF_ERROR(
       ReadFormatHeader(in, kEnvelopeKind, kv::kNewestClusterVersion, "peer envelope"));
+  TakeRelayHeader(in);
   while (in.ok() && !in.done()) {
     const auto kind = static_cast<ItemKind>(in.Fixed8());
     FLOTILLA_RETURN_IF_ERROR(TakeItem(kind, in, now, visit));

@@ -145,6 +145,17 @@ class EnvelopeWriter {
   uint64_t last_reply_group_ = 0;
 };
 
+// Precedes the items of an envelope that goes through a third node (relaying_transport.h).
+struct RelayHeader {
+  NodeId from;
+  NodeId to;
+  bool is_probe = false;  // it asks for the receiver's hello
+  std::string hello{};    // the sender's, or empty
+};
+void AddRelayHeader(const RelayHeader& header, std::string& envelope);
+// Returns nullopt if the header is absent or malformed. ReadEnvelope skips it.
+std::optional<RelayHeader> RelayHeaderOf(std::string_view envelope);
+
 // Returns the sender's cluster version, or 0 if the bytes are no envelope.
 uint32_t ClusterVersionOf(std::string_view envelope);
 

@@ -318,11 +318,10 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   context_.metrics.entries_applied.Add(applied->results.size());
   apply_queue_.PutBack(std::move(applied->rest));
   shared_.core.ApplyDone(shared_.applied.index);
-  PinnedViews& views = shared_.applier.views();
   for (const kv::EntryResult& result : applied->results) {
-    for (const uint64_t view : result.views_to_drop) views.Drop(view);
+    for (const uint64_t view : result.views_to_drop) views().Drop(view);
   }
-  if (applied->view != nullptr) views.Pin(applied->view, shared_.Now());
+  if (applied->view != nullptr) views().Pin(applied->view, shared_.Now());
   requests_.OnApplied(std::move(applied->results));
   requests_.WakeWaiters(applied->deleted_keys);
   membership_.SettleWaiters();

@@ -51,6 +51,7 @@ class Replica {
   absl::StatusOr<ScrubProgress> Scrub(LogIndex after);
   SnapshotInstaller& installer() { return installer_; }
   BackupSource& backups() { return backups_; }
+  PinnedViews& views() { return shared_.applier.views(); }
 
   void Receive(raft::Message message);
   void OnSnapshotAnswer(const SnapshotAnswer& answer);

@@ -68,7 +68,11 @@ TxnContext ReplicaRequests::MakeTxnContext() {
               [this] { return shared_.phase.has_failed() ? Term() : CurrentLeaderTerm().term; },
           .request_turn = [this] { shared_.RequestTurn(); },
           .propose = std::bind_front(&ReplicaRequests::AddToNextEntry, this),
-          .read_again = read_again};
+          .read_again = read_again,
+          .take_room =
+              [this](uint64_t bytes) {
+                return context_.node.disk_low ? TakeRoomToRewrite(bytes) : std::nullopt;
+              }};
 }
 
 // These checks need only local knowledge. The state machine checks ownership again, per command.
@@ -104,9 +108,17 @@ void ReplicaRequests::Write(PendingWrite write) {
   Queue(std::move(write));
 }
 
-// On a low disk, a write that sets expiries waits for a look at its keys.
+// On a low disk, a write that sets expiries waits for a look at its keys. A transaction that only
+// reads leaves its session, which would store the answer.
 void ReplicaRequests::WriteIfShortening(PendingWrite write) {
   absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(write.request.command));
+  if (command.ok() && kv::OnlyReads(command->operation)) {
+    std::optional<Error> refusal = TakeRoomToRewrite(View(write.request.command).size());
+    if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
+    command->identity = {};
+    write.request.command = MakeBytes(kv::EncodeCommand(*command));
+    return Queue(std::move(write));
+  }
   auto* const call = command.ok() ? std::get_if<kv::redis::Call>(&command->operation) : nullptr;
   if (call == nullptr) return Queue(std::move(write));
   const uint64_t now_ms = kv::UnixMillis(context_.env.clock.WallNow());
@@ -139,7 +151,7 @@ std::optional<Error> ReplicaRequests::TakeRoomToRewrite(std::optional<uint64_t> 
   if (*bytes <= kAsSmallAsADelete) return std::nullopt;
   if (*bytes > context_.node.rewrite_bytes_max) return DiskFull();
   if (context_.pacing.rewritten_bytes + *bytes > context_.node.rewrite_bytes_max) {
-    return Overloaded("the disk is nearly full, so the expiry of large values changes slowly");
+    return Overloaded("the disk is nearly full, so large requests are admitted slowly");
   }
   context_.pacing.rewritten_bytes += *bytes;
   return std::nullopt;

@@ -1,6 +1,7 @@
 // How ReplicaRequests serves a read: it gets a read index, executes the read, and answers it.
 #include <chrono>
 #include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -42,6 +43,20 @@ bool WaitsForSpace(const ReplicaShared& shared) {
   return shared.applier.waits_for_space() || shared.context.log.Status().disk_full;
 }
 
+// Reads an empty page at every other replica, so that they keep the view and can take over.
+void RenewAtOtherReplicas(ReplicaShared& shared, const kv::ScanView& scan) {
+  const kv::ScanView nothing{scan.view, {.from = "-", .to = "-", .slots = scan.page.slots}};
+  for (const raft::Member& member : shared.core.configuration().AllMembers()) {
+    if (!shared.context.host.CanAsk(member.node)) continue;
+    ReadRequest request{.context = {.principal = std::string(kNodePrincipal),
+                                    .deadline = shared.Now() + std::chrono::seconds(1)},
+                        .target = {.shard = shared.shard},
+                        .level = ReadLevel::kStale,
+                        .read = {.operation = nothing}};
+    shared.context.forwarder.Read(member.node, {std::move(request), [](const ReadReply&) {}});
+  }
+}
+
 }  // namespace
 
 void ReplicaRequests::Read(PendingRead read) {
@@ -59,6 +74,11 @@ void ReplicaRequests::Read(PendingRead read) {
   const auto* const scan = std::get_if<kv::ScanView>(&operation);
   if (scan != nullptr && !shared_.applier.views().Touch(scan->view, shared_.Now())) {
     return read.Answer({.error = SnapshotLost()});
+  }
+  // Only a renewal names the shard, and it must not cause further ones.
+  if (scan != nullptr && !read.request.target.IsNamed() &&
+      shared_.applier.views().TakeRenewal(scan->view, shared_.Now())) {
+    RenewAtOtherReplicas(shared_, *scan);
   }
   if (shared_.applier.has_state() && ParkedReads::ShouldWait(read, shared_.applied)) {
     return parked_reads_.Add(std::move(read), shared_.Now());

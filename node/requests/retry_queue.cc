@@ -46,7 +46,8 @@ std::string WhyUnserved(const Error& refusal) {
       return "no majority of the nodes that have the data could be reached, or they were electing "
              "a leader";
     case Reason::kWrongShard:
-      return "the data was on its way to other nodes";
+      return "no node that has the data could be reached, or the data was on its way to other "
+             "nodes";
     default:
       return "the nodes that have the data could not serve: " + refusal.message;
   }
@@ -69,6 +70,8 @@ Duration RetryQueue::PauseForAll() const {
 
 template <typename Request>
 bool RetryQueue::TakeAny(Request& pending, Error& refusal) {
+  // The request has found its shard, and each retry would lock its keys again.
+  if (IsNoVote(refusal)) return false;
   Target& target = pending.request.target;
   if (closed_ || !IsRetriedByNode(target, refusal, pending.retry.tries)) {
     if (!target.IsNamed()) refusal = InCallersTerms(std::move(refusal));

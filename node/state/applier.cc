@@ -251,7 +251,7 @@ void Applier::Replace(std::string folder, Opener open,
   FLOTILLA_CHECK(next_state_.second == nullptr);
   auto opened = std::make_shared<absl::StatusOr<ReplicaState>>();
   next_state_ = {std::move(folder), opened};
-  views_.Clear();
+  views_.DropUnsaved();
   apply_->Run(
       [holder = holder_, open = std::move(open), opened]() mutable {
         GiveUpDraft(*holder);

@@ -14,12 +14,32 @@ void PinnedViews::Pin(const std::shared_ptr<const PinnedView>& view, MonoTime no
   while (!views_.empty() && views_.size() + numbers.size() > kMaxViews) {
     views_.erase(std::ranges::min_element(views_, {}, worth));
   }
-  for (const uint64_t number : numbers) views_[number] = {.view = view, .used_at = now};
+  for (const uint64_t number : numbers)
+    views_[number] = {.view = view, .used_at = now, .renewed_at = now};
 }
 
 void PinnedViews::DropUnused(MonoTime now) {
   std::erase_if(views_,
                 [now](const auto& entry) { return now - entry.second.used_at > kLongestUnused; });
+}
+
+void PinnedViews::DropUnsaved() {
+  std::erase_if(views_, [](const auto& entry) { return !entry.second.view->is_saved(); });
+}
+
+std::vector<std::shared_ptr<const PinnedView>> PinnedViews::All() const {
+  std::vector<std::shared_ptr<const PinnedView>> all;
+  all.reserve(views_.size());
+  for (const auto& [number, entry] : views_) all.push_back(entry.view);
+  return all;
+}
+
+bool PinnedViews::TakeRenewal(uint64_t number, MonoTime now) {
+  constexpr Duration kBetweenRenewals = std::chrono::seconds(5);
+  MonoTime& renewed_at = views_.at(number).renewed_at;
+  if (now < renewed_at + kBetweenRenewals) return false;
+  renewed_at = now;
+  return true;
 }
 
 bool PinnedViews::Touch(uint64_t number, MonoTime now) {

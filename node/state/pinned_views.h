@@ -1,5 +1,5 @@
-// The views that a replica keeps for snapshot reads (decision 39). They live only in memory. Every
-// replica of a shard pins the same view, so a reader survives the loss of some.
+// The views that a replica keeps for snapshot reads (decision 39). Every replica of a shard pins
+// the same view, so a reader survives the loss of some.
 #ifndef FLOTILLA_NODE_STATE_PINNED_VIEWS_H_
 #define FLOTILLA_NODE_STATE_PINNED_VIEWS_H_
 
@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "base/clock.h"
 #include "kv/state_machine.h"
@@ -21,6 +22,9 @@ struct PinnedView {
   // Declared before the rows, which must go first.
   std::shared_ptr<storage::Engine> engine;
   std::unique_ptr<storage::StateReader> rows;
+
+  // Such a view has files of its own (saved_views.h).
+  bool is_saved() const { return engine == nullptr; }
 };
 
 class PinnedViews {
@@ -34,7 +38,12 @@ class PinnedViews {
   void Pin(const std::shared_ptr<const PinnedView>& view, MonoTime now);
   void Drop(uint64_t number) { views_.erase(number); }
   void DropUnused(MonoTime now);
-  void Clear() { views_.clear(); }
+  // Drops the views that read from the replica's engine.
+  void DropUnsaved();
+  std::vector<std::shared_ptr<const PinnedView>> All() const;
+  // Returns true at intervals at which the other replicas must hear that the view is in use.
+  // Requires that the replica has the view.
+  bool TakeRenewal(uint64_t number, MonoTime now);
 
   // Counts as a use. Returns whether the replica has the view.
   bool Touch(uint64_t number, MonoTime now);
@@ -48,6 +57,7 @@ class PinnedViews {
     std::shared_ptr<const PinnedView> view;
     bool was_read = false;
     MonoTime used_at;
+    MonoTime renewed_at;
   };
 
   std::map<uint64_t, Entry> views_;

@@ -10,9 +10,13 @@ namespace flotilla::node {
 
 namespace {
 
-// A transaction is aborted unless all shards have voted this long after it began.
+// A transaction is aborted unless all shards have voted this long after it began. Shards that are
+// known to be slow get longer.
 constexpr Duration kVotingLimit = std::chrono::seconds(1);
-// A prepare stops waiting for locks this long before that, so that its vote arrives in time.
+// The other shards hear of an abort only if it is logged in this time. Otherwise they must ask.
+constexpr Duration kAbortLimit = std::chrono::seconds(10);
+// A prepare stops waiting for locks this long before the voting ends, so that its vote arrives in
+// time.
 constexpr Duration kTimeToVote = std::chrono::milliseconds(200);
 // A prepare that may be part of a deadlock waits this long for its locks.
 constexpr Duration kShortLockWait = std::chrono::milliseconds(20);
@@ -27,7 +31,7 @@ Error FailureOfPrepare(Error error) {
     case Reason::kInvalidRequest:
       break;
     default:
-      error = Overloaded("another shard of the transaction has not voted: " + error.message);
+      error = NoVote(error);
   }
   error.outcome = Outcome::kNotApplied;
   error.route.reset();
@@ -36,8 +40,8 @@ Error FailureOfPrepare(Error error) {
 
 }  // namespace
 
-void Coordinator::Run(PendingWrite write, kv::TxnBody body) {
-  Begin(std::make_unique<Call>(Call{std::move(write), std::move(body)}));
+void Coordinator::Run(PendingWrite write, kv::TxnBody body, bool has_session) {
+  Begin(std::make_unique<Call>(Call{std::move(write), std::move(body), has_session}));
 }
 
 void Coordinator::Begin(std::unique_ptr<Call> call) {
@@ -81,6 +85,10 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
     shards.resize(1);
     wait = std::max(wait, attempt.give_up_at - kTimeToVote - context_.Now());
   }
+  const MonoTime now = context_.Now();
+  const MonoTime deadline =
+      std::min(attempt.call->write.request.context.deadline,
+               std::max(attempt.give_up_at, now + finisher_.times().LockLimit(now)));
   attempt.awaited = shards.size();
   for (const sharding::Arc& shard : shards) {
     // The last reply may end the attempt before its call returns.
@@ -89,7 +97,7 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
                        .slots = shard,
                        .body = attempt.call->body.PartIn(shard),
                        .wait_ms = static_cast<uint32_t>(wait / std::chrono::milliseconds(1))},
-        attempt.give_up_at, lifetime_.Guard([this, id, shard](WriteReply reply) {
+        deadline, lifetime_.Guard([this, id, shard](WriteReply reply) {
           OnVote(id, shard, std::move(reply));
         }));
   }
@@ -125,12 +133,21 @@ void Coordinator::OnVote(const kv::TxnId& id, const sharding::Arc& asked, WriteR
 void Coordinator::Decide(const kv::TxnId& id, Attempt attempt) {
   std::vector<sharding::Arc>& locked = attempt.maybe_locked;
   std::ranges::sort(locked, {}, &sharding::Arc::first);
-  if (attempt.failure.has_value() && !attempt.tally.is_settled()) {
-    finisher_.Decide({.id = id}, std::move(locked), context_.Now() + kVotingLimit, nullptr);
-    return RetryOrFail(std::move(attempt.call), *std::move(attempt.failure));
-  }
+  const auto give_up = [&](Error why) {
+    finisher_.Decide({.id = id}, std::move(locked), context_.Now() + kAbortLimit, nullptr);
+    RetryOrFail(std::move(attempt.call), std::move(why));
+  };
+  if (attempt.failure.has_value() && !attempt.tally.is_settled()) return give_up(*attempt.failure);
   auto [answer, prepares] = std::move(attempt.tally).Decide();
-  kv::DecideTxn decide{id, kv::EncodeResult(answer), std::move(prepares)};
+  // Only a session needs the answer in the log, where the values of a read would fill the disk.
+  kv::DecideTxn decide{id,
+                       attempt.call->has_session ? kv::EncodeResult(answer) : kv::EncodeResult({}),
+                       std::move(prepares)};
+  // A batch of deletes has a few bytes of answer for each key, and must always pass.
+  constexpr size_t kBytesPerSmallResult = 32;
+  if (decide.answer.size() > kBytesPerSmallResult * answer.nested.size()) {
+    if (const auto refusal = context_.take_room(decide.answer.size())) return give_up(*refusal);
+  }
   const MonoTime deadline = attempt.call->write.request.context.deadline;
   finisher_.Decide(std::move(decide), std::move(locked), deadline,
                    lifetime_.Guard([this, call = std::move(attempt.call),
@@ -151,7 +168,8 @@ void Coordinator::OnDecided(std::unique_ptr<Call> call, kv::CommandResult answer
 void Coordinator::RetryOrFail(std::unique_ptr<Call> call, Error error) {
   const bool is_conflict = error.reason == Reason::kTxnConflict;
   (is_conflict ? context_.metrics.txn_conflicts : context_.metrics.txns_aborted).Add();
-  if (!is_conflict || call->is_retry || !context_.IsLeader()) {
+  const bool is_lasting = error.retry_after > Duration::zero();
+  if (!is_conflict || is_lasting || call->is_retry || !context_.IsLeader()) {
     return call->write.Answer({.error = std::move(error), .result = {}});
   }
   call->is_retry = true;

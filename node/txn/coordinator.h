@@ -31,7 +31,7 @@ class Coordinator {
       : context_(context), waiters_(waiters), finisher_(finisher) {}
 
   // `body` is that of the BeginTxn in `write`.
-  void Run(PendingWrite write, kv::TxnBody body);
+  void Run(PendingWrite write, kv::TxnBody body, bool has_session);
   // Whether the transaction waits for votes.
   bool IsPreparing(const kv::TxnId& id) const { return preparing_.contains(id); }
   // Fails those transactions, which nobody can commit any more.
@@ -41,6 +41,7 @@ class Coordinator {
   struct Call {
     PendingWrite write;
     kv::TxnBody body;
+    bool has_session = false;
     bool is_retry = false;
   };
   struct Attempt {

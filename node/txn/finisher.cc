@@ -59,16 +59,19 @@ void Finisher::BeginRound(const kv::TxnId& id, Job& job) {
   job.awaited = shards.size();
   // The last reply may end the job before its call returns.
   const Job round{.serial = job.serial, .committed = job.committed};
+  const MonoTime now = context_.Now();
   for (const sharding::Arc& shard : shards) {
     kv::FinishTxn finish{.id = id, .slot = shard.first};
     if (round.committed != nullptr) {
       finish.prepare = round.committed->PrepareOf(shard.first);
       finish.decision = round.committed->decision;
     }
-    context_.SendStep(finish, context_.Now() + kFinishLimit,
-                      lifetime_.Guard([this, id, serial = round.serial](const WriteReply& reply) {
-                        OnFinished(id, serial, reply);
-                      }));
+    context_.SendStep(
+        finish, now + times_.StepLimit(now),
+        lifetime_.Guard([this, id, now, serial = round.serial](const WriteReply& reply) {
+          times_.Note(now, context_.Now(), reply.error.ok());
+          OnFinished(id, serial, reply);
+        }));
   }
 }
 

@@ -15,6 +15,7 @@
 #include "base/lifetime.h"
 #include "kv/commands/txn_operations.h"
 #include "kv/txn_state.h"
+#include "node/txn/step_times.h"
 #include "node/txn/txn_context.h"
 
 namespace flotilla::node {
@@ -34,6 +35,8 @@ class Finisher {
   void ForgetFinished();
   // The next leader starts over from the records.
   void Clear();
+
+  const StepTimes& times() const { return times_; }
 
  private:
   struct Job {
@@ -56,6 +59,7 @@ class Finisher {
   uint64_t last_serial_ = 0;
   // These keep their jobs until they are forgotten.
   std::vector<kv::TxnId> finished_;
+  StepTimes times_;  // of the FinishTxns
   Lifetime lifetime_;
 };
 

@@ -1,5 +1,6 @@
 #include "node/txn/hold_keeper.h"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <utility>
@@ -11,8 +12,9 @@ namespace flotilla::node {
 
 namespace {
 
-// Writers pause no longer than this, whatever becomes of the snapshot's coordinator.
-constexpr Duration kLongestHold = std::chrono::milliseconds(250);
+// Only the leader that took a hold knew its limit. It may have handed over because its disk is
+// slow.
+constexpr Duration kInheritedHoldLimit = std::chrono::seconds(2);
 
 Error HoldHasEnded() {
   return Overloaded("the transactions in its range did not finish within the time of a hold");
@@ -23,8 +25,10 @@ Error HoldHasEnded() {
 void HoldKeeper::Take(PendingWrite write, kv::HoldRanges hold) {
   const kv::Hold wanted{.clock_ms = context_.applied.expiry.clock_ms,
                         .ranges = std::move(hold.ranges)};
-  if (ages_.IsStuck(kv::LockTable(context_.applied).FindOlderThan(wanted))) {
-    return write.Answer({.error = Overloaded("an undecided transaction has locks in its range")});
+  const Duration time_left = write.request.context.deadline - context_.Now();
+  limit_ = std::max(kUsualHoldLimit, time_left / kStepLimitPerHoldLimit);
+  if (ages_.IsStuck(kv::LockTable(context_.applied).FindOlderThan(wanted), limit_)) {
+    return write.Answer({.error = LockIsStuck()});
   }
   PendingWrite attempt = AttemptOf(write, nullptr);
   attempt.done = lifetime_.Guard([this, held = std::move(write)](WriteReply reply) mutable {
@@ -57,8 +61,8 @@ void HoldKeeper::EndLapsedHold() {
   const sharding::ShardDescriptor& shard = context_.applied.descriptor;
   const MonoTime now = context_.Now();
   if (std::exchange(seen_index_, hold.index) != hold.index) seen_at_ = now;
-  const bool has_lapsed = hold.term != context_.leader_term().value() ||
-                          hold.shard_version != shard.version || now >= seen_at_ + kLongestHold;
+  const Duration limit = hold.term == context_.leader_term().value() ? limit_ : kInheritedHoldLimit;
+  const bool has_lapsed = hold.shard_version != shard.version || now >= seen_at_ + limit;
   if (!has_lapsed || std::exchange(is_ending_, true)) return;
   context_.ProposeStep(kv::ReleaseHold{.slot = shard.arc.first, .hold_index = hold.index},
                        now + std::chrono::seconds(1),

@@ -11,6 +11,7 @@
 #include "kv/commands/snapshot_operations.h"
 #include "node/requests/pending_request.h"
 #include "node/txn/lock_ages.h"
+#include "node/txn/step_times.h"
 #include "node/txn/txn_context.h"
 
 namespace flotilla::node {
@@ -39,6 +40,8 @@ class HoldKeeper {
   std::optional<Draining> draining_;
   uint64_t seen_index_ = 0;  // of the last hold
   MonoTime seen_at_;
+  // Writers pause no longer than this, whatever becomes of the snapshot's opener.
+  Duration limit_ = kUsualHoldLimit;
   bool is_ending_ = false;
   Lifetime lifetime_;
 };

@@ -1,5 +1,6 @@
 #include "node/txn/lock_ages.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>
@@ -54,9 +55,9 @@ void LockAges::AskHome(const kv::TxnId& id) {
   context_.SendRead(kv::GetTxn{id}, context_.Now() + kBetweenInquiries, lifetime_.Guard(on_reply));
 }
 
-bool LockAges::IsStuck(kv::LockHolder holder) const {
+bool LockAges::IsStuck(kv::LockHolder holder, Duration allowed) const {
   const auto age = ages_.find(holder);
-  return age != ages_.end() && context_.Now() - age->second.since > kStuckAfter;
+  return age != ages_.end() && context_.Now() - age->second.since > std::max(kStuckAfter, allowed);
 }
 
 Duration LockAges::Oldest() const {

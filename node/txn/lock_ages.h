@@ -21,8 +21,8 @@ class LockAges {
   void Tick();
 
   // Whether the transaction has outlasted what its coordinator allows, and so waits for a failure
-  // to be repaired.
-  bool IsStuck(kv::LockHolder holder) const;
+  // to be repaired. A caller that knows of slow shards can allow it longer.
+  bool IsStuck(kv::LockHolder holder, Duration allowed = Duration::zero()) const;
   // The age of the oldest locks or record, since this replica first saw them.
   Duration Oldest() const;
 

@@ -159,9 +159,7 @@ void LockWaiters::Continue() {
   if (!std::exchange(is_due_, false)) return;
   ContinuePlain();
   for (Waiter& prepare : ContinueTransactions()) {
-    Refuse(prepare, ages_.IsStuck(prepare.holder)
-                        ? Overloaded("a key is locked by a transaction that cannot be decided now")
-                        : TxnConflict());
+    Refuse(prepare, ages_.IsStuck(prepare.holder) ? LockIsStuck() : TxnConflict());
   }
 }
 
@@ -277,10 +275,9 @@ void LockWaiters::Expire(MonoTime now) {
   }
   is_due_ = true;
   for (Waiter& waiter : expired) {
-    Refuse(waiter, waiter.kind == Kind::kPrepare
-                       ? TxnConflict()
-                       : DeadlineExceeded(Outcome::kNotApplied,
-                                          "a key was locked by transactions across shards"));
+    Error error = waiter.kind == Kind::kPrepare ? TxnConflict() : LockedUntilDeadline();
+    if (ages_.IsStuck(waiter.holder)) error.message = LockIsStuck().message;
+    Refuse(waiter, error);
   }
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -11,11 +13,24 @@ namespace flotilla::node {
 
 namespace {
 
-constexpr Duration kSnapshotStepLimit = std::chrono::seconds(1);
 constexpr int kRestPerHold = 9;
 constexpr Duration kRestAfterFailure = std::chrono::milliseconds(50);
 // Writers look at each range of a hold, and each reader takes one of a replica's views.
 constexpr size_t kMaxReadersPerAttempt = 16;
+
+// Repeats a step whose leader has changed meanwhile, as those on a slow disk often do. The result
+// then has `replayed`.
+void SendAcrossLeaders(const TxnContext& context, Lifetime& lifetime, const kv::Operation& step,
+                       MonoTime deadline, const std::function<void(const WriteReply&)>& done,
+                       bool is_repeat = false) {
+  context.SendStep(step, deadline, lifetime.Guard([=, &context, &lifetime](WriteReply reply) {
+    if (reply.error.reason == Reason::kLeadershipLost && context.IsLeader()) {
+      return SendAcrossLeaders(context, lifetime, step, deadline, done, /*is_repeat=*/true);
+    }
+    reply.result.replayed = is_repeat && reply.error.ok();
+    done(reply);
+  }));
+}
 
 }  // namespace
 
@@ -33,8 +48,7 @@ void SnapshotOpener::BeginAttemptIfDue() {
 bool SnapshotOpener::CountReply(const Error& error, bool has_succeeded) {
   if (!error.ok() || !has_succeeded) {
     attempt_->has_failed = true;
-    last_failure_ =
-        error.ok() ? "a shard has split, changed its leader or been slow" : error.message;
+    last_failure_ = error.ok() ? Overloaded("a shard has split or been slow") : error;
   }
   return --attempt_->awaited == 0;
 }
@@ -43,7 +57,9 @@ bool SnapshotOpener::CountReply(const Error& error, bool has_succeeded) {
 void SnapshotOpener::Probe() {
   const std::vector<sharding::Arc> shards = context_.router.DivideByShard(attempt_->unprobed);
   attempt_->awaited = shards.size();
-  const auto on_reply = [this](const ReadReply& reply) {
+  const MonoTime now = context_.Now();
+  const auto on_reply = [this, now](const ReadReply& reply) {
+    times_.Note(now, context_.Now(), reply.error.ok());
     if (const std::optional<sharding::Arc>& arc = reply.result.arc; arc.has_value()) {
       RemoveSlots(attempt_->unprobed, *arc);
       attempt_->shards.push_back({*arc});
@@ -53,7 +69,7 @@ void SnapshotOpener::Probe() {
     attempt_->unprobed.empty() ? Hold() : Probe();
   };
   for (const sharding::Arc& shard : shards) {
-    context_.SendRead(kv::GetTxn{{.home = shard.first}}, context_.Now() + kSnapshotStepLimit,
+    context_.SendRead(kv::GetTxn{{.home = shard.first}}, now + times_.StepLimit(now),
                       lifetime_.Guard(on_reply));
   }
 }
@@ -74,7 +90,10 @@ std::vector<kv::KeySpan> SnapshotOpener::AdmitReaders() {
 void SnapshotOpener::Hold() {
   const std::vector<kv::KeySpan> ranges = AdmitReaders();
   std::ranges::sort(attempt_->shards, {}, [](const HeldShard& shard) { return shard.arc.first; });
-  attempt_->held_since = context_.Now();
+  const MonoTime now = context_.Now();
+  attempt_->held_since = now;
+  attempt_->hold_limit = std::max(kUsualHoldLimit, times_.LockLimit(now));
+  const MonoTime deadline = now + kStepLimitPerHoldLimit * attempt_->hold_limit;
   const size_t count = attempt_->awaited = attempt_->shards.size();
   for (size_t i = 0; i < count; ++i) {
     const auto on_reply = [this, i](const WriteReply& reply) {
@@ -83,8 +102,8 @@ void SnapshotOpener::Hold() {
       // After a split since the probe, some slots would have no hold.
       if (CountReply(reply.error, reply.result.arc == shard.arc)) Release();
     };
-    context_.SendStep(kv::HoldRanges{attempt_->shards[i].arc.first, ranges},
-                      context_.Now() + kSnapshotStepLimit, lifetime_.Guard(on_reply));
+    SendAcrossLeaders(context_, lifetime_, kv::HoldRanges{attempt_->shards[i].arc.first, ranges},
+                      deadline, on_reply);
   }
 }
 
@@ -92,18 +111,43 @@ void SnapshotOpener::Hold() {
 void SnapshotOpener::Release() {
   if (attempt_->has_failed) attempt_->views.clear();
   std::vector<kv::ReleaseHold> releases;
+  releases.reserve(attempt_->shards.size());
+  // A release without a hold has no effect, but shows how long that shard needs.
   for (const auto& [arc, hold_index] : attempt_->shards) {
-    if (hold_index != 0) releases.push_back({arc.first, hold_index, attempt_->views});
+    releases.push_back({arc.first, hold_index, attempt_->views});
   }
   attempt_->awaited = releases.size();
-  if (releases.empty()) return EndAttempt();
-  const auto on_reply = [this](const WriteReply& reply) {
-    if (CountReply(reply.error, reply.result.conditions_held || attempt_->has_failed)) EndAttempt();
+  const MonoTime now = context_.Now();
+  const MonoTime deadline = now + std::max(times_.StepLimit(now), attempt_->hold_limit);
+  const auto on_checked = [this](const ReadReply& reply) {
+    if (CountReply({}, reply.error.ok())) EndAttempt();
   };
-  for (kv::ReleaseHold& release : releases) {
-    context_.SendStep(std::move(release), context_.Now() + kSnapshotStepLimit,
-                      lifetime_.Guard(on_reply));
+  for (const kv::ReleaseHold& release : releases) {
+    const auto on_reply = [=, this, slot = release.slot](const WriteReply& reply) {
+      times_.Note(now, context_.Now(), reply.error.ok());
+      const bool is_settled = reply.result.conditions_held || attempt_->has_failed;
+      if (!is_settled && reply.result.replayed) {
+        // The first copy may have ended the hold. It has pinned the view if the hold had lasted.
+        const kv::ScanPage nothing{.from = "-", .to = "-", .slots = sharding::Arc{slot, slot}};
+        return context_.SendRead(kv::ScanView{attempt_->views.front(), nothing}, deadline,
+                                 lifetime_.Guard(on_checked));
+      }
+      if (CountReply(reply.error, is_settled)) EndAttempt();
+    };
+    SendAcrossLeaders(context_, lifetime_, release, deadline, on_reply);
   }
+}
+
+Duration SnapshotOpener::RestAfter(const Attempt& attempt, Duration held) const {
+  // The holds were far too short. This cannot go on for long, because their limit has a maximum.
+  if (attempt.has_failed && times_.LockLimit(context_.Now()) >= 2 * attempt.hold_limit) {
+    return std::max(kRestAfterFailure, std::min(held, attempt.hold_limit));
+  }
+  // Beside a slow disk, the full rest would outlast the readers' deadlines. A hold that gets no
+  // answer has ended by itself long before the step does.
+  return std::max({kRestPerHold * std::min<Duration>(held, std::chrono::milliseconds(300)),
+                   std::min(held, attempt.hold_limit),
+                   attempt.has_failed ? kRestAfterFailure : Duration::zero()});
 }
 
 void SnapshotOpener::EndAttempt() {
@@ -112,11 +156,8 @@ void SnapshotOpener::EndAttempt() {
   const Duration held = now - attempt.held_since.value_or(now);
   if (attempt.held_since.has_value()) context_.metrics.snapshot_read_hold.Observe(held);
   if (attempt.has_failed) context_.metrics.snapshot_read_retries.Add();
-  // A hold that gets no answer has ended by itself long before the step does.
-  Duration rest = kRestPerHold * std::min<Duration>(held, std::chrono::milliseconds(300));
-  if (attempt.has_failed) rest = std::max(rest, kRestAfterFailure);
   is_resting_ = true;
-  context_.env.executor.PostAt(now + rest, lifetime_.Guard([this] {
+  context_.env.executor.PostAt(now + RestAfter(attempt, held), lifetime_.Guard([this] {
     is_resting_ = false;
     BeginAttemptIfDue();
   }));
@@ -137,15 +178,16 @@ void SnapshotOpener::EndAttempt() {
   // Nobody will read the remaining views.
   for (const uint64_t view : attempt.views) {
     for (const HeldShard& shard : attempt.shards) {
-      context_.SendStep(kv::DropView{shard.arc.first, view}, now + kSnapshotStepLimit,
+      context_.SendStep(kv::DropView{shard.arc.first, view}, now + times_.StepLimit(now),
                         [](const WriteReply&) {});
     }
   }
-  if (!attempt.has_failed) last_failure_.clear();
+  if (!attempt.has_failed) last_failure_ = {};
 }
 
 void SnapshotOpener::Tick() {
-  const MonoTime now = context_.Now();
+  // The next tick may be too late to tell the caller what has failed.
+  const MonoTime now = context_.Now() + std::chrono::milliseconds(last_failure_.ok() ? 0 : 60);
   std::list<Reader> expired;
   for (auto next = readers_.begin(); next != readers_.end();) {
     const auto reader = next++;
@@ -153,9 +195,12 @@ void SnapshotOpener::Tick() {
       expired.splice(expired.end(), readers_, reader);
   }
   for (Reader& reader : expired) {
-    const std::string why = last_failure_.empty() ? "other snapshot reads came first"
-                                                  : "no snapshot could be taken: " + last_failure_;
-    reader.read.Answer({.error = DeadlineExceeded(Outcome::kNotApplied, why)});
+    std::string why =
+        attempt_.has_value() ? "a shard is slow or unreachable" : "other snapshot reads came first";
+    if (!last_failure_.ok()) why = "no snapshot could be taken: " + last_failure_.message;
+    Error error = DeadlineExceeded(Outcome::kNotApplied, why);
+    if (last_failure_.reason == Reason::kTxnConflict) error.reason = Reason::kTxnConflict;
+    reader.read.Answer({.error = std::move(error)});
   }
 }
 

@@ -3,7 +3,8 @@
 //   probe every shard --> hold every shard --> release them, which pins the views --> rest
 //
 // A reader needs all shards at once, so they share one opener, and those that wait share its holds.
-// The rest after an attempt is nine times as long as its holds, so readers cannot starve writers.
+// The rest after an attempt is up to nine times as long as its holds, so readers cannot starve
+// writers.
 #ifndef FLOTILLA_NODE_TXN_SNAPSHOT_OPENER_H_
 #define FLOTILLA_NODE_TXN_SNAPSHOT_OPENER_H_
 
@@ -11,7 +12,6 @@
 #include <cstdint>
 #include <list>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "base/clock.h"
@@ -19,6 +19,7 @@
 #include "base/random.h"
 #include "kv/commands/snapshot_operations.h"
 #include "node/requests/pending_request.h"
+#include "node/txn/step_times.h"
 #include "node/txn/txn_context.h"
 
 namespace flotilla::node {
@@ -48,6 +49,7 @@ class SnapshotOpener {
     std::vector<HeldShard> shards{};
     std::vector<uint64_t> views{};
     std::optional<MonoTime> held_since{};
+    Duration hold_limit = kUsualHoldLimit;
     size_t awaited = 0;
     bool has_failed = false;
   };
@@ -59,6 +61,7 @@ class SnapshotOpener {
   std::vector<kv::KeySpan> AdmitReaders();
   void Release();
   void EndAttempt();
+  Duration RestAfter(const Attempt& attempt, Duration held) const;
   // Counts one reply, and returns whether it is the last one of its step.
   bool CountReply(const Error& error, bool has_succeeded);
 
@@ -67,7 +70,8 @@ class SnapshotOpener {
   std::list<Reader> readers_;
   std::optional<Attempt> attempt_;
   bool is_resting_ = false;
-  std::string last_failure_;
+  StepTimes times_;  // of the probes and releases
+  Error last_failure_;
   Lifetime lifetime_;
 };
 

@@ -17,7 +17,8 @@ void Transactions::Take(PendingWrite write) {
       command.ok() ? kv::Validate(*command, context_.applied.limits) : command.status();
   if (!valid.ok()) return write.Answer({.error = InvalidRequest(valid), .result = {}});
   if (auto* const begin = std::get_if<kv::BeginTxn>(&command->operation)) {
-    coordinator_.Run(std::move(write), std::move(begin->body));
+    coordinator_.Run(std::move(write), std::move(begin->body),
+                     command->identity.session.has_value());
   } else if (const auto* const prepare = std::get_if<kv::PrepareTxn>(&command->operation)) {
     waiters_.AddPrepare(std::move(write), *prepare);
   } else {

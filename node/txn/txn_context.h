@@ -3,7 +3,9 @@
 #ifndef FLOTILLA_NODE_TXN_TXN_CONTEXT_H_
 #define FLOTILLA_NODE_TXN_TXN_CONTEXT_H_
 
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "base/clock.h"
@@ -48,6 +50,8 @@ struct TxnContext {
   // These queue a request at the replica, and answer it later. The read has had its read index.
   std::function<void(PendingWrite)> propose;
   std::function<void(PendingRead)> read_again;
+  // Takes room for so many bytes of log, or returns the refusal of a nearly full disk.
+  std::function<std::optional<Error>(uint64_t)> take_room;
 
   MonoTime Now() const { return env.clock.Now(); }
   bool IsLeader() const { return !leader_term().is_none(); }

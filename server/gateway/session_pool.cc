@@ -1,5 +1,6 @@
 #include "server/gateway/session_pool.h"
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 #include <utility>
@@ -45,6 +46,7 @@ void AdmitWaiting(const std::shared_ptr<SessionPool::Session>& session) {
 std::shared_ptr<SessionPool::Session> SessionPool::Acquire(ShardId shard, MonoTime now,
                                                            Admitted admitted) {
   std::shared_ptr<Session>& session = sessions_[shard];
+  if (session != nullptr && session->window.IsBlocked()) Switch(session, now);
   if (session == nullptr || now - session->used_at > Session::kIdleLimit) {
     session = std::make_shared<Session>();
     session->shard = shard;
@@ -57,6 +59,17 @@ std::shared_ptr<SessionPool::Session> SessionPool::Acquire(ShardId shard, MonoTi
   session->waiting.push_back(std::move(admitted));
   if (session->token.has_value() || std::exchange(session->is_requested, true)) return nullptr;
   return session;
+}
+
+void SessionPool::Switch(std::shared_ptr<Session>& session, MonoTime now) {
+  std::vector<std::shared_ptr<Session>>& spares = spares_[session->shard];
+  std::erase_if(spares,
+                [now](const auto& one) { return now - one->used_at > Session::kIdleLimit; });
+  if (const auto spare = std::ranges::find_if(spares, &Session::HasRoom); spare != spares.end()) {
+    session.swap(*spare);
+  } else if (spares.size() < sharding::kMaxSpareSessions) {
+    spares.push_back(std::exchange(session, nullptr));
+  }
 }
 
 void SessionPool::OnOpened(const std::shared_ptr<Session>& session, const node::WriteReply& reply) {
@@ -79,11 +92,15 @@ kv::WriteIdentity SessionPool::IdentityOf(const Ticket& ticket) {
 void SessionPool::Release(Ticket& ticket) {
   const std::shared_ptr<Session> session = std::move(ticket.session);
   if (session == nullptr) return;
+  const bool was_blocked = session->window.IsBlocked();
   session->window.End(ticket.position);
   AdmitWaiting(session);
+  if (was_blocked || !session->window.IsBlocked()) return;
+  for (Admitted& admitted : std::exchange(session->waiting, {})) admitted({}, {});
 }
 
 void SessionPool::Discard(const Session& session) {
+  std::erase_if(spares_[session.shard], [&](const auto& one) { return one.get() == &session; });
   const auto found = sessions_.find(session.shard);
   if (found != sessions_.end() && found->second.get() == &session) sessions_.erase(found);
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "base/clock.h"
@@ -26,7 +27,8 @@ class SessionPool {
     uint64_t sequence = 0;
     uint64_t position = 0;  // in the session's window
   };
-  // Gets a ticket, or the reason why the session could not be opened.
+  // Gets a ticket, or the reason why the session could not be opened. If it gets neither, the
+  // session is blocked, and the write must call Acquire again.
   using Admitted = absl::AnyInvocable<void(Ticket, const node::Error&)>;
 
   // Runs `admitted` once the shard has an open session with room, possibly at once. If this returns
@@ -44,7 +46,11 @@ class SessionPool {
   void Discard(const Session& session);
 
  private:
+  // Exchanges a blocked session for a spare, or for null if a new one may be opened.
+  void Switch(std::shared_ptr<Session>& session, MonoTime now);
+
   std::map<ShardId, std::shared_ptr<Session>> sessions_;
+  std::map<ShardId, std::vector<std::shared_ptr<Session>>> spares_;
 };
 
 }  // namespace flotilla::server

@@ -55,6 +55,8 @@ ShardCaller::Attempts ShardCaller::BeginAttempts(Caller caller) const {
 }
 
 void ShardCaller::JoinSession(std::unique_ptr<WriteCall> write) {
+  // A session would store the values that were read.
+  if (kv::OnlyReads(write->command.operation)) return Send(std::move(write));
   const MonoTime now = gateway_.clock().Now();
   ranges_.Refresh(now);
   const ShardId shard = ranges_.Find(write->slot).shard;
@@ -63,6 +65,7 @@ void ShardCaller::JoinSession(std::unique_ptr<WriteCall> write) {
   auto admitted = [this, write = std::move(write)](SessionPool::Ticket ticket,
                                                    const node::Error& error) mutable {
     if (!error.ok()) return RetryOrFail(std::move(write), error);
+    if (ticket.session == nullptr) return JoinSession(std::move(write));
     write->ticket = std::move(ticket);
     Send(std::move(write));
   };
@@ -90,7 +93,8 @@ void ShardCaller::Open(std::shared_ptr<SessionPool::Session> session, ShardId sh
 
 void ShardCaller::Send(std::unique_ptr<WriteCall> write) {
   const Attempts& attempts = write->attempts;
-  write->command.identity = SessionPool::IdentityOf(write->ticket);
+  if (write->ticket.session != nullptr)
+    write->command.identity = SessionPool::IdentityOf(write->ticket);
   if (attempts.policy->broken.no_sessions) write->command.identity.session.reset();
   const MonoTime limit = gateway_.clock().Now() +
                          kAttemptLimits[std::min(attempts.timed_out, kAttemptLimits.size() - 1)];
@@ -194,7 +198,8 @@ std::optional<MonoTime> ShardCaller::NextAttempt(Attempts& attempts, const node:
   node::RetryPolicy policy = attempts.policy->retry;
   if (may_be_applied) policy.replaces_session = false;
   if (!node::MayRetry(error, policy) || !attempts.auth->refusal().ok()) return std::nullopt;
-  if (error.reason == node::Reason::kDeadlineExceeded) ++attempts.timed_out;
+  if (error.reason == node::Reason::kDeadlineExceeded || node::IsNoVote(error))
+    ++attempts.timed_out;
   const Duration backoff = std::chrono::milliseconds(2 << std::min(attempts.failed++, 6));
   const MonoTime next = gateway_.clock().Now() + std::max(backoff, error.retry_after);
   return next < attempts.deadline ? std::optional(next) : std::nullopt;

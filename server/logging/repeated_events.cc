@@ -8,17 +8,11 @@ namespace flotilla::server {
 
 namespace {
 
-constexpr std::string_view kLimitedEvents[] = {"directory_update_refused",
-                                               "handshake_failed",
-                                               "name_resolved",
-                                               "name_unresolved",
-                                               "peer_connected",
-                                               "peer_connection_broke",
-                                               "peer_is_another_node",
-                                               "peer_lost",
-                                               "peer_message_refused",
-                                               "peer_unreachable",
-                                               "snapshot_receive_failed"};
+constexpr std::string_view kLimitedEvents[] = {
+    "directory_update_refused", "handshake_failed", "name_resolved",
+    "name_unresolved",          "peer_connected",   "peer_connection_broke",
+    "peer_is_another_node",     "peer_lost",        "peer_relayed",
+    "peer_message_refused",     "peer_unreachable", "snapshot_receive_failed"};
 
 // Who or what has caused the line: a node, a shard, a host, a name or a place in gRPC's sources.
 std::string SourceOf(std::initializer_list<LogField> fields) {

@@ -104,6 +104,7 @@ Reply ToReply(const node::Error& error) {
     case node::Reason::kDiskFull:
       return Error("OOM " + error.message);
     case node::Reason::kOverloaded:
+    case node::Reason::kTxnConflict:
       return Error("TRYAGAIN " + error.message);
     default:
       return Error("CLUSTERDOWN " + error.message);

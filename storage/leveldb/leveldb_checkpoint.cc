@@ -36,16 +36,18 @@ absl::Status LinkTable(Disk& disk, const std::string& from, const std::string& t
 }  // namespace
 
 absl::StatusOr<ManifestPosition> CopyLevelDB(Disk& disk, LevelDBEnv& env, const std::string& from,
-                                             const std::string& folder) {
+                                             const std::string& folder,
+                                             std::optional<uint64_t> last_sequence) {
   // Pause removals before reading the MANIFEST: the tables it names must stay until they are
   // linked.
   const LevelDBEnv::RemovalPause pause(env);
   const ManifestPosition position = env.manifest();
   const std::string manifest_name = LevelDBManifestName(position.number);
-  FLOTILLA_ASSIGN_OR_RETURN(const std::string manifest,
+  FLOTILLA_ASSIGN_OR_RETURN(std::string manifest,
                             ReadPrefix(disk, JoinPath(from, manifest_name), position.synced_bytes));
   FLOTILLA_ASSIGN_OR_RETURN(const ManifestContents contents,
                             ReadManifest(manifest, position.synced_bytes));
+  if (last_sequence.has_value()) AppendLastSequence(*last_sequence, manifest);
 
   FLOTILLA_RETURN_IF_ERROR(CreateEmptyFolder(disk, folder));
   for (const auto& [number, size] : contents.tables) {
@@ -54,7 +56,7 @@ absl::StatusOr<ManifestPosition> CopyLevelDB(Disk& disk, LevelDBEnv& env, const 
   }
   FLOTILLA_RETURN_IF_ERROR(WriteFile(disk, JoinPath(folder, manifest_name), manifest));
   FLOTILLA_RETURN_IF_ERROR(WriteFile(disk, JoinPath(folder, "CURRENT"), manifest_name + "\n"));
-  return position;
+  return ManifestPosition{position.number, manifest.size()};
 }
 
 }  // namespace flotilla::storage

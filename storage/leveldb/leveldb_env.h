@@ -71,6 +71,8 @@ class LevelDBEnv final : public leveldb::Env {
   LevelDBEnv(const LevelDBWorld& world, std::string folder, Mode mode, FolderState found,
              DurableListener listener);
 
+  const std::string& path() const { return folder_; }
+
   // --- What the engine tells and asks.
 
   // LevelDB is open and contains everything up to `index`.

@@ -218,6 +218,24 @@ absl::StatusOr<ManifestPosition> DecodeManifestPosition(std::string_view note) {
   return position;
 }
 
+void AppendLastSequence(uint64_t sequence, std::string& manifest) {
+  std::string edit;
+  PutVarint(edit, kLastSequence);
+  PutVarint(edit, sequence);
+  const auto append = [&manifest](FragmentType type, const std::string& data) {
+    const std::string checked = static_cast<char>(type) + data;
+    PutFixed32(manifest, MaskedCrc(checked));
+    PutFixed16(manifest, static_cast<uint16_t>(data.size()));
+    manifest += checked;
+  };
+  const auto block_left = [&manifest] { return kBlockSize - manifest.size() % kBlockSize; };
+  if (block_left() < kHeaderSize) manifest.append(block_left(), '\0');
+  const size_t room = block_left() - kHeaderSize;
+  if (edit.size() <= room) return append(kFull, edit);
+  append(kFirst, edit.substr(0, room));
+  append(kLast, edit.substr(room));
+}
+
 absl::StatusOr<ManifestContents> ReadManifest(std::string_view bytes, uint64_t synced_bytes) {
   ManifestContents contents;
   FragmentReader reader(bytes);

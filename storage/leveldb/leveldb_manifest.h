@@ -55,6 +55,9 @@ struct ManifestContents {
 // before it writes the next. All other damage is kDataLoss.
 absl::StatusOr<ManifestContents> ReadManifest(std::string_view bytes, uint64_t synced_bytes);
 
+// Appends an edit that sets the sequence number of the newest write.
+void AppendLastSequence(uint64_t sequence, std::string& manifest);
+
 }  // namespace flotilla::storage
 
 #endif  // FLOTILLA_STORAGE_LEVELDB_LEVELDB_MANIFEST_H_

@@ -1,8 +1,11 @@
 #include "storage/leveldb/leveldb_reader.h"
 
+#include <cstring>
 #include <utility>
 
+#include "base/status_macros.h"
 #include "storage/empty_row_iterator.h"
+#include "storage/leveldb/leveldb_checkpoint.h"
 #include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
 
@@ -99,6 +102,20 @@ LevelDBView::~LevelDBView() { database_->db->ReleaseSnapshot(snapshot_); }
 
 absl::StatusOr<std::optional<std::string>> LevelDBView::Get(std::string_view key) const {
   return GetRow(*database_, snapshot_, key);
+}
+
+// The tables keep every row that an open snapshot sees. A copy that takes the snapshot's sequence
+// number for its newest one therefore shows those rows.
+absl::StatusOr<std::string> LevelDBView::SaveTo(Disk& disk, const std::string& folder) const {
+  // LevelDB does not publish the number. In its db/snapshot.h, it follows two list pointers.
+  constexpr size_t kSequenceOffset = sizeof(leveldb::Snapshot) + 2 * sizeof(void*);
+  uint64_t sequence = 0;
+  std::memcpy(&sequence, reinterpret_cast<const char*>(snapshot_) + kSequenceOffset,
+              sizeof(sequence));
+  LevelDBEnv& env = *database_->env;
+  FLOTILLA_ASSIGN_OR_RETURN(const ManifestPosition position,
+                            CopyLevelDB(disk, env, env.path(), folder, sequence));
+  return EncodeManifestPosition(position);
 }
 
 std::unique_ptr<RowIterator> LevelDBView::NewIterator() const {

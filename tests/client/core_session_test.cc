@@ -93,6 +93,22 @@ TEST_F(SessionTest, AWriteThatIsStuckInOneHalfDoesNotFillTheWindowOfTheOther) {
   EXPECT_FALSE(stuck->done());
 }
 
+TEST_F(SessionTest, WritesPassOneThatIsStuckAndReuseItsSessionLater) {
+  options_.sessions.window = 8;
+  core_ = nullptr;
+  WarmUp();
+  const size_t opened = cluster_.sessions_opened();
+  for (int round = 0; round < 3; ++round) {
+    cluster_.LoseNextRequest();
+    const auto stuck = Begin(Increment{"n", 1});
+    for (int i = 0; i < 20; ++i) ASSERT_TRUE(Run(Put{"warm", "up"})->ok());
+    EXPECT_FALSE(stuck->done());
+    ASSERT_TRUE(time_.RunUntil([&] { return stuck->done(); }));
+  }
+  EXPECT_EQ(cluster_.ValueOf("n"), "3");
+  EXPECT_EQ(cluster_.sessions_opened(), opened + 1);
+}
+
 // As one does that was opened at the parent when the child was there already.
 TEST_F(SessionTest, AChildThatDoesNotKnowTheSessionGetsItsOwn) {
   const size_t opened = cluster_.sessions_opened();

@@ -88,8 +88,8 @@ MUTANTS: list[Mutant] = [
            LOCKS, "Expiry{deadline_ms}.HasPassed(clock_ms)",
            "Expiry{deadline_ms}.HasPassed(clock_ms / 1'000'000)", CYCLE),
     mutant("reaper_ignores_locks", "The reaper deletes a key that a transaction is renewing.",
-           "kv/rows/reaper.cc", "IsLockedRow(scope, row_key)",
-           "IsLockedRow(scope, row_key) && row_key.empty()", ("invented event", *OUTCOME, *CYCLE)),
+           "kv/rows/reaper.cc", "row_key >= DataRowsEnd(0)",
+           "!row_key.empty()", ("invented event", *OUTCOME, *CYCLE)),
     mutant("intent_reports_an_expiry", "A watch sees a key expire that a transaction has renewed.",
            "kv/rows/key_rows.cc",
            "    if (!was_live) FLOTILLA_RETURN_IF_ERROR(RecordExpiryBeforeWrite(key));\n",
@@ -108,6 +108,9 @@ MUTANTS: list[Mutant] = [
            "    return {.conditions_held = true};\n"
            "  }\n"
            "  if (hold->index != release.hold_index || has_released_) return {};\n", TORN),
+    mutant("nobody_relays", "One broken link stops transactions for good.",
+           "node/peer/relaying_transport.cc", "header->from == from", "header->to == from",
+           ("liveness",)),
     mutant("hold_does_not_wait", "A view is pinned before older transactions have finished.",
            LOCKS, "hold.ranges", "std::vector(hold.ranges.begin(), hold.ranges.begin())", TORN),
     mutant("event_overtakes_a_transaction", "A write passes the intents of its watched slot.",

@@ -16,6 +16,7 @@ flotilla_test(node
     peer/golden_test.cc
     peer/outbox_test.cc
     peer/peer_clocks_test.cc
+    peer/relay_test.cc
     placement/balancer_rig.cc
     placement/balancer_rig.h
     placement/balancer_test.cc

@@ -55,6 +55,7 @@ flotilla_test(server_grpc
     kv_service_test.cc
     peer_transport_test.cc
     send_queue_test.cc
+    session_pool_test.cc
   DEPS
     flotilla::proto_google_rpc
     flotilla::proto_peer

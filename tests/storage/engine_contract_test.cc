@@ -214,6 +214,29 @@ TEST_P(EngineContract, ACheckpointHoldsTheDurableStateAtItsIndex) {
   EXPECT_EQ(ReadAll(**state), (Rows{{"a", "1"}}));
 }
 
+TEST_P(EngineContract, ASavedViewHasItsOwnRowsAndOutlastsTheEngine) {
+  auto engine = Open();
+  Write(*engine, Put("a", "1"), 4);
+  Write(*engine, Put("b", "1"), 5);
+  auto view = engine->OpenView().value();
+  WriteBatch later = Put("a", "2");
+  later.Delete("b");
+  later.Put("c", "2");
+  Write(*engine, later, 6);
+  FlushAndAwait(*engine, 6);
+  engine->ReclaimSpace("");
+  const std::string copy = world_->folder() + "-copy";
+  const auto note = view->SaveTo(world_->disk(), copy);
+  ASSERT_TRUE(note.ok()) << note.status();
+  view.reset();
+  engine.reset();
+  ASSERT_TRUE(world_->disk().RemoveTree(world_->folder()).ok());
+
+  const auto state = world_->source().OpenReadOnly(copy, *note);
+  ASSERT_TRUE(state.ok()) << state.status();
+  EXPECT_EQ(ReadAll(**state), (Rows{{"a", "1"}, {"b", "1"}}));
+}
+
 TEST_P(EngineContract, ACheckpointIsAnEngineOfItsOwn) {
   auto engine = Open();
   Write(*engine, Put("a", "1"), 5);

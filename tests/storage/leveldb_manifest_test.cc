@@ -225,5 +225,16 @@ TEST(LevelDBManifest, APartEndsWithATable) {
   EXPECT_EQ(contents.EndOfPart("h", 1), std::nullopt);
 }
 
+TEST(LevelDBManifestEdits, AnAppendedSequenceMayCrossTheEndOfABlock) {
+  for (size_t left = 0; left < 16; ++left) {
+    LogFile file;
+    file.Add(std::string(kBlock - kHeader - left, 'x'));
+    std::string manifest = file.bytes;
+    AppendLastSequence(300, manifest);
+    file.Add("\x04\xac\x02");
+    EXPECT_TRUE(manifest == file.bytes) << left;
+  }
+}
+
 }  // namespace
 }  // namespace flotilla::storage

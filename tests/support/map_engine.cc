@@ -20,6 +20,18 @@ class MapView : public StateReader {
     return rows_.Get(*pin_, key);
   }
   std::unique_ptr<RowIterator> NewIterator() const override { return MapRows::NewIterator(pin_); }
+  absl::StatusOr<std::string> SaveTo(Disk& disk, const std::string& folder) const override {
+    MapState state;
+    const std::unique_ptr<RowIterator> row = NewIterator();
+    for (row->Seek(""); row->Valid(); row->Next())
+      state.rows.emplace_back(row->key(), row->value());
+    // A failed sync loses only the copy.
+    const std::function<void(const absl::Status&)> on_fatal = [](const absl::Status&) {};
+    MapStateStore store(disk, folder, on_fatal);
+    FLOTILLA_RETURN_IF_ERROR(disk.CreateFolder(folder));
+    FLOTILLA_RETURN_IF_ERROR(store.Save(state));
+    return store.Note();
+  }
 
  private:
   const MapRows& rows_;

@@ -68,6 +68,23 @@ def test_a_snapshot_and_the_total_outlast_a_split_and_crashes(make_cluster: Make
     wait_until_nothing_is_left([leader, reader, other])
 
 
+def test_a_snapshot_outlasts_a_rolling_restart(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(3, ["--shards=2", *NO_BALANCER]).start()
+    cluster.wait_until_operable()
+    caller = Caller(cluster.nodes[0])
+    caller.open_accounts()
+    seen = [caller.page(**PAGES)]
+    caller.batch(*(put(key, b"0") for key in ACCOUNTS))
+    for node in cluster.nodes:
+        assert node.terminate() == 0
+        assert any((node.data / "views").iterdir())
+        wait_until(node.start().is_ready, "it is back")
+        retry(node.status)
+    seen += caller.pages(**PAGES, page_token=seen[0].next_page_token)
+    assert rows_of(seen) == [(key, b"%d" % BALANCE) for key in ACCOUNTS]
+    wait_until(lambda: not any((caller.node.data / "views").iterdir()), "the views are deleted")
+
+
 def test_operators_see_a_transaction_whose_home_is_gone(make_cluster: MakeCluster) -> None:
     """Each shard has one replica, so the locks stay while the home's node is stopped."""
     cluster = make_cluster(3, ["--shards=3", "--replicas=1", *NO_BALANCER]).start()

@@ -82,6 +82,14 @@ class NodeTransactions : public testing::Test {
   void Pass(Duration duration) {
     rig_.RunUntil([] { return false; }, duration);
   }
+  // From now on, each replica of the node applies one batch in this time.
+  void ApplySlowly(uint64_t node, Duration time) {
+    rig_.sequences(node).Release(SequenceSource::Use::kApply);
+    if (is_stopping_) return;
+    rig_.sequences(node).Hold(SequenceSource::Use::kApply);
+    rig_.world().After(time, simulation::EventKind::kWorld, simulation::kWorldNode,
+                       [this, node, time] { ApplySlowly(node, time); });
+  }
   void Stop() {
     is_stopping_ = true;
     ASSERT_TRUE(rig_.RunUntil([this] { return running_ == 0 && IsClean(); }));
@@ -156,7 +164,8 @@ TEST_F(NodeTransactions, AStuckTransactionDoesNotBlockTheOtherWatchedKeysOfItsSl
 TEST_F(NodeTransactions, AShardUnlocksATransactionThatItsHomeDoesNotKnow) {
   PrepareOrphan(KeyIn(2));
   const WriteReply early = rig_.Write(1, PutCommand(KeyIn(2), "early"), std::chrono::seconds(1));
-  EXPECT_EQ(early.error.reason, Reason::kDeadlineExceeded);
+  EXPECT_EQ(early.error.code, absl::StatusCode::kDeadlineExceeded);
+  EXPECT_EQ(early.error.reason, Reason::kTxnConflict);
   EXPECT_EQ(early.error.outcome, Outcome::kNotApplied);
   EXPECT_EQ(rig_.Read(1, {.operation = kv::Get{KeyIn(2)}}, ReadLevel::kStale).result.rows.size(),
             1U);
@@ -178,7 +187,8 @@ TEST_F(NodeTransactions, ATransactionDoesNotKeepItsLocksWhileItWaitsForAStuckOne
   Pass(std::chrono::milliseconds(1400));
   const MonoTime sent = Now();
   const WriteReply reply = rig_.Write(1, {.operation = IncrementAll({KeyIn(0), KeyIn(2)})});
-  EXPECT_EQ(reply.error.reason, Reason::kOverloaded);
+  EXPECT_EQ(reply.error.reason, Reason::kTxnConflict);
+  EXPECT_THAT(reply.error.message, testing::HasSubstr("cannot finish"));
   EXPECT_EQ(reply.error.outcome, Outcome::kNotApplied);
   EXPECT_EQ(rig_.Get(1, KeyIn(0)), "0");
   EXPECT_LT(Now() - sent, std::chrono::milliseconds(300));
@@ -208,7 +218,7 @@ TEST_F(NodeTransactions, AViewSurvivesANodeAndLastsWhileItIsRead) {
     Pass(PinnedViews::kLongestUnused * 2 / 3);
     EXPECT_EQ(ReadView(1, opened, 1).result.rows.at(0)->value, "0");
   }
-  // Only node 1 still has this view, and no node the others.
+  // No node has the views of the other shards.
   EXPECT_EQ(ReadView(3, opened, 1).result.rows.size(), 1U);
   EXPECT_EQ(ReadView(3, opened, 2).error.reason, Reason::kSnapshotLost);
   rig_.Write(1, {.operation = kv::DropView{opened.view_arcs[1].first, opened.count}});
@@ -217,12 +227,110 @@ TEST_F(NodeTransactions, AViewSurvivesANodeAndLastsWhileItIsRead) {
   EXPECT_EQ(ReadView(1, opened, 1).error.reason, Reason::kSnapshotLost);
 }
 
+TEST_F(NodeTransactions, AnOldViewSurvivesRollingRestartsAndLeavesNoFiles) {
+  const kv::ReadResult opened = OpenSnapshot().result;
+  rig_.Put(1, KeyIn(1), "later");
+  for (int i = 0; i < 2; ++i) {
+    Pass(PinnedViews::kLongestUnused * 2 / 3);
+    ASSERT_TRUE(ReadView(1, opened, 1).error.ok());
+  }
+  for (const uint64_t node : {1, 2, 3, 1, 2, 3}) {
+    bool has_stopped = false;
+    rig_.node(node)->Stop(std::chrono::seconds(10), [&] { has_stopped = true; });
+    ASSERT_TRUE(rig_.RunUntil([&] { return has_stopped; }, std::chrono::seconds(2)));
+    rig_.Kill(node);
+    const ReadReply page = ReadView(node % 3 + 1, opened, 1);
+    ASSERT_EQ(page.error.message, "");
+    EXPECT_EQ(page.result.rows.at(0)->value, "0");
+    rig_.Start(node);
+    Pass(std::chrono::seconds(1));
+  }
+  const auto saved = [this] { return rig_.machine(1).disk().List("/data/views").value().size(); };
+  EXPECT_GT(saved(), 0U);
+  for (const sharding::Arc& arc : opened.view_arcs) {
+    rig_.Write(1, {.operation = kv::DropView{arc.first, opened.count}});
+  }
+  EXPECT_TRUE(rig_.RunUntil([&] { return saved() == 0; }));
+}
+
+TEST_F(NodeTransactions, SnapshotsWaitForASlowShard) {
+  ApplySlowly(rig_.LeaderOf(ShardId(2)), std::chrono::milliseconds(600));
+  StartCaller(kv::Increment{KeyIn(1)});
+  for (const uint64_t node : {1, 2, 3}) {
+    const ReadReply opened = rig_.Read(node, {.operation = kv::OpenSnapshot{{{"", ""}}}},
+                                       ReadLevel::kLinearizable, std::chrono::seconds(10));
+    EXPECT_EQ(opened.error.message, "");
+  }
+  Stop();
+}
+
+TEST_F(NodeTransactions, TransactionsLearnToWaitForASlowShard) {
+  ApplySlowly(rig_.LeaderOf(ShardId(2)), std::chrono::milliseconds(1200));
+  StartCaller(kv::Increment{KeyIn(1, 1)});
+  const Caller& reader =
+      StartCaller(kv::BeginTxn{{.operations = {kv::ReadKey{KeyIn(0)}, kv::ReadKey{KeyIn(1)}}}});
+  EXPECT_TRUE(rig_.RunUntil([&] { return reader.commits == 3; }));
+  Stop();
+}
+
+TEST_F(NodeTransactions, TheValuesOfAReadStayOutOfTheLog) {
+  const std::string large(100'000, 'x');
+  ASSERT_TRUE(rig_.Put(1, KeyIn(3), large).error.ok());
+  kv::Command read{
+      .operation = kv::BeginTxn{{.operations = {kv::ReadKey{KeyIn(0)}, kv::ReadKey{KeyIn(3)}}}}};
+  const auto expect_no_growth = [&] {
+    const uint64_t before = rig_.node(1)->Status().log.bytes;
+    for (int i = 0; i < 20; ++i) {
+      if (read.identity.session.has_value()) ++read.identity.sequence;
+      const WriteReply reply = rig_.Write(1, read);
+      ASSERT_EQ(reply.error.message, "");
+      EXPECT_EQ(reply.result.nested.at(1).rows.at(0).value, large);
+    }
+    EXPECT_LT(rig_.node(1)->Status().log.bytes, before + 6 * large.size());
+  };
+  expect_no_growth();
+
+  const WriteReply opened = rig_.Write(1, {.operation = kv::OpenSession{KeyIn(0)}});
+  read.identity.session = kv::DecodeSessionToken(opened.result.session_token).value();
+  for (const uint64_t node : {1, 2, 3}) rig_.machine(node).disk().SetCapacity(48 << 20);
+  Pass(std::chrono::seconds(1));
+  ASSERT_EQ(rig_.Put(1, KeyIn(0), "1").error.reason, Reason::kDiskFull);
+  expect_no_growth();
+}
+
+TEST(NodeTransactionErrors, AShardThatIsDownIsNoOverload) {
+  NodeRig rig(1, 3, 3, [](NodeOptions& options) {
+    options.initial_shards = 3;
+    options.replicas = 1;
+  });
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader(ShardId(1)) && rig.AwaitLeader(ShardId(3)));
+  rig.Kill(rig.LeaderOf(ShardId(3)));
+  const kv::BeginTxn begin{{.operations = {kv::Put{"a", "1"}, kv::Put{"b", "1"}}}};
+  const Error error = rig.Write(rig.LeaderOf(ShardId(1)), {.operation = begin}).error;
+  EXPECT_EQ(error.reason, Reason::kNoLeader);
+  EXPECT_EQ(error.outcome, Outcome::kNotApplied);
+  EXPECT_THAT(error.message, testing::HasSubstr("unreachable"));
+}
+
 TEST_F(NodeTransactions, AHoldThatNobodyReleasesEnds) {
-  ASSERT_TRUE(rig_.Write(1, {.operation = kv::HoldRanges{{}, {{"", ""}}}}).error.ok());
+  ASSERT_TRUE(rig_.Write(1, {.operation = kv::HoldRanges{{}, {{"", ""}}}}, std::chrono::seconds(1))
+                  .error.ok());
   const MonoTime held = Now();
   EXPECT_TRUE(rig_.Put(1, KeyIn(0), "after").error.ok());
   EXPECT_GT(Now() - held, std::chrono::milliseconds(200));
   EXPECT_LT(Now() - held, std::chrono::milliseconds(400));
+}
+
+TEST_F(NodeTransactions, AHoldOutlastsItsLeader) {
+  const WriteReply held = rig_.Write(1, {.operation = kv::HoldRanges{{}, {{"", ""}}}});
+  const uint64_t next = rig_.LeaderOf() % 3 + 1;
+  rig_.node(rig_.LeaderOf())->TransferLeadership(ShardId(1), NodeId(next), [](const absl::Status&) {
+  });
+  ASSERT_TRUE(rig_.RunUntil([&] { return rig_.LeaderOf() == next; }));
+  Pass(std::chrono::milliseconds(400));
+  const kv::ReleaseHold release{.hold_index = held.result.version};
+  EXPECT_TRUE(rig_.Write(1, {.operation = release}).result.conditions_held);
 }
 
 TEST(PinnedViewsTest, AViewThatIsBeingReadOutlastsManyThatAreNot) {

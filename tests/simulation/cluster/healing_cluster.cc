@@ -139,6 +139,19 @@ void HealingCluster::Heal() {
   run_.record.Trace("healed");
 }
 
+void HealingCluster::MaybeBreakOneLink() {
+  Random random = run_.world.Stream("broken link");
+  const NodeIndex nodes = run_.host->size();
+  if (nodes < 3 || random.Chance(1, 2)) return;
+  const auto one = static_cast<NodeIndex>(random.Below(nodes));
+  const auto other = static_cast<NodeIndex>((one + random.Between(1, nodes - 1)) % nodes);
+  run_.network.Block(one, other, true);
+  run_.network.Block(other, one, random.Chance(1, 2));
+  run_.record.Mark("cluster.link_stays_broken");
+  // Both ends notice the silence, and find a relay.
+  runner_.RunUntil(run_.world.now() + std::chrono::seconds(2));
+}
+
 bool HealingCluster::HasFailedReplica(NodeIndex node) const {
   return std::ranges::any_of(shards_.Groups(), [this, node](ShardId group) {
     const auto replica = run_.host->ReplicaOf(node, group);

@@ -37,6 +37,8 @@ class HealingCluster {
   void InjectFaults();
   // Ends all faults. From now on every process that ends is started again.
   void Heal();
+  // In half of the runs, cuts one link for good, in one direction or in both. Call it after Heal.
+  void MaybeBreakOneLink();
   // Waits until all replicas have caught up.
   void Settle() { convergence_.AwaitConvergence(); }
   // Ends all processes. The owner calls it while everything that their events reach still exists.

@@ -6,6 +6,7 @@
 
 #include "node/api/peer_transport.h"
 #include "node/peer/envelope.h"
+#include "tests/simulation/machine/sim_machine.h"
 
 namespace flotilla::simulation {
 
@@ -40,6 +41,9 @@ void RefusedSends::WhenSent(NodeIndex machine, std::string text, std::function<v
 bool RefusedSends::Accepts(NodeIndex from, NodeIndex to, Channel channel,
                            std::string_view envelope) {
   if (world_.faults.stopped()) return true;
+  // The author of an envelope never learns what a relay does with it.
+  const auto relayed = node::RelayHeaderOf(envelope);
+  if (relayed.has_value() && relayed->from != NodeOf(from)) return !IsFull(from, to, channel);
   if (channel == static_cast<Channel>(node::PeerChannel::kAppend)) CheckRepeats(envelope);
   if (IsFull(from, to, channel)) {
     NoteRefusal(from, envelope);

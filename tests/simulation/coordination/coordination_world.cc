@@ -166,6 +166,7 @@ RunResult CoordinationWorld::Run() {
   holders_.Start();
   cluster_.InjectFaults();
   cluster_.Heal();
+  cluster_.MaybeBreakOneLink();
   cluster_.Settle();
   CheckLateness();
   cluster_.Await([this] { return counts_since_ ? "" : "liveness: the leaders keep changing"; });

@@ -128,6 +128,10 @@ TEST_P(JepsenFindings, Row17_FaultsDuringBootstrap) {
 
 // A leader must stay usable: clients are served in time, and elections are few.
 void ExpectUsable(Scenario& scenario, const std::vector<NodeIndex>& nodes, Duration latency) {
+  // Raft must cope by itself, without what a third node would relay.
+  scenario.traffic().Lose([&scenario](NodeIndex from, NodeIndex to, const node::PeerItem&) {
+    return scenario.links().IsCut(from, to);
+  });
   // Whoever led may have to go first.
   scenario.RunFor(kElectionTimeout * 6);
   ScenarioClient& client = scenario.clients().NewClientOf(nodes);

@@ -22,6 +22,7 @@ class ScenarioLinks {
 
   // Cuts one direction of a link.
   void Cut(NodeIndex from, NodeIndex to) { network_.Block(from, to, true); }
+  bool IsCut(NodeIndex from, NodeIndex to) const { return network_.blocked(from, to); }
   // These two act on both directions.
   void CutLink(NodeIndex a, NodeIndex b);
   void HealLink(NodeIndex a, NodeIndex b);

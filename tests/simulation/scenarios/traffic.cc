@@ -122,6 +122,12 @@ bool Traffic::Pass(NodeIndex from, NodeIndex to, Channel channel, std::string& b
 
 bool Traffic::PassItems(NodeIndex from, NodeIndex to, std::string& bytes) {
   const std::string_view envelope = SimTransport::PayloadOf(bytes);
+  const auto relayed = node::RelayHeaderOf(envelope);
+  if (relayed.has_value()) {
+    // The rules apply between the two ends, on the first hop. Node ids begin at 1.
+    if (relayed->from.value() != from + 1U) return true;
+    to = static_cast<NodeIndex>(relayed->to.value() - 1);
+  }
   node::EnvelopeWriter rest;
   bool lost = false;
   const absl::Status read = node::ReadEnvelope(envelope, kThen, [&](const node::PeerItem& item) {
@@ -135,8 +141,10 @@ bool Traffic::PassItems(NodeIndex from, NodeIndex to, std::string& bytes) {
   FLOTILLA_CHECK(read.ok());
   if (!lost) return true;
   if (rest.empty()) return false;
+  std::string kept = rest.Take();
+  if (relayed.has_value()) node::AddRelayHeader(*relayed, kept);
   bytes.resize(bytes.size() - envelope.size());
-  bytes += rest.Take();
+  bytes += kept;
   return true;
 }
 

@@ -29,7 +29,7 @@ void NodePort::Read(const kv::ReadOperation& read,
   Duration timeout = std::chrono::milliseconds(random_.Between(200, 2'000));
   if (std::holds_alternative<kv::OpenSnapshot>(read)) {
     request.context.principal = node::kNodePrincipal;
-    timeout += run_.safety_phase ? Duration::zero() : kv::OpenSnapshot::kUsualWait;
+    timeout += run_.safety_phase ? Duration::zero() : std::chrono::seconds(3);
   } else if (std::holds_alternative<kv::ScanView>(read)) {
     request.context.principal = node::kNodePrincipal;
     request.level = node::ReadLevel::kStale;

@@ -27,6 +27,7 @@ constexpr std::string_view kTransactionsMarks[] = {
     "bank.total_by_keys",
     "bank.total_by_views",
     "bank.transferred",
+    "cluster.link_stays_broken",
     "cluster.membership_changed",
     "cluster.transferred",
     "log.snapshot_installed",
@@ -195,6 +196,7 @@ RunResult TransactionsWorld::Run() {
     caller.transactions = caller.calls.transactions();
     caller.snapshots = caller.calls.snapshots();
   }
+  cluster_.MaybeBreakOneLink();
   cluster_.Await([this] { return WhoIsBusy(); });
   if (has_redis_clients_) redis_.StartContest();
   cluster_.Await([this] { return WhoIsBusy(); });

@@ -80,6 +80,7 @@ RunResult UsersWorld::Run() {
                   [this] { callers_.CallSomeNode(); });
   cluster_.InjectFaults();
   cluster_.Heal();
+  cluster_.MaybeBreakOneLink();
   administrator_.AwaitAccessControl(1);
   callers_.AwaitService();
   return cluster_.Finish(judge_.calls(), judge_.served());

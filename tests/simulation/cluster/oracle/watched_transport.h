@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "node/api/peer_transport.h"
+#include "node/peer/envelope.h"
 
 namespace flotilla::simulation {
 
@@ -24,7 +25,9 @@ class WatchedTransport : public node::PeerTransport {
   }
   void RemovePeer(NodeId node) override { transport_.RemovePeer(node); }
   bool Send(NodeId to, node::PeerChannel channel, std::string bytes) override {
-    watcher_(bytes);
+    // What a relay passes on was seen when its author sent it.
+    const auto relayed = node::RelayHeaderOf(bytes);
+    if (!relayed.has_value() || relayed->to != to) watcher_(bytes);
     return transport_.Send(to, channel, std::move(bytes));
   }
   void Exchange(const std::string& address, std::string hello,

@@ -1,0 +1,117 @@
+#include "node/peer/relaying_transport.h"
+
+#include <chrono>
+#include <iterator>
+#include <optional>
+#include <vector>
+
+#include "kv/cluster_version.h"
+
+namespace flotilla::node {
+
+namespace {
+
+constexpr Duration kBetweenProbes = std::chrono::milliseconds(250);
+// A peer that so many probes have missed is probably down, and is sought less often.
+constexpr size_t kQuickProbes = 12;
+constexpr Duration kBetweenLateProbes = std::chrono::seconds(1);
+constexpr Duration kRouteSilenceMax = std::chrono::milliseconds(1200);
+
+}  // namespace
+
+bool RelayingTransport::Send(NodeId to, PeerChannel channel, std::string bytes) {
+  const auto route = routes_.find(to);
+  if (route == routes_.end() || connected_.contains(to)) {
+    return direct_.Send(to, channel, std::move(bytes));
+  }
+  AddRelayHeader({.from = self_, .to = to}, bytes);
+  return direct_.Send(route->second.relay, channel, std::move(bytes));
+}
+
+template <typename Predicate>
+void RelayingTransport::EndRoutes(Predicate has_ended) {
+  std::vector<NodeId> ended;
+  for (const auto& [peer, route] : routes_) {
+    if (has_ended(route)) ended.push_back(peer);
+  }
+  for (const NodeId peer : ended) {
+    routes_.erase(peer);
+    if (!connected_.contains(peer)) listener_.OnUnreachable(peer);
+  }
+}
+
+void RelayingTransport::OnConnected(NodeId peer) {
+  connected_.insert(peer);
+  searches_.erase(peer);
+  listener_.OnReachable(peer, NodeId());
+}
+
+// The peer may have died, and an election must not wait for its route to fall silent.
+void RelayingTransport::OnLost(NodeId peer) {
+  connected_.erase(peer);
+  routes_.erase(peer);
+  listener_.OnUnreachable(peer);
+  EndRoutes([peer](const RelayRoute& route) { return route.relay == peer; });
+}
+
+void RelayingTransport::Tick() {
+  const MonoTime oldest = clock_.Now() - kRouteSilenceMax;
+  EndRoutes([oldest](const RelayRoute& route) { return route.confirmed_at < oldest; });
+}
+
+void RelayingTransport::Seek(NodeId peer) {
+  if (cluster_version_ < kv::kVersionWithRelays || peer.is_none() || peer == self_) return;
+  if (connected_.empty() || connected_.contains(peer)) return;
+  Search& search = searches_[peer];
+  const MonoTime now = clock_.Now();
+  if (now < search.next_at) return;
+  search.next_at = now + (search.probes < kQuickProbes ? kBetweenProbes : kBetweenLateProbes);
+  RelayHeader probe{.from = self_, .to = peer, .is_probe = true};
+  if (const auto route = routes_.find(peer); route != routes_.end()) {
+    probe.hello = handshakes_.LocalHello();
+    return SendHeader(route->second.relay, probe);
+  }
+  // Different pairs of nodes begin at different relays, which spreads the load.
+  const size_t turn = (self_.value() + peer.value() + search.probes++) % connected_.size();
+  SendHeader(*std::next(connected_.begin(), static_cast<std::ptrdiff_t>(turn)), probe);
+}
+
+NodeId RelayingTransport::OnMessage(NodeId from, PeerChannel channel, std::string_view envelope) {
+  const std::optional<RelayHeader> header = RelayHeaderOf(envelope);
+  if (!header.has_value()) return from;
+  if (header->to != self_) {
+    // Only the first hop passes an envelope on, so none can go round in circles.
+    if (header->from == from && connected_.contains(header->to)) {
+      direct_.Send(header->to, channel, std::string(envelope));
+    }
+    return {};
+  }
+  if (header->is_probe) {
+    SendHeader(from, {.from = self_, .to = header->from, .hello = handshakes_.LocalHello()});
+  }
+  if (!header->hello.empty()) OnHello(from, *header);
+  return routes_.contains(header->from) ? header->from : NodeId();
+}
+
+// A peer sends its hello only through a relay by which it has heard from this node. So the hello
+// proves both directions.
+void RelayingTransport::OnHello(NodeId relay, const RelayHeader& header) {
+  const NodeId peer = header.from;
+  const absl::StatusOr<NodeId> accepted = handshakes_.OnHandshake(header.hello);
+  if (!accepted.ok() || *accepted != peer || !connected_.contains(relay)) return;
+  const auto [route, is_new] = routes_.try_emplace(peer, RelayRoute{.relay = relay});
+  if (route->second.relay == relay) route->second.confirmed_at = clock_.Now();
+  if (!is_new || connected_.contains(peer)) return;
+  // The peer reads nothing from this node before it has this node's hello.
+  searches_.erase(peer);
+  Seek(peer);
+  listener_.OnReachable(peer, relay);
+}
+
+void RelayingTransport::SendHeader(NodeId relay, const RelayHeader& header) {
+  std::string envelope = EnvelopeWriter().Take(cluster_version_);
+  AddRelayHeader(header, envelope);
+  direct_.Send(relay, PeerChannel::kUrgent, std::move(envelope));
+}
+
+}  // namespace flotilla::node
