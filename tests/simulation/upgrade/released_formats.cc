@@ -97,10 +97,10 @@ uint32_t VersionOfItem(const node::PeerItem& item) {
     for (const auto& entry : append->entries) version = std::max(version, VersionOfEntry(entry));
     return version;
   }
-  // An item's kind depends on its fields. It follows the two bytes of the envelope's header.
+  // An item's kind depends on its fields. It follows the three bytes of the envelope's header.
   node::EnvelopeWriter alone;
   alone.Add(item, MonoTime());
-  const auto kind = static_cast<uint8_t>(alone.Take()[2]);
+  const auto kind = static_cast<uint8_t>(alone.Take()[3]);
   return std::max(FirstWith(kEnvelopeItems, kind), VersionOfContents(item));
 }
 
