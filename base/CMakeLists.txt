@@ -30,6 +30,7 @@ flotilla_library(base
     disk.h
     edit_distance.h
     executor.h
+    fair_share.h
     ids.h
     lifetime.h
     log_limit.h

@@ -35,6 +35,7 @@ flotilla_library(cli_commands
     commands/shard_command.cc
     commands/txn_command.cc
     commands/upgrade_command.cc
+    coordination/admin_commands.cc
     coordination/caught_signals.cc
     coordination/job.cc
     coordination/lease_commands.cc
@@ -94,6 +95,7 @@ flotilla_library(cli_commands
     commands/shard_command.h
     commands/transfer_commands.h
     commands/txn_command.h
+    coordination/admin_commands.h
     coordination/caught_signals.h
     coordination/job.h
     coordination/lease_commands.h
@@ -145,6 +147,7 @@ flotilla_library(cli_commands
     flotilla::proto_backup
     flotilla::node_recovery
     flotilla::proto_cluster_service
+    flotilla::proto_coordination_admin
     flotilla::proto_debug
     flotilla::storage
     OpenSSL::Crypto)

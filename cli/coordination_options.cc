@@ -4,6 +4,7 @@
 #include <string>
 
 #include "cli/command_tree.h"
+#include "cli/coordination/admin_commands.h"
 #include "cli/coordination/lease_commands.h"
 #include "cli/coordination/lock_commands.h"
 #include "cli/coordination/watch_command.h"
@@ -52,6 +53,14 @@ void AddLeaseId(CLI::App& command, std::string& id) {
       ->type_name("LEASE");
 }
 
+void AddOwnedListing(CommandTree& tree, CLI::App* command,
+                     ExitCode (*run)(Context&, const OwnerArguments&)) {
+  auto listing = std::make_shared<OwnerArguments>();
+  command->add_option("--owner", listing->owner, "List only those of this user")->type_name("USER");
+  command->footer("With access control on, this needs an administrator.");
+  tree.OnRun(command, run, listing);
+}
+
 void AddLease(CommandTree& tree) {
   CLI::App* noun = CommandTree::Add(
       tree.app(), "lease", "Keep keys only while their owner renews a lease", kCoordination);
@@ -83,7 +92,20 @@ void AddLease(CommandTree& tree) {
   command->add_flag("--keys", lease->keys, "List its keys instead");
 
   add("revoke", "End a lease and delete its keys", RunLeaseRevoke)
-      ->footer("The exit code is 3 if the lease had already ended.");
+      ->footer(
+          "The exit code is 3 if the lease had already ended. An administrator can revoke the "
+          "lease of any user.");
+
+  AddOwnedListing(tree, tree.AddAdminCommand(*noun, "list", "List the leases of all users"),
+                  RunLeaseList);
+
+  auto all = std::make_shared<OwnerArguments>();
+  command = tree.AddAdminCommand(*noun, "revoke-all", "End all leases of a user");
+  command->add_option("owner", all->owner, "The user, who may have been removed")
+      ->required()
+      ->type_name("USER");
+  command->footer("Their keys are deleted. With access control on, this needs an administrator.");
+  tree.OnRun(command, RunLeaseRevokeAll, all);
 }
 
 // Call it after the command's other arguments.
@@ -147,6 +169,14 @@ void AddCoordination(CommandTree& tree) {
   AddLease(tree);
   AddLock(tree);
   AddElection(tree);
+  AddOwnedListing(tree,
+                  tree.AddWithJson(tree.app(), "locks",
+                                   "List who holds each lock, and who waits for it", kCoordination),
+                  RunLocks);
+  AddOwnedListing(
+      tree,
+      tree.AddWithJson(tree.app(), "watches", "List the open watches of all nodes", kCoordination),
+      RunWatches);
 }
 
 }  // namespace flotilla::cli

@@ -62,11 +62,15 @@ constexpr Example kCoordinationExamples[] = {
     {"lease keep-alive", "flotilla lease keep-alive 5c1e07a2"},
     {"lease ttl", "flotilla lease ttl 5c1e07a2"},
     {"lease revoke", "flotilla lease revoke 5c1e07a2"},
+    {"lease list", "flotilla lease list --owner ada"},
+    {"lease revoke-all", "flotilla lease revoke-all ada"},
     {"lock", "flotilla lock jobs/nightly -- ./run.sh --full"},
     {"lock", "flotilla lock jobs/nightly --no-wait -- ./run.sh",
      "Skip the job if it is running elsewhere"},
     {"elect", "flotilla elect scheduler host-a -- ./schedule.sh"},
     {"observe", "flotilla observe scheduler"},
+    {"locks", "flotilla locks"},
+    {"watches", "flotilla watches --owner ada"},
 };
 
 constexpr Example kClusterExamples[] = {

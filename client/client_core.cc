@@ -26,7 +26,8 @@ bool HasNewerVersion(const std::optional<RouteHint>& route, const RouteTable& ro
 bool KeepsWaiting(const Operation& operation, const Result& result, MonoTime now) {
   const auto* const lock = std::get_if<AcquireLock>(&operation);
   const auto* const answer = std::get_if<LockResult>(&result);
-  return lock != nullptr && answer != nullptr && !answer->acquired && now < lock->wait_until;
+  return lock != nullptr && answer != nullptr && !answer->acquired && !answer->MetOrdinaryKey() &&
+         now < lock->wait_until;
 }
 
 }  // namespace

@@ -41,6 +41,7 @@ flotilla_library(kv
     rows/digest.cc
     rows/history_rows.cc
     rows/kept_ranges.cc
+    rows/kept_ranges_saved.cc
     rows/key_rows.cc
     rows/lease_cache.cc
     rows/leases.cc
@@ -77,6 +78,7 @@ flotilla_library(kv
     commands/field_codec.h
     commands/history_operations.h
     commands/key_operations.h
+    commands/lease_listings.h
     commands/lease_operations.h
     commands/limits.h
     commands/operations.h

@@ -22,17 +22,18 @@ inline constexpr uint32_t kVersionWithDescent = 3;
 inline constexpr uint32_t kVersionWithNodesDigest = 3;
 inline constexpr uint32_t kVersionWithMajorityTime = 3;
 inline constexpr uint32_t kVersionWithBlindPuts = 3;
-inline constexpr uint32_t kVersionWithPreparedRemovals = 4;
-inline constexpr uint32_t kVersionWithRecordedIntents = 4;
 inline constexpr uint32_t kVersionWithRedisClusterAddress = 3;
 inline constexpr uint32_t kVersionWithClusterSettings = 3;
 inline constexpr uint32_t kVersionWithHosts = 3;
+inline constexpr uint32_t kVersionWithPreparedRemovals = 4;
+inline constexpr uint32_t kVersionWithRecordedIntents = 4;
 inline constexpr uint32_t kVersionWithKeepTtlLeases = 4;
 inline constexpr uint32_t kVersionWithDiskReports = 4;
 inline constexpr uint32_t kVersionWithLargerDirectory = 4;
 inline constexpr uint32_t kVersionWithRelays = 4;
 inline constexpr uint32_t kVersionWithSavedViews = 4;
 inline constexpr uint32_t kVersionWithReapingPastLocks = 4;
+inline constexpr uint32_t kVersionWithFairShares = 4;
 
 // Return the lowest version, not below `at_least`, that supports the command or the read. A kind
 // that no release has had needs the newest version. A command is decoded beyond its head only if

@@ -57,6 +57,8 @@ struct Command {
   uint32_t keyspace = 0;  // 0 for users' keys, or kSystemKeyspace
   WriteIdentity identity;
   Operation operation;
+  // The user who is charged for the lease, session, kept range or locks that the command creates.
+  std::string user{};
 };
 
 // Checks what needs no state: the keyspace, the identity, sizes, and that all keys share a slot.
@@ -98,6 +100,10 @@ std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes);
 // These read only the head, too. The tag of a malformed command is 0.
 uint8_t TagNumberOf(std::string_view bytes);
 bool IsLock(std::string_view bytes);
+// Returns the command as it goes to the log, if that differs: with `user` if it creates state that
+// is limited by user, and without any user if the cluster version has no place for one.
+std::optional<std::string> WithUser(std::string_view bytes, std::string_view user,
+                                    uint32_t cluster_version);
 // Renewals, revocations and the last steps of transactions must get through an overload, or it
 // would end leases and keep locks.
 bool PassesOverload(std::string_view bytes);

@@ -27,6 +27,14 @@ static_assert(kLogTags.FitsReleases(kLastLogTagOfVersion),
 
 enum class IdentityKind : uint8_t { kNone = 0, kSession = 1 };
 
+// Other values of this field are left to newer builds.
+constexpr uint64_t kUserFollows = 1;
+
+void PutUser(std::string& out, std::string_view user) {
+  PutVarint(out, user.empty() ? 0 : kUserFollows);
+  if (!user.empty()) PutString(out, user);
+}
+
 void PutIdentity(std::string& out, const WriteIdentity& identity) {
   if (!identity.session.has_value()) {
     PutFixed8(out, static_cast<uint8_t>(IdentityKind::kNone));
@@ -55,6 +63,8 @@ WriteIdentity TakeIdentity(Decoder& in) {
 // The part of an encoded command that precedes the operation's fields.
 struct CommandHead {
   uint64_t keyspace = 0;
+  std::string_view user;
+  std::string_view after_user;  // the rest of the command
   WriteIdentity identity;
   uint8_t tag = 0;  // 0 if the command is malformed
 };
@@ -63,11 +73,20 @@ CommandHead HeadOf(std::string_view command) {
   Decoder in(command);
   if (!ReadFormat(in, Format::kCommand, kCommandName).ok()) return {};
   const uint64_t keyspace = in.Varint();
-  in.Varint();  // reserved
-  return {.keyspace = keyspace, .identity = TakeIdentity(in), .tag = in.Fixed8()};
+  const std::string_view user = in.Varint() == kUserFollows ? in.String() : std::string_view();
+  return {.keyspace = keyspace,
+          .user = user,
+          .after_user = in.rest(),
+          .identity = TakeIdentity(in),
+          .tag = in.Fixed8()};
 }
 
 bool IsPutTag(uint8_t tag) { return tag == Put::kPlain.number || tag == Put::kExpiring.number; }
+
+template <typename... Ts>
+bool IsTagOfAny(uint8_t tag) {
+  return ((std::ranges::count(Ts::kTags, tag, &Tag::number) > 0) || ...);
+}
 
 bool IsFarTtl(uint64_t ttl_ms) {
   constexpr uint64_t kCenturyMs = uint64_t{36'525} * 24 * 60 * 60 * 1000;
@@ -107,7 +126,7 @@ std::string EncodeCommand(const Command& command) {
   }
   PutFormat(out, Format::kCommand);
   PutVarint(out, command.keyspace);
-  PutVarint(out, 0);  // reserved
+  PutUser(out, command.user);
   PutIdentity(out, command.identity);
   FieldWriter{out}(command.operation);
   return out;
@@ -118,8 +137,11 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kCommand, kCommandName));
   Command command;
   command.keyspace = TakeUint32(in);
-  const uint64_t reserved = in.Varint();
-  if (in.ok() && reserved != 0) {
+  const uint64_t extension = in.Varint();
+  if (extension == kUserFollows) {
+    command.user = in.String();
+    if (command.user.empty()) in.Fail();
+  } else if (in.ok() && extension != 0) {
     return absl::UnimplementedError("command uses a field that this build does not know");
   }
   command.identity = TakeIdentity(in);
@@ -137,6 +159,22 @@ uint8_t TagNumberOf(std::string_view bytes) { return HeadOf(bytes).tag; }
 
 bool IsLock(std::string_view bytes) { return HeadOf(bytes).tag == Lock::kTags[0].number; }
 
+std::optional<std::string> WithUser(std::string_view bytes, std::string_view user,
+                                    uint32_t cluster_version) {
+  const bool has_users = cluster_version >= kVersionWithFairShares;
+  if (has_users && user.empty()) return std::nullopt;
+  if (!has_users) user = {};
+  const CommandHead head = HeadOf(bytes);
+  if (head.user == user) return std::nullopt;
+  if (has_users && !IsTagOfAny<OpenSession, GrantLease, BeginTxn>(head.tag)) return std::nullopt;
+  std::string out;
+  PutFormat(out, Format::kCommand);
+  PutVarint(out, head.keyspace);
+  PutUser(out, user);
+  out.append(head.after_user);
+  return out;
+}
+
 bool PassesOverload(std::string_view bytes) {
   const uint8_t tag = HeadOf(bytes).tag;
   return tag == RenewLease::kTags[0].number || tag == RevokeLease::kTags[0].number ||
@@ -148,6 +186,7 @@ uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
   constexpr uint32_t kVersionWithSystemRows = 2;
   constexpr uint32_t kVersionWithFarTtls = 3;
   const CommandHead head = HeadOf(command);
+  if (!head.user.empty()) at_least = std::max(at_least, kVersionWithFairShares);
   if (at_least < kVersionWithFarTtls && HasFarTtl(head.tag, command)) {
     at_least = kVersionWithFarTtls;
   }

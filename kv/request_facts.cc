@@ -139,6 +139,8 @@ size_t BytesOf(const ReadRequest& read) {
 
 Duration WaitOf(const ReadRequest& read) {
   if (std::holds_alternative<OpenSnapshot>(read.operation)) return OpenSnapshot::kLongestWait;
+  // A read that may wait goes to the leader, which has the queues.
+  if (std::holds_alternative<ListLockQueues>(read.operation)) return Duration(1);
   const auto* const changes = std::get_if<ReadChanges>(&read.operation);
   return std::chrono::milliseconds(changes == nullptr ? 0 : changes->wait_ms);
 }

@@ -65,6 +65,7 @@ struct TxnPart {
   // RecordIntents has given its changes the revisions in (recorded_after, recorded_through].
   uint64_t recorded_after = 0;
   uint64_t recorded_through = 0;
+  std::string user{};  // Command::user
 
   bool is_recorded() const { return recorded_through != 0; }
   bool HasIntents() const;
@@ -85,6 +86,8 @@ struct TxnRecord {
   // These are set by the commit.
   LogPosition decision{};
   std::vector<PreparedSlots> prepares{};
+
+  std::string user{};  // Command::user
 
   bool is_committed() const { return !decision.is_none(); }
   // Returns the entry whose intents for this slot the commit applies, or none.

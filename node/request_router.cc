@@ -26,12 +26,21 @@ double BudgetShareOf(std::string_view command, const RequestBudget& budget) {
   return kv::PassesOverload(command) ? kWithReserve : 1;
 }
 
+// The node's own commands already name the user for whom they work.
+void NameUser(WriteRequest& request, uint32_t cluster_version) {
+  std::string_view user = request.context.principal;
+  if (user == kNodePrincipal) user = {};
+  std::optional<std::string> named = kv::WithUser(View(request.command), user, cluster_version);
+  if (named.has_value()) request.command = MakeBytes(*std::move(named));
+}
+
 void HandTo(Replica& replica, PendingWrite write) { replica.requests().Write(std::move(write)); }
 void HandTo(Replica& replica, PendingRead read) { replica.requests().Read(std::move(read)); }
 
 }  // namespace
 
 void RequestRouter::Write(WriteRequest request, WriteDone done) {
+  NameUser(request, context_.node.cluster_version);
   // The hot path names its shard, may write every key, and so leaves the command as it is.
   const bool unnamed = request.target.shard.is_none();
   const bool restricted = IsRestricted(request.context);
@@ -105,7 +114,8 @@ std::optional<Error> RequestRouter::Authorize(const RequestContext& context,
 // A node's own requests are few, and must get through while clients overload it.
 std::optional<RequestBudget::Permit> RequestRouter::AcquirePermit(const RequestContext& context,
                                                                   size_t bytes, double share) {
-  return context.principal == kNodePrincipal ? RequestBudget::Permit() : budget_.Take(bytes, share);
+  return context.principal == kNodePrincipal ? RequestBudget::Permit()
+                                             : budget_.Take(bytes, share, context.principal);
 }
 
 // A caller that names a shard does its own routing and gets every refusal. So does a node that

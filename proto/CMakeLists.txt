@@ -16,7 +16,8 @@ if(FLOTILLA_CLIENT_ONLY)
   return()
 endif()
 
-# Public as well, but only the command-line tool calls it.
+# Public as well, but only the command-line tool calls them.
+flotilla_proto(coordination_admin GRPC PROTOS flotilla/v1/coordination_admin.proto)
 flotilla_proto(debug GRPC PROTOS flotilla/v1/debug.proto)
 
 # Between nodes.

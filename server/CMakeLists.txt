@@ -159,6 +159,7 @@ flotilla_library(server_watch
     watch/watched_range.cc
   HEADERS
     watch/change_feeds.h
+    watch/open_watches.h
     watch/range_watch.h
     watch/recent_renewals.h
     watch/request_queue.h
@@ -310,6 +311,7 @@ flotilla_library(server
     grpc/backup_service.cc
     grpc/call_info.cc
     grpc/cluster_service.cc
+    grpc/coordination_admin_service.cc
     grpc/debug_service.cc
     grpc/health_service.cc
     grpc/kv_service.cc
@@ -485,6 +487,7 @@ flotilla_library(server
     absl::strings
     flotilla::proto_auth
     flotilla::proto_backup
+    flotilla::proto_coordination_admin
     flotilla::proto_debug
     flotilla::proto_google_rpc
     flotilla::proto_health

@@ -290,6 +290,8 @@ class Host : public NodeHost {
                                          debug_service_.get(),    upgrade_service_.get(),
                                          lease_service_.get(),    watch_service_.get(),
                                          snapshot_service_.get(), health_.get()};
+    coordination_admin_service_ = NewCoordinationAdminService(*gateway_, *watch_hub_, *relay_);
+    services.push_back(coordination_admin_service_.get());
     if (options_.reflection) {
       reflection_service_ = NewReflectionService(services);
       services.push_back(reflection_service_.get());
@@ -411,6 +413,7 @@ class Host : public NodeHost {
   std::unique_ptr<RpcService> upgrade_service_;
   std::unique_ptr<RpcService> backup_service_;
   std::unique_ptr<RpcService> debug_service_;
+  std::unique_ptr<RpcService> coordination_admin_service_;
   std::unique_ptr<RpcService> reflection_service_;
   const std::unique_ptr<HealthService> health_ = HealthService::Create(
       {"", "flotilla.v1.KvService", "flotilla.v1.ClusterService", "flotilla.v1.AuthService",

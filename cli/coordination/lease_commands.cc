@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/time/time.h"
+#include "cli/coordination/admin_commands.h"
 #include "cli/io/entry_fields.h"
 #include "cli/io/input.h"
 
@@ -59,7 +60,15 @@ ExitCode RunLeasePut(Context& context, const LeaseArguments& arguments) {
 ExitCode RunLeaseRevoke(Context& context, const LeaseArguments& arguments) {
   KvClient* client = context.Connect();
   if (client == nullptr) return kExitUsage;
-  const auto revoke = client->leases().Revoke(arguments.id);
+  auto revoke = client->leases().Revoke(arguments.id);
+  // A lease of the caller's own that has ended is no error, so this one is somebody else's.
+  if (!revoke.ok() && revoke.status().reason() == reason::kLeaseNotFound) {
+    auto forced = RevokeAsAdministrator(context, arguments.id);
+    const StatusCode code = forced.status().code();
+    if (code != StatusCode::kPermissionDenied && code != StatusCode::kUnimplemented) {
+      revoke = std::move(forced);
+    }
+  }
   if (!revoke.ok()) return context.ReportWrite("lease revoke", revoke.status());
   context.PrintResult({{"deleted", revoke->deleted, Field::Use::kValue},
                        {"found", revoke->found, Field::Use::kDetail}},

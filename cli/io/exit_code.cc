@@ -41,6 +41,7 @@ ExitCode ExitCodeOf(const Status& status) {
   if (status.ok()) return kExitOk;
   if (status.outcome() == Outcome::kUnknown) return kExitUnknownOutcome;
   if (status.reason() == reason::kLockHeld) return kExitNotFound;
+  if (status.reason() == reason::kNotALock) return kExitNotFound;
   if (status.reason() == reason::kCompacted) return kExitCompacted;
   switch (status.code()) {
     case StatusCode::kInvalidArgument:

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
 #include "client/calls/result_as.h"
 #include "client/coordination/lease_start.h"
 
@@ -13,6 +15,26 @@ namespace {
 // A call cannot be cancelled, so this bounds how long an abandoned one stays in the core.
 constexpr Duration kWaitPerCall = std::chrono::seconds(10);
 constexpr Duration kPauseAfterError = std::chrono::milliseconds(50);
+
+Status WhyNotAcquired(const LockResult& answer) {
+  if (answer.MetOrdinaryKey()) {
+    return Status(
+        StatusCode::kFailedPrecondition,
+        "this is an ordinary key and not a lock: it has no lease, and stays until it is deleted",
+        reason::kNotALock);
+  }
+  const std::optional<LockHolderInfo>& holder = answer.holder;
+  std::string why = "another holder has the lock";
+  if (holder.has_value() && !holder->is_leased) {
+    why = "an ordinary key is in the way until its TTL runs out";
+  } else if (holder.has_value()) {
+    absl::StrAppend(&why, ": token ", holder->token);
+    if (!holder->user.empty()) absl::StrAppend(&why, ", user ", holder->user);
+    if (!holder->value.empty())
+      absl::StrAppend(&why, ", value \"", absl::CHexEscape(holder->value), "\"");
+  }
+  return Status(StatusCode::kAborted, std::move(why), reason::kLockHeld);
+}
 
 }  // namespace
 
@@ -76,8 +98,8 @@ void LockAcquisition::OnAnswer(const StatusOr<LockResult>& answer) {
     keeper_.reset();
     return std::exchange(done_, nullptr)(std::move(lock));
   }
-  if (!IsWaitOver()) return Ask();
-  Fail(Status(StatusCode::kAborted, "another holder has the lock", reason::kLockHeld));
+  if (!IsWaitOver() && !answer->MetOrdinaryKey()) return Ask();
+  Fail(WhyNotAcquired(*answer));
 }
 
 void LockAcquisition::OnLeaseLost(const Status& why) {

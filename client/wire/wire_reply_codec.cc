@@ -18,6 +18,15 @@ milliseconds TimeOf(uint64_t ms) { return milliseconds(static_cast<int64_t>(ms))
 
 milliseconds LagOf(const v1::ReadState& state) { return TimeOf(state.lag_ms()); }
 
+LockResult DecodeInto(const v1::LockResponse& response) {
+  LockResult result{response.acquired(), response.fencing_token()};
+  if (!response.has_holder()) return result;
+  const v1::KeyValue& holder = response.holder();
+  result.holder = {holder.is_leased(), holder.expire_time_ms() != 0, holder.value(),
+                   response.holder_user(), holder.created_version()};
+  return result;
+}
+
 GetResult DecodeInto(v1::GetResponse& response) {
   GetResult result;
   if (response.has_row()) DecodeRow(*response.mutable_row(), result);
@@ -230,7 +239,7 @@ Reply DecodeReply(v1::PipelineResult& result) {
     case Case::kGetLease:
       return {id, Result(DecodeInto(*result.mutable_get_lease()))};
     case Case::kLock:
-      return {id, Result(LockResult{result.lock().acquired(), result.lock().fencing_token()})};
+      return {id, Result(DecodeInto(result.lock()))};
     case Case::kCompareAndDelete:
     case Case::kExpire:
     case Case::kCloseSession:

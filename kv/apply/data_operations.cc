@@ -185,9 +185,10 @@ class DataOperations {
   }
 
   absl::StatusOr<CommandResult> Run(const GrantLease& grant) {
-    if (scope_.expiry.leases >= kMaxLeasesPerShard) return Failure(ResultCode::kTooManyLeases);
-    const LeaseId id = CreateLease(scope_, sharding::SlotOf(grant.key), grant.ttl_ms);
-    return CommandResult{.version = id.number, .arc = sharding::Arc{id.slot, id.slot}};
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<LeaseId> id,
+                              CreateLease(scope_, sharding::SlotOf(grant.key), grant.ttl_ms));
+    if (!id.has_value()) return Failure(ResultCode::kTooManyLeases);
+    return CommandResult{.version = id->number, .arc = sharding::Arc{id->slot, id->slot}};
   }
 
   absl::StatusOr<CommandResult> Run(const RenewLease& renew) {
@@ -225,12 +226,23 @@ class DataOperations {
     if (!lease.has_value()) return Failure(ResultCode::kLeaseNotFound);
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> holder, FindAndPay(lock.key));
     if (holder.has_value()) {
-      const bool is_own = holder->lease == lock.lease.number;
-      return CommandResult{.code = is_own ? ResultCode::kOk : ResultCode::kCompareFailed,
-                           .version = holder->created_version};
+      if (holder->lease != lock.lease.number) return RefuseLock(lock, *holder);
+      return CommandResult{.version = holder->created_version};
     }
     if (lock.yields) return Failure(ResultCode::kCompareFailed);
-    return WriteLeased(lock.key, lock.value, std::nullopt, lock.lease);
+    return WriteLeased(lock.key, lock.value, std::nullopt, lock.lease, /*is_lock=*/true);
+  }
+
+  absl::StatusOr<CommandResult> RefuseLock(const Lock& lock, DataRow holder) const {
+    holder.value = holder.value.substr(0, kShownLockValueBytes);
+    CommandResult refusal{.code = ResultCode::kCompareFailed,
+                          .version = holder.created_version,
+                          .rows = {ToRow(lock.key, holder)}};
+    if (holder.lease == 0) return refusal;
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease,
+                              FindLease(scope_.rows, {lock.lease.slot, holder.lease}));
+    if (lease.has_value()) refusal.value = lease->user;
+    return refusal;
   }
 
   absl::StatusOr<bool> HoldAll(const std::vector<Condition>& conditions) {
@@ -315,10 +327,11 @@ class DataOperations {
   }
 
   absl::StatusOr<CommandResult> WriteLeased(const std::string& key, std::string_view value,
-                                            const std::optional<DataRow>& before, LeaseId lease) {
+                                            const std::optional<DataRow>& before, LeaseId lease,
+                                            bool is_lock = false) {
     if (!before.has_value() || before->lease != lease.number) {
-      FLOTILLA_ASSIGN_OR_RETURN(const bool is_listed, ListKeyInLease(scope_, lease, key));
-      if (!is_listed) return Failure(ResultCode::kTooManyLeasedKeys);
+      FLOTILLA_ASSIGN_OR_RETURN(const ResultCode code, ListKeyInLease(scope_, lease, key, is_lock));
+      if (code != ResultCode::kOk) return Failure(code);
     }
     return Write(key, value, before, Expiry(), lease.number);
   }

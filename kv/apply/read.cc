@@ -94,6 +94,16 @@ class Reader {
     return absl::OkStatus();
   }
 
+  absl::Status operator()(const ListLeases& list) {
+    if (!as_of_.descriptor.arc.Contains(list.slots.first)) return WrongShard();
+    result_.arc = as_of_.descriptor.arc;
+    return ReadLeasePage(state_, as_of_, list, result_);
+  }
+
+  absl::Status operator()(const ListLockQueues&) {
+    return absl::InvalidArgumentError("only a leader knows who waits for a lock");
+  }
+
   absl::Status operator()(const ReadChanges& read) {
     if (!as_of_.descriptor.arc.Contains(read.slots.first)) return WrongShard();
     result_.arc = as_of_.descriptor.arc;

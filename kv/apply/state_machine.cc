@@ -78,6 +78,7 @@ class KvStateMachine final : public StateMachine {
   struct Scope {
     const storage::StateReader& engine;
     PendingRows& rows;
+    std::string_view user{};  // of the command that is being applied
   };
 
   absl::Status ApplyEntry(const raft::Entry& entry, Scope scope,
@@ -277,6 +278,7 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyCommand(const Command& comman
                                                            uint32_t position, Scope scope) {
   if (!Validate(command, applied_.limits).ok()) return CommandResult{.code = ResultCode::kInvalid};
   const Role role = RoleOf(command.operation);
+  scope.user = command.user;
   // While a restore runs, only internal commands and the system rows get through.
   if (applied_.restore.running && command.keyspace != kSystemKeyspace && role != Role::kInternal) {
     return CommandResult{.code = ResultCode::kShardChanging};
@@ -357,7 +359,8 @@ CommandScope KvStateMachine::ScopeOf(uint32_t keyspace, uint64_t& revision, Scop
   return {keyspace,         applied_.limits, applied_.descriptor.arc,
           scope.engine,     scope.rows,      revision,
           applied_.expiry,  budget_,         UnixMillis(stamp_),
-          cluster_version_, recording,       applied_.txns.HasLocks() ? &locks_ : nullptr};
+          cluster_version_, recording,       applied_.txns.HasLocks() ? &locks_ : nullptr,
+          scope.user};
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::ApplyToKeys(const Command& command, Scope scope) {
@@ -389,7 +392,7 @@ CommandResult KvStateMachine::Run(const OpenSession&, const Context& context) {
   const SessionToken token{.shard = applied_.descriptor.shard,
                            .index = applied_.index,
                            .position = epoch | context.position};
-  sessions_.Open(token, context.position, context.scope.rows);
+  sessions_.Open(token, context.position, context.scope.rows, context.scope.user);
   return {.session_token = EncodeSessionToken(token)};
 }
 
@@ -447,9 +450,12 @@ CommandResult KvStateMachine::Run(const KeepHistory& keep, const Context& contex
 absl::StatusOr<CommandResult> KvStateMachine::Run(const TrimHistory& trim, const Context& context) {
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
-  FLOTILLA_ASSIGN_OR_RETURN(const bool has_trimmed_all, TrimChanges(scope, trim));
+  std::vector<ChangeRow> trimmed;
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_trimmed_all, TrimChanges(scope, trim, trimmed));
+  ranges_.Save(scope, trim, std::move(trimmed));
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_trimmed_saved, ranges_.TrimSaved(scope, trim));
   const bool has_dropped_all = ranges_.Lapse(scope, trim);
-  return CommandResult{.conditions_held = has_trimmed_all && has_dropped_all};
+  return CommandResult{.conditions_held = has_trimmed_all && has_trimmed_saved && has_dropped_all};
 }
 
 // The replica makes the child out of the state that this entry leaves behind.

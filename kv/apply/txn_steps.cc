@@ -1,10 +1,12 @@
 #include "kv/apply/txn_steps.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
+#include "base/fair_share.h"
 #include "base/status_macros.h"
 #include "kv/apply/intents.h"
 #include "kv/apply/txn_parts.h"
@@ -12,6 +14,23 @@
 #include "kv/rows/change_log.h"
 
 namespace flotilla::kv {
+
+namespace {
+
+// `held` has the parts or the records of a shard.
+bool HasRoomAmong(const auto& held, std::string_view user, const Usage& limit) {
+  Usage own;
+  Usage total;
+  for (const auto& one : held) {
+    Usage usage{.count = 1};
+    if constexpr (requires { one->bytes; }) usage.bytes = one->bytes;
+    total += usage;
+    if (one->user == user) own += usage;
+  }
+  return HasRoomFor(own, total, limit);
+}
+
+}  // namespace
 
 absl::StatusOr<CommandResult> TxnSteps::Begin(const BeginTxn& begin, const WriteIdentity& identity,
                                               const CommandScope& scope) {
@@ -23,11 +42,15 @@ absl::StatusOr<CommandResult> TxnSteps::Begin(const BeginTxn& begin, const Write
   const sharding::Slot home = slots.front().first;
   if (scope.arc.Contains(slots.back().last)) return CommitAtOnce(begin.body, scope);
   if (applied_.StandsAtSplit()) return Refusal(ResultCode::kShardChanging);
-  if (applied_.txns.records.size() >= kMaxRecords) return Refusal(ResultCode::kTooManyLocks);
+  if (applied_.txns.records.size() >= kMaxRecords &&
+      !HasRoomAmong(applied_.txns.records, scope.user, {kMaxRecords, Usage::kUnlimited})) {
+    return Refusal(ResultCode::kTooManyLocks);
+  }
   const sharding::Arc own{home, scope.arc.last};
   FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, Prepare({.home = home}, begin.body, own, scope));
   if (result.code != ResultCode::kPrepared) return result;
   TxnRecord record{.id = result.votes.front().id, .slots = std::move(slots)};
+  record.user = scope.user;
   if (identity.session.has_value()) {
     record.session_token = EncodeSessionToken(*identity.session);
     record.sequence = identity.sequence;
@@ -55,15 +78,14 @@ void TxnSteps::EndReservation(const TxnBody& body, PendingRows& rows) {
 absl::StatusOr<CommandResult> TxnSteps::Prepare(TxnId id, const TxnBody& body,
                                                 const sharding::Arc& slots,
                                                 const CommandScope& scope) {
-  uint64_t bytes = 0;
-  for (const auto& part : applied_.txns.parts) bytes += part->bytes;
-  if (applied_.txns.parts.size() >= kMaxParts || bytes >= kMaxBytes) {
+  if (!HasRoomAmong(applied_.txns.parts, scope.user, {kMaxParts, kMaxBytes})) {
     return Refusal(ResultCode::kTooManyLocks);
   }
   FLOTILLA_ASSIGN_OR_RETURN(PreparedPart prepared, PreparePart(body.PartIn(slots), slots, scope));
   if (prepared.result.code != ResultCode::kPrepared) return std::move(prepared.result);
   TxnPart& part = prepared.part;
   part.number = ++scope.revision;
+  part.user = scope.user;
   if (id.number == 0) id.number = part.number;
   part.id = id;
   part.prepared = {slots, Here()};

@@ -20,7 +20,12 @@ namespace flotilla::kv {
 inline constexpr uint64_t kMinLeaseTtlMs = 1000;
 inline constexpr uint64_t kMaxLeaseTtlMs = uint64_t{24} * 60 * 60 * 1000;
 inline constexpr size_t kMaxKeysPerLease = 256;
+// Users share these two (base/fair_share.h).
 inline constexpr uint64_t kMaxLeasesPerShard = 100'000;
+inline constexpr uint64_t kMaxLeasedKeyBytesPerShard = 64 << 20;
+
+// Answers and listings show this much of the value of a lock's key.
+inline constexpr size_t kShownLockValueBytes = 128;
 
 struct LeaseId {
   sharding::Slot slot;
@@ -119,6 +124,8 @@ struct RevokeLease {
 
 // Creates the key under the lease if the key is absent. The result is kOk if the lease then holds
 // the key, and else kCompareFailed. Its version is the key's created_version, or 0 if it is absent.
+// A refusal has the row that is in the way, and as its value the user of that row's lease. In
+// `deleted`, the leader reports the microseconds for which the request was queued, and at least 1.
 struct Lock {
   LeaseId lease;
   std::string key;

@@ -12,6 +12,7 @@
 
 #include "kv/commands/definition.h"
 #include "kv/commands/history_operations.h"
+#include "kv/commands/lease_listings.h"
 #include "kv/commands/lease_operations.h"
 #include "kv/commands/redis_call.h"
 #include "kv/commands/snapshot_operations.h"
@@ -118,8 +119,9 @@ struct ScanView {
   void Validate(Validator& check) const { call ? call->Validate(check) : page.Validate(check); }
 };
 
-using ReadOperation = ReadVariant<Get, BatchGet, ScanPage, redis::ReadCall, GetLease, ReadChanges,
-                                  GetTxn, OpenSnapshot, ScanView, redis::CopyKeys>;
+using ReadOperation =
+    ReadVariant<Get, BatchGet, ScanPage, redis::ReadCall, GetLease, ReadChanges, GetTxn,
+                OpenSnapshot, ScanView, redis::CopyKeys, ListLeases, ListLockQueues>;
 
 }  // namespace flotilla::kv
 

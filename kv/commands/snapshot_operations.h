@@ -21,6 +21,10 @@ namespace flotilla::kv {
 
 inline constexpr size_t kMaxSnapshotRanges = 16;
 
+// The number of a view is random below this bit. The bits from here on are a hash of its reader's
+// name, so that every replica can tell whose views are too many.
+inline constexpr int kViewReaderShift = 48;
+
 struct KeySpan {
   std::string from;
   std::string to;  // empty: no end

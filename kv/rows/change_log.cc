@@ -1,5 +1,6 @@
 #include "kv/rows/change_log.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,25 +19,26 @@ namespace {
 // A trim ends after this many bytes. The number is part of the log's meaning.
 constexpr uint64_t kMaxBytesPerTrim = 4 << 20;
 
-// Whether the shard has recorded [from, to) ever since the revision `after`.
-absl::StatusOr<bool> WasKeptSince(const storage::StateReader& state, const std::string& from,
-                                  const std::string& to, uint64_t after) {
-  for (const std::string& row_key : {RangeRowKey({from, to}), RangeRowKey({})}) {
-    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, state.Get(row_key));
-    if (!bytes.has_value()) continue;
-    FLOTILLA_ASSIGN_OR_RETURN(const RangeRow range, DecodeRangeRow(*bytes));
-    if (range.start <= after) return true;
-  }
-  return false;
-}
-
-absl::StatusOr<bool> HasHistory(const storage::StateReader& state, const AppliedState& as_of,
-                                const ReadChanges& read) {
-  if (read.after < as_of.history.floor) return false;
-  if (read.is_shared) return true;
+// Returns a kept range that still has all the changes that the read asks for.
+absl::StatusOr<std::optional<RangeRow>> FindHistory(const storage::StateReader& state,
+                                                    const AppliedState& as_of,
+                                                    const ReadChanges& read) {
+  if (read.is_shared)
+    return read.after < as_of.history.floor ? std::nullopt : std::optional(RangeRow());
   // The read is linearizable, so a later revision cannot come from this shard's past.
-  if (read.after > as_of.revision) return false;
-  return WasKeptSince(state, read.from, read.to, read.after);
+  if (read.after > as_of.revision) return std::nullopt;
+  const RangeRowId own{read.from, read.to};
+  const auto [wider, widest, all] = WiderRanges(own);
+  for (const RangeRowId* const id : {&own, &wider, &widest, &all}) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, state.Get(RangeRowKey(*id)));
+    if (!bytes.has_value()) continue;
+    FLOTILLA_ASSIGN_OR_RETURN(RangeRow range, DecodeRangeRow(*bytes));
+    // The watch would not notice the lapse of any other range.
+    if (id != &own && id != &all && !range.is_widened) continue;
+    const uint64_t floor = range.user.has_value() ? range.saved.floor : as_of.history.floor;
+    if (std::max(range.start, floor) <= read.after) return range;
+  }
+  return std::nullopt;
 }
 
 bool IsAskedFor(const Change& change, const ReadChanges& read, const sharding::Arc& owned) {
@@ -45,6 +47,21 @@ bool IsAskedFor(const Change& change, const ReadChanges& read, const sharding::A
   if (!read.is_shared && !IsInRange(change.row.key, read.from, read.to)) return false;
   const sharding::Slot slot = sharding::SlotOf(change.row.key);
   return read.slots.Contains(slot) && owned.Contains(slot);
+}
+
+// Returns whether the page has room for more.
+absl::StatusOr<bool> PageSavedChanges(const storage::StateReader& state, const AppliedState& as_of,
+                                      const ReadChanges& read, const RangeRow& range,
+                                      ChangePager& pager) {
+  if (read.after >= as_of.history.floor) return true;
+  for (uint64_t number = range.saved.begin; number < range.saved.end; ++number) {
+    FLOTILLA_ASSIGN_OR_RETURN(ChangeRow saved, ReadSavedChange(EngineRows(state), range, number));
+    if (saved.change.revision() <= read.after) continue;
+    if (!pager.Visit(saved.change)) return false;
+    if (!IsAskedFor(saved.change, read, as_of.descriptor.arc)) continue;
+    if (!pager.Take(std::move(saved.change))) return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -61,7 +78,8 @@ void RecordChange(const CommandScope& scope, Change::Type type, Row row, uint64_
   scope.rows.Put(std::move(key), std::move(value));
 }
 
-absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& trim) {
+absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& trim,
+                                 std::vector<ChangeRow>& removed) {
   HistoryState& history = *scope.recording.history;
   if (history.bytes == 0) return true;
   std::vector<std::string> trimmed;
@@ -69,7 +87,7 @@ absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& t
   bool is_done = true;
   absl::Status damage;
   const auto visit = [&](std::string_view key, std::string_view value) {
-    const absl::StatusOr<ChangeRow> row = DecodeChangeRow(value);
+    absl::StatusOr<ChangeRow> row = DecodeChangeRow(value);
     damage = row.status();
     if (!row.ok()) return false;
     const bool is_old = scope.recording.time_ms - row->time_ms > trim.keep_ms;
@@ -80,6 +98,7 @@ absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& t
     bytes += key.size() + value.size();
     history.bytes -= key.size() + value.size();
     history.floor = row->change.revision();
+    removed.push_back(*std::move(row));
     return history.bytes > 0;
   };
   // Starting at the floor passes over the engine's tombstones of earlier pages.
@@ -91,18 +110,29 @@ absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& t
   return is_done;
 }
 
+absl::StatusOr<ChangeRow> ReadSavedChange(const RowSource& rows, const RangeRow& range,
+                                          uint64_t number) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                            rows.Get(SavedChangeRowKey(range, number)));
+  if (!bytes.has_value()) return absl::DataLossError("the row of a saved change is missing");
+  return DecodeChangeRow(*bytes);
+}
+
 absl::StatusOr<ChangePage> ReadChangePage(const storage::StateReader& state,
                                           const AppliedState& as_of, const ReadChanges& read) {
   if (read.is_shared && read.after == ReadChanges::kFromNow) {
     return ChangePage{.through = as_of.revision};
   }
-  FLOTILLA_ASSIGN_OR_RETURN(const bool has_history, HasHistory(state, as_of, read));
-  if (!has_history) return ChangePage{.through = read.after, .is_compacted = true};
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<RangeRow> range, FindHistory(state, as_of, read));
+  if (!range.has_value()) return ChangePage{.through = read.after, .is_compacted = true};
   ChangePager pager(read.after, read.max_bytes);
-  if (read.after >= as_of.history.newest) return std::move(pager).Finish(as_of.revision);
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_room,
+                            PageSavedChanges(state, as_of, read, *range, pager));
+  const uint64_t after = std::max(read.after, as_of.history.floor);
+  if (!has_room || after >= as_of.history.newest) return std::move(pager).Finish(as_of.revision);
   const std::unique_ptr<storage::RowIterator> rows = state.NewIterator();
   // The loop ends at the newest change, because many tombstones may lie behind it.
-  for (rows->Seek(ChangeRowKey(read.after + 1));; rows->Next()) {
+  for (rows->Seek(ChangeRowKey(after + 1));; rows->Next()) {
     FLOTILLA_RETURN_IF_ERROR(rows->status());
     if (!rows->Valid() || rows->key() >= ChangeRowsEnd()) {
       return absl::DataLossError("the row of the newest change is missing");

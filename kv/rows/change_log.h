@@ -7,11 +7,15 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include <cstdint>
+#include <vector>
+
 #include "absl/status/statusor.h"
 #include "kv/applied_state.h"
 #include "kv/commands/history_operations.h"
 #include "kv/history.h"
 #include "kv/rows/command_scope.h"
+#include "kv/rows/history_rows.h"
 #include "storage/engine.h"
 
 namespace flotilla::kv {
@@ -23,8 +27,12 @@ void RecordChange(const CommandScope& scope, Change::Type type, Row row,
 absl::Status SetOutcomeOfChanges(const CommandScope& scope, const TxnPart& part,
                                  Change::Outcome outcome);
 
-// Deletes a page of the oldest changes, and returns whether all that are due have gone.
-absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& trim);
+// Moves a page of the oldest changes to `removed`, and returns whether all that are due have gone.
+absl::StatusOr<bool> TrimChanges(const CommandScope& scope, const TrimHistory& trim,
+                                 std::vector<ChangeRow>& removed);
+
+absl::StatusOr<ChangeRow> ReadSavedChange(const RowSource& rows, const RangeRow& range,
+                                          uint64_t number);
 
 // Returns the changes to the slots that are both asked for and owned.
 absl::StatusOr<ChangePage> ReadChangePage(const storage::StateReader& state,

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <limits>
+#include <string_view>
 #include <utility>
 
 #include "base/check.h"
@@ -42,6 +43,7 @@ struct CommandScope {
   uint32_t cluster_version = 1;  // under which the entry was written
   Recording recording{};
   const LockTable* locks = nullptr;  // null: nothing is locked
+  std::string_view user{};           // Command::user
 
   // Watches see what is changed through the returned scope as a command of its own.
   CommandScope AsNewCommand() const {
@@ -69,7 +71,7 @@ class NestedScope {
         expiry_(outer.expiry),
         scope_{outer.keyspace,  outer.limits, outer.arc,    outer.engine,  rows_,
                revision_,       expiry_,      outer.budget, outer.unix_ms, outer.cluster_version,
-               outer.recording, outer.locks} {
+               outer.recording, outer.locks,  outer.user} {
     if (outer.recording.history == nullptr) return;
     history_ = *outer.recording.history;
     scope_.recording.history = &history_;

@@ -89,6 +89,8 @@ std::string DescribeRowKey(std::string_view row_key) {
   if (IsLeaseRowKey(row_key)) return "leases";
   if (AreOfOneKind(row_key, ChangeRowKey(0))) return "history";
   if (AreOfOneKind(row_key, RangeRowKey({}))) return "watched ranges";
+  if (AreOfOneKind(row_key, SavedChangeRowKey({}, 0))) return "saved changes";
+  if (AreOfOneKind(row_key, LeaseUsageRowKey(std::nullopt))) return "usage of leases";
   if (AreOfOneKind(row_key, DeadlineRowKey({}))) return "deadlines";
   if (AreOfOneKind(row_key, FieldRowKey({}))) return "hash fields";
   if (AreOfOneKind(row_key, DroppedRowKey(0))) return "dropped hashes";

@@ -1,11 +1,15 @@
 #include "kv/rows/leases.h"
 
 #include <algorithm>
+#include <functional>
+#include <memory>
 #include <utility>
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/fair_share.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 #include "kv/rows/key_rows.h"
@@ -17,15 +21,30 @@ namespace flotilla::kv {
 namespace {
 
 constexpr char kLeasePrefix = 0x12;
+constexpr char kLeaseUsagePrefix = 0x19;
 constexpr size_t kLeaseRowKeyBytes = 1 + sizeof(uint64_t) + sizeof(uint16_t);
 constexpr std::string_view kLeaseRowName = "lease row";
 constexpr std::string_view kKeyListName = "lease's list of keys";
+constexpr std::string_view kLeaseUsageName = "row of the leases' usage";
+constexpr uint8_t kKeyListWithLocks = 2;
+
+struct KeyList {
+  std::vector<std::string> keys;
+  std::vector<std::string> locks;  // those of `keys` that a Lock has attached
+
+  uint64_t ByteSize() const {
+    uint64_t bytes = 0;
+    for (const std::string& key : keys) bytes += key.size();
+    for (const std::string& key : locks) bytes += key.size();
+    return bytes;
+  }
+};
 
 std::string KeyListRowKey(const LeaseId& id) { return LeaseRowKey(id) + 'k'; }
 
 void WriteLease(const CommandScope& scope, const Lease& lease) {
   std::string row;
-  PutFormat(row, Format::kLeaseRow);
+  PutFormat(row, Format::kLeaseRow, lease.user);
   FieldWriter{row}(lease.ttl_ms, lease.expiry.deadline_ms, lease.expiry.unix_ms, lease.due_ms);
   scope.rows.Put(LeaseRowKey(lease.id), std::move(row));
 }
@@ -37,15 +56,32 @@ void WriteLeaseAndIndexRow(const CommandScope& scope, Lease lease, uint64_t dela
   WriteLease(scope, lease);
 }
 
-absl::StatusOr<std::vector<std::string>> ListedKeys(const RowSource& rows, const LeaseId& id) {
+absl::StatusOr<KeyList> ReadKeyList(const RowSource& rows, const LeaseId& id) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, rows.Get(KeyListRowKey(id)));
-  std::vector<std::string> keys;
-  if (!bytes.has_value()) return keys;
+  KeyList list;
+  if (!bytes.has_value()) return list;
   Decoder in(*bytes);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kLeaseKeysRow, kKeyListName));
-  FieldReader{in}(keys);
+  FormatHeader header;
+  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, static_cast<uint8_t>(Format::kLeaseKeysRow),
+                                            kKeyListWithLocks, kKeyListName, &header));
+  FieldReader{in}(list.keys);
+  if (header.version == kKeyListWithLocks) FieldReader{in}(list.locks);
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kKeyListName));
-  return keys;
+  return list;
+}
+
+void WriteKeyList(PendingRows& rows, const LeaseId& id, const KeyList& list) {
+  std::string row;
+  PutFormatHeader(row, static_cast<uint8_t>(Format::kLeaseKeysRow),
+                  list.locks.empty() ? kFormatVersion : kKeyListWithLocks);
+  FieldWriter{row}(list.keys);
+  if (!list.locks.empty()) FieldWriter{row}(list.locks);
+  rows.Put(KeyListRowKey(id), std::move(row));
+}
+
+absl::StatusOr<std::vector<std::string>> ListedKeys(const RowSource& rows, const LeaseId& id) {
+  FLOTILLA_ASSIGN_OR_RETURN(KeyList list, ReadKeyList(rows, id));
+  return std::move(list.keys);
 }
 
 // Keeps the keys that are attached to the lease, and charges the budget for reading them.
@@ -61,6 +97,67 @@ absl::StatusOr<std::vector<std::string>> OnlyAttached(std::vector<std::string> k
     if (row.has_value() && row->lease == id.number) attached.push_back(std::move(key));
   }
   return attached;
+}
+
+absl::StatusOr<Usage> ReadUsage(const RowSource& rows, RowUser user) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                            rows.Get(LeaseUsageRowKey(user)));
+  Usage usage;
+  if (!bytes.has_value()) return usage;
+  Decoder in(*bytes);
+  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kLeaseUsageRow, kLeaseUsageName));
+  FieldReader{in}(usage.count, usage.bytes);
+  FLOTILLA_RETURN_IF_ERROR(in.Finish(kLeaseUsageName));
+  return usage;
+}
+
+void WriteUsage(PendingRows& rows, RowUser user, const Usage& usage) {
+  if (usage == Usage()) return rows.Delete(LeaseUsageRowKey(user));
+  std::string row;
+  PutFormat(row, Format::kLeaseUsageRow);
+  FieldWriter{row}(usage.count, usage.bytes);
+  rows.Put(LeaseUsageRowKey(user), std::move(row));
+}
+
+// Records that a lease of `user` takes `after` in place of `before`. Returns false, and changes
+// nothing, if the user has no room for the growth.
+absl::StatusOr<bool> Charge(const CommandScope& scope, RowUser user, const Usage& before,
+                            const Usage& after) {
+  const bool is_grant = after.count > before.count;
+  if (!user.has_value()) return !is_grant || scope.expiry.leases < kMaxLeasesPerShard;
+  FLOTILLA_ASSIGN_OR_RETURN(Usage own, ReadUsage(scope.rows, user));
+  FLOTILLA_ASSIGN_OR_RETURN(Usage total, ReadUsage(scope.rows, std::nullopt));
+  if (is_grant && RoomFor(own.count, scope.expiry.leases, kMaxLeasesPerShard) == 0) return false;
+  if (after.bytes > before.bytes + RoomFor(own.bytes, total.bytes, kMaxLeasedKeyBytesPerShard)) {
+    return false;
+  }
+  for (Usage* const usage : {&own, &total}) {
+    *usage -= before;
+    *usage += after;
+  }
+  WriteUsage(scope.rows, user, own);
+  WriteUsage(scope.rows, std::nullopt, total);
+  return true;
+}
+
+absl::StatusOr<ListedLease> DescribeLease(const RowSource& rows, const Lease& lease,
+                                          uint64_t clock_ms, EntryBudget& budget) {
+  ListedLease listed{lease.id, lease.user.value_or(""), lease.ttl_ms,
+                     lease.expiry.deadline_ms - std::min(lease.expiry.deadline_ms, clock_ms)};
+  FLOTILLA_ASSIGN_OR_RETURN(const KeyList list, ReadKeyList(rows, lease.id));
+  for (const std::string& key : list.keys) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, rows.Get(DataRowKey(0, key)));
+    budget.Spend(key.size());
+    if (!bytes.has_value()) continue;
+    budget.Spend(bytes->size());
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> row, DecodeLiveRow(*bytes, clock_ms));
+    if (!row.has_value() || row->lease != lease.id.number) continue;
+    listed.keys.push_back({key});
+    if (std::ranges::count(list.locks, key) == 0) continue;
+    listed.keys.back().fencing_token = row->created_version;
+    listed.keys.back().value = row->value.substr(0, kShownLockValueBytes);
+  }
+  return listed;
 }
 
 }  // namespace
@@ -86,12 +183,19 @@ LeaseId DecodeLeaseRowKey(std::string_view row_key) {
 
 std::string LeaseRowsEnd() { return std::string(1, kLeasePrefix + 1); }
 
+std::string LeaseUsageRowKey(std::optional<std::string_view> user) {
+  std::string out(1, kLeaseUsagePrefix);
+  if (user.has_value()) out.append("u").append(*user);
+  return out;
+}
+
 absl::StatusOr<std::optional<Lease>> FindLease(const RowSource& rows, const LeaseId& id) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, rows.Get(LeaseRowKey(id)));
   if (!bytes.has_value()) return std::nullopt;
   Decoder in(*bytes);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kLeaseRow, kLeaseRowName));
-  Lease lease{.id = id};
+  RowUser user;
+  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kLeaseRow, kLeaseRowName, user));
+  Lease lease{.id = id, .user = std::optional<std::string>(user)};
   FieldReader{in}(lease.ttl_ms, lease.expiry.deadline_ms, lease.expiry.unix_ms, lease.due_ms);
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kLeaseRowName));
   return lease;
@@ -104,9 +208,41 @@ absl::StatusOr<std::vector<std::string>> AttachedKeys(const RowSource& rows, con
   return OnlyAttached(std::move(keys), rows, id, clock_ms, unlimited);
 }
 
-LeaseId CreateLease(const CommandScope& scope, sharding::Slot slot, uint64_t ttl_ms) {
-  const Lease lease{
-      .id = {slot, ++scope.revision}, .ttl_ms = ttl_ms, .expiry = scope.ExpiryAfter(ttl_ms)};
+absl::Status ReadLeasePage(const storage::StateReader& state, const AppliedState& as_of,
+                           const ListLeases& list, ReadResult& result) {
+  constexpr size_t kMaxLeasesVisited = 1000;
+  const EngineRows source(state);
+  EntryBudget budget;
+  size_t visited = 0;
+  size_t bytes = 0;
+  const std::unique_ptr<storage::RowIterator> rows = state.NewIterator();
+  for (rows->Seek(kLeasePrefix + list.from); rows->Valid() && IsLeaseRowKey(rows->key());
+       rows->Next()) {
+    if (IsKeyListRowKey(rows->key())) continue;
+    if (++visited > kMaxLeasesVisited || bytes >= ListLeases::kMaxBytes || budget.IsSpent()) {
+      result.resume_key = rows->key().substr(1);
+      break;
+    }
+    const LeaseId id = DecodeLeaseRowKey(rows->key());
+    if (!list.slots.Contains(id.slot) || !as_of.descriptor.arc.Contains(id.slot)) continue;
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(source, id));
+    if (!lease.has_value()) return absl::DataLossError("the key of a lease row is malformed");
+    FLOTILLA_ASSIGN_OR_RETURN(const ListedLease listed,
+                              DescribeLease(source, *lease, as_of.expiry.clock_ms, budget));
+    std::string& item = result.rows.emplace_back(Row())->value;
+    FieldWriter{item}(listed);
+    bytes += item.size();
+  }
+  return rows->status();
+}
+
+absl::StatusOr<std::optional<LeaseId>> CreateLease(const CommandScope& scope, sharding::Slot slot,
+                                                   uint64_t ttl_ms) {
+  Lease lease{.ttl_ms = ttl_ms, .expiry = scope.ExpiryAfter(ttl_ms)};
+  if (scope.cluster_version >= kVersionWithFairShares) lease.user = scope.user;
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_room, Charge(scope, lease.user, {}, {.count = 1}));
+  if (!has_room) return std::nullopt;
+  lease.id = {slot, ++scope.revision};
   WriteLeaseAndIndexRow(scope, lease);
   scope.expiry.NoteDue(lease.expiry.deadline_ms);
   ++scope.expiry.leases;
@@ -118,24 +254,34 @@ void RestartTtl(const CommandScope& scope, Lease lease) {
   WriteLease(scope, lease);
 }
 
-absl::StatusOr<bool> ListKeyInLease(const CommandScope& scope, const LeaseId& id,
-                                    const std::string& key) {
-  FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> keys, ListedKeys(scope.rows, id));
-  for (const std::string& listed : keys) scope.budget.Spend(listed.size());
-  if (std::ranges::find(keys, key) != keys.end()) return true;
-  if (keys.size() >= kMaxKeysPerLease) {
+absl::StatusOr<ResultCode> ListKeyInLease(const CommandScope& scope, const LeaseId& id,
+                                          const std::string& key, bool is_lock) {
+  FLOTILLA_ASSIGN_OR_RETURN(KeyList list, ReadKeyList(scope.rows, id));
+  const Usage before{.bytes = list.ByteSize()};
+  scope.budget.Spend(before.bytes);
+  std::vector<std::string>& keys = list.keys;
+  const auto is_listed = [&keys](const std::string& one) {
+    return std::ranges::find(keys, one) != keys.end();
+  };
+  is_lock &= scope.cluster_version >= kVersionWithFairShares;
+  const bool was_lock = std::erase(list.locks, key) > 0;
+  if (is_listed(key) && is_lock == was_lock) return ResultCode::kOk;
+  if (!is_listed(key) && keys.size() >= kMaxKeysPerLease) {
     // A transaction may be about to renew a key whose own TTL has run out.
     const uint64_t clock_ms = scope.locks == nullptr ? scope.expiry.clock_ms : 0;
     FLOTILLA_ASSIGN_OR_RETURN(
         keys, OnlyAttached(std::move(keys), scope.rows, id, clock_ms, scope.budget));
-    if (keys.size() >= kMaxKeysPerLease) return false;
+    if (keys.size() >= kMaxKeysPerLease) return ResultCode::kTooManyLeasedKeys;
+    std::erase_if(list.locks, std::not_fn(is_listed));
   }
-  keys.push_back(key);
-  std::string row;
-  PutFormat(row, Format::kLeaseKeysRow);
-  FieldWriter{row}(keys);
-  scope.rows.Put(KeyListRowKey(id), std::move(row));
-  return true;
+  if (!is_listed(key)) keys.push_back(key);
+  if (is_lock) list.locks.push_back(key);
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(scope.rows, id));
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_room, Charge(scope, lease.value_or(Lease()).user, before,
+                                                        {.bytes = list.ByteSize()}));
+  if (!has_room) return ResultCode::kTooManyLeases;
+  WriteKeyList(scope.rows, id, list);
+  return ResultCode::kOk;
 }
 
 absl::StatusOr<LockHolder> FindLockOnLease(const CommandScope& scope, const LeaseId& id) {
@@ -153,7 +299,9 @@ absl::StatusOr<LockHolder> FindLockOnLease(const CommandScope& scope, const Leas
 }
 
 absl::StatusOr<uint64_t> EndLease(const CommandScope& scope, const Lease& lease, Change::Type how) {
-  FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> keys, ListedKeys(scope.rows, lease.id));
+  FLOTILLA_ASSIGN_OR_RETURN(KeyList list, ReadKeyList(scope.rows, lease.id));
+  FLOTILLA_RETURN_IF_ERROR(Charge(scope, lease.user, {1, list.ByteSize()}, {}).status());
+  std::vector<std::string> keys = std::move(list.keys);
   if (!keys.empty()) scope.rows.Delete(KeyListRowKey(lease.id));
   // A key whose own TTL has run out is left to the reaper.
   FLOTILLA_ASSIGN_OR_RETURN(keys, OnlyAttached(std::move(keys), scope.rows, lease.id,

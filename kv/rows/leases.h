@@ -18,6 +18,8 @@
 #include "kv/commands/lease_operations.h"
 #include "kv/expiry.h"
 #include "kv/history.h"
+#include "kv/read.h"
+#include "kv/result.h"
 #include "kv/rows/command_scope.h"
 #include "kv/rows/pending_rows.h"
 #include "kv/txn_state.h"
@@ -29,6 +31,8 @@ struct Lease {
   uint64_t ttl_ms = 0;
   Expiry expiry;
   uint64_t due_ms = 0;  // of its row in the deadline index
+  // The user who is charged for it. A lease from before cluster version 4 has none.
+  std::optional<std::string> user{};
 };
 
 std::string LeaseRowKey(const LeaseId& id);
@@ -38,6 +42,8 @@ bool IsLeaseRowKey(std::string_view row_key);
 bool IsKeyListRowKey(std::string_view row_key);
 LeaseId DecodeLeaseRowKey(std::string_view row_key);
 std::string LeaseRowsEnd();
+// The row that says what the leases of this user take, or those of all users.
+std::string LeaseUsageRowKey(std::optional<std::string_view> user);
 
 // An error from any of these functions means a damaged engine.
 
@@ -46,13 +52,18 @@ absl::StatusOr<std::optional<Lease>> FindLease(const RowSource& rows, const Leas
 absl::StatusOr<std::vector<std::string>> AttachedKeys(const RowSource& rows, const LeaseId& id,
                                                       uint64_t clock_ms);
 
-// Takes a revision.
-LeaseId CreateLease(const CommandScope& scope, sharding::Slot slot, uint64_t ttl_ms);
+// Sets the rows and the resume key of `result`.
+absl::Status ReadLeasePage(const storage::StateReader& state, const AppliedState& as_of,
+                           const ListLeases& list, ReadResult& result);
+
+// Takes a revision. Returns nullopt, and changes nothing, if the user may have no more leases.
+absl::StatusOr<std::optional<LeaseId>> CreateLease(const CommandScope& scope, sharding::Slot slot,
+                                                   uint64_t ttl_ms);
 void RestartTtl(const CommandScope& scope, Lease lease);
-// Adds the key to the lease's list; the caller then writes the key. Returns false, and changes
-// nothing, if the lease has as many keys as it may.
-absl::StatusOr<bool> ListKeyInLease(const CommandScope& scope, const LeaseId& id,
-                                    const std::string& key);
+// Adds the key to the lease's list; the caller then writes the key. If the lease or its user has
+// reached a limit, it changes nothing and returns the refusal.
+absl::StatusOr<ResultCode> ListKeyInLease(const CommandScope& scope, const LeaseId& id,
+                                          const std::string& key, bool is_lock);
 // Returns the holder of a lock on one of the lease's keys. The lease cannot end while there is one.
 absl::StatusOr<LockHolder> FindLockOnLease(const CommandScope& scope, const LeaseId& id);
 // Deletes the lease and its keys, whose changes get the type `how`. Returns the number of keys.

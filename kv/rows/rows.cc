@@ -223,7 +223,7 @@ std::string EncodeSessionRow(const SessionRow& row) {
   constexpr size_t kLongestHeader = 3 + 5 + 10 + 10;
   std::string out;
   out.reserve(kLongestHeader + row.answers.size());
-  PutFormat(out, Format::kSessionRow);
+  PutFormat(out, Format::kSessionRow, row.user);
   PutVarint(out, row.position);
   PutVarint(out, static_cast<uint64_t>(row.time.count()));
   PutVarint(out, row.acknowledged_below);
@@ -233,12 +233,14 @@ std::string EncodeSessionRow(const SessionRow& row) {
 
 absl::StatusOr<SessionRow> DecodeSessionRow(std::string_view bytes) {
   Decoder in(bytes);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kSessionRow, kSessionRowName));
+  RowUser user;
+  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, Format::kSessionRow, kSessionRowName, user));
   const uint64_t position = in.Varint();
   const uint64_t time = in.Varint();
   SessionRow row{.position = static_cast<uint32_t>(position),
                  .time = Duration(static_cast<int64_t>(time)),
-                 .acknowledged_below = in.Varint()};
+                 .acknowledged_below = in.Varint(),
+                 .user = user};
   if (!in.ok() || position > std::numeric_limits<uint32_t>::max() || row.time < Duration(0)) {
     return absl::DataLossError("session row is malformed");
   }

@@ -14,6 +14,8 @@
 //   0x16 number                               where the fields of a dropped hash go on
 //   0x17 hash                                 the owner row: the key of the hash's data row
 //   0x18 from to                              a range whose changes are recorded (history_rows.h)
+//   0x19 ['u' user]                           what the leases of all users, or of one, take
+//   0x1a range-start number                   a change that a range has saved (kept_ranges.h)
 //
 // Numbers in keys are big-endian, so that rows are in the order of the numbers, and the rows of a
 // keyspace in the order of the users' keys: a range scan is one iterator.
@@ -21,6 +23,7 @@
 #define FLOTILLA_KV_ROWS_ROWS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -130,7 +133,8 @@ struct SessionRow {
   uint32_t position = 0;  // of the session's first command in the entry: the order of use
   Duration time{0};       // session time of the entry
   uint64_t acknowledged_below = 0;
-  std::string_view answers;  // AppendAnswer, one after the other
+  std::string_view answers;                // AppendAnswer, one after the other
+  std::optional<std::string_view> user{};  // who has opened the session; none without a login
 };
 std::string EncodeSessionRow(const SessionRow& row);
 // `answers` is a view into the decoded bytes.

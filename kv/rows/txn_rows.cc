@@ -46,7 +46,9 @@ std::string TxnRowKey(const TxnRowKind& kind, uint64_t number) {
 template <typename T>
 void PutTxnRow(const TxnRowKind& kind, uint64_t number, const T& contents, PendingRows& rows) {
   std::string row;
-  PutFormat(row, kind.format);
+  RowUser user;
+  if constexpr (requires { contents.user; }) user = UnlessAnonymous(contents.user);
+  PutFormat(row, kind.format, user);
   FieldWriter{row}(contents);
   if constexpr (std::is_same_v<T, TxnPart>) {
     if (contents.is_recorded()) {
@@ -62,8 +64,14 @@ absl::StatusOr<T> GetTxnRow(const TxnRowKind& kind, uint64_t number, const RowSo
                             rows.Get(TxnRowKey(kind, number)));
   if (!row.has_value()) return absl::DataLossError("a " + std::string(kind.name) + " is missing");
   Decoder in(*row);
-  FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, kind.format, kind.name));
   T contents;
+  if constexpr (requires { contents.user; }) {
+    RowUser user;
+    FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, kind.format, kind.name, user));
+    contents.user = user.value_or("");
+  } else {
+    FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, kind.format, kind.name));
+  }
   FieldReader{in}(contents);
   if constexpr (std::is_same_v<T, TxnPart>) {
     if (!in.done()) FieldReader{in}(contents.recorded_after, contents.recorded_through);

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "kv/formats.h"
 
 namespace flotilla::kv {
 
@@ -47,25 +48,27 @@ void Sessions::EndEntry(PendingRows& rows) {
     std::string row = EncodeSessionRow({.position = session.used_position_,
                                         .time = session.used_time_,
                                         .acknowledged_below = session.acknowledged_below_,
-                                        .answers = session.new_answers_});
+                                        .answers = session.new_answers_,
+                                        .user = UnlessAnonymous(session.user_)});
     // Its memory goes as well: there may be thousands of sessions.
     session.new_answers_ = std::string();
     session.rows_.back().bytes = row.size();
     session.bytes_ += row.size();
-    bytes_ += row.size();
+    usage_.Add(session.user_, {.bytes = row.size()});
     rows.Put(SessionRowKey(session.token_, entry_), std::move(row));
   }
-  while (bytes_ > limits_.max_bytes && by_use_.size() > 1) Forget(by_use_.begin(), rows);
+  while (usage_.total().bytes > limits_.max_bytes && by_use_.size() > 1) Evict(&Usage::bytes, rows);
   read_row_key_.clear();
   read_row_.clear();
 }
 
-void Sessions::Open(const SessionToken& token, uint32_t position, PendingRows& rows) {
-  while (!by_use_.empty() && by_use_.size() >= limits_.max_sessions) {
-    Forget(by_use_.begin(), rows);
-  }
+void Sessions::Open(const SessionToken& token, uint32_t position, PendingRows& rows,
+                    std::string_view user) {
+  while (!by_use_.empty() && by_use_.size() >= limits_.max_sessions) Evict(&Usage::count, rows);
   by_use_.emplace_back();
   by_use_.back().token_ = token;
+  by_use_.back().user_ = user;
+  usage_.Add(by_use_.back().user_, {.count = 1});
   const auto session = std::prev(by_use_.end());
   by_token_.emplace(token, session);
   MarkUsed(session, position, rows);
@@ -141,11 +144,15 @@ void Sessions::ReleaseAnswer(Session* session, LogIndex entry, PendingRows& rows
 void Sessions::DropRow(Session* session, const std::deque<Session::HeldRow>::iterator& row,
                        PendingRows& rows) {
   FLOTILLA_CHECK_EQ(row->unacknowledged, 0U);
-  FLOTILLA_CHECK(row->bytes <= session->bytes_ && session->bytes_ <= bytes_);
+  FLOTILLA_CHECK_LE(row->bytes, session->bytes_);
   rows.Delete(SessionRowKey(session->token_, row->entry));
   session->bytes_ -= row->bytes;
-  bytes_ -= row->bytes;
+  usage_.Remove(session->user_, {.bytes = row->bytes});
   session->rows_.erase(row);
+}
+
+void Sessions::Evict(uint64_t Usage::*measure, PendingRows& rows) {
+  Forget(std::ranges::find(by_use_, usage_.Largest(measure), &Session::user_), rows);
 }
 
 size_t Sessions::Forget(ByUse::iterator session, PendingRows& rows) {
@@ -153,11 +160,10 @@ size_t Sessions::Forget(ByUse::iterator session, PendingRows& rows) {
   for (const Session::HeldRow& row : session->rows_) {
     rows.Delete(SessionRowKey(session->token_, row.entry));
   }
-  FLOTILLA_CHECK_LE(session->bytes_, bytes_);
-  bytes_ -= session->bytes_;
+  usage_.Remove(session->user_, {1, session->bytes_});
   by_token_.erase(session->token_);
   by_use_.erase(session);
-  FLOTILLA_CHECK(!by_use_.empty() || bytes_ == 0);
+  FLOTILLA_CHECK(!by_use_.empty() || usage_.total() == Usage());
   return count;
 }
 
@@ -231,7 +237,7 @@ void Sessions::CopyFrom(const Sessions& other) {
   by_use_ = other.by_use_;
   by_token_.clear();
   for (auto at = by_use_.begin(); at != by_use_.end(); ++at) by_token_.emplace(at->token_, at);
-  bytes_ = other.bytes_;
+  usage_ = other.usage_;
 }
 
 // Rows come by session, and for each by entry, so that the newest row of a session is its last.
@@ -242,6 +248,8 @@ absl::Status Sessions::LoadRow(std::string_view key, std::string_view value) {
   if (by_use_.empty() || by_use_.back().token_ != id.token) {
     by_use_.emplace_back();
     by_use_.back().token_ = id.token;
+    by_use_.back().user_ = row.user.value_or("");
+    usage_.Add(by_use_.back().user_, {.count = 1});
     by_token_.emplace(id.token, std::prev(by_use_.end()));
   }
   Session& session = by_use_.back();
@@ -251,7 +259,7 @@ absl::Status Sessions::LoadRow(std::string_view key, std::string_view value) {
   session.used_time_ = row.time;
   session.rows_.push_back({.entry = id.entry, .bytes = value.size()});
   session.bytes_ += value.size();
-  bytes_ += value.size();
+  usage_.Add(session.user_, {.bytes = value.size()});
   for (const StoredAnswer& answer : answers) {
     session.answers_.push_back(
         {.sequence = answer.sequence, .entry = id.entry, .offset = answer.offset});

@@ -15,11 +15,13 @@
 #include <list>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/clock.h"
+#include "base/fair_share.h"
 #include "base/ids.h"
 #include "kv/command.h"
 #include "kv/commands/limits.h"
@@ -52,6 +54,7 @@ class Session {
   };
 
   SessionToken token_;
+  std::string user_;
   uint64_t acknowledged_below_ = 0;
   // The session's first command in the last entry that used it.
   LogIndex used_entry_;
@@ -81,8 +84,9 @@ class Sessions {
   // Writes a row for each session that the entry used.
   void EndEntry(PendingRows& rows);
 
-  // Registers a session, and evicts the least recently used one if there are too many.
-  void Open(const SessionToken& token, uint32_t position, PendingRows& rows);
+  // Registers a session, and evicts another if there are too many.
+  void Open(const SessionToken& token, uint32_t position, PendingRows& rows,
+            std::string_view user = {});
   // Registers a session of a backup with its answers, unless it is known. kDataLoss when those are
   // malformed.
   absl::Status Adopt(const SessionToken& token, uint32_t position, uint64_t acknowledged_below,
@@ -116,6 +120,8 @@ class Sessions {
   void ReleaseAnswer(Session* session, LogIndex entry, PendingRows& rows);
   void DropRow(Session* session, const std::deque<Session::HeldRow>::iterator& row,
                PendingRows& rows);
+  // Forgets the least recently used session of the user who holds the most.
+  void Evict(uint64_t Usage::*measure, PendingRows& rows);
   // Returns the number of rows that it deleted.
   size_t Forget(ByUse::iterator session, PendingRows& rows);
   // The answers that the entry gave; a view that is valid until the next call.
@@ -127,7 +133,7 @@ class Sessions {
   const SessionLimits& limits_;  // owned by the replica's AppliedState
   ByUse by_use_;
   absl::flat_hash_map<SessionToken, ByUse::iterator> by_token_;
-  uint64_t bytes_ = 0;  // of all session rows
+  UsageByUser usage_;  // the sessions, and the bytes of their rows
 
   LogIndex entry_;
   Duration time_{0};

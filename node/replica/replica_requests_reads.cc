@@ -67,6 +67,13 @@ void ReplicaRequests::Read(PendingRead read) {
     CountServed([&read] { return kv::SlotOf(read.request.read); });
   }
   const kv::ReadOperation& operation = read.request.read.operation;
+  if (const auto* const list = std::get_if<kv::ListLockQueues>(&operation)) {
+    const sharding::Arc& owned = shared_.applied.descriptor.arc;
+    if (!shared_.IsLeader()) return read.Answer({.error = NotLeader(shared_.CurrentRoute())});
+    if (owned.Contains(list->slots.first))
+      return read.Answer({.result = locks_.List(*list, owned)});
+    return read.Answer({.error = WrongShard(shared_.CurrentRoute())});
+  }
   if (std::holds_alternative<kv::OpenSnapshot>(operation)) {
     if (shared_.IsLeader()) return txns_.OpenSnapshot(std::move(read));
     return read.Answer({.error = NotLeader(shared_.CurrentRoute())});

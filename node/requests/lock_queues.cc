@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "kv/command.h"
+#include "kv/commands/field_codec.h"
 
 namespace flotilla::node {
 
@@ -16,23 +17,35 @@ namespace {
 // stay free for as long.
 constexpr Duration kPlaceKeptFor = std::chrono::milliseconds(200);
 
-WriteReply NotAcquired() { return {.result = {.code = kv::ResultCode::kCompareFailed}}; }
+WriteReply WithTimeParked(WriteReply reply, Duration parked) {
+  reply.result.deleted = std::max<int64_t>(1, parked / std::chrono::microseconds(1));
+  return reply;
+}
+
+bool IsPermanentKey(const kv::Row& row) { return !row.is_leased && row.expire_unix_ms == 0; }
 
 }  // namespace
 
 void LockQueues::Add(PendingWrite write, kv::Lock lock) {
   Queue& queue = queues_[lock.key];
   auto waiter = std::ranges::find(queue, lock.lease, [](const Waiter& w) { return w.lock.lease; });
-  if (waiter == queue.end()) waiter = queue.emplace(queue.end());
+  if (waiter == queue.end()) {
+    waiter = queue.insert(queue.end(),
+                          {.user = write.request.context.principal, .joined = clock_.Now()});
+  }
   // An earlier request under the same lease gives up its place. If its proposal takes the lock, the
   // new one follows it in the log and gets the token.
   Unpark(*waiter);
   PendingWrite earlier = std::move(waiter->write);
   const MonoTime until = std::min(clock_.Now() + std::chrono::milliseconds(lock.wait_ms),
                                   write.request.context.deadline);
-  *waiter = {.write = std::move(write), .lock = std::move(lock), .until = until};
+  WriteReply refusal =
+      WithTimeParked({.result = queue.refusal}, std::exchange(waiter->parked_for, {}));
+  waiter->write = std::move(write);
+  waiter->lock = std::move(lock);
+  waiter->until = until;
   Propose(*waiter, waiter == queue.begin());
-  if (!earlier.answered()) earlier.Answer(NotAcquired());
+  if (!earlier.answered()) earlier.Answer(std::move(refusal));
 }
 
 void LockQueues::Propose(Waiter& waiter, bool is_first) {
@@ -61,16 +74,56 @@ void LockQueues::OnAnswer(const std::string& key, uint64_t attempt, RequestBudge
   const kv::CommandResult& result = reply.result;
   if (!reply.error.ok() || result.code != kv::ResultCode::kCompareFailed) {
     const bool is_held = reply.error.ok() && result.code == kv::ResultCode::kOk;
-    return Remove(queue, waiter, is_held).Answer(std::move(reply));
+    if (is_held) {
+      queue.refusal.value = waiter->user;
+      queue.refusal.rows = {{.key = key,
+                             .value = waiter->lock.value.substr(0, kv::kShownLockValueBytes),
+                             .version = result.version,
+                             .created_version = result.version,
+                             .is_leased = true}};
+    }
+    const Duration parked = waiter->parked_for;
+    return Remove(queue, waiter, is_held).Answer(WithTimeParked(std::move(reply), parked));
   }
+  queue.refusal = result;
   // The waiter has yielded a free lock to others, who have left since.
   if (result.version == 0 && waiter == queue.begin()) return Propose(*waiter, /*is_first=*/true);
-  if (waiter->until <= clock_.Now()) return EndWait(queue, waiter);
+  const bool is_permanent = std::ranges::any_of(result.rows, IsPermanentKey);
+  const bool is_news = !std::exchange(waiter->knows_key_is_permanent, is_permanent) && is_permanent;
+  if (is_news || waiter->until <= clock_.Now()) return EndWait(queue, waiter);
   Park(*waiter);
 }
 
 void LockQueues::OnDeleted(const std::string& key) {
-  if (const auto found = queues_.find(key); found != queues_.end()) WakeFirst(found->second);
+  const auto found = queues_.find(key);
+  if (found == queues_.end()) return;
+  found->second.refusal.rows.clear();
+  WakeFirst(found->second);
+}
+
+kv::ReadResult LockQueues::List(const kv::ListLockQueues& list, const sharding::Arc& owned) const {
+  kv::ReadResult result{.arc = owned};
+  size_t bytes = 0;
+  for (auto next = queues_.lower_bound(list.from); next != queues_.end(); ++next) {
+    const auto& [key, queue] = *next;
+    if (bytes >= kv::ListLockQueues::kMaxBytes) {
+      result.resume_key = key;
+      break;
+    }
+    const sharding::Slot slot = sharding::SlotOf(key);
+    if (!list.slots.Contains(slot) || !owned.Contains(slot)) continue;
+    kv::ListedLockQueue listed{key, queue.size()};
+    for (const Waiter& waiter : queue) {
+      if (listed.waiters.size() == kv::ListedLockQueue::kMaxWaiters) break;
+      const uint64_t waited_ms = (clock_.Now() - waiter.joined) / std::chrono::milliseconds(1);
+      listed.waiters.push_back({waiter.lock.lease, waiter.user,
+                                waiter.lock.value.substr(0, kv::kShownLockValueBytes), waited_ms});
+    }
+    std::string& item = result.rows.emplace_back(kv::Row())->value;
+    kv::FieldWriter{item}(listed);
+    bytes += item.size();
+  }
+  return result;
 }
 
 // A proposal that is under way comes later in the log, and so sees the deletion by itself.
@@ -83,24 +136,30 @@ void LockQueues::WakeFirst(Queue& queue) {
 
 void LockQueues::Park(Waiter& waiter) {
   waiter.is_parked = true;
+  waiter.parked_at = clock_.Now();
   timeouts_[{waiter.until, waiter.attempt}] = &waiter;
 }
 
 void LockQueues::Unpark(Waiter& waiter) {
-  if (std::exchange(waiter.is_parked, false)) timeouts_.erase({waiter.until, waiter.attempt});
+  if (!std::exchange(waiter.is_parked, false)) return;
+  waiter.parked_for += clock_.Now() - waiter.parked_at;
+  timeouts_.erase({waiter.until, waiter.attempt});
 }
 
 void LockQueues::EndWait(Queue& queue, Queue::iterator waiter) {
   Unpark(*waiter);
   PendingWrite write = std::exchange(waiter->write, {});
+  WriteReply refusal = WithTimeParked({.result = queue.refusal}, waiter->parked_for);
   if (write.answered() || waiter->lock.wait_ms == 0) {
     Remove(queue, waiter, /*is_held=*/false);
   } else {
     waiter->until = clock_.Now() + kPlaceKeptFor;
-    waiter->lock.value = {};
+    // No permit covers the value any longer.
+    waiter->lock.value.resize(std::min(waiter->lock.value.size(), kv::kShownLockValueBytes));
+    waiter->lock.value.shrink_to_fit();
     Park(*waiter);
   }
-  if (!write.answered()) write.Answer(NotAcquired());
+  if (!write.answered()) write.Answer(std::move(refusal));
 }
 
 PendingWrite LockQueues::Remove(Queue& queue, Queue::iterator waiter, bool is_held) {

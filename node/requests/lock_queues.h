@@ -5,6 +5,9 @@
 // its token. Unless it is first in its queue, it yields a free lock. When the key is deleted, the
 // first request is proposed again.
 //
+// A key with neither a lease nor a TTL will not go by itself. A waiter is told so at once, but only
+// the first time, because a caller that ignores this asks again without a pause.
+//
 // The replica owns this object, and empties it when it stops leading.
 #ifndef FLOTILLA_NODE_REQUESTS_LOCK_QUEUES_H_
 #define FLOTILLA_NODE_REQUESTS_LOCK_QUEUES_H_
@@ -19,6 +22,7 @@
 
 #include "base/clock.h"
 #include "kv/commands/lease_operations.h"
+#include "kv/read.h"
 #include "node/api/request.h"
 #include "node/requests/pending_request.h"
 #include "sharding/slot.h"
@@ -38,6 +42,9 @@ class LockQueues {
   // Call this after answering the writes of the entries that have deleted the key.
   void OnDeleted(const std::string& key);
 
+  // `owned` has the slots of the shard.
+  kv::ReadResult List(const kv::ListLockQueues& list, const sharding::Arc& owned) const;
+
   // Ends the waits that are over.
   void Expire(MonoTime now);
   std::optional<MonoTime> EarliestDeadline() const;
@@ -52,8 +59,17 @@ class LockQueues {
     MonoTime until;
     uint64_t attempt = 0;    // the number of its last proposal
     bool is_parked = false;  // no proposal is under way, and `timeouts_` lists it
+    MonoTime parked_at{};
+    Duration parked_for{0};  // in total, with its present request
+    // These outlast a request.
+    std::string user{};
+    MonoTime joined{};
+    bool knows_key_is_permanent = false;
   };
-  using Queue = std::list<Waiter>;
+  struct Queue : std::list<Waiter> {
+    // Describes the last known holder.
+    kv::CommandResult refusal{.code = kv::ResultCode::kCompareFailed};
+  };
 
   void Propose(Waiter& waiter, bool is_first);
   void OnAnswer(const std::string& key, uint64_t attempt, RequestBudget::Permit permit,

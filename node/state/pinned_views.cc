@@ -1,17 +1,20 @@
 #include "node/state/pinned_views.h"
 
 #include <algorithm>
-#include <utility>
+#include <tuple>
 #include <vector>
 
 namespace flotilla::node {
 
 void PinnedViews::Pin(const std::shared_ptr<const PinnedView>& view, MonoTime now) {
-  const auto worth = [](const auto& entry) {
-    return std::pair(entry.second.was_read, entry.second.used_at);
-  };
   const std::vector<uint64_t>& numbers = view->pinned_as->views;
   while (!views_.empty() && views_.size() + numbers.size() > kMaxViews) {
+    std::map<uint64_t, int> by_reader;
+    for (const auto& entry : views_) ++by_reader[entry.first >> kv::kViewReaderShift];
+    const auto worth = [&by_reader](const auto& entry) {
+      return std::tuple(-by_reader[entry.first >> kv::kViewReaderShift], entry.second.was_read,
+                        entry.second.used_at);
+    };
     views_.erase(std::ranges::min_element(views_, {}, worth));
   }
   for (const uint64_t number : numbers)

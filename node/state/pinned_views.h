@@ -33,8 +33,8 @@ class PinnedViews {
   static constexpr size_t kMaxViews = 64;
   static constexpr Duration kLongestUnused = std::chrono::minutes(1);
 
-  // Pins the view under each of its numbers. If there are too many, those that were never read go
-  // first, and then the least recently used.
+  // Pins the view under each of its numbers. If there are too many, the user with the most loses
+  // some: first those that were never read, and then the least recently used.
   void Pin(const std::shared_ptr<const PinnedView>& view, MonoTime now);
   void Drop(uint64_t number) { views_.erase(number); }
   void DropUnused(MonoTime now);

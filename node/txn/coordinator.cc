@@ -99,7 +99,8 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
                        .wait_ms = static_cast<uint32_t>(wait / std::chrono::milliseconds(1))},
         deadline, lifetime_.Guard([this, id, shard](WriteReply reply) {
           OnVote(id, shard, std::move(reply));
-        }));
+        }),
+        attempt.call->write.request.context.principal);
   }
 }
 

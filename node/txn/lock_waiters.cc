@@ -88,7 +88,9 @@ bool LockWaiters::HasReservation(const kv::TxnBody& body) const {
 }
 
 void LockWaiters::Insert(Waiter waiter, size_t bytes) {
-  std::optional<RequestBudget::Permit> permit = context_.parked.Take(bytes);
+  const std::string user =
+      std::visit([](const auto& one) { return one.request.context.principal; }, waiter.request);
+  std::optional<RequestBudget::Permit> permit = context_.parked.Take(bytes, /*share=*/1, user);
   if (!permit.has_value()) {
     return Refuse(waiter, Overloaded("too many requests wait for the locks of transactions"));
   }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/crc32c.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -30,6 +31,11 @@ void SendAcrossLeaders(const TxnContext& context, Lifetime& lifetime, const kv::
     reply.result.replayed = is_repeat && reply.error.ok();
     done(reply);
   }));
+}
+
+uint64_t NewViewNumber(const PendingRead& read, Random& random) {
+  const uint64_t reader = Crc32c(read.request.context.principal);
+  return reader << kv::kViewReaderShift | random.Next() >> (64 - kv::kViewReaderShift) | 1;
 }
 
 }  // namespace
@@ -78,7 +84,7 @@ std::vector<kv::KeySpan> SnapshotOpener::AdmitReaders() {
   std::vector<kv::KeySpan> ranges;
   for (Reader& reader : readers_) {
     if (attempt_->views.size() == kMaxReadersPerAttempt) break;
-    reader.view = attempt_->views.emplace_back(random_.Next() | 1);
+    reader.view = attempt_->views.emplace_back(NewViewNumber(reader.read, random_));
     for (const kv::KeySpan& range :
          std::get<kv::OpenSnapshot>(reader.read.request.read.operation).ranges) {
       if (std::ranges::find(ranges, range) == ranges.end()) ranges.push_back(range);

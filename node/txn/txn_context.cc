@@ -16,10 +16,11 @@ RequestContext NodeRequestUntil(MonoTime deadline) {
   return {.principal = std::string(kNodePrincipal), .deadline = deadline};
 }
 
-WriteRequest RequestForStep(kv::Operation step, MonoTime deadline) {
+WriteRequest RequestForStep(kv::Operation step, MonoTime deadline, std::string user = {}) {
   return {.context = NodeRequestUntil(deadline),
           .target = {},
-          .command = MakeBytes(kv::EncodeCommand({.operation = std::move(step)}))};
+          .command = MakeBytes(
+              kv::EncodeCommand({.operation = std::move(step), .user = std::move(user)}))};
 }
 
 }  // namespace
@@ -30,8 +31,9 @@ void TxnContext::ProposeStep(kv::Operation step, MonoTime deadline, WriteDone do
   propose(std::move(write));
 }
 
-void TxnContext::SendStep(kv::Operation step, MonoTime deadline, WriteDone done) const {
-  router.Write(RequestForStep(std::move(step), deadline), std::move(done));
+void TxnContext::SendStep(kv::Operation step, MonoTime deadline, WriteDone done,
+                          std::string user) const {
+  router.Write(RequestForStep(std::move(step), deadline, std::move(user)), std::move(done));
 }
 
 void TxnContext::SendRead(kv::ReadOperation read, MonoTime deadline, ReadDone done) const {

@@ -109,9 +109,11 @@ Failure FailureOf(kv::ResultCode code) {
       return {Code::kNotFound, v1::REASON_LEASE_NOT_FOUND, v1::OUTCOME_NOT_APPLIED,
               "the lease has run out or was revoked"};
     case kv::ResultCode::kTooManyLeases:
-      static_assert(kv::kMaxLeasesPerShard == 100'000);
+      static_assert(kv::kMaxLeasesPerShard == 100'000 &&
+                    kv::kMaxLeasedKeyBytesPerShard == 64 << 20);
       return {Code::kResourceExhausted, v1::REASON_QUOTA_EXCEEDED, v1::OUTCOME_NOT_APPLIED,
-              "the key's shard has reached its limit of 100,000 leases"};
+              "this user has used up its share of the shard's 100,000 leases, or of the 64 MiB for "
+              "the names of their keys; flotilla lease list shows who holds them"};
     case kv::ResultCode::kTooManyLeasedKeys:
       static_assert(kv::kMaxKeysPerLease == 256);
       return {Code::kResourceExhausted, v1::REASON_QUOTA_EXCEEDED, v1::OUTCOME_NOT_APPLIED,

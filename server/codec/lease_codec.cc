@@ -1,5 +1,6 @@
 #include "server/codec/lease_codec.h"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -16,27 +17,32 @@ namespace {
 
 constexpr char kLeaseIdMark = 'L';
 
+absl::Status MalformedLeaseId() {
+  return absl::InvalidArgumentError("the lease id is malformed; use one that Grant has returned");
+}
+
+absl::StatusOr<kv::LeaseId> DecodeUnsealedLeaseId(std::string_view bytes, ClusterId& cluster) {
+  Decoder in(bytes);
+  if (in.Fixed8() != kLeaseIdMark) in.Fail();
+  cluster = ClusterId(in.Fixed64());
+  kv::LeaseId id;
+  id.number = in.Fixed64();
+  id.slot.value = static_cast<uint16_t>(in.Fixed8() << 8);
+  id.slot.value |= in.Fixed8();
+  if (!in.ok() || !in.done() || cluster.is_none()) return MalformedLeaseId();
+  return id;
+}
+
 absl::StatusOr<kv::LeaseId> DecodeLeaseId(const std::string& sealed, Decoding& decoding) {
   constexpr size_t kMaxSealedBytes = 64;
-  const auto malformed = [] {
-    return absl::InvalidArgumentError("the lease id is malformed; use one that Grant has returned");
-  };
-  if (sealed.empty() || sealed.size() > kMaxSealedBytes) return malformed();
+  if (sealed.empty() || sealed.size() > kMaxSealedBytes) return MalformedLeaseId();
   const absl::StatusOr<std::string_view> bytes =
       decoding.seal == nullptr ? std::string_view(sealed) : decoding.seal->Unseal(sealed);
   if (absl::IsFailedPrecondition(bytes.status())) {
     return absl::NotFoundError("this user has no such lease");
   }
   FLOTILLA_RETURN_IF_ERROR(bytes.status());
-  Decoder in(*bytes);
-  if (in.Fixed8() != kLeaseIdMark) in.Fail();
-  decoding.lease_cluster = ClusterId(in.Fixed64());
-  kv::LeaseId id;
-  id.number = in.Fixed64();
-  id.slot.value = static_cast<uint16_t>(in.Fixed8() << 8);
-  id.slot.value |= in.Fixed8();
-  if (!in.ok() || !in.done() || decoding.lease_cluster.is_none()) return malformed();
-  return id;
+  return DecodeUnsealedLeaseId(*bytes, decoding.lease_cluster);
 }
 
 template <typename Request>
@@ -54,6 +60,12 @@ std::string EncodeLeaseId(ClusterId cluster, const kv::LeaseId& id) {
   PutFixed8(out, static_cast<uint8_t>(id.slot.value >> 8));
   PutFixed8(out, static_cast<uint8_t>(id.slot.value));
   return out;
+}
+
+absl::StatusOr<kv::LeaseId> DecodeLeaseIdOfAnyUser(std::string_view id, ClusterId& cluster) {
+  // A seal precedes the id.
+  const size_t bytes = std::min(id.size(), EncodeLeaseId({}, {}).size());
+  return DecodeUnsealedLeaseId(id.substr(id.size() - bytes), cluster);
 }
 
 absl::StatusOr<kv::GrantLease> DecodeLeaseRequest(v1::GrantLeaseRequest& request, Decoding&) {
@@ -112,6 +124,9 @@ void EncodeLeaseResponse(Applied<kv::Lock> lock, v1::PipelineResult* out) {
   const bool acquired = lock.result.code == kv::ResultCode::kOk;
   out->mutable_lock()->set_acquired(acquired);
   if (acquired) out->mutable_lock()->set_fencing_token(lock.result.version);
+  if (lock.result.rows.empty()) return;
+  EncodeRow(std::move(lock.result.rows.front()), out->mutable_lock()->mutable_holder());
+  out->mutable_lock()->set_holder_user(lock.result.value.value_or(""));
 }
 
 absl::StatusOr<kv::GetLease> DecodeLeaseRequest(v1::GetLeaseRequest& request, Decoding& decoding) {

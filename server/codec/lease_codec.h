@@ -24,6 +24,8 @@ namespace flotilla::server {
 // The id names the cluster, because another cluster gives out the same numbers, and because a
 // lease from before a disaster recovery must not be renewed. The gateway seals it to its user.
 std::string EncodeLeaseId(ClusterId cluster, const kv::LeaseId& id);
+// For administrators. The id may be sealed or not. Sets `cluster` to the one that has granted it.
+absl::StatusOr<kv::LeaseId> DecodeLeaseIdOfAnyUser(std::string_view id, ClusterId& cluster);
 
 // These fail with kNotFound for the lease of another user.
 absl::StatusOr<kv::GrantLease> DecodeLeaseRequest(v1::GrantLeaseRequest& request,

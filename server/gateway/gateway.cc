@@ -70,6 +70,14 @@ void StampRead(node::ReadRequest& request, const Clock& clock) {
     read->call.unix_ms = kv::UnixMillis(clock.WallNow());
 }
 
+// Returns how much of its time a request for a lock has waited for other holders. An error and a
+// leader of release 0.3.0 do not tell, and all of it counts then.
+Duration TimeInLockQueue(const ClientAnswer& answer, Duration total) {
+  const auto* const write = std::get_if<node::WriteReply>(&answer.reply);
+  if (write == nullptr || write->result.deleted == 0) return total;
+  return std::min<Duration>(total, std::chrono::microseconds(write->result.deleted));
+}
+
 bool RenewsOrRevokes(OperationKind kind) {
   return kind == kKindOf<kv::RenewLease> || kind == kKindOf<kv::RevokeLease>;
 }
@@ -224,10 +232,13 @@ void Gateway::RefuseAfterDelay(const AnswerContext& context, MonoTime deadline, 
   const MonoTime due((context.received.time_since_epoch() / kPause + 2) * kPause);
   ClientAnswer answer = RefusalOf(context, std::move(why));
   ++sink->delayed_refusals_;
-  executor_.PostAt(std::min(deadline, due), [this, answer = std::move(answer), sink]() mutable {
-    --sink->delayed_refusals_;
-    Finish(std::move(answer), {}, *sink);
-  });
+  executor_.PostAt(std::min(deadline, due),
+                   [this, answer = std::move(answer), sink, since = clock_.Now()]() mutable {
+                     --sink->delayed_refusals_;
+                     // The pause is deliberate, and so is no latency.
+                     answer.context.received += clock_.Now() - since;
+                     Finish(std::move(answer), {}, *sink);
+                   });
 }
 
 void Gateway::EnforceSizeLimits(ClientAnswer& answer, AnswerSink& sink) const {
@@ -293,11 +304,15 @@ void Gateway::Deliver(ClientAnswer&& answer, const InFlight& request, AnswerSink
     request.quota->Add(0, answer.bytes, clock_.Now());
   }
   sink.account().Take(answer.bytes);
-  const Duration duration = clock_.Now() - answer.context.received;
+  const MonoTime now = clock_.Now();
+  if (kind == kKindOf<kv::Lock>) {
+    const Duration queued = TimeInLockQueue(answer, now - answer.context.received);
+    metrics_.lock_waits().Observe(queued);
+    answer.context.received += queued;
+  }
+  const Duration duration = now - answer.context.received;
   metrics_.CountAnswer(kind, duration, ErrorOf(answer));
-  // A lock waits because its caller has asked for that.
-  if (duration > options_.slow_request && kind != kKindOf<kv::Lock>)
-    LogSlow(answer, duration, request);
+  if (duration > options_.slow_request) LogSlow(answer, duration, request);
   sink.OnAnswer(std::move(answer));
 }
 

@@ -5,7 +5,9 @@
 namespace flotilla::server {
 
 RequestMetrics::RequestMetrics(MetricsRegistry& registry)
-    : streams_(registry.AddGauge("flotilla_pipeline_streams", "Open Pipeline streams.")) {
+    : streams_(registry.AddGauge("flotilla_pipeline_streams", "Open Pipeline streams.")),
+      lock_waits_(registry.AddHistogram("flotilla_lock_wait_seconds",
+                                        "Time that a request for a lock has spent in its queue.")) {
   for (int i = 0; i < kOperationKinds; ++i) {
     const auto kind = static_cast<OperationKind>(i);
     if (!IsForClients(kind)) continue;
@@ -32,8 +34,7 @@ void RequestMetrics::CountAnswer(OperationKind kind, Duration duration, const no
 RequestMetrics::Totals RequestMetrics::Sum() const {
   Totals totals;
   for (int kind = 0; kind < kOperationKinds; ++kind) {
-    // The time of a lock is mostly its wait for another holder.
-    if (seconds_[kind] == nullptr || kind == static_cast<int>(kKindOf<kv::Lock>)) continue;
+    if (seconds_[kind] == nullptr) continue;
     Totals::Buckets& sum = IsRead(static_cast<OperationKind>(kind)) ? totals.reads : totals.writes;
     for (int i = 0; i <= Histogram::kBounds; ++i) sum[i] += seconds_[kind]->bucket_count(i);
   }

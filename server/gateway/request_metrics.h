@@ -25,14 +25,17 @@ class RequestMetrics {
   // `registry` outlives this.
   explicit RequestMetrics(MetricsRegistry& registry);
 
+  // `duration` leaves out deliberate waits.
   void CountAnswer(OperationKind kind, Duration duration, const node::Error& error);
   Totals Sum() const;
+  Histogram& lock_waits() { return lock_waits_; }
   Gauge& streams() { return streams_; }
 
  private:
   std::array<Histogram*, kOperationKinds> seconds_{};
   std::array<Counter*, node::kReasonCount> failures_{};
   Gauge& streams_;
+  Histogram& lock_waits_;
 };
 
 }  // namespace flotilla::server

@@ -34,6 +34,10 @@ std::unique_ptr<RpcService> NewSnapshotService(Gateway& gateway, const RequestCo
 // flotilla.v1.WatchService.
 std::unique_ptr<RpcService> NewWatchService(Gateway& gateway, WatchHub& hub);
 
+// flotilla.v1.CoordinationAdminService.
+std::unique_ptr<RpcService> NewCoordinationAdminService(Gateway& gateway, const WatchHub& hub,
+                                                        Relay& relay);
+
 // flotilla.v1.AuthService.
 std::unique_ptr<RpcService> NewAuthService(Guard& guard, PolicyEditor& editor, Executor& executor);
 

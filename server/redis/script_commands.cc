@@ -29,7 +29,7 @@ std::optional<Reply> LoadScript(Client& client, const std::string& source, scrip
   absl::StatusOr<lua::Script> script = lua::Script::FromSource(source);
   if (!script.ok()) return Error(std::string(script.status().message()));
   step.script = std::make_shared<const lua::Script>(*std::move(script));
-  client.service.script_cache.Add(step.script);
+  client.service.script_cache.Add(step.script, client.auth->user());
   return std::nullopt;
 }
 

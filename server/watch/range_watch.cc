@@ -76,6 +76,7 @@ RangeWatch::~RangeWatch() {
   context_.gateway.executor().Cancel(timer_);
   if (!error_.ok()) return;
   context_.index.Remove(*this);
+  context_.open.Remove(number_);
   context_.watches.Add(-1);
 }
 
@@ -117,6 +118,7 @@ void RangeWatch::Fail(const node::Error& error) {
   error_ = error;
   if (error.reason == node::Reason::kCompacted) context_.compactions.Add();
   context_.index.Remove(*this);
+  context_.open.Remove(number_);
   context_.watches.Add(-1);
   ScheduleStep();
 }

@@ -140,6 +140,8 @@ class RangeWatch final : public Watch, private FeedReader {
   const Duration progress_interval_;
   const Growth growth_;
   const MonoTime opened_ = Now();
+  const uint64_t number_ =
+      context_.open.Add({range_, auth_->user(), auth_->credentials().address, opened_});
 
   std::vector<Part> parts_;  // ascending; they cover the range's slots
   uint64_t beginnings_ = 0;  // counts the calls of Begin, which make earlier answers void

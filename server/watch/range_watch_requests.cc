@@ -73,9 +73,10 @@ auto RangeWatch::AnswerTo(const Part& part, size_t weight,
 void RangeWatch::Renew(Part& part) {
   part.is_renewing = true;
   const kv::KeepHistory keep{range_.from(), range_.to(), part.position.slots.first};
-  context_.node.Write({.context = ContextOfWatchRequest(Now()),
-                       .command = MakeBytes(kv::EncodeCommand({.operation = keep}))},
-                      AnswerTo(part, RequestQueue::kWrite, &RangeWatch::OnRenewed));
+  context_.node.Write(
+      {.context = ContextOfWatchRequest(Now()),
+       .command = MakeBytes(kv::EncodeCommand({.operation = keep, .user = auth_->user()}))},
+      AnswerTo(part, RequestQueue::kWrite, &RangeWatch::OnRenewed));
 }
 
 void RangeWatch::OnRenewed(size_t index, node::WriteReply reply, MonoTime sent) {

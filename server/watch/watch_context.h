@@ -8,6 +8,7 @@
 #include "server/gateway/gateway.h"
 #include "server/watch/change_feeds.h"
 #include "server/watch/recent_renewals.h"
+#include "server/watch/open_watches.h"
 #include "server/watch/request_queue.h"
 #include "server/watch/step_queue.h"
 #include "server/watch/watch_hub.h"
@@ -24,6 +25,7 @@ struct WatchContext {
   Counter& events;
   Counter& compactions;
 
+  OpenWatches open{};
   WatchIndex index{};
   ChangeFeeds feeds{node, gateway.executor(), gateway.clock(), index};
   RequestQueue requests{};

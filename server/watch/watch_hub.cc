@@ -67,6 +67,8 @@ void WatchHub::Stop() {
   }
 }
 
+const OpenWatches& WatchHub::open_watches() const { return context_->open; }
+
 void WatchHub::AfterDueWork(Task task) { context_->steps.Post(std::move(task)); }
 
 std::unique_ptr<Watch> WatchHub::Open(const v1::WatchRequest& request,
@@ -75,12 +77,18 @@ std::unique_ptr<Watch> WatchHub::Open(const v1::WatchRequest& request,
   RangeWatch::Start start{
       .range = {"", ""}, .auth = std::move(auth), .may_respond = std::move(may_respond)};
   start.growth = growth;
+  const UsageByUser& usage = context_->open.usage();
   if (const absl::Status valid = CheckWatchRequest(request, *context_->options.limits);
       !valid.ok()) {
     start.refusal = node::InvalidRequest(valid);
-  } else if (context_->index.size() >= context_->options.max_watches) {
+  } else if (!usage.HasRoom(start.auth->user(),
+                            {context_->options.max_watches, Usage::kUnlimited})) {
     start.refusal = node::QuotaExceeded(absl::StrCat("this node has reached its limit of ",
                                                      context_->options.max_watches, " watches"));
+  } else if (!usage.HasRoom(start.auth->user(), {Usage::kUnlimited, OpenWatches::kMaxBytes})) {
+    start.refusal = node::QuotaExceeded(absl::StrCat("this node has reached its limit of ",
+                                                     OpenWatches::kMaxBytes >> 20,
+                                                     " MiB for the keys and prefixes of watches"));
   } else {
     start.range = request.key().empty() ? WatchedRange(request.start_key(), request.end_key())
                                         : WatchedRange(request.key(), request.key() + '\0');

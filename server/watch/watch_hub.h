@@ -48,6 +48,7 @@ class Watch {
   virtual void Resume() = 0;
 };
 
+class OpenWatches;
 struct WatchContext;
 
 // Lives on the node's executor, and outlives its watches.
@@ -72,6 +73,7 @@ class WatchHub {
   void AfterDueWork(Task task);
   // Ends all watches, so that their callers move to other nodes. Call it when the node stops.
   void Stop();
+  const OpenWatches& open_watches() const;
 
  private:
   const std::unique_ptr<WatchContext> context_;

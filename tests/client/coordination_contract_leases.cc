@@ -166,6 +166,20 @@ TEST_P(CoordinationContract, AFenceHoldsOnlyForItsOwnAcquisition) {
   EXPECT_TRUE(second->Unlock().ok());
 }
 
+TEST_P(CoordinationContract, ARefusedLockSaysWhatIsInTheWay) {
+  ASSERT_TRUE(kv().Put("doc", "text").ok());
+  EXPECT_EQ(kv().Lock("doc").status().reason(), reason::kNotALock);
+  ASSERT_TRUE(kv().Put("doc", "text", {.ttl = seconds(600)}).ok());
+  EXPECT_EQ(kv().TryLock("doc").status().message(),
+            "an ordinary key is in the way until its TTL runs out");
+  auto holder = kv().Lock("lock", {.value = "host-a"});
+  auto limited = kv().LockAsync("lock", {.wait = milliseconds(50)});
+  MoveFakeClock(milliseconds(50));
+  EXPECT_EQ(limited.get().status().message(), "another holder has the lock: token " +
+                                                  std::to_string(holder->token()) +
+                                                  ", value \"host-a\"");
+}
+
 TEST_P(CoordinationContract, AWaitEndsAtItsLimitOrWhenItIsCancelled) {
   auto holder = kv().Lock("lock");
   auto limited = kv().LockAsync("lock", {.wait = milliseconds(50)});

@@ -7,6 +7,7 @@ flotilla_test(kv
     directory_test.cc
     entry_budget_test.cc
     expiry_test.cc
+    fair_shares_test.cc
     golden_codecs.h
     history_test.cc
     leases_test.cc

@@ -187,6 +187,7 @@ std::vector<Codec> PlainCodecs() {
                                        .acknowledged_below = 4,
                                        .answers = answers}),
            .recode = RecodeSessionRow,
+           .newest_version = 2,
            .open_ended = true},
           {.name = "read_request",
            .golden = EncodeReadRequest(GoldenReadRequest()),
@@ -326,7 +327,10 @@ std::vector<Codec> CoordinationCodecs() {
        .open_ended = true},
       {"change_row", EncodeChangeRow({5, {Change::Type::kExpire, 7, {"k", "", 9}}}),
        Recode<DecodeChangeRow, EncodeChangeRow>},
-      {"range_row", EncodeRangeRow({9, 5}), Recode<DecodeRangeRow, EncodeRangeRow>},
+      {.name = "range_row",
+       .golden = EncodeRangeRow({9, 5}),
+       .recode = Recode<DecodeRangeRow, EncodeRangeRow>,
+       .newest_version = 2},
       {.name = "applied_row_with_history",
        .golden = EncodeAppliedRow({.expiry = {.leases = 1}, .history = {2, 3, 4, 5}}),
        .recode = RecodeAppliedRow,
@@ -472,7 +476,7 @@ TEST(CommandCodec, GivesBackEveryFieldOfATransaction) {
 
 TEST(CommandCodec, RefusesWhatANewerBuildMayMeanByTheReservedField) {
   std::string bytes = EncodeCommand({.operation = Put{"k", "v"}});
-  bytes[4] = 1;
+  bytes[4] = 2;
   EXPECT_EQ(DecodeCommand(bytes).status().code(), absl::StatusCode::kUnimplemented);
 }
 

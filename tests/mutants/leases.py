@@ -68,7 +68,9 @@ MUTANTS = [
            LEASES, "row->lease == id.number)", "(row->lease == id.number || row->lease == 0))",
            ("attachment",)),
     mutant("token_comes_from_the_grant", "A lock's token is the number of its holder's lease.",
-           OPERATIONS, "    return WriteLeased(lock.key, lock.value, std::nullopt, lock.lease);\n",
+           OPERATIONS,
+           "    return WriteLeased(lock.key, lock.value, std::nullopt, lock.lease,"
+           " /*is_lock=*/true);\n",
            "    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result,\n"
            "                              WriteLeased(lock.key, lock.value, {}, lock.lease));\n"
            "    result.version = lock.lease.number;\n"

@@ -26,6 +26,7 @@ flotilla_test(server
     request_codec_test.cc
     retry_policy_test.cc
     script_effects_test.cc
+    script_cache_test.cc
     script_thread_test.cc
     stage_log_test.cc
     step_queue_test.cc

@@ -62,9 +62,23 @@ struct LeaseInfo {
   std::chrono::milliseconds ttl{0};
   std::vector<std::string> keys{};
 };
+// The key that keeps a lock from being acquired.
+struct LockHolderInfo {
+  bool is_leased = false;
+  bool expires = false;
+  std::string value{};  // its first 128 bytes
+  std::string user{};   // who was granted its lease; empty without a login
+  uint64_t token = 0;
+};
 struct LockResult {
   bool acquired = false;
-  uint64_t token = 0;  // the fencing token, if acquired
+  uint64_t token = 0;                      // the fencing token, if acquired
+  std::optional<LockHolderInfo> holder{};  // if not acquired, and the server has named one
+
+  // Whether a key is in the way that stays until somebody deletes it.
+  bool MetOrdinaryKey() const {
+    return holder.has_value() && !holder->is_leased && !holder->expires;
+  }
 };
 
 // A lease that the client renews every third of its TTL, without a thread of its own. Destroying
@@ -177,6 +191,7 @@ class FLOTILLA_EXPORT LeaseCalls {
   // Creates `key` under the lease if the key is absent, waiting up to `wait` for that. The timeout
   // counts from the end of the wait. A repeat under the same lease returns the same token. After an
   // error with the outcome kUnknown the lease may hold the lock: repeat the call or revoke it.
+  // The wait ends early if the result has MetOrdinaryKey().
   StatusOr<LockResult> Lock(std::string lease_id, std::string key, std::string value = {},
                             std::chrono::milliseconds wait = {},
                             LeaseCallOptions options = {}) const {

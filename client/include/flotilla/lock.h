@@ -49,7 +49,7 @@ struct LockOptions {
   // The lock of a crashed holder is free after this time: from one second to one day.
   std::chrono::milliseconds ttl{10'000};
   // The call fails with ABORTED (reason::kLockHeld) if another holder has the lock for this long.
-  // nullopt: no limit.
+  // nullopt: no limit. A key with neither a lease nor a TTL ends the wait with reason::kNotALock.
   std::optional<std::chrono::milliseconds> wait{};
   // The value of the lock's key, such as the holder's name. Campaign ignores it.
   std::string value{};

@@ -80,6 +80,8 @@ inline constexpr std::string_view kLeaseLost = "LEASE_LOST";  // no renewal succ
 inline constexpr std::string_view kLockHeld = "LOCK_HELD";    // the wait for a lock has ended
 inline constexpr std::string_view kLockLost = "LOCK_LOST";    // its key was deleted or overwritten
 inline constexpr std::string_view kStale = "STALE";           // a mirror's lag is above max_lag
+// The key of a lock exists, with neither a lease nor a TTL.
+inline constexpr std::string_view kNotALock = "NOT_A_LOCK";
 }  // namespace reason
 
 // Immutable and cheap to copy; an OK status allocates nothing. Const methods are thread-safe.

@@ -27,7 +27,7 @@ const std::string* KeyOf(const std::optional<Condition>& condition) {
 
 bool IsStillHeld(const StatusOr<Result>& result) {
   const auto* const lock = result.ok() ? std::get_if<LockResult>(&*result) : nullptr;
-  return lock != nullptr && !lock->acquired;
+  return lock != nullptr && !lock->acquired && !lock->MetOrdinaryKey();
 }
 
 }  // namespace
@@ -111,8 +111,12 @@ StatusOr<Result> FakeLeases::Run(const AcquireLock& lock) {
   const StatusOr<Record*> lease = Find(lock.lease_id, {&lock.key});
   if (!lease.ok()) return lease.status();
   if (const FakeStore::Row* holder = store_.Find(lock.key)) {
-    const bool is_own = holder->lease == (*lease)->number;
-    return Result(LockResult{is_own, is_own ? holder->created_version : 0});
+    if (holder->lease == (*lease)->number) return Result(LockResult{true, holder->created_version});
+    constexpr size_t kShownBytes = 128;
+    return Result(LockResult{.holder = LockHolderInfo{.is_leased = holder->lease != 0,
+                                                      .expires = holder->expire_time_ms != 0,
+                                                      .value = holder->value.substr(0, kShownBytes),
+                                                      .token = holder->created_version}});
   }
   const StatusOr<uint64_t> token = Attach(**lease, lock.key, lock.value);
   if (!token.ok()) return token.status();
@@ -173,8 +177,9 @@ void FakeLeases::Park(Call call) {
   ++last_number_;
   if (lease.place == 0) lease.place = last_number_;
   const WaiterId id{lease.place, last_number_};
-  const TimerId timer =
-      loop_.PostAt(lock.wait_until, [this, id] { AnswerWaiter(id, Result(LockResult{})); });
+  const TimerId timer = loop_.PostAt(lock.wait_until, [this, id] {
+    AnswerWaiter(id, Run(std::get<AcquireLock>(waiters_.at(id).call.operation)));
+  });
   waiters_.emplace(id, Waiter{std::move(call), timer});
 }
 

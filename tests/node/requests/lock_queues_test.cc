@@ -19,6 +19,8 @@ namespace {
 // The test plays the log and the state machine, for one key and leases 1 to 9.
 class LockQueuesTest : public testing::Test {
  protected:
+  static constexpr uint64_t kOrdinaryKey = 10;  // as the holder
+
   void Ask(uint64_t lease, uint32_t wait_ms = 1000) {
     PendingWrite write{.permit = budget_.Take(1).value_or(RequestBudget::Permit())};
     write.request.context.deadline = MonoTime::max();
@@ -26,6 +28,7 @@ class LockQueuesTest : public testing::Test {
       const std::string what = reply.error.ok() ? std::string(kv::ToString(reply.result.code))
                                                 : std::string(ToString(reply.error.outcome));
       answers_.push_back(std::to_string(lease) + " " + what);
+      last_ = reply.result;
     };
     queues_.Add(std::move(write), {.lease = {.number = lease}, .key = "k", .wait_ms = wait_ms});
   }
@@ -38,6 +41,8 @@ class LockQueuesTest : public testing::Test {
         if (holder_ == 0 && !lock.yields) holder_ = lock.lease.number;
         const bool holds = holder_ == lock.lease.number;
         result = {holds ? kv::ResultCode::kOk : kv::ResultCode::kCompareFailed, holder_};
+        if (!holds && holder_ != 0)
+          result.rows = {{.created_version = holder_, .is_leased = holder_ != kOrdinaryKey}};
       }
       proposed_.front().Answer({.result = result});
     }
@@ -63,6 +68,7 @@ class LockQueuesTest : public testing::Test {
   uint64_t holder_ = 0;
   uint64_t ended_ = 0;
   std::vector<std::string> answers_;
+  kv::CommandResult last_;
 };
 
 TEST_F(LockQueuesTest, WaitersAreWokenOneAtATimeInTheirOrder) {
@@ -105,6 +111,27 @@ TEST_F(LockQueuesTest, AWaiterThatAsksAgainAtOnceKeepsItsPlace) {
   EXPECT_THAT(Answers(), testing::ElementsAre("2 compare failed"));
   Ask(2);
   EXPECT_THAT(Answers(), testing::ElementsAre("2 ok"));
+}
+
+TEST_F(LockQueuesTest, ARefusalHasThePresentHolderAndTheTimeInTheQueue) {
+  for (const uint64_t lease : {1, 2, 3}) Ask(lease);
+  Pass(100);
+  Answers();
+  Unlock();
+  Answers();
+  Pass(900);
+  EXPECT_EQ(last_.rows.at(0).created_version, 2U);
+  EXPECT_EQ(last_.deleted, 900'000U);
+}
+
+TEST_F(LockQueuesTest, AWaiterIsToldOnceOfAnOrdinaryKeyAndMayThenWait) {
+  holder_ = kOrdinaryKey;
+  Ask(1);
+  EXPECT_THAT(Answers(), testing::ElementsAre("1 compare failed"));
+  Ask(1);
+  EXPECT_THAT(Answers(), testing::IsEmpty());
+  Unlock();
+  EXPECT_THAT(Answers(), testing::ElementsAre("1 ok"));
 }
 
 TEST_F(LockQueuesTest, AWaiterThatHasGoneLosesItsPlace) {

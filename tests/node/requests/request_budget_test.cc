@@ -28,6 +28,13 @@ TEST(RequestBudget, RefusesWhenAllBytesAreTaken) {
   EXPECT_FALSE(budget.Take(0).has_value());
 }
 
+TEST(RequestBudget, AUserWhoTakesAllLeavesRoomForOthers) {
+  RequestBudget budget(100, 100);
+  const std::optional<Permit> large = budget.Take(50, 0.5, "ada");
+  EXPECT_FALSE(budget.Take(1, 0.5, "ada").has_value());
+  EXPECT_TRUE(budget.Take(1, 0.5, "bob").has_value());
+}
+
 TEST(RequestBudget, APermitIsReleasedOnceHoweverItMoves) {
   RequestBudget budget(10, 100);
   {

@@ -333,6 +333,16 @@ TEST_F(NodeTransactions, AHoldOutlastsItsLeader) {
   EXPECT_TRUE(rig_.Write(1, {.operation = release}).result.conditions_held);
 }
 
+TEST(PinnedViewsTest, AUserWithManyViewsLosesOnlyItsOwn) {
+  PinnedViews views;
+  for (uint64_t i = 1; i < 100; ++i) {
+    const uint64_t number = i == 1 ? i : (uint64_t{1} << kv::kViewReaderShift) + i;
+    const auto pinned_as = std::make_shared<kv::ViewToPin>(kv::ViewToPin{{number}});
+    views.Pin(std::make_shared<PinnedView>(PinnedView{pinned_as}), MonoTime(Duration(i)));
+  }
+  EXPECT_NE(views.Find(1), nullptr);
+}
+
 TEST(PinnedViewsTest, AViewThatIsBeingReadOutlastsManyThatAreNot) {
   PinnedViews views;
   const auto pin = [&views](uint64_t number) {

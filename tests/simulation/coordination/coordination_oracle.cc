@@ -81,6 +81,7 @@ void CoordinationOracle::JudgeLosses(const ReplayedStep& step, Ages& ages) {
     history_.Add(ChangeHistory::Loss{.up_to = written.time});
   }
   for (const auto& [row_key, row] : step.rows) {
+    if (row_key[0] == kv::SavedChangeRowKey({}, 0)[0]) run_.record.Mark("watch.change_saved");
     const auto renewed = ages.ranges.find(row_key);
     if (renewed == ages.ranges.end() || row.after.has_value()) continue;
     if (now - renewed->second < limits.history_retention) {

@@ -24,31 +24,15 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr std::string_view kCoordinationMarks[] = {
-    "cluster.membership_changed",
-    "cluster.shard_split",
-    "cluster.transferred",
-    "lease.keys_expired",
-    "lease.keys_revoked",
-    "lease.leader_lost",
-    "lease.loss_checked",
-    "lease.renewed_in_child",
-    "lock.fence_held",
-    "lock.fence_refused",
-    "lock.lease_had_ended",
-    "lock.waiter_woken",
-    "log.snapshot_installed",
-    "nemesis.clock",
-    "watch.batch_undone",
-    "watch.compacted",
-    "watch.foreign_cursor_refused",
-    "watch.lag_checked",
-    "watch.listing_paged",
-    "watch.old_cursor",
-    "watch.range_lapsed",
-    "watch.trimmed_by_age",
-    "watch.trimmed_by_size",
-    "watch.write_over_expired",
-    "watch.write_replayed",
+    "cluster.membership_changed", "cluster.shard_split",    "cluster.transferred",
+    "lease.keys_expired",         "lease.keys_revoked",     "lease.leader_lost",
+    "lease.loss_checked",         "lease.renewed_in_child", "lock.fence_held",
+    "lock.fence_refused",         "lock.lease_had_ended",   "lock.waiter_woken",
+    "log.snapshot_installed",     "nemesis.clock",          "watch.batch_undone",
+    "watch.change_saved",         "watch.compacted",        "watch.foreign_cursor_refused",
+    "watch.lag_checked",          "watch.listing_paged",    "watch.old_cursor",
+    "watch.range_lapsed",         "watch.trimmed_by_age",   "watch.trimmed_by_size",
+    "watch.write_over_expired",   "watch.write_replayed",
 };
 
 // As in the expiry world, this covers the pause between two reaps and the delays of a commit.
@@ -100,7 +84,9 @@ std::string CoordinationLeftover(const storage::Engine& engine, ShardId shard, b
     }
     if (kv::IsLeaseRowKey(key)) return "the row of a lease";
     if (key >= kv::DeadlineRowKey({}) && key < kv::DeadlineRowsEnd()) return "a deadline";
+    if (key.starts_with(kv::LeaseUsageRowKey(std::nullopt))) return "the usage of leases";
     if (keeps_history) continue;
+    if (key[0] == kv::SavedChangeRowKey({}, 0)[0]) return "a saved change";
     if (key >= kv::ChangeRowKey(0) && key < kv::ChangeRowsEnd()) return "the row of a change";
     if (key >= kv::RangeRowKey({}) && key < kv::RangeRowsEnd()) return "the row of a range";
   }
