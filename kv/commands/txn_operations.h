@@ -165,7 +165,7 @@ struct RecordIntents {
 
   static constexpr std::string_view kName = "record_intents";
   static constexpr Role kRole = Role::kInternal;
-  static constexpr Tag kTags[] = {{.number = 51, .since = 4}};
+  static constexpr Tag kTags[] = {{.number = 45, .since = 4}};
   static void Fields(auto& self, auto& codec) { codec(self.id, self.slot); }
   sharding::Slot AddressedSlot() const { return slot; }
   // FinishTxn would write the same rows.

@@ -3,13 +3,11 @@
 #ifndef FLOTILLA_KV_ROWS_CHANGE_LOG_H_
 #define FLOTILLA_KV_ROWS_CHANGE_LOG_H_
 
+#include <cstdint>
 #include <optional>
 #include <vector>
 
 #include "absl/status/status.h"
-#include <cstdint>
-#include <vector>
-
 #include "absl/status/statusor.h"
 #include "kv/applied_state.h"
 #include "kv/commands/history_operations.h"

@@ -61,6 +61,7 @@ std::shared_ptr<const PinnedView> PinnedViews::Find(uint64_t number) const {
 std::optional<uint64_t> PinnedViews::Oldest() const {
   std::optional<uint64_t> oldest;
   for (const auto& [number, entry] : views_) {
+    if (entry.view->is_saved()) continue;
     oldest = std::min(oldest.value_or(UINT64_MAX), entry.view->pinned_as->as_of.index.value());
   }
   return oldest;

@@ -48,7 +48,7 @@ class PinnedViews {
   // Counts as a use. Returns whether the replica has the view.
   bool Touch(uint64_t number, MonoTime now);
   std::shared_ptr<const PinnedView> Find(uint64_t number) const;
-  // Identifies the view that was pinned first, by the index of its entry.
+  // Identifies the oldest view of the replica's engine, by the index of its entry.
   std::optional<uint64_t> Oldest() const;
   size_t size() const { return views_.size(); }
 

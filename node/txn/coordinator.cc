@@ -72,8 +72,12 @@ void Coordinator::OnBegun(std::unique_ptr<Call> call, WriteReply reply) {
                   .maybe_locked = {*reply.result.arc}};
   RemoveSlots(attempt.unvoted, *reply.result.arc);
   attempt.tally.Add(std::move(reply.result));
-  attempt.is_in_order =
-      attempt.call->is_retry || context_.router.DivideByShard(attempt.unvoted).size() == 1;
+  const int64_t shards = std::ssize(context_.router.DivideByShard(attempt.unvoted));
+  attempt.is_in_order = attempt.call->is_retry || shards == 1;
+  const MonoTime now = context_.Now();
+  const Duration needed = (attempt.is_in_order ? shards : 1) * finisher_.times().LockLimit(now);
+  attempt.voting_ends_at =
+      std::min(deadline, now + std::clamp(needed, kVotingLimit, kLongestVoting));
   Prepare(id, preparing_.emplace(id, std::move(attempt)).first->second);
 }
 
@@ -85,10 +89,6 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
     shards.resize(1);
     wait = std::max(wait, attempt.give_up_at - kTimeToVote - context_.Now());
   }
-  const MonoTime now = context_.Now();
-  const MonoTime deadline =
-      std::min(attempt.call->write.request.context.deadline,
-               std::max(attempt.give_up_at, now + finisher_.times().LockLimit(now)));
   attempt.awaited = shards.size();
   for (const sharding::Arc& shard : shards) {
     // The last reply may end the attempt before its call returns.
@@ -97,7 +97,7 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
                        .slots = shard,
                        .body = attempt.call->body.PartIn(shard),
                        .wait_ms = static_cast<uint32_t>(wait / std::chrono::milliseconds(1))},
-        deadline, lifetime_.Guard([this, id, shard](WriteReply reply) {
+        attempt.voting_ends_at, lifetime_.Guard([this, id, shard](WriteReply reply) {
           OnVote(id, shard, std::move(reply));
         }),
         attempt.call->write.request.context.principal);

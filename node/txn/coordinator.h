@@ -48,6 +48,8 @@ class Coordinator {
     std::unique_ptr<Call> call;
     kv::TxnTally tally;
     MonoTime give_up_at;
+    // The deadline of every prepare, by which each shard knows when the voting is over.
+    MonoTime voting_ends_at{};
     std::vector<sharding::Arc> unvoted;
     std::vector<sharding::Arc> maybe_locked{};
     bool is_in_order = false;

@@ -5,29 +5,38 @@
 #include <utility>
 #include <vector>
 
+#include "node/txn/step_times.h"
+
 namespace flotilla::node {
 
 namespace {
 
 constexpr Duration kStuckAfter = std::chrono::milliseconds(1200);
+// A coordinator notices a deadline only at its next tick.
+constexpr Duration kVotingMargin = std::chrono::milliseconds(200);
 constexpr Duration kFirstInquiryAfter = std::chrono::seconds(2);
 constexpr Duration kBetweenInquiries = std::chrono::seconds(1);
 
 }  // namespace
 
-void LockAges::Tick() {
+void LockAges::Tick(absl::FunctionRef<bool(const kv::TxnId&)> is_preparing) {
+  const Term term = context_.applied.term;
+  const bool leads = context_.IsLeader() && context_.leader_term() == term;
+  const bool knows_deadlines = std::exchange(led_term_, leads ? term : Term()) == term;
   const kv::TxnState& txns = context_.applied.txns;
   if (txns.empty()) return ages_.clear();
   const MonoTime now = context_.Now();
   const std::map<uint64_t, Age> known = std::exchange(ages_, {});
+  const MonoTime voting_end = knows_deadlines ? latest_deadline_ : now + kLongestVoting;
+  const Age fresh{now, now + kFirstInquiryAfter, voting_end + kVotingMargin};
   const auto keep = [&](uint64_t number) -> Age& {
     const auto age = known.find(number);
-    return ages_[number] = age != known.end() ? age->second : Age{now, now + kFirstInquiryAfter};
+    return ages_[number] = age != known.end() ? age->second : fresh;
   };
   for (const auto& record : txns.records) keep(record->id.number);
   for (const auto& part : txns.parts) {
     Age& age = keep(part->number);
-    RecordIfStuck(*part, age);
+    if (!is_preparing(part->id)) RecordIfStuck(*part, age);
     if (now < age.next_inquiry || !context_.IsLeader()) continue;
     age.next_inquiry = now + kBetweenInquiries;
     AskHome(part->id);

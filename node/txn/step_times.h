@@ -13,6 +13,8 @@ namespace flotilla::node {
 // A hold may last this long, or the time limit of its kv::HoldRanges divided by the factor.
 inline constexpr Duration kUsualHoldLimit = std::chrono::milliseconds(250);
 inline constexpr int kStepLimitPerHoldLimit = 4;
+// However slow the shards are, a transaction that has not locked them all by then is aborted.
+inline constexpr Duration kLongestVoting = std::chrono::seconds(8);
 
 class StepTimes {
  public:

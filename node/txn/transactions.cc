@@ -20,6 +20,7 @@ void Transactions::Take(PendingWrite write) {
     coordinator_.Run(std::move(write), std::move(begin->body),
                      command->identity.session.has_value());
   } else if (const auto* const prepare = std::get_if<kv::PrepareTxn>(&command->operation)) {
+    ages_.OnPrepare(write.request.context.deadline);
     waiters_.AddPrepare(std::move(write), *prepare);
   } else {
     hold_keeper_.Take(std::move(write), std::get<kv::HoldRanges>(std::move(command->operation)));
@@ -38,10 +39,11 @@ void Transactions::Turn(bool has_writes) {
 }
 
 void Transactions::Tick() {
-  ages_.Tick();
+  const auto is_preparing = [this](const kv::TxnId& id) { return coordinator_.IsPreparing(id); };
+  ages_.Tick(is_preparing);
   if (!context_.IsLeader()) return;
   waiters_.OnLocksChanged();
-  finisher_.Tick([this](const kv::TxnId& id) { return coordinator_.IsPreparing(id); });
+  finisher_.Tick(is_preparing);
   hold_keeper_.Check();
   opener_.Tick();
 }

@@ -119,6 +119,28 @@ class NodeTransactions : public testing::Test {
   NodeRig rig_{1, 3, 3, [](NodeOptions& options) { options.initial_shards = kShards; }};
 };
 
+TEST_F(NodeTransactions, AWatchedSlotWaitsForATransactionAsLongAsItsVotingMayLast) {
+  const std::string tag = "{" + KeyIn(1) + "}";
+  const sharding::Slot slot = sharding::SlotOf(tag);
+  ASSERT_TRUE(rig_.Write(1, {.operation = kv::KeepHistory{"", "", slot}}).error.ok());
+  const auto wait_of_neighbour = [&](uint64_t number, Duration voting) {
+    Pass(std::chrono::seconds(3));
+    const MonoTime began = Now();
+    const kv::PrepareTxn prepare{.id = {.number = number},
+                                 .slots = {slot, slot},
+                                 .body = {.operations = {kv::Put{tag + "locked", "never"}}}};
+    rig_.node(1)->Write({.context = {.deadline = began + voting},
+                         .command = MakeBytes(kv::EncodeCommand({.operation = prepare}))},
+                        [](const WriteReply& reply) { EXPECT_TRUE(reply.error.ok()); });
+    Pass(std::chrono::milliseconds(500));
+    EXPECT_TRUE(rig_.Put(1, tag + "other", "v").error.ok());
+    return Now() - began;
+  };
+  // After two seconds the shard learns that the home knows no such transaction.
+  EXPECT_LT(wait_of_neighbour(1, std::chrono::seconds(1)), std::chrono::seconds(2));
+  EXPECT_GE(wait_of_neighbour(2, std::chrono::seconds(5)), std::chrono::seconds(2));
+}
+
 TEST_F(NodeTransactions, TransactionsOverTwoHotKeysWaitInsteadOfFailing) {
   for (int first = 0; first < kShards; ++first) {
     for (int second = first + 1; second < kShards; ++second) {
