@@ -233,6 +233,16 @@ TEST_F(FairShares, BusyRangesDoNotEndTheHistoryOfAQuietOne) {
   EXPECT_EQ(SavedBytes(), 0U);
 }
 
+TEST_F(FairShares, ATrimmedChangeOfAnUndecidedTransactionIsNeverDelivered) {
+  ResetToSlots(tests::kMiddle.value);
+  const uint64_t start = As("", KeepHistory{"{b}q", "{b}r"}).version;
+  As("", KeepHistory{"{b}a", "{b}b"});
+  const CommandResult begun = As("", BeginTxn{{.operations = {Put{"{b}q"}, Put{tests::Upper()}}}});
+  As("", RecordIntents{begun.votes.at(0).id});
+  Flood("{b}a");
+  EXPECT_EQ(Since({"{b}q", "{b}r"}, start), std::nullopt);
+}
+
 TEST_F(FairShares, AHistoryIsCompleteOrCompactedAndRestartsChangeNothing) {
   const auto run = [this](bool restarts) {
     Reset(NewShardState());
