@@ -39,6 +39,7 @@ TEST(WatchedRange, ACursorThatIsDamagedOrOfOtherKeysIsRefused) {
 struct CountingReader final : FeedReader {
   explicit CountingReader(WatchedRange range) : keys(std::move(range)) {}
   const WatchedRange& range() const override { return keys; }
+  Duration progress_interval() const override { return {}; }
   void Wake() override { ++wakes; }
   void Fail(const node::Error&) override {}
 
