@@ -81,6 +81,10 @@ ReadCall ReadOfExpiries(const Call& call, uint64_t unix_ms) {
     read.call.commands.push_back({"pttl", words[1]});
     read.call.commands.push_back({"strlen", words[1]});
   }
+  for (const Words& words : call.commands) {
+    const Command* const command = words.empty() ? nullptr : FindCommand(words[0]);
+    if (command != nullptr && !command->Has(kWrites)) read.call.commands.push_back(words);
+  }
   return read;
 }
 
@@ -100,6 +104,7 @@ std::optional<uint64_t> BytesToShorten(const Call& call, std::span<const Reply> 
     if (store.lives_longer()) return std::nullopt;
     if (store.is_written()) bytes += static_cast<uint64_t>(length.value_or(0));
   }
+  for (const Reply& of_read : replies) bytes += of_read.size();
   return bytes;
 }
 

@@ -13,11 +13,12 @@
 
 namespace flotilla::kv::redis {
 
-// Asks about the keys whose expiry the call sets. It has no commands if there are none.
+// Asks about the keys whose expiry the call sets, and repeats its reads. It may have no commands.
 ReadCall ReadOfExpiries(const Call& call, uint64_t unix_ms);
 
-// A new expiry is stored with the key's value. Returns how many bytes of values the call writes
-// again, or nullopt if it lengthens a key's life. `replies` answer ReadOfExpiries.
+// A new expiry is stored with the key's value, and the reply to a read in the session. Returns how
+// many bytes of values the call writes again, or nullopt if it lengthens a key's life. `replies`
+// answer ReadOfExpiries.
 std::optional<uint64_t> BytesToShorten(const Call& call, std::span<const Reply> replies,
                                        uint64_t unix_ms);
 

@@ -108,8 +108,8 @@ void ReplicaRequests::Write(PendingWrite write) {
   Queue(std::move(write));
 }
 
-// On a low disk, a write that sets expiries waits for a look at its keys. A transaction that only
-// reads leaves its session, which would store the answer.
+// On a low disk, a write that sets expiries or reads waits for a look at its keys. A transaction
+// that only reads leaves its session, which would store the answer.
 void ReplicaRequests::WriteIfShortening(PendingWrite write) {
   absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(write.request.command));
   if (command.ok() && kv::OnlyReads(command->operation)) {
