@@ -12,6 +12,7 @@
 #include "kv/apply/txn_parts.h"
 #include "kv/lock_table.h"
 #include "kv/rows/change_log.h"
+#include "kv/rows/kept_ranges.h"
 
 namespace flotilla::kv {
 
@@ -167,6 +168,9 @@ absl::Status TxnSteps::Settle(const TxnId& id, const LogPosition& prepare,
   const Change::Outcome outcome =
       prepare == part->prepared.position ? Change::Outcome::kCommitted : Change::Outcome::kAborted;
   FLOTILLA_RETURN_IF_ERROR(SetOutcomeOfChanges(scope, *part, outcome));
+  if (const KeptRanges* const ranges = scope.recording.ranges; ranges != nullptr) {
+    FLOTILLA_RETURN_IF_ERROR(ranges->SetOutcomeOfSaved(scope, *part, outcome));
+  }
   rows_.RemovePart(*part, scope.rows);
   return absl::OkStatus();
 }

@@ -49,7 +49,18 @@ bool IsAskedFor(const Change& change, const ReadChanges& read, const sharding::A
   return read.slots.Contains(slot) && owned.Contains(slot);
 }
 
-// Returns whether the page has room for more.
+// Both return whether the page may go on.
+bool PageChange(Change change, const ReadChanges& read, const sharding::Arc& owned,
+                ChangePager& pager) {
+  const bool is_wanted = IsAskedFor(change, read, owned);
+  // A shared read goes on, for the watches of other keys.
+  if (is_wanted && !read.is_shared && change.outcome == Change::Outcome::kUndecided) {
+    pager.Stop();
+    return false;
+  }
+  return pager.Visit(change) && (!is_wanted || pager.Take(std::move(change)));
+}
+
 absl::StatusOr<bool> PageSavedChanges(const storage::StateReader& state, const AppliedState& as_of,
                                       const ReadChanges& read, const RangeRow& range,
                                       ChangePager& pager) {
@@ -57,9 +68,7 @@ absl::StatusOr<bool> PageSavedChanges(const storage::StateReader& state, const A
   for (uint64_t number = range.saved.begin; number < range.saved.end; ++number) {
     FLOTILLA_ASSIGN_OR_RETURN(ChangeRow saved, ReadSavedChange(EngineRows(state), range, number));
     if (saved.change.revision() <= read.after) continue;
-    if (!pager.Visit(saved.change)) return false;
-    if (!IsAskedFor(saved.change, read, as_of.descriptor.arc)) continue;
-    if (!pager.Take(std::move(saved.change))) return false;
+    if (!PageChange(std::move(saved.change), read, as_of.descriptor.arc, pager)) return false;
   }
   return true;
 }
@@ -139,14 +148,7 @@ absl::StatusOr<ChangePage> ReadChangePage(const storage::StateReader& state,
     }
     FLOTILLA_ASSIGN_OR_RETURN(ChangeRow row, DecodeChangeRow(rows->value()));
     const bool is_newest = row.change.revision() == as_of.history.newest;
-    const bool is_wanted = IsAskedFor(row.change, read, as_of.descriptor.arc);
-    // A shared read goes on, for the watches of other keys.
-    if (is_wanted && !read.is_shared && row.change.outcome == Change::Outcome::kUndecided) {
-      pager.Stop();
-      break;
-    }
-    if (!pager.Visit(row.change)) break;
-    if ((is_wanted && !pager.Take(std::move(row.change))) || is_newest) break;
+    if (!PageChange(std::move(row.change), read, as_of.descriptor.arc, pager) || is_newest) break;
   }
   return std::move(pager).Finish(as_of.revision);
 }

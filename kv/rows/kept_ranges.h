@@ -23,6 +23,7 @@
 #include "kv/commands/history_operations.h"
 #include "kv/rows/command_scope.h"
 #include "kv/rows/history_rows.h"
+#include "kv/txn_state.h"
 #include "storage/engine.h"
 
 namespace flotilla::kv {
@@ -53,6 +54,9 @@ class KeptRanges {
   // Deletes a page of the saved changes that are too old or too many, and returns whether all of
   // those have gone. An error means a damaged engine.
   absl::StatusOr<bool> TrimSaved(const CommandScope& scope, const TrimHistory& trim);
+  // Gives the saved copies of the part's recorded changes the outcome of their transaction.
+  absl::Status SetOutcomeOfSaved(const CommandScope& scope, const TxnPart& part,
+                                 Change::Outcome outcome) const;
 
  private:
   using Range = std::map<RangeRowId, RangeRow>::value_type;

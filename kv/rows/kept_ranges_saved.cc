@@ -88,8 +88,6 @@ void KeptRanges::SaveIn(const CommandScope& scope, const TrimHistory& trim, Rang
   for (uint64_t room = MaxSavedBytes(range, trim); first > 0; --first) {
     const uint64_t bytes = rows[first - 1]->change.ByteSize();
     if (bytes > room || rows.size() - first == kMaxSavedPerRange) break;
-    // A copy would never learn how its transaction ends.
-    if (rows[first - 1]->change.outcome == Change::Outcome::kUndecided) break;
     room -= bytes;
   }
   if (first > 0) floor = RevisionOfRow(*rows[first - 1]);
@@ -103,6 +101,25 @@ void KeptRanges::SaveIn(const CommandScope& scope, const TrimHistory& trim, Rang
     saved_.Add(*range.user, {.bytes = bytes});
     SpendWork(work, bytes);
   }
+}
+
+absl::Status KeptRanges::SetOutcomeOfSaved(const CommandScope& scope, const TxnPart& part,
+                                           Change::Outcome outcome) const {
+  if (!part.is_recorded() || part.recorded_after >= scope.recording.history->floor) {
+    return absl::OkStatus();
+  }
+  for (const auto& [id, range] : ranges_) {
+    const auto lock = std::ranges::lower_bound(part.keys, id.from, {}, &KeyLock::key);
+    if (lock == part.keys.end() || !IsInRange(lock->key, id.from, id.to)) continue;
+    for (uint64_t end = range.saved.end; end > range.saved.begin; --end) {
+      FLOTILLA_ASSIGN_OR_RETURN(ChangeRow row, ReadSavedChange(scope.rows, range, end - 1));
+      if (RevisionOfRow(row) <= part.recorded_after) break;
+      if (RevisionOfRow(row) > part.recorded_through) continue;
+      row.change.outcome = outcome;
+      scope.rows.Put(SavedChangeRowKey(range, end - 1), EncodeChangeRow(row));
+    }
+  }
+  return absl::OkStatus();
 }
 
 void KeptRanges::DropSaved(const CommandScope& scope, RangeRow& range) {

@@ -11,6 +11,7 @@
 #include "kv/apply/txn_steps.h"
 #include "kv/cluster_version.h"
 #include "kv/commands/field_codec.h"
+#include "kv/redis/shortening.h"
 #include "kv/rows/kept_ranges.h"
 #include "kv/rows/leases.h"
 #include "tests/kv/shard_fixture.h"
@@ -233,14 +234,32 @@ TEST_F(FairShares, BusyRangesDoNotEndTheHistoryOfAQuietOne) {
   EXPECT_EQ(SavedBytes(), 0U);
 }
 
-TEST_F(FairShares, ATrimmedChangeOfAnUndecidedTransactionIsNeverDelivered) {
-  ResetToSlots(tests::kMiddle.value);
-  const uint64_t start = As("", KeepHistory{"{b}q", "{b}r"}).version;
-  As("", KeepHistory{"{b}a", "{b}b"});
-  const CommandResult begun = As("", BeginTxn{{.operations = {Put{"{b}q"}, Put{tests::Upper()}}}});
-  As("", RecordIntents{begun.votes.at(0).id});
-  Flood("{b}a");
-  EXPECT_EQ(Since({"{b}q", "{b}r"}, start), std::nullopt);
+TEST_F(FairShares, ATrimmedChangeOfAStuckTransactionIsDeliveredOnlyIfThatCommits) {
+  for (const bool commits : {false, true}) {
+    ResetToSlots(tests::kMiddle.value);
+    const uint64_t start = As("", KeepHistory{"{b}q", "{b}r"}).version;
+    As("", KeepHistory{"{b}a", "{b}b"});
+    const TxnId id{.home = sharding::SlotOf(tests::Upper()), .number = 1};
+    const CommandResult prepared = As("", PrepareTxn{.id = id,
+                                                     .slots = shard_.applied().descriptor.arc,
+                                                     .body = {.operations = {Put{"{b}q"}}}});
+    As("", RecordIntents{id});
+    Flood("{b}a");
+    const ReadChanges read{.from = "{b}q", .to = "{b}r", .after = start, .max_bytes = 200};
+    const ChangePage page = shard_.Read({.operation = read}).change_pages.at(0);
+    ASSERT_TRUE(!page.is_compacted && page.has_more && page.changes.empty());
+    As("", FinishTxn{.id = id, .prepare = commits ? prepared.votes.at(0).position : LogPosition()});
+    EXPECT_EQ(shard_.Read({.operation = read}).change_pages.at(0).changes.size(),
+              commits ? 1U : 0U);
+  }
+}
+
+TEST_F(FairShares, AReadBesideADeleteCountsAgainstTheRoomOfAFullDisk) {
+  shard_.Do(Put{"{t}large", std::string(100'000, 'v')});
+  const redis::Call call{.commands = {{"get", "{t}large"}, {"del", "{t}other"}}};
+  const ReadResult trial = shard_.Read({.operation = redis::ReadOfExpiries(call, 1)});
+  const std::vector<redis::Reply> replies = {trial.rows.at(0)->value};
+  EXPECT_GT(redis::BytesToShorten(call, replies, 1), 100'000U);
 }
 
 TEST_F(FairShares, AHistoryIsCompleteOrCompactedAndRestartsChangeNothing) {
