@@ -192,10 +192,9 @@ ExitCode RunLocks(Context& context, const OwnerArguments& arguments) {
   const auto add_waiters = [&](const v1::ListLockQueuesResponse& page) {
     for (const auto& queue : page.queues()) AddWaiters(context, queue, arguments.owner, rows);
   };
-  if (status.ok()) {
-    status =
-        calls->ReadFromAny(&AdminStub::ListLockQueues, v1::ListLockQueuesRequest(), add_waiters);
-  }
+  Status of_queues =
+      calls->ReadFromAny(&AdminStub::ListLockQueues, v1::ListLockQueuesRequest(), add_waiters);
+  if (status.ok()) status = std::move(of_queues);
   Printer printer = context.MakePrinter();
   for (const auto& [key, row] : rows) printer.Print(row);
   return EndListing(context, status, rows.empty(), "locks");

@@ -28,25 +28,45 @@ namespace flotilla::server {
 
 namespace {
 
-// The pages that a listing has yet to read; the last is next. The page token has their fields.
-using PendingPages = std::vector<kv::ListingPage>;
+// The pages that a listing has yet to read, which the page token carries. A page that fails is
+// postponed once, so that an unavailable shard or a locked key does not hide the other shards.
+struct PendingPages {
+  // The last of each is next.
+  std::vector<kv::ListingPage> fresh{};
+  std::vector<kv::ListingPage> postponed{};
+
+  std::vector<kv::ListingPage>& current() { return fresh.empty() ? postponed : fresh; }
+  // Limits the next page to the slots up to `last`. The others go on from the same position, so a
+  // split repeats nothing.
+  void DivideNextAfter(sharding::Slot last) {
+    kv::ListingPage page = current().back();
+    if (page.slots.last <= last) return;
+    current().back().slots.first.value = last.value + 1;
+    page.slots.last = last;
+    current().push_back(std::move(page));
+  }
+  std::string Token() const {
+    std::string token;
+    if (!fresh.empty() || !postponed.empty()) kv::FieldWriter{token}(fresh, postponed);
+    return token;
+  }
+};
+
+constexpr Duration kFreshPageTimeout = std::chrono::seconds(1);
+constexpr Duration kAdminStepTimeout = std::chrono::seconds(10);
 
 grpc::Status MalformedListingToken() {
   return {grpc::StatusCode::INVALID_ARGUMENT, "the page token is malformed"};
 }
 
-// The slots that the shard no longer owns go on from the same position, so a split repeats nothing.
 std::string TokenAfter(PendingPages pending, const kv::ReadResult& result) {
-  kv::ListingPage page = std::move(pending.back());
-  pending.pop_back();
-  if (result.arc->last < page.slots.last) {
-    pending.emplace_back(page).slots.first.value = result.arc->last.value + 1;
-    page.slots.last = result.arc->last;
+  pending.DivideNextAfter(result.arc->last);
+  if (result.resume_key.has_value()) {
+    pending.current().back().from = *result.resume_key;
+  } else {
+    pending.current().pop_back();
   }
-  if (result.resume_key.has_value()) pending.push_back({page.slots, *result.resume_key});
-  std::string token;
-  if (!pending.empty()) kv::FieldWriter{token}(pending);
-  return token;
+  return pending.Token();
 }
 
 void EncodeListed(ClusterId cluster, const kv::ListedLease& lease, v1::ListedLease& out) {
@@ -100,52 +120,79 @@ class CoordinationAdminService final : public RpcService {
  private:
   using Caller = const std::shared_ptr<AuthContext>&;
 
-  node::RequestContext NewContext() const {
-    constexpr Duration kTimeout = std::chrono::seconds(10);
+  node::RequestContext NewContext(Duration timeout) const {
     return {.principal = std::string(node::kNodePrincipal),
-            .deadline = gateway_.clock().Now() + kTimeout};
+            .deadline = gateway_.clock().Now() + timeout};
   }
 
-  // Reads the page that `token` names. It then sets `next_token` and passes the items to `take`, or
-  // finishes the call with an error.
+  // The time limit for the work on one page, and the way to end that work.
+  struct Attempt {
+    Duration timeout;
+    FinishCall finish;
+  };
+
+  Attempt AttemptNext(const PendingPages& pending, std::string* next_token,
+                      const FinishCall& finish) {
+    if (pending.fresh.empty()) return {kAdminStepTimeout, finish};
+    return {kFreshPageTimeout, [this, pending, next_token, finish](const grpc::Status& status) {
+              if (!status.ok()) *next_token = TokenAfterFailure(pending);
+              finish(grpc::Status::OK);
+            }};
+  }
+
+  std::string TokenAfterFailure(PendingPages pending) const {
+    for (const auto& [shard, route] : gateway_.node().ShardMap()) {
+      if (shard.arc.Contains(pending.fresh.back().slots.first))
+        pending.DivideNextAfter(shard.arc.last);
+    }
+    pending.postponed.push_back(std::move(pending.fresh.back()));
+    pending.fresh.pop_back();
+    return pending.Token();
+  }
+
+  // Reads the page that `token` names, sets `next_token` and passes the items to `take`, which must
+  // finish the attempt.
   template <typename Read, typename Item>
   void ReadPage(const std::string& token, std::string* next_token, const FinishCall& finish,
-                std::function<void(const std::vector<Item>&)> take) {
+                std::function<void(const std::vector<Item>&, const Attempt&)> take) {
     constexpr size_t kMaxTokenBytes = 64 << 10;
     if (token.size() > kMaxTokenBytes) return finish(MalformedListingToken());
-    PendingPages pending(token.empty() ? 1 : 0);
+    PendingPages pending;
+    if (token.empty()) pending.fresh.emplace_back();
     Decoder in(token);
-    if (!token.empty()) kv::FieldReader{in}(pending);
-    if (!in.ok() || !in.done() || pending.empty()) return finish(MalformedListingToken());
-    auto done = [pending, next_token, finish,
+    if (!token.empty()) kv::FieldReader{in}(pending.fresh, pending.postponed);
+    if (!in.ok() || !in.done() || pending.current().empty()) return finish(MalformedListingToken());
+    const Attempt attempt = AttemptNext(pending, next_token, finish);
+    auto done = [pending, next_token, attempt,
                  then = std::move(take)](const node::ReadReply& reply) {
       if (!reply.error.ok()) {
         v1::Error error;
         EncodeError(reply.error, Effect::kRead, &error);
-        return finish(ToGrpcStatus(error));
+        return attempt.finish(ToGrpcStatus(error));
       }
       std::vector<Item> items;
       for (const std::optional<kv::Row>& row : reply.result.rows) {
         Decoder item(row->value);
         kv::FieldReader{item}(items.emplace_back());
-        if (!item.ok()) return finish(ToGrpcStatus(item.Finish("item of a listing")));
+        if (!item.ok()) return attempt.finish(ToGrpcStatus(item.Finish("item of a listing")));
       }
       *next_token = TokenAfter(pending, reply.result);
-      then(items);
+      then(items, attempt);
     };
-    gateway_.node().Read({.context = NewContext(), .read = {.operation = Read{pending.back()}}},
+    gateway_.node().Read({.context = NewContext(attempt.timeout),
+                          .read = {.operation = Read{pending.current().back()}}},
                          std::move(done));
   }
 
   void Handle(Caller, const v1::ListLeasesRequest& request, v1::ListLeasesResponse& response,
               const FinishCall& finish) {
-    const auto take = [this, &request, &response,
-                       finish](const std::vector<kv::ListedLease>& leases) {
+    const auto take = [this, &request, &response](const std::vector<kv::ListedLease>& leases,
+                                                  const Attempt& attempt) {
       for (const kv::ListedLease& lease : leases) {
         if (!request.user().empty() && lease.user != request.user()) continue;
         EncodeListed(gateway_.cluster(), lease, *response.add_leases());
       }
-      finish(grpc::Status::OK);
+      attempt.finish(grpc::Status::OK);
     };
     ReadPage<kv::ListLeases, kv::ListedLease>(request.page_token(),
                                               response.mutable_next_page_token(), finish, take);
@@ -153,10 +200,11 @@ class CoordinationAdminService final : public RpcService {
 
   void Handle(Caller, const v1::ListLockQueuesRequest& request,
               v1::ListLockQueuesResponse& response, const FinishCall& finish) {
-    const auto take = [this, &response, finish](const std::vector<kv::ListedLockQueue>& queues) {
+    const auto take = [this, &response](const std::vector<kv::ListedLockQueue>& queues,
+                                        const Attempt& attempt) {
       for (const auto& queue : queues)
         EncodeListed(gateway_.cluster(), queue, *response.add_queues());
-      finish(grpc::Status::OK);
+      attempt.finish(grpc::Status::OK);
     };
     ReadPage<kv::ListLockQueues, kv::ListedLockQueue>(
         request.page_token(), response.mutable_next_page_token(), finish, take);
@@ -190,14 +238,14 @@ class CoordinationAdminService final : public RpcService {
       return finish({grpc::StatusCode::INVALID_ARGUMENT, "name either a lease or a user"});
     }
     if (request.user().empty()) return RevokeOne(caller, request.lease_id(), response, finish);
-    const auto take = [this, caller, &request, &response,
-                       finish](const std::vector<kv::ListedLease>& leases) {
+    const auto take = [this, caller, &request, &response](
+                          const std::vector<kv::ListedLease>& leases, const Attempt& attempt) {
       std::vector<kv::LeaseId> ids;
       for (const kv::ListedLease& lease : leases) {
         if (lease.user == request.user()) ids.push_back(lease.id);
       }
       Revoke(caller, absl::StrCat("user: ", request.user(), " leases: ", ids.size()), ids, response,
-             finish);
+             attempt);
     };
     ReadPage<kv::ListLeases, kv::ListedLease>(request.page_token(),
                                               response.mutable_next_page_token(), finish, take);
@@ -211,12 +259,13 @@ class CoordinationAdminService final : public RpcService {
         id.ok() ? kv::Validate(kv::Command{.operation = kv::RevokeLease{*id}}, {}) : id.status();
     if (!valid.ok() || cluster != gateway_.cluster()) return finish(ToGrpcStatus(valid));
     Revoke(caller, "lease: " + absl::BytesToHexString(EncodeLeaseId(cluster, *id)), {*id}, response,
-           finish);
+           {kAdminStepTimeout, finish});
   }
 
   // `what` describes the leases in the audit log.
   void Revoke(Caller caller, const std::string& what, const std::vector<kv::LeaseId>& ids,
-              v1::RevokeLeasesResponse& response, const FinishCall& finish) {
+              v1::RevokeLeasesResponse& response, const Attempt& attempt) {
+    const FinishCall& finish = attempt.finish;
     if (ids.empty()) return finish(grpc::Status::OK);
     struct Progress {
       size_t unanswered;
@@ -237,7 +286,7 @@ class CoordinationAdminService final : public RpcService {
     };
     for (const kv::LeaseId& id : ids) {
       gateway_.node().Write(
-          {.context = NewContext(),
+          {.context = NewContext(attempt.timeout),
            .command = MakeBytes(kv::EncodeCommand({.operation = kv::RevokeLease{id}}))},
           done);
     }

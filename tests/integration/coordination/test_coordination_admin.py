@@ -4,13 +4,13 @@ import json
 import pathlib
 import shlex
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
 
 import web
-from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from plain_calls import Caller, login, prefix, refusal
@@ -118,3 +118,16 @@ def test_waiting_for_a_lock_is_no_latency(nodes: list[Node]) -> None:
     latency, queued = (now - then for now, then in zip(seconds(), before))
     assert latency > 0 and queued > 0 and 0.499 < latency + queued < took + 0.001
     ada.revoke(holder)
+
+
+def test_an_unavailable_shard_does_not_hide_the_leases_of_later_ones(
+        make_cluster: Callable[..., GrpcCluster], program: pathlib.Path,
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(3, ["--shards=2", *NO_BALANCER]).start()
+    shell = Shell(program, cluster.nodes[0], tmp_path)
+    shell.run("flotilla cluster status --wait 60s && flotilla shard transfer 2 1")
+    shell.run("flotilla shard remove-replica 1 1")
+    lease = shell.run("flotilla lease grant a --ttl 10m").stdout.strip()
+    cluster.nodes[2].kill()
+    (line,) = shell.run("flotilla lease list --json --timeout 3s", code=4).stdout.splitlines()
+    assert lease.endswith(json.loads(line)["lease"])
