@@ -94,9 +94,11 @@ void MoveWorkOffStalledDisk(const DiskHealth& health,
                             const std::vector<std::shared_ptr<Replica>>& replicas,
                             const ShardLocator& locator) {
   if (!health.is_stalled()) return;
+  // Disks that all take seconds for a sync would pass the leaderships round for ever.
+  const bool are_peers_faster = health.status().peer_sync_time < std::chrono::seconds(1);
   for (const std::shared_ptr<Replica>& replica : replicas) {
     // Raft notices a hung disk only in a shard that writes.
-    if (health.is_hung()) replica->membership().GiveUpLeadership();
+    if (health.is_hung() && are_peers_faster) replica->membership().GiveUpLeadership();
     // The retries of these requests go to other nodes.
     if (locator.Bypasses(*replica)) replica->requests().FailAll(NoLeader());
   }

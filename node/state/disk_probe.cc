@@ -8,9 +8,11 @@ namespace {
 
 constexpr Duration kDiskProbeInterval = std::chrono::seconds(1);
 
-absl::Status WriteProbeFile(Disk& disk, const std::string& path) {
-  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
-                            disk.Open(path, OpenMode::kCreateOrReuse));
+// The file stays open, so that the probe times what the log does: a write and a sync.
+absl::Status WriteProbeFile(Disk& disk, const std::string& path, std::unique_ptr<File>& file) {
+  if (file == nullptr) {
+    FLOTILLA_ASSIGN_OR_RETURN(file, disk.Open(path, OpenMode::kCreateOrReuse));
+  }
   FLOTILLA_RETURN_IF_ERROR(file->Write(0, "\n"));
   return file->Sync();
 }
@@ -41,11 +43,14 @@ void DiskProbe::StartSync() {
   const MonoTime begun = clock_.Now();
   timing_.scheduling_delay = begun - started_;
   // An error is a response too. The log and the engines deal with a full or failing disk.
-  sequence_->Run([this] { WriteProbeFile(disk_, path_).IgnoreError(); },
-                 [this, begun] {
-                   timing_.sync_time = clock_.Now() - begun;
-                   running_ = false;
-                 });
+  sequence_->Run(
+      [this] {
+        if (!WriteProbeFile(disk_, path_, file_).ok()) file_.reset();
+      },
+      [this, begun] {
+        timing_.sync_time = clock_.Now() - begun;
+        running_ = false;
+      });
 }
 
 }  // namespace flotilla::node

@@ -28,6 +28,7 @@ class DiskProbe {
 
   Disk& disk_;
   const std::string path_;
+  std::unique_ptr<File> file_;  // used only on the sequence
   const Clock& clock_;
   DiskTiming timing_;
   MonoTime started_;

@@ -164,6 +164,16 @@ TEST_F(DiskTroubleTest, ASlowDiskLosesItsLeadersWithin30SecondsAndGetsThemBack) 
   EXPECT_GT(LeadersOn(bad_), 0);
 }
 
+TEST_F(DiskTroubleTest, DisksThatAllTakeSecondsDoNotPassTheirLeadersRound) {
+  Start();
+  for (uint64_t id = 1; id <= 3; ++id) SetSyncTime(id, seconds(6));
+  Run(seconds(30));
+  const auto given_up = rig_.logged().Count("leadership_given_up");
+  Run(seconds(120));
+  EXPECT_GT(rig_.logged().Count("disk_hung"), 3);
+  EXPECT_EQ(rig_.logged().Count("leadership_given_up"), given_up);
+}
+
 TEST_F(DiskTroubleTest, EquallySlowDisksMoveNothing) {
   Start();
   const auto steps = rig_.logged().Count("step_begun");

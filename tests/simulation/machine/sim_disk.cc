@@ -58,7 +58,7 @@ class SimDisk::OpenFile : public File {
   absl::Status Write(uint64_t offset, std::string_view data) override {
     FLOTILLA_RETURN_IF_ERROR(BeginWrite());
     if (disk_.write_watcher_) disk_.write_watcher_(path_, offset, data);
-    if (disk_.DrawFault(disk_.fail_next_write_, disk_.options_.write_error)) {
+    if (holds_data_ && disk_.DrawFault(disk_.fail_next_write_, disk_.options_.write_error)) {
       ++disk_.counts_.write_errors;
       node_->image.Write(offset, data.substr(0, DrawShortWrite(disk_.random_, data.size())));
       return IoError("write");
@@ -79,7 +79,7 @@ class SimDisk::OpenFile : public File {
 
   absl::Status Sync() override {
     FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kSync));
-    if (disk_.DrawFault(disk_.fail_next_sync_, disk_.options_.sync_error)) {
+    if (holds_data_ && disk_.DrawFault(disk_.fail_next_sync_, disk_.options_.sync_error)) {
       ++disk_.counts_.sync_errors;
       node_->image.ForgetDirty();
       return IoError("sync");
@@ -147,6 +147,8 @@ class SimDisk::OpenFile : public File {
 
   SimDisk& disk_;
   const std::string path_;
+  // A node ignores the errors of its probe, which would only use up faults that are meant for data.
+  const bool holds_data_ = !path_.ends_with("/PROBE");
   const SimFileNode::Ptr node_;
   const bool writable_;
   const uint64_t epoch_;
