@@ -53,6 +53,9 @@ TEST(ClusterVersion, EachKindNeedsTheVersionOfTheFirstReleaseThatHadIt) {
     command.back() = static_cast<char>(kind);
     // The version of a swap also depends on its condition.
     if (kind == 17) command = EncodeCommand({.operation = CompareAndSwap{{.key = "k"}, "v", 5}});
+    // These two exist only within a batch.
+    if (kind == 24) command = EncodeCommand({.operation = Batch{{SetValue{"k", "v"}}}});
+    if (kind == 25) command = EncodeCommand({.operation = Batch{{ReadKey{"k"}}}});
     const uint32_t version = kind <= 21 ? 2 : kind <= 44 ? 3 : 4;
     EXPECT_EQ(VersionNeededBy(command), version) << kind;
     EXPECT_EQ(VersionNeededBy(command, 2), version) << kind;

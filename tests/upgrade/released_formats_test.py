@@ -38,8 +38,9 @@ def test_a_test_still_reads_each_golden_file_of_a_release(release: str) -> None:
     tests = "".join(path.read_text() for path in (ROOT / "tests").rglob("*_test.cc"))
     names = [pathlib.Path(file).stem for file in golden_files_of(release)]
     read = set(re.findall(r'["/](\w+)(?:\.hex)?"', tests))
-    # tests/kv/codec_test.cc adds the prefix to the names of its codecs.
-    read.update(f"kv_{name}" for name in re.findall(r'\.name = "(\w+)"', tests))
+    # tests/kv/golden_codecs.h adds the prefix to the names of the codecs.
+    codecs = "".join(path.read_text() for path in (ROOT / "tests/kv").glob("*codec*_test.cc"))
+    read.update(f"kv_{name}" for name in re.findall(r'(?:\.name = |[({])\s*"(\w+)",', codecs))
     assert [name for name in names if name not in read] == []
 
 

@@ -41,4 +41,5 @@ def test_each_violation_shows_in_the_last_line(tmp_path: pathlib.Path) -> None:
         history.pair(history.read_events(tmp_path / "history.jsonl")))
     assert line == {"events": 5, "missed": 1, "repeated": 2, "out_of_order": 1, "handovers": 1,
                     "stale_writes_refused": 1, "stale_writes_accepted": 1}
-    assert len(findings) == 5
+    # The event that is out of order also lowers its key's version.
+    assert len(findings) == 6

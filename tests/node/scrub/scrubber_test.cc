@@ -188,7 +188,7 @@ TEST_F(Scrub, ARequestDoesNotCallReplicasEqualWhileOneIsDown) {
   EXPECT_FALSE(result.divergent || result.all_equal);
 }
 
-TEST_F(Scrub, APassFollowsAStartAtClusterVersion3AndTheUpgradeButNoLaterStart) {
+TEST_F(Scrub, APassFollowsAStartAtClusterVersion3AndTheUpgrade) {
   version_ = 3;
   Start(std::chrono::hours(24));
   version_ = kv::kNewestClusterVersion;
@@ -200,8 +200,13 @@ TEST_F(Scrub, APassFollowsAStartAtClusterVersion3AndTheUpgradeButNoLaterStart) {
   EXPECT_EQ(passes_after_a_while(), 1);
   rig_->node(1)->UpgradeCluster(UpgradeMode::kRaise, [](const auto&) {});
   EXPECT_EQ(passes_after_a_while(), 2);
+}
+
+TEST_F(Scrub, NoPassFollowsAStartAtTheNewestClusterVersion) {
+  Start(std::chrono::hours(24));
   RestartAll(/*compares=*/true);
-  EXPECT_EQ(passes_after_a_while(), 2);
+  rig_->world().RunFor(seconds(80));
+  EXPECT_EQ(Logged("scrub_finished"), 0);
 }
 
 TEST_F(Scrub, ALeaderThatLacksARowIsRepaired) {

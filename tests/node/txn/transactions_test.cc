@@ -104,7 +104,8 @@ class NodeTransactions : public testing::Test {
     const kv::PrepareTxn prepare{.id = {.number = 1},
                                  .slots = {sharding::SlotOf(key), sharding::SlotOf(key)},
                                  .body = {.operations = {kv::Put{key, "never"}}}};
-    ASSERT_EQ(rig_.Write(1, {.operation = prepare}).result.code, kv::ResultCode::kPrepared);
+    ASSERT_EQ(rig_.Write(1, {.operation = prepare}, std::chrono::seconds(1)).result.code,
+              kv::ResultCode::kPrepared);
   }
 
   ReadReply OpenSnapshot() { return rig_.Read(1, {.operation = kv::OpenSnapshot{{{"", ""}}}}); }
@@ -177,6 +178,8 @@ TEST_F(NodeTransactions, AStuckTransactionDoesNotBlockTheOtherWatchedKeysOfItsSl
   const std::string locked = KeyIn(2);
   const kv::KeepHistory keep{"", "", sharding::SlotOf(locked)};
   ASSERT_TRUE(rig_.Write(1, {.operation = keep}).error.ok());
+  // A leader of less than a tick assumes the longest voting.
+  Pass(std::chrono::seconds(1));
   PrepareOrphan(locked);
   EXPECT_TRUE(rig_.Put(1, "{" + locked + "}other", "v").error.ok());
   const WriteReply refused = rig_.Write(1, PutCommand(locked, "v"), std::chrono::milliseconds(200));
