@@ -55,7 +55,6 @@ void PeerLink::Dial() {
   if (closed_) return;
   target_ = environment_.names.Find(address_);
   if (!target_.is_known()) return AwaitName();
-  gave_up_.clear();
   const std::weak_ptr<PeerLink> weak = weak_from_this();
   Executor& executor = environment_.executor;
   // The events name their stream, so that a late one of a former stream is told apart.
@@ -85,10 +84,12 @@ void PeerLink::AwaitName() {
                                         });
 }
 
-void PeerLink::GiveUp(std::string why) {
+// Does not wait for the stream to end. gRPC cannot cancel a write that a full socket has blocked,
+// so on a busy link that would take until the keep-alive timeout.
+void PeerLink::GiveUp(const std::string& why) {
   if (stream_ == nullptr) return;
-  gave_up_ = std::move(why);
   stream_->Close();
+  OnDown(stream_.get(), absl::DeadlineExceededError(why));
 }
 
 // Any message from the peer, on any connection, shows that it is alive. On a slow network the reply
@@ -141,7 +142,7 @@ void PeerLink::OnDown(const PeerStream* stream, const absl::Status& why) {
   environment_.executor.Cancel(timer_);
   stream_.reset();
   if (!up_) environment_.names.ReportUnreachable(target_);
-  LogChange(gave_up_.empty() ? why : absl::DeadlineExceededError(gave_up_));
+  LogChange(why);
   ReportLost();
   RedialLater();
 }

@@ -44,7 +44,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void Dial();
   // The name of the peer's host is being looked up, or does not resolve.
   void AwaitName();
-  void GiveUp(std::string why);
+  void GiveUp(const std::string& why);
   // Looks for signs of life now and then while the connection is up.
   void Watch();
   void OnUp(const PeerStream* stream, NodeId node);
@@ -63,8 +63,6 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::shared_ptr<PeerStream> stream_;  // null between attempts
   bool up_ = false;
   bool closed_ = false;
-  // Why this side ends the stream; gRPC says only that it was cancelled.
-  std::string gave_up_;
 
   // Silence is measured in turns of Watch, so time during which this process is suspended does not
   // count.

@@ -38,7 +38,7 @@ class PeerStream {
   virtual void Ask() = 0;
   // The number of the question that the peer has not answered yet; 0: none.
   virtual uint64_t OpenQuestion() const = 0;
-  // Closes the stream; `down` runs soon afterwards.
+  // Closes the stream; `down` runs once gRPC has ended its last write.
   virtual void Close() = 0;
 };
 

@@ -109,3 +109,23 @@ def test_a_cut_line_is_noticed_within_two_seconds(cluster):
     assert time.monotonic() - began < 2
     run("ip", "link", "set", network_cluster.port_of(lost.number), "up")
     wait_until(lambda: has_caught_up(leader, lost), "it is back", 20)
+
+
+def test_a_cut_line_is_noticed_although_a_write_waits_for_the_socket(cluster):
+    leader, lost = cluster.nodes[0], cluster.nodes[2]
+    # New connections get buffers that the heartbeats of a few reads fill.
+    run(*leader.wrapper, "sh", "-c", "echo 1024 1024 1024 >/proc/sys/net/ipv4/tcp_wmem")
+    leader.kill()
+    leader.start()
+    cluster.wait_until_ready()
+    connects(cluster)
+    lead_from(cluster, leader)
+    run("ip", "link", "set", network_cluster.port_of(lost.number), "down")
+
+    def is_given_up():
+        for _ in range(20):
+            retry(lambda: leader.kv.Get(api.kv.GetRequest(key=b"k"), timeout=5))
+        return not any(node.connected for node in leader.status().nodes
+                       if node.node_id == lost.number)
+
+    wait_until(is_given_up, "it is given up", 10)
