@@ -224,7 +224,8 @@ TEST_P(EngineContract, ASavedViewHasItsOwnRowsAndOutlastsTheEngine) {
   later.Put("c", "2");
   Write(*engine, later, 6);
   FlushAndAwait(*engine, 6);
-  engine->ReclaimSpace("");
+  // Reclaiming waits for a background thread, which LevelDB lacks in the simulator.
+  if (GetParam() != EngineKind::kLevelDBInSimulator) engine->ReclaimSpace("");
   const std::string copy = world_->folder() + "-copy";
   const auto note = view->SaveTo(world_->disk(), copy);
   ASSERT_TRUE(note.ok()) << note.status();
